@@ -37,6 +37,10 @@ typedef struct sk_watched_input {
     uint64_t group;
     uint64_t unjudged_to; // 1 + the time of the last reading that waits to be evaluated (moments.h); 0: none does
 
+    // Of a query with windows (backlog.h).
+    uint64_t backlog_from, backlog_to; // the times that have yet to be replayed; none if the second is 0
+    bool is_replayed;                  // by the last step
+
     // Of a query that switches (gaps.h).
     double last_value;     // the last valid one; NaN: it has none
     bool was_present;      // ever, for this definition and this leader

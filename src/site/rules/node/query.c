@@ -6,6 +6,7 @@
 #include "promql/clashes.h"
 #include "promql/number.h"
 #include "promql/promql.h"
+#include "site/rules/node/backlog.h"
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
 #include "site/rules/state/retired.h"
@@ -19,9 +20,9 @@ enum {
     BACKLOG_MAX = 100 * 1000, // of late readings, and of moments that one group takes without catching up
     EVALUATION_WORK = 64,
     RETIRED_LATELY_MS = 60 * 1000,
-    LATE_MAX_MS = 24 * 60 * 60 * 1000, // as in state/arrivals.c
 };
 static const sk_ns time_max = 60 * SK_S;
+static const sk_ns replay_max = 5 * SK_S; // of one look, since the present waits meanwhile
 
 struct sk_rule_query {
     sk_condition condition;
@@ -32,6 +33,7 @@ struct sk_rule_query {
     sk_rule_results results;
     bool knows_results; // they are those of the rule's rows
     sk_ordered moments;
+    sk_rule_backlog replay;
     sk_ordered troubled; // groups that each survey evaluates again
     uint64_t backlog;    // moments since a look last left none behind
     bool has_skipped;    // readings, and has yet to say so
@@ -63,6 +65,9 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     if (!sk_condition_init(condition, rule->when, &self->name)) return self;
     if (!condition->is_momentary) condition->group = (sk_label_choice){.keeps = true};
     self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;
+    // The evidence on which a rule switches is only known for the present.
+    if (level >= SK_LEVEL_6 && !self->values.gaps.switches)
+        self->replay = sk_rule_backlog_of(condition, rule->every_ms);
     self->compares_newest = sk_when_compares_newest(condition->expr);
     if (rule->clears_query)
         condition->expr =
@@ -133,10 +138,16 @@ bool sk_rule_query_hear(sk_rule_query *self, sk_watched_input *input, const sk_s
     bool toggles = (news->value == 0 || news->value == 1) && input->verdict.reading.value == 1 - news->value;
     if (!self->is_woken || news->kind == SK_SAMPLES_CHANGED) return false;
     if (is_in_large_group(self, input) && (is_late || !(toggles || input->unjudged_to))) return false;
-    if (is_late && news->to + LATE_MAX_MS < input->verdict.reading.time) return false;
+    if (is_late && news->to + SK_LATE_MAX_MS < input->verdict.reading.time) return false;
     if (is_late && self->moments.tree.count > self->inputs->by_group.tree.count + BACKLOG_MAX) self->has_skipped = true;
     else sk_moments_add(&self->moments, input, news->from, news->to, is_late);
     return true;
+}
+
+void sk_rule_query_hear_polled(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news,
+                               uint64_t wall_ms)
+{
+    sk_backlog_hear(&self->replay, &self->condition, input, news, wall_ms);
 }
 
 // ---- Inputs ----
@@ -175,7 +186,7 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     // Time alone changes a window. An input that is not plainly there is judged at each look.
     bool is_plain = !input->is_missing && verdict->holds && series->newest.time <= look->wall_ms;
     uint64_t left_ms = is_plain ? sk_minus(series->newest.time + how.reach_ms, look->wall_ms) : 0;
-    sk_ns due = self->began + sk_rule_later(sk_min(left_ms, LATE_MAX_MS) * SK_MS, 1);
+    sk_ns due = self->began + sk_rule_later(sk_min(left_ms, SK_LATE_MAX_MS) * SK_MS, 1);
     sk_inputs_plan(self->inputs, input, sk_earlier(input->due, due));
 }
 
@@ -296,10 +307,11 @@ static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *r
     unsigned left = self->values.trials & ~self->tried;
     self->values.trial = left & SK_TRIAL_FILLED ? SK_TRIAL_FILLED : (enum sk_values_trial)left;
     if (left) sk_rule_values_gather(&self->values, look, rule, moment, history);
+    int64_t at = (int64_t)(self->values.replays ? time : look->wall_ms);
     sk_promql_request request = {.texts = &rule->when,
                                  .text_count = 1,
-                                 .start = (int64_t)look->wall_ms,
-                                 .end = (int64_t)look->wall_ms,
+                                 .start = at,
+                                 .end = at,
                                  .lookback_ms = self->compares_newest ? SK_PROMQL_DURATION_MAX : 0,
                                  .clashes = &self->comparison.clashes,
                                  .memory_max = look->space->env->config.reply_size_max};
@@ -412,6 +424,14 @@ static sk_moment take_moment(sk_rule_query *self, sk_look *look, const sk_rule *
 
 static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
+    self->values.replays = look->space->env->now < self->began + replay_max &&
+                           sk_backlog_take(&self->replay, self->inputs, look->wall_ms, &self->time);
+    if (self->values.replays) {
+        sk_moment step = {.time = self->time, .is_late = true};
+        self->comparison = (sk_result_diff){&self->results, &self->values, look, step, .is_past = true};
+        self->looks_before = false;
+        return open_evaluation(self, look, rule, self->time, why);
+    }
     sk_moment moment = take_moment(self, look, rule), next;
     bool is_last = !moment.is_late && (!has_moment(self, &next) || next.time == SK_MOMENT_PRESENT);
     bool is_past = !is_last && (moment.is_late || moment.time < sk_minus(look->wall_ms, SK_STALE_AGE_MS));

@@ -4,6 +4,7 @@
 //     survey.h, inputs.h     which series it reads     moments.h   for which times it must be evaluated
 //     values.h               what an evaluation sees   results.h   what becomes of its results
 //     gaps.h                 what a rule that switches makes of missing inputs
+//     backlog.h              windows over readings that have come late
 //
 // From level 6 on a momentary condition is evaluated for each reading, unless the rule's EVERY is longer than usual. Since that costs as
 // much as the reading's group, a large group is evaluated only each EVERY, and when a contact changes.
@@ -22,6 +23,9 @@ void sk_rule_query_close(sk_rule_query *query);
 bool sk_rule_query_is_woken(const sk_rule_query *query);
 // True: the readings wait to be evaluated. Else the caller makes the input due.
 bool sk_rule_query_hear(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news);
+// The same for a query that readings do not wake.
+void sk_rule_query_hear_polled(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news,
+                               uint64_t wall_ms);
 bool sk_rule_query_has_work(const sk_rule_query *query);
 
 // WAITS: for the disk. After FAILED `why` has gained a sentence, and the look's findings are void. After ENDED it may have

@@ -212,8 +212,15 @@ static enum sk_truth_cause cause_of_end(const sk_result_diff *self, const held_r
     return sk_evidence_cause_of_end(&doubts.evidence, began_ms, result->given_ms, self->look->wall_ms);
 }
 
+// The other results were judged for that time when it was the present.
+static bool is_beside_replay(const sk_result_diff *self, sk_slice set)
+{
+    return self->values->replays && !(sk_rule_values_doubts(self->values, set).flags & SK_DOUBT_REPLAYED);
+}
+
 void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
 {
+    if (is_beside_replay(self, set)) return;
     sk_rule_results *results = self->results;
     sk_finding finding = finding_of(self, set, value);
     held_result *result;
@@ -290,6 +297,7 @@ void sk_result_diff_end(sk_result_diff *self)
     for (sk_ordered_key at = SK_ORDERED_KEY(self->moment.group, 0, 0);
          (result = first_from(results, &at)) && at.first == self->moment.group; at = sk_ordered_after(at)) {
         if (result->evaluation == results->evaluations || (self->moment.is_late && !result->is_late)) continue;
+        if (is_beside_replay(self, sk_buffer_slice(&result->set))) continue;
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);

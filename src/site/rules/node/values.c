@@ -132,6 +132,7 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
     }
+    if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
     if (!input->is_idle) doubts.evidence = input->evidence;
     if (!doubts.flags && !doubts.renewed_ms && !doubts.evidence.heard_ms && !doubts.evidence.whole_ms) return;
     sk_ordered_key key = doubts_key(self, input->selector, input->labels);

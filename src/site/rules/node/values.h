@@ -23,6 +23,7 @@ typedef struct sk_rule_values {
     const sk_rule_inputs *inputs;
     sk_rule_gaps gaps;
     bool is_lasting; // a value that has run out still counts
+    bool replays;    // the moment is a step of a backlog (backlog.h)
     enum sk_values_trial trial;
     unsigned trials; // those that would change the values
 
@@ -54,7 +55,8 @@ typedef struct sk_result_doubts {
         SK_DOUBT_GONE = 64,       // in this look, one has gone missing
         SK_DOUBT_BACK = 128,      // or has come back
         SK_DOUBT_CORRECTED = 256, // or has got another offset or scale
-        SK_DOUBT_FRESH = 512      // some input is present, and not stale
+        SK_DOUBT_FRESH = 512,     // some input is present, and not stale
+        SK_DOUBT_REPLAYED = 1024  // for any rule: the step of a backlog is for some input
     } flags;
 } sk_result_doubts;
 

@@ -211,6 +211,8 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
         if (news->kind == SK_SAMPLES_LATE && news->to >= input->memory.future.from)
             input->memory.future.late_time = news->to;
         if (is_polled(rule)) {
+            uint64_t wall_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
+            sk_rule_query_hear_polled(rule->query, input, news, wall_ms);
             sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, now));
             continue;
         }

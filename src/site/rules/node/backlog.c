@@ -1,0 +1,60 @@
+#include "site/rules/node/backlog.h"
+
+#include "base/numbers.h"
+
+enum { STEPS_OF_WINDOW = 10 };
+
+// 0: the selector has none, or the rule does not need its samples.
+static uint64_t window_of(const sk_condition_selector *selector)
+{
+    return selector->is_input ? (uint64_t)selector->expr->range_ms + selector->extra_reach_ms : 0;
+}
+
+sk_rule_backlog sk_rule_backlog_of(const sk_condition *condition, uint64_t every_ms)
+{
+    uint64_t shortest_ms = 0;
+    for (size_t i = 0; i < condition->count; i++) {
+        uint64_t window_ms = window_of(&condition->selectors[i]);
+        if (window_ms && (!shortest_ms || window_ms < shortest_ms)) shortest_ms = window_ms;
+    }
+    // The floor bounds the steps of a day.
+    uint64_t least_ms = sk_rule_later(every_ms, SK_RULE_QUERY_EVERY_MS);
+    return (sk_rule_backlog){.step_ms = shortest_ms ? sk_rule_later(shortest_ms / STEPS_OF_WINDOW, least_ms) : 0};
+}
+
+void sk_backlog_hear(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
+                     const sk_series_news *news, uint64_t wall_ms)
+{
+    uint64_t window_ms = window_of(&condition->selectors[input->selector]);
+    if (!self->step_ms || !window_ms || news->kind == SK_SAMPLES_CHANGED) return;
+    bool is_unseen = news->from + sk_rule_later(window_ms, self->step_ms) < wall_ms;
+    // The younger readings at the end of a backlog say when its alarm has ended.
+    if (news->to + SK_LATE_MAX_MS < wall_ms || !(is_unseen || input->backlog_to)) return;
+    // Behind the newest sample, the windows that follow are whole already.
+    uint64_t to =
+        news->kind == SK_SAMPLES_LATE ? sk_min(news->to + window_ms + self->step_ms, input->memory.newest) : 0;
+    uint64_t from = sk_rule_later(news->from, sk_minus(wall_ms, SK_LATE_MAX_MS));
+    input->backlog_from = input->backlog_to ? sk_min(input->backlog_from, from) : from;
+    input->backlog_to = sk_rule_later(input->backlog_to, sk_min(sk_rule_later(to, news->to), wall_ms));
+    self->waits = true;
+}
+
+bool sk_backlog_take(sk_rule_backlog *self, const sk_rule_inputs *inputs, uint64_t wall_ms, uint64_t *time)
+{
+    sk_watched_input *input;
+    uint64_t from = UINT64_MAX;
+    if (!self->waits) return false;
+    for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
+        if (input->backlog_to) from = sk_min(from, input->backlog_from);
+    }
+    self->waits = from != UINT64_MAX;
+    if (!self->waits) return false;
+    uint64_t step = from + (self->step_ms - from % self->step_ms) % self->step_ms;
+    for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
+        input->is_replayed = input->backlog_to && input->backlog_from <= step;
+        if (input->is_replayed) input->backlog_from = step + 1;
+        if (input->is_replayed && input->backlog_to <= step) input->backlog_to = 0;
+    }
+    *time = sk_min(step, wall_ms);
+    return true;
+}
