@@ -262,12 +262,14 @@ def a_full_space_and_a_dead_receiver(_):
     with Machines(1) as site, broker(lambda payload: heard.append(payload) or 0, set()) as port, Link(port) as link, site.client(1, 60) as client:
         site.call(1, "SPACE", "ALTER", "default", "OPTION", "memory-max", "1mb")
         client.call("AUTH", *ADMIN.values())
+        client.call("XGROUP", "CREATE", "events", "local", "0", "MKSTREAM")
         wait_for("it is full", lambda: "OOM" in str(client.pipeline([("XADD", "events", "*", "value", "x" * 20_000)])), 60, 0)
         count = client.call("XLEN", "events")
         for words in ("plain", "nobody", "NX"), ("bridge:mine", "a value", "NX"), ("bridge:mine", "nobody"):
             check(isinstance(client.pipeline([("SET", *words)])[0], RespError), words)
         link.up = False
-        site.skein("connector", "add", "cloud", "uplink", "--stream", "events", "--trim", "--to", f"mqtt://127.0.0.1:{link.port}/up")
+        said = site.skein("connector", "add", "cloud", "uplink", "--stream", "events", "--trim", "--to", f"mqtt://127.0.0.1:{link.port}/up")
+        check("consumer groups have not read" in said, said)
         site.skein("connector", "add", "idle", "uplink", "--stream", "nothing", "--to", f"mqtt://127.0.0.1:{link.port}/up", "--node", 1)
         wait_for("a second turn", lambda: site.runner_log(1).count("cloud: it runs on this machine") > 1, 90, 0.2)
         for name in "cloud", "idle":

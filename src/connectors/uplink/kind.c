@@ -206,6 +206,15 @@ static void warn_if_empty(sk_server *admin, const char *name)
         (void)fputs("skein connector: so far --series selects no readings\n", stderr);
 }
 
+// Trimming cannot wait for them, since a group that nobody reads any more would fill the space.
+static void warn_of_groups(sk_server *admin, const char *stream)
+{
+    sk_server_send(admin, "XINFO GROUPS %s", sk_slice_text(stream));
+    if (sk_server_reply(admin)->count)
+        (void)fputs("skein connector: --trim also removes entries that the stream's consumer groups have not read\n",
+                    stderr);
+}
+
 static void make_uplink(sk_connector *connector, sk_server *admin, const char *name)
 {
     const char *stream = setting(connector, "--stream"), *keys = setting(connector, "--keys");
@@ -240,6 +249,7 @@ static void make_uplink(sk_connector *connector, sk_server *admin, const char *n
     } while (sk_server_retry(admin, &attempts));
     sk_buffer_deinit(&selector);
     if (!admin->code && !stream && strcmp(setting(connector, "--series"), "all") != 0) warn_if_empty(admin, name);
+    if (!admin->code && setting(connector, "--trim")) warn_of_groups(admin, stream);
     sk_connector_remember(connector, MADE_SETTING, "yes");
 }
 
