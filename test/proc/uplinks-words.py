@@ -1,7 +1,9 @@
 """Another Skein numbers a state's words for itself. What it refuses of one series does not falsify the words of others.
 
 Nor does it take a site's devices for its own ones of the same names, or let one site take the room of all."""
-from harness import check, expect, run, wait_for
+import subprocess
+
+from harness import SKEIN, check, expect, run, wait_for
 from nodes import Nodes, fields, skein
 
 
@@ -17,17 +19,20 @@ def arrives_as(site, office, name, *rights):
     return int(office.call(1, "TS.GET", f"{name}:door")[1])
 
 
-def words_wait_for_the_right(site, office):
-    def send():
-        skein("uplink", "run", "new", "--drain", "--site", "north", "--to", f"redis://{office.address(1)}", "--credentials", site.path("login"),
-              "-p", site.port(1))
-        return office.pipeline(1, [("EXISTS", "north/meter"), ("EXISTS", "north/door")])
+def a_named_site_waits_for_the_right(site, office):
+    """Without TS.INGEST nothing would mark its series as copies."""
     site.call(1, "UPLINK", "CREATE", "new", "SERIES")
-    expect(send(), [1, 0])
-    check("+ts.ingest" in skein("uplink", "rejected", "new", "-p", site.port(1)), "the reason is not told")
-    office.call(1, "ACL", "SETUSER", "numbers", "+ts.ingest")
-    site.call(1, "UPLINK", "RETRY", "new")
-    expect(send(), [1, 1])
+    command = [SKEIN, "uplink", "run", "new", "--drain", "--site", "north", "--to", f"redis://{office.address(1)}",
+               "--credentials", site.path("login"), "-p", str(site.port(1))]
+    with open(site.path("new.log"), "w") as log, subprocess.Popen(command, stdout=log, stderr=log) as sender:
+        try:
+            wait_for("the reason is told", lambda: "+ts.ingest" in site.log("new"), 60)
+            expect(office.call(1, "KEYS", "north/*"), [])
+            office.call(1, "ACL", "SETUSER", "numbers", "+ts.ingest")
+            expect(sender.wait(120), 0)
+        finally:
+            sender.kill()
+    expect(office.call(1, "EXISTS", "north/meter", "north/door"), 2)
 
 
 def namesakes_stay_apart(site, office):
@@ -86,7 +91,7 @@ def main():
         site.call(1, "TS.ADD", "meter", 3, 1, "TYPE", "counter")
         expect(arrives_as(site, office, "narrow", "(+ts.ingest ~narrow:door)"), 3)
         expect(arrives_as(site, office, "numbers"), 2)  # a login without TS.INGEST still gets the plain samples
-        words_wait_for_the_right(site, office)
+        a_named_site_waits_for_the_right(site, office)
         namesakes_stay_apart(site, office)
         a_branch_has_a_share(site, office)
 

@@ -383,6 +383,12 @@ static bool describe(sk_receiver *receiver, sk_uplink_record *records, size_t co
         tried = to->form;
         if (!describe_once(receiver, records, count, stages)) return false;
     }
+    if (to->is_forbidden && receiver->site && receiver->sends_place) {
+        to->is_forbidden = false;
+        to->form = SK_INGEST_COPY;
+        return fail(receiver, SK_DELIVERY_NOT_NOW,
+                    "the login needs +ts.ingest there, or these readings would count as that site's own");
+    }
     withhold_words(receiver, records, count);
     return true;
 }
