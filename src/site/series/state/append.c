@@ -107,6 +107,7 @@ static sk_slice describe_by_batch(sk_series_writes *writes, const sk_batch_head 
     if (!head->description.size && !(head->is_copy && writes->writer.series.description.size)) return (sk_slice){0};
     sk_description given = sk_description_of(head->description);
     sk_description_change change = sk_description_change_to(&given);
+    change.has[SK_FIELD_BEGAN] = change.texts[SK_FIELD_BEGAN].size; // an uplink tells it once
     sk_series_describe_as(writes, SK_AUTHOR_WRITER, &change);
     return given.words;
 }

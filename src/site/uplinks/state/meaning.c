@@ -1,10 +1,15 @@
 #include "site/uplinks/state/meaning.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/alloc.h"
 #include "redis/arguments.h"
 #include "resp/pairs.h"
 #include "site/series/format/origin.h"
 #include "site/series/format/description.h"
 #include "site/series/state/device_labels.h"
+#include "site/series/state/timeline.h"
 #include "site/uplinks/state/members.h"
 
 bool sk_uplink_wants_meaning(const sk_command_call *call)
@@ -15,14 +20,33 @@ bool sk_uplink_wants_meaning(const sk_command_call *call)
     return false;
 }
 
+// Buckets are not sent. A receiver that did not know of them would give too small a total without a note.
+// Returns the time of their first sample. INT64_MAX: there is none, or an earlier batch has told it.
+static int64_t buckets_began(const sk_series *series, uint64_t from)
+{
+    if (!series->resolutions.size || from > series->newest.time || (from && sk_series_count(series, 0, from - 1)))
+        return INT64_MAX;
+    sk_timeline *timeline = sk_alloc(sizeof *timeline);
+    sk_pieces pieces;
+    sk_timeline_open(timeline, NULL, (sk_slice){0}, series);
+    bool is_read = sk_timeline_read(timeline, 0, false, false, &pieces) == SK_PROMQL_READ;
+    int64_t began = !is_read ? 1 : pieces.count && !pieces.samples ? pieces.buckets[0].first.time : INT64_MAX;
+    sk_free(timeline);
+    return began;
+}
+
 // These return how many pairs they have replied.
-static size_t reply_description(sk_reply *reply, sk_slice stored)
+static size_t reply_description(sk_reply *reply, sk_slice stored, int64_t began)
 {
     sk_description description = sk_description_of(stored);
+    char time[24];
+    snprintf(time, sizeof time, "%" PRId64, began);
     size_t pairs = 0, count = 0;
-    for (enum sk_description_field field = 0; stored.size && field < SK_DESCRIPTION_FIELDS; field++) {
+    for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
         sk_slice text = sk_description_get(&description, field);
-        if (field == SK_FIELD_TYPE) text = sk_slice_text(sk_quantity_name(sk_description_type(&description)));
+        if (field == SK_FIELD_TYPE && (stored.size || began < INT64_MAX))
+            text = sk_slice_text(sk_quantity_name(sk_description_type(&description)));
+        if (field == SK_FIELD_BEGAN && began < sk_description_began(&description)) text = sk_slice_text(time);
         if (text.size) sk_pair_bytes(reply, sk_description_field_name(field), text);
         pairs += text.size > 0;
     }
@@ -50,10 +74,10 @@ static size_t reply_device(sk_reply *reply, const sk_keyspace *keyspace, sk_slic
     return pairs;
 }
 
-void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, const sk_series *series)
+void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, const sk_series *series, uint64_t from)
 {
     sk_reply *reply = &call->reply;
-    size_t begin = reply->out->size, pairs = reply_description(reply, series->description);
+    size_t begin = reply->out->size, pairs = reply_description(reply, series->description, buckets_began(series, from));
     // The right to all keys of another space is no right to know the devices.
     sk_machine *home = uplink->maker ? NULL : call->context->site;
     if (sk_uplink_may_know_devices(uplink))
