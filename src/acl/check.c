@@ -147,7 +147,8 @@ bool sk_selector_allows_below(const sk_selector *selector, int needs, sk_slice p
     return false;
 }
 
-static bool allows_key(const sk_selector *selector, int needs, sk_slice prefix, sk_slice key)
+static bool allows_key_by(const sk_selector *selector, int needs, sk_slice prefix, sk_slice key,
+                          sk_pattern_filter *counts)
 {
     if (sk_selector_allows_below(selector, needs, prefix, key)) return true;
     sk_buffer whole = {0};
@@ -158,9 +159,14 @@ static bool allows_key(const sk_selector *selector, int needs, sk_slice prefix, 
     }
     bool found = false;
     for (sk_slice list = sk_buffer_slice(&selector->keys), pattern; !found && next_pattern(&list, needs, &pattern);)
-        found = sk_glob_match(pattern, key, false);
+        found = (!counts || counts(pattern)) && sk_glob_match(pattern, key, false);
     sk_buffer_deinit(&whole);
     return found;
+}
+
+static bool allows_key(const sk_selector *selector, int needs, sk_slice prefix, sk_slice key)
+{
+    return allows_key_by(selector, needs, prefix, key, NULL);
 }
 
 // Without ACCESS or a change, as for EXISTS, either right will do.
@@ -305,13 +311,15 @@ sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_
     return closest;
 }
 
-bool sk_acl_allows_found(const sk_user *user, const sk_key_scope *scope, const sk_command *command, sk_slice key)
+bool sk_acl_allows_found(const sk_user *user, const sk_key_scope *scope, const sk_command *command, sk_slice key,
+                         sk_pattern_filter *counts)
 {
     if (user && user->unrestricted) return true;
     for (size_t i = 0; user && i < user->selector_count; i++) {
         sk_selector *selector = &user->selectors[i];
         if (allows_command(selector, &(sk_request){.command = command}) &&
-            allows_space(selector, scope, scope->number) && allows_key(selector, SK_NEED_READ, scope->prefix, key))
+            allows_space(selector, scope, scope->number) &&
+            allows_key_by(selector, SK_NEED_READ, scope->prefix, key, counts))
             return true;
     }
     return false;

@@ -41,8 +41,11 @@ typedef struct sk_denial {
 
 // `user` may be NULL: nobody has logged in. The request has its row, that of the subcommand if there is one.
 sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_request *request);
-// May the command, which finds keys by a filter, read this one? `key` is without the scope's prefix.
-bool sk_acl_allows_found(const sk_user *user, const sk_key_scope *scope, const sk_command *command, sk_slice key);
+// May the command, which finds keys by a filter, read this one? `key` is without the scope's prefix. Unless
+// `counts` is NULL, a pattern must pass it, or be a plain text with one star behind it.
+typedef bool sk_pattern_filter(sk_slice pattern);
+bool sk_acl_allows_found(const sk_user *user, const sk_key_scope *scope, const sk_command *command, sk_slice key,
+                         sk_pattern_filter *counts);
 bool sk_acl_reads_all_keys(const sk_user *user, const sk_key_scope *scope);           // by some command or other
 bool sk_acl_writes_key(const sk_user *user, const sk_key_scope *scope, sk_slice key); // likewise; without the prefix
 bool sk_acl_allows_channel(const sk_user *user, sk_slice name, bool is_pattern);

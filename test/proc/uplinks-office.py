@@ -17,6 +17,11 @@ def values(site: Nodes, query: str) -> list[str]:
     return [line.split()[-1] for line in skein("series", "query", query, "-p", site.port(1)).splitlines() if line.startswith("{")]
 
 
+def described(site: Nodes, key: str, field: str) -> bytes | None:
+    flat = site.call(1, "TS.INFO", key, "DESCRIPTION")
+    return dict(zip(flat[::2], flat[1::2])).get(field) or None
+
+
 def corrections_cross(shop: Nodes, office: Nodes) -> None:
     for key, value, given in ("cellar", 10, ("SCALE", 1.8, "OFFSET", 32)), ("probe", -127, ("VALID", "-55,84")):
         shop.call(1, "TS.ADD", key, "*", value, "LABELS", "__name__", "t", "site", "barn", "at", key)
@@ -96,6 +101,44 @@ def an_echo_ends(shop: Nodes, office: Nodes) -> None:
     check("give both connectors --site" in str(office.call(1, "UPLINK", "REJECTED", "echo")), "nobody is told")
 
 
+def changes_spare_copies(shop: Nodes, office: Nodes) -> None:
+    own, copy = "gas{device=flat3,topic=a}", "hill/gas{device=flat3,topic=a}"
+
+    def say(*words: str) -> str:
+        return skein("series", *words, "-p", office.port(1))
+
+    def scales() -> list[bytes | None]:
+        return [described(office, key, "scale") for key in (own, copy)]
+    say("set", "*device=flat3*", "--scale", "10")
+    for site, value in (shop, 7777), (office, 1):
+        site.call(1, "TS.ADD", own, "*", value, "LABELS", "__name__", "gas", "device", "flat3", "topic", "a")
+    send(shop, "hill", office)
+    expect(scales(), [b"10", None])
+    for word, scale in ("*device=flat3*", b"20"), ('gas{device="flat3"}', b"40"):
+        say("set", word, "--scale", scale.decode())
+        expect(scales(), [scale, None])
+        check(copy not in say("remove", word, "--dry-run"), f"{word} would remove the copy")
+    for word in "hill/gas*", "*/gas*", 'gas{site="hill"}', copy:
+        check(copy in say("remove", word, "--dry-run"), f"{word} does not reach the copy")
+    for words, count in ((("*device=flat3*",), 1), (("*", "FILTER", "device=flat3"), 1), (("*", "MATCH", "gas"), 1),
+                         (("*", "MATCH", 'gas{site=~".*"}'), 2), (("hill/gas*",), 1)):
+        expect(fields(office.call(1, "TS.DOWNSAMPLE", "TEST", *words, "RAW", "1d"))["found"], count)
+    for pattern, sees in ("*device=flat3*", False), ("hill/*device=flat3*", True):
+        office.call(1, "ACL", "SETUSER", "tenant", "reset", "on", ">secret", "+ts.query", "+@connection", f"~{pattern}")
+        expect("7777" in say("query", "gas", "--user", "tenant", "--pass", "secret"), sees)
+
+
+def a_total_tells_of_what_stayed_behind(shop: Nodes, office: Nodes) -> None:
+    shop.call(1, "TS.CREATE", "water", "TYPE", "counter", "LABELS", "__name__", "water")
+    shop.call(1, "TS.MADD", *(word for hour in range(241) for word in ("water", NOW - (240 - hour) * HOUR, hour)))
+    shop.call(1, "TS.DOWNSAMPLE", "SET", "water", "RAW", "2d", "KEEP", "avg", "1h", "1y")
+    wait_for("the old samples have gone", lambda: len(shop.call(1, "TS.RANGE", "water", "-", "+")) < 100, 60)
+    send(shop, "south", office)
+    shop.call(1, "TS.ADD", "water", NOW + 1, 240)
+    send(shop, "south", office)
+    expect(described(office, "south/water", "began"), b"%d" % (NOW - 240 * HOUR))
+
+
 def main() -> None:
     with Nodes(1) as shop, Nodes(1) as office:
         for site in shop, office:
@@ -106,6 +149,8 @@ def main() -> None:
         absences_cross(office)
         a_restore_names_the_branches(office)
         an_echo_ends(shop, office)
+        changes_spare_copies(shop, office)
+        a_total_tells_of_what_stayed_behind(shop, office)
 
 
 run(main)

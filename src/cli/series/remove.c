@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "cli/series/copies.h"
 #include "cli/series/list.h"
 #include "kit/consent.h"
 #include "kit/output.h"
@@ -26,6 +27,9 @@ static bool find(sk_server *server, const sk_series_spaces *spaces, const char *
         sk_series_find_keys(server, spaces, word, keys);
     else if (sk_is_selector(word) || lacks_only_name(word, keys->arena)) sk_select_series(server, word, keys);
     else return false;
+    sk_word_list copies = {.arena = keys->arena};
+    sk_series_find_copies(server, &copies);
+    sk_series_tell_spared(sk_series_spare_copies(word, &copies, keys));
     return true;
 }
 

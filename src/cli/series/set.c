@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "cli/series/copies.h"
 #include "cli/series/descriptions.h"
 #include "cli/series/list.h"
 #include "kit/output.h"
@@ -54,6 +55,8 @@ typedef struct setting {
     bool has_patterns;  // that space is ordered
     sk_description_change change;
     sk_resp_value patterns; // of that space
+    sk_word_list copies;    // of other sites
+    size_t spared;          // those that match, but are not meant
     struct {
         size_t count;
         const char *key;           // the first
@@ -107,7 +110,7 @@ static void store_pattern(setting *job)
 
 static sk_pattern_choice choose(const setting *job, const char *key)
 {
-    sk_pattern_choice choice = {0};
+    sk_pattern_choice choice = {.is_for_copy = sk_series_is_among(&job->copies, key)};
     for (size_t i = 0; i < job->patterns.count; i++) {
         const sk_resp_value *row = &job->patterns.items[i];
         sk_description given = fields_of(row);
@@ -225,6 +228,7 @@ static size_t find_present(setting *job, sk_word_list *own)
 {
     sk_word_list found = {.arena = &job->arena};
     if (!job->server->code) sk_series_find_keys(job->server, &job->spaces, job->pattern, &found);
+    job->spared = sk_series_spare_copies(job->pattern, &job->copies, &found);
     for (size_t i = 0; i < found.count; i++) {
         if (sk_series_prefix_of(&job->spaces, found.list[i]) == job->prefix) sk_words_add(own, found.list[i]);
     }
@@ -242,6 +246,7 @@ static void set_present(setting *job, const sk_arguments *arguments)
                             (json_int_t)elsewhere);
     else printf("changed %zu series%s\n", altered, is_kept ? "; new ones that match will follow" : "");
     print_kept(job);
+    sk_series_tell_spared(job->spared);
     if (elsewhere)
         fprintf(
             stderr,
@@ -311,6 +316,8 @@ static void set(setting *job, const sk_arguments *arguments, int64_t from)
     if (!job->server->code && sk_description_change_is_empty(&job->change))
         sk_server_fail(job->server, SK_EXIT_FAILED,
                        sk_slice_text("there is no such pattern: skein series set lists them"));
+    job->copies.arena = &job->arena;
+    sk_series_find_copies(job->server, &job->copies);
     if (sk_cli_value(arguments, "--from")) date_calibrations(job, from);
     store_pattern(job);
     if (!job->server->code) set_present(job, arguments);

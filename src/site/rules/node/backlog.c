@@ -39,19 +39,21 @@ void sk_backlog_hear(sk_rule_backlog *self, const sk_condition *condition, sk_wa
     self->waits = true;
 }
 
-bool sk_backlog_take(sk_rule_backlog *self, const sk_rule_inputs *inputs, uint64_t wall_ms, uint64_t *time)
+bool sk_backlog_take(sk_rule_backlog *self, const sk_rule_inputs *inputs, uint64_t group, uint64_t wall_ms,
+                     uint64_t *time)
 {
     sk_watched_input *input;
     uint64_t from = UINT64_MAX;
     if (!self->waits) return false;
+    self->waits = false;
     for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
-        if (input->backlog_to) from = sk_min(from, input->backlog_from);
+        self->waits |= input->backlog_to != 0;
+        if (input->backlog_to && input->group == group) from = sk_min(from, input->backlog_from);
     }
-    self->waits = from != UINT64_MAX;
-    if (!self->waits) return false;
+    if (from == UINT64_MAX) return false;
     uint64_t step = from + (self->step_ms - from % self->step_ms) % self->step_ms;
     for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
-        input->is_replayed = input->backlog_to && input->backlog_from <= step;
+        input->is_replayed = input->group == group && input->backlog_to && input->backlog_from <= step;
         if (input->is_replayed) input->backlog_from = step + 1;
         if (input->is_replayed && input->backlog_to <= step) input->backlog_to = 0;
     }

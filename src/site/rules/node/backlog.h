@@ -19,7 +19,8 @@ typedef struct sk_rule_backlog {
 sk_rule_backlog sk_rule_backlog_of(const sk_condition *condition, uint64_t every_ms);
 void sk_backlog_hear(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                      const sk_series_news *news, uint64_t wall_ms);
-// Takes the earliest step, and sets `is_replayed` in the inputs that it is for. False: there is none.
-bool sk_backlog_take(sk_rule_backlog *backlog, const sk_rule_inputs *inputs, uint64_t wall_ms, uint64_t *time);
+// Takes the group's earliest step, and sets `is_replayed` in the inputs that it is for. False: there is none.
+bool sk_backlog_take(sk_rule_backlog *backlog, const sk_rule_inputs *inputs, uint64_t group, uint64_t wall_ms,
+                     uint64_t *time);
 
 #endif

@@ -37,7 +37,7 @@ bool sk_rule_user_may_read(const sk_space *space, uint32_t user, uint32_t of_spa
     if (user == SK_USER_NODE) return true;
     sk_key_scope scope = sk_users_scope(space->all->users, of_space);
     return user_of(space, user) &&
-           sk_acl_allows_found(user_of(space, user), &scope, sk_command_find(sk_slice_text("ts.range")), series);
+           sk_acl_allows_found(user_of(space, user), &scope, sk_command_find(sk_slice_text("ts.range")), series, NULL);
 }
 
 static bool may_see(const sk_hearing *hearing, sk_slice device)

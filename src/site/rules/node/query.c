@@ -12,6 +12,7 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/when.h"
+#include "site/series/format/site_scope.h"
 #include "site/series/state/stamps.h"
 
 enum {
@@ -45,7 +46,7 @@ struct sk_rule_query {
     sk_input_survey *survey;
     uint64_t group, taken; // the one that it has come to, and how many of its moments
     bool is_cut, is_behind;
-    sk_buffer name;
+    sk_buffer name, labels;
 
     // Of the evaluation under way.
     sk_promql_query *promql;
@@ -106,6 +107,7 @@ void sk_rule_query_close(sk_rule_query *self)
     sk_ordered_clear(&self->troubled);
     sk_condition_deinit(&self->condition);
     sk_buffer_deinit(&self->name);
+    sk_buffer_deinit(&self->labels);
     sk_free(self);
 }
 
@@ -320,8 +322,19 @@ static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *r
     return self->promql != NULL;
 }
 
+// The query may have dropped the label that tells the group's site. The result is valid until the next call.
+static sk_slice with_site(sk_rule_query *self, sk_slice set)
+{
+    if (!self->values.site.size) return set;
+    sk_buffer_set(&self->labels, set);
+    sk_label_set_put(&self->labels, SK_ORIGIN_LABEL, self->values.site);
+    return sk_buffer_slice(&self->labels);
+}
+
 static void take_result(sk_rule_query *self, const sk_rule *rule, sk_slice set, double value)
 {
+    if (self->values.is_abandoned) return;
+    set = with_site(self, set);
     sk_ordered_key key = SK_ORDERED_KEY(sk_hash64(0, set.data, set.size), 0, 0);
     bool is_beyond = !rule->clears_query || sk_when_holds(&self->limits, value);
     if (self->values.trial) sk_result_diff_add_tried(&self->comparison, set);
@@ -335,7 +348,7 @@ static void take_result(sk_rule_query *self, const sk_rule *rule, sk_slice set, 
 static void report_clashes(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
     for (sk_slice rest = sk_buffer_slice(&self->comparison.clashes), group; sk_clashes_next(&rest, &group);) {
-        sk_finding_name_of(group, &self->name);
+        sk_finding_name_of(with_site(self, group), &self->name);
         sk_slice name = sk_buffer_slice(&self->name);
         sk_look_complain(look, rule, name, "finds duplicate series, of which all but one must be retired, for ", name);
         if (!sk_rule_tells_unknown(rule) && !why->size)
@@ -425,9 +438,9 @@ static sk_moment take_moment(sk_rule_query *self, sk_look *look, const sk_rule *
 static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
     self->values.replays = look->space->env->now < self->began + replay_max &&
-                           sk_backlog_take(&self->replay, self->inputs, look->wall_ms, &self->time);
+                           sk_backlog_take(&self->replay, self->inputs, self->group, look->wall_ms, &self->time);
     if (self->values.replays) {
-        sk_moment step = {.time = self->time, .is_late = true};
+        sk_moment step = {self->group, .time = self->time, .is_late = true};
         self->comparison = (sk_result_diff){&self->results, &self->values, look, step, .is_past = true};
         self->looks_before = false;
         return open_evaluation(self, look, rule, self->time, why);
@@ -445,6 +458,17 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
 
 // ---- A look ----
 
+// Of a query that is not momentary. It has one group for each site.
+static void wake_groups(sk_rule_query *self)
+{
+    sk_moments_add_present(&self->moments, 0);
+    for (sk_ordered_key at = SK_ORDERED_KEY(1, 0, 0);
+         at.first &&
+         sk_ordered_from(&self->inputs->by_group, &at, &(sk_watched_input *){0}, sizeof(sk_watched_input *));
+         at = SK_ORDERED_KEY(at.first + 1, 0, 0))
+        sk_moments_add_present(&self->moments, at.first);
+}
+
 static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
     SK_ASSERT(look->is_survey || self->knows_results);
@@ -460,7 +484,7 @@ static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, 
     else self->survey = sk_input_survey_open(look, &self->condition, why);
     if (!self->survey) return false;
     if (!look->is_survey) sk_input_survey_end(self->survey, rule);
-    if (!self->condition.is_momentary) sk_moments_add_present(&self->moments, 0);
+    if (!self->condition.is_momentary) wake_groups(self);
     return true;
 }
 

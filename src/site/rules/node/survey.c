@@ -7,6 +7,7 @@
 #include "site/rules/state/retired.h"
 #include "site/series/format/origin.h"
 #include "site/series/format/selector.h"
+#include "site/series/format/site_scope.h"
 #include "site/series/node/device_rights.h"
 #include "site/series/node/promql.h"
 #include "site/series/state/slices.h"
@@ -30,7 +31,7 @@ struct sk_input_survey {
     sk_series_source *source;
     surveyed_space *held; // the source's spaces
     size_t held_count;
-    enum { COPIES_UNDECIDED, COPIES_ALL, COPIES_OF_OWN_SPACE, COPIES_NONE } copies; // of other sites that it takes
+    bool knows_rule, skips_copies;
 
     size_t at; // the selector
     bool is_searching;
@@ -53,28 +54,22 @@ static bool is_retired(const sk_input_survey *self, const surveyed_space *space,
            sk_series_get(&space->store, key, &series) && sk_series_retired_since(keyspace, key, &series);
 }
 
-// Another site's readings must not work the rule's device, so it takes them only where their results stay apart.
-static void choose_copies(sk_input_survey *self, const sk_rule *rule)
+// A rule that only switches has no use for the readings of sites that it keeps apart.
+static void know_rule(sk_input_survey *self, const sk_rule *rule)
 {
-    bool stay_apart = !rule->extras.only_switches;
-    for (size_t i = 0; i < self->condition->count; i++)
-        stay_apart &= sk_label_choice_has(&self->condition->selectors[i].shared, sk_slice_text("site"));
-    self->copies = !sk_rule_works_for_own_site(rule) ? COPIES_ALL : stay_apart ? COPIES_OF_OWN_SPACE : COPIES_NONE;
+    if (self->knows_rule) return;
+    self->knows_rule = true;
+    if (!sk_rule_keeps_sites_apart(rule)) return;
+    sk_promql_source *source = sk_input_survey_history(self);
+    source->name(source, SK_ORIGIN_LABEL);
+    self->skips_copies = rule->extras.only_switches;
 }
 
-static bool is_unwanted_copy(const sk_input_survey *self, const surveyed_space *space, sk_slice key)
-{
-    sk_series series;
-    if (self->copies == COPIES_ALL || (self->copies == COPIES_OF_OWN_SPACE && space->id == self->space->id))
-        return false;
-    return sk_series_get(&space->store, key, &series) && sk_labels_are_of_copy(series.labels);
-}
-
-static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key)
+static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key, sk_slice labels)
 {
     const sk_input_survey *self = SK_CONTAINER(rights, sk_input_survey, rights);
     return sk_rule_user_may_read(self->space, self->user, self->held[store].id, key) &&
-           !is_unwanted_copy(self, &self->held[store], key) &&
+           !(self->skips_copies && sk_labels_are_of_copy(labels)) &&
            (self->at < self->condition->count || !is_retired(self, &self->held[store], key));
 }
 
@@ -247,7 +242,7 @@ static bool selects(const sk_expr *selector, const sk_promql_found *found)
 }
 
 // False: it has gone. An empty or retired series is an input too, so that its next reading wakes the rule.
-static bool take_series(sk_input_survey *self, const sk_promql_found *found, sk_surveyed *out)
+static bool take_series(sk_input_survey *self, const sk_rule *rule, const sk_promql_found *found, sk_surveyed *out)
 {
     const surveyed_space *space = &self->held[found->stored.store];
     const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(self->space->all, space->id)->machine);
@@ -256,8 +251,11 @@ static bool take_series(sk_input_survey *self, const sk_promql_found *found, sk_
     if (!sk_series_get(space->id == self->space->id ? &self->look->store : &space->store, key, &out->series))
         return false;
     bool is_empty = !found->newest && !out->series.filled;
-    if (!is_empty || (keyspace && sk_series_unread_since(keyspace, key, &out->series))) count_series(self, set);
-    self->tallies[self->at].has_live_series |= !keyspace || !sk_series_retired_since(keyspace, key, &out->series);
+    // A namesake at another site does not make up for the sensor that a device lacks.
+    if (!rule->texts[SK_RULE_DEVICE].size || !sk_label_set_get(set, SK_ORIGIN_LABEL).size) {
+        if (!is_empty || (keyspace && sk_series_unread_since(keyspace, key, &out->series))) count_series(self, set);
+        self->tallies[self->at].has_live_series |= !keyspace || !sk_series_retired_since(keyspace, key, &out->series);
+    }
     const uint64_t place[] = {space->id, self->at, found->stored.word, found->stored.for_sensors,
                               sk_hash64(0, key.data, key.size)};
     out->input = (sk_watched_input){.identity = sk_hash64(sk_hash64(0, place, sizeof place), set.data, set.size),
@@ -273,7 +271,7 @@ static bool take_series(sk_input_survey *self, const sk_promql_found *found, sk_
 
 void sk_input_survey_end(sk_input_survey *self, const sk_rule *rule)
 {
-    choose_copies(self, rule);
+    know_rule(self, rule);
     self->at = self->condition->count;
     sk_series_source_show_empty(self->source, false);
     if (rule->has_range) sk_series_source_limit(self->source, rule->valid_low, rule->valid_high);
@@ -283,7 +281,7 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
 {
     sk_promql_source *source = sk_input_survey_history(self);
     sk_promql_found found = {0};
-    if (self->copies == COPIES_UNDECIDED) choose_copies(self, rule);
+    know_rule(self, rule);
     if (self->at == self->condition->count) {
         sk_input_survey_end(self, rule);
         complain_if_unmatched(self, rule);
@@ -297,6 +295,6 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
         self->is_searching = source->next(source, &found, &self->look->work);
     }
     if (!self->is_searching) self->at++;
-    else if (selects(selector->expr, &found) && take_series(self, &found, out)) return SK_SURVEY_FINDS;
+    else if (selects(selector->expr, &found) && take_series(self, rule, &found, out)) return SK_SURVEY_FINDS;
     return SK_SURVEY_PASSES;
 }

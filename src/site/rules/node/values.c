@@ -2,6 +2,7 @@
 
 #include "base/numbers.h"
 #include "promql/number.h"
+#include "site/series/format/site_scope.h"
 #include "site/series/state/promql_labels.h"
 
 enum { VALUE_WORK = 8 };
@@ -42,6 +43,8 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
     const sk_condition_selector *selector = &self->condition->selectors[self->selector];
     if (!selector->reads_present) {
         bool is_found = self->history->next(self->history, out, work);
+        if (is_found && !sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site))
+            out->labels = (sk_slice){0};
         // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
         out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
         return is_found;
@@ -198,6 +201,8 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
                                     .for_sensors = history && history->for_sensors};
     self->history = history;
     self->trials = 0;
+    self->site = (sk_slice){0};
+    self->is_abandoned = moment.group != 0;
     sk_buffer_clear(&self->known);
     sk_ordered_clear(&self->doubts);
     sk_tree_cursor cursor;
@@ -205,6 +210,8 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     for (const sk_watched_input *input;
          sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *)) && input->group == moment.group;) {
         size_t size = self->known.size;
+        self->site = sk_label_set_get(input->labels, SK_ORIGIN_LABEL);
+        self->is_abandoned = false;
         take_value(self, look, rule, input, moment.time);
         if (self->gaps.switches) try_value(self, look, input, size);
     }

@@ -30,6 +30,8 @@ typedef struct sk_rule_values {
     sk_buffer known;   // the group's values, by selector
     sk_ordered doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
     sk_promql_source *history;
+    sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series
+    bool is_abandoned; // the group has lost all its inputs, so that its site is not known
 
     size_t selector, at;            // of the search under way
     const sk_promql_sample *opened; // NULL: the open series is one of `history`

@@ -3,10 +3,12 @@
 #include "base/words.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/condition.h"
+#include "site/rules/state/other_sites.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/format/origin.h"
 #include "site/series/format/shown.h"
+#include "site/series/format/site_scope.h"
 #include "site/series/state/selection.h"
 
 enum { GATEWAYS_MAX = 4 };
@@ -16,9 +18,10 @@ typedef struct concern_walk {
     const sk_rule *rule;
     sk_concern_visitor *visit;
     void *context;
-    sk_slice gateway; // not empty: only it, and what is behind it
-    sk_buffer labels; // a set, with which a query's inputs must agree
-    bool is_result;   // it is that of a result, and not of an input
+    sk_slice gateway;    // not empty: only it, and what is behind it
+    sk_buffer labels;    // a set, with which a query's inputs must agree
+    bool is_result;      // it is that of a result, and not of an input
+    bool is_of_own_site; // it is not that of a copy, in a rule that keeps sites apart
     bool takes_retired;
 } concern_walk;
 
@@ -127,6 +130,7 @@ static sk_expr narrowed(const concern_walk *walk, const sk_condition_selector *s
         matchers[expr.matcher_count] = (sk_label_matcher){.name = name, .value = value};
         guides[expr.guide_count++] = (sk_promql_guide){name, &matchers[expr.matcher_count++].value, 1};
     }
+    if (walk->is_of_own_site) matchers[expr.matcher_count++] = (sk_label_matcher){.name = SK_ORIGIN_LABEL};
     expr.matchers = matchers;
     expr.guides = guides;
     return expr;
@@ -202,6 +206,7 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
     if (walk.gateway.size || sk_slice_equal(subject, SK_SUBJECT_SPACE)) return visit_all(&walk);
     if (rule->watches != SK_RULE_QUERY || sk_slice_equal(subject, SK_SUBJECT_RULE)) return true;
     walk.is_result = cause == SK_ALARM_VALUE;
+    walk.is_of_own_site = !sk_name_has_origin(subject) && sk_rule_keeps_sites_apart(rule);
     bool is_whole = read_labels(&walk, subject) && visit_inputs(&walk);
     sk_buffer_deinit(&walk.labels);
     return is_whole;

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "site/series/format/site_scope.h"
 
 static const sk_label_choice no_labels = {.keeps = true};
 
@@ -14,6 +15,7 @@ static bool is_metadata(sk_slice name)
 
 bool sk_label_choice_has(const sk_label_choice *choice, sk_slice name)
 {
+    if (sk_slice_equal(name, SK_ORIGIN_LABEL)) return true;
     return sk_label_names_have(choice->list, name) == choice->keeps && !is_metadata(name);
 }
 

@@ -9,7 +9,8 @@
 
 #include "promql/syntax.h"
 
-// The labels in a list (`keeps`), or all others. A metric's name and metadata are never among them. Zeroed: all labels.
+// The labels in a list (`keeps`), or all others. A metric's name and metadata are never among them, and the
+// site of a copy always is (other_sites.h). Zeroed: all labels.
 typedef struct sk_label_choice {
     sk_label_names list;
     bool keeps;

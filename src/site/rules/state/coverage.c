@@ -5,7 +5,9 @@
 #include "base/glob.h"
 #include "base/hash.h"
 #include "base/level.h"
+#include "site/rules/state/other_sites.h"
 #include "site/series/format/origin.h"
+#include "site/series/format/site_scope.h"
 #include "site/series/state/selection.h"
 
 // ---- Patterns ----
@@ -36,9 +38,14 @@ static bool matches_name(sk_slice pattern, sk_slice name)
     return sk_slice_equal(pattern, name) || sk_glob_match(pattern, name, false);
 }
 
-static bool matches_alarm(sk_slice pattern, const sk_alarm *alarm, unsigned level)
+static bool matches_alarm(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice pattern, const sk_alarm *alarm,
+                          unsigned level)
 {
     sk_slice name = sk_buffer_slice(&alarm->subject);
+    bool names_site =
+        rule->watches == SK_RULE_QUERY ? sk_pattern_names_site(pattern) : sk_key_pattern_names_site(pattern);
+    if (level >= SK_LEVEL_6 && !names_site && sk_rule_subject_is_copy(keyspace, rule, name))
+        return sk_slice_equal(pattern, name);
     if (level < SK_LEVEL_6 || alarm->cause == SK_ALARM_VALUE || has_braces(name)) return matches_name(pattern, name);
     return sk_slice_equal(pattern, name) || sk_slice_equal(pattern, sk_slice_text("*"));
 }
@@ -46,8 +53,11 @@ static bool matches_alarm(sk_slice pattern, const sk_alarm *alarm, unsigned leve
 static bool matches_sensor(const sk_keyspace *keyspace, const parsed_pattern *pattern, sk_slice key, sk_slice labels)
 {
     sk_slice device = sk_labels_own_device(labels);
-    if (sk_slice_equal(pattern->text, device) || matches_name(pattern->text, key.size ? key : device)) return true;
-    if (!pattern->selector) return false;
+    bool is_own = !sk_labels_are_of_copy(labels);
+    if (sk_slice_equal(pattern->text, device)) return true;
+    if ((is_own || sk_key_pattern_names_site(pattern->text)) && matches_name(pattern->text, key.size ? key : device))
+        return true;
+    if (!pattern->selector || !(is_own || sk_selector_names_site(pattern->selector))) return false;
     sk_selector_scope scope = {.devices = sk_device_labels_of_registered(keyspace)};
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series series;
@@ -144,7 +154,8 @@ sk_coverage sk_coverage_of(const sk_keyspace *keyspace, const sk_rule *rule, con
     look_up_shelves(&search, search.subject, &best);
     for (size_t i = 0; i < search.count; i++) {
         const holding_silence *one = holding_at(&search, i);
-        if (is_better(&one->coverage, &best) && matches_alarm(one->pattern.text, alarm, level)) best = one->coverage;
+        if (is_better(&one->coverage, &best) && matches_alarm(keyspace, rule, one->pattern.text, alarm, level))
+            best = one->coverage;
     }
     if (level >= SK_LEVEL_6 && (search.count || has_named) &&
         sk_alarm_visit_concerned(keyspace, rule, alarm->cause, search.subject, cover_sensor, &search) &&
@@ -218,7 +229,8 @@ uint64_t sk_coverage_count_named(const sk_keyspace *keyspace, const sk_rule *rul
     for (enum sk_alarm_state state = 0; rule->severity && state < SK_ALARM_CLOSED; state++) {
         for (uint64_t i = sk_alarm_count(keyspace, rule, state); i--;) {
             sk_alarm alarm;
-            count += sk_alarm_at(keyspace, rule->id, state, i, &alarm) && matches_alarm(pattern, &alarm, SK_LEVEL_6);
+            count += sk_alarm_at(keyspace, rule->id, state, i, &alarm) &&
+                     matches_alarm(keyspace, rule, pattern, &alarm, SK_LEVEL_6);
             sk_alarm_deinit(&alarm);
         }
     }

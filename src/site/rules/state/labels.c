@@ -86,7 +86,7 @@ void sk_rule_claim(sk_rule_editor *editor, const sk_rule *rule, sk_slice labels,
 {
     for (size_t i = 0; rule->keeps_claims && i < SK_RULE_CLAIMS; i++) {
         uint64_t hash = hash_of(rule->texts[i == SK_CLAIM_TOPIC ? SK_RULE_TOPIC : SK_RULE_DEVICE], labels, i);
-        if (i == SK_CLAIM_DEVICE && sk_labels_are_of_copy(labels) && sk_rule_works_for_own_site(rule)) hash = 0;
+        if (i == SK_CLAIM_DEVICE && sk_labels_are_of_copy(labels) && sk_rule_keeps_sites_apart(rule)) hash = 0;
         if (hash == track->claims[i].hash) continue;
         uint64_t number = !hash ? 0 : is_new ? sk_rule_next_serial(editor, BEFORE_THE_RULE + 1) : BEFORE_THE_RULE;
         track->claims[i] = (sk_rule_claimed){hash, number};

@@ -1,15 +1,19 @@
-// What a rule that works a device makes of another site's readings (site/series/format/origin.h).
+// What a rule makes of other sites' readings (site/series/format/site_scope.h).
 //
-// It makes their events and alarms. But sites give their sensors equal names, so those readings work the device only if
-// the condition names the label `site`, and never if they would choose it by {device}. This decides outcomes.
+// Unless its condition names the label `site`, a rule *keeps sites apart*. It then judges each site by itself. All sites
+// make its events and alarms, but only this one works its device or calls its function. A rule that chooses its device by
+// {device} always keeps them apart. This decides outcomes.
+//
+// The inputs of such a query have SK_ORIGIN_LABEL, which splits each of its groups (condition.h) and goes into its results.
 #ifndef SK_SITE_RULES_STATE_OTHER_SITES_H
 #define SK_SITE_RULES_STATE_OTHER_SITES_H
 
 #include "site/rules/state/definition.h"
 
-// Whether the rule works a device, and only for this site's own series.
-bool sk_rule_works_for_own_site(const sk_rule *rule);
-// Whether a series' key, or the name of a query's result, must leave the rule's device alone for that reason.
+bool sk_rule_keeps_sites_apart(const sk_rule *rule);
+// These take a series' key, or the name of a query's input or result.
+bool sk_rule_subject_is_copy(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
+// Whether it must leave the rule's device and function alone.
 bool sk_rule_subject_is_foreign(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
 
 #endif

@@ -125,7 +125,7 @@ static void take_effect(sk_rule_step *step, const sk_rule_event *event, const sk
 {
     const sk_slice *texts = step->rule->texts;
     const sk_slice arguments[] = {fields[KIND], fields[TIME], fields[VALUE], fields[RULE]};
-    bool calls = texts[SK_RULE_CALL].size;
+    bool calls = texts[SK_RULE_CALL].size && !is_foreign(step, event->key);
     if (calls && !sk_rule_input_call(step, fields[SERIES], sizeof arguments / sizeof *arguments, arguments))
         sk_rule_input_failed(step, FIELDS, fields);
     if (step->trial) {

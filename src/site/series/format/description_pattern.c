@@ -1,6 +1,7 @@
 #include "site/series/format/description_pattern.h"
 
 #include "base/glob.h"
+#include "site/series/format/site_scope.h"
 
 enum { GLOB_STEPS_MAX = 16 * 1024 }; // it decides outcomes
 
@@ -13,6 +14,7 @@ static size_t rank_of(sk_slice pattern)
 
 void sk_pattern_choice_offer(sk_pattern_choice *choice, sk_slice key, sk_slice pattern, const sk_description *given)
 {
+    if (choice->is_for_copy && !sk_key_pattern_names_site(pattern)) return;
     uint64_t steps = 0;
     bool matches = sk_glob_match_within(pattern, key, GLOB_STEPS_MAX, &steps) == SK_GLOB_MATCHES;
     size_t rank = matches ? rank_of(pattern) : 0;

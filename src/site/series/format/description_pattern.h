@@ -9,6 +9,7 @@ enum { SK_DESCRIPTION_PATTERNS_MAX = 256, SK_DESCRIPTION_PATTERN_SIZE_MAX = 1024
 
 // Zeroed, it has seen no pattern. It borrows the texts that it has chosen.
 typedef struct sk_pattern_choice {
+    bool is_for_copy; // the caller may set it: the series is another site's (site_scope.h)
     sk_description_change fields;
     size_t ranks[SK_DESCRIPTION_FIELDS];
     uint64_t steps; // of matching, so far

@@ -14,6 +14,8 @@
 #include "node/router/router.h"
 #include "redis/commit/prepared.h"
 #include "redis/table.h"
+#include "site/series/format/origin.h"
+#include "site/series/format/site_scope.h"
 #include "site/series/node/device_rights.h"
 #include "site/series/node/makers.h"
 #include "site/series/node/promql.h"
@@ -60,12 +62,13 @@ static sk_space *next_space(const series_search *self, uint32_t after)
     return NULL;
 }
 
-static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key)
+static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key, sk_slice labels)
 {
     const series_search *self = SK_CONTAINER(rights, series_search, rights);
     const sk_client *client = self->subrequest.wait.client;
     sk_key_scope scope = sk_users_scope(client->all->users, self->held[store]);
-    return sk_acl_allows_found(sk_client_user(client), &scope, self->command, key);
+    return sk_acl_allows_found(sk_client_user(client), &scope, self->command, key,
+                               sk_labels_are_of_copy(labels) ? sk_key_pattern_names_site : NULL);
 }
 
 static bool may_know(const void *owner, sk_slice device)

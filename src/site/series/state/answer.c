@@ -318,7 +318,8 @@ static uint64_t search_by_selector(sk_series_answer *answer, const sk_series_ans
         sk_selection_begin(&answer->selection, answer->selector, &answer->scope, &space->store);
     }
     answer->searching = sk_selection_step(&answer->selection);
-    if (answer->selection.matches && (!rights || rights->may_read(rights, answer->searched, found->key)))
+    if (answer->selection.matches &&
+        (!rights || rights->may_read(rights, answer->searched, found->key, found->series.labels)))
         note_found(answer, found->key, found->series.labels);
     answer->searched += !answer->searching;
     return 1 + found->work;
@@ -340,7 +341,7 @@ static uint64_t search(sk_series_answer *answer, const sk_series_answer_rights *
     bool selected = answer->searching && is_selected(answer);
     if (!answer->searching) {
         answer->searched++;
-    } else if (selected && (!rights || rights->may_read(rights, answer->searched, found->key))) {
+    } else if (selected && (!rights || rights->may_read(rights, answer->searched, found->key, found->series.labels))) {
         note_found(answer, found->key, found->series.labels);
     } else if (selected && answer->query.kind != SK_QUERY_KEYS) {
         answer->forbidden = true;

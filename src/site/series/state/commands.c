@@ -77,7 +77,7 @@ static bool takes_word(const sk_command_call *call, sk_slice key, sk_slice value
 {
     sk_series series = {0};
     sk_buffer stored = {0};
-    if (find(call, key, &series)) sk_series_description_by_patterns(call->keyspace, key, &stored);
+    if (find(call, key, &series)) sk_series_description_by_patterns(call->keyspace, key, (sk_slice){0}, &stored);
     else sk_buffer_set(&stored, series.description);
     sk_description_edit(&stored, SK_AUTHOR_WRITER, change);
     sk_description description = sk_description_of(sk_buffer_slice(&stored));

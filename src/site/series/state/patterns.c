@@ -6,6 +6,7 @@
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/series/format/description_pattern.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/table.h"
 
 void sk_reply_given_fields(sk_reply *reply, const sk_description *description, enum sk_author author)
@@ -27,9 +28,9 @@ static bool pattern_at(const sk_keyspace *keyspace, size_t index, sk_slice *patt
     return true;
 }
 
-void sk_series_description_by_patterns(sk_keyspace *keyspace, sk_slice key, sk_buffer *out)
+void sk_series_description_by_patterns(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_buffer *out)
 {
-    sk_pattern_choice choice = {0};
+    sk_pattern_choice choice = {.is_for_copy = sk_labels_are_of_copy(labels)};
     sk_description given;
     sk_slice pattern;
     size_t count = 0;

@@ -7,7 +7,7 @@
 #include "site/series/format/description.h"
 
 // Gives an empty `out` the owner's fields of a new series.
-void sk_series_description_by_patterns(sk_keyspace *keyspace, sk_slice key, sk_buffer *out);
+void sk_series_description_by_patterns(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_buffer *out);
 bool sk_series_patterns_have_prefix(const sk_keyspace *keyspace, sk_slice prefix);
 
 void sk_reply_given_fields(sk_reply *reply, const sk_description *description, enum sk_author author); // as a map

@@ -2,6 +2,8 @@
 
 #include "base/glob.h"
 #include "base/words.h"
+#include "site/series/format/origin.h"
+#include "site/series/format/site_scope.h"
 #include "site/series/state/stored_selector.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
@@ -108,7 +110,7 @@ static size_t rank_of_selector(sk_keyspace *keyspace, sk_slice text, size_t char
     sk_selector_scope scope = {.devices = sk_device_labels_of(keyspace)};
     const sk_expr *selector = sk_selector_parse(&syntax, text, NULL);
     size_t rank = 0;
-    if (selector &&
+    if (selector && (!sk_labels_are_of_copy(labels) || sk_selector_names_site(selector)) &&
         sk_selector_matches(selector, &scope, key, &(sk_series){.labels = labels}, &keyspace->machine.work)) {
         for (size_t i = 0; i < selector->guide_count; i++) {
             const sk_promql_guide *guide = &selector->guides[i];
@@ -121,6 +123,13 @@ static size_t rank_of_selector(sk_keyspace *keyspace, sk_slice text, size_t char
     return rank;
 }
 
+// With a filter, the pattern `*` is only a placeholder.
+static bool names_site(sk_slice pattern, const sk_filter *filter)
+{
+    bool is_placeholder = filter->count && sk_slice_equal(pattern, sk_slice_text("*"));
+    return sk_filter_names_site(filter) || (!is_placeholder && sk_key_pattern_names_site(pattern));
+}
+
 bool sk_series_policy_of(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_series_policy *out)
 {
     size_t best = 0;
@@ -131,6 +140,7 @@ bool sk_series_policy_of(sk_keyspace *keyspace, sk_slice key, sk_slice labels, s
     for (size_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_POLICY, i, &name, &row); i++, steps += SK_WORK_STEPS) {
         if (is_stopped(&row) || sk_series_policy_selector(name, &pattern, &filter)) continue;
         sk_slice match = sk_series_policy_match(name);
+        if (!match.size && !names_site(pattern, &filter) && sk_labels_are_of_copy(labels)) continue;
         size_t characters = plain_characters(pattern);
         size_t rank =
             match.size ? rank_of_selector(keyspace, match, characters, key, labels) : rank_of(characters, filter.count);

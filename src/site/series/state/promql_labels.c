@@ -5,6 +5,8 @@
 #include "base/assert.h"
 #include "promql/labels.h"
 #include "site/series/format/description.h"
+#include "site/series/format/origin.h"
+#include "site/series/format/site_scope.h"
 
 // sk_promql_stored.word is a word's number plus 1, or this.
 enum { UNSEEN_WORD = SK_STATE_WORDS_MAX + 1 };
@@ -26,6 +28,7 @@ void sk_promql_labels_name(sk_promql_labels *self, sk_slice name)
 {
     self->of_device |= sk_device_label_bit(name);
     self->of_fields |= field_bit(name);
+    self->of_origin |= sk_slice_equal(name, SK_ORIGIN_LABEL);
 }
 
 void sk_promql_labels_search(sk_promql_labels *self, const sk_promql_guide *guides, size_t count)
@@ -39,12 +42,22 @@ void sk_promql_labels_search(sk_promql_labels *self, const sk_promql_guide *guid
 
 bool sk_promql_label_is_described(sk_slice name)
 {
-    return field_bit(name) || sk_slice_equal(name, SK_STATE_LABEL);
+    return field_bit(name) || sk_slice_equal(name, SK_STATE_LABEL) || sk_slice_equal(name, SK_ORIGIN_LABEL);
+}
+
+static sk_slice add_origin(sk_promql_labels *self, sk_slice labels, sk_slice stored)
+{
+    sk_slice site;
+    if (!sk_labels_get(stored, sk_slice_text("site"), &site) || !site.size) site = sk_slice_text("other");
+    if (labels.data != self->stored.data) sk_buffer_set(&self->stored, labels);
+    sk_labels_add(&self->stored, SK_ORIGIN_LABEL, site);
+    return sk_buffer_slice(&self->stored);
 }
 
 sk_slice sk_promql_labels_of(sk_promql_labels *self, const sk_series *series)
 {
     sk_slice labels = sk_device_labels_add(&self->devices, self->of_device, series->labels, &self->stored);
+    if (self->of_origin && sk_labels_are_of_copy(series->labels)) labels = add_origin(self, labels, series->labels);
     if (!self->of_fields || !series->description.size) return labels;
     if (labels.data != self->stored.data) sk_buffer_set(&self->stored, labels);
     sk_description description = sk_description_of(series->description);

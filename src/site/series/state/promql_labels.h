@@ -2,6 +2,7 @@
 //
 //     kind, name, place              from its device (device_labels.h)
 //     __type__, __unit__, __title__  from its description, if it has one
+//     __site__                       of another site's copy: that site (format/site_scope.h)
 //     __state__                      in a selector that has it, a state counts as one series for each word. That is 1
 //                                    while the state is that word, else 0. A word that it has never had is always 0
 #ifndef SK_SITE_SERIES_STATE_PROMQL_LABELS_H
@@ -14,6 +15,7 @@
 typedef struct sk_promql_labels {
     sk_device_labels devices;      // held
     unsigned of_device, of_fields; // bits of those that are named
+    bool of_origin;
     const sk_promql_guide *states; // of the search under way; NULL: its selector has no __state__
     sk_promql_found state;         // whose words are being given, without its labels
     sk_slice words;                // of that
@@ -23,7 +25,7 @@ typedef struct sk_promql_labels {
 
 void sk_promql_labels_name(sk_promql_labels *self, sk_slice name);
 void sk_promql_labels_search(sk_promql_labels *self, const sk_promql_guide *guides, size_t count);
-bool sk_promql_label_is_described(sk_slice name); // it comes from a description, so no index can answer for it
+bool sk_promql_label_is_described(sk_slice name); // it is derived, so no index can answer for it
 
 // The series' labels (labels.h) with those that are named. Valid until the next call.
 sk_slice sk_promql_labels_of(sk_promql_labels *self, const sk_series *series);

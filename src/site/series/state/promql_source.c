@@ -88,7 +88,8 @@ static int64_t show(sk_series_source *self, size_t index, sk_slice key, const sk
     const held_space *space = self->spaces[index];
     int64_t newest = sk_timeline_newest(&space->store, key, series);
     if (newest == INT64_MIN && self->shows_empty) newest = 0;
-    if (newest == INT64_MIN || (self->rights && !self->rights->may_read(self->rights, index, key))) return INT64_MIN;
+    if (newest == INT64_MIN || (self->rights && !self->rights->may_read(self->rights, index, key, series->labels)))
+        return INT64_MIN;
     sk_series_show(labels, sk_buffer_slice(&space->name), sk_buffer_slice(&space->prefix), key,
                    sk_promql_labels_of(&self->named, series));
     return newest;

@@ -33,7 +33,7 @@ const char *sk_series_create_by(sk_keyspace *keyspace, sk_slice key, const sk_se
     sk_series_put_part(branch, SK_PART_LABELS, labels);
     if (maker.size) sk_series_put_part(branch, SK_PART_MAKER, maker);
     sk_buffer description = {0};
-    if (!settings->is_tier) sk_series_description_by_patterns(keyspace, key, &description);
+    if (!settings->is_tier) sk_series_description_by_patterns(keyspace, key, labels, &description);
     if (description.size) sk_series_put_part(branch, SK_PART_DESCRIPTION, sk_buffer_slice(&description));
     sk_buffer_deinit(&description);
     sk_collection_replace(keyspace, key, SK_TYPE_SERIES, branch);
