@@ -31,6 +31,7 @@ typedef struct sk_watched_input {
     bool was_just_retired; // results that go with it are dropped, and not resolved
     bool is_missing;       // the query does not get its value
     uint64_t renewed_ms;   // see site/series/state/stamps.h
+    uint64_t renewal;      // the space's clock when that last changed; unlike the wall clock, it is never set back
     unsigned word;         // as in sk_promql_stored
     size_t selector;
     sk_slice labels; // a set

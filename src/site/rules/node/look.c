@@ -10,6 +10,7 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/step/reach.h"
+#include "site/series/state/stamps.h"
 
 enum { SLEEP_MAX_MS = 24 * 60 * 60 * 1000, SUBJECT_WORK = 32, LINKS_MAX = 256, NAME_SHOWN_MAX = SK_ALARM_TEXT_MAX / 2 };
 
@@ -278,7 +279,11 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     how.unread_ms = keyspace ? sk_series_unread_since(keyspace, input->key, how.series) : 0;
     if (keyspace && sk_rule_keeps_truth(rule, look->space->env->level)) {
         sk_outranked outranked = sk_outranked_of(keyspace, input->key);
-        if (sk_is_outranked(&outranked, how.series->newest.time)) how.present_time = outranked.present;
+        uint64_t newest = how.series->newest.time;
+        if (sk_is_outranked(&outranked, newest)) how.present_time = outranked.present;
+        // A gateway's reading has the time of its arrival, so it lies ahead only if the site's clock was set back.
+        else if (newest > look->wall_ms && sk_stamp_of_newest(keyspace, input->key, how.series))
+            how.present_time = newest;
     }
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;

@@ -12,7 +12,7 @@ enum { RESULT_WORK = 64 };
 typedef struct held_result {
     sk_buffer name, set;
     uint64_t evaluation;          // the last that has given it
-    uint64_t renewed_ms;          // as in its doubts
+    uint64_t renewal;             // as in its doubts
     uint64_t given_ms;            // the wall time of that evaluation
     bool is_beside_gap;           // an input was missing then
     bool needs_gap;               // and its last value would not have given it
@@ -245,15 +245,15 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->is_fresh = is_among(self, &results->fresh, result);
     bool was_old = result->is_old; // for a device, it begins only when that ends
     mark_doubts(self, result, doubts, false);
-    uint64_t renewed_ms = doubts.renewed_ms;
-    if (result->is_inherited && finding.time && !self->moment.is_late) {
-        renewed_ms = finding.time;
-        result->is_inherited = false;
-    }
-    bool renews = !begins && renewed_ms > result->renewed_ms;
-    result->renewed_ms = sk_rule_later(result->renewed_ms, renewed_ms);
-    if (renews) finding.time = renewed_ms;
-    if (begins || renews || (was_old && !result->is_old)) finding.cause = cause_of_beginning(self, result, doubts);
+    // A renewed danger has just been reported, even if its sensor has been missed until then.
+    bool is_reported = !begins && doubts.renewal > result->renewal;
+    bool is_read = result->is_inherited && finding.time && !self->moment.is_late,
+         renews = is_reported || (is_read && !begins);
+    if (is_read) result->is_inherited = false;
+    else if (is_reported) finding.time = doubts.renewed_ms;
+    result->renewal = sk_rule_later(result->renewal, doubts.renewal);
+    if (!is_reported && (begins || renews || (was_old && !result->is_old)))
+        finding.cause = cause_of_beginning(self, result, doubts);
     if (finding.cause && !begins && !renews) finding.time = 0; // which would renew its alarm
     if (begins || renews || finding.cause) sk_findings_change(self->look->findings, &finding);
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);

@@ -103,7 +103,10 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     if (!sk_ordered_get(&self->doubts, key, &more, sizeof more)) return;
     all->flags |= more.flags;
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
-    all->renewed_ms = sk_rule_later(all->renewed_ms, more.renewed_ms);
+    if (more.renewal > all->renewal || (more.renewal == all->renewal && more.renewed_ms > all->renewed_ms)) {
+        all->renewal = more.renewal;
+        all->renewed_ms = more.renewed_ms;
+    }
     sk_evidence_merge(&all->evidence, &more.evidence);
 }
 
@@ -127,7 +130,8 @@ static void note_gap(const sk_rule_values *self, const sk_watched_input *input, 
 static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    sk_result_doubts doubts = {.renewed_ms = input->renewed_ms, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
+    sk_result_doubts doubts = {
+        .renewed_ms = input->renewed_ms, .renewal = input->renewal, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
     if (sk_gaps_matter(&self->gaps, rule, selector)) {
         doubts.flags |= input->was_just_retired         ? SK_DOUBT_RETIRED
                         : is_missing && !input->is_idle ? SK_DOUBT_MISSING

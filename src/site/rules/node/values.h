@@ -46,6 +46,7 @@ void sk_rule_values_clear(sk_rule_values *values);
 typedef struct sk_result_doubts {
     uint64_t overdue_since_ms; // 0: none is overdue
     uint64_t renewed_ms;       // when one has last reported a danger that may be a new one; 0: none has
+    uint64_t renewal;          // of that input
     sk_evidence evidence;
     enum {
         SK_DOUBT_MISSING = 1,

@@ -131,10 +131,10 @@ static void note_others(const sk_hearing *hearing, const sk_rule_input *input, s
     sk_series_future *future = &input->memory->future;
     uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms;
     if (future->count && sk_series_count(input->series, future->from, newest) <= future->count) return;
-    // Without a count, it was a present reading until the site's time went back.
+    // Without a count, it was a present reading until the site's time went back, and those before it may be older.
     uint64_t from = future->count ? future->from : input->memory->heard_ms;
-    uint64_t time =
-        future->late_time >= from && future->late_time <= now_ms + NEAR_MS ? future->late_time : before.time;
+    uint64_t time = future->count ? before.time : 0;
+    if (future->late_time >= from && future->late_time <= now_ms + NEAR_MS) time = future->late_time;
     future->present = time >= from && time + input->lookback_ms >= now_ms ? time : 0;
     future->is_clocks = !future->count && !future->present;
     if (future->is_clocks) future->lead_ms = sk_minus(newest, input->memory->heard_ms);
@@ -150,7 +150,10 @@ static uint64_t newest_that_counts(const sk_hearing *hearing, const sk_rule_inpu
     facts->is_by_arrival = input->present_time;
     if (input->present_time) return input->present_time;
     if (newest <= near_ms && !(is_same && future->present)) {
-        *future = (sk_series_future){.newest = newest + 1};
+        // What has been the present value stays so, though the site's time has gone back.
+        bool is_due = newest <= now_ms + SK_PRESENT_SLACK_MS;
+        *future = (sk_series_future){.newest = newest + 1, .is_clocks = is_due || (is_same && future->is_clocks)};
+        facts->is_by_arrival = !is_due && future->is_clocks && input->reads_present;
         return newest;
     }
     sk_sample before = {0}, after = input->series->newest;

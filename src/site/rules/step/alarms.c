@@ -139,7 +139,7 @@ static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
         sk_buffer_clear(&alarm->user);
         sk_buffer_clear(&alarm->comment);
     }
-    sk_alarm_describe(step, alarm, event.labels);
+    (event.renews ? sk_alarm_describe_renewal : sk_alarm_describe)(step, alarm, event.labels);
     if (goes_on) alarm->due = alarm->remind_at;
     else plan_reminder(step, alarm);
     // For all that is known, an inherited alarm has held all the time. So it is no cause for switching.

@@ -314,7 +314,7 @@ static bool is_of_late_sample(const sk_rule_step *step, const sk_alarm *alarm)
             (track.flags & SK_TRACK_RAISED_LATE));
 }
 
-void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels)
+static void describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels, bool was_just_read)
 {
     const sk_rule *rule = step->rule;
     sk_buffer *text = &alarm->text;
@@ -347,8 +347,18 @@ void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice label
         append_condition(text, &wording, alarm, unknown.bytes);
     }
     if (is_of_late_sample(step, alarm)) append_age(text, step, "an earlier reading, late by", alarm->since);
-    if (alarm->cause == SK_ALARM_VALUE)
+    if (alarm->cause == SK_ALARM_VALUE && !was_just_read)
         append_age(text, step, "no data for",
                    sk_alarm_unknown_since(step->run->keyspace, rule->id, sk_buffer_slice(&alarm->subject)));
     cut(text);
+}
+
+void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels)
+{
+    describe(step, alarm, labels, false);
+}
+
+void sk_alarm_describe_renewal(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels)
+{
+    describe(step, alarm, labels, true);
 }

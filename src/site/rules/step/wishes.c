@@ -348,9 +348,9 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
     const sk_keyspace *keyspace = step->run->keyspace;
     const sk_rule *rule = step->rule;
     sk_rule_track track;
-    if (sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key)) ||
-        (rule->extras.safe.size && (sk_rule_truth_for(keyspace, rule, event->key) & SK_TRUTH_UNKNOWN)))
-        return false;
+    bool is_doubted = sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key)) ||
+                      (rule->extras.safe.size && (sk_rule_truth_for(keyspace, rule, event->key) & SK_TRUTH_UNKNOWN));
+    if (is_doubted && !event->renews) return false; // nothing else would override a hand for a renewed danger
     (void)sk_rule_track_get(keyspace, rule->id, event->key, &track);
     return !step->takes_late_sample && !(track.flags & SK_TRACK_RAISED_LATE) &&
            event->time + SK_STALE_AGE_MS >= step->now_ms;
