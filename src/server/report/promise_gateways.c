@@ -51,24 +51,29 @@ static void judge_settings(const sk_keyspace *keyspace, const sk_mqtt_local *loc
     }
 }
 
-// Such a gateway does not retain its settings either, so only its "online" shows it.
+// Without its settings, the site does not ask a gateway for its states. One that retains nothing shows that by its "online".
 static void judge_retention(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out)
 {
-    bool is_unretained = false;
+    bool is_unretained = false, is_unknown = false;
     sk_buffer topic = {0};
     sk_mqtt_retained state;
-    for (sk_slice id = {0}; !is_unretained && sk_zigbee_next_state_topic(keyspace, &id, &topic);) {
+    for (sk_slice id = {0}; sk_zigbee_next_state_topic(keyspace, &id, &topic);) {
         sk_slice name = sk_buffer_slice(&topic);
-        is_unretained =
-            sk_zigbee_is_online(sk_availability_last_word(keyspace, name)) &&
+        if (!sk_zigbee_is_online(sk_availability_last_word(keyspace, name))) continue;
+        is_unretained |=
             !(sk_mqtt_retained_get(keyspace, local, name, &state) && sk_zigbee_is_online(state.message.payload));
+        is_unknown |= !sk_zigbee_has_settings(keyspace, local, name);
     }
     sk_buffer_deinit(&topic);
-    if (!is_unretained) return;
-    sk_promises_add(
-        out, (sk_promise){SK_PROMISE_NOTED, "gateways/force_disable_retain", LOSES_ALARMS,
-                          "Zigbee2MQTT retains nothing, so the site knows neither its settings nor its restarts: "
-                          "stop it, take \"force_disable_retain\" out of its configuration.yaml, and start it"});
+    if (is_unretained)
+        sk_promises_add(
+            out, (sk_promise){SK_PROMISE_NOTED, "gateways/force_disable_retain", LOSES_ALARMS,
+                              "Zigbee2MQTT retains nothing, so the site does not know its settings: "
+                              "stop it, take \"force_disable_retain\" out of its configuration.yaml, and start it"});
+    else if (is_unknown)
+        sk_promises_add(out, (sk_promise){SK_PROMISE_NOTED, "gateways/settings", LOSES_ALARMS,
+                                          "Zigbee2MQTT " CANNOT_BE_ASKED ", since its settings are no longer "
+                                          "retained: restart it"});
 }
 
 void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out)
@@ -115,9 +120,28 @@ static void add_old_files(const sk_keyspace *keyspace, sk_promises *out)
     sk_buffer_deinit(&topic);
 }
 
+static void add_unannounced(const sk_keyspace *keyspace, sk_promises *out)
+{
+    sk_buffer topic = {0};
+    for (sk_slice id = {0}; sk_zigbee_next_state_topic(keyspace, &id, &topic);) {
+        sk_slice unread = sk_availability_unannounced(keyspace, sk_buffer_slice(&topic));
+        if (!unread.size) continue;
+        const char *name =
+            sk_promises_print(out, "gateways/unannounced/%.*s", (int)topic.size, (const char *)topic.data);
+        const char *text = sk_promises_print(
+            out,
+            "Zigbee2MQTT has not announced the device that reports on %.*s, so no rule sees its readings. It was "
+            "probably renamed or paired while the site was away. Look at the device, and restart Zigbee2MQTT",
+            (int)unread.size, (const char *)unread.data);
+        sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, name, "A Zigbee device is not read", text});
+    }
+    sk_buffer_deinit(&topic);
+}
+
 void sk_promises_add_gateway_alarms(const sk_keyspace *keyspace, sk_promises *out)
 {
     if (!keyspace) return;
     add_held_dangers(keyspace, out);
     add_old_files(keyspace, out);
+    add_unannounced(keyspace, out);
 }

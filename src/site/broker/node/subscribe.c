@@ -186,6 +186,24 @@ static void answer(sk_mqtt_connection *connection, sk_mqtt_packet packet, const 
     sk_client_touch(connection->client);
 }
 
+static void send_greeting(sk_mqtt_connection *connection, sk_slice topic)
+{
+    sk_mqtt_outgoing greeting = {.message = {.topic = topic, .payload = sk_slice_text("online")}};
+    if (sk_mqtt_topic_valid(topic)) sk_mqtt_offer(connection, &greeting, &(sk_mqtt_options){0}, 1);
+    sk_mqtt_outgoing_end(&greeting);
+}
+
+void sk_mqtt_greet(sk_broker *broker, uint64_t publisher, sk_slice topic)
+{
+    sk_slice id;
+    for (uint64_t i = 0; sk_tree_at(&broker->local.ids, i, &id, &(sk_value){0}); i++) {
+        if (sk_mqtt_publisher(id) != publisher) continue;
+        sk_mqtt_connection *connection = sk_mqtt_find(broker, id);
+        if (connection && sk_mqtt_subscriber_find(connection, topic)) send_greeting(connection, topic);
+        return;
+    }
+}
+
 // A gateway that subscribes has just connected, and may have dropped reports meanwhile. The greeting asks for its states.
 // It goes to that client alone, since the repetitions of others would pass for measurements.
 static void greet(sk_mqtt_connection *connection, sk_slice filters, const uint8_t *verdict)
@@ -195,14 +213,11 @@ static void greet(sk_mqtt_connection *connection, sk_slice filters, const uint8_
     if (!extension || broker->env->level < SK_LEVEL_6) return;
     sk_buffer topic = {0};
     extension->greeting_topic(broker->keyspace, connection->publisher, &topic);
-    sk_mqtt_outgoing greeting = {.message = {.topic = sk_buffer_slice(&topic), .payload = sk_slice_text("online")}};
     bool listens = false;
     for (sk_mqtt_subscription one; topic.size && sk_mqtt_subscription_next(&filters, SK_MQTT_SUBSCRIBE, &one);
          verdict++)
-        listens |= !sk_mqtt_failed(*verdict) && sk_slice_equal(one.text, greeting.message.topic);
-    if (listens && sk_mqtt_topic_valid(greeting.message.topic))
-        sk_mqtt_offer(connection, &greeting, &(sk_mqtt_options){0}, 1);
-    sk_mqtt_outgoing_end(&greeting);
+        listens |= !sk_mqtt_failed(*verdict) && sk_slice_equal(one.text, sk_buffer_slice(&topic));
+    if (listens) send_greeting(connection, sk_buffer_slice(&topic));
     sk_buffer_deinit(&topic);
 }
 

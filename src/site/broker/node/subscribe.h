@@ -11,5 +11,7 @@
 bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *packet, sk_slice whole);
 void sk_mqtt_subscribe_log(sk_mqtt_connection *connection);                       // once its session has a row
 void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence); // as of this place in the log
+// Sends "online" to this client of the node alone, if it has subscribed to just that topic. It looks at every client.
+void sk_mqtt_greet(sk_broker *broker, uint64_t publisher, sk_slice topic);
 
 #endif

@@ -6,52 +6,13 @@
 #include "base/numbers.h"
 #include "node/members/wall.h"
 #include "site/broker/node/lanes.h"
+#include "site/registry/node/gateways.h"
 #include "site/registry/state/apply.h"
 #include "site/registry/state/availability.h"
 #include "site/registry/state/zigbee2mqtt.h"
 
 // Its settings are long to read, so its devices do not all have their turn at once.
 enum { SPREAD_MS = 4000 };
-
-// ---- Gateways ----
-
-// A row of `gateways` has this, and then the gateway's account.
-typedef struct connected_gateway {
-    uint64_t publisher;
-    sk_ns since;
-} connected_gateway;
-
-static bool find_gateway(const sk_devices *devices, sk_slice topic, connected_gateway *out, sk_slice *account)
-{
-    sk_value row;
-    if (!sk_tree_get(&devices->gateways, topic, &row)) return false;
-    memcpy(out, row.bytes.data, sizeof *out);
-    *account = sk_text_after(row.bytes, sizeof *out);
-    return true;
-}
-
-static void begin_gateway(sk_devices *devices, sk_slice topic, uint64_t publisher, sk_slice account)
-{
-    sk_buffer bytes = {0};
-    connected_gateway gateway = {publisher, devices->broker->env->now};
-    sk_buffer_append_slice(&bytes, sk_slice_make(&gateway, sizeof gateway));
-    sk_buffer_append_slice(&bytes, account);
-    sk_tree_put(&devices->gateways, topic, (sk_value){.bytes = sk_buffer_slice(&bytes), .meta = publisher});
-    sk_buffer_deinit(&bytes);
-}
-
-void sk_deadlines_client_leaves(sk_devices *devices, uint64_t publisher)
-{
-    sk_buffer topic = {0};
-    sk_slice key;
-    sk_value row;
-    for (uint64_t i = devices->gateways.count; i && sk_tree_at(&devices->gateways, i - 1, &key, &row); i--) {
-        if (row.meta != publisher) continue;
-        sk_buffer_set(&topic, key);
-        sk_tree_remove(&devices->gateways, sk_buffer_slice(&topic));
-    }
-    sk_buffer_deinit(&topic);
-}
 
 // ---- Signs of life ----
 
@@ -95,27 +56,21 @@ static void notice_saved_state(sk_devices *devices, sk_slice id)
     sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_SAVED, .name = id));
 }
 
-bool sk_deadlines_hear(sk_devices *devices, const sk_mqtt_message *message)
+void sk_deadlines_hear(sk_devices *devices, const sk_mqtt_message *message)
 {
     const sk_keyspace *keyspace = devices->broker->keyspace;
     sk_slice id, json;
-    sk_value row;
-    if (sk_zigbee_is_state_topic(keyspace, message->topic)) {
-        bool is_new = !sk_tree_get(&devices->gateways, message->topic, &row) || row.meta != message->publisher;
-        if (is_new) begin_gateway(devices, message->topic, message->publisher, message->account);
-        return is_new;
-    }
+    if (sk_zigbee_is_state_topic(keyspace, message->topic)) return;
     // At its very first start, a gateway says "online" before it is known as one.
     if (sk_zigbee_is_saved(message->payload) && find_device(keyspace, message->topic, &id))
         notice_saved_state(devices, id);
-    if (!devices->gateways.count || !find_device(keyspace, message->topic, &id)) return false;
+    if (!devices->gateways.count || !find_device(keyspace, message->topic, &id)) return;
     life_sign sign = sign_of(devices, id);
     uint64_t stamp_ms = sk_json_read(message->payload, &json) ? sk_zigbee_stamp(json) : 0;
     uint64_t known_ms = sign.stamp_ms || !stamp_ms ? sign.stamp_ms : sk_zigbee_last_reading(keyspace, id).stamp_ms;
     if (!stamp_ms || stamp_ms != known_ms) sign.at = devices->broker->env->now;
     if (stamp_ms) sign.stamp_ms = stamp_ms;
     keep_sign(devices, id, sign);
-    return false;
 }
 
 // The series know what other nodes have heard. A device of which nothing is known counts from now.
@@ -138,11 +93,11 @@ sk_ns sk_deadlines_look(sk_devices *devices, sk_slice id)
 {
     sk_broker *broker = devices->broker;
     sk_presence presence = sk_presence_of(broker->keyspace, id);
-    connected_gateway gateway;
+    sk_connected_gateway gateway;
     sk_slice account;
     if (presence.state == SK_PRESENCE_UNKNOWN) sk_tree_remove(&devices->signs, id); // so is a removed one's
     if (!devices->gateways.count || broker->env->level < SK_LEVEL_6 || presence.state != SK_PRESENCE_ONLINE ||
-        !find_gateway(devices, sk_zigbee_state_topic(broker->keyspace, id), &gateway, &account))
+        !sk_gateways_find(devices, sk_zigbee_state_topic(broker->keyspace, id), &gateway, &account))
         return SK_NEVER;
     sk_ns now = broker->env->now, first = gateway.since + sk_hash64(0, id.data, id.size) % SPREAD_MS * SK_MS;
     if (now < first) return first;

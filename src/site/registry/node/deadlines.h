@@ -9,9 +9,7 @@
 
 #include "site/registry/node/state.h"
 
-// From a client of this node. True: a gateway has connected, and the devices that watch this topic are to be looked at.
-bool sk_deadlines_hear(sk_devices *devices, const sk_mqtt_message *message);
-void sk_deadlines_client_leaves(sk_devices *devices, uint64_t publisher);
-sk_ns sk_deadlines_look(sk_devices *devices, sk_slice id); // returns when to look again, or SK_NEVER
+void sk_deadlines_hear(sk_devices *devices, const sk_mqtt_message *message); // from a client of this node
+sk_ns sk_deadlines_look(sk_devices *devices, sk_slice id);                   // returns when to look again, or SK_NEVER
 
 #endif

@@ -8,6 +8,7 @@
 #include "node/members/wall.h"
 #include "site/registry/format/order.h"
 #include "site/registry/node/deadlines.h"
+#include "site/registry/node/gateways.h"
 #include "site/registry/node/kept.h"
 #include "site/registry/node/login.h"
 #include "site/registry/node/presence.h"
@@ -19,6 +20,7 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
+#include "site/registry/state/zigbee2mqtt.h"
 
 // ---- The broker's hooks ----
 
@@ -58,7 +60,7 @@ static enum sk_mqtt_verdict log_in(void *owner, sk_mqtt_connection *connection, 
 
 static void on_presence(void *owner, const sk_mqtt_connection *connection, bool connected)
 {
-    if (!connected) sk_deadlines_client_leaves(owner, connection->publisher);
+    if (!connected) sk_gateways_client_leaves(owner, connection->publisher);
     if (!sk_devices_exist(owner)) return;
     sk_visits_note(owner, connection, connected ? NULL : "the connection broke, without DISCONNECT");
     if (attached(owner)) sk_presence_connection(owner, connection, connected);
@@ -115,7 +117,8 @@ static bool changes_nothing(const sk_keyspace *keyspace, const sk_mqtt_message *
     sk_value watched;
     if (sk_device_topic_of(message->topic, &id) == SK_DEVICE_TOPIC_REPORT)
         return sk_twin_has(keyspace, id, SK_TWIN_REPORTED, message->payload);
-    return sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, message->topic), &watched) &&
+    return !sk_zigbee_begins_run(keyspace, message) &&
+           sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, message->topic), &watched) &&
            watched.meta == sk_watched_hash(message->payload) && !sk_convention_of(keyspace, message->topic, &id);
 }
 
@@ -146,13 +149,15 @@ static void notice_reading(sk_devices *devices, const sk_mqtt_message *message)
 
 static void notice_gateway(sk_devices *devices, const sk_mqtt_message *message)
 {
-    if (!attached(devices) || !sk_deadlines_hear(devices, message)) return;
+    if (!attached(devices)) return;
+    sk_deadlines_hear(devices, message);
+    if (!sk_gateways_hear(devices, message)) return;
     const sk_keyspace *keyspace = devices->broker->keyspace;
     for (sk_slice id = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(WATCHER, message->topic, id), &id, NULL);)
         sk_presence_changed(devices, id);
 }
 
-// A repeated report or "online" needs no entry, unless a different one may be under way before it.
+// A repeated report or "online" needs no entry, unless a different one may be under way before it. A gateway's does.
 static bool wants(void *owner, const sk_mqtt_message *message)
 {
     sk_devices *devices = owner;

@@ -5,6 +5,7 @@
 //   login.h      who a device is, and which topics are its own
 //   kept.h       logins for a node that restarts while it is cut off
 //   presence.h   which changes of presence to log, and when
+//   gateways.h   the Zigbee2MQTT gateways here, and asking them for their states
 //   visits.h     each device's last connections
 //   state.h      what those share
 #ifndef SK_SITE_REGISTRY_NODE_DEVICES_H

@@ -64,6 +64,7 @@ static void withdraw(sk_mqtt_change *change, sk_slice topic, bool whole)
     if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), &row)) return;
     sk_buffer kept = {0}, other = {0};
     sk_slice id = copy(&kept, row.bytes);
+    if (change->totals.level >= SK_LEVEL_6) sk_availability_note_gaps(keyspace, id);
     forget_announcement(change, id, topic);
     while (whole && sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL))
         forget_announcement(change, id, copy(&other, topic));

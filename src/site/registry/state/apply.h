@@ -8,15 +8,16 @@
 // the notice is about. The numbers are stored.
 enum sk_device_notice {
     SK_DEVICE_CONNECTED = 1,
-    SK_DEVICE_LEFT = 2,     // with a clean disconnect, from this node
-    SK_DEVICE_BROKEN = 3,   // without
-    SK_DEVICE_HEARD = 4,    // one that sleeps
-    SK_DEVICE_OVERDUE = 5,  // likewise
-    SK_DEVICE_RENEWED = 6,  // it has logged in with its next certificate, whose fingerprint the step has; level 5
-    SK_DEVICE_REPORTS = 7,  // it is lost, yet a reading has come from the account that the step has; level 6
-    SK_DEVICE_MEASURES = 8, // likewise, and its stamp shows that the gateway has just heard the device
-    SK_DEVICE_GIVEN_UP = 9, // it is online, yet the gateway with that account has given it up; level 6
-    SK_DEVICE_SAVED = 10,   // its gateway saves no states, yet has sent a saved one; level 6
+    SK_DEVICE_LEFT = 2,         // with a clean disconnect, from this node
+    SK_DEVICE_BROKEN = 3,       // without
+    SK_DEVICE_HEARD = 4,        // one that sleeps
+    SK_DEVICE_OVERDUE = 5,      // likewise
+    SK_DEVICE_RENEWED = 6,      // it has logged in with its next certificate, whose fingerprint the step has; level 5
+    SK_DEVICE_REPORTS = 7,      // it is lost, yet a reading has come from the account that the step has; level 6
+    SK_DEVICE_MEASURES = 8,     // likewise, and its stamp shows that the gateway has just heard the device
+    SK_DEVICE_GIVEN_UP = 9,     // it is online, yet the gateway with that account has given it up; level 6
+    SK_DEVICE_SAVED = 10,       // its gateway saves no states, yet has sent a saved one; level 6
+    SK_DEVICE_UNANNOUNCED = 11, // the name is a gateway's state topic, and no entity reads the step's topic; level 6
 };
 
 enum { SK_DEVICE_HASH_SIZE = 64 }; // SK_MQTT_STEP_ENROL has two: of the invitation's token, and of the device's secret

@@ -37,7 +37,9 @@ typedef struct last_word {
     enum word_correction correction;
     uint64_t clock_ms; // the space's, when it was said; 0: not known
     enum old_file file;
-    uint64_t hash; // 0: the next message is news, whatever it is
+    uint64_t run;         // of a Zigbee2MQTT: the broker's sequence number at its last "online"; 0: before the first
+    sk_slice unannounced; // a topic on which it has sent a state in this run, though no entity read that
+    uint64_t hash;        // 0: the next message is news, whatever it is
 } last_word;
 
 static sk_slice if_short(sk_slice payload)
@@ -59,6 +61,8 @@ static bool load_word(const sk_keyspace *keyspace, sk_slice topic, last_word *ou
         out->correction = sk_read_u8(&in);
         out->clock_ms = sk_read_varint(&in);
         out->file = sk_read_u8(&in);
+        if (sk_reader_left(&in)) out->run = sk_read_varint(&in);
+        if (sk_reader_left(&in)) out->unannounced = sk_read_sized(&in);
         out->hash = row.meta;
     } else if (is_watched && sk_mqtt_retained_get(keyspace, NULL, topic, &retained)) {
         *out = (last_word){.payload = if_short(retained.message.payload), .account = retained.message.account};
@@ -75,6 +79,8 @@ static void store_word(sk_keyspace *keyspace, sk_slice topic, const last_word *w
     sk_write_u8(&bytes, (uint8_t)word->correction);
     sk_write_varint(&bytes, word->clock_ms);
     sk_write_u8(&bytes, (uint8_t)word->file);
+    if (word->run || word->unannounced.size) sk_write_varint(&bytes, word->run);
+    if (word->unannounced.size) sk_write_sized(&bytes, word->unannounced);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), sk_buffer_slice(&bytes), word->hash);
     sk_buffer_deinit(&bytes);
 }
@@ -85,23 +91,53 @@ sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic)
     return load_word(keyspace, topic, &word) ? word.payload : (sk_slice){0};
 }
 
+// ---- Zigbee2MQTT's runs ----
+
+// A process begins with "online", and keeps its unacknowledged messages in memory only. So whatever comes before the
+// next "online" is from the same process, also after an outage.
+uint64_t sk_availability_run(const sk_keyspace *keyspace, sk_slice id)
+{
+    last_word word;
+    (void)load_word(keyspace, sk_zigbee_state_topic(keyspace, id), &word);
+    return 1 + word.run;
+}
+
+sk_slice sk_availability_unannounced(const sk_keyspace *keyspace, sk_slice topic)
+{
+    last_word word;
+    (void)load_word(keyspace, topic, &word);
+    return word.unannounced.size && !sk_zigbee_is_announced(keyspace, word.unannounced) ? word.unannounced
+                                                                                        : (sk_slice){0};
+}
+
+void sk_availability_note_unannounced(sk_keyspace *keyspace, sk_slice topic, sk_slice unannounced)
+{
+    last_word word;
+    if (!load_word(keyspace, topic, &word) || sk_zigbee_is_announced(keyspace, unannounced)) return;
+    word.unannounced = if_short(unannounced);
+    store_word(keyspace, topic, &word);
+}
+
 // ---- Zigbee2MQTT's saved states ----
 
-// The space's clock does not jump when the time is set, as it often is soon after a power cut.
+// Time without a connection does not count. The space's clock does not jump when the time is set, as it often is soon
+// after a power cut.
+static bool has_had_time(const sk_keyspace *keyspace, const last_word *word)
+{
+    return sk_zigbee_is_online(word->payload) && word->clock_ms + SK_ZIGBEE_REPEATS_MS <= keyspace->clock_ms;
+}
+
 bool sk_availability_has_repeated(const sk_keyspace *keyspace, sk_slice id)
 {
     last_word word;
     sk_slice topic = sk_zigbee_state_topic(keyspace, id);
-    return !topic.size || !load_word(keyspace, topic, &word) || !word.clock_ms ||
-           word.clock_ms + SK_ZIGBEE_REPEATS_MS <= keyspace->clock_ms;
+    return !topic.size || !load_word(keyspace, topic, &word) || !word.clock_ms || has_had_time(keyspace, &word);
 }
 
 // The file is gone once a new start has had its time to show it.
 static enum old_file file_by(const sk_keyspace *keyspace, const last_word *word)
 {
-    bool has_repeated =
-        sk_zigbee_is_online(word->payload) && word->clock_ms + SK_ZIGBEE_REPEATS_MS <= keyspace->clock_ms;
-    return word->file == SEEN_BEFORE_STOP && has_repeated ? NO_FILE : word->file;
+    return word->file == SEEN_BEFORE_STOP && has_had_time(keyspace, word) ? NO_FILE : word->file;
 }
 
 bool sk_availability_has_old_file(const sk_keyspace *keyspace, sk_slice topic)
@@ -185,8 +221,7 @@ static enum sk_presence_state presence_by(const witness *all, size_t count)
     return is_lost ? SK_PRESENCE_LOST : count ? all[0].says : SK_PRESENCE_UNKNOWN;
 }
 
-// A device that its gateway does not hear may report the end of a danger to nobody.
-static void note_gaps(sk_keyspace *keyspace, sk_slice id)
+void sk_availability_note_gaps(sk_keyspace *keyspace, sk_slice id)
 {
     sk_buffer series = {0};
     sk_entity entity;
@@ -203,7 +238,7 @@ void sk_availability_follow(sk_mqtt_change *change, sk_slice id)
     witness all[SK_AVAILABILITY_TOPICS_MAX];
     size_t count = find_witnesses(change->keyspace, id, all);
     enum sk_presence_state state = presence_by(all, count);
-    if (count > 1 && all[0].says == SK_PRESENCE_LOST) note_gaps(change->keyspace, id);
+    if (count > 1 && all[0].says == SK_PRESENCE_LOST) sk_availability_note_gaps(change->keyspace, id);
     if (state) sk_presence_set(change, id, state, 0);
 }
 
@@ -281,11 +316,14 @@ void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message
     if (!load_word(change->keyspace, message->topic, &old)) return;
     enum old_file file = file_by(change->keyspace, &old);
     bool is_stopped = message->account.size && !sk_zigbee_is_online(message->payload);
+    bool begins_run = sk_zigbee_begins_run(change->keyspace, message);
     change_word(change, message->topic,
                 (last_word){.payload = if_short(message->payload),
                             .account = message->account.size ? message->account : old.account,
                             .clock_ms = change->keyspace->clock_ms,
                             .file = file && is_stopped ? SEEN_BEFORE_STOP : file,
+                            .run = begins_run ? change->totals.sequence : old.run,
+                            .unannounced = begins_run ? (sk_slice){0} : old.unannounced,
                             .hash = sk_watched_hash(message->payload)});
 }
 

@@ -21,6 +21,8 @@ sk_slice sk_retained_payload(const sk_keyspace *keyspace, sk_slice topic);
 // Takes the topics of an announcement. True: they are new, and the device is to follow them once it is saved.
 bool sk_availability_watch(sk_keyspace *keyspace, const sk_announcement *said, sk_device_draft *draft);
 void sk_availability_follow(sk_mqtt_change *change, sk_slice id);
+// A device that its gateway does not hear, or whose announcement is withdrawn, may report the end of a danger to nobody.
+void sk_availability_note_gaps(sk_keyspace *keyspace, sk_slice id);
 void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message);
 // The devices of a topic that one entry could not reach. False: it is unfinished.
 bool sk_availability_run_task(sk_mqtt_change *change, sk_slice topic, int64_t *budget);
@@ -33,7 +35,13 @@ void sk_availability_give_up(sk_mqtt_change *change, sk_slice id, sk_slice accou
 
 // What was last published on a watched topic, retained or not. It is borrowed from the table.
 sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic);
-// Whether the last word of the device's Zigbee2MQTT is so old that it has repeated all its states since. True without one.
+// The run of the device's Zigbee2MQTT (site/series/state/stamps.h). It is never 0, and without a gateway it never changes.
+uint64_t sk_availability_run(const sk_keyspace *keyspace, sk_slice id);
+// The gateway with this state topic has sent a state on a topic that no entity reads. That is remembered until one does,
+// or until the next run, which repeats the state. The result is borrowed from the table, and the arguments are not.
+void sk_availability_note_unannounced(sk_keyspace *keyspace, sk_slice topic, sk_slice unannounced);
+sk_slice sk_availability_unannounced(const sk_keyspace *keyspace, sk_slice topic);
+// Whether the device's Zigbee2MQTT has been online for so long that it has repeated all its states. True without one.
 bool sk_availability_has_repeated(const sk_keyspace *keyspace, sk_slice id);
 // That gateway has read a state.json which it no longer writes. This is remembered until it has been stopped, and has
 // then started without a saved state.

@@ -7,10 +7,10 @@
 #include "site/broker/state/apply.h"
 #include "site/registry/format/appliance.h"
 #include "site/registry/format/danger.h"
+#include "site/registry/state/availability.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/store.h"
-#include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/description.h"
 #include "site/series/state/series.h"
 #include "site/series/state/stamps.h"
@@ -145,9 +145,9 @@ static void reply_entity(sk_command_call *call, sk_slice id, sk_slice key, sk_en
         reply_appliance(reply, key, entity);
         bool is_on = is_heard && series.filled && series.newest.value != 0 &&
                      sk_text_is_among(fields[SK_ENTITY_CLASS], SK_DANGER_CLASSES);
-        sk_pair_integer(
-            reply, "doubted",
-            is_on && sk_stamp_is_doubted(call->keyspace, sk_buffer_slice(&name), sk_zigbee_run(call->keyspace, id)));
+        sk_pair_integer(reply, "doubted",
+                        is_on && sk_stamp_is_doubted(call->keyspace, sk_buffer_slice(&name),
+                                                     sk_availability_run(call->keyspace, id)));
     }
     sk_buffer_deinit(&name);
     call->steps += (size_t)UNITS * SK_WORK_STEPS;

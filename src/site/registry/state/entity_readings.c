@@ -215,7 +215,7 @@ static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id, const sk_entity *
     if (!stamp.time_ms) return stamp;
     const sk_keyspace *keyspace = all->keyspace;
     sk_batch_stamp last = sk_stamp_of_series(keyspace, sk_buffer_slice(&all->series));
-    bool settings_matter = stamp.run > last.run && stamp.time_ms <= last.time_ms;
+    bool settings_matter = stamp.run != last.run && stamp.time_ms <= last.time_ms;
     stamp.is_danger = is_danger(entity, value);
     if (stamp.is_danger)
         stamp.forgets = sk_availability_has_repeated(keyspace, id) ||
@@ -225,10 +225,15 @@ static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id, const sk_entity *
     return stamp;
 }
 
-// A gateway that has restarted sends null for each value that it has not heard again. That is no fault of the device.
+// A gateway that has restarted sends null for each value that it has not heard again, and may send such a message again
+// behind the value. That is no fault of the device.
 static bool is_forgotten(const entity_walk *all)
 {
-    return all->stamp.run && all->stamp.run > sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series)).run;
+    sk_batch_stamp stamp = all->stamp;
+    if (!stamp.time_ms) return false;
+    sk_batch_stamp last = sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series));
+    return stamp.run != last.run ||
+           (stamp.time_ms < last.time_ms && last.time_ms - stamp.time_ms <= SK_STAMP_RESENT_MS);
 }
 
 static void write_sample(entity_walk *all, sk_slice id, const sk_entity *entity, const sk_description *stored,
@@ -429,7 +434,7 @@ static void begin_device(entity_walk *all, sk_slice id, sk_device *device)
     if (all->link->level < SK_LEVEL_6 || !device->fields[SK_DEVICE_ADOPTED].size) return;
     all->input.scanned += all->input.json.size;
     all->stamp.time_ms = sk_zigbee_stamp(all->input.json);
-    if (all->stamp.time_ms) all->stamp.run = sk_zigbee_run(all->keyspace, id);
+    if (all->stamp.time_ms) all->stamp.run = sk_availability_run(all->keyspace, id);
 }
 
 static void read_feeds(entity_walk *all)

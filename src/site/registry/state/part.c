@@ -81,6 +81,8 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
         sk_availability_give_up(change, step->name, step->bytes);
     else if (step->notice == SK_DEVICE_SAVED && change->totals.level >= SK_LEVEL_6)
         sk_availability_note_old_file(change->keyspace, step->name);
+    else if (step->notice == SK_DEVICE_UNANNOUNCED && change->totals.level >= SK_LEVEL_6)
+        sk_availability_note_unannounced(change->keyspace, step->name, step->bytes);
     else notice(change, attachment, step->name, step->notice);
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/calendar.h"
 #include "base/json_read.h"
+#include "base/json_write.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "resp/number.h"
@@ -131,11 +132,15 @@ sk_slice sk_zigbee_state_topic(const sk_keyspace *keyspace, sk_slice id)
     return (sk_slice){0};
 }
 
+static sk_slice base_of(sk_slice state_topic)
+{
+    if (state_topic.size) state_topic.size -= strlen(STATE_TOPIC);
+    return state_topic;
+}
+
 static sk_slice find_base(const sk_keyspace *keyspace, sk_slice id)
 {
-    sk_slice topic = sk_zigbee_state_topic(keyspace, id);
-    if (topic.size) topic.size -= strlen(STATE_TOPIC);
-    return topic;
+    return base_of(sk_zigbee_state_topic(keyspace, id));
 }
 
 static bool find_retained(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice base, const char *rest,
@@ -155,12 +160,9 @@ bool sk_zigbee_is_online(sk_slice word)
     return is(word, "{\"state\":\"online\"}") || is(word, "online");
 }
 
-// Messages that it sends again come before its "online", so they still belong to the run before.
-uint64_t sk_zigbee_run(const sk_keyspace *keyspace, sk_slice id)
+bool sk_zigbee_begins_run(const sk_keyspace *keyspace, const sk_mqtt_message *message)
 {
-    sk_mqtt_retained state;
-    if (!find_retained(keyspace, NULL, find_base(keyspace, id), STATE_TOPIC, &state)) return 0;
-    return sk_zigbee_is_online(state.message.payload) ? state.stamp.sequence : 0;
+    return sk_zigbee_is_online(message->payload) && sk_zigbee_is_state_topic(keyspace, message->topic);
 }
 
 bool sk_zigbee_forgets(const sk_keyspace *keyspace, sk_slice id, uint64_t *scanned)
@@ -265,6 +267,43 @@ sk_zigbee_reading sk_zigbee_last_reading(const sk_keyspace *keyspace, sk_slice i
     return last;
 }
 
+// ---- States that nobody has announced ----
+
+bool sk_zigbee_is_announced(const sk_keyspace *keyspace, sk_slice topic)
+{
+    return sk_device_row_from(keyspace, SK_DEVICE_GROUP(FEED, topic), &(sk_slice){0}, NULL);
+}
+
+bool sk_zigbee_is_unannounced(const sk_keyspace *keyspace, sk_slice state_topic, const sk_mqtt_message *message)
+{
+    sk_slice name = message->topic, base = base_of(state_topic), json;
+    if (!sk_text_begins(name, base)) return false;
+    name = sk_text_after(name, base.size);
+    return sk_text_take(&name, "/") && !sk_text_take(&name, "bridge/") && sk_entities_have_topics(keyspace) &&
+           !sk_zigbee_is_announced(keyspace, message->topic) && sk_json_read(message->payload, &json) &&
+           sk_zigbee_stamp(json);
+}
+
+// A device that the gateway lists under this name, and that has no entities here, was left out on purpose.
+bool sk_zigbee_is_left_out(const sk_keyspace *keyspace, sk_slice state_topic, sk_slice topic)
+{
+    sk_mqtt_retained list;
+    sk_slice base = base_of(state_topic), address;
+    if (!find_retained(keyspace, NULL, base, "/bridge/devices", &list)) return false;
+    sk_buffer text = {0};
+    sk_buffer_append_text(&text, "\"friendly_name\":");
+    sk_json_append_string(&text, sk_text_after(topic, base.size + 1), SK_JSON_SHORTEST);
+    sk_buffer_append_text(&text, ",\"ieee_address\":\"");
+    sk_slice rest = behind(list.message.payload, sk_buffer_slice(&text));
+    bool is_listed = rest.size && sk_text_next(&rest, '"', &address);
+    sk_buffer_set(&text, sk_slice_text(DEVICE_ID));
+    if (is_listed) sk_buffer_append_slice(&text, address);
+    (void)sk_hardware_identify(keyspace, &text);
+    bool is_read = sk_entity_after(keyspace, sk_buffer_slice(&text), &(sk_slice){0}, &(sk_entity){0});
+    sk_buffer_deinit(&text);
+    return is_listed && !is_read;
+}
+
 // ---- All gateways ----
 
 // Each announces itself as a device. The usual one is found even if its owner has removed that.
@@ -304,24 +343,54 @@ bool sk_zigbee_next_state_topic(const sk_keyspace *keyspace, sk_slice *id, sk_bu
     return true;
 }
 
-// At its very first start, it sends its states and subscribes before it has announced anything.
-static bool find_own_info(const sk_keyspace *keyspace, uint64_t publisher, sk_slice *out)
+bool sk_zigbee_has_settings(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice state_topic)
 {
-    sk_mqtt_retained usual = {0};
-    sk_zigbee_walk walk = {0};
-    if (find_retained(keyspace, NULL, sk_slice_text(USUAL_BASE), "/bridge/info", &usual)) walk.info = usual.message;
-    while (!walk.info.payload.size || walk.info.publisher != publisher) {
-        if (!sk_zigbee_next(keyspace, NULL, &walk)) return false;
+    sk_mqtt_retained info;
+    return find_retained(keyspace, local, base_of(state_topic), "/bridge/info", &info) &&
+           sk_zigbee_settings_read(info.message.payload, &(sk_zigbee_settings){0});
+}
+
+// ---- The greeting ----
+
+// Its settings may have been imported, and then have no sender.
+static bool has_spoken(const sk_keyspace *keyspace, sk_slice base, uint64_t publisher)
+{
+    sk_mqtt_retained said;
+    return (find_retained(keyspace, NULL, base, "/bridge/info", &said) && said.message.publisher == publisher) ||
+           (find_retained(keyspace, NULL, base, STATE_TOPIC, &said) && said.message.publisher == publisher);
+}
+
+// At its very first start, it sends its states and subscribes before it has announced anything.
+static bool find_own_base(const sk_keyspace *keyspace, uint64_t publisher, sk_slice *base)
+{
+    *base = sk_slice_text(USUAL_BASE);
+    for (sk_slice id = {0}; !has_spoken(keyspace, *base, publisher);) {
+        if (!next_base(keyspace, &id, base)) return false;
     }
-    *out = walk.info.payload;
     return true;
+}
+
+bool sk_zigbee_is_gateway(const sk_keyspace *keyspace, uint64_t publisher)
+{
+    return find_own_base(keyspace, publisher, &(sk_slice){0});
+}
+
+static void append_greeting_topic(const sk_keyspace *keyspace, sk_slice base, sk_buffer *out)
+{
+    sk_zigbee_settings settings;
+    sk_mqtt_retained info;
+    if (find_retained(keyspace, NULL, base, "/bridge/info", &info) &&
+        sk_zigbee_settings_read(info.message.payload, &settings) && settings.has[SK_ZIGBEE_LAST_SEEN])
+        append_status_topic(out, &settings);
 }
 
 void sk_zigbee_greeting_topic(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out)
 {
-    sk_zigbee_settings settings;
-    sk_slice info;
-    if (find_own_info(keyspace, publisher, &info) && sk_zigbee_settings_read(info, &settings) &&
-        settings.has[SK_ZIGBEE_LAST_SEEN])
-        append_status_topic(out, &settings);
+    sk_slice base;
+    if (find_own_base(keyspace, publisher, &base)) append_greeting_topic(keyspace, base, out);
+}
+
+void sk_zigbee_greeting_topic_of(const sk_keyspace *keyspace, sk_slice state_topic, sk_buffer *out)
+{
+    append_greeting_topic(keyspace, base_of(state_topic), out);
 }

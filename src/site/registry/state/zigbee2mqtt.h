@@ -49,9 +49,16 @@ bool sk_zigbee_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_
 // The same walk, also over those whose settings are not retained. Begin with an empty id.
 bool sk_zigbee_next_state_topic(const sk_keyspace *keyspace, sk_slice *id, sk_buffer *topic);
 bool sk_zigbee_is_online(sk_slice word); // of that topic
+bool sk_zigbee_has_settings(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice state_topic);
 
+bool sk_zigbee_is_gateway(const sk_keyspace *keyspace, uint64_t publisher); // by what this client has retained
 // If this client is a gateway that stamps its states, this appends the topic on which it awaits the greeting.
 void sk_zigbee_greeting_topic(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out);
+void sk_zigbee_greeting_topic_of(const sk_keyspace *keyspace, sk_slice state_topic, sk_buffer *out); // of that gateway
+
+// Whether a message of the gateway with this state topic is a device's state that no entity reads.
+bool sk_zigbee_is_unannounced(const sk_keyspace *keyspace, sk_slice state_topic, const sk_mqtt_message *message);
+bool sk_zigbee_is_left_out(const sk_keyspace *keyspace, sk_slice state_topic, sk_slice topic); // of such a message
 
 // For a node that looks for dead devices (site/registry/node/deadlines.h).
 typedef struct sk_zigbee_reading {
@@ -67,9 +74,9 @@ uint64_t sk_zigbee_timeout_ms(const sk_keyspace *keyspace, sk_slice id);
 
 // These decide outcomes, from level 6 on.
 uint64_t sk_zigbee_stamp(sk_slice json); // in milliseconds since 1970; 0: the message has none
-// A number that rises whenever the device's gateway says "online". 0: it has none, or that is not its last word.
-uint64_t sk_zigbee_run(const sk_keyspace *keyspace, sk_slice id);
-// Whether that gateway begins each run without states. It adds the bytes that it has read to `scanned`.
+bool sk_zigbee_begins_run(const sk_keyspace *keyspace, const sk_mqtt_message *message); // it is a gateway's "online"
+bool sk_zigbee_is_announced(const sk_keyspace *keyspace, sk_slice topic);               // an entity has this topic
+// Whether the device's gateway begins each run without states. It adds the bytes that it has read to `scanned`.
 bool sk_zigbee_forgets(const sk_keyspace *keyspace, sk_slice id, uint64_t *scanned);
 
 #endif

@@ -333,7 +333,7 @@ static void queue_renewal(sk_rule_editor *editor, const sk_rule_view *view, cons
         return;
     }
     if (!event->has_arrival_times) return;
-    sk_sample sample = {sk_stamp_renewed_ms(editor->keyspace, event->key), .value = 1};
+    sk_sample sample = {sk_stamp_renewed_ms(editor->keyspace, event->key, event->series), .value = 1};
     if (sample.time && sample.time >= event->from)
         (void)enqueue(editor, view, event->key, (sk_rule_arrival){sample, after, .renews = true});
 }

@@ -2,14 +2,17 @@
 
 #include "site/series/state/table.h"
 
+enum { EARLIER_KEPT = 4 }; // it decides outcomes
+
 // The number of a STAMP row is the stamp of the last reading. Its bytes are varints: that reading's run and time, then
-// the run and the stamp of a later run's first message, which was passed over, `renewed_ms` and the flags. Zeros at
-// the end are left out.
+// the run and the stamp of a message that was passed over (a later run's first, or one of a danger), `renewed_ms`, the flags and `earlier_ms`.
+// Zeros at the end are left out.
 typedef struct stamp_row {
     sk_batch_stamp last, repeated;
-    uint64_t arrival_ms; // of `last`
+    uint64_t arrival_ms; // of `last`, or the time of the series' newest sample then
     uint64_t renewed_ms;
     uint64_t flags;
+    uint64_t earlier_ms[EARLIER_KEPT]; // of a danger: the stamps of the readings before `last`, the latest first
 } stamp_row;
 
 enum { IS_ON = 1, HAS_GAP = 2 }; // `last` has reported a danger; since then its value has been unknown for a time
@@ -26,13 +29,16 @@ static stamp_row load_row(const sk_keyspace *keyspace, sk_slice key)
     if (sk_reader_left(&reader)) found.repeated.time_ms = sk_read_varint(&reader);
     if (sk_reader_left(&reader)) found.renewed_ms = sk_read_varint(&reader);
     if (sk_reader_left(&reader)) found.flags = sk_read_varint(&reader);
+    for (size_t i = 0; i < EARLIER_KEPT && sk_reader_left(&reader); i++) found.earlier_ms[i] = sk_read_varint(&reader);
     return found;
 }
 
 static void store_row(sk_keyspace *keyspace, sk_slice key, stamp_row row)
 {
-    const uint64_t numbers[] = {row.last.run,         row.arrival_ms, row.repeated.run,
-                                row.repeated.time_ms, row.renewed_ms, row.flags};
+    enum { FIXED = 6 };
+    uint64_t numbers[FIXED + EARLIER_KEPT] = {row.last.run,         row.arrival_ms, row.repeated.run,
+                                              row.repeated.time_ms, row.renewed_ms, row.flags};
+    memcpy(numbers + FIXED, row.earlier_ms, sizeof row.earlier_ms);
     size_t count = sizeof numbers / sizeof *numbers;
     uint8_t bytes[sizeof numbers / sizeof *numbers * SK_VARINT_SIZE_MAX], *end = bytes;
     while (count > 1 && !numbers[count - 1]) count--;
@@ -52,9 +58,10 @@ uint64_t sk_stamp_of_newest(const sk_keyspace *keyspace, sk_slice key, const sk_
     return series->filled && series->newest.time <= row.arrival_ms ? row.last.time_ms : 0;
 }
 
-uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key)
+uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
-    return load_row(keyspace, key).renewed_ms;
+    stamp_row row = load_row(keyspace, key);
+    return series->newest.time <= row.arrival_ms || series->newest.value == 1 ? row.renewed_ms : 0;
 }
 
 bool sk_stamp_held_at(const sk_keyspace *keyspace, uint64_t index, sk_slice *key)
@@ -67,74 +74,161 @@ static bool is_held(const sk_keyspace *keyspace, sk_slice key)
     return sk_series_row_get(keyspace, SK_SERIES_ROW_DOUBTED, key, &(sk_value){0});
 }
 
-static bool is_first_of_run(stamp_row row, sk_batch_stamp stamp)
+// ---- What a message is ----
+
+typedef struct stamped {
+    sk_batch_stamp stamp;
+    sk_sample sample;
+    const sk_series *series;
+    stamp_row row;
+    bool is_held;
+} stamped;
+
+static bool says_danger(const stamped *one)
 {
-    return stamp.run > row.last.run && stamp.run > row.repeated.run;
+    return one->stamp.is_danger && one->sample.value != 0;
 }
 
-// D2. A message of an unknown run may be that run's first.
-static bool may_be_saved(stamp_row row, sk_batch_stamp stamp)
+// D4. A sample has come without a stamp since the last reading.
+static bool was_overruled(const stamped *one)
 {
-    if (!stamp.run) return !stamp.forgets;
-    return is_first_of_run(row, stamp) && (!stamp.forgets || stamp.time_ms <= row.last.time_ms);
+    return one->series->filled && one->series->newest.time > one->row.arrival_ms;
 }
 
-// A later run has heard the device, by a clock that is behind.
-static bool is_heard_anew(stamp_row row, sk_batch_stamp stamp)
+// After the site's clock has been set back, the last reading need not be the newest sample.
+static bool has_danger(const stamped *one)
 {
-    return stamp.run > row.last.run &&
-           (stamp.forgets || (stamp.run == row.repeated.run && stamp.time_ms != row.repeated.time_ms));
+    if (!one->stamp.is_danger || !one->series->filled) return false;
+    return was_overruled(one) ? one->series->newest.value != 0 : one->row.flags & IS_ON;
 }
 
-static bool is_reading(const sk_series *series, stamp_row row, sk_batch_stamp stamp, sk_sample sample)
+static bool is_of_new_run(const stamped *one)
 {
-    bool differs = !series->filled || sample.value != series->newest.value;
-    uint64_t future_ms = sample.time + SK_STAMP_AHEAD_MS;
+    return one->stamp.run != one->row.last.run;
+}
+
+static bool is_first_of_run(const stamped *one)
+{
+    return is_of_new_run(one) && one->stamp.run != one->row.repeated.run;
+}
+
+static bool repeats_danger(const stamped *one)
+{
+    uint64_t stamp_ms = one->stamp.time_ms;
+    return says_danger(one) && (one->row.flags & IS_ON) &&
+           (stamp_ms == one->row.last.time_ms || stamp_ms == one->row.repeated.time_ms);
+}
+
+static bool ends_danger(const stamped *one)
+{
+    return has_danger(one) && !says_danger(one);
+}
+
+// D5. It has been stored already, and only its acknowledgement was lost.
+static bool is_sent_again(const stamped *one)
+{
+    if (is_of_new_run(one) || one->stamp.time_ms == one->row.last.time_ms) return false;
+    for (size_t i = 0; i < EARLIER_KEPT; i++) {
+        if (one->row.earlier_ms[i] == one->stamp.time_ms) return true;
+    }
+    return false;
+}
+
+// D2.
+static bool is_doubtful_end(const stamped *one)
+{
+    if (!ends_danger(one)) return false;
+    bool is_live = one->stamp.forgets && one->stamp.time_ms > one->row.last.time_ms;
+    return one->is_held || (is_first_of_run(one) && !is_live);
+}
+
+// D3.
+static bool may_have_missed_end(const stamped *one)
+{
+    return one->is_held || (one->row.flags & HAS_GAP) || is_of_new_run(one);
+}
+
+// For a stamp that is older than the last.
+static bool shows_clock_set_back(const stamped *one)
+{
+    sk_batch_stamp stamp = one->stamp, last = one->row.last, first = one->row.repeated;
+    uint64_t future_ms = one->sample.time + SK_STAMP_AHEAD_MS;
+    if (last.time_ms > future_ms && stamp.time_ms <= future_ms) return true;
+    if (is_of_new_run(one)) return stamp.forgets || (stamp.run == first.run && stamp.time_ms != first.time_ms);
+    return !ends_danger(one) && last.time_ms - stamp.time_ms > SK_STAMP_RESENT_MS;
+}
+
+static bool is_measured(const stamped *one)
+{
+    const sk_series *series = one->series;
+    uint64_t stamp_ms = one->stamp.time_ms, last_ms = one->row.last.time_ms;
+    bool differs = !series->filled || one->sample.value != series->newest.value;
     // Before a series' first stamp, only the time of its last reading can show a repetition.
-    if (!row.last.time_ms) return differs || stamp.time_ms > series->newest.time;
-    if (stamp.time_ms >= row.last.time_ms) return differs || stamp.time_ms > row.last.time_ms;
-    return is_heard_anew(row, stamp) || (row.last.time_ms > future_ms && stamp.time_ms <= future_ms);
+    if (!last_ms) return differs || stamp_ms > series->newest.time;
+    return stamp_ms > last_ms || (stamp_ms == last_ms ? differs : shows_clock_set_back(one));
 }
 
-// D3. `run` is the gateway's present one.
-static bool may_have_missed_end(stamp_row row, uint64_t run, bool has_hold)
+static bool is_reading(const stamped *one)
 {
-    return has_hold || (row.flags & HAS_GAP) || run > row.last.run;
+    if (!says_danger(one)) return is_measured(one);
+    if (!has_danger(one)) return !repeats_danger(one) || !was_overruled(one); // D1
+    if (repeats_danger(one)) return one->is_held;
+    return (one->row.last.time_ms && may_have_missed_end(one)) || is_measured(one);
+}
+
+// ---- What the series remembers of it ----
+
+// A renewal that lies ahead is from before the site's clock was set back. Each later reading would look like it.
+static uint64_t renewal_after(const stamped *one)
+{
+    if (!has_danger(one) || !says_danger(one)) return 0;
+    if (may_have_missed_end(one)) return one->sample.time;
+    return one->row.renewed_ms < one->sample.time ? one->row.renewed_ms : 0;
+}
+
+static stamp_row row_after_reading(const stamped *one)
+{
+    const sk_series *series = one->series;
+    stamp_row next = {.last = one->stamp, .renewed_ms = renewal_after(one), .flags = says_danger(one) ? IS_ON : 0};
+    next.arrival_ms = series->filled && series->newest.time > one->sample.time ? series->newest.time : one->sample.time;
+    if (!one->stamp.is_danger) return next;
+    next.earlier_ms[0] = one->row.last.time_ms;
+    memcpy(next.earlier_ms + 1, one->row.earlier_ms, sizeof next.earlier_ms - sizeof *next.earlier_ms);
+    return next;
+}
+
+static void pass_over(sk_keyspace *keyspace, sk_slice key, const stamped *one)
+{
+    stamp_row next = one->row;
+    if (!next.last.time_ms) {
+        next = row_after_reading(one);
+        next.renewed_ms = 0;
+    } else if (is_of_new_run(one) && repeats_danger(one) && one->stamp.forgets) {
+        next.last.run = one->stamp.run; // it has been running all the while, and has heard no end
+    } else if (is_first_of_run(one) || (says_danger(one) && !repeats_danger(one))) {
+        next.repeated = one->stamp;
+    }
+    if (next.flags == IS_ON && !says_danger(one)) next.flags |= HAS_GAP; // its clock may have been set back
+    if (is_of_new_run(one) || one->stamp.is_danger) store_row(keyspace, key, next);
 }
 
 bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sample)
 {
     sk_keyspace *keyspace = writer->keyspace;
-    const sk_series *series = &writer->series;
-    bool is_danger = stamp.is_danger, was_on = series->filled && series->newest.value != 0;
-    stamp_row row = load_row(keyspace, writer->key);
-    bool is_on = is_danger && sample.value != 0, was_held = is_danger && is_held(keyspace, writer->key);
-    if (is_danger && was_on && !is_on && (was_held || may_be_saved(row, stamp))) {
-        if (!was_held) sk_series_row_put(keyspace, SK_SERIES_ROW_DOUBTED, writer->key, (sk_slice){0}, 0);
+    sk_slice key = writer->key;
+    stamped one = {stamp, sample, &writer->series, load_row(keyspace, key), stamp.is_danger && is_held(keyspace, key)};
+    if (is_sent_again(&one)) return false;
+    if (is_doubtful_end(&one)) {
+        if (!one.is_held) sk_series_row_put(keyspace, SK_SERIES_ROW_DOUBTED, key, (sk_slice){0}, 0);
         return false;
     }
-    if (was_held) sk_series_row_remove(keyspace, SK_SERIES_ROW_DOUBTED, writer->key);
-    bool repeats = is_on && (row.flags & IS_ON) && stamp.time_ms == row.last.time_ms;
-    bool was_cleared = series->filled && !was_on && series->newest.time > row.arrival_ms;
-    // What was under way in an outage comes again before the gateway's "online", and may be of any run.
-    bool may_be_new = may_have_missed_end(row, stamp.run, was_held) || (!stamp.run && row.last.run);
-    bool begins = is_on && (!was_on || was_held || (!repeats && (row.flags & HAS_GAP)));
-    bool admits = !(repeats && was_cleared) && (begins || is_reading(series, row, stamp, sample));
-    if (admits || !row.last.time_ms) {
-        stamp_row next = {.last = {.time_ms = stamp.time_ms, .run = stamp.run ? stamp.run : row.last.run},
-                          .flags = is_on ? IS_ON : 0};
-        next.arrival_ms = series->filled && series->newest.time > sample.time ? series->newest.time : sample.time;
-        if (admits && was_on && is_on) next.renewed_ms = may_be_new ? sample.time : row.renewed_ms;
-        store_row(keyspace, writer->key, next);
-    } else if (repeats && stamp.forgets && stamp.run > row.last.run) {
-        row.last.run = stamp.run; // it has been running all the while, and has heard no end
-        store_row(keyspace, writer->key, row);
-    } else if (is_first_of_run(row, stamp)) {
-        row.repeated = stamp;
-        store_row(keyspace, writer->key, row);
+    if (one.is_held) sk_series_row_remove(keyspace, SK_SERIES_ROW_DOUBTED, key);
+    if (!is_reading(&one)) {
+        pass_over(keyspace, key, &one);
+        return false;
     }
-    if (!admits && is_danger && !is_on) sk_stamp_note_gap(keyspace, writer->key); // its clock may have been set back
-    return admits;
+    store_row(keyspace, key, row_after_reading(&one));
+    return true;
 }
 
 void sk_stamp_note_gap(sk_keyspace *keyspace, sk_slice key)
@@ -148,8 +242,9 @@ void sk_stamp_note_gap(sk_keyspace *keyspace, sk_slice key)
 // What the gateway has said in its present run is no longer in doubt, even if it may be a saved state.
 bool sk_stamp_is_doubted(const sk_keyspace *keyspace, sk_slice key, uint64_t run)
 {
-    stamp_row row = load_row(keyspace, key);
-    return may_have_missed_end(row, row.last.time_ms && run > row.repeated.run ? run : 0, is_held(keyspace, key));
+    stamped one = {.stamp.run = run, .row = load_row(keyspace, key), .is_held = is_held(keyspace, key)};
+    if (!one.row.last.time_ms || run == one.row.repeated.run) one.stamp.run = one.row.last.run;
+    return may_have_missed_end(&one);
 }
 
 void sk_stamp_forget(sk_keyspace *keyspace, sk_slice key)

@@ -6,9 +6,13 @@
 //     the same stamp    a reading if the value has changed, as when the gateway's own timer ends an occupancy
 //     an older stamp    no reading: it is a message that was sent again, or a state from before a crash
 //
-// A clock may have been set back. So an older stamp counts if the remembered one was in the future
-// and this one is not. It also counts in a later run of the gateway, unless it is that of a saved state. A gateway that
-// saves states begins each run by repeating them, so any other stamp than the run's first shows that it has heard more.
+// Each message belongs to a *run* of its gateway, which lasts from one "online" to the next. Runs are only ever compared
+// for equality. A new run may be a restart or just a new connection.
+//
+// A clock may have been set back. So an older stamp counts if the remembered one was in the future and this one is not,
+// or if it is too old to be that of a message sent again. In a new run it counts unless it is that of a saved state. A
+// gateway that saves states begins each run by repeating them, so any other stamp than the run's first shows that it
+// has heard more.
 //
 // For a danger, such as a leak, a mistake must fall on the safe side:
 //   D1  Its beginning is a reading, whatever its stamp is.
@@ -16,22 +20,28 @@
 //       run's first word of the series counts only if the gateway has had its time to repeat such a state (`forgets`),
 //       and the stamp is newer. Otherwise the danger is *held*: no end from the gateway counts.
 //   D3  The site may have missed an end if the danger is held, if its value has been unknown, or if the gateway has
-//       begun another run, or may have. Then the next reading of the danger may be of a new one, so it *renews* the old
-//       one: the rules fire again, and a hold ends. A run in which the gateway repeats the last reading, and cannot
-//       have saved it, has hidden no end.
+//       begun another run. Then the next report of the danger may be of a new one, whatever its stamp is. So it *renews*
+//       the old one: the rules fire again, and a hold ends. A run in which the gateway repeats the last reading, and
+//       cannot have saved it, has hidden no end.
 //   D4  A sample without a stamp, which is a person's, ends the danger at any time. A repetition does not bring it back.
+//   D5  A report with the very stamp of one of the last few readings, in the same run, was sent again and means nothing.
 #ifndef SK_SITE_SERIES_STATE_STAMPS_H
 #define SK_SITE_SERIES_STATE_STAMPS_H
 
 #include "site/series/format/batch.h"
 #include "site/series/state/writer.h"
 
-enum { SK_STAMP_AHEAD_MS = 5000 }; // a stamp that is further ahead of its arrival is in the future; it decides outcomes
+// They decide outcomes.
+enum {
+    SK_STAMP_AHEAD_MS = 5000,           // a stamp that is further ahead of its arrival is in the future
+    SK_STAMP_RESENT_MS = 5 * 60 * 1000, // no connection lasts so long without acknowledgements
+};
 
 sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key); // zeroed: it has none
 // 0: its newest reading has come without one, since the gateway no longer sends them.
 uint64_t sk_stamp_of_newest(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
-uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key); // the time of its report; 0: none
+// The time of the report that has last renewed its danger. 0: none has, or the danger is over.
+uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 // The series whose dangers are held, or were until a person ended them. False: there are no more.
 bool sk_stamp_held_at(const sk_keyspace *keyspace, uint64_t index, sk_slice *key);
 // Whether the sample, which has the time of its arrival, is to be stored. Then the series takes its stamp.
