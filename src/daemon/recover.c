@@ -41,7 +41,7 @@
 // What belongs to one cluster. Certificates and the audit log stay.
 static const char *const cluster_files[] = {"identity", "identity.copy", "boot", "stopped",        "began",
                                             "spaces",   "wal",           "snap", SK_HISTORY_FOLDER};
-enum { CLUSTER_FILE_COUNT = sizeof cluster_files / sizeof *cluster_files };
+enum { CLUSTER_FILE_COUNT = sizeof cluster_files / sizeof *cluster_files, DATE_SIZE = 32 };
 
 typedef struct recovery {
     const sk_options *options;
@@ -267,6 +267,13 @@ static int open_backup(recovery *job, const char *path)
     return job->file.encrypted ? decrypt_backup(job, path) : 0;
 }
 
+static void format_date(uint64_t time_ms, char out[DATE_SIZE])
+{
+    struct tm parts;
+    if (!gmtime_r(&(time_t){(time_t)(time_ms / 1000)}, &parts) || !strftime(out, DATE_SIZE, "%F %T UTC", &parts))
+        (void)snprintf(out, DATE_SIZE, "?");
+}
+
 // Reads all of it before the directory is touched.
 static int check_backup(recovery *job, const char *path)
 {
@@ -277,11 +284,9 @@ static int check_backup(recovery *job, const char *path)
     restore->report = &table;
     int error = sk_restore_run(restore);
     restore->report = NULL;
-    char cluster[SK_CLUSTER_TEXT_MAX], when[32] = "?";
+    char cluster[SK_CLUSTER_TEXT_MAX], when[DATE_SIZE];
     sk_found_format(&restore->old_cluster, cluster);
-    struct tm parts;
-    if (gmtime_r(&(time_t){(time_t)(restore->taken_ms / 1000)}, &parts))
-        strftime(when, sizeof when, "%F %T UTC", &parts);
+    format_date(restore->taken_ms, when);
     if (!error) {
         if (restore->is_brief) sk_buffer_printf(&job->text, "The backup is from %s.\n", when);
         else sk_buffer_printf(&job->text, "Node %u of cluster %s, at %s:\n", restore->node, cluster, when);
@@ -385,11 +390,17 @@ static int found_cluster(recovery *job, const char *path, const char *event)
             "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
             dir, job->restore.node);
     if (job->restore.has_succeeded)
-        sk_buffer_append_text(&job->text,
-                              "Old machines that reach this site retire, or raise an alarm if they have newer data.\n");
+        sk_buffer_printf(&job->text, "Old machines that reach this site retire, %s newer data.\n",
+                         job->restore.is_same_machine ? "or raise an alarm if they have"
+                                                      : "and keep their files with any");
     else if (job->options->succeed)
         sk_buffer_append_text(&job->text,
                               "This backup is from before level 6, so its machines cannot retire: keep them off.\n");
+    else if (job->options->for_setup && !job->options->rehearse && job->restore.level >= SK_LEVEL_6 &&
+             job->restore.old_members.count > 1)
+        sk_buffer_append_text(&job->text,
+                              "Old machines would go on as a second site. Before you switch one on, even to "
+                              "add it,\nrepeat this with --anew --succeed.\n");
     if (job->untold_alarms)
         sk_buffer_printf(&job->text,
                          "Alarms that were open then (%" PRIu64
@@ -432,9 +443,18 @@ static void tell_of_logins(recovery *job)
     if (job->endings.report.size)
         sk_buffer_append_text(
             &job->text, "These logins have ended since the backup, and stay ended (--revive-logins keeps them):\n");
-    else if (job->endings.are_known) sk_buffer_append_text(&job->text, "No login has ended since the backup.\n");
     sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->endings.report));
-    if (job->endings.are_known) return;
+    if (job->endings.are_known) {
+        // It is written only at a change, so nothing tells a list that is complete from one on a disk that was put away.
+        char when[DATE_SIZE];
+        format_date(job->endings.time_ms, when);
+        sk_buffer_printf(
+            &job->text,
+            "The list of ended logins beside the backup is from %s.\n"
+            "If you have shut anybody out after that, do so again: skein device revoke, skein user remove.\n",
+            when);
+        return;
+    }
     sk_buffer_printf(&job->text,
                      "No whole list of ended logins was found beside the backup, or none was wanted.\n"
                      "%s certificates, old passwords, and removed devices and users are VALID AGAIN.\n"

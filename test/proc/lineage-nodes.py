@@ -30,6 +30,7 @@ def fill(site):
 def only_a_restore_that_says_so_succeeds(site):
     """The new site has another address, so it must dial."""
     skein("backup", site.path("backup"), "--addr", site.address(1))
+    site.call(1, "SET", "after", "the backup")
     skein("restore", site.path("backup"), "--dir", site.path(4))
     site.start(4)
     expect([info(site, 4)[name] for name in ("site_epoch", "site_ancestors")], ["1", ""])
@@ -52,11 +53,12 @@ def a_write_without_a_leader_counts(site):
     site.call(1, "SPACE", "CREATE", "edge", "PROTOCOL", "crdt", "PREFIX", "edge:")
     site.call(1, "SET", "edge:k", "saved")
     site.call(1, "SET", "k", "later")
-    skein("backup", site.path("backup"), "--addr", site.address(1))
+    expect(site.call(3, "GET", "k"), b"later")
+    site.end(3, signal.SIGTERM)
     site.call(1, "SET", "edge:k", "only here")
-    skein("restore", site.path("backup"), "--dir", site.path(4), "--succeed")
-    site.start(4)
-    await_standing(site, (1, 2, 3, 4), "contested", "two_sites")
+    skein("recover", "--dir", site.path(3), "--force")
+    site.start(3)
+    await_standing(site, (1, 2, 3), "contested", "two_sites")
 
 
 def a_recovered_copy_ends_no_site(site):

@@ -90,7 +90,7 @@ def main():
         said = restore()
         expect(admitted(port, passwords), {"kept", "undone", "freezer"})
         check("VALID AGAIN" not in said and "user kept: its certificates" in said and "device door: its secret" in said, said)
-        check("user demoted: off" in said, said)
+        check("user demoted: off" in said and "beside the backup is from 20" in said, said)
         check(b"ab" * 16 not in fields(site.call(1, "DEVICE", "GET", "meter")).values(), "the certificate is back")
         check(site.call(1, "NODE", "MACHINE") != machine, "the lost machine's login counts")
         site.skein("user", "password", "changed")

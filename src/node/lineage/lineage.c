@@ -124,12 +124,14 @@ static bool has_survivor(const sk_lineage *lineage)
 }
 
 // A snapshot does not say what its entries were, so one beyond the fork counts as data. Those that are taken once the
-// successor is known do not, since their entries have been looked at.
+// successor is known do not, since their entries have been looked at. Whoever restores has given up what followed the
+// backup, and every site has such data.
 static bool has_gone_on(const sk_lineage *lineage, bool with_snapshots)
 {
     const sk_spaces *spaces = lineage->engines->spaces;
     const sk_site_fork *fork = &lineage->record.successor.fork;
     const sk_fork_point *unordered = &lineage->record.unordered;
+    if (!fork->survivor) return false;
     if (sk_site_fork_lacks(fork, (sk_fork_point){SK_SPACE_DEFAULT, unordered->term, unordered->position})) return true;
     for (size_t i = SK_SPACE_DEFAULT; i < spaces->count; i++) {
         const sk_space *space = spaces->list[i];
