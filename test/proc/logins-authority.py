@@ -2,11 +2,12 @@
 """`skein ca replace` moves a running site to a new authority, and names the devices that lack it."""
 import json
 import pathlib
+import re
 import shutil
 import time
 
 import mqtt
-from harness import check, expect, free_port, run, wait_for
+from harness import Resp, check, expect, free_port, run, wait_for
 from logins import GuardedSite
 
 
@@ -44,6 +45,15 @@ def takes_addresses_and_logins_as_other_verbs_do(site):
         ca(site, "status", *login, "--cert", f"{pair}.crt", "--key", f"{pair}.key", code=code)
 
 
+def connector_logs_in(site, password):
+    with Resp(site.port(1), 60) as client:
+        return client.pipeline([("AUTH", "connector:usb", password)]) == ["OK"]
+
+
+def connector_password(site):
+    return re.search(r"secret:password.{1,8}?([0-9a-f]{32})", site.skein("call", "BACKUP", "CONNECTOR", "usb"), re.S)[1]
+
+
 def main():
     with GuardedSite(3) as site:
         site.found()
@@ -63,7 +73,12 @@ def main():
         devices.append(site.mqtt(3, "meter", certify(site, "next", "--renew")))
         expect(ca(site, "replace"), {**begun, "lacking": {"plug": "ca.crt"}})
 
+        site.skein("connector", "add", "usb", "backup", "--to", site.path("usb"), "--passphrase-file", site.path("skein/login"))
+        stolen = connector_password(site)
+        check(connector_logs_in(site, stolen), "the connector has no login")
         ended = ca(site, "replace", "--now")
+        check(not connector_logs_in(site, stolen) and connector_logs_in(site, connector_password(site)), "the connector's password stays")
+        expect(site.skein("call", "ACL", "DRYRUN", "connector:usb", "BACKUP", "BEGIN"), "OK")
         expect((ended["authority"], ended["trusts_old"], ended["lacking"]["plug"]), (begun["authority"], False, "ca.crt"))
         expect([text.count("BEGIN") for text in files(site, "ca.crt")], [1])
         expect(len(files(site, "ca.key")), 1)

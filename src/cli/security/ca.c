@@ -3,6 +3,7 @@
 //   1. This machine makes a new authority. Every node trusts both, and the voters fetch the key (host/renewal.h).
 //   2. With --now, every node gets a certificate of the new one,
 //   3. and then stops trusting the old one.
+//   4. The connectors get new passwords, since a card that has the old key has those too.
 //
 // A step begins when all nodes have done the one before, so they can always link. Each may be repeated. This machine's
 // ca.crt changes first and last, so it has two authorities exactly while a replacement is under way.
@@ -13,6 +14,7 @@
 #include <sys/stat.h>
 
 #include "base/level.h"
+#include "connectors/runner/actions.h"
 #include "kit/action.h"
 #include "kit/ask.h"
 #include "kit/login.h"
@@ -186,13 +188,20 @@ static bool renew_node(ca_job *job, const ca_member *member)
     return FAIL(job, "node %" PRId64 " gets no new certificate: look at its clock and its log", member->id);
 }
 
+static bool renew_connectors(ca_job *job)
+{
+    return ask(job, &job->members[job->member_count - 1], (const char *const[]){"NODE", "AUTHORITY", NULL}) &&
+           (sk_connector_renew_logins(&job->node) ||
+            FAIL(job, "the connectors keep their old passwords: %.400s", job->node.problem));
+}
+
 static bool replace(ca_job *job)
 {
     if (!make_authority(job)) return false;
     bool ends_old = sk_cli_value(job->arguments, "--now");
     bool good = spread(job, false) && renew_saved_certificate(job);
     for (size_t i = 0; good && ends_old && i < job->member_count; i++) good = renew_node(job, &job->members[i]);
-    if (good && (!ends_old || spread(job, true))) return true;
+    if (good && (!ends_old || (spread(job, true) && renew_connectors(job)))) return true;
     fputs("skein ca: it is not finished. Mend what follows, and run the same command again\n", stderr);
     return false;
 }

@@ -12,6 +12,9 @@ int sk_connector_show(const sk_arguments *arguments);
 int sk_connector_probe(const sk_arguments *arguments);
 int sk_connector_run(const sk_arguments *arguments); // runner.c; the name's place has the node's login file
 
+// Gives each connector's user a new password, so all connectors start again. False: `admin` has failed.
+bool sk_connector_renew_logins(sk_server *admin);
+
 // The runner's children (keeper.c).
 int sk_connector_run_keeper(const sk_arguments *arguments);
 int sk_connector_run_probe(const sk_arguments *arguments);

@@ -130,6 +130,17 @@ static bool has_room(sk_connector *connector, const sk_resp_value *all, bool rep
            sk_connector_refuse(connector, "there are %d connectors: remove one first", SK_CONNECTORS_MAX);
 }
 
+static void draw_password(sk_connector *connector)
+{
+    uint8_t random[PASSWORD_BYTES];
+    ssize_t size = getrandom(random, sizeof random, 0);
+    SK_ASSERT(size == sizeof random);
+    sk_buffer text = {0};
+    sk_text_append_hex(&text, random, sizeof random);
+    sk_connector_set(connector, sk_slice_text(SK_CONNECTOR_SECRET "password"), sk_buffer_slice(&text));
+    sk_buffer_deinit(&text);
+}
+
 // In a selector of their own, so that the kind's commands do not reach that key, nor these commands its keys.
 static void complete(sk_connector *connector)
 {
@@ -142,12 +153,6 @@ static void complete(sk_connector *connector)
     for (size_t i = 0; i + 1 < connector->rights.size; i++)
         sk_buffer_append_byte(&text, connector->rights.data[i] ? connector->rights.data[i] : ' ');
     sk_connector_set(connector, sk_slice_text("rights"), sk_buffer_slice(&text));
-    uint8_t random[PASSWORD_BYTES];
-    ssize_t size = getrandom(random, sizeof random, 0);
-    SK_ASSERT(size == sizeof random);
-    sk_buffer_clear(&text);
-    sk_text_append_hex(&text, random, sizeof random);
-    sk_connector_set(connector, sk_slice_text(SK_CONNECTOR_SECRET "password"), sk_buffer_slice(&text));
     sk_buffer_deinit(&text);
 }
 
@@ -165,8 +170,8 @@ static void call(sk_server *admin, sk_ring *words)
     sk_ring_deinit(words);
 }
 
-// `anew`: it loses its other passwords and rights.
-static void set_user(sk_connector *connector, sk_server *admin, bool anew)
+// `reset` is the rule that takes away what the user had before, or NULL.
+static void set_user(sk_connector *connector, sk_server *admin, const char *reset)
 {
     char password[2 * PASSWORD_BYTES + 2];
     (void)snprintf(password, sizeof password, ">%s", sk_connector_setting(connector, SK_CONNECTOR_SECRET "password"));
@@ -175,7 +180,7 @@ static void set_user(sk_connector *connector, sk_server *admin, bool anew)
     push(&words, sk_slice_text("ACL"));
     push(&words, sk_slice_text("SETUSER"));
     push(&words, user_of(connector));
-    if (anew) push(&words, sk_slice_text("reset"));
+    if (reset) push(&words, sk_slice_text(reset));
     push(&words, sk_slice_text("on"));
     push(&words, sk_slice_text(password));
     const char *rights = (const char *)connector->rights.data;
@@ -193,10 +198,20 @@ static void set_definition(const sk_connector *connector, sk_server *admin)
     push(&words, sk_slice_text(connector->name));
     for (size_t i = 0; i < connector->fields.count; i++) {
         const sk_connector_field *field = sk_ring_at(&connector->fields, i);
+        if (sk_text_is_among(sk_slice_text(field->name), "name revision")) continue; // the node adds these
         push(&words, sk_slice_text(field->name));
         push(&words, field->value);
     }
     call(admin, &words);
+}
+
+// The one that runs keeps its login until it is replaced. `reset` is NULL for a new connector.
+static void store(sk_connector *connector, sk_server *admin, const char *reset)
+{
+    draw_password(connector);
+    set_user(connector, admin, reset ? NULL : "reset");
+    set_definition(connector, admin);
+    if (reset) set_user(connector, admin, reset);
 }
 
 static void tell_dropped(sk_connector *connector, const sk_resp_value *replaced)
@@ -221,9 +236,7 @@ static bool define(sk_connector *connector, sk_server *admin, bool replaces)
     if (!has_room(connector, all, replaces) || !has_machine(connector, admin)) return false;
     if (connector->kind->prepare && !connector->kind->prepare(connector, admin)) return false;
     complete(connector);
-    set_user(connector, admin, !exists); // the one that runs keeps its login until it is replaced
-    set_definition(connector, admin);
-    if (exists) set_user(connector, admin, true);
+    store(connector, admin, exists ? "reset" : NULL);
     if (!admin->code) tell_dropped(connector, &replaced);
     return !admin->code;
 }
@@ -332,6 +345,24 @@ int sk_connector_change(const sk_arguments *arguments, size_t kind_flag_count)
     sk_connector_deinit(&connector);
     sk_connector_deinit(&former);
     return sk_server_finish(&admin) ? admin.code : code;
+}
+
+// ---- New passwords ----
+
+bool sk_connector_renew_logins(sk_server *admin)
+{
+    if (sk_server_ask(admin, (const char *const[]){"CONNECTOR", "LIST", NULL})) return false;
+    sk_arena arena = {0};
+    sk_resp_value all = sk_resp_copy(&arena, admin->reply);
+    for (size_t i = 0; i < all.count && !admin->code; i++) {
+        sk_connector connector;
+        sk_connector_init(&connector);
+        if (fetch_former(&connector, admin, sk_connector_keep(&connector, sk_resp_field(&all.items[i], "name")->text)))
+            store(&connector, admin, "resetpass");
+        sk_connector_deinit(&connector);
+    }
+    sk_arena_deinit(&arena);
+    return !admin->code;
 }
 
 // ---- remove ----
