@@ -522,8 +522,8 @@ static int serve(daemon_state *daemon)
     if (status) return status;
     sk_host_set_watch(daemon->host, after_turn, daemon);
     const sk_settings *settings = &daemon->options.settings;
-    sk_runner_login_keep(&daemon->reload.runner, settings->dir, settings->bind, sk_host_client_port(daemon->host),
-                         daemon->log);
+    uint16_t port = sk_host_client_port(daemon->host);
+    sk_runner_login_keep(&daemon->reload.runner, settings->dir, settings->bind, port, daemon->log);
     sk_runner_admit(daemon->node, &daemon->reload.runner);
     sk_start_room_reserve(daemon->options.settings.dir);
     sk_directory_write_pid(daemon->options.settings.dir);
@@ -541,6 +541,8 @@ static int serve(daemon_state *daemon)
     sk_host_run(daemon->host);
     sk_notify("STOPPING=1\n");
     bool clean = sk_host_stopped_clean(daemon->host);
+    if (sk_node_is_removed(daemon->node))
+        sk_runner_login_end(&daemon->reload.runner, settings->dir, settings->bind, port, daemon->log);
     sk_audit_log_close(daemon->audit, LOG_WAIT);
     sk_directory_remove_pid(daemon->options.settings.dir);
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"stopped\" clean=%s", clean ? "yes" : "no");
@@ -582,6 +584,7 @@ static int run_daemon(daemon_state *daemon)
     sk_setup_reload(&daemon->setup, daemon->host);
     say_start(daemon);
     check_certificate_host(daemon);
+    sk_runner_login_link(daemon->options.settings.dir, daemon->log);
     const char *why = sk_sandbox_enter(daemon->options.settings.seccomp);
     if (why) sk_log(daemon->log, SK_LOG_WARN, "msg=\"running without a seccomp filter\" why=\"%s\"", why);
     return serve(daemon);

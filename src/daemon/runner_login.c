@@ -4,6 +4,8 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/text_file.h"
@@ -29,6 +31,32 @@ static void read_file(const char *dir, char path[PATH_MAX], sk_buffer *out)
 {
     (void)snprintf(path, PATH_MAX, "%s/" SK_CONNECTOR_LOGIN_FILE, dir);
     (void)sk_text_file_read(path, FILE_SIZE_MAX, out);
+}
+
+static bool is_same_folder(const char *one, const char *other)
+{
+    struct stat first, second;
+    return !stat(one, &first) && !stat(other, &second) && first.st_dev == second.st_dev &&
+           first.st_ino == second.st_ino;
+}
+
+void sk_runner_login_link(const char *dir, sk_log_sink *sink)
+{
+    const char *list = getenv("STATE_DIRECTORY");
+    char state[PATH_MAX], folder[PATH_MAX], file[2 * PATH_MAX], link[2 * PATH_MAX], found[2 * PATH_MAX] = "";
+    if (!list || !realpath(dir, folder)) return;
+    (void)snprintf(state, sizeof state, "%.*s", (int)strcspn(list, ":"), list);
+    (void)snprintf(file, sizeof file, "%s/" SK_CONNECTOR_LOGIN_FILE, folder);
+    (void)snprintf(link, sizeof link, "%s/" SK_CONNECTOR_LOGIN_FILE, state);
+    bool is_link = readlink(link, found, sizeof found - 1) > 0;
+    if (is_same_folder(folder, state)) {
+        if (is_link) (void)unlink(link); // the data has moved back
+    } else if (strcmp(found, file) != 0) {
+        (void)unlink(link);
+        if (symlink(file, link))
+            sk_log(sink, SK_LOG_WARN, "msg=\"this machine cannot run connectors\" file=%s why=\"%s\"", link,
+                   strerror(errno));
+    }
 }
 
 void sk_runner_login_keep(sk_runner_login *login, const char *dir, const char *bind, uint16_t port, sk_log_sink *sink)
@@ -58,6 +86,12 @@ void sk_runner_login_write(const sk_runner_login *login, const char *dir, const 
                strerror(errno));
     sk_buffer_deinit(&found);
     sk_buffer_deinit(&wanted);
+}
+
+void sk_runner_login_end(sk_runner_login *login, const char *dir, const char *bind, uint16_t port, sk_log_sink *sink)
+{
+    sk_random_bytes(login->key, sizeof login->key);
+    sk_runner_login_write(login, dir, bind, port, sink);
 }
 
 void sk_runner_login_choose_mqtt(sk_runner_login *login, const sk_port_config *ports, const uint16_t *numbers,

@@ -215,6 +215,18 @@ def needs_only_the_rights_of_0_4(site, vault):
     check("connector add usb" in said, said)
 
 
+def ends_with_its_node(site, vault):
+    """A pinned connector needs no node, and its runner keeps the definition over a boot."""
+    add(site, "pinned", "--to", vault, "--node", 3)
+    site.wait_state("pinned", "runs", lambda state: state["node"] == 3)
+    site.skein("member", "remove", 3)
+    site.processes.pop(3).wait(60)
+    wait_for("its connectors have stopped", lambda: not children(site.runners[3].pid), 60, 0.1)
+    site.kill_runner(3)
+    site.start_runner(3)
+    wait_for("it cannot read its definitions", lambda: "passing over the definitions" in site.runner_log(3), 60, 0.1)
+
+
 def main():
     acl = {}
 
@@ -241,6 +253,7 @@ def main():
         survives_crashes(site, number)
         check(os.path.exists(foreign), "a file of somebody else's was deleted")
         needs_only_the_rights_of_0_4(site, vault)
+        ends_with_its_node(site, vault)
 
 
 run(main)

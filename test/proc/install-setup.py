@@ -121,6 +121,23 @@ def goes_back_with_its_authority(site):
     expect(site.type(4, "cat /etc/skein/ca.crt"), authority)
 
 
+def moves_its_data(site):
+    """To another disk, and back. The connectors' unit has a fixed path to its login."""
+    for old, new in ("skein", "ssd"), ("ssd", "skein"):
+        site.type(4, f"""systemctl stop skein-connectors.service skein.service; cd /var/lib; mkdir -p {new}; chmod 700 {new}
+                         rm -f {old}/connectors.login; mv {old}/* {new}; sed -i 's|^dir = .*|dir = /var/lib/{new}|' /etc/skein/skein.conf
+                         systemctl restart skein.service skein-connectors.service""")
+        wait_for("the connectors run", lambda: "holding" in site.attempt(4, "skein connector list").stdout, 60, 0.2)
+
+
+def may_lack_the_right_to_addresses(site):
+    """As a container does. That machine is no candidate, and does not fail."""
+    site.type(4, """systemctl stop skein-connectors.service
+                    setpriv --bounding-set -net_admin,-net_raw --inh-caps -all skein connector run /var/lib/skein/connectors.login >/dev/null 2>&1 &
+                    echo $! >/var/lib/units/skein-connectors.service.pid""")
+    wait_for("it stays out", lambda: re.search("nowhere.*\n.*cannot add 10.0.0.5", site.attempt(4, "skein connector list").stdout), 60, 0.2)
+
+
 def keeps_its_administrator(site):
     """A machine that has joined logs in by a certificate, and so names no user."""
     check("logged in as this user" in site.type(2, "skein user remove admin", code=1), "it has removed its own user")
@@ -151,6 +168,7 @@ def restores(site, login):
         check(words in site.type(4, f"skein-setup 10.0.0.4 --restore {site.work}/{options}", code=1), options)
     said = site.type(4, f"skein-setup 10.0.0.4 --restore {site.work}/backup")
     check("mqtt://10.0.0.4:1883" in said and "virtual IP 10.0.0.5" in said and "skein device release" in said, said)
+    check("two-node-tie-break = yes" in said and "second site" in said, said)
     check("lost-devices" not in site.type(4, "skein rule list"), "the rule is back")
     wait_for("a device publishes", lambda: site.attempt(4, f"skein pub devices/pump/flow 1 -h 10.0.0.4 -p 1883 {login}").returncode == 0, 60, 0.2)
 
@@ -166,6 +184,7 @@ def main():
             install(site, number)
         refuses_bad_options(site)
         site.type(2, "echo 'mqtt-listeners = ws://127.0.0.1:9001 users=a|b' >>/etc/skein/skein.conf")
+        site.type(1, "echo 'two-node-tie-break = yes' >>/etc/skein/skein.conf")
         said = site.type(1, "skein-setup 10.0.0.1 --nodes 1 --plain-port 1883")
         check("mqtt://10.0.0.1:1883" in said and "skein device add" in said and "--join" not in said, said)
         said = join_interrupted(site, 2)
@@ -182,6 +201,8 @@ def main():
         takes_only_free_addresses(site)
         restores(site, login)
         goes_back_with_its_authority(site)
+        moves_its_data(site)
+        may_lack_the_right_to_addresses(site)
 
 
 run(main)

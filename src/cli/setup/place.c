@@ -5,6 +5,8 @@
 #include "cli/setup/steps.h"
 #include "cli/user/user.h"
 
+#define TIE_BREAK "two-node-tie-break"
+
 static const char *of_place(sk_setup_job *job, const char *node, const char *name)
 {
     const char *start = sk_setup_format(job->arena, "%s %s ", node, name);
@@ -49,6 +51,13 @@ bool sk_setup_inherit(sk_setup_job *job)
     }
     const char *const *names = SK_WORDS("labels", "node-type", "location", "http-hosts", "mqtt-port", "mqtt-listeners");
     while (*names) inherit_setting(job, from, *names++);
+    if (is_own_place) inherit_setting(job, from, TIE_BREAK);
+    else if (!strcmp(of_place(job, from, TIE_BREAK), "yes"))
+        sk_setup_say(job,
+                     "Node %s had " TIE_BREAK
+                     " = yes, which only the lower number can use. Set it on the other machine, "
+                     "or the site stops when either fails.",
+                     from);
     if (!sk_setup_restart_if_changed(job))
         sk_setup_fail(job, "the node runs, but not with those settings: see journalctl -u skein. Bring the files that "
                            "they name, or give other --listeners, and run: sudo skein-setup --finish");

@@ -104,10 +104,15 @@ static bool can_serve(sk_connector *connector)
     const floating_job *job = connector->state;
     if (!job->holding && sk_floating_is_here(&job->address))
         return sk_connector_refuse(connector, "this machine has %s already", job->text);
-    // A container that won the claim would keep the address from a machine that can hold it.
-    return has_interface(connector) &&
-           (sk_floating_is_permitted() ||
-            sk_connector_refuse(connector, "cannot add %s here; it needs CAP_NET_ADMIN and CAP_NET_RAW", job->text));
+    return has_interface(connector);
+}
+
+// A container that won the claim would keep the address from a machine that can hold it.
+static bool is_candidate(sk_connector *connector)
+{
+    const floating_job *job = connector->state;
+    return sk_floating_is_permitted() ||
+           sk_connector_refuse(connector, "cannot add %s here; it needs CAP_NET_ADMIN and CAP_NET_RAW", job->text);
 }
 
 // It keeps the address even so: no other member would do better, and a router that answers for every address (proxy ARP)
@@ -220,6 +225,7 @@ const sk_connector_kind sk_connector_kind_address = {
     .check = check,
     .prepare = prepare,
     .probe = probe,
+    .is_candidate = is_candidate,
     .can_serve = can_serve,
     .close = close_job,
     .hold = hold,

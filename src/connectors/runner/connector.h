@@ -40,7 +40,8 @@ typedef struct sk_connector_kind {
     void (*run)(sk_connector *connector);
     // One real exchange, which must not disturb a worker. True: sk_connector_answer has the far side's answer.
     bool (*probe)(sk_connector *connector);
-    void (*close)(sk_connector *connector); // optional; frees what `check` has made, even if that failed
+    void (*close)(sk_connector *connector);        // optional; frees what `check` has made, even if that failed
+    bool (*is_candidate)(sk_connector *connector); // optional; false: this machine never runs it, which is no fault
     // Optional. Like `run`, but on every machine that may run it, with or without the claim. It reports only
     // by sk_connector_log and the sk_connector_watch_ functions.
     void (*watch)(sk_connector *connector);

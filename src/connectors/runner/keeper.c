@@ -209,6 +209,14 @@ static void keep(keeper *job)
     stop_acting(job);
 }
 
+// It stays, so that its words tell why the connector runs nowhere, if it does.
+static void stay_out(const keeper *job)
+{
+    memcpy(job->status->words, job->connector->said, sizeof job->status->words);
+    set_state(job, "elsewhere");
+    while (!sk_claim_should_stop()) poll(NULL, 0, LOOK_MS);
+}
+
 int sk_connector_run_keeper(const sk_arguments *arguments)
 {
     sk_connector connector;
@@ -228,7 +236,8 @@ int sk_connector_run_keeper(const sk_arguments *arguments)
         job.claim.asker.nodes[0] = connector.node;
         const char *spread = connector.kind->spread_claims;
         if (spread) job.balance = sk_balance_open(&job.claim, spread, connector.node_id);
-        if (good) keep(&job);
+        if (good && connector.kind->is_candidate && !connector.kind->is_candidate(&connector)) stay_out(&job);
+        else if (good) keep(&job);
         sk_balance_close(job.balance);
         sk_claim_deinit(&job.claim);
     } else if (connector.status) {

@@ -285,7 +285,8 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     sk_node *node = waiting->node;
     sk_runner_link *link = look(node);
     bool changed = waiting->version != (int64_t)link->version, probes = *link->probe.name && !link->probe.sent;
-    if (!changed && !probes && !late) return SK_WAIT_ON;
+    bool is_removed = node->members.removed; // it stops now, and the runner would go on alone
+    if (!changed && !probes && !late && !is_removed) return SK_WAIT_ON;
     link->heard_at = node->env.now;
     link->probe.sent = true;
     sk_buffer cluster = {0};
@@ -301,7 +302,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     sk_pair_integer(reply, "version", link->version);
     sk_pair_integer(reply, "test", link->probe.id);
     sk_pair_text(reply, "tested", probes ? link->probe.name : "");
-    sk_pair_integer(reply, "retired", sk_members_is_retired(&node->members));
+    sk_pair_integer(reply, "retired", is_removed || sk_members_is_retired(&node->members));
     sk_pair_integer(reply, "leave", sk_addresses_to_leave(node, link->login->ports));
     if (!changed) return SK_WAIT_DONE;
     sk_slice all[SK_CONNECTORS_MAX];
