@@ -77,7 +77,7 @@ static void note_device(output_look *look)
     output->online_since_ms = online_since_ms;
     if (output->mark && output->mark != look->report.mark) output->changed_ms = look->now_ms;
     // A report from before a restore must not begin the refreshing.
-    if (output->mark != look->report.mark && look->report.shows) output->is_passive = false;
+    if (output->mark != look->report.mark && look->report.shows && !output->is_restored) output->is_passive = false;
     output->mark = look->report.mark;
     output->series = look->report.series;
 }
@@ -160,6 +160,7 @@ static void note_stop(output_look *look)
     sk_device_output *output = look->output;
     if (*output->person && sk_word_stops(output->person)) output->is_stopped |= !output->person_ends_ms;
     if (!*look->wanted.word || sk_word_stops(look->wanted.word)) return;
+    if (output->is_restored && look->wanted.ruled.reason == SK_WISH_HOLDS) return; // its rule may have stopped it
     if (look->report.mark ? look->report.shows : sk_words_agree(look->order.value, look->wanted.word))
         output->is_stopped = false;
     else if (output->differs_since_ms && !look->wanted.keeps) output->is_stopped = true;

@@ -19,8 +19,9 @@ typedef struct wish_news {
     bool is_restated; // it has other terms or another subject, though nothing need have happened
     bool ends_doubt;  // so a word that protects has gone out already
     bool is_quiet, is_gentle;
-    bool is_first;   // the rule has had no wish that said anything
-    bool is_unknown; // it has had none at all and is not new, so nobody knows what has been done while it was away
+    bool is_borne_out; // by the first reading since a restore
+    bool is_first;     // the rule has had no wish that said anything
+    bool is_unknown;   // it has had none at all and is not new, so nobody knows what has been done while it was away
 } wish_news;
 
 static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
@@ -78,7 +79,7 @@ static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool e
         end_person(output);
     output->is_owed =
         !*output->person || (wanted->ruled.is_cut_out && !is_shown && sk_words_agree(output->person, output->ruled));
-    output->is_passive = false;
+    output->is_passive = output->is_restored = false;
 }
 
 // An older release knew no difference between orders. The last one is a rule's if it agrees with the rules.
@@ -95,6 +96,7 @@ static bool begins(const sk_device_output *output, const wish_news *news, const 
 {
     bool is_out = news->ends_doubt && sk_word_protects(said) && !*output->person && !output->differs_since_ms;
     if (said->reason != SK_WISH_HOLDS || is_out) return false;
+    if (news->is_borne_out && sk_word_protects(said)) return true;
     return (news->begins && (news->is_edge || said->is_cut_out)) || (news->is_restated && sk_word_stops(said->word));
 }
 
@@ -130,8 +132,12 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
     if (news->is_edge) output->is_stopped = false;
     else if (news->is_unknown) output->is_stopped = true;
+    if (output->is_restored && news->is_borne_out && sk_words_agree(said.word, output->ruled)) { // U8
+        output->is_owed = !*output->person;
+        output->is_passive = output->is_restored = false;
+    }
     if (!may_switch(output, news, &wanted.ruled)) {
-        if (is_other) output->is_owed = false;
+        if (is_other) output->is_owed = output->is_restored = false;
         if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
         if (news->is_first && (news->is_quiet || !*output->ruled)) inherit_order(change, id, key, output);
     } else if (is_other || asks_anew(change, id, key, output, news, &said)) {
@@ -217,9 +223,9 @@ static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_ou
     }
     follow_rules(change, id, key, output, news);
     if (output->person_ends_ms && output->person_ends_ms <= keyspace->clock_ms) {
-        output->is_owed =
-            *output->ruled && !(sk_words_agree(output->person, output->ruled) && shows(change, id, key, output->ruled));
-        output->is_passive = false;
+        output->is_owed = *output->ruled && !output->is_restored &&
+                          !(sk_words_agree(output->person, output->ruled) && shows(change, id, key, output->ruled));
+        output->is_passive = output->is_restored;
         end_person(output);
     }
     sk_output_steer(change, id, key, output);
@@ -264,6 +270,7 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .ends_doubt = old.is_doubted && !wish.is_doubted && !is_redefined,
                       .goes_blind = wish.is_blind && !old.is_blind,
                       .is_quiet = !json.size || manner == SK_WISH_QUIETLY,
+                      .is_borne_out = manner == SK_WISH_STILL,
                       .is_gentle = manner == SK_WISH_GENTLY,
                       .is_first = json.size && !old.holds && !old.rests};
     news.is_edge = !news.is_quiet && !news.is_gentle && manner != SK_WISH_AGAIN && (news.begins || news.ends);
@@ -291,6 +298,7 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
     if (*output->person && !shows(change, id, key, output->person)) output->changed_ms = now_ms;
     output->person_ends_ms = for_ms == SK_OUTPUT_UNTIL_CHANGE ? 0 : now_ms + for_ms;
     output->is_passive = !*output->person;
+    output->is_restored = false;
     output->is_stopped = for_ms == SK_OUTPUT_UNTIL_CHANGE && sk_word_stops(output->person);
     output->is_owed = output->write_backs = output->differs_since_ms = output->conflict_ends_ms = 0;
     output->sent_ms = output->person_began_ms = now_ms;
@@ -393,7 +401,8 @@ bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name
     sk_switch_word(value, word);
     if (overrules) {
         sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
-        overrules = (output.is_owed || wanted.ruled.reason > SK_WISH_RESTS) && !sk_words_agree(wanted.word, word);
+        overrules = sk_words_agree(wanted.word, word) ? output.is_restored != 0
+                                                      : output.is_owed || wanted.ruled.reason > SK_WISH_RESTS;
     }
     sk_buffer_deinit(&room);
     return overrules;
@@ -418,15 +427,14 @@ static void amend_all(sk_mqtt_change *change, void (*amend)(sk_device_output *ou
     sk_buffer_deinit(&id);
 }
 
-// The rules may have switched since the backup, so its reports prove nothing, and their result is owed once more. A
-// start is not if the device was stopped even then, or if it is a latch's, whose cause may be long over.
+// U8. The rules may have switched since the backup, so its reports prove nothing, and their result is due once more. A
+// start is not if the device was stopped even then.
 static void amend_for_hold(sk_device_output *output, const void *unused)
 {
-    bool stops = sk_word_stops(output->ruled);
-    bool is_latched = sk_words_agree(output->ruled, output->latch) && !sk_latch_is_cut_out(output);
+    bool is_due = *output->ruled && !output->is_passive, stops = sk_word_stops(output->ruled);
     (void)unused;
-    output->is_owed |= *output->ruled && !*output->person && !output->is_passive &&
-                       (stops || !(output->differs_since_ms || is_latched));
+    output->is_restored |= is_due && !stops && (*output->person || !output->differs_since_ms);
+    output->is_owed = stops && (output->is_owed || (is_due && !*output->person));
     output->is_passive = true;
 }
 
@@ -437,8 +445,12 @@ void sk_outputs_hold(sk_mqtt_change *change)
 
 static void amend_for_restore(sk_device_output *output, const void *gives)
 {
-    output->is_passive = !*(const bool *)gives;
-    if (output->is_passive) output->is_owed = false;
+    if (*(const bool *)gives) {
+        output->is_passive &= !sk_word_stops(*output->person ? output->person : output->ruled);
+        return;
+    }
+    output->is_passive = true;
+    output->is_owed = output->is_restored = false;
 }
 
 void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives)

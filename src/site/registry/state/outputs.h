@@ -21,6 +21,7 @@
 //   U6  A rule that has gone blind while it held switches nothing on, except by its safe word.
 //   U7  A *repair* is a person's stop with a time. Only that time or an order with FOR ends it, and no other order starts
 //       the output meanwhile. Nobody can tell whether a plain order is a person's or a program's.
+//   U8  What a restore brings may stop a device, but starts none until a reading has borne it out.
 //
 // No argument may be borrowed from the table.
 #ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H
@@ -34,6 +35,7 @@ enum sk_wish_manner {
     SK_WISH_BEGINS,  // one more subject of the rule holds, which is a cause even if the wish is the same
     SK_WISH_AGAIN,   // a definition or a label may have made the change, so it is no edge
     SK_WISH_GENTLY,  // the condition is over, but may never have held. That is no edge, yet brings the second word
+    SK_WISH_STILL,   // the first reading since a restore bears the condition out. That is no edge
     SK_WISH_QUIETLY, // nothing has happened in the world: the site was upgraded, or a series was removed
 };
 
@@ -49,7 +51,8 @@ bool sk_outputs_refuse(const sk_keyspace *keyspace, sk_slice id, sk_slice patch)
 // Whether a member of an AUTOMATIC patch yields to an order with a time, or to a cut-out. If so, appends the patch
 // without such members to `others`.
 bool sk_outputs_outrank(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others);
-// Whether the rules have a cause to want another value than this member of an older desired state has.
+// Whether the rules have a cause to want another value than this member of an older desired state has, or it is their
+// own start and U8 keeps it back.
 bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value);
 
 void sk_outputs_run_task(sk_mqtt_change *change, sk_slice task); // ID, or ID/KEY

@@ -177,7 +177,7 @@ void sk_alarm_put(sk_rule_editor *editor, uint64_t rule, const sk_alarm *alarm)
     move_listing(editor, rule, &old, alarm);
     sk_alarm_deinit(&old);
     if (sk_alarm_state_of(alarm) == SK_ALARM_CLOSED && timer_of(alarm) == SK_RULE_NEVER &&
-        !(alarm->flags & SK_ALARM_ACTIVE)) {
+        !(alarm->flags & (SK_ALARM_ACTIVE | SK_ALARM_INHERITED))) {
         if (had) sk_rule_row_remove(editor, &row);
         return;
     }

@@ -1,12 +1,18 @@
 #include "site/rules/state/inherited.h"
 
+#include "site/rules/state/evidence.h"
+
 static void inherit_alarm(sk_rule_editor *editor, const sk_rule *rule, sk_alarm *alarm)
 {
-    if (!alarm->id || !(alarm->flags & SK_ALARM_ACTIVE)) return;
-    bool has_readings = rule->watches == SK_RULE_SERIES || rule->watches == SK_RULE_QUERY;
-    if (has_readings && alarm->cause == SK_ALARM_VALUE) {
+    bool has_readings =
+        (rule->watches == SK_RULE_SERIES || rule->watches == SK_RULE_QUERY) && alarm->cause == SK_ALARM_VALUE;
+    bool would_start = has_readings && (alarm->flags & SK_ALARM_WAITING) && rule->texts[SK_RULE_DEVICE].size &&
+                       !sk_rule_protects(rule);
+    if (!(alarm->flags & SK_ALARM_ACTIVE) && !would_start) return;
+    if (would_start) alarm->due = 0; // the rest of its FOR would pass without a reading
+    if (has_readings) {
         alarm->flags |= SK_ALARM_INHERITED;
-    } else {
+    } else if (alarm->id) {
         alarm->flags &= ~(uint64_t)(SK_ALARM_ACKNOWLEDGED | SK_ALARM_UNTOLD_ACK);
         if (!alarm->shelved_until) {
             alarm->shelved_until = editor->keyspace->clock_ms + 1;

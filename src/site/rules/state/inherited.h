@@ -1,8 +1,9 @@
 // What a restore does about the backup's alarms. They may have ended since, and people may have been told so. Each one
 // that still holds is therefore told again, and its acknowledgement lapses.
 //
-// An alarm on a value is marked as *inherited*, and fires again with the first reading that keeps it up. Any other gets
-// a shelf that ends at once, since the end of a shelf is told like a beginning.
+// An alarm on a value is marked as *inherited*, and fires again with the first reading that keeps it up. Its rule then
+// switches again, also with SWITCHONLY. Any other alarm gets a shelf that ends at once, since the end of a shelf is told
+// like a beginning.
 #ifndef SK_SITE_RULES_STATE_INHERITED_H
 #define SK_SITE_RULES_STATE_INHERITED_H
 

@@ -120,12 +120,13 @@ static bool only_switch(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event
 
 static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
+    event.is_inherited = has(alarm, SK_ALARM_INHERITED) && has(alarm, SK_ALARM_ACTIVE);
     if (step->rule->extras.only_switches && alarm->cause == SK_ALARM_VALUE) return only_switch(step, alarm, event);
     const sk_rule_row *serial = SK_RULE_ROW(ALARM_SERIAL, .id = 0);
     bool is_new = sk_alarm_state_of(alarm) == SK_ALARM_CLOSED;
     if (is_new) alarm->id = sk_rule_row_number(step->run->keyspace, serial) + 1;
     alarm->remind_at = resumed_reminder(step, alarm);
-    bool goes_on = alarm->remind_at, is_inherited = has(alarm, SK_ALARM_INHERITED);
+    bool goes_on = alarm->remind_at;
     if (has(alarm, SK_ALARM_COVERED)) alarm->shelved_until = 0;
     alarm->flags = SK_ALARM_ACTIVE;
     alarm->lag = 0;
@@ -142,8 +143,7 @@ static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
     (event.renews ? sk_alarm_describe_renewal : sk_alarm_describe)(step, alarm, event.labels);
     if (goes_on) alarm->due = alarm->remind_at;
     else plan_reminder(step, alarm);
-    // For all that is known, an inherited alarm has held all the time. So it is no cause for switching.
-    event.patch = is_inherited ? 0 : patch_of(step->rule, alarm, SK_RULE_PATCH_FIRING);
+    event.patch = patch_of(step->rule, alarm, SK_RULE_PATCH_FIRING);
     if (!tell(step, alarm, event, alarm->cause == SK_ALARM_VALUE ? "firing" : "absent")) return false;
     if (is_new) sk_rule_row_put(&step->editor, serial, (sk_slice){0}, alarm->id);
     return true;
@@ -153,7 +153,7 @@ static bool begin(sk_rule_step *step, sk_alarm *alarm, const sk_rule_event *even
 {
     // This takes back an acknowledgement, and overrides what a hand has switched since.
     bool is_later = alarm->since < event->time || alarm->since > step->now_ms + SK_STAMP_AHEAD_MS; // a clock set back
-    if (event->renews && is_later && alarm->cause == SK_ALARM_VALUE && has(alarm, SK_ALARM_ACTIVE))
+    if (event->renews && is_later && alarm->cause == SK_ALARM_VALUE && has(alarm, SK_ALARM_ACTIVE | SK_ALARM_INHERITED))
         return fire(step, alarm, *event);
     if (has(alarm, SK_ALARM_ACTIVE | SK_ALARM_WAITING)) return true;
     uint64_t wait_ms = sk_alarm_wait_ms(step, alarm);

@@ -6,6 +6,7 @@
 #include "site/registry/state/switches.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/step/wishes.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/news_events.h"
@@ -112,6 +113,7 @@ static bool waits_for_others(sk_rule_step *step, const sk_rule_event *event)
 
 static bool desire(sk_rule_step *step, const sk_rule_event *event)
 {
+    if (event->is_inherited && !sk_rule_protects(step->rule)) return true; // the owner may have desired otherwise
     if (waits_for_others(step, event) || is_foreign(step, event->key)) return true;
     if (!expand(step, step->rule->texts[SK_RULE_DEVICE], event->labels)) return false;
     const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("desire"), sk_buffer_slice(&step->scratch),

@@ -364,7 +364,8 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & (STATE_BITS - HAS_ENDED);
     // A renewal is itself a reading, and may come before its sensor's absence has ended.
     bool is_live = !cause && (event->renews || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
-    if (is_live && !(last & (IS_AWAITED | IS_DOUBTED))) send_wish(step, device, HOLDS | HAS_HELD, "begins");
+    const char *manner = event->is_inherited && (last & HOLDS) ? "still" : "begins";
+    if (is_live && !(last & (IS_AWAITED | IS_DOUBTED))) send_wish(step, device, HOLDS | HAS_HELD, manner);
     else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, HOLDS | HAS_HELD | IS_UNSETTLED, "again");
     else
         send_wish(step, device, last | HOLDS | HAS_HELD | IS_UNSETTLED | (last & HOLDS ? 0 : IS_DOUBTED),
