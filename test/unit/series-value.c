@@ -168,7 +168,11 @@ static void a_removed_device_is_not_missed(void **state)
     run(in, ":1", "DEL d1");
     go_to(in, 10 * HOUR);
     EXPECT("power", HOUR, REMOVED);
-    expect_kwh(in, 2, 0);
+    // Only the total in which it ends says that it may be too low.
+    expect_kwh(in, 2, GAP);
+    unsigned notes;
+    ask(in, "integrate(power[8h])", 10 * HOUR, &notes);
+    assert_int_equal(notes, 0);
     run(in, "+OK", "ADD d1");
     assert_true(call(in, "TS.ADD power * 1"));
     EXPECT("power", 10 * HOUR, KNOWN);
