@@ -1,6 +1,7 @@
 #include "site/rules/node/backlog.h"
 
 #include "base/numbers.h"
+#include "site/rules/state/stale.h"
 
 enum { STEPS_OF_WINDOW = 10 };
 
@@ -35,8 +36,43 @@ void sk_backlog_hear(sk_rule_backlog *self, const sk_condition *condition, sk_wa
         news->kind == SK_SAMPLES_LATE ? sk_min(news->to + window_ms + self->step_ms, input->memory.newest) : 0;
     uint64_t from = sk_rule_later(news->from, sk_minus(wall_ms, SK_LATE_MAX_MS));
     input->backlog_from = input->backlog_to ? sk_min(input->backlog_from, from) : from;
+    input->backlog_last = sk_rule_later(input->backlog_to ? input->backlog_last : 0, news->to);
     input->backlog_to = sk_rule_later(input->backlog_to, sk_min(sk_rule_later(to, news->to), wall_ms));
+    input->backlog_ms = wall_ms;
+    input->backlog_look = self->looks;
     self->waits = true;
+}
+
+void sk_backlog_find(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
+                     const sk_series *series, uint64_t seen, uint64_t wall_ms)
+{
+    sk_series_reader reader;
+    sk_sample first;
+    if (!self->step_ms || !series->filled || series->newest.time < seen) return;
+    sk_series_reader_init(&reader, series);
+    if (!sk_series_first_from(&reader, sk_rule_later(seen, sk_minus(wall_ms, SK_LATE_MAX_MS)), &first)) return;
+    sk_series_news news = {.from = first.time, .to = series->newest.time, .kind = SK_SAMPLES_ADDED};
+    sk_backlog_hear(self, condition, input, &news, wall_ms);
+    input->backlog_look = 0; // they are in this look's snapshot
+}
+
+static bool has_settled(const sk_watched_input *input, uint64_t wall_ms)
+{
+    return wall_ms < input->backlog_ms || wall_ms >= input->backlog_ms + SK_STALE_SETTLES_MS;
+}
+
+bool sk_backlog_goes_on(const sk_watched_input *input, uint64_t wall_ms)
+{
+    return !input->is_idle && input->backlog_ms &&
+           (input->backlog_to || !has_settled(input, wall_ms) || input->verdict.reason == SK_IS_LAGGING);
+}
+
+// A look reads the snapshot of its beginning, which lacks what has been heard since. The windows behind the last
+// reading wait for the next piece, without which they would run empty.
+static bool is_ready(const sk_rule_backlog *self, const sk_watched_input *input, uint64_t wall_ms)
+{
+    return input->backlog_to && input->backlog_look < self->looks &&
+           (input->backlog_from <= input->backlog_last || has_settled(input, wall_ms));
 }
 
 bool sk_backlog_take(sk_rule_backlog *self, const sk_rule_inputs *inputs, uint64_t group, uint64_t wall_ms,
@@ -48,12 +84,12 @@ bool sk_backlog_take(sk_rule_backlog *self, const sk_rule_inputs *inputs, uint64
     self->waits = false;
     for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
         self->waits |= input->backlog_to != 0;
-        if (input->backlog_to && input->group == group) from = sk_min(from, input->backlog_from);
+        if (input->group == group && is_ready(self, input, wall_ms)) from = sk_min(from, input->backlog_from);
     }
     if (from == UINT64_MAX) return false;
     uint64_t step = from + (self->step_ms - from % self->step_ms) % self->step_ms;
     for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
-        input->is_replayed = input->group == group && input->backlog_to && input->backlog_from <= step;
+        input->is_replayed = input->group == group && is_ready(self, input, wall_ms) && input->backlog_from <= step;
         if (input->is_replayed) input->backlog_from = step + 1;
         if (input->is_replayed && input->backlog_to <= step) input->backlog_to = 0;
     }

@@ -40,6 +40,8 @@ typedef struct sk_watched_input {
 
     // Of a query with windows (backlog.h).
     uint64_t backlog_from, backlog_to; // the times that have yet to be replayed; none if the second is 0
+    uint64_t backlog_last;             // that of the last reading among them
+    uint64_t backlog_ms, backlog_look; // the wall time at which those last grew, and the last look begun by then
     bool is_replayed;                  // by the last step
 
     // Of a query that switches (gaps.h).

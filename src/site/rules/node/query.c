@@ -7,6 +7,7 @@
 #include "promql/number.h"
 #include "promql/promql.h"
 #include "site/rules/node/backlog.h"
+#include "site/rules/node/meters.h"
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
 #include "site/rules/state/retired.h"
@@ -66,9 +67,7 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     if (!sk_condition_init(condition, rule->when, &self->name)) return self;
     if (!condition->is_momentary) condition->group = (sk_label_choice){.keeps = true};
     self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;
-    // The evidence on which a rule switches is only known for the present.
-    if (level >= SK_LEVEL_6 && !self->values.gaps.switches)
-        self->replay = sk_rule_backlog_of(condition, rule->every_ms);
+    if (level >= SK_LEVEL_6) self->replay = sk_rule_backlog_of(condition, rule->every_ms);
     self->compares_newest = sk_when_compares_newest(condition->expr);
     if (rule->clears_query)
         condition->expr =
@@ -209,6 +208,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         sk_look_past_input(look, input);
     } else {
         judge_live_input(self, look, rule, input, series);
+        if (input->space != look->space->id && before.wall_ms)
+            sk_backlog_find(&self->replay, &self->condition, input, series, before.memory.newest, look->wall_ms);
         follow_staleness(look, rule, input, &before);
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
@@ -374,6 +375,7 @@ static bool end_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *ru
         close_evaluation(self);
         return open_evaluation(self, look, rule, self->time, why);
     }
+    if (!self->values.replays) sk_meters_follow_notes(self->promql, &self->values, look, rule);
     sk_result_diff_end(comparison);
     if (look->is_survey) report_clashes(self, look, rule, why);
     if (comparison->is_cut || comparison->clashes.size) {
@@ -446,6 +448,7 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
         sk_moment step = {self->group, .time = self->time, .is_late = true};
         self->comparison = (sk_result_diff){&self->results, &self->values, look, step, .is_past = true};
         self->looks_before = false;
+        self->tried = SK_TRIALS_ALL;
         return open_evaluation(self, look, rule, self->time, why);
     }
     sk_moment moment = take_moment(self, look, rule), next;
@@ -476,6 +479,7 @@ static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, 
 {
     SK_ASSERT(look->is_survey || self->knows_results);
     self->phase = SEARCHES;
+    self->replay.looks++;
     self->began = look->space->env->now;
     self->began_ms = look->clock_ms;
     self->group = self->taken = 0;

@@ -228,7 +228,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (has_clash(self, set)) return;
     bool begins =
         !sk_ordered_get(&results->held, key_of(self->moment.group, finding.name), &result, sizeof(held_result *));
-    if (begins && !may_begin) return;
+    if (begins ? !may_begin : self->values->replays && !result->is_late) return;
     if (begins && !sk_findings_have_room(keyspace_of(self), finding.name, results->held.tree.count)) {
         self->is_cut = true;
         return;
@@ -276,7 +276,8 @@ static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_
 static bool may_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
     if (is_hidden(self, result, doubts) || has_clash(self, sk_buffer_slice(&result->set))) return false;
-    return !result->is_late || time_of(self) || (doubts.flags & SK_DOUBT_RETIRED) || !self->values->known.size;
+    return !result->is_late || time_of(self) || (doubts.flags & SK_DOUBT_RETIRED) ||
+           !(self->values->known.size || (doubts.flags & SK_DOUBT_BACKLOG));
 }
 
 static void end_trials(sk_rule_results *results, uint64_t group)

@@ -2,6 +2,7 @@
 
 #include "base/numbers.h"
 #include "promql/number.h"
+#include "site/rules/node/backlog.h"
 #include "site/series/format/site_scope.h"
 #include "site/series/state/promql_labels.h"
 
@@ -110,6 +111,18 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     sk_evidence_merge(&all->evidence, &more.evidence);
 }
 
+static void add_doubts(sk_rule_values *self, const sk_watched_input *input, sk_result_doubts doubts)
+{
+    sk_ordered_key key = doubts_key(self, input->selector, input->labels);
+    merge_doubts(self, key, &doubts);
+    sk_ordered_put(&self->doubts, key, &doubts, sizeof doubts);
+}
+
+void sk_rule_values_distrust(sk_rule_values *self, const sk_watched_input *input)
+{
+    add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_MISSING | SK_DOUBT_UNFILLED});
+}
+
 static bool can_fill(const sk_rule_values *self, const sk_watched_input *input)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
@@ -127,7 +140,8 @@ static void note_gap(const sk_rule_values *self, const sk_watched_input *input, 
     if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;
 }
 
-static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing)
+static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing,
+                        uint64_t wall_ms)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     sk_result_doubts doubts = {
@@ -140,11 +154,11 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
     }
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
-    if (!input->is_idle) doubts.evidence = input->evidence;
-    if (!doubts.flags && !doubts.renewed_ms && !doubts.evidence.heard_ms && !doubts.evidence.whole_ms) return;
-    sk_ordered_key key = doubts_key(self, input->selector, input->labels);
-    merge_doubts(self, key, &doubts);
-    sk_ordered_put(&self->doubts, key, &doubts, sizeof doubts);
+    if (input->backlog_ms && sk_backlog_goes_on(input, wall_ms)) doubts.flags |= SK_DOUBT_BACKLOG;
+    // Evidence is of the present. A replay needs none, since it switches nothing.
+    if (!input->is_idle && !self->replays) doubts.evidence = input->evidence;
+    if (doubts.flags || doubts.renewed_ms || doubts.evidence.heard_ms || doubts.evidence.whole_ms)
+        add_doubts(self, input, doubts);
 }
 
 sk_result_doubts sk_rule_values_doubts(const sk_rule_values *self, sk_slice set)
@@ -166,7 +180,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     bool is_missing = input->is_missing;
     if (time != SK_MOMENT_PRESENT && input->space == look->space->id && (reading.time > time || is_missing))
         is_missing = !sk_look_back(look, rule, input, time, &reading);
-    note_doubts(self, rule, input, is_missing);
+    note_doubts(self, rule, input, is_missing, look->wall_ms);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
         (is_missing && !self->is_lasting))

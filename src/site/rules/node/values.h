@@ -59,10 +59,13 @@ typedef struct sk_result_doubts {
         SK_DOUBT_BACK = 128,      // or has come back
         SK_DOUBT_CORRECTED = 256, // or has got another offset or scale
         SK_DOUBT_FRESH = 512,     // some input is present, and not stale
-        SK_DOUBT_REPLAYED = 1024  // for any rule: the step of a backlog is for some input
+        SK_DOUBT_REPLAYED = 1024, // for any rule: the step of a backlog is for some input
+        SK_DOUBT_BACKLOG = 2048   // likewise: the backlog of one goes on
     } flags;
 } sk_result_doubts;
 
+// After an evaluation: what it has made of this input cannot be trusted, so it counts as missing.
+void sk_rule_values_distrust(sk_rule_values *values, const sk_watched_input *input);
 sk_result_doubts sk_rule_values_doubts(const sk_rule_values *values, sk_slice set);
 
 #endif
