@@ -44,6 +44,6 @@ int64_t sk_dates_of_server(const sk_tls *tls, const char *host, X509 *leaf)
     int64_t now = time(NULL);
     bool is_here = host && (!strcmp(host, "127.0.0.1") || !strcmp(host, "::1") || !strcmp(host, "localhost"));
     sk_certificate shown = is_here ? sk_x509_describe(leaf) : (sk_certificate){0};
-    if (shown.node && now >= shown.not_after) return shown.not_before;
+    if (shown.node && (now >= shown.not_after || now < shown.not_before)) return shown.not_before;
     return not_before_time_min(tls, now);
 }

@@ -495,6 +495,59 @@ static void a_suspension_within_a_turn_leaves_no_clock_wrong(void **state)
     group_close(&g);
 }
 
+static int64_t site_error_ms(group *g, sk_node_id id)
+{
+    return (int64_t)sk_wall_look(group_space(g, id)->members).now_ms - group_wall_ms(g);
+}
+
+static void open_site_of_three(group *g)
+{
+    open_three_at(g, SK_LEVEL_6);
+    ask_number(g, 1, "TS.ADD s * 1");
+    group_run(g, 2 * SK_S);
+}
+
+static enum sk_clock_source from_server(sk_node_host *host)
+{
+    return SK_CLOCK_FROM_SERVER;
+}
+
+static void a_dead_machines_clock_holds_nobody_up(void **state)
+{
+    group g;
+    open_site_of_three(&g);
+    sk_node_host_ops served = *g.nodes[1].w.host.ops;
+    served.clock_source = from_server;
+    for (sk_node_id id = 1; id <= 3; id++) {
+        g.nodes[id].w.host.ops = &served;
+        g.nodes[id].wall_error_ms = 3600 * 1000;
+    }
+    group_run(&g, 3 * SK_S);
+    ask_number(&g, 1, "TS.ADD s * 2");
+    group_stop(&g, 3);
+    g.nodes[1].wall_error_ms = g.nodes[2].wall_error_ms = 0;
+    group_run(&g, 15 * SK_S);
+    for (sk_node_id id = 1; id <= 2; id++) near(site_error_ms(&g, id), 0, 1000);
+    group_close(&g);
+}
+
+static void one_wrong_clock_of_two_stamps_nothing(void **state)
+{
+    group g;
+    open_site_of_three(&g);
+    stop_all(&g);
+    for (sk_node_id id = 1; id <= 2; id++) group_start(&g, id);
+    GROUP_UNTIL(&g, group_leader(&g));
+    for (sk_node_id wrong = 1; wrong <= 2; wrong++) {
+        group_run(&g, 3 * SK_S);
+        g.nodes[wrong].wall_error_ms = 3600 * 1000;
+        group_run(&g, 3 * SK_S);
+        for (sk_node_id id = 1; id <= 2; id++) near(site_error_ms(&g, id), 0, 1000);
+        g.nodes[wrong].wall_error_ms = 0;
+    }
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -512,6 +565,8 @@ int main(void)
         cmocka_unit_test(O08_a_wrong_clock_of_two_moves_no_time_after_a_snapshot),
         cmocka_unit_test(L07_clocks_that_are_set_expire_nothing),
         cmocka_unit_test(a_suspension_within_a_turn_leaves_no_clock_wrong),
+        cmocka_unit_test(a_dead_machines_clock_holds_nobody_up),
+        cmocka_unit_test(one_wrong_clock_of_two_stamps_nothing),
         cmocka_unit_test(O08_one_wrong_clock_clears_nothing),
         cmocka_unit_test(O08_a_clock_that_is_behind_keeps_nothing),
         cmocka_unit_test(O08_a_node_alone_clears_its_own),

@@ -360,7 +360,7 @@ static void the_owners_word_outlasts_an_old_date(void **state)
     assert_true(!is_behind() && count_near("s", report(3)) == 1);
 }
 
-// The record knows each of these dates ahead, so nobody need confirm their ends.
+// Only hours that were put right while it was off need the owner: they look like a router's old date.
 static void a_site_that_was_ahead_finds_its_time(void **state)
 {
     const int64_t ahead_ms[] = {3 * HOUR, YEAR};
@@ -381,6 +381,8 @@ static void a_site_that_was_ahead_finds_its_time(void **state)
             int64_t stamp_ms = site_ms();
             cut_power(HOUR, ahead_ms[i] - HOUR, at_start[j]);
             set_clock(at_start[j] | SK_CLOCK_FROM_SERVER);
+            assert_int_equal(is_behind(), i == 0);
+            site_step_time(0);
             assert_true(!guesses() && !is_behind() && count_near("s", report(4)) == 1);
             assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms));
             wait_ms(2 * YEAR);
@@ -419,12 +421,70 @@ static void clocks_that_step_back_are_not_followed(void **state)
     }
 }
 
-static void a_small_step_back_is_followed_in_silence(void **state)
+// Readings come in quick pairs, and the node stamps them before their entries, as it does a device's.
+static void a_small_step_back_is_waited_out_in_silence(void **state)
+{
+    const int64_t steps_ms[] = {3000, 45000, 90000};
+    report(1);
+    source = SK_CLOCK_FROM_SERVER;
+    site.ops.clock_source = clock_source;
+    for (int i = 0; i < 3; i++) {
+        int64_t last_ms = site_ms(), end_ms = true_ms() + 11 * steps_ms[i];
+        site.error_ms -= steps_ms[i];
+        for (int j = 0; j < 30; j++) {
+            int64_t stamp_ms = site_ms(), added_ms = strtoll(say("TS.ADD s * 1") + 1, NULL, 10);
+            assert_true(stamp_ms >= last_ms && added_ms == field_of("TS.INFO s", "lastTimestamp") && !has_warning());
+            last_ms = stamp_ms;
+            if (j % 2) wait_ms(1000);
+        }
+        while (true_ms() < end_ms) wait_ms(10000);
+        assert_true(!has_warning() && !field_of("NODE CLOCK", "counted"));
+        assert_int_equal(count_near("s", report(2) + site.error_ms), 1);
+    }
+}
+
+static void a_small_step_back_undoes_no_small_leap(void **state)
 {
     report(1);
-    set_wrong_clock(SK_CLOCK_FROM_SERVER, -50 * 1000);
-    report(2);
-    assert_true(!has_warning() && llabs(site_ms() - true_ms() - site.error_ms) < 1000);
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, 100000);
+    int64_t stamp_ms = report(2) + 100000;
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, 30000);
+    assert_true(!has_warning() && count_near("s", stamp_ms) == 1);
+}
+
+static void the_owner_need_not_wait_for_the_clocks(void **state)
+{
+    report(1);
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, -45000);
+    MUST("NODE SETTIME %" PRId64 " FORCE", true_ms() - 45000);
+    wait_ms(1000);
+    assert_true(llabs(site_ms() - true_ms() + 45000) < 1000);
+}
+
+// A PC is off for a night and a time server then agrees with it, or it sleeps. The wrong date comes later.
+static void a_true_leap_excuses_no_wrong_date(void **state)
+{
+    for (int sleeps = 0; sleeps < 2; sleeps++) {
+        report(1);
+        if (sleeps) site.error_ms += 8 * HOUR;
+        else cut_power(8 * HOUR, -8 * HOUR, SK_CLOCK_FROM_BATTERY);
+        int64_t right_ms = site.error_ms, before_ms = report(2) + right_ms;
+        set_wrong_clock(SK_CLOCK_FROM_SERVER, right_ms);
+        wait_ms(MINUTE);
+        set_wrong_clock(SK_CLOCK_FROM_SERVER, right_ms - HOUR);
+        assert_true(is_behind());
+        int64_t during_ms = report(3) + right_ms;
+        set_wrong_clock(SK_CLOCK_FROM_SERVER, right_ms);
+        assert_true(!has_warning() && count_near("s", before_ms) == 1 && count_near("s", during_ms) == 1);
+        wait_ms(2 * DAY);
+    }
+}
+
+static void an_impossible_year_is_not_followed(void **state)
+{
+    report(1);
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, 80 * YEAR);
+    assert_true(llabs(site_ms() - true_ms()) < 1000);
 }
 
 static void clocks_may_fall_where_there_is_no_site(void **state)
@@ -602,7 +662,11 @@ int main(void)
         TEST(the_owners_word_outlasts_an_old_date),
         TEST(a_site_that_was_ahead_finds_its_time),
         TEST(clocks_that_step_back_are_not_followed),
-        TEST(a_small_step_back_is_followed_in_silence),
+        TEST(a_small_step_back_is_waited_out_in_silence),
+        TEST(a_small_step_back_undoes_no_small_leap),
+        TEST(the_owner_need_not_wait_for_the_clocks),
+        TEST(a_true_leap_excuses_no_wrong_date),
+        TEST(an_impossible_year_is_not_followed),
         TEST(clocks_may_fall_where_there_is_no_site),
         TEST(only_the_owner_takes_a_site_back_among_its_readings),
         TEST(readings_under_a_date_ahead_get_their_true_times),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tls/pki.h"
@@ -146,6 +147,26 @@ static void a_request_cannot_smuggle_names_in(void **state)
     sk_pki_bundle_deinit(&bundle);
 }
 
+// The site was founded under a date three days ahead.
+static void a_node_on_this_machine_is_never_too_new(void **state)
+{
+    sk_tls *usual = node;
+    assert_false(mkdir("ahead", 0700) || chdir("ahead"));
+    assert_true(
+        sk_pki_init(".", &(sk_pki_subject){.node = 7, .hosts = "gw.local", .days = 9, .days_back = -3}, &problem));
+    node = sk_tls_open(
+        &(sk_tls_config){.authorities = "ca.crt", .certificate = "node.crt", .key = "node.key", .node = 7}, &problem);
+    sk_tls *program = sk_tls_open(&(sk_tls_config){.authorities = "ca.crt"}, &problem);
+    assert_true(node && program);
+    assert_true(end(shake(program, "127.0.0.1", 999)));
+    assert_false(end(shake(program, "gw.local", 999)));
+    sk_tls_close(program);
+    sk_tls_close(node);
+    node = usual;
+    assert_false(unlink("ca.crt") || unlink("ca.key") || unlink("node.crt") || unlink("node.key"));
+    assert_false(chdir("..") || rmdir("ahead"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +175,7 @@ int main(void)
         cmocka_unit_test(a_changed_record_gives_no_text),
         cmocka_unit_test(A02_a_client_checks_the_host_or_the_pin),
         cmocka_unit_test(a_request_cannot_smuggle_names_in),
+        cmocka_unit_test(a_node_on_this_machine_is_never_too_new),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

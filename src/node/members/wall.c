@@ -143,16 +143,21 @@ typedef struct clock_tally {
     uint64_t guess_ms, limit_ms; // the latest of the log and all clocks, up to that limit
 } clock_tally;
 
+static bool is_possible(uint64_t ms)
+{
+    return ms >= SK_WALL_BEGIN_MS && ms < SK_WALL_END_MS;
+}
+
 static void add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust, bool votes)
 {
     if (trust & SK_TRUST_FALLEN) trust = ms < tally->floor_ms ? SK_TRUST_DOUBTFUL : trust ^ SK_TRUST_FALLEN;
     if (ms > tally->guess_ms && ms <= tally->limit_ms) tally->guess_ms = ms;
-    if (trust == SK_TRUST_DOUBTFUL || ms < SK_WALL_BEGIN_MS) {
+    if (trust == SK_TRUST_DOUBTFUL || !is_possible(ms)) {
         tally->doubtful++;
     } else if (votes) {
         tally->least_ms = tally->sound++ ? sk_min(tally->least_ms, ms) : ms;
         if (ms > tally->most_ms) tally->most_ms = ms;
-        if (trust == SK_TRUST_SET && ms < SK_WALL_END_MS) tally->set_ms = ms;
+        if (trust == SK_TRUST_SET) tally->set_ms = ms;
     }
 }
 
@@ -163,7 +168,8 @@ static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint
     add_clock(&tally, own_ms, sk_clock_watch_verdict(&members->wall.watch), sk_member_is_voting(members->self));
     for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
         int64_t ms = (int64_t)own_ms + peer->wall.ahead_ms;
-        if (peer->wall.known && peer->votes) add_clock(&tally, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
+        if (peer->wall.known && peer->votes && peer->linked)
+            add_clock(&tally, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
     }
     return tally;
 }
@@ -180,9 +186,14 @@ static uint64_t confirmed_ms(const sk_members *members, const clock_tally *tally
     return tally->most_ms - tally->least_ms <= SK_WALL_APART_MS ? tally->set_ms : 0;
 }
 
-static void weigh_doubts(const sk_members *members, uint64_t own_ms, sk_wall *wall)
+static bool is_a_little_behind(uint64_t clocks_ms, uint64_t logged_ms)
 {
-    const sk_own_wall *own = &members->wall;
+    return clocks_ms + SK_WALL_SET_MS < logged_ms && logged_ms <= clocks_ms + SK_WALL_SLOW_MAX_MS;
+}
+
+static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
+{
+    sk_own_wall *own = &members->wall;
     clock_tally tally = tally_clocks(members, own_ms, own->is_bare ? 0 : logged_now_ms(members) - SK_CLOCK_FALL_MS);
     wall->in_doubt = is_in_doubt(members, &tally);
     wall->is_set = tally.set_ms != 0;
@@ -192,12 +203,20 @@ static void weigh_doubts(const sk_members *members, uint64_t own_ms, sk_wall *wa
         wall->fallen_ms = confirmed_ms(members, &with_fallen, wall);
     }
     wall->is_guess = own->is_back ? own->is_guess : wall->in_doubt && !wall->true_ms;
-    if (!wall->in_doubt && !wall->is_guess) return;
-
     uint64_t now_ms = own->is_back ? logged_now_ms(members) : tally.guess_ms;
-    if (!wall->is_guess && wall->true_ms) now_ms = wall->true_ms;
+    bool is_running = own->is_back && !own->is_bare && !wall->is_guess;
+    wall->runs_slow = is_running && is_a_little_behind(wall->true_ms ? wall->true_ms : wall->fallen_ms, now_ms);
+    // The log's time slows down in small steps, and we wait out each.
+    if (wall->runs_slow && now_ms < own->slow_ms && own->slow_ms <= now_ms + SK_WALL_SET_MS) now_ms = own->slow_ms;
+    own->slow_ms = wall->runs_slow ? now_ms : 0;
+    if (!wall->in_doubt && !wall->is_guess && !wall->runs_slow) {
+        if (!is_running || !wall->are_apart) return;
+        if (now_ms < wall->sure_ms) now_ms = wall->sure_ms;
+    }
+
+    if (!wall->is_guess && !wall->runs_slow && wall->true_ms) now_ms = wall->true_ms;
     bool fit = wall->agreed && wall->most_ms <= now_ms + SK_WALL_SET_MS && now_ms <= wall->most_ms + SK_WALL_SET_MS;
-    if (fit && !wall->is_guess) return;
+    if (fit && !wall->is_guess && !wall->runs_slow) return;
     wall->now_ms = wall->earliest_ms = now_ms;
     wall->most_ms = wall->sure_ms = sk_min(wall->sure_ms, now_ms);
     wall->agreed = wall->own_wrong = false;

@@ -58,27 +58,48 @@ static sk_outage correction_of(const sk_space *space, uint64_t wrong_ms, uint64_
     return none;
 }
 
+// How far clocks that nothing has borne out have put the time ahead at the last return.
+static uint64_t unproven_ms(const sk_space *space)
+{
+    const sk_outage *presumed = &space->clock.keeper.presumed;
+    if (space->clock.is_guess) return sk_outage_latest(keyspace_of(space)).leap_ms;
+    bool is_recent = sk_space_clock_now(&space->clock) <= presumed->back_clock_ms + PRESUMPTION_MS;
+    return presumed->kind && is_recent ? presumed->leap_ms : 0;
+}
+
+// Most leaps are true: the site was off, or its machines slept. So it proves nothing that a step back is shorter than one.
+// It must undo the leap exactly, or be the first word on a return, or be too long for any outage. Steps of a few minutes
+// match by chance, and can be waited out.
+static bool is_undoing(const sk_space *space, sk_step_back step, uint64_t length_ms)
+{
+    bool matches = step.is_exact && length_ms > SK_WALL_SLOW_MAX_MS;
+    return step.undoes_leaps && (matches || length_ms <= unproven_ms(space) || length_ms > SK_WALL_LEAP_MAX_MS);
+}
+
 // The readings that the site has stamped since it went ahead count as a guess, which this ends.
 static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t true_ms)
 {
     sk_outage outage = correction_of(space, wrong_ms, true_ms);
-    if (true_ms + SK_STEP_MIN_MS < wrong_ms)
-        outage.dark.from_ms = outage.dark.to_ms = sk_time_step_back(keyspace_of(space), wrong_ms, true_ms).since_ms;
+    if (true_ms + SK_STEP_MIN_MS >= wrong_ms) return outage;
+    sk_step_back step = sk_time_step_back(keyspace_of(space), wrong_ms, true_ms);
+    if (step.since_ms < true_ms && !is_undoing(space, step, wrong_ms - true_ms)) step.since_ms = true_ms;
+    outage.dark.from_ms = outage.dark.to_ms = step.since_ms;
     return outage;
 }
 
 // The time of fallen clocks, if they merely undo what the site has taken from clocks before. Else 0.
 static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
 {
-    bool is_excused =
-        wall->fallen_ms && sk_time_step_back(keyspace_of(space), logged_now_ms(space), wall->fallen_ms).undoes_leaps;
-    return is_excused ? wall->fallen_ms : 0;
+    uint64_t now_ms = logged_now_ms(space);
+    if (!wall->fallen_ms) return 0;
+    sk_step_back step = sk_time_step_back(keyspace_of(space), now_ms, wall->fallen_ms);
+    return is_undoing(space, step, sk_minus(now_ms, wall->fallen_ms)) ? wall->fallen_ms : 0;
 }
 
 bool sk_timekeeper_refuses_clocks(const sk_space *home)
 {
     sk_wall wall = sk_wall_look(home->members);
-    return wall.is_counted && wall.fallen_ms && keyspace_of(home) && !excused_ms(home, &wall);
+    return wall.is_counted && wall.fallen_ms && !wall.runs_slow && keyspace_of(home) && !excused_ms(home, &wall);
 }
 
 static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outage *latest)
@@ -96,8 +117,10 @@ static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outa
         return outage;
     }
     if (wall->true_ms) outage.lost_ms = sk_minus(now_ms, counted_ms);
-    if (!wall->is_set) clock->keeper.presumed = outage;
-    if (!wall->is_set) outage.leap_ms = sk_minus(now_ms, cut_ms);
+    if (!wall->is_set) {
+        outage.leap_ms = sk_minus(now_ms, cut_ms);
+        clock->keeper.presumed = outage;
+    }
     return now_ms >= cut_ms + DARK_MIN_MS ? outage : (sk_outage){0};
 }
 
@@ -108,7 +131,9 @@ static sk_outage find_refutation(const sk_space *space, const sk_wall *wall)
     uint64_t age_ms = sk_space_clock_now(&space->clock) - presumed->back_clock_ms;
     if (!presumed->kind || !wall->is_set || age_ms > PRESUMPTION_MS) return (sk_outage){0};
     if (wall->true_ms < presumed->now_ms + age_ms + DARK_MIN_MS) return (sk_outage){0};
-    return confirmation_of(*presumed, presumed->now_ms + age_ms, wall->true_ms);
+    sk_outage guess = *presumed;
+    guess.leap_ms = 0; // the deadlines have lost it already
+    return confirmation_of(guess, presumed->now_ms + age_ms, wall->true_ms);
 }
 
 // A router's old date may lie after the cut, so that nothing spoke against it. Its step to the true one is the rest of
@@ -134,7 +159,7 @@ static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk
 static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     sk_time_period dark;
-    if (wall->true_ms <= latest->dark.from_ms ||
+    if (wall->runs_slow || wall->true_ms <= latest->dark.from_ms ||
         !sk_time_period_after(sk_time_record(keyspace_of(space)), SK_PERIOD_DARK, wall->true_ms + DARK_MIN_MS, &dark))
         return (sk_outage){0};
     return correction_of(space, dark.to_ms, wall->true_ms);
@@ -146,7 +171,7 @@ static sk_outage find_step_back(const sk_space *space, const sk_wall *wall)
 {
     const sk_outage *found = &space->clock.keeper.found;
     uint64_t now_ms = logged_now_ms(space);
-    if (space->clock.is_guess) return (sk_outage){0};
+    if (space->clock.is_guess || wall->runs_slow) return (sk_outage){0};
     if (found->kind == SK_OUTAGE_CONFIRMED && found->step_ms < -SK_CLOCK_FALL_MS)
         return correction_of(space, plus(now_ms, -found->step_ms), now_ms);
     if (!wall->true_ms || wall->true_ms + SK_CLOCK_FALL_MS >= now_ms) return (sk_outage){0};
@@ -225,12 +250,23 @@ static bool has_just_stepped(const sk_space *space)
     return stepped_at && space->env->now < stepped_at + SK_CLOCK_STEP_SETTLES;
 }
 
+// The clock is read last, since a server's step may come between the two questions.
+static bool is_vouched_for(const sk_space *space)
+{
+    if (!sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER)) return false;
+    return sk_wall_own_ms(space->members) + SK_LEAP_MIN_MS >= logged_now_ms(space);
+}
+
 void sk_timekeeper_watch_clock(sk_space *space)
 {
     (void)sk_wall_own_ms(space->members);
     bool may_have_site = keyspace_of(space) && (has_site(space) || space->applied < space->recovered);
     space->members->wall.is_bare = !may_have_site || !sk_protocol_trusts_leader(space->protocol);
-    if (keeps_time(space) && (has_just_stepped(space) || sk_wall_look(space->members).fallen_ms)) sk_space_touch(space);
+    sk_outage *presumed = &space->clock.keeper.presumed;
+    if (presumed->leap_ms && !space->clock.keeper.returns && is_vouched_for(space)) presumed->leap_ms = 0;
+    if (!keeps_time(space)) return;
+    sk_wall wall = sk_wall_look(space->members);
+    if (has_just_stepped(space) || wall.fallen_ms || wall.runs_slow) sk_space_touch(space);
 }
 
 void sk_timekeeper_turn(sk_space *space)
@@ -244,8 +280,8 @@ void sk_timekeeper_turn(sk_space *space)
 // Nothing else wakes an idle node when its clock is set.
 sk_ns sk_timekeeper_deadline(const sk_space *space)
 {
-    bool waits = space->clock.is_guess && !space->clock.keeper.pauses && keeps_time(space);
-    return waits ? space->clock.keeper.look_at : SK_NEVER;
+    bool waits = space->clock.is_guess || space->members->wall.slow_ms;
+    return waits && !space->clock.keeper.pauses && keeps_time(space) ? space->clock.keeper.look_at : SK_NEVER;
 }
 
 bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope)

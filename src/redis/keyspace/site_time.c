@@ -144,9 +144,10 @@ sk_step_back sk_time_step_back(const sk_keyspace *keyspace, uint64_t wrong_ms, u
     sk_time_period one = {wrong_ms + UNDER_WAY_MS, 0};
     while (step_ms && sk_time_period_before(record, SK_PERIOD_LEAPT, one.from_ms, &one)) {
         uint64_t length_ms = one.to_ms - one.from_ms, age_ms = sk_minus(wrong_ms, one.to_ms + sum_ms);
-        if (age_ms > SK_LEAP_MEMORY_MS && age_ms > length_ms) continue;
+        if (age_ms > SK_LEAP_WATCH_MS && age_ms > length_ms) continue;
         sum_ms += length_ms;
-        if (sum_ms >= step_ms) return (sk_step_back){true, length_ms >= step_ms, one.to_ms - UNDER_WAY_MS};
+        bool is_exact = sum_ms <= step_ms + 2 * SK_LEAP_MIN_MS;
+        if (sum_ms >= step_ms) return (sk_step_back){true, is_exact, length_ms >= step_ms, one.to_ms - UNDER_WAY_MS};
     }
     bool is_dark = sk_time_period_after(record, SK_PERIOD_DARK, true_ms + SK_LEAP_MIN_MS, &one) &&
                    one.from_ms <= true_ms + SK_LEAP_MIN_MS;
@@ -236,6 +237,7 @@ static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
     sk_time_period watched = watched_period(keyspace);
     sk_step_back step = sk_time_step_back(keyspace, ahead.to_ms, outage->now_ms);
     outage->moves_readings = step.is_one_leap && ahead.from_ms < ahead.to_ms && watched.from_ms <= step.since_ms &&
+                             ahead.from_ms <= step.since_ms + SK_LEAP_MIN_MS &&
                              ahead.to_ms < sk_min(watched.to_ms, step.since_ms + SK_LEAP_WATCH_MS);
     uint64_t back_ms = sk_minus(outage->now_ms, sk_minus(ahead.to_ms, ahead.from_ms));
     end_periods_at(keyspace, SK_PERIOD_DARK, outage->moves_readings ? back_ms : outage->now_ms);

@@ -10,7 +10,7 @@
 // stay: their period is recorded as guessed, and the time that the step has skipped as dark.
 //
 // A *leap* is a step forward that the site has taken from its clocks unproven, while it ran or at its return. They may be
-// ahead from then on, so the site follows them back by that much, and treats the readings since as those of a guess.
+// ahead from then on, so the site follows them back by just that much, and treats the readings since as those of a guess.
 //
 // The space's clock takes no part in the step, so no lock ends early. A part whose deadlines mean real time learns of it
 // by sk_part.outage. A node that stamps something outside an entry asks node/members/wall.h, which follows this state.
@@ -25,8 +25,8 @@ enum {
     SK_GUESS_WAIT_MS = 10 * 60 * 1000, // a confirmation within this time is early
     SK_STEP_MIN_MS = 2000,             // a smaller step shows that the guess was right
     SK_LEAP_MIN_MS = 60 * 1000,        // a smaller step is no leap, and a person who undoes one may miss by as much
-    SK_LEAP_WATCH_MS = 24 * 60 * 60 * 1000,   // for so long the readings after a leap can move
-    SK_LEAP_MEMORY_MS = 7 * SK_LEAP_WATCH_MS, // for so long it can be undone, or for its own length
+    SK_LEAP_WATCH_MS =
+        24 * 60 * 60 * 1000,     // for so long readings move with a leap; it can also be undone for its own length
     SK_TIME_PERIODS_MAX = 16384, // of each kind, which is a power cut a day for 44 years; then the shortest goes
 };
 
@@ -66,6 +66,7 @@ void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_tim
 
 typedef struct sk_step_back {
     bool undoes_leaps;
+    bool is_exact;     // it undoes all of them, which is hardly chance
     bool is_one_leap;  // so all readings since are wrong by the same
     uint64_t since_ms; // from this time on the site's stamps are wrong; without a leap, those that lie in the future
 } sk_step_back;

@@ -155,6 +155,12 @@ static bool clocks_differ(sk_node *node)
     return sk_wall_look(&node->members).are_apart && !node->members.wall.is_guess;
 }
 
+static bool clock_is_unset(sk_node *node)
+{
+    uint64_t own_ms = sk_wall_own_ms(&node->members);
+    return (own_ms < SK_WALL_BEGIN_MS || own_ms >= SK_WALL_END_MS) && !sk_wall_look(&node->members).own_wrong;
+}
+
 static bool certificate_expiring(sk_node *node)
 {
     sk_tls_facts tls = sk_node_host_tls(node->env.host);
@@ -218,8 +224,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_rollout_stopped: return sk_devices_have_stopped_rollout(&node->devices);
     case SK_TROUBLE_over_share: return sk_shares_next_excess(node, &(sk_excess_walk){0});
     case SK_TROUBLE_clock_behind: return sk_timekeeper_refuses_clocks(node->spaces.list[SK_SPACE_DEFAULT]);
-    case SK_TROUBLE_clock_unset:
-        return sk_wall_own_ms(&node->members) < SK_WALL_BEGIN_MS && !sk_wall_look(&node->members).own_wrong;
+    case SK_TROUBLE_clock_unset: return clock_is_unset(node);
     case SK_TROUBLE_address_lost: return node->troubles.address_lost;
     case SK_TROUBLE_setup_unfinished: return node->troubles.setup_unfinished;
     case SK_TROUBLE_site_succeeded: return sk_successor_retires(&node->cluster.lineage.record.successor);
