@@ -12,7 +12,7 @@ typedef struct stamp_row {
     uint64_t arrival_ms; // of `last`, or the time of the series' newest sample then
     uint64_t renewed_ms;
     uint64_t flags;
-    uint64_t earlier_ms[EARLIER_KEPT]; // of a danger: the stamps of the readings before `last`, the latest first
+    uint64_t earlier_ms[EARLIER_KEPT]; // the stamps of the readings before `last`, the latest first
 } stamp_row;
 
 enum { IS_ON = 1, HAS_GAP = 2 }; // `last` has reported a danger; since then its value has been unknown for a time
@@ -124,14 +124,28 @@ static bool ends_danger(const stamped *one)
     return has_danger(one) && !says_danger(one);
 }
 
-// D5. It has been stored already, and only its acknowledgement was lost.
-static bool is_sent_again(const stamped *one)
+static bool has_earlier_stamp(const stamped *one)
 {
-    if (is_of_new_run(one) || one->stamp.time_ms == one->row.last.time_ms) return false;
     for (size_t i = 0; i < EARLIER_KEPT; i++) {
         if (one->row.earlier_ms[i] == one->stamp.time_ms) return true;
     }
     return false;
+}
+
+// D5. It has been stored already, and only its acknowledgement was lost.
+static bool is_sent_again(const stamped *one)
+{
+    return one->stamp.is_danger && !is_of_new_run(one) && one->stamp.time_ms != one->row.last.time_ms &&
+           has_earlier_stamp(one);
+}
+
+// A run's messages come in order. So one that is sent again has a remembered stamp, or one from before all of those.
+static bool falls_between_readings(const stamped *one)
+{
+    bool follows_one = false;
+    for (size_t i = 0; i < EARLIER_KEPT; i++)
+        follows_one |= one->row.earlier_ms[i] && one->row.earlier_ms[i] < one->stamp.time_ms;
+    return follows_one && !has_earlier_stamp(one);
 }
 
 // D2.
@@ -155,6 +169,7 @@ static bool shows_clock_set_back(const stamped *one)
     uint64_t future_ms = one->sample.time + SK_STAMP_AHEAD_MS;
     if (last.time_ms > future_ms && stamp.time_ms <= future_ms) return true;
     if (is_of_new_run(one)) return stamp.forgets || (stamp.run == first.run && stamp.time_ms != first.time_ms);
+    if (!stamp.is_danger && falls_between_readings(one)) return true;
     return !ends_danger(one) && last.time_ms - stamp.time_ms > SK_STAMP_RESENT_MS;
 }
 
@@ -191,7 +206,11 @@ static stamp_row row_after_reading(const stamped *one)
     const sk_series *series = one->series;
     stamp_row next = {.last = one->stamp, .renewed_ms = renewal_after(one), .flags = says_danger(one) ? IS_ON : 0};
     next.arrival_ms = series->filled && series->newest.time > one->sample.time ? series->newest.time : one->sample.time;
-    if (!one->stamp.is_danger) return next;
+    // The run's first message was passed over, and may be sent again too.
+    if (!one->stamp.is_danger && is_of_new_run(one) && !is_first_of_run(one)) {
+        next.earlier_ms[0] = one->row.repeated.time_ms;
+        return next;
+    }
     next.earlier_ms[0] = one->row.last.time_ms;
     memcpy(next.earlier_ms + 1, one->row.earlier_ms, sizeof next.earlier_ms - sizeof *next.earlier_ms);
     return next;
