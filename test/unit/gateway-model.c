@@ -4,6 +4,7 @@
 //       was lost instead, the owner is told that.
 //   P2  Only an all-clear that the sensor has sent after its last known leak ends the alarm or opens the valve.
 //   P3  A dry report and a repetition never fire. A heartbeat fires again only after a disturbance.
+//   P4  Among several sensors that are lost and return, each new alarm closes the valve, and is told as a fresh report.
 //
 //     test-unit-gateway-model [FIRST_SEED [COUNT]]     with only a seed, it prints that history
 #include "base/prng.h"
@@ -357,16 +358,21 @@ static void take_step(void)
     pass(one_in(12) ? 400 * SK_S : one_in(4) ? 40 * SK_S : SK_S);
 }
 
+static void add_valve(void)
+{
+    MUST("DEVICE ADOPT HOMEASSISTANT READINGS");
+    MUST("DEVICE ADD valve");
+    MUST("DEVICE ENTITY valve switch COMMAND valve/set SEND on ON SEND off OFF");
+    MUST("MQTT LINK valve/set STREAM sent MAXLEN 1000");
+}
+
 // A site may have been moved from another broker, while its gateway has kept running.
 static void set_up(void)
 {
     static const char *const conditions[] = {"water_leak == 1", "water_leak == 1 or smoke == 1",
                                              "max(water_leak) == 1"};
     const char *condition = conditions[sk_prng_below(&house.prng, 3)];
-    MUST("DEVICE ADOPT HOMEASSISTANT READINGS");
-    MUST("DEVICE ADD valve");
-    MUST("DEVICE ENTITY valve switch COMMAND valve/set SEND on ON SEND off OFF");
-    MUST("MQTT LINK valve/set STREAM sent MAXLEN 1000");
+    add_valve();
     MUST("MQTT PUBLISH homeassistant/sensor/bridge/version/config "
          "'{\"dev\":{\"ids\":\"zigbee2mqtt_bridge_1\"},\"stat_t\":\"version\",\"avty\":[" AVAILABILITY "]}' RETAIN");
     start();
@@ -385,7 +391,7 @@ static void set_up(void)
     MUST("MQTT PUBLISH " STATE_TOPIC " '%s' RETAIN", one_in(2) ? "" : "{\"state\":\"offline\"}");
 }
 
-static void history(void **seed)
+static void begin_history(void **seed)
 {
     bool is_traced = house.is_traced;
     memset(&house, 0, sizeof house);
@@ -393,9 +399,97 @@ static void history(void **seed)
     house.is_traced = is_traced;
     house.position[0] = '-';
     sk_prng_init(&house.prng, house.seed);
+}
+
+static void history(void **seed)
+{
+    begin_history(seed);
     set_up();
     for (size_t i = 0; i < STEPS; i++) take_step();
     check_at_rest();
+}
+
+// ---- Several sensors, behind a gateway that is sound ----
+
+typedef struct sensor {
+    char name;
+    bool is_wet, is_lost;
+} sensor;
+
+static void set_lost(sensor *one, bool is_lost)
+{
+    TRACE("%c is %s", one->name, is_lost ? "lost" : "back");
+    MUST("MQTT PUBLISH zigbee2mqtt/%c/availability %s", one->name, is_lost ? "offline" : "online");
+    one->is_lost = is_lost;
+}
+
+static void report(sensor *one, bool is_wet)
+{
+    bool says_online_first = one_in(2);
+    if (one->is_lost && says_online_first) set_lost(one, false);
+    TRACE("%c is %s", one->name, is_wet ? "wet" : "dry");
+    MUST("MQTT PUBLISH zigbee2mqtt/%c '{\"leak\":%s,\"last_seen\":%" PRId64 "}'", one->name, is_wet ? "true" : "false",
+         true_ms() + ++house.heard);
+    if (one->is_lost) set_lost(one, false);
+    one->is_wet = is_wet;
+}
+
+static void begin_leak(sensor *one)
+{
+    char line[TEXT_SIZE];
+    TRACE("%s", "the owner opens the valve");
+    MUST("DEVICE DESIRE valve '{\"switch\":\"on\"}'");
+    run_site(SK_S);
+    int64_t began_ms = true_ms();
+    if (one->is_wet) report(one, false);
+    if (one_in(2)) run_site(10 * SK_MS);
+    report(one, true);
+    run_site(11 * SK_S); // a query searches for new series every ten seconds
+    snprintf(line, sizeof line, "XRANGE alarms %" PRId64 " +", began_ms);
+    sk_resp_value reply = ask_value(&site.w, &site.client, line);
+    bool is_told = false, is_old = false;
+    for (size_t i = 0; i < reply.count; i++) {
+        const sk_resp_value *fields = sk_resp_item(&reply.items[i], 1);
+        is_told |= field_has(fields, "event", "firing");
+        is_old |= field_has(fields, "event", "firing") && field_has(fields, "text", "no data");
+    }
+    sk_resp_value_deinit(&reply);
+    REQUIRE(is_told, "P4: a leak is not told");
+    REQUIRE(is_valve_closed(), "P4: the leak is told, but the valve is open");
+    REQUIRE(!is_old, "P4: a new leak is told as an old report");
+}
+
+static void history_of_several(void **seed)
+{
+    static const char *const conditions[] = {"water_leak == 1", "water_leak == 1 or smoke == 1",
+                                             "max by (device) (water_leak) == 1"};
+    static const char *const words[] = {"'{}'", "'{\"switch\":\"on\"}'", "'{}' SAFE off",
+                                        "'{\"switch\":\"on\"}' SAFE off", "'{}' SAFE on"};
+    sensor sensors[] = {{.name = 'a'}, {.name = 'b'}, {.name = 'c'}};
+    begin_history(seed);
+    size_t count = 2 + one_in(2);
+    add_valve();
+    for (size_t i = 0; i < count; i++) {
+        char name = sensors[i].name;
+        MUST("MQTT PUBLISH homeassistant/binary_sensor/%c/water_leak/config '{\"dev\":{\"ids\":\"%c\"},"
+             "\"dev_cla\":\"moisture\",\"pl_on\":true,\"pl_off\":false,\"stat_t\":\"zigbee2mqtt/%c\","
+             "\"val_tpl\":\"{{value_json.leak}}\",\"avty_t\":\"zigbee2mqtt/%c/availability\"}'",
+             name, name, name, name);
+        set_lost(&sensors[i], false);
+        if (i < 2 || one_in(2)) report(&sensors[i], false); // else its first reading may be a leak
+    }
+    const char *condition = conditions[sk_prng_below(&house.prng, 3)], *rest = words[sk_prng_below(&house.prng, 5)];
+    TRACE("the rule is %s, with %s", condition, rest);
+    MUST("RULE CREATE leak WHEN '%s' DESIRE valve '{\"switch\":\"off\"}' %s", condition, rest);
+    for (size_t i = 0; i < STEPS; i++) {
+        run_site(one_in(3) ? 400 * SK_S : one_in(2) ? 40 * SK_S : SK_S);
+        sensor *one = &sensors[sk_prng_below(&house.prng, count)];
+        uint64_t choice = sk_prng_below(&house.prng, 8);
+        if (choice < 3) set_lost(one, true);
+        else if (choice < 4) set_lost(one, false);
+        else if (choice < 5) report(one, false);
+        else begin_leak(one);
+    }
 }
 
 static int tear_down(void **seed)
@@ -406,7 +500,8 @@ static int tear_down(void **seed)
 
 static int run_seed(uint64_t seed)
 {
-    const struct CMUnitTest tests[] = {{"history", history, site_open, tear_down, &seed}};
+    const struct CMUnitTest tests[] = {{"history", history, site_open, tear_down, &seed},
+                                       {"several sensors", history_of_several, site_open, site_close, &seed}};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
 

@@ -144,6 +144,20 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     else if (doubts.flags & SK_DOUBT_MISSING) (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
 }
 
+// Marks end with a survey. Those of an absence that is over must not make a doubt of a result that begins before then.
+static void unmark_doubts(sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+{
+    sk_findings *findings = self->look->findings;
+    sk_slice name = sk_buffer_slice(&result->name);
+    if (result->is_old) return;
+    if ((doubts.flags & SK_DOUBT_FRESH) &&
+        sk_rule_row_exists(keyspace_of(self), SK_RULE_ROW(STALE, .id = findings->rule, .name = name)))
+        sk_findings_change(findings, &(sk_finding){.name = name, .kind = SK_FOUND_STALE});
+    if (!(doubts.flags & (SK_DOUBT_MISSING | SK_DOUBT_STALE)) && !doubts.overdue_since_ms &&
+        sk_rule_row_exists(keyspace_of(self), SK_RULE_ROW(UNSEEN, .id = findings->rule, .name = name)))
+        sk_findings_change(findings, &(sk_finding){.name = name, .kind = SK_FOUND_UNSEEN});
+}
+
 static uint64_t time_of(const sk_result_diff *self)
 {
     return self->moment.time == SK_MOMENT_PRESENT ? 0 : self->moment.time;
@@ -245,6 +259,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->is_fresh = is_among(self, &results->fresh, result);
     bool was_old = result->is_old; // for a device, it begins only when that ends
     mark_doubts(self, result, doubts, false);
+    if (begins) unmark_doubts(self, result, doubts);
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,

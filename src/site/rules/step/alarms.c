@@ -140,7 +140,7 @@ static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
         sk_buffer_clear(&alarm->user);
         sk_buffer_clear(&alarm->comment);
     }
-    (event.renews ? sk_alarm_describe_renewal : sk_alarm_describe)(step, alarm, event.labels);
+    (sk_alarm_is_just_read(step, &event) ? sk_alarm_describe_reading : sk_alarm_describe)(step, alarm, event.labels);
     if (goes_on) alarm->due = alarm->remind_at;
     else plan_reminder(step, alarm);
     event.patch = patch_of(step->rule, alarm, SK_RULE_PATCH_FIRING);

@@ -9,6 +9,7 @@
 #include "site/rules/state/review_row.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
+#include "site/rules/state/stale.h"
 #include "site/rules/step/reach.h"
 #include "site/rules/step/wording.h"
 #include "site/series/format/duration.h"
@@ -314,6 +315,15 @@ static bool is_of_late_sample(const sk_rule_step *step, const sk_alarm *alarm)
             (track.flags & SK_TRACK_RAISED_LATE));
 }
 
+bool sk_alarm_is_just_read(const sk_rule_step *step, const sk_rule_event *event)
+{
+    const sk_rule *rule = step->rule;
+    if (event->renews) return true;
+    return step->run->setup->context.level >= SK_LEVEL_6 && rule->watches == SK_RULE_SERIES && !rule->window_ms &&
+           !rule->for_ms && event->time + SK_STALE_AGE_MS >= step->now_ms &&
+           event->time > sk_alarm_unknown_since(step->run->keyspace, rule->id, event->key);
+}
+
 static void describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels, bool was_just_read)
 {
     const sk_rule *rule = step->rule;
@@ -358,7 +368,7 @@ void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice label
     describe(step, alarm, labels, false);
 }
 
-void sk_alarm_describe_renewal(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels)
+void sk_alarm_describe_reading(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels)
 {
     describe(step, alarm, labels, true);
 }

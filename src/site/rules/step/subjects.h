@@ -18,10 +18,12 @@ typedef struct sk_alarm_subject {
 } sk_alarm_subject;
 
 void sk_alarm_subject_read(const sk_rule_step *step, sk_slice name, sk_alarm_subject *out); // the caller frees `labels`
+// A present reading has made this event, though the leader may not have found yet that its sensor is back.
+bool sk_alarm_is_just_read(const sk_rule_step *step, const sk_rule_event *event);
 // Sets the text, from the alarm's subject and value.
 void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels);
-// The same for a reading that renews the alarm, which may come before the end of an absence.
-void sk_alarm_describe_renewal(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels);
+// The same for a reading that begins or renews the alarm, which may come before the end of an absence.
+void sk_alarm_describe_reading(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels);
 // Adds the value with which a condition on a series has ended, so that the text does not say that it holds.
 void sk_alarm_describe_end(const sk_rule_step *step, sk_alarm *alarm, double value);
 uint64_t sk_alarm_wait_ms(const sk_rule_step *step, const sk_alarm *alarm); // from its beginning until it fires

@@ -1,16 +1,20 @@
 #include "site/rules/step/wishes.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include "base/hash.h"
+#include "base/json_read.h"
 #include "base/json_write.h"
 #include "base/level.h"
 #include "base/words.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/actuators.h"
+#include "site/registry/state/switches.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/step/rights.h"
+#include "site/rules/step/subjects.h"
 
 _Static_assert((int)SK_SEVERITY_CRITICAL == (int)SK_WISH_CRITICAL, "a wish has its rule's severity");
 
@@ -342,15 +346,39 @@ void sk_wishes_update(sk_rule_step *step)
 
 // ---- Events ----
 
-// A sensor that is back counts as unknown for a moment longer, and the safe word would undo the first at once.
+static bool is_safe_word_first(const sk_rule *rule)
+{
+    char safe[SK_ORDER_VALUE_SIZE], word[SK_ORDER_VALUE_SIZE];
+    sk_slice patch;
+    bool agrees = sk_json_read(rule->texts[SK_RULE_PATCH_FIRING], &patch);
+    snprintf(safe, sizeof safe, "%.*s", (int)rule->extras.safe.size, (const char *)rule->extras.safe.data);
+    for (sk_slice name, value; agrees && sk_json_next(&patch, &name, &value);) {
+        sk_switch_word(value, word);
+        agrees = sk_words_agree(word, safe);
+    }
+    return agrees;
+}
+
+// A sensor that is back counts as unknown for a moment longer, and another safe word would undo the first at once. It
+// cannot while a known subject holds.
+static bool awaits_return(const sk_rule_step *step, const sk_rule_event *event, sk_slice device)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    const sk_rule *rule = step->rule;
+    if (event->renews || !rule->extras.safe.size || !(sk_rule_truth_for(keyspace, rule, event->key) & SK_TRUTH_UNKNOWN))
+        return false;
+    bool is_held = (sk_rule_row_number(keyspace, WISH_ROW(rule, device)) & (HOLDS | IS_BLIND)) == HOLDS;
+    return event->patch == SK_RULE_PATCH_RESOLVED || !(is_held || is_safe_word_first(rule));
+}
+
 static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     const sk_rule *rule = step->rule;
     sk_rule_track track;
-    bool is_doubted = sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key)) ||
-                      (rule->extras.safe.size && (sk_rule_truth_for(keyspace, rule, event->key) & SK_TRUTH_UNKNOWN));
-    if (is_doubted && !event->renews) return false; // nothing else would override a hand for a renewed danger
+    // Nothing else would override a hand for a renewed danger.
+    if (!event->renews && sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key)))
+        return false;
     (void)sk_rule_track_get(keyspace, rule->id, event->key, &track);
     return !step->takes_late_sample && !(track.flags & SK_TRACK_RAISED_LATE) &&
            event->time + SK_STALE_AGE_MS >= step->now_ms;
@@ -362,8 +390,8 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     const sk_keyspace *keyspace = step->run->keyspace;
     enum sk_truth_cause cause = sk_rule_wishing_get(keyspace, step->rule->id).cause;
     uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & (STATE_BITS - HAS_ENDED);
-    // A renewal is itself a reading, and may come before its sensor's absence has ended.
-    bool is_live = !cause && (event->renews || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
+    bool is_live =
+        !cause && (sk_alarm_is_just_read(step, event) || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
     const char *manner = event->is_inherited && (last & HOLDS) ? "still" : "begins";
     if (is_live && !(last & (IS_AWAITED | IS_DOUBTED))) send_wish(step, device, HOLDS | HAS_HELD, manner);
     else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, HOLDS | HAS_HELD | IS_UNSETTLED, "again");
@@ -384,7 +412,8 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
     sk_buffer device = {0};
     if (step->trial || !wishes(step->rule, step->run->setup->context.level)) return;
     if (!strcmp(event->kind, "dropped")) (void)sk_rule_unsettle(&step->editor, step->rule->id, SK_BY_REMOVAL);
-    if (event->patch && is_present(step, event) && find_device(step, event, &device)) {
+    if (event->patch && is_present(step, event) && find_device(step, event, &device) &&
+        !awaits_return(step, event, sk_buffer_slice(&device))) {
         if (event->patch == SK_RULE_PATCH_RESOLVED) follow_end(step, sk_buffer_slice(&device));
         else if (may_work(step, sk_buffer_slice(&device))) follow_beginning(step, event, sk_buffer_slice(&device));
     }
