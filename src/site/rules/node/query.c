@@ -217,7 +217,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
             sk_gaps_weigh_input(&self->values.gaps, rule, selector, series,
                                 keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0}, input);
     }
-    input->renewed_ms = is_empty ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
+    input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back
         input->renewal =
             input->renewed_ms && input->renewed_ms <= look->wall_ms + SK_STAMP_AHEAD_MS ? look->clock_ms : 0;
