@@ -1,5 +1,6 @@
 // One rule, drawn from a small grammar, works a pump by two probes. They pause, fail, come back in any order, and send
 // readings ahead of time and late, and the site restarts. The pump's commands are held against what has truly happened.
+// In a second history four probes have a poor radio, and the rule must still come to an end.
 // rule_switching.c has orders and changes of definition instead.
 //
 //     test-unit-rule_evidence [FIRST_SEED [COUNT]]
@@ -120,7 +121,7 @@ static void let_water_flow(history *self, int64_t ms)
 }
 
 // The node gets a turn only when it has asked for one, so a deadline that it forgets shows.
-static void tick(history *self)
+static void pass_time(history *self)
 {
     world *w = &site.w;
     for (sk_ns end = w->now + TICK_MS * SK_MS; w->now < end;) {
@@ -129,6 +130,11 @@ static void tick(history *self)
     }
     let_water_flow(self, TICK_MS);
     take_commands(self);
+}
+
+static void tick(history *self)
+{
+    pass_time(self);
     for (int i = 0; i < PROBES + (self->joint != ALONE); i++) {
         probe *one = &self->probes[i];
         if (one->next_ms > true_ms()) continue;
@@ -319,16 +325,21 @@ static const char *play_round(history *self)
     return NULL;
 }
 
-static void prepare(history *self)
+static void add_pump(history *self)
 {
-    self->term = &terms[draw(self, sizeof terms / sizeof *terms)];
-    self->cuts_out = draw(self, 2);
-    self->period_ms = 10000 * (1 + draw(self, 3));
     if (draw(self, 2)) command(self, "SPACE ALTER default OPTION promql sensors");
     command(self, "MQTT LINK cmnd/pump STREAM sent MAXLEN 1000");
     command(self, "DEVICE ADD pump");
     command(self, "DEVICE ENTITY pump run TYPE state TOPIC stat/pump COMMAND cmnd/pump SEND on ON SEND off OFF");
     command(self, "MQTT PUBLISH stat/pump OFF");
+}
+
+static void prepare(history *self)
+{
+    self->term = &terms[draw(self, sizeof terms / sizeof *terms)];
+    self->cuts_out = draw(self, 2);
+    self->period_ms = 10000 * (1 + draw(self, 3));
+    add_pump(self);
     for (int i = 0; i <= PROBES; i++) {
         command(self, "TS.CREATE s%d DUPLICATE_POLICY LAST LABELS __name__ %s place p%d", i, i < PROBES ? "x" : "gate",
                 i);
@@ -339,6 +350,14 @@ static void prepare(history *self)
     create_rule(self);
     wait_until(self, true_ms() + recovery_ms(self));
     self->may_be_stopped = !self->runs;
+}
+
+static void conclude(history *self, const char *broken)
+{
+    // As a case of test/script/alarms.
+    if (broken) fprintf(stderr, "%.*s", (int)self->story.size, (const char *)self->story.data);
+    sk_buffer_deinit(&self->story);
+    if (broken) fail_msg("seed %" PRIu64 ": %s", self->seed, broken);
 }
 
 static void promises_are_kept(void **state)
@@ -353,10 +372,97 @@ static void promises_are_kept(void **state)
     }
     if (!broken && self->is_of_any && !holds(self) && self->stray_ms < true_ms() && !self->is_below)
         broken = outlive_probe(self);
-    // As a case of test/script/alarms.
-    if (broken) fprintf(stderr, "%.*s", (int)self->story.size, (const char *)self->story.data);
-    sk_buffer_deinit(&self->story);
-    if (broken) fail_msg("seed %" PRIu64 ": %s", self->seed, broken);
+    conclude(self, broken);
+}
+
+// ---- Poor radios ----
+
+enum { RADIOS = 4, LONG_LOOK_BACK_MS = 15 * 60 * 1000 };
+
+// Each holds while its probes are high, and is false once they have been low for the look-back.
+static const struct long_term {
+    const char *when;
+    bool is_meter, is_level;
+} long_terms[] = {
+    {"'avg(avg_over_time(x[15m])) > 60'", false, true},
+    {"'max(max_over_time(x[15m])) > 60'", false, true},
+    {"'x > 60' WINDOW 900000 EVERY 60000 AGGREGATION avg", false, true},
+    {"'max(increase(x[15m])) > 300'", true, false},
+    {"'x > 300' CHANGE 15m", true, false},
+};
+
+typedef struct radios {
+    const struct long_term *term;
+    enum { LOSES, BURSTS, IS_IRREGULAR, DIES, RADIO_KINDS } kind;
+    int loss; // in percent
+    probe probes[RADIOS];
+    int sent[RADIOS];
+} radios;
+
+static int next_interval_ms(history *self, const radios *all, int index)
+{
+    if (all->kind == BURSTS) return all->sent[index] % 5 ? TICK_MS : 280000;
+    return all->kind == IS_IRREGULAR ? 10000 + draw(self, 1 + draw(self, 290000)) : 60000;
+}
+
+static void tick_radios(history *self, radios *all)
+{
+    pass_time(self);
+    for (int i = 0; i < RADIOS; i++) {
+        probe *one = &all->probes[i];
+        one->total += one->is_high * (double)TICK_MS / 600;
+        if (one->next_ms > true_ms() || one->silent_until) continue;
+        all->sent[i]++;
+        one->next_ms = true_ms() + next_interval_ms(self, all, i) - TICK_MS / 2;
+        double value = all->term->is_meter ? one->total : one->is_high ? HIGH : LOW;
+        if (draw(self, 100) >= all->loss) command(self, "TS.ADD s%d * %.1f", i, value);
+    }
+}
+
+static void run_radios(history *self, radios *all, int64_t ms)
+{
+    for (int64_t until_ms = true_ms() + ms; true_ms() < until_ms;) tick_radios(self, all);
+}
+
+// The condition is false at the latest when each probe has been low for the look-back, and has reported. A stop, and the
+// end of a level, are due within ten minutes of that. For any other end somebody may be told. NULL: no promise is broken.
+static const char *await_end(history *self, radios *all)
+{
+    const int64_t margin_ms = 10 * MINUTE;
+    bool may_wait = self->cuts_out && (!all->term->is_level || all->kind == DIES), was_told = false;
+    for (probe *one = all->probes; one < all->probes + RADIOS; one++) one->is_high = false;
+    run_radios(self, all, LONG_LOOK_BACK_MS + 5 * MINUTE);
+    for (int64_t until_ms = true_ms() + margin_ms; self->runs != self->cuts_out && true_ms() < until_ms;) {
+        tick_radios(self, all);
+        was_told = is_told();
+    }
+    if (self->runs == self->cuts_out) return NULL;
+    if (!may_wait) return self->runs ? "it runs on" : "it stands";
+    return was_told ? NULL : "it stands, and nobody is told";
+}
+
+static void waits_are_bounded_or_told(void **state)
+{
+    history *self = *state;
+    radios all = {&long_terms[draw(self, sizeof long_terms / sizeof *long_terms)], .kind = draw(self, RADIO_KINDS)};
+    bool is_plain = all.term->when[1] == 'x'; // and then a dead probe's last window stays
+    self->told_ms = true_ms();
+    self->cuts_out = draw(self, 2) || all.kind == DIES;
+    if (all.kind == DIES && is_plain) all.kind = LOSES;
+    if (all.kind == LOSES) all.loss = 10 + draw(self, 11);
+    add_pump(self);
+    for (int i = 0; i < RADIOS; i++) {
+        command(self, "TS.CREATE s%d%s LABELS __name__ x place p%d", i, all.kind == DIES ? " HOLD 6h" : "", i);
+        all.probes[i] = (probe){.is_high = true, .total = 1000, .next_ms = true_ms() + draw(self, 60000)};
+    }
+    all.probes[0].is_high = all.kind != DIES; // or its hold would rightly keep the condition true
+    run_radios(self, &all, 2 * LONG_LOOK_BACK_MS);
+    command(self, "RULE CREATE r WHEN %s%s SEVERITY %s DESIRE pump '{\"run\":\"%s\"}' '{\"run\":\"%s\"}'",
+            all.term->when, draw(self, 3) ? "" : " UNKNOWN OFF", draw(self, 2) ? "critical" : "warning",
+            self->cuts_out ? "off" : "on", self->cuts_out ? "on" : "off");
+    run_radios(self, &all, 10 * MINUTE);
+    all.probes[0].silent_until = all.kind == DIES ? INT64_MAX : 0;
+    conclude(self, self->runs == self->cuts_out ? "it has not followed its first word" : await_end(self, &all));
 }
 
 int main(int argc, char **argv)
@@ -367,7 +473,10 @@ int main(int argc, char **argv)
     for (uint64_t seed = first; seed < first + count; seed++) {
         history one = {.seed = seed, .late_ms = EPOCH - DAY / 4, .position = "-"};
         sk_prng_init(&one.random, seed);
-        const struct CMUnitTest tests[] = {{"promises_are_kept", promises_are_kept, site_open, site_close, &one}};
+        history other = one;
+        const struct CMUnitTest tests[] = {
+            {"promises_are_kept", promises_are_kept, site_open, site_close, &one},
+            {"waits_are_bounded_or_told", waits_are_bounded_or_told, site_open, site_close, &other}};
         failed += cmocka_run_group_tests(tests, NULL, NULL);
     }
     return failed != 0;

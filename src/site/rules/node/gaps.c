@@ -6,7 +6,8 @@
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, unsigned level)
 {
-    return (sk_rule_gaps){sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule)};
+    return (sk_rule_gaps){sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
+                          .grace_ms = rule->unknown_ms};
 }
 
 static bool may_run_out(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
@@ -40,7 +41,7 @@ static uint64_t mark_of_correction(const sk_series *series)
 }
 
 void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
-                         const sk_series *series, sk_outranked outranked, sk_watched_input *input)
+                         const sk_series *series, sk_outranked outranked, bool is_online, sk_watched_input *input)
 {
     sk_evidence_question question = {series,
                                      outranked,
@@ -48,6 +49,8 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk
                                      .look_back_ms = selector->look_back_ms,
                                      .every_ms = rule->every_ms,
                                      .heard_ms = input->verdict.since_ms,
+                                     .is_online = is_online,
+                                     .measure = selector->measure,
                                      .runs_empty =
                                          selector->expr->range_ms && !input->for_sensors && !selector->counts};
     input->evidence = sk_evidence_of(rule, &question);

@@ -17,8 +17,9 @@
 #include "site/rules/state/condition.h"
 
 typedef struct sk_rule_gaps {
-    bool switches; // else it has none of this
-    bool protects; // its first word stops something, or the rule is critical
+    bool switches;     // else it has none of this
+    bool protects;     // see state/evidence.h
+    uint64_t grace_ms; // of UNKNOWN
     uint64_t looks;
 } sk_rule_gaps;
 
@@ -30,6 +31,7 @@ bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_cond
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                           const sk_series *series, const sk_watched_input *before, sk_watched_input *input);
 void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
-                         const sk_series *series, sk_outranked outranked, sk_watched_input *input); // likewise; G3
+                         const sk_series *series, sk_outranked outranked, bool is_online,
+                         sk_watched_input *input); // likewise; G3
 
 #endif

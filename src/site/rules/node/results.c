@@ -122,6 +122,24 @@ static bool has_clash(const sk_result_diff *self, sk_slice set)
     return false;
 }
 
+// G3.
+static bool is_withheld(const sk_result_diff *self, const held_result *result, const sk_evidence *evidence)
+{
+    return self->values->gaps.protects &&
+           !sk_evidence_witnesses_end(evidence, result->on_paper ? 0 : result->given_ms, self->look->wall_ms);
+}
+
+// E4 of state/evidence.h. A new leader counts anew, but leaves blind what is so.
+static void mark_withheld(sk_result_diff *self, const held_result *result, const sk_evidence *evidence)
+{
+    sk_findings *findings = self->look->findings;
+    uint64_t silent_since_ms = evidence->heard_ms <= result->given_ms ? evidence->heard_ms : 0;
+    sk_finding mark = {true, sk_buffer_slice(&result->name), .value = (double)silent_since_ms, .kind = SK_FOUND_UNSEEN};
+    if (result->given_ms + sk_evidence_patience(evidence, self->values->gaps.grace_ms) <= self->look->wall_ms)
+        (void)sk_findings_add(findings, keyspace_of(self), &mark);
+    else (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
+}
+
 // This comes before the result's own finding, so that no step sees that one without it.
 static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
 {
@@ -141,6 +159,7 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     mark.kind = SK_FOUND_UNSEEN;
     mark.value = (double)doubts.overdue_since_ms;
     if (doubts.overdue_since_ms) (void)sk_findings_add(findings, keyspace_of(self), &mark);
+    else if (!is_given && is_withheld(self, result, &doubts.evidence)) mark_withheld(self, result, &doubts.evidence);
     else if (doubts.flags & SK_DOUBT_MISSING) (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
 }
 
@@ -277,9 +296,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
 // G1 to G3: what is missing may be all that keeps the query from giving it.
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    if (self->values->gaps.protects &&
-        !sk_evidence_witnesses_end(&doubts.evidence, result->on_paper ? 0 : result->given_ms, self->look->wall_ms))
-        return true;
+    if (is_withheld(self, result, &doubts.evidence)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
     bool has_all =

@@ -97,6 +97,46 @@ static void enter_call(sk_condition *self, const sk_expr *call, sk_condition_sel
     if (code == SK_FN_TIMESTAMP || (!call->argument_count && code != SK_FN_PI)) self->is_momentary = false;
 }
 
+static enum sk_measure measure_of(enum sk_function_code code)
+{
+    if (code == SK_FN_AVG_OVER_TIME || code == SK_FN_MIN_OVER_TIME || code == SK_FN_MAX_OVER_TIME ||
+        code == SK_FN_LAST_OVER_TIME || code == SK_FN_QUANTILE_OVER_TIME)
+        return SK_MEASURE_LEVEL;
+    bool is_difference = code == SK_FN_RATE || code == SK_FN_INCREASE || code == SK_FN_DELTA || code == SK_FN_DERIV;
+    return is_difference ? SK_MEASURE_DIFFERENCE : SK_MEASURE_TOTAL;
+}
+
+// The edges of a look-back within another are not those of the whole.
+static void look_further_back(sk_condition_selector *role, uint64_t ms, enum sk_measure measure)
+{
+    bool is_level = role->measure == SK_MEASURE_LEVEL && measure == SK_MEASURE_LEVEL;
+    role->measure = role->look_back_ms && !is_level ? SK_MEASURE_TOTAL : measure;
+    role->look_back_ms += ms;
+}
+
+static bool may_be_namesakes(const sk_expr *one, const sk_expr *other)
+{
+    for (size_t i = 0; i < one->matcher_count; i++) {
+        for (size_t j = 0; j < other->matcher_count; j++) {
+            if (sk_slice_equal(one->matchers[i].name, SK_METRIC_NAME) &&
+                sk_slice_equal(other->matchers[j].name, SK_METRIC_NAME))
+                return sk_slice_equal(one->matchers[i].value, other->matchers[j].value);
+        }
+    }
+    return true;
+}
+
+// Two levels of one metric may make a difference, as its highest and its lowest do.
+static void find_differences(sk_condition *self)
+{
+    for (sk_condition_selector *one = self->selectors; one && one < self->selectors + self->count; one++) {
+        for (size_t i = 0; i < self->count && one->measure == SK_MEASURE_LEVEL; i++) {
+            const sk_condition_selector *other = &self->selectors[i];
+            if (other != one && may_be_namesakes(one->expr, other->expr)) one->measure = SK_MEASURE_DIFFERENCE;
+        }
+    }
+}
+
 static void enter_join(sk_condition *self, const sk_expr *join, bool is_right, sk_condition_selector *role)
 {
     const sk_label_choice matching = {join->grouping, join->keeps};
@@ -140,7 +180,7 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
     if (expr->has_offset || expr->at) role.is_input = role.reads_present = false;
     if (expr->range_ms) role.reads_present = self->is_momentary = false;
     if (expr->at) role.is_evidence = false;
-    role.look_back_ms += (uint64_t)expr->range_ms + (expr->offset_ms > 0 ? (uint64_t)expr->offset_ms : 0);
+    if (expr->offset_ms > 0) look_further_back(&role, (uint64_t)expr->offset_ms, SK_MEASURE_DIFFERENCE);
     if (expr->kind == SK_EXPR_SELECTOR) add_selector(self, expr, role);
     if (expr->kind == SK_EXPR_SUBQUERY) role.extra_reach_ms += (uint64_t)expr->range_ms;
     if (expr->kind == SK_EXPR_CALL) enter_call(self, expr, &role);
@@ -149,6 +189,9 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
     for (size_t i = 0; i < expr->argument_count; i++) {
         sk_condition_selector its = role;
         if (joins) enter_join(self, expr, i == 1, &its);
+        if (expr->arguments[i]->range_ms)
+            look_further_back(&its, (uint64_t)expr->arguments[i]->range_ms,
+                              expr->kind == SK_EXPR_CALL ? measure_of(expr->function->code) : SK_MEASURE_TOTAL);
         if (asks_for_existence(expr, i)) its.reads_present = its.is_evidence = false;
         collect(self, expr->arguments[i], its);
     }
@@ -162,6 +205,7 @@ bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
         collect(
             self, self->expr,
             (sk_condition_selector){.reads_present = true, .is_input = true, .is_required = true, .is_evidence = true});
+    find_differences(self);
     return self->expr != NULL;
 }
 

@@ -8,6 +8,7 @@
 #define SK_SITE_RULES_STATE_CONDITION_H
 
 #include "promql/syntax.h"
+#include "site/rules/state/measure.h"
 
 // The labels in a list (`keeps`), or all others. A metric's name and metadata are never among them, and the
 // site of a copy always is (other_sites.h). Zeroed: all labels.
@@ -32,6 +33,7 @@ typedef struct sk_condition_selector {
     const sk_expr *join;      // whose side it is, with its labels as they are; NULL: none
     uint64_t extra_reach_ms;  // of subqueries around it
     uint64_t look_back_ms;    // those, its own window and all offsets
+    enum sk_measure measure;  // of that time
 } sk_condition_selector;
 
 typedef struct sk_condition {

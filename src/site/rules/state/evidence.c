@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/json_read.h"
 #include "base/numbers.h"
+#include "promql/pace.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/switches.h"
 #include "site/rules/state/readings.h"
@@ -14,7 +15,8 @@ enum {
     INTERVALS = 32,                     // show a series' rhythm
     NEW_RHYTHM = 3,                     // so many long intervals in a row are a heartbeat, and no gaps
     REGULAR_MIN = 4,                    // fewer intervals may be alike by chance
-    BURST_MS = 1000,                    // readings that are closer are one report
+    BURST_MS = 1000,                    // readings within this time are one report,
+    BURST_PARTS = 20,                   // as are those within such a part of the look-back
     LOOK_BACK_PARTS = 10,               // or one lost reading would spoil a long window
     LONG_HOLD_MS = 24 * 60 * 60 * 1000, // who declares this expects no reading while nothing changes
     STEPS_MAX = 256,
@@ -43,28 +45,30 @@ static int compare_intervals(const void *one, const void *other)
     return (a > b) - (a < b);
 }
 
+static void note_value(series_rhythm *rhythm, double value)
+{
+    *(value == 0 ? &rhythm->has_zero : value == 1 ? &rhythm->has_one : &rhythm->has_other) = true;
+}
+
 // A quartile, since the longest intervals of a failing sensor are its gaps.
-static series_rhythm rhythm_of(sk_series_reader *reader, const sk_rule *rule, sk_sample last)
+static series_rhythm rhythm_of(sk_series_reader *reader, const sk_rule *rule, sk_sample last, uint64_t burst_ms)
 {
     uint64_t intervals[INTERVALS], recent_ms = UINT64_MAX;
-    series_rhythm rhythm = {0};
-    size_t count = 0, steps = 0;
-    for (; steps < STEPS_MAX && count < INTERVALS; steps++) {
-        uint64_t time = last.time;
-        *(last.value == 0 ? &rhythm.has_zero : last.value == 1 ? &rhythm.has_one : &rhythm.has_other) = true;
-        if (first_valid(reader, rule, sk_minus(time, BURST_MS), &last) && last.time < time) continue;
-        if (!time || !sk_rule_last_valid(reader, rule, time - 1, &last)) break;
-        if (count < NEW_RHYTHM) recent_ms = sk_min(recent_ms, time - last.time);
-        intervals[count++] = time - last.time;
+    series_rhythm rhythm = {.usual_ms = BURST_MS};
+    size_t count = 0;
+    while (count < INTERVALS) {
+        note_value(&rhythm, last.value);
+        sk_sample first;
+        if (!first_valid(reader, rule, sk_minus(last.time, burst_ms), &first) || first.time > last.time) first = last;
+        note_value(&rhythm, first.value);
+        if (!first.time || !sk_rule_last_valid(reader, rule, first.time - 1, &last)) break;
+        if (count < NEW_RHYTHM) recent_ms = sk_min(recent_ms, first.time - last.time);
+        intervals[count++] = first.time - last.time;
     }
-    // A fast series has no interval but its gaps.
-    if (!count || (count < NEW_RHYTHM && steps > INTERVALS)) {
-        rhythm.usual_ms = BURST_MS;
-        return rhythm;
-    }
+    if (!count) return rhythm;
     qsort(intervals, count, sizeof *intervals, compare_intervals);
     uint64_t lower_ms = intervals[(count - 1) / 4], upper_ms = intervals[3 * (count - 1) / 4];
-    rhythm.usual_ms = sk_rule_later(upper_ms, recent_ms);
+    rhythm.usual_ms = sk_rule_later(sk_rule_later(upper_ms, recent_ms), BURST_MS);
     rhythm.is_regular = count >= REGULAR_MIN && upper_ms <= lower_ms + lower_ms / 4;
     return rhythm;
 }
@@ -77,74 +81,126 @@ static bool reports_only_changes(const sk_series *series, uint64_t time, const s
     return sk_series_pace_ms(series, time, 0) == UINT64_MAX;
 }
 
+// E5.
+static bool must_be_heard(const sk_rule *rule, const sk_evidence_question *question, const series_rhythm *rhythm)
+{
+    sk_description description = sk_description_of(question->series->description);
+    bool is_amount = question->measure != SK_MEASURE_LEVEL && rhythm->has_other && !description.words.size;
+    bool is_resting =
+        question->is_online && !rhythm->is_regular && sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+    return is_amount && !is_resting && sk_rule_protects(rule);
+}
+
 // ---- Gaps ----
 
-// Goes back from the sample at `time`, in strides of up to a pause, until `reach_ms` are without a gap. Returns the end
-// of the last gap, or 0.
-static uint64_t find_gaps(sk_series_reader *reader, const sk_rule *rule, uint64_t time, uint64_t pause_ms,
-                          uint64_t reach_ms, uint64_t *gap_ms)
+static uint64_t earlier_of(uint64_t one, uint64_t other)
 {
-    uint64_t back_ms = 0, clear_until = time;
+    return one && (!other || one < other) ? one : other;
+}
+
+// The longest that is no gap.
+static uint64_t pause_of(const sk_evidence_question *question, uint64_t usual_ms)
+{
+    uint64_t span_ms = question->look_back_ms;
+    uint64_t pause_ms =
+        sk_rule_later(usual_ms + usual_ms / 2, span_ms / (question->measure == SK_MEASURE_LEVEL ? 2 : LOOK_BACK_PARTS));
+    // One reading makes no difference, however usual that has become.
+    bool needs_two = question->measure == SK_MEASURE_DIFFERENCE && question->runs_empty;
+    return needs_two ? sk_min(pause_ms, span_ms - 1) : pause_ms;
+}
+
+// For how long after its end a gap is in the way.
+static uint64_t reach_of(const sk_evidence_question *question)
+{
+    return question->look_back_ms / (question->measure == SK_MEASURE_LEVEL ? 2 : 1);
+}
+
+// E2. The times are those of the readings on its two sides.
+static void note_gap(const sk_evidence_question *question, uint64_t from, uint64_t to, sk_evidence *evidence)
+{
+    uint64_t span_ms = question->look_back_ms, slack_ms = span_ms / LOOK_BACK_PARTS;
+    bool is_bridged = question->measure == SK_MEASURE_DIFFERENCE && to - from <= span_ms / 2;
+    uint64_t whole_ms = to + reach_of(question) + 1 - (is_bridged && to - from <= 2 * slack_ms ? slack_ms : 0);
+    if (is_bridged && from + span_ms > question->until) {
+        evidence->due_ms = earlier_of(evidence->due_ms, from + span_ms); // when the older edge gets there
+        whole_ms = 1;
+    }
+    evidence->whole_ms = sk_rule_later(evidence->whole_ms, whole_ms);
+    evidence->borne_out_ms = sk_rule_later(evidence->borne_out_ms, to + reach_of(question) + 1);
+    evidence->gap_ms = from;
+}
+
+// Goes back from the sample at `time`, in strides of up to a pause, until a whole look-back is without a gap.
+static void find_gaps(sk_series_reader *reader, const sk_rule *rule, const sk_evidence_question *question,
+                      uint64_t time, uint64_t pause_ms, sk_evidence *evidence)
+{
+    uint64_t clear_until = time, reach_ms = question->look_back_ms + 2 * pause_ms + 2 * question->every_ms;
     for (size_t i = 0; i < STEPS_MAX && time && time + reach_ms > clear_until; i++) {
         sk_sample earlier;
         if (!first_valid(reader, rule, sk_minus(time, pause_ms), &earlier) || earlier.time >= time) {
             if (!sk_series_last_until(reader, time - 1, &earlier)) break; // the series begins here
             if (!sk_rule_last_valid(reader, rule, time - 1, &earlier)) earlier.time = 0;
-            if (!back_ms) back_ms = time;
-            *gap_ms = clear_until = earlier.time;
+            note_gap(question, earlier.time, time, evidence);
+            clear_until = earlier.time;
         }
         time = earlier.time;
     }
-    return back_ms;
+}
+
+// An outranked sample falsifies any measure, for as long as it is in the look-back.
+static void find_stray(sk_series_reader *reader, const sk_rule *rule, const sk_evidence_question *question,
+                       uint64_t last_time, sk_evidence *evidence)
+{
+    const sk_outranked *outranked = &question->outranked;
+    sk_sample stray;
+    bool has_stray = sk_series_last_until(reader, sk_min(question->until, outranked->newest), &stray) &&
+                     sk_is_outranked(outranked, stray.time);
+    if (!has_stray) stray.time = outranked->passed;
+    if (!stray.time || stray.time > question->until) return;
+    if (!evidence->whole_ms) evidence->gap_ms = stray.time - 1;
+    uint64_t back_ms = first_valid(reader, rule, stray.time + 1, &stray) ? sk_min(stray.time, last_time) : last_time;
+    evidence->whole_ms = sk_rule_later(evidence->whole_ms, back_ms + question->look_back_ms + 1);
+    evidence->borne_out_ms = sk_rule_later(evidence->borne_out_ms, evidence->whole_ms);
 }
 
 sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *question)
 {
-    const sk_outranked *outranked = &question->outranked;
     sk_rule_readings room;
     sk_series_reader reader;
     sk_sample last;
-    SK_ASSERT(question->look_back_ms);
+    uint64_t span_ms = question->look_back_ms, pause_ms = 0;
+    SK_ASSERT(span_ms);
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, question->series));
     if (!sk_rule_last_valid(&reader, rule, question->until, &last)) return (sk_evidence){0};
-    series_rhythm rhythm = rhythm_of(&reader, rule, last);
+    series_rhythm rhythm = rhythm_of(&reader, rule, last, sk_rule_later(BURST_MS, span_ms / BURST_PARTS));
     sk_evidence evidence = {.is_of_events = !rhythm.is_regular || !rhythm.has_other};
-    uint64_t span_ms = question->look_back_ms, back_ms = 0, pause_ms = 0;
     bool is_paced = !reports_only_changes(question->series, last.time, &rhythm);
-    if (is_paced || (rhythm.is_regular && rhythm.has_other)) {
-        pause_ms = sk_rule_later(rhythm.usual_ms + rhythm.usual_ms / 2, span_ms / LOOK_BACK_PARTS);
-        back_ms = find_gaps(&reader, rule, last.time, pause_ms, span_ms + 2 * pause_ms + 2 * question->every_ms,
-                            &evidence.gap_ms);
-    }
-    if (is_paced) {
+    bool is_awaited = is_paced || must_be_heard(rule, question, &rhythm);
+    is_paced |= is_awaited && rhythm.is_regular;
+    if (is_paced || (rhythm.is_regular && rhythm.has_other)) pause_ms = pause_of(question, rhythm.usual_ms);
+    else if (is_awaited) pause_ms = span_ms;
+    if (pause_ms) find_gaps(&reader, rule, question, last.time, pause_ms, &evidence);
+    find_stray(&reader, rule, question, last.time, &evidence);
+    if (is_awaited) {
         evidence.heard_ms = question->heard_ms ? question->heard_ms : sk_rule_later(last.time, 1);
-        evidence.expected_ms = evidence.heard_ms + rhythm.usual_ms;
-        evidence.due_ms = evidence.heard_ms + pause_ms;
     } else if (question->runs_empty && last.time + span_ms <= question->until) {
         // What has held by the last reading alone needs another to end.
         sk_sample before;
         evidence.heard_ms =
             last.time && sk_rule_last_valid(&reader, rule, last.time - 1, &before) ? before.time + span_ms : 1;
     }
-    sk_sample stray;
-    bool has_stray = sk_series_last_until(&reader, sk_min(question->until, outranked->newest), &stray) &&
-                     sk_is_outranked(outranked, stray.time);
-    if (!has_stray) stray.time = outranked->passed;
-    if (stray.time > back_ms && stray.time <= question->until) {
-        if (!back_ms) evidence.gap_ms = stray.time - 1;
-        back_ms = first_valid(&reader, rule, stray.time + 1, &stray) ? sk_min(stray.time, last.time) : last.time;
-    }
-    if (!back_ms) return evidence;
     // By the site's clock, from which that of the series may differ.
-    if (is_paced && evidence.heard_ms > last.time) back_ms += evidence.heard_ms - last.time;
-    evidence.whole_ms = sk_is_outranked(outranked, last.time) ? SK_TIME_MAX : back_ms + span_ms + 1;
-    evidence.borne_out_ms = evidence.whole_ms + pause_ms + question->every_ms;
+    uint64_t lag_ms = is_paced ? sk_minus(evidence.heard_ms, last.time) : 0;
+    if (is_paced) {
+        evidence.expected_ms = evidence.heard_ms + (question->measure == SK_MEASURE_LEVEL ? pause_ms : rhythm.usual_ms);
+        evidence.due_ms = earlier_of(evidence.due_ms, evidence.heard_ms + pause_ms);
+        evidence.pause_ms = rhythm.usual_ms + rhythm.usual_ms / 2;
+    }
+    if (!evidence.whole_ms) return evidence;
+    evidence.whole_ms = sk_is_outranked(&question->outranked, last.time) ? SK_TIME_MAX : evidence.whole_ms + lag_ms;
+    evidence.borne_out_ms =
+        sk_rule_later(evidence.borne_out_ms + lag_ms, evidence.whole_ms) + pause_ms + question->every_ms;
     return evidence;
-}
-
-static uint64_t earlier_of(uint64_t one, uint64_t other)
-{
-    return one && (!other || one < other) ? one : other;
 }
 
 void sk_evidence_merge(sk_evidence *all, const sk_evidence *more)
@@ -153,23 +209,30 @@ void sk_evidence_merge(sk_evidence *all, const sk_evidence *more)
     all->expected_ms = earlier_of(all->expected_ms, more->expected_ms);
     all->due_ms = earlier_of(all->due_ms, more->due_ms);
     all->gap_ms = earlier_of(all->gap_ms, more->gap_ms);
+    all->pause_ms = sk_rule_later(all->pause_ms, more->pause_ms);
     all->whole_ms = sk_rule_later(all->whole_ms, more->whole_ms);
     all->borne_out_ms = sk_rule_later(all->borne_out_ms, more->borne_out_ms);
 }
 
 // ---- Verdicts ----
 
-bool sk_rule_protects(const sk_rule *rule)
+static bool stops_something(sk_slice text)
 {
-    bool protects = rule->severity == SK_SEVERITY_CRITICAL;
     sk_slice patch;
     char word[SK_ORDER_VALUE_SIZE];
-    if (!sk_json_read(rule->texts[SK_RULE_PATCH_FIRING], &patch)) return protects;
+    if (!sk_json_read(text, &patch)) return false;
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
         sk_switch_word(value, word);
-        protects |= sk_word_stops(word);
+        if (sk_word_stops(word)) return true;
     }
-    return protects;
+    return false;
+}
+
+bool sk_rule_protects(const sk_rule *rule)
+{
+    sk_slice second = rule->texts[SK_RULE_PATCH_RESOLVED];
+    return stops_something(rule->texts[SK_RULE_PATCH_FIRING]) ||
+           (rule->severity == SK_SEVERITY_CRITICAL && second.size && !stops_something(second));
 }
 
 static bool is_whole(const sk_evidence *evidence, uint64_t now_ms)
@@ -194,6 +257,12 @@ enum sk_truth_cause sk_evidence_cause_of_end(const sk_evidence *evidence, uint64
 {
     bool rests_on_gap = began_ms > evidence->gap_ms && now_ms <= evidence->borne_out_ms;
     return !rests_on_gap && sk_evidence_witnesses_end(evidence, held_ms, now_ms) ? SK_BY_READING : SK_BY_GAP;
+}
+
+// As for a silent sensor, the grace begins when its next reading is overdue.
+uint64_t sk_evidence_patience(const sk_evidence *evidence, uint64_t grace_ms)
+{
+    return evidence->pause_ms + (grace_ms ? grace_ms : SK_RULE_UNKNOWN_MS);
 }
 
 uint64_t sk_rule_holds_since(const sk_keyspace *keyspace, uint64_t rule, sk_slice subject)

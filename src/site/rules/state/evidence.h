@@ -1,22 +1,29 @@
 // When a rule that switches may believe a condition that looks back in time, from level 6 on. Plain windows and queries
-// both ask here, and it does not matter what they calculate. All is found from stored samples, so a new leader agrees.
+// both ask here. All is found from stored samples, so a new leader agrees.
 //
 //     x  x  x  x              x  x  x  x  x  x  x        x a reading
 //              |---- gap -----|--- look-back ---|------ whole
 //
-// A *gap* is a pause that is unusual for its series, and more than a tenth of the look-back. Invalid readings do not end
-// one, and an outranked sample (outranked.h) is one. A series that reports only changes is never awaited, and has
-// gaps only between readings that have been regular.
+// A *gap* is a pause that is unusual for its series, and more than a tenth of the look-back; for a level (measure.h), more
+// than half. Invalid readings do not end one, and an outranked sample (outranked.h) is one.
 //
 // Invariants
-//   E1  An end is *witnessed* if no input has a gap in the look-back, and each has been heard since the condition last
-//       held. A dead meter looks like a closed tap, so time alone proves nothing.
-//   E2  A rule that *protects* goes on holding until its end is witnessed. Any other ends, but that is no edge.
-//   E3  A beginning is no edge if its look-back has a gap, or a reading is late. Nor is the end of what has held only
+//   E1  An end is *witnessed* if each input has been heard since the condition last held, and no gap can have made it.
+//   E2  Ordinary loss is no doubt. A level needs the last half of its look-back, a difference both edges and most of what
+//       lies between, and only a total all of it.
+//   E3  Doubt never delays a stop. Only a rule that *protects*, whose end may start something, goes on holding until that
+//       is witnessed. Any other ends at once, but that is no edge.
+//   E4  Every wait is bounded or told. A rule that withholds its end for longer than sk_evidence_patience is blind,
+//       whatever UNKNOWN says.
+//   E5  Silence alone ends no protection that measures an amount, whatever the hold: a dead meter looks like a closed tap.
+//       It does only if the meter is said to report changes, has no rhythm, and its device is online. A contact or a level
+//       that reports only changes is not awaited.
+//   E6  A beginning is no edge if its look-back has a gap, or a reading is late. Nor is the end of what has held only
 //       beside a gap.
 #ifndef SK_SITE_RULES_STATE_EVIDENCE_H
 #define SK_SITE_RULES_STATE_EVIDENCE_H
 
+#include "site/rules/state/measure.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/truth.h"
 
@@ -24,9 +31,10 @@
 typedef struct sk_evidence {
     uint64_t heard_ms;     // the last reading of the one that has been silent longest; 0: silence means no change
     uint64_t expected_ms;  // the next reading, of the one that is first; 0: none is
-    uint64_t due_ms;       // then a gap begins, unless a reading comes first; 0: never
+    uint64_t due_ms;       // then a gap begins to matter, unless a reading comes first; 0: never
+    uint64_t pause_ms;     // the longest that is usual for any of them
     uint64_t gap_ms;       // the last reading before the recent gaps
-    uint64_t whole_ms;     // then the look-back is clear of them
+    uint64_t whole_ms;     // then they no longer matter; 0: there are none
     uint64_t borne_out_ms; // a condition that still holds then does not rest on them
     bool is_of_events;     // the readings come at no fixed pace, or only say that something has happened
 } sk_evidence;
@@ -39,19 +47,22 @@ typedef struct sk_evidence_question {
     uint64_t every_ms;     // from one judgement of the condition to the next
     uint64_t heard_ms;     // the arrival of the last valid reading; 0: its own time
     bool runs_empty;       // a window without samples has no value, though the series' last one may hold
+    bool is_online;        // its device is known to be there
+    enum sk_measure measure;
 } sk_evidence_question;
 
 // It may read the series' files, so it decides nothing at apply.
 sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *question);
 void sk_evidence_merge(sk_evidence *all, const sk_evidence *more);
 
-bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical
+bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical and its second does not
 
 enum sk_truth_cause sk_evidence_cause_of_beginning(const sk_evidence *evidence, uint64_t now_ms);
 // The condition was last seen to hold at `held_ms`.
 bool sk_evidence_witnesses_end(const sk_evidence *evidence, uint64_t held_ms, uint64_t now_ms);
 enum sk_truth_cause sk_evidence_cause_of_end(const sk_evidence *evidence, uint64_t began_ms, uint64_t held_ms,
                                              uint64_t now_ms);
+uint64_t sk_evidence_patience(const sk_evidence *evidence, uint64_t grace_ms); // E4; a grace of 0 is the usual one
 uint64_t sk_rule_holds_since(const sk_keyspace *keyspace, uint64_t rule, sk_slice subject); // 0: not known
 
 #endif

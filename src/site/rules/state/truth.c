@@ -61,7 +61,8 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     unsigned truth = is_late ? 0 : truth_of_value(keyspace, rule, subject);
     if (is_absent) return truth | SK_TRUTH_UNKNOWN;
     if (is_stale && !stale.bytes.size) truth |= SK_TRUTH_PENDING;
-    if (has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject)) return truth | SK_TRUTH_UNKNOWN;
+    if (has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject) || (track.flags & SK_TRACK_WITHHELD))
+        return truth | SK_TRUTH_UNKNOWN;
     if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject)) truth |= SK_TRUTH_PENDING;
     return truth == SK_TRUTH_HELD ? SK_TRUTH_HOLDS : truth;
 }

@@ -90,8 +90,17 @@ static bool announce(series_visit *visit, uint64_t time, double value)
     event.kind = firing ? "resolved" : "firing";
     event.patch = firing ? SK_RULE_PATCH_RESOLVED : SK_RULE_PATCH_FIRING;
     if (!emit_change(visit, event, SK_ALARM_VALUE, !firing)) return false;
-    visit->track.flags ^= SK_TRACK_FIRING;
+    visit->track.flags = (visit->track.flags ^ SK_TRACK_FIRING) & ~(uint64_t)SK_TRACK_WITHHELD;
     return true;
+}
+
+static enum sk_measure measure_of(const sk_rule *rule)
+{
+    enum sk_aggregator how = rule->aggregator;
+    if (rule->of_change || how == SK_AGGREGATE_RANGE) return SK_MEASURE_DIFFERENCE;
+    bool is_level = how == SK_AGGREGATE_AVG || how == SK_AGGREGATE_TWA || how == SK_AGGREGATE_MIN ||
+                    how == SK_AGGREGATE_MAX || how == SK_AGGREGATE_LAST;
+    return is_level ? SK_MEASURE_LEVEL : SK_MEASURE_TOTAL;
 }
 
 // Up to the sample that has closed the window, so that a pause at its end shows.
@@ -101,13 +110,31 @@ static sk_evidence evidence_of(series_visit *visit, uint64_t end)
     sk_sample closing, last;
     if (!sk_series_first_from(&visit->reader, end, &closing) || closing.time > sk_rule_series_now(&visit->view))
         closing.time = end;
-    sk_evidence_question question = {&visit->series, sk_outranked_of(visit->step->run->keyspace, visit->key),
-                                     closing.time, rule->window_ms, .every_ms = sk_rule_every(rule)};
+    sk_evidence_question question = {&visit->series,
+                                     sk_outranked_of(visit->step->run->keyspace, visit->key),
+                                     closing.time,
+                                     rule->window_ms,
+                                     .every_ms = sk_rule_every(rule),
+                                     .measure = measure_of(rule)};
+    question.runs_empty = rule->aggregator == SK_AGGREGATE_RANGE && rule->threshold != SK_RULE_STILL;
     if (sk_rule_last_valid(&visit->reader, rule, end - 1, &last)) question.heard_ms = last.time;
     sk_evidence evidence = sk_evidence_of(rule, &question);
-    evidence.due_ms = evidence.expected_ms; // a window that lacks its last reading is not judged again
+    // A window that lacks its last reading is not judged again.
+    if (evidence.expected_ms) evidence.due_ms = sk_min(evidence.due_ms, evidence.expected_ms);
     bool counts = rule->aggregator == SK_AGGREGATE_SUM || sk_rule_counts_samples(rule);
     return counts && evidence.is_of_events && !sk_rule_protects(rule) ? (sk_evidence){0} : evidence;
+}
+
+// E4 of evidence.h: the wait will have lasted too long by the next window. The one that began it is judged again, so that
+// its time need not be stored.
+static void withhold_end(series_visit *visit, const sk_evidence *evidence, uint64_t end, uint64_t began_ms)
+{
+    uint64_t every_ms = sk_rule_every(visit->rule), work = 0;
+    uint64_t first = sk_minus(end, sk_evidence_patience(evidence, visit->rule->unknown_ms) / every_ms * every_ms);
+    if (first == end || (first > began_ms &&
+                         sk_rule_judge(&visit->view, first, WINDOW_SAMPLES_MAX, &(double){0}, &work) == SK_RULE_EVENT))
+        visit->track.flags |= SK_TRACK_WITHHELD;
+    visit->step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
 }
 
 // A window of a rule that switches has crossed its limit (evidence.h). False: the step is held.
@@ -119,7 +146,10 @@ static bool announce_window(series_visit *visit, uint64_t end, double value)
     if (visit->track.flags & SK_TRACK_FIRING) {
         uint64_t held_ms = sk_minus(end, sk_rule_every(visit->rule) + 1),
                  began_ms = sk_rule_holds_since(step->run->keyspace, visit->rule->id, visit->key);
-        if (sk_rule_protects(visit->rule) && !sk_evidence_witnesses_end(&evidence, held_ms, end)) return true;
+        if (sk_rule_protects(visit->rule) && !sk_evidence_witnesses_end(&evidence, held_ms, end)) {
+            withhold_end(visit, &evidence, end, began_ms);
+            return true;
+        }
         cause = sk_evidence_cause_of_end(&evidence, began_ms, held_ms, end);
     }
     if (visit->track.flags & SK_TRACK_REDEFINED) cause = SK_BY_DEFINITION;
@@ -149,7 +179,7 @@ static bool fire(series_visit *visit, uint64_t end)
     double value;
     enum sk_rule_verdict verdict = sk_rule_judge(&visit->view, end, WINDOW_SAMPLES_MAX, &value, &work);
     visit->step->run->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
-    if (verdict == SK_RULE_QUIET) visit->track.flags &= ~(uint64_t)SK_TRACK_REDEFINED;
+    if (verdict == SK_RULE_QUIET) visit->track.flags &= ~(uint64_t)(SK_TRACK_REDEFINED | SK_TRACK_WITHHELD);
     if (verdict == SK_RULE_EVENT && visit->rule->threshold && !visit->step->trial &&
         sk_rule_keeps_truth(visit->rule, visit->view.level))
         return (visit->rule->window_ms ? announce_window : announce_sample)(visit, time, value);

@@ -1,0 +1,11 @@
+// What a condition takes from its look-back, which decides what a pause of the readings can do to it (evidence.h).
+#ifndef SK_SITE_RULES_STATE_MEASURE_H
+#define SK_SITE_RULES_STATE_MEASURE_H
+
+enum sk_measure {
+    SK_MEASURE_LEVEL,      // a mean or an extreme: fewer readings give about the same
+    SK_MEASURE_DIFFERENCE, // between its two edges
+    SK_MEASURE_TOTAL       // each reading may count; also whatever is not known to be one of the others
+};
+
+#endif
