@@ -35,6 +35,8 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         sk_buffer_printf(out,
                          "the rule %s cannot switch it, since %s has latched it %s: see skein device switch --resume",
                          wanted.waiting_rule, output.latch_rule, output.latch);
+    } else if (*output.missed && !*output.person && !output.differs_since_ms) {
+        sk_buffer_printf(out, "a program wanted it %s during its repair: order the state that you want", output.missed);
     } else if (output.is_restored && !*output.person) {
         sk_buffer_printf(out,
                          "the rule %s wants it %s, but only by a backup's readings: see skein device switch --resume",

@@ -3,7 +3,7 @@
 #include "base/numbers.h"
 #include "base/words.h"
 
-#define TEXTS(X) X(ruled) X(person) X(latch) X(latch_rule)
+#define TEXTS(X) X(ruled) X(person) X(latch) X(latch_rule) X(missed)
 // clang-format off
 #define NUMBERS(X) \
     X(person_ends_ms) X(latch_severity) X(latch_has_yielded) X(is_owed) X(is_passive) X(was_switch) X(series) X(mark) \

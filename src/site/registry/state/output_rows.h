@@ -24,7 +24,8 @@ typedef struct sk_device_output {
     char ruled[SK_ORDER_VALUE_SIZE];  // the rules' result at the last look
     char person[SK_ORDER_VALUE_SIZE]; // a person's order that overrides it
     uint64_t person_began_ms;
-    uint64_t person_ends_ms; // 0: when the rules' result changes
+    uint64_t person_ends_ms;          // 0: when the rules' result changes
+    char missed[SK_ORDER_VALUE_SIZE]; // a program's last word, which a repair has kept from the device
 
     char latch[SK_ORDER_VALUE_SIZE], latch_rule[SK_WISH_RULE_SIZE];
     uint64_t latch_severity;

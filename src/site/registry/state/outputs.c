@@ -199,15 +199,34 @@ static void add_outputs(sk_mqtt_change *change, sk_slice id)
     sk_buffer_deinit(&keys);
 }
 
+// U9. There is nothing to tell if the device runs, or its rules start it.
+static void tell_missed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
+{
+    if (!*output->missed || is_repaired(change->keyspace, output)) return;
+    sk_switch_report report = sk_actuator_report_of(change, id, key, output->missed);
+    if (report.shows || !sk_actuator_exists(change->keyspace, id, key) ||
+        (sk_words_agree(output->ruled, output->missed) && !output->is_passive)) {
+        *output->missed = 0;
+        return;
+    }
+    output->series = report.series;
+    output->mark = report.mark;
+    output->troubles |= 1U << SK_OUTPUT_DIFFERS;
+}
+
 // A repair needs no rule, since it also holds against programs, and against a rule that is added meanwhile.
 static void remove_output(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
 {
-    sk_device_output repair = {.person_began_ms = output->person_began_ms,
-                               .person_ends_ms = output->person_ends_ms,
-                               .due_ms = output->person_ends_ms};
-    memcpy(repair.person, output->person, sizeof repair.person);
+    sk_device_output rest = {0};
+    if (is_repaired(change->keyspace, output)) {
+        memcpy(rest.person, output->person, sizeof rest.person);
+        rest.person_began_ms = output->person_began_ms;
+        rest.person_ends_ms = rest.due_ms = output->person_ends_ms;
+    }
+    memcpy(rest.missed, output->missed, sizeof rest.missed);
+    tell_missed(change, id, key, &rest);
     sk_switch_disown(change, id, key);
-    sk_output_put(change, id, key, is_repaired(change->keyspace, output) ? &repair : NULL);
+    sk_output_put(change, id, key, *rest.person || *rest.missed ? &rest : NULL);
 }
 
 static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, const wish_news *news)
@@ -229,6 +248,7 @@ static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_ou
         end_person(output);
     }
     sk_output_steer(change, id, key, output);
+    tell_missed(change, id, key, output);
     sk_output_put(change, id, key, output);
 }
 
@@ -316,7 +336,10 @@ void sk_outputs_follow_person(sk_mqtt_change *change, sk_slice id, sk_slice patc
         sk_slice key = sk_actuator_key(name, &room);
         if (!sk_actuator_exists(change->keyspace, id, key)) continue;
         bool is_known = sk_output_get(change->keyspace, id, key, &output);
-        if (!is_timed && (!is_known || is_repaired(change->keyspace, &output))) continue; // U7
+        bool is_in_repair = is_repaired(change->keyspace, &output), had_missed = *output.missed;
+        if (!is_timed || !is_in_repair) *output.missed = 0; // U9
+        if (!is_timed && is_in_repair && had_missed) sk_output_put(change, id, key, &output);
+        if (!is_timed && (!is_known || is_in_repair)) continue; // U7
         if (sk_json_type_of(value) == SK_JSON_NULL) end_person(&output);
         else sk_switch_word(value, output.person);
         // A slip must not clear a latch.
@@ -353,7 +376,7 @@ static patch_member member_of(const sk_keyspace *keyspace, sk_slice id, sk_slice
 static bool takes_no_time(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
 {
     patch_member member = member_of(keyspace, id, name, value);
-    bool ends_repair = sk_json_type_of(value) == SK_JSON_NULL && *member.output.person;
+    bool ends_repair = sk_json_type_of(value) == SK_JSON_NULL && (*member.output.person || *member.output.missed);
     return !member.is_actuator || !(member.wanted.rule_count || sk_word_stops(member.word) || ends_repair);
 }
 
@@ -388,6 +411,20 @@ static bool is_outranked(const sk_keyspace *keyspace, sk_slice id, sk_slice name
 bool sk_outputs_outrank(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others)
 {
     return has_outputs(keyspace, id) && sk_patch_names(keyspace, id, patch, is_outranked, others);
+}
+
+void sk_outputs_note_missed(sk_mqtt_change *change, sk_slice id, sk_slice patch)
+{
+    sk_buffer room = {0};
+    if (!sk_json_read(patch, &patch)) return;
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        patch_member member = member_of(change->keyspace, id, name, value);
+        if (!is_repaired(change->keyspace, &member.output) || sk_word_stops(member.word)) continue;
+        if (sk_json_type_of(value) == SK_JSON_NULL) *member.word = 0;
+        memcpy(member.output.missed, member.word, sizeof member.word);
+        sk_output_put(change, id, sk_actuator_key(name, &room), &member.output);
+    }
+    sk_buffer_deinit(&room);
 }
 
 bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)

@@ -22,6 +22,8 @@
 //   U7  A *repair* is a person's stop with a time. Only that time or an order with FOR ends it, and no other order starts
 //       the output meanwhile. Nobody can tell whether a plain order is a person's or a program's.
 //   U8  What a restore brings may stop a device, but starts none until a reading has borne it out.
+//   U9  A program's start that a repair has dropped is told once that is over, unless a later word has replaced it. It is
+//       not given then, since its cause may be gone, and a program need not say so.
 //
 // No argument may be borrowed from the table.
 #ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H
@@ -51,6 +53,7 @@ bool sk_outputs_refuse(const sk_keyspace *keyspace, sk_slice id, sk_slice patch)
 // Whether a member of an AUTOMATIC patch yields to an order with a time, or to a cut-out. If so, appends the patch
 // without such members to `others`.
 bool sk_outputs_outrank(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others);
+void sk_outputs_note_missed(sk_mqtt_change *change, sk_slice id, sk_slice patch); // of such a patch, for U9
 // Whether the rules have a cause to want another value than this member of an older desired state has, or it is their
 // own start and U8 keeps it back.
 bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value);

@@ -47,6 +47,7 @@ const char *sk_twin_patch_automatic(sk_mqtt_change *change, sk_slice id, sk_slic
     sk_buffer rest = {0};
     bool is_cut = sk_outputs_outrank(change->keyspace, id, patch, &rest);
     const char *error = sk_twin_patch(change, id, SK_TWIN_DESIRED, is_cut ? sk_buffer_slice(&rest) : patch);
+    if (is_cut && !error) sk_outputs_note_missed(change, id, patch);
     sk_buffer_deinit(&rest);
     return error;
 }
