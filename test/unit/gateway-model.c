@@ -2,9 +2,11 @@
 //
 //   P1  A leak that the gateway has heard and still knows is told, and closes the valve. If the gateway's announcement
 //       was lost instead, the owner is told that.
-//   P2  Only an all-clear that the sensor has sent after its last known leak ends the alarm or opens the valve.
+//   P2  Only an all-clear that the sensor has sent after its last known leak ends the alarm or opens the valve. None does
+//       while the gateway knows of a newer leak, whose report it has dropped for want of a connection.
 //   P3  A dry report and a repetition never fire. A heartbeat fires again only after a disturbance.
 //   P4  Among several sensors that are lost and return, each new alarm closes the valve, and is told as a fresh report.
+//   P5  An all-clear that was under way in an outage ends the alarm without a person, once the gateway repeats it.
 //
 //     test-unit-gateway-model [FIRST_SEED [COUNT]]     with only a seed, it prints that history
 #include "base/prng.h"
@@ -18,7 +20,7 @@
 #define AVAILABILITY "{\"t\":\"" STATE_TOPIC "\",\"val_tpl\":\"{{value_json.state}}\"}"
 #define SETTINGS     "{\"config\":{\"advanced\":{\"last_seen\":\"epoch\",\"cache_state_persistent\":false}}}"
 
-enum { STEPS = 24, UNACKNOWLEDGED_MAX = 4, TEXT_SIZE = 512 };
+enum { STEPS = 24, OUTAGES = 3, UNACKNOWLEDGED_MAX = 4, TEXT_SIZE = 512 };
 
 enum value { FORGOTTEN, DRY, WET };
 
@@ -111,6 +113,7 @@ static void judge_event(const sk_resp_value *fields, const state *cause)
         house.is_disturbed = house.line != SOUND || house.repeat_at;
     } else if (field_has(fields, "event", "resolved")) {
         REQUIRE(cause && cause->value == DRY && cause->report > house.newest_leak, "P2: an old state ends the alarm");
+        REQUIRE(house.cache.value != WET, "P2: the alarm ends, though the gateway knows of a leak");
         house.is_firing = false;
     }
 }
@@ -145,10 +148,12 @@ static void deliver(state one)
     snprintf(topic, sizeof topic, "zigbee2mqtt/n%u", one.name);
     snprintf(payload, sizeof payload, "{\"leak\":%s,\"last_seen\":%" PRId64 "}", values[one.value], one.last_seen);
     judge_events(NULL);
+    bool was_closed = is_valve_closed();
     TRACE("  %s %s", topic, payload);
     publish(topic, payload, false);
     run_site(SK_S); // a query pauses between its evaluations
     judge_events(&one);
+    REQUIRE(!was_closed || house.cache.value != WET || is_valve_closed(), "P2: the valve opens during a known leak");
     if (one.name != house.announced) return;
     if (one.heard > house.newest_heard) house.newest_heard = one.heard;
     if (one.value == WET && one.report > house.newest_leak) house.newest_leak = one.report;
@@ -409,6 +414,34 @@ static void history(void **seed)
     check_at_rest();
 }
 
+// An all-clear is under way when the line fails. What the sensor says once the gateway has noticed that is dropped.
+static void history_of_outages(void **seed)
+{
+    begin_history(seed);
+    set_up();
+    check_at_rest();
+    for (size_t i = 0; i < OUTAGES; i++) {
+        hear(WET);
+        fail_line();
+        house.delivers = false;
+        hear(DRY);
+        if (one_in(2)) hear(FORGOTTEN);
+        if (one_in(4)) hear(WET);
+        hang_up();
+        pass(one_in(2) ? 400 * SK_S : SK_S);
+        if (one_in(2)) hear(WET);
+        if (one_in(2)) hear(FORGOTTEN);
+        reconnect();
+        bool restarts = one_in(4);
+        if (restarts) stop();
+        start();
+        if (one_in(2)) hear(FORGOTTEN);
+        check_at_rest();
+        if (!restarts && house.cache.value == DRY) REQUIRE(!house.is_firing, "P5: a confirmed all-clear is ignored");
+        pass(SK_S);
+    }
+}
+
 // ---- Several sensors, behind a gateway that is sound ----
 
 typedef struct sensor {
@@ -501,6 +534,7 @@ static int tear_down(void **seed)
 static int run_seed(uint64_t seed)
 {
     const struct CMUnitTest tests[] = {{"history", history, site_open, tear_down, &seed},
+                                       {"outages", history_of_outages, site_open, tear_down, &seed},
                                        {"several sensors", history_of_several, site_open, site_close, &seed}};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

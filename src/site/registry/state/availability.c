@@ -35,7 +35,7 @@ typedef struct last_word {
     sk_slice account; // that has last written there; a will has none
     sk_slice told;    // the last device that has followed, while others have not
     enum word_correction correction;
-    uint64_t clock_ms; // the space's, when it was said; 0: not known
+    uint64_t clock_ms; // the space's, when it was said or corrected; 0: not known
     enum old_file file;
     uint64_t run;         // of a Zigbee2MQTT: the broker's sequence number at its last "online"; 0: before the first
     sk_slice unannounced; // a topic on which it has sent a state in this run, though no entity read that
@@ -100,6 +100,17 @@ uint64_t sk_availability_run(const sk_keyspace *keyspace, sk_slice id)
     last_word word;
     (void)load_word(keyspace, sk_zigbee_state_topic(keyspace, id), &word);
     return 1 + word.run;
+}
+
+// The first message that is sent again outweighs the will, and the others follow it at once. Without an "online" behind
+// them, it was the will of an older connection.
+bool sk_availability_is_early(const sk_keyspace *keyspace, sk_slice id)
+{
+    enum { RESENDING_MS = 60 * 1000 }; // it decides outcomes
+    last_word word;
+    (void)load_word(keyspace, sk_zigbee_state_topic(keyspace, id), &word);
+    if (!word.payload.size || sk_zigbee_is_online(word.payload)) return false;
+    return word.correction != OUTWEIGHED || keyspace->clock_ms < word.clock_ms + RESENDING_MS;
 }
 
 sk_slice sk_availability_unannounced(const sk_keyspace *keyspace, sk_slice topic)
@@ -221,16 +232,21 @@ static enum sk_presence_state presence_by(const witness *all, size_t count)
     return is_lost ? SK_PRESENCE_LOST : count ? all[0].says : SK_PRESENCE_UNKNOWN;
 }
 
-void sk_availability_note_gaps(sk_keyspace *keyspace, sk_slice id)
+static void tell_dangers(sk_keyspace *keyspace, sk_slice id, void (*tell)(sk_keyspace *keyspace, sk_slice key))
 {
     sk_buffer series = {0};
     sk_entity entity;
     for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity); keyspace->machine.work++) {
         if (!sk_text_is_among(entity.fields[SK_ENTITY_CLASS], SK_DANGER_CLASSES)) continue;
         sk_entity_series(&series, id, key, &entity);
-        sk_stamp_note_gap(keyspace, sk_buffer_slice(&series));
+        tell(keyspace, sk_buffer_slice(&series));
     }
     sk_buffer_deinit(&series);
+}
+
+void sk_availability_note_gaps(sk_keyspace *keyspace, sk_slice id)
+{
+    tell_dangers(keyspace, id, sk_stamp_note_gap);
 }
 
 void sk_availability_follow(sk_mqtt_change *change, sk_slice id)
@@ -239,6 +255,7 @@ void sk_availability_follow(sk_mqtt_change *change, sk_slice id)
     size_t count = find_witnesses(change->keyspace, id, all);
     enum sk_presence_state state = presence_by(all, count);
     if (count > 1 && all[0].says == SK_PRESENCE_LOST) sk_availability_note_gaps(change->keyspace, id);
+    if (state == SK_PRESENCE_LOST) tell_dangers(change->keyspace, id, sk_stamp_stop_awaiting);
     if (state) sk_presence_set(change, id, state, 0);
 }
 
@@ -379,6 +396,7 @@ static void correct(sk_mqtt_change *change, const witness *one, enum word_correc
     last_word word = one->word;
     word.correction = correction;
     word.hash = 0;
+    if (word.clock_ms) word.clock_ms = change->keyspace->clock_ms;
     sk_buffer topic = {0};
     sk_buffer_set(&topic, one->topic);
     change_word(change, sk_buffer_slice(&topic), word);

@@ -37,6 +37,8 @@ void sk_availability_give_up(sk_mqtt_change *change, sk_slice id, sk_slice accou
 sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic);
 // The run of the device's Zigbee2MQTT (site/series/state/stamps.h). It is never 0, and without a gateway it never changes.
 uint64_t sk_availability_run(const sk_keyspace *keyspace, sk_slice id);
+// Whether that gateway has not said "online" since it was gone. What it sends then was under way in the outage.
+bool sk_availability_is_early(const sk_keyspace *keyspace, sk_slice id);
 // The gateway with this state topic has sent a state on a topic that no entity reads. That is remembered until one does,
 // or until the next run, which repeats the state. The result is borrowed from the table, and the arguments are not.
 void sk_availability_note_unannounced(sk_keyspace *keyspace, sk_slice topic, sk_slice unannounced);

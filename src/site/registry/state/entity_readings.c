@@ -222,6 +222,7 @@ static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id, const sk_entity *
                         (settings_matter && is(value.word, "on") && gateway_forgets(all, id) &&
                          !sk_availability_has_old_file(keyspace, sk_zigbee_state_topic(keyspace, id)));
     else if (settings_matter && stamp.time_ms < last.time_ms) stamp.forgets = gateway_forgets(all, id);
+    if (stamp.is_danger && sk_availability_is_early(keyspace, id)) stamp.run |= SK_STAMP_EARLY;
     return stamp;
 }
 

@@ -15,7 +15,11 @@ typedef struct stamp_row {
     uint64_t earlier_ms[EARLIER_KEPT]; // the stamps of the readings before `last`, the latest first
 } stamp_row;
 
-enum { IS_ON = 1, HAS_GAP = 2 }; // `last` has reported a danger; since then its value has been unknown for a time
+enum {
+    IS_ON = 1,      // `last` has reported a danger
+    HAS_GAP = 2,    // since then its value has been unknown for a time
+    AWAITS_END = 4, // an early end has come
+};
 
 static stamp_row load_row(const sk_keyspace *keyspace, sk_slice key)
 {
@@ -151,7 +155,7 @@ static bool falls_between_readings(const stamped *one)
 // D2.
 static bool is_doubtful_end(const stamped *one)
 {
-    if (!ends_danger(one)) return false;
+    if (!ends_danger(one) || (one->row.flags & AWAITS_END)) return false;
     bool is_live = one->stamp.forgets && one->stamp.time_ms > one->row.last.time_ms;
     return one->is_held || (is_first_of_run(one) && !is_live);
 }
@@ -185,6 +189,7 @@ static bool is_measured(const stamped *one)
 
 static bool is_reading(const stamped *one)
 {
+    if (ends_danger(one) && (one->row.flags & AWAITS_END)) return true; // D6
     if (!says_danger(one)) return is_measured(one);
     if (!has_danger(one)) return !repeats_danger(one) || !was_overruled(one); // D1
     if (repeats_danger(one)) return one->is_held;
@@ -235,6 +240,8 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
 {
     sk_keyspace *keyspace = writer->keyspace;
     sk_slice key = writer->key;
+    bool is_early = stamp.run & SK_STAMP_EARLY;
+    stamp.run &= ~SK_STAMP_EARLY;
     stamped one = {stamp, sample, &writer->series, load_row(keyspace, key), stamp.is_danger && is_held(keyspace, key)};
     if (is_sent_again(&one)) return false;
     if (is_doubtful_end(&one)) {
@@ -246,6 +253,11 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
         pass_over(keyspace, key, &one);
         return false;
     }
+    if (is_early && ends_danger(&one)) {
+        one.row.flags |= HAS_GAP | AWAITS_END;
+        store_row(keyspace, key, one.row);
+        return false;
+    }
     store_row(keyspace, key, row_after_reading(&one));
     return true;
 }
@@ -255,6 +267,14 @@ void sk_stamp_note_gap(sk_keyspace *keyspace, sk_slice key)
     stamp_row row = load_row(keyspace, key);
     if (row.flags != IS_ON) return;
     row.flags |= HAS_GAP;
+    store_row(keyspace, key, row);
+}
+
+void sk_stamp_stop_awaiting(sk_keyspace *keyspace, sk_slice key)
+{
+    stamp_row row = load_row(keyspace, key);
+    if (!(row.flags & AWAITS_END)) return;
+    row.flags ^= AWAITS_END;
     store_row(keyspace, key, row);
 }
 

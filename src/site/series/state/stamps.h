@@ -25,6 +25,10 @@
 //       cannot have saved it, has hidden no end.
 //   D4  A sample without a stamp, which is a person's, ends the danger at any time. A repetition does not bring it back.
 //   D5  A report with the very stamp of one of the last few readings, in the same run, was sent again and means nothing.
+//   D6  An end that comes before the gateway's "online" is *early*: it was under way in an outage, and the gateway may
+//       have dropped a newer report of the danger since. So it is not stored, and the series *awaits* the gateway's next
+//       word after "online". That ends or renews the danger. If the device is lost before then, D2 applies again, since
+//       the word may come from another process.
 #ifndef SK_SITE_SERIES_STATE_STAMPS_H
 #define SK_SITE_SERIES_STATE_STAMPS_H
 
@@ -37,6 +41,8 @@ enum {
     SK_STAMP_RESENT_MS = 5 * 60 * 1000, // no connection lasts so long without acknowledgements
 };
 
+#define SK_STAMP_EARLY ((uint64_t)1 << 61) // D6. It is added to the run that is given to sk_stamp_admit.
+
 sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key); // zeroed: it has none
 // 0: its newest reading has come without one, since the gateway no longer sends them.
 uint64_t sk_stamp_of_newest(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
@@ -46,7 +52,8 @@ uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key, const sk
 bool sk_stamp_held_at(const sk_keyspace *keyspace, uint64_t index, sk_slice *key);
 // Whether the sample, which has the time of its arrival, is to be stored. Then the series takes its stamp.
 bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sample);
-void sk_stamp_note_gap(sk_keyspace *keyspace, sk_slice key); // its value is unknown; only a danger remembers that
+void sk_stamp_note_gap(sk_keyspace *keyspace, sk_slice key);      // its value is unknown; only a danger remembers that
+void sk_stamp_stop_awaiting(sk_keyspace *keyspace, sk_slice key); // D6
 // For a danger that is on: whether it may be over, for all that its gateway, now in this run, has said.
 bool sk_stamp_is_doubted(const sk_keyspace *keyspace, sk_slice key, uint64_t run);
 void sk_stamp_forget(sk_keyspace *keyspace, sk_slice key);
