@@ -9,6 +9,10 @@
 #include "base/prng.h"
 #include "mqtt/topic.h"
 #include "site/broker/state/apply.h"
+#include "site/registry/state/adopt.h"
+#include "site/registry/state/availability.h"
+
+#define WILL_TOPIC "a/bridge/state" // as a Zigbee2MQTT has it
 
 typedef struct site {
     sk_machine *machine;
@@ -94,19 +98,24 @@ static void add_connect(site *one, const char *id, uint64_t generation, uint64_t
                         uint32_t delay_s)
 {
     sk_buffer will = {0}, bytes = {0};
-    sk_mqtt_message_write(&will, &(sk_mqtt_message){.topic = sk_slice_text("a/will"), .qos = 1});
+    sk_mqtt_message_write(&will, &(sk_mqtt_message){.topic = sk_slice_text(WILL_TOPIC), .qos = 1});
     sk_mqtt_session_write(
         &bytes, &(sk_mqtt_session){.expiry_s = expiry_s, .will_delay_s = delay_s, .will = sk_buffer_slice(&will)});
     sk_buffer_deinit(&will);
     add_step(one, SK_MQTT_STEP_CONNECT, generation, flags, id, &bytes);
 }
 
-static void add_publish(site *one, const char *topic, uint64_t packet_id)
+static void add_message(site *one, const char *topic, const char *payload, uint64_t packet_id)
 {
     sk_buffer bytes = {0};
     sk_mqtt_message_write(
-        &bytes, &(sk_mqtt_message){.topic = sk_slice_text(topic), .payload = sk_slice_text("payload"), .qos = 1});
+        &bytes, &(sk_mqtt_message){.topic = sk_slice_text(topic), .payload = sk_slice_text(payload), .qos = 1});
     add_step(one, SK_MQTT_STEP_PUBLISH, packet_id, 0, "", &bytes);
+}
+
+static void add_publish(site *one, const char *topic, uint64_t packet_id)
+{
+    add_message(one, topic, "payload", packet_id);
 }
 
 static void add_progress(site *one, uint64_t floor)
@@ -196,6 +205,34 @@ static void outdated_steps_are_void_and_wills_come_once(void **state)
     one.machine->ops->advance(one.machine, 60001);
     assert_int_equal(told(&one, SK_MQTT_EVENT_MESSAGE, NULL), 1);
     assert_int_equal(session_of(&one, "id").number, 0);
+    close_site(&one);
+}
+
+// No will comes between its connections, and yet it may have dropped reports.
+static void a_gateway_that_changes_nodes_is_early_until_online(void **state)
+{
+    site one;
+    sk_mqtt_change change;
+    sk_slice sensor = sk_slice_text("sensor");
+    open_site(&one, 0);
+    one.level = 6;
+    uint64_t first = attach(&one, 1), second = attach(&one, 2);
+    sk_mqtt_change_begin(&change, one.keyspace);
+    sk_adoption_set(&change, sk_slice_text("homeassistant"), SK_CONVENTION_HOME_ASSISTANT, false);
+    sk_mqtt_change_end(&change);
+    add_message(&one, "homeassistant/sensor/sensor/x/config",
+                "{\"dev\":{\"ids\":\"sensor\"},\"stat_t\":\"a/sensor\",\"avty_t\":\"" WILL_TOPIC "\"}", 0);
+    add_message(&one, WILL_TOPIC, "online", 0);
+    add_connect(&one, "id", 0, 0, 0, 0);
+    apply_steps(&one, first, 0);
+    assert_false(sk_availability_is_early(one.keyspace, sensor));
+    add_connect(&one, "id", session_of(&one, "id").generation, SK_MQTT_CONNECT_FORCE, 0, 0);
+    apply_steps(&one, second, 0);
+    assert_int_equal(sk_presence_of(one.keyspace, sensor).state, SK_PRESENCE_ONLINE);
+    assert_true(sk_availability_is_early(one.keyspace, sensor));
+    add_message(&one, WILL_TOPIC, "online", 0);
+    apply_steps(&one, second, 0);
+    assert_false(sk_availability_is_early(one.keyspace, sensor));
     close_site(&one);
 }
 
@@ -346,6 +383,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(routes_are_the_filters_that_match),
         cmocka_unit_test(outdated_steps_are_void_and_wills_come_once),
+        cmocka_unit_test(a_gateway_that_changes_nodes_is_early_until_online),
         cmocka_unit_test(a_message_for_many_is_stored_once),
         cmocka_unit_test(a_delivered_message_goes_although_its_node_has_died),
         cmocka_unit_test(random_entries_leave_nothing_behind),

@@ -31,6 +31,8 @@ typedef struct sk_mqtt_extension {
     // From level 6 on. Appends the topic on which "online" makes this client repeat its states, but only if the
     // extension can tell those from measurements.
     void (*greeting_topic)(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out);
+    // From level 6 on. A client is back so soon that its will on this topic is not published.
+    void (*will_spared)(sk_keyspace *keyspace, sk_slice topic);
 } sk_mqtt_extension;
 
 // NULL: it has no state in this key space. Without one, never.

@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "mqtt/packet.h"
 #include "mqtt/topic.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/readers.h"
 
 enum { USERS_QUEUES_MAX = 32 }; // of one filter, since each costs a check for every message; it decides outcomes
@@ -377,6 +378,15 @@ static bool is_anothers(const sk_mqtt_session *old, const sk_mqtt_session *asked
     return old->user != asked->user || (old->has_name && asked->has_name && !sk_slice_equal(old->name, asked->name));
 }
 
+static void spare_will(sk_mqtt_change *change, sk_mqtt_session *session)
+{
+    const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
+    sk_mqtt_message will;
+    if (extension && change->totals.level >= SK_LEVEL_6 && sk_mqtt_message_read(session->will, &will))
+        extension->will_spared(change->keyspace, will.topic);
+    session->will = (sk_slice){0};
+}
+
 static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqtt_session *asked, sk_mqtt_loaded *old)
 {
     const sk_keyspace *keyspace = change->keyspace;
@@ -388,7 +398,7 @@ static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqt
         if (attached && !(step->flags & SK_MQTT_CONNECT_FORCE)) return;
         // Its node has failed or does not answer, and the client is back in time. Its will would blame the client.
         if (attached && change->totals.level >= SK_LEVEL_5 && !is_anothers(&old->session, asked, step->flags))
-            old->session.will = (sk_slice){0};
+            spare_will(change, &old->session);
         sk_mqtt_session_end(change, old, SK_MQTT_ENDING_UNHEARD);
         sk_mqtt_session_load(keyspace, step->name, old);
     }

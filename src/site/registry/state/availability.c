@@ -25,7 +25,7 @@ sk_slice sk_retained_payload(const sk_keyspace *keyspace, sk_slice topic)
 // ---- A topic's last word: its WATCHED row. While that is empty, the retained message stands in ----
 
 // What has been learnt since the word. The numbers are stored.
-enum word_correction { UNCORRECTED = 0, OUTWEIGHED = 1, GIVEN_UP = 2 };
+enum word_correction { UNCORRECTED = 0, OUTWEIGHED = 1, GIVEN_UP = 2, RECONNECTED = 3 };
 
 // Whether a Zigbee2MQTT has sent a saved state. The file can only go while it is stopped. The numbers are stored.
 enum old_file { NO_FILE = 0, FILE_SEEN = 1, SEEN_BEFORE_STOP = 2 };
@@ -109,8 +109,18 @@ bool sk_availability_is_early(const sk_keyspace *keyspace, sk_slice id)
     enum { RESENDING_MS = 60 * 1000 }; // it decides outcomes
     last_word word;
     (void)load_word(keyspace, sk_zigbee_state_topic(keyspace, id), &word);
-    if (!word.payload.size || sk_zigbee_is_online(word.payload)) return false;
-    return word.correction != OUTWEIGHED || keyspace->clock_ms < word.clock_ms + RESENDING_MS;
+    if (word.correction) return keyspace->clock_ms < word.clock_ms + RESENDING_MS;
+    return word.payload.size && !sk_zigbee_is_online(word.payload);
+}
+
+// No presence changes, so the devices need not follow.
+void sk_availability_note_spared_will(sk_keyspace *keyspace, sk_slice topic)
+{
+    last_word word;
+    if (!sk_zigbee_is_state_topic(keyspace, topic) || !load_word(keyspace, topic, &word)) return;
+    if (!word.correction) word.correction = RECONNECTED;
+    word.clock_ms = keyspace->clock_ms;
+    store_word(keyspace, topic, &word);
 }
 
 sk_slice sk_availability_unannounced(const sk_keyspace *keyspace, sk_slice topic)

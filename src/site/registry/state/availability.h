@@ -39,6 +39,7 @@ sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic);
 uint64_t sk_availability_run(const sk_keyspace *keyspace, sk_slice id);
 // Whether that gateway has not said "online" since it was gone. What it sends then was under way in the outage.
 bool sk_availability_is_early(const sk_keyspace *keyspace, sk_slice id);
+void sk_availability_note_spared_will(sk_keyspace *keyspace, sk_slice topic); // it was gone, though no word says so
 // The gateway with this state topic has sent a state on a topic that no entity reads. That is remembered until one does,
 // or until the next run, which repeats the state. The result is borrowed from the table, and the arguments are not.
 void sk_availability_note_unannounced(sk_keyspace *keyspace, sk_slice topic, sk_slice unannounced);

@@ -256,7 +256,8 @@ static const sk_mqtt_extension extension = {is_reserved,
                                             sk_entities_read,
                                             sk_entities_have_topics,
                                             sk_devices_report,
-                                            sk_zigbee_greeting_topic};
+                                            sk_zigbee_greeting_topic,
+                                            sk_availability_note_spared_will};
 
 static const char *const deleting[] = {"device|del", NULL};
 
