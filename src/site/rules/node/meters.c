@@ -3,10 +3,12 @@
 #include "base/hash.h"
 #include "site/rules/state/index.h"
 
-// The other steps count, and a rule judges them as they are.
-static bool leaves_out_use(const sk_doubt *doubt)
+// The other steps count, and a rule judges them as they are. A daily counter has zeros each night, and they must not bring a
+// safe word.
+static bool leaves_out_use(const sk_rule *rule, const sk_doubt *doubt)
 {
-    return doubt->reason == SK_DOUBT_DISCARDED || doubt->reason == SK_DOUBT_ZEROS || doubt->reason == SK_DOUBT_FALL;
+    if (doubt->reason == SK_DOUBT_ZEROS) return !rule->extras.safe.size;
+    return doubt->reason == SK_DOUBT_DISCARDED || doubt->reason == SK_DOUBT_FALL;
 }
 
 static void complain(sk_look *look, const sk_rule *rule, const sk_watched_input *input, const sk_doubt *doubt)
@@ -45,7 +47,7 @@ void sk_meters_follow_notes(const sk_promql_query *query, sk_rule_values *values
     sk_promql_note note;
     if (values->condition->is_momentary || !sk_rule_tells_unknown(rule) || look->space->env->level < SK_LEVEL_6) return;
     for (size_t i = 0; sk_promql_note_at(query, i, &note); i++) {
-        if (note.key.size && leaves_out_use(&note.note.doubt)) follow_note(&note, values, look, rule, &told);
+        if (note.key.size && leaves_out_use(rule, &note.note.doubt)) follow_note(&note, values, look, rule, &told);
     }
     sk_ordered_clear(&told);
 }
