@@ -41,7 +41,7 @@ static uint64_t mark_of_correction(const sk_series *series)
 }
 
 void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
-                         const sk_series *series, sk_outranked outranked, bool is_online, sk_watched_input *input)
+                         const sk_series *series, sk_outranked outranked, uint64_t online_ms, sk_watched_input *input)
 {
     sk_evidence_question question = {series,
                                      outranked,
@@ -49,7 +49,7 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk
                                      .look_back_ms = selector->look_back_ms,
                                      .every_ms = rule->every_ms,
                                      .heard_ms = input->verdict.since_ms,
-                                     .is_online = is_online,
+                                     .online_ms = online_ms,
                                      .measure = selector->measure,
                                      .runs_empty =
                                          selector->expr->range_ms && !input->for_sensors && !selector->counts};

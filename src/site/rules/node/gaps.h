@@ -31,7 +31,7 @@ bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_cond
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                           const sk_series *series, const sk_watched_input *before, sk_watched_input *input);
 void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
-                         const sk_series *series, sk_outranked outranked, bool is_online,
+                         const sk_series *series, sk_outranked outranked, uint64_t online_ms,
                          sk_watched_input *input); // likewise; G3
 
 #endif

@@ -216,8 +216,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         if (self->values.gaps.switches && selector->is_evidence && selector->look_back_ms)
             sk_gaps_weigh_input(&self->values.gaps, rule, selector, series,
                                 keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0},
-                                sk_reading_route_of_series(&look->hearing, series).presence.state == SK_PRESENCE_ONLINE,
-                                input);
+                                sk_series_online_since(&look->hearing, series), input);
     }
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back

@@ -5,7 +5,7 @@
 #include "promql/clashes.h"
 #include "site/rules/state/inherited.h"
 
-enum { RESULT_WORK = 64 };
+enum { RESULT_WORK = 64, BACKLOG_WAIT_MS = 5 * 60 * 1000 };
 // Of a row whose labels were too long to store. It ends after all other groups, unless one of those has given it again.
 #define LAST_GROUP UINT64_MAX
 
@@ -14,12 +14,14 @@ typedef struct held_result {
     uint64_t evaluation;          // the last that has given it
     uint64_t renewal;             // as in its doubts
     uint64_t given_ms;            // the wall time of that evaluation
+    uint64_t backlog_ms;          // since then its end has waited for a backlog; 0: it does not
     bool is_beside_gap;           // an input was missing then
     bool needs_gap;               // and its last value would not have given it
     bool is_fresh;                // an input was stale then, but the others gave it too
     bool is_old;                  // it is marked as stale
     bool is_late;                 // a late reading has begun it, and no other has come since
     bool is_inherited;            // so is its alarm, which the next reading renews
+    bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
 } held_result;
 
@@ -272,6 +274,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->evaluation = results->evaluations;
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
     result->given_ms = self->look->wall_ms;
+    result->backlog_ms = 0;
     result->on_paper = SK_BY_READING;
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
@@ -283,6 +286,11 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool is_reported = !begins && doubts.renewal > result->renewal;
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,
          renews = is_reported || (is_read && !begins);
+    if (result->has_lapsed && !result->is_old) { // E7 of state/evidence.h
+        result->has_lapsed = false;
+        renews = true;
+        if (!finding.time) finding.time = self->look->wall_ms;
+    }
     if (is_read) result->is_inherited = false;
     else if (is_reported) finding.time = doubts.renewed_ms;
     result->renewal = sk_rule_later(result->renewal, doubts.renewal);
@@ -302,6 +310,16 @@ static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_
     bool has_all =
         !(doubts.flags & SK_DOUBT_UNFILLED) && ((self->trials & SK_TRIAL_FILLED) || self->values->is_lasting);
     return !has_all && (self->values->gaps.protects || !result->is_beside_gap);
+}
+
+// Old readings switch nothing, so an end by them would never bring the second word. It waits until the backlog is
+// over and its marks are gone, but not for one that trickles in for hours.
+static bool awaits_present(const sk_result_diff *self, held_result *result, sk_result_doubts doubts)
+{
+    bool goes_on = (doubts.flags & SK_DOUBT_BACKLOG) || (result->backlog_ms && result->is_old);
+    if (!goes_on || !self->values->gaps.protects || result->is_late) result->backlog_ms = 0;
+    else if (!result->backlog_ms) result->backlog_ms = self->look->wall_ms;
+    return result->backlog_ms && self->look->wall_ms - result->backlog_ms < BACKLOG_WAIT_MS;
 }
 
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
@@ -334,8 +352,9 @@ void sk_result_diff_end(sk_result_diff *self)
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);
-        bool ends = may_end(self, result, doubts);
+        bool ends = !awaits_present(self, result, doubts) && may_end(self, result, doubts);
         mark_doubts(self, result, doubts, ends);
+        result->has_lapsed |= !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts.evidence);
         if (!ends) continue;
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = doubts.flags & SK_DOUBT_RETIRED,

@@ -82,13 +82,17 @@ static bool reports_only_changes(const sk_series *series, uint64_t time, const s
 }
 
 // E5.
+static bool may_rest(const sk_evidence_question *question)
+{
+    sk_description description = sk_description_of(question->series->description);
+    return question->online_ms && sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+}
+
 static bool must_be_heard(const sk_rule *rule, const sk_evidence_question *question, const series_rhythm *rhythm)
 {
     sk_description description = sk_description_of(question->series->description);
     bool is_amount = question->measure != SK_MEASURE_LEVEL && rhythm->has_other && !description.words.size;
-    bool is_resting =
-        question->is_online && !rhythm->is_regular && sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
-    return is_amount && !is_resting && sk_rule_protects(rule);
+    return is_amount && !may_rest(question) && sk_rule_protects(rule);
 }
 
 // ---- Gaps ----
@@ -135,13 +139,16 @@ static void find_gaps(sk_series_reader *reader, const sk_rule *rule, const sk_ev
                       uint64_t time, uint64_t pause_ms, sk_evidence *evidence)
 {
     uint64_t clear_until = time, reach_ms = question->look_back_ms + 2 * pause_ms + 2 * question->every_ms;
+    uint64_t rests_from = may_rest(question) ? question->online_ms : UINT64_MAX;
     for (size_t i = 0; i < STEPS_MAX && time && time + reach_ms > clear_until; i++) {
         sk_sample earlier;
         if (!first_valid(reader, rule, sk_minus(time, pause_ms), &earlier) || earlier.time >= time) {
             if (!sk_series_last_until(reader, time - 1, &earlier)) break; // the series begins here
             if (!sk_rule_last_valid(reader, rule, time - 1, &earlier)) earlier.time = 0;
-            note_gap(question, earlier.time, time, evidence);
-            clear_until = earlier.time;
+            if (earlier.time < rests_from) {
+                note_gap(question, earlier.time, time, evidence);
+                clear_until = earlier.time;
+            }
         }
         time = earlier.time;
     }
@@ -196,6 +203,8 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
         evidence.due_ms = earlier_of(evidence.due_ms, evidence.heard_ms + pause_ms);
         evidence.pause_ms = rhythm.usual_ms + rhythm.usual_ms / 2;
     }
+    // E1. A level rests on its last reading until the next is overdue, as a present value does.
+    if (is_paced && question->measure == SK_MEASURE_LEVEL && !question->runs_empty) evidence.heard_ms = SK_TIME_MAX;
     if (!evidence.whole_ms) return evidence;
     evidence.whole_ms = sk_is_outranked(&question->outranked, last.time) ? SK_TIME_MAX : evidence.whole_ms + lag_ms;
     evidence.borne_out_ms =

@@ -9,6 +9,7 @@
 //
 // Invariants
 //   E1  An end is *witnessed* if each input has been heard since the condition last held, and no gap can have made it.
+//       A level whose last reading still counts need only not be overdue.
 //   E2  Ordinary loss is no doubt. A level needs the last half of its look-back, a difference both edges and most of what
 //       lies between, and only a total all of it.
 //   E3  Doubt never delays a stop. Only a rule that *protects*, whose end may start something, goes on holding until that
@@ -16,10 +17,11 @@
 //   E4  Every wait is bounded or told. A rule that withholds its end for longer than sk_evidence_patience is blind,
 //       whatever UNKNOWN says.
 //   E5  Silence alone ends no protection that measures an amount, whatever the hold: a dead meter looks like a closed tap.
-//       It does only if the meter is said to report changes, has no rhythm, and its device is online. A contact or a level
-//       that reports only changes is not awaited.
+//       It does only if the meter is said to report changes and its device is online, and then a pause is no gap either.
+//       A contact or a level that reports only changes is not awaited.
 //   E6  A beginning is no edge if its look-back has a gap, or a reading is late. Nor is the end of what has held only
 //       beside a gap.
+//   E7  A condition that holds again while its end is withheld is renewed, so that waiting never costs a stop or an alarm.
 #ifndef SK_SITE_RULES_STATE_EVIDENCE_H
 #define SK_SITE_RULES_STATE_EVIDENCE_H
 
@@ -46,8 +48,8 @@ typedef struct sk_evidence_question {
     uint64_t look_back_ms; // not 0
     uint64_t every_ms;     // from one judgement of the condition to the next
     uint64_t heard_ms;     // the arrival of the last valid reading; 0: its own time
+    uint64_t online_ms;    // since then its device is known to be there, and the site to listen; 0: it is not
     bool runs_empty;       // a window without samples has no value, though the series' last one may hold
-    bool is_online;        // its device is known to be there
     enum sk_measure measure;
 } sk_evidence_question;
 

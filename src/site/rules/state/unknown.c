@@ -76,6 +76,12 @@ sk_reading_route sk_reading_route_of_series(const sk_hearing *hearing, const sk_
     return route;
 }
 
+uint64_t sk_series_online_since(const sk_hearing *hearing, const sk_series *series)
+{
+    sk_reading_route route = sk_reading_route_of_series(hearing, series);
+    return route.presence.state == SK_PRESENCE_ONLINE && !route.broken.size ? sk_rule_later(route.since_ms, 1) : 0;
+}
+
 // ---- Holds ----
 
 // The newest valid sample up to `until`, among a bounded number. `first_invalid` gets the time of the sample behind it.

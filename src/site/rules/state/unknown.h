@@ -46,6 +46,7 @@ typedef struct sk_reading_route {
 // It borrows from `device` and from the registry.
 sk_reading_route sk_reading_route_of_device(const sk_hearing *hearing, sk_slice device);
 sk_reading_route sk_reading_route_of_series(const sk_hearing *hearing, const sk_series *series);
+uint64_t sk_series_online_since(const sk_hearing *hearing, const sk_series *series); // 0: its device is not known to be
 
 // ---- One series ----
 

@@ -203,6 +203,14 @@ uint64_t sk_alarm_silence_counts_at(const sk_rule_step *step, const sk_series *s
     return left_ms ? clock_ms + left_ms : 0;
 }
 
+uint64_t sk_step_online_since(const sk_rule_step *step, const sk_series *series)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    step_hearing hearing = {{.registry = keyspace->is_default ? keyspace : NULL, .may_see = may_see}, step};
+    sk_hearing_init(&hearing.base, keyspace, step->run->setup->context.clock_ms, step->now_ms);
+    return sk_series_online_since(&hearing.base, series);
+}
+
 // ---- Texts ----
 
 static void append_number(sk_buffer *out, double number)

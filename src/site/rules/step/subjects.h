@@ -30,6 +30,7 @@ uint64_t sk_alarm_wait_ms(const sk_rule_step *step, const sk_alarm *alarm); // f
 // For a series that has been silent for IDLE: the space's clock at which that counts, if the site could not hear it
 // meanwhile. SK_RULE_NEVER: not before its gateway's alarm ends. 0: it counts now.
 uint64_t sk_alarm_silence_counts_at(const sk_rule_step *step, const sk_series *series);
+uint64_t sk_step_online_since(const sk_rule_step *step, const sk_series *series); // as sk_series_online_since
 // Marks as changed the devices that were lost before the rule.
 void sk_alarm_scan_devices(sk_rule_step *step);
 

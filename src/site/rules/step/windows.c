@@ -90,7 +90,7 @@ static bool announce(series_visit *visit, uint64_t time, double value)
     event.kind = firing ? "resolved" : "firing";
     event.patch = firing ? SK_RULE_PATCH_RESOLVED : SK_RULE_PATCH_FIRING;
     if (!emit_change(visit, event, SK_ALARM_VALUE, !firing)) return false;
-    visit->track.flags = (visit->track.flags ^ SK_TRACK_FIRING) & ~(uint64_t)SK_TRACK_WITHHELD;
+    visit->track.flags = (visit->track.flags ^ SK_TRACK_FIRING) & ~(uint64_t)(SK_TRACK_LAPSED | SK_TRACK_WITHHELD);
     return true;
 }
 
@@ -115,6 +115,7 @@ static sk_evidence evidence_of(series_visit *visit, uint64_t end)
                                      closing.time,
                                      rule->window_ms,
                                      .every_ms = sk_rule_every(rule),
+                                     .online_ms = sk_step_online_since(visit->step, &visit->series),
                                      .measure = measure_of(rule)};
     question.runs_empty = rule->aggregator == SK_AGGREGATE_RANGE && rule->threshold != SK_RULE_STILL;
     if (sk_rule_last_valid(&visit->reader, rule, end - 1, &last)) question.heard_ms = last.time;
@@ -131,6 +132,7 @@ static void withhold_end(series_visit *visit, const sk_evidence *evidence, uint6
 {
     uint64_t every_ms = sk_rule_every(visit->rule), work = 0;
     uint64_t first = sk_minus(end, sk_evidence_patience(evidence, visit->rule->unknown_ms) / every_ms * every_ms);
+    visit->track.flags |= SK_TRACK_LAPSED;
     if (first == end || (first > began_ms &&
                          sk_rule_judge(&visit->view, first, WINDOW_SAMPLES_MAX, &(double){0}, &work) == SK_RULE_EVENT))
         visit->track.flags |= SK_TRACK_WITHHELD;
@@ -159,6 +161,18 @@ static bool announce_window(series_visit *visit, uint64_t end, double value)
     return true;
 }
 
+// E7 of evidence.h. False: the step is held.
+static bool renew_window(series_visit *visit, uint64_t end, double value)
+{
+    sk_rule_event again = {"firing", .time = end, .value = value, .patch = SK_RULE_PATCH_FIRING, .renews = true};
+    sk_evidence evidence = evidence_of(visit, end);
+    enum sk_truth_cause cause = sk_evidence_cause_of_beginning(&evidence, end);
+    if (cause) (void)sk_rule_unsettle(&visit->step->editor, visit->rule->id, cause);
+    if (!emit_change(visit, again, SK_ALARM_VALUE, true)) return false;
+    visit->track.flags &= ~(uint64_t)SK_TRACK_LAPSED;
+    return true;
+}
+
 // Like a late sample, an outranked one raises an alarm, but ends none and switches nothing. False: the step is held.
 static bool announce_sample(series_visit *visit, uint64_t time, double value)
 {
@@ -176,10 +190,12 @@ static bool announce_sample(series_visit *visit, uint64_t time, double value)
 static bool fire(series_visit *visit, uint64_t end)
 {
     uint64_t time = end - !visit->rule->window_ms, work = 0;
-    double value;
+    double value = NAN;
     enum sk_rule_verdict verdict = sk_rule_judge(&visit->view, end, WINDOW_SAMPLES_MAX, &value, &work);
     visit->step->run->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
     if (verdict == SK_RULE_QUIET) visit->track.flags &= ~(uint64_t)(SK_TRACK_REDEFINED | SK_TRACK_WITHHELD);
+    if (verdict == SK_RULE_QUIET && (visit->track.flags & SK_TRACK_LAPSED) && !isnan(value))
+        return renew_window(visit, end, value);
     if (verdict == SK_RULE_EVENT && visit->rule->threshold && !visit->step->trial &&
         sk_rule_keeps_truth(visit->rule, visit->view.level))
         return (visit->rule->window_ms ? announce_window : announce_sample)(visit, time, value);
