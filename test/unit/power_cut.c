@@ -421,44 +421,59 @@ static void clocks_that_step_back_are_not_followed(void **state)
     }
 }
 
-// Readings come in quick pairs, and the node stamps them before their entries, as it does a device's.
-static void a_small_step_back_is_waited_out_in_silence(void **state)
+static int64_t lock_until(int64_t date_ms)
 {
-    const int64_t steps_ms[] = {3000, 45000, 90000};
-    report(1);
-    source = SK_CLOCK_FROM_SERVER;
-    site.ops.clock_source = clock_source;
-    for (int i = 0; i < 3; i++) {
-        int64_t last_ms = site_ms(), end_ms = true_ms() + 11 * steps_ms[i];
-        site.error_ms -= steps_ms[i];
-        for (int j = 0; j < 30; j++) {
-            int64_t stamp_ms = site_ms(), added_ms = strtoll(say("TS.ADD s * 1") + 1, NULL, 10);
-            assert_true(stamp_ms >= last_ms && added_ms == field_of("TS.INFO s", "lastTimestamp") && !has_warning());
-            last_ms = stamp_ms;
-            if (j % 2) wait_ms(1000);
-        }
-        while (true_ms() < end_ms) wait_ms(10000);
-        assert_true(!has_warning() && !field_of("NODE CLOCK", "counted"));
-        assert_int_equal(count_near("s", report(2) + site.error_ms), 1);
-    }
+    MUST("SET lock a PXAT %" PRId64, date_ms);
+    return strtoll(say("PTTL lock") + 1, NULL, 10);
 }
 
+static int64_t told_ms(void)
+{
+    sk_resp_value time = ask_value(&site.w, &site.client, "TIME");
+    int64_t ms = strtoll((const char *)time.items[0].text.data, NULL, 10) * 1000;
+    sk_resp_value_deinit(&time);
+    return ms;
+}
+
+// The program has a right clock of its own, or asks for the time.
+static void a_lock_with_a_date_lasts_after_a_step_back(void **state)
+{
+    const int64_t steps_ms[] = {3000, 45000, 200000};
+    report(1);
+    site.ops.clock_source = clock_source;
+    for (int i = 0; i < 3; i++) {
+        set_wrong_clock(SK_CLOCK_FROM_SERVER, site.error_ms - steps_ms[i]);
+        assert_in_range(lock_until(true_ms() + site.error_ms + 30000), 29000, 30500);
+        assert_true(!is_behind() && has_warning() == (i == 2));
+    }
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, -HOUR);
+    assert_true(is_behind());
+    assert_in_range(lock_until(told_ms() + 30000), 28000, 30500);
+}
+
+// Readings that were stamped ahead of the site's time, so as to keep their order, would be late for a window.
+static void a_small_step_back_delays_no_alarm(void **state)
+{
+    MUST("TS.CREATE n LABELS __name__ n");
+    MUST("RULE CREATE plain WHEN 'n > 15' FOR 5s TO events");
+    MUST("RULE CREATE window WHEN 'max_over_time(n[1m]) > 15' EVERY 1s FOR 5s TO events");
+    for (int count = 1; count <= 24; count++) {
+        if (count == 12) site.error_ms -= 55000;
+        ingest("n", (sk_batch_head){.timing.step_ms = 1}, site_ms(), 1, 1, count, count);
+        wait_ms(1000);
+    }
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+}
+
+// The leap is true, and the step back an hour later only happens to be about as long.
 static void a_small_step_back_undoes_no_small_leap(void **state)
 {
     report(1);
     set_wrong_clock(SK_CLOCK_FROM_SERVER, 100000);
     int64_t stamp_ms = report(2) + 100000;
+    wait_ms(HOUR);
     set_wrong_clock(SK_CLOCK_FROM_SERVER, 30000);
-    assert_true(!has_warning() && count_near("s", stamp_ms) == 1);
-}
-
-static void the_owner_need_not_wait_for_the_clocks(void **state)
-{
-    report(1);
-    set_wrong_clock(SK_CLOCK_FROM_SERVER, -45000);
-    MUST("NODE SETTIME %" PRId64 " FORCE", true_ms() - 45000);
-    wait_ms(1000);
-    assert_true(llabs(site_ms() - true_ms() + 45000) < 1000);
+    assert_true(!is_behind() && count_near("s", stamp_ms) == 1);
 }
 
 // A PC is off for a night and a time server then agrees with it, or it sleeps. The wrong date comes later.
@@ -662,9 +677,9 @@ int main(void)
         TEST(the_owners_word_outlasts_an_old_date),
         TEST(a_site_that_was_ahead_finds_its_time),
         TEST(clocks_that_step_back_are_not_followed),
-        TEST(a_small_step_back_is_waited_out_in_silence),
+        TEST(a_lock_with_a_date_lasts_after_a_step_back),
+        TEST(a_small_step_back_delays_no_alarm),
         TEST(a_small_step_back_undoes_no_small_leap),
-        TEST(the_owner_need_not_wait_for_the_clocks),
         TEST(a_true_leap_excuses_no_wrong_date),
         TEST(an_impossible_year_is_not_followed),
         TEST(clocks_may_fall_where_there_is_no_site),

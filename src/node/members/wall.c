@@ -186,14 +186,9 @@ static uint64_t confirmed_ms(const sk_members *members, const clock_tally *tally
     return tally->most_ms - tally->least_ms <= SK_WALL_APART_MS ? tally->set_ms : 0;
 }
 
-static bool is_a_little_behind(uint64_t clocks_ms, uint64_t logged_ms)
+static void weigh_doubts(const sk_members *members, uint64_t own_ms, sk_wall *wall)
 {
-    return clocks_ms + SK_WALL_SET_MS < logged_ms && logged_ms <= clocks_ms + SK_WALL_SLOW_MAX_MS;
-}
-
-static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
-{
-    sk_own_wall *own = &members->wall;
+    const sk_own_wall *own = &members->wall;
     clock_tally tally = tally_clocks(members, own_ms, own->is_bare ? 0 : logged_now_ms(members) - SK_CLOCK_FALL_MS);
     wall->in_doubt = is_in_doubt(members, &tally);
     wall->is_set = tally.set_ms != 0;
@@ -204,19 +199,14 @@ static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
     }
     wall->is_guess = own->is_back ? own->is_guess : wall->in_doubt && !wall->true_ms;
     uint64_t now_ms = own->is_back ? logged_now_ms(members) : tally.guess_ms;
-    bool is_running = own->is_back && !own->is_bare && !wall->is_guess;
-    wall->runs_slow = is_running && is_a_little_behind(wall->true_ms ? wall->true_ms : wall->fallen_ms, now_ms);
-    // The log's time slows down in small steps, and we wait out each.
-    if (wall->runs_slow && now_ms < own->slow_ms && own->slow_ms <= now_ms + SK_WALL_SET_MS) now_ms = own->slow_ms;
-    own->slow_ms = wall->runs_slow ? now_ms : 0;
-    if (!wall->in_doubt && !wall->is_guess && !wall->runs_slow) {
-        if (!is_running || !wall->are_apart) return;
+    if (!wall->in_doubt && !wall->is_guess) {
+        if (!own->is_back || own->is_bare || !wall->are_apart) return;
         if (now_ms < wall->sure_ms) now_ms = wall->sure_ms;
     }
 
-    if (!wall->is_guess && !wall->runs_slow && wall->true_ms) now_ms = wall->true_ms;
+    if (!wall->is_guess && wall->true_ms) now_ms = wall->true_ms;
     bool fit = wall->agreed && wall->most_ms <= now_ms + SK_WALL_SET_MS && now_ms <= wall->most_ms + SK_WALL_SET_MS;
-    if (fit && !wall->is_guess && !wall->runs_slow) return;
+    if (fit && !wall->is_guess) return;
     wall->now_ms = wall->earliest_ms = now_ms;
     wall->most_ms = wall->sure_ms = sk_min(wall->sure_ms, now_ms);
     wall->agreed = wall->own_wrong = false;

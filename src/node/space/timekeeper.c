@@ -7,6 +7,7 @@
 enum {
     DARK_MIN_MS = 10 * 1000,              // an election or a restart is no outage
     SECOND_STEP_MIN_MS = 60 * 1000,       // a smaller one may be drift
+    DRIFT_MAX_MS = 5 * 60 * 1000,         // clocks that fall no further are followed without the owner
     PRESUMPTION_MS = 24 * 60 * 60 * 1000, // a later step may be the clocks' drift
 };
 
@@ -69,10 +70,10 @@ static uint64_t unproven_ms(const sk_space *space)
 
 // Most leaps are true: the site was off, or its machines slept. So it proves nothing that a step back is shorter than one.
 // It must undo the leap exactly, or be the first word on a return, or be too long for any outage. Steps of a few minutes
-// match by chance, and can be waited out.
+// match by chance.
 static bool is_undoing(const sk_space *space, sk_step_back step, uint64_t length_ms)
 {
-    bool matches = step.is_exact && length_ms > SK_WALL_SLOW_MAX_MS;
+    bool matches = step.is_exact && length_ms > DRIFT_MAX_MS;
     return step.undoes_leaps && (matches || length_ms <= unproven_ms(space) || length_ms > SK_WALL_LEAP_MAX_MS);
 }
 
@@ -87,11 +88,12 @@ static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t tru
     return outage;
 }
 
-// The time of fallen clocks, if they merely undo what the site has taken from clocks before. Else 0.
+// The time of fallen clocks, if they merely undo drift, or what the site has taken from clocks before. Else 0.
 static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
 {
     uint64_t now_ms = logged_now_ms(space);
     if (!wall->fallen_ms) return 0;
+    if (!space->clock.is_guess && now_ms <= wall->fallen_ms + DRIFT_MAX_MS) return wall->fallen_ms;
     sk_step_back step = sk_time_step_back(keyspace_of(space), now_ms, wall->fallen_ms);
     return is_undoing(space, step, sk_minus(now_ms, wall->fallen_ms)) ? wall->fallen_ms : 0;
 }
@@ -99,7 +101,7 @@ static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
 bool sk_timekeeper_refuses_clocks(const sk_space *home)
 {
     sk_wall wall = sk_wall_look(home->members);
-    return wall.is_counted && wall.fallen_ms && !wall.runs_slow && keyspace_of(home) && !excused_ms(home, &wall);
+    return wall.is_counted && wall.fallen_ms && keyspace_of(home) && !excused_ms(home, &wall);
 }
 
 static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outage *latest)
@@ -159,7 +161,7 @@ static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk
 static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     sk_time_period dark;
-    if (wall->runs_slow || wall->true_ms <= latest->dark.from_ms ||
+    if (wall->true_ms <= latest->dark.from_ms ||
         !sk_time_period_after(sk_time_record(keyspace_of(space)), SK_PERIOD_DARK, wall->true_ms + DARK_MIN_MS, &dark))
         return (sk_outage){0};
     return correction_of(space, dark.to_ms, wall->true_ms);
@@ -171,7 +173,7 @@ static sk_outage find_step_back(const sk_space *space, const sk_wall *wall)
 {
     const sk_outage *found = &space->clock.keeper.found;
     uint64_t now_ms = logged_now_ms(space);
-    if (space->clock.is_guess || wall->runs_slow) return (sk_outage){0};
+    if (space->clock.is_guess) return (sk_outage){0};
     if (found->kind == SK_OUTAGE_CONFIRMED && found->step_ms < -SK_CLOCK_FALL_MS)
         return correction_of(space, plus(now_ms, -found->step_ms), now_ms);
     if (!wall->true_ms || wall->true_ms + SK_CLOCK_FALL_MS >= now_ms) return (sk_outage){0};
@@ -264,9 +266,7 @@ void sk_timekeeper_watch_clock(sk_space *space)
     space->members->wall.is_bare = !may_have_site || !sk_protocol_trusts_leader(space->protocol);
     sk_outage *presumed = &space->clock.keeper.presumed;
     if (presumed->leap_ms && !space->clock.keeper.returns && is_vouched_for(space)) presumed->leap_ms = 0;
-    if (!keeps_time(space)) return;
-    sk_wall wall = sk_wall_look(space->members);
-    if (has_just_stepped(space) || wall.fallen_ms || wall.runs_slow) sk_space_touch(space);
+    if (keeps_time(space) && (has_just_stepped(space) || sk_wall_look(space->members).fallen_ms)) sk_space_touch(space);
 }
 
 void sk_timekeeper_turn(sk_space *space)
@@ -280,8 +280,8 @@ void sk_timekeeper_turn(sk_space *space)
 // Nothing else wakes an idle node when its clock is set.
 sk_ns sk_timekeeper_deadline(const sk_space *space)
 {
-    bool waits = space->clock.is_guess || space->members->wall.slow_ms;
-    return waits && !space->clock.keeper.pauses && keeps_time(space) ? space->clock.keeper.look_at : SK_NEVER;
+    bool waits = space->clock.is_guess && !space->clock.keeper.pauses && keeps_time(space);
+    return waits ? space->clock.keeper.look_at : SK_NEVER;
 }
 
 bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope)

@@ -12,9 +12,11 @@
 
 // ---- Time ----
 
+// Programs compute deadlines from it. So while the site goes by no clock, it tells the time by which those end.
 void sk_node_run_time(sk_node_call *call)
 {
-    uint64_t us = call->node->env.host->ops->wall_us(call->node->env.host);
+    sk_wall wall = sk_wall_look(&call->node->members);
+    uint64_t us = wall.is_counted ? wall.now_ms * 1000 : call->node->env.host->ops->wall_us(call->node->env.host);
     char text[24];
     sk_reply_array(&call->reply, 2);
     snprintf(text, sizeof text, "%" PRIu64, us / 1000000);
