@@ -495,6 +495,18 @@ static void a_true_leap_excuses_no_wrong_date(void **state)
     }
 }
 
+static void a_winters_pause_excuses_no_date_in_the_season(void **state)
+{
+    report(1);
+    cut_power(155 * DAY, -155 * DAY, SK_CLOCK_FROM_SERVER);
+    for (int i = 0; i < 3; i++) {
+        wait_ms(15 * DAY);
+        report(2);
+    }
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, -40 * DAY);
+    assert_true(is_behind() && count_near("s", report(3)) == 1);
+}
+
 static void an_impossible_year_is_not_followed(void **state)
 {
     report(1);
@@ -681,6 +693,7 @@ int main(void)
         TEST(a_small_step_back_delays_no_alarm),
         TEST(a_small_step_back_undoes_no_small_leap),
         TEST(a_true_leap_excuses_no_wrong_date),
+        TEST(a_winters_pause_excuses_no_date_in_the_season),
         TEST(an_impossible_year_is_not_followed),
         TEST(clocks_may_fall_where_there_is_no_site),
         TEST(only_the_owner_takes_a_site_back_among_its_readings),

@@ -69,12 +69,14 @@ static uint64_t unproven_ms(const sk_space *space)
 }
 
 // Most leaps are true: the site was off, or its machines slept. So it proves nothing that a step back is shorter than one.
-// It must undo the leap exactly, or be the first word on a return, or be too long for any outage. Steps of a few minutes
-// match by chance.
-static bool is_undoing(const sk_space *space, sk_step_back step, uint64_t length_ms)
+// It must undo the leap exactly, or be the first word on a return, or be too long for any outage and end before all that
+// was stored since. Steps of a few minutes match by chance.
+static bool is_undoing(const sk_space *space, sk_step_back step, uint64_t wrong_ms, uint64_t true_ms)
 {
+    uint64_t length_ms = sk_minus(wrong_ms, true_ms);
     bool matches = step.is_exact && length_ms > DRIFT_MAX_MS;
-    return step.undoes_leaps && (matches || length_ms <= unproven_ms(space) || length_ms > SK_WALL_LEAP_MAX_MS);
+    bool is_far = length_ms > SK_WALL_LEAP_MAX_MS && true_ms < step.since_ms;
+    return step.undoes_leaps && (matches || length_ms <= unproven_ms(space) || is_far);
 }
 
 // The readings that the site has stamped since it went ahead count as a guess, which this ends.
@@ -83,7 +85,7 @@ static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t tru
     sk_outage outage = correction_of(space, wrong_ms, true_ms);
     if (true_ms + SK_STEP_MIN_MS >= wrong_ms) return outage;
     sk_step_back step = sk_time_step_back(keyspace_of(space), wrong_ms, true_ms);
-    if (step.since_ms < true_ms && !is_undoing(space, step, wrong_ms - true_ms)) step.since_ms = true_ms;
+    if (step.since_ms < true_ms && !is_undoing(space, step, wrong_ms, true_ms)) step.since_ms = true_ms;
     outage.dark.from_ms = outage.dark.to_ms = step.since_ms;
     return outage;
 }
@@ -95,7 +97,7 @@ static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
     if (!wall->fallen_ms) return 0;
     if (!space->clock.is_guess && now_ms <= wall->fallen_ms + DRIFT_MAX_MS) return wall->fallen_ms;
     sk_step_back step = sk_time_step_back(keyspace_of(space), now_ms, wall->fallen_ms);
-    return is_undoing(space, step, sk_minus(now_ms, wall->fallen_ms)) ? wall->fallen_ms : 0;
+    return is_undoing(space, step, now_ms, wall->fallen_ms) ? wall->fallen_ms : 0;
 }
 
 bool sk_timekeeper_refuses_clocks(const sk_space *home)
