@@ -31,10 +31,9 @@ typedef struct sk_own_wall {
     bool has_settled;
     sk_ns leapt_at; // when the majority's time left that behind; 0: it has not
     sk_clock_watch watch;
-    bool is_back;     // since its start, this node has had the default space's time from a leader
-    bool is_guess;    // as that space says
-    bool is_bare;     // that space has no readings or other state of a site, so clocks may fall
-    uint64_t slow_ms; // the latest sk_wall.now_ms, while the site's time runs slow; else 0
+    bool is_back;  // since its start, this node has had the default space's time from a leader
+    bool is_guess; // as that space says
+    bool is_bare;  // that space has no readings or other state of a site, so clocks may fall
 } sk_own_wall;
 
 typedef struct sk_peer_wall {
