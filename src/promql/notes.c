@@ -98,7 +98,7 @@ static void explain_guess(unsigned fields, sk_buffer *out)
         {SK_GUESS_FAR_EDGE, "the meter was not read near the edge of a period, so some use counts for a later one"},
         {SK_GUESS_CHANGED, "the value at the period's start counts, but it has changed within the period"},
         {SK_GUESS_RESUMED, "a value has not been reported again since its device or the site was away"},
-        {SK_GUESS_CLOCK, "the site was not sure of the time after a power cut"},
+        {SK_GUESS_CLOCK, "the site was not sure of the time after a power cut or a step of its clocks"},
     };
     const char *separator = "";
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {

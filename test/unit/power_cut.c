@@ -465,6 +465,34 @@ static void a_small_step_back_delays_no_alarm(void **state)
     assert_string_equal(say("XLEN events"), ":2\r\n");
 }
 
+static double increase_of(const char *name)
+{
+    const char *reply = say("TS.QUERY 'increase(%s[1d])'", name), *value = reply + strlen(reply) - 2;
+    while (value[-1] != '\n') value--;
+    return strtod(value, NULL);
+}
+
+// The first step comes with an ordinary entry, and the second with an outage. `reset` truly restarts after the step.
+static void a_small_step_back_is_no_restart_of_a_counter(void **state)
+{
+    const int64_t steps_ms[] = {22000, 102000};
+    MUST("SPACE ALTER default OPTION promql sensors");
+    MUST("TS.CREATE today LABELS __name__ today");
+    MUST("TS.CREATE reset LABELS __name__ reset");
+    for (int i = 0; i < 2; i++) {
+        for (int count = 1; count <= 60; count++) {
+            if (count == 31) set_wrong_clock(SK_CLOCK_FROM_SERVER, site.error_ms - steps_ms[i]);
+            MUST("TS.ADD today * %d", 60 * i + count);
+            MUST("TS.ADD reset * %d", count < 31 ? 100 + count : count - 30);
+            if (count == 31) assert_true(is_recorded(SK_PERIOD_GUESSED, site_ms()));
+            wait_ms(7000);
+        }
+        assert_true(increase_of("today") == 60 * i + 59);
+        assert_true(increase_of("reset") >= 59);
+        wait_ms(HOUR);
+    }
+}
+
 // The leap is true, and the step back an hour later only happens to be about as long.
 static void a_small_step_back_undoes_no_small_leap(void **state)
 {
@@ -691,6 +719,7 @@ int main(void)
         TEST(clocks_that_step_back_are_not_followed),
         TEST(a_lock_with_a_date_lasts_after_a_step_back),
         TEST(a_small_step_back_delays_no_alarm),
+        TEST(a_small_step_back_is_no_restart_of_a_counter),
         TEST(a_small_step_back_undoes_no_small_leap),
         TEST(a_true_leap_excuses_no_wrong_date),
         TEST(a_winters_pause_excuses_no_date_in_the_season),
