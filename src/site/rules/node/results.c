@@ -354,7 +354,11 @@ void sk_result_diff_end(sk_result_diff *self)
         remember_cause(self, result, doubts);
         bool ends = !awaits_present(self, result, doubts) && may_end(self, result, doubts);
         mark_doubts(self, result, doubts, ends);
-        result->has_lapsed |= !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts.evidence);
+        // A rise dips just before each reading. Only a longer lapse makes the condition's return a new beginning.
+        bool is_long =
+            !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;
+        result->has_lapsed |=
+            is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts.evidence);
         if (!ends) continue;
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = doubts.flags & SK_DOUBT_RETIRED,
