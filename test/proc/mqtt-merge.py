@@ -31,6 +31,14 @@ class Site:
             return (not isinstance(reply, RespError) or "already" in str(reply)) and [reply]
         return wait_for(words, answered, 60, 0.1)[0]
 
+    def wait_until_later(self, number, than):
+        """Of two writes across a cut at nearly the same time, either may win."""
+        def now(node):
+            seconds, micros = map(int, self.call(node, "TIME"))
+            return seconds + micros / 1e6
+        then = now(than)
+        wait_for(f"node {number}'s time is clearly later", lambda: now(number) > then + 0.1)
+
     def attached(self, number):
         return b"mqtt_attached:1" in self.call(number, "INFO", "mqtt")
 
@@ -139,6 +147,7 @@ def the_last_retained_message_is_the_winner(site):
     yield
     yield
     site.publish(3, "site/lamp", "loser", retain=True)
+    site.wait_until_later(2, than=3)
     site.publish(2, "site/lamp", "winner", retain=True)
     yield
     expect(site.connect(1, "dashboard", **STORED).payloads(3), ["winner", "loser", "winner"])
@@ -153,6 +162,7 @@ def a_will_loses_against_its_successor(site):
     yield
     yield
     old = {name: online(3, name) for name in ("noticed", "unnoticed", "dead")}
+    site.wait_until_later(1, than=3)
     successors = [online(1, name) for name in ("noticed", "unnoticed")]
     old["noticed"].drop()
     wait_for("the gateway publishes the will", lambda: b"offline" in site.call(3, "GET", "site/#retained/site/state/noticed"), 60)

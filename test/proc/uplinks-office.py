@@ -78,7 +78,9 @@ def absences_cross(office: Nodes) -> None:
         shop.call(1, "DEVICE", "DEL", "pump")
         shop.skein("connector", "add", "main", "uplink", "--series", "all", "--site", "east", "--to", f"redis://{office.address(1)}")
         wait_for("both arrive", lambda: office.call(1, "EXISTS", "east/pump", "east/fan") == 2, 90)
-        wait_for("only the fan uses power", lambda: values(office, "sum(power)") == ["2000"], 30)
+        # The holds and the absence follow the samples, and until then the sum may have nothing to add.
+        wait_for("both holds arrive", lambda: all(described(office, key, "hold") for key in ("east/pump", "east/fan")), 90)
+        wait_for("only the fan uses power", lambda: values(office, "sum(power) or vector(0)") == ["2000"], 90)
         expect(office.call(1, "KEYS", "east/skein_presence*"), [b"east/skein_presence{id=pump}"])
 
 

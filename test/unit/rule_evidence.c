@@ -393,7 +393,7 @@ static const struct long_term {
 
 typedef struct radios {
     const struct long_term *term;
-    enum { LOSES, BURSTS, IS_IRREGULAR, DIES, RADIO_KINDS } kind;
+    enum radio_kind { LOSES, BURSTS, IS_IRREGULAR, DIES, RADIO_KINDS } kind;
     int loss; // in percent
     probe probes[RADIOS];
     int sent[RADIOS];
@@ -444,7 +444,8 @@ static const char *await_end(history *self, radios *all)
 static void waits_are_bounded_or_told(void **state)
 {
     history *self = *state;
-    radios all = {&long_terms[draw(self, sizeof long_terms / sizeof *long_terms)], .kind = draw(self, RADIO_KINDS)};
+    radios all = {&long_terms[draw(self, sizeof long_terms / sizeof *long_terms)],
+                  .kind = (enum radio_kind)draw(self, RADIO_KINDS)};
     bool is_plain = all.term->when[1] == 'x'; // and then a dead probe's last window stays
     self->told_ms = true_ms();
     self->cuts_out = draw(self, 2) || all.kind == DIES;
