@@ -175,7 +175,7 @@ static void stamp(sk_engine *engine, sk_envelope *envelope)
     if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
     if (!engine->byzantine) sk_space_clock_stamp(&engine->space.clock, envelope);
     // Even an empty entry may show a leap of the clocks.
-    if (engine->env->level >= SK_LEVEL_6 && sk_timekeeper_may_leap(&engine->space, envelope))
+    if (engine->env->level >= SK_LEVEL_6 && sk_timekeeper_may_step(&engine->space, envelope))
         envelope->level = engine->env->level;
     if (engine->all->tracer) sk_tracer_order(engine->all->tracer, sk_write_id_of(engine, envelope), engine->space.name);
 }

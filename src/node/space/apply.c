@@ -7,10 +7,8 @@
 #include "node/space/lease_orders.h"
 #include "node/space/timekeeper.h"
 #include "redis/keyspace/gap.h"
-#include "redis/keyspace/site_time.h"
 #include "redis/keyspace/trash.h"
 #include "redis/notice.h"
-#include "redis/part.h"
 #include "redis/request.h"
 
 // Versions before SK_ENVELOPE_TYPES logged these commands and then refused them. If they ran at a replay, later writes
@@ -187,25 +185,6 @@ static void apply_gap(sk_space *space)
            (long long)after_ms);
 }
 
-// The times that the site will stamp twice because this entry follows the clocks a little way back. All zero: none.
-// A longer step, or one that an outage brings, is recorded with that outage (timekeeper.c).
-static sk_time_period repeat_of(const sk_space *space, const sk_envelope *envelope)
-{
-    const sk_space_clock *clock = &space->clock;
-    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
-    if (envelope->level < SK_LEVEL_6 || !(envelope->flags & SK_ENVELOPE_OFFSET) || space->id != SK_SPACE_DEFAULT ||
-        !keyspace || !sk_part_below(keyspace, NULL))
-        return (sk_time_period){0};
-    bool is_outage = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size &&
-                     envelope->command.data[0] == SK_CONTROL_OUTAGE;
-    uint64_t clock_ms = envelope->clock_ms > clock->applied_ms ? envelope->clock_ms : clock->applied_ms;
-    uint64_t old_ms = clock_ms + (uint64_t)clock->offset.ms, new_ms = clock_ms + (uint64_t)envelope->wall_offset_ms;
-    if (is_outage || new_ms < SK_WALL_BEGIN_MS || old_ms >= SK_WALL_END_MS || new_ms >= old_ms ||
-        old_ms - new_ms < SK_STEP_MIN_MS || old_ms - new_ms > SK_CLOCK_FALL_MS)
-        return (sk_time_period){0};
-    return (sk_time_period){new_ms - SK_STEP_MIN_MS, old_ms}; // a reading is stamped before its entry
-}
-
 bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope *envelope, sk_applied *out)
 {
     // A leaderless replica may skip positions: after recovery one effect stands for its whole log.
@@ -227,20 +206,14 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope 
         return false;
     }
     sk_space_choose_notices(space);
-    sk_time_period leap = {0}, repeat = {0};
-    if (sk_timekeeper_may_leap(space, envelope)) {
-        leap = sk_timekeeper_leap_of(space, envelope);
-        repeat = repeat_of(space, envelope);
-    }
+    sk_time_step step = {0};
+    if (sk_timekeeper_may_step(space, envelope)) step = sk_timekeeper_step_of(space, envelope);
     sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, out->envelope);
-    if (!leap.to_ms && !repeat.to_ms) return sk_space_execute(space, effect, out);
+    if (!step.leap.to_ms && !step.repeat.to_ms) return sk_space_execute(space, effect, out);
     // The entry's own readings have the new time already. But nothing may change between a rehearsal and its entry.
-    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
     bool is_first = !sk_space_is_long(space, envelope) && !(envelope->flags & SK_ENVELOPE_CONTROL);
-    if (is_first) sk_time_note_leap(keyspace, leap);
+    if (is_first) sk_timekeeper_record_step(space, step);
     bool has_reply = sk_space_execute(space, effect, out);
-    if (!is_first) sk_time_note_leap(keyspace, leap);
-    // It is over too soon to count as a date ahead, which has an alarm.
-    sk_time_note_guessed(keyspace, &(sk_outage){.now_ms = repeat.to_ms}, repeat);
+    if (!is_first) sk_timekeeper_record_step(space, step);
     return has_reply;
 }

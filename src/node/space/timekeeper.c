@@ -7,7 +7,6 @@
 enum {
     DARK_MIN_MS = 10 * 1000,              // an election or a restart is no outage
     SECOND_STEP_MIN_MS = 60 * 1000,       // a smaller one may be drift
-    DRIFT_MAX_MS = 5 * 60 * 1000,         // clocks that fall no further are followed without the owner
     PRESUMPTION_MS = 24 * 60 * 60 * 1000, // a later step may be the clocks' drift
 };
 
@@ -74,7 +73,7 @@ static uint64_t unproven_ms(const sk_space *space)
 static bool is_undoing(const sk_space *space, sk_step_back step, uint64_t wrong_ms, uint64_t true_ms)
 {
     uint64_t length_ms = sk_minus(wrong_ms, true_ms);
-    bool matches = step.is_exact && length_ms > DRIFT_MAX_MS;
+    bool matches = step.is_exact && length_ms > SK_DRIFT_MAX_MS;
     bool is_far = length_ms > SK_WALL_LEAP_MAX_MS && true_ms < step.since_ms;
     return step.undoes_leaps && (matches || length_ms <= unproven_ms(space) || is_far);
 }
@@ -95,7 +94,7 @@ static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
 {
     uint64_t now_ms = logged_now_ms(space);
     if (!wall->fallen_ms) return 0;
-    if (!space->clock.is_guess && now_ms <= wall->fallen_ms + DRIFT_MAX_MS) return wall->fallen_ms;
+    if (!space->clock.is_guess && now_ms <= wall->fallen_ms + SK_DRIFT_MAX_MS) return wall->fallen_ms;
     sk_step_back step = sk_time_step_back(keyspace_of(space), now_ms, wall->fallen_ms);
     return is_undoing(space, step, now_ms, wall->fallen_ms) ? wall->fallen_ms : 0;
 }
@@ -323,20 +322,36 @@ void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_
 
 // ---- Every replica ----
 
-sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *envelope)
+sk_time_step sk_timekeeper_step_of(const sk_space *space, const sk_envelope *envelope)
 {
     const sk_space_clock *clock = &space->clock;
-    if (envelope->level < SK_LEVEL_6 || !keyspace_of(space) || !sk_part_below(keyspace_of(space), NULL))
-        return (sk_time_period){0};
+    sk_time_step step = {0};
+    if (envelope->level < SK_LEVEL_6 || !keyspace_of(space) || !sk_part_below(keyspace_of(space), NULL)) return step;
     uint64_t clock_ms = envelope->clock_ms > clock->applied_ms ? envelope->clock_ms : clock->applied_ms;
     int64_t offset_ms = envelope->flags & SK_ENVELOPE_OFFSET ? envelope->wall_offset_ms : clock->offset.ms;
-    sk_time_period leap = {plus(clock->applied_ms, clock->offset.ms), plus(clock_ms, offset_ms)};
-    if (leap.from_ms < SK_WALL_BEGIN_MS) return (sk_time_period){0};
-    if (leap.to_ms > leap.from_ms + SK_WALL_LEAP_MAX_MS) return leap;
-    bool is_outage = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size &&
-                     envelope->command.data[0] == SK_CONTROL_OUTAGE; // which says itself what is unproven
-    leap.from_ms = plus(clock_ms, clock->offset.ms);
-    return !is_outage && leap.to_ms > leap.from_ms ? leap : (sk_time_period){0};
+    uint64_t last_ms = plus(clock->applied_ms, clock->offset.ms);
+    uint64_t old_ms = plus(clock_ms, clock->offset.ms), new_ms = plus(clock_ms, offset_ms);
+    if (last_ms < SK_WALL_BEGIN_MS) return step;
+    step.is_outage = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size &&
+                     envelope->command.data[0] == SK_CONTROL_OUTAGE;
+    if (new_ms > last_ms + SK_WALL_LEAP_MAX_MS) step.leap = (sk_time_period){last_ms, new_ms};
+    else if (new_ms > old_ms && !step.is_outage) step.leap = (sk_time_period){old_ms, new_ms};
+    else if (new_ms + SK_WALL_SET_MS < old_ms && old_ms <= new_ms + SK_DRIFT_MAX_MS)
+        step.repeat = (sk_time_period){new_ms, old_ms};
+    return step;
+}
+
+// Times that writers bring, such as those of Modbus, may now lie among older ones. So answers about them get a note.
+void sk_timekeeper_record_step(sk_space *space, sk_time_step step)
+{
+    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
+    sk_time_period repeat = step.repeat;
+    sk_time_note_leap(keyspace, step.leap);
+    if (!repeat.to_ms) return;
+    sk_time_note_repeat(keyspace, repeat);
+    if (step.is_outage || space->id != SK_SPACE_DEFAULT || repeat.to_ms < repeat.from_ms + SK_STEP_MIN_MS) return;
+    repeat.from_ms -= SK_STEP_MIN_MS; // a reading is stamped before its entry
+    sk_time_note_guessed(keyspace, &(sk_outage){.now_ms = repeat.to_ms}, repeat);
 }
 
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms)
