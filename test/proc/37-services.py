@@ -151,12 +151,6 @@ def alone(site):
     expect((token, site.starts("valve")), (0, valves))
     site.power_on(2)
     check(site.starts("light", len(lights) + 2)[-1][1] > lights[-1][1] and is_gone(pid), "it did not go back under a lease")
-    lights = site.starts("light")
-    site.power_off(2)
-    wait_for("it runs alone without a reboot", lambda: site.starts("light")[-1][1] == 0, 60)
-    check(is_gone(lights[-1][2]), "two copies run on one machine")
-    site.power_on(2)
-    wait_for("it is under a lease again", lambda: site.starts("light")[-1][1] > 0, 60)
     site.power_on(3)
 
 

@@ -40,7 +40,6 @@ typedef struct service_agent {
     size_t count;
     sk_child signals;                // it runs no program itself
     uint64_t said[SK_ADDRESSES_MAX]; // the hash of the problem last logged about each node; 0: none
-    sk_ns silent_since;              // when the first question that is still unanswered was asked
     bool failing;
     sk_shift *shifts; // SUPERVISORS_MAX, shared
     sk_own_machine machine;
@@ -144,7 +143,6 @@ static void reap(service_agent *agent, int flags)
 }
 
 // Without the cluster, starts what ran here. With it, forgets what has been changed or removed since.
-// A copy whose lease may outlast the silence is left alone.
 static void visit_saved(service_agent *agent, bool alone)
 {
     if (!agent->state) return;
@@ -153,12 +151,9 @@ static void visit_saved(service_agent *agent, bool alone)
         sk_service service;
         if (!sk_service_load(agent->setup.state, entry->d_name, &agent->arena, &service)) continue;
         const supervisor_process *known = find(agent, service.name);
-        if (!alone) {
-            if (!known || !known->wanted || known->definition != hash_of(service.encoded))
-                sk_service_forget(agent->setup.state, service.name);
-        } else if (!known || sk_client_now() >= agent->silent_since + service.lease_ms * SK_MS) {
-            want(agent, &service, true);
-        }
+        if (alone) want(agent, &service, true);
+        else if (!known || !known->wanted || known->definition != hash_of(service.encoded))
+            sk_service_forget(agent->setup.state, service.name);
     }
 }
 
@@ -287,7 +282,7 @@ static bool rest(service_agent *agent, sk_ns pause)
     return !agent->signals.interrupted;
 }
 
-static void serve(service_agent *agent, sk_ns alone_after)
+static void serve(service_agent *agent, sk_ns alone_at)
 {
     sk_child_init(&agent->signals);
     sk_ns pause;
@@ -295,16 +290,15 @@ static void serve(service_agent *agent, sk_ns alone_after)
         pause = list_pause;
         const char *words[] = {"SERVICE", "LIST", NULL};
         size_t node = agent->link.node_index;
-        if (!agent->failing) agent->silent_since = sk_client_now();
         enum sk_answer answer = sk_lease_ask(&agent->link, words, sk_client_now() + call_timeout);
         bool answered = answer == SK_ANSWER_NO;
         log_answer(agent, node, answered);
         reap(agent, WNOHANG);
         if (answered) {
+            alone_at = SK_NEVER;
             pause = follow(agent, agent->link.reply);
-        } else if (answer == SK_ANSWER_NONE && sk_client_now() >= agent->silent_since + alone_after) {
+        } else if (answer == SK_ANSWER_NONE && sk_client_now() >= alone_at) {
             visit_saved(agent, true);
-            stop_unwanted(agent);
         }
         sk_arena_reset(&agent->arena);
     } while (rest(agent, pause));
@@ -333,7 +327,7 @@ static int run_agent(service_agent *agent, const sk_arguments *arguments)
     if (code) return code;
     sk_lease_init(&agent->setup.nodes, arguments);
     agent->link = agent->setup.nodes;
-    serve(agent, alone_s * SK_S);
+    serve(agent, sk_client_now() + alone_s * SK_S);
     sk_remote_deinit(&agent->link.remote);
     sk_own_machine_deinit(&agent->machine);
     return SK_EXIT_OK;

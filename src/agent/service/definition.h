@@ -1,5 +1,5 @@
 // A service as an agent sees it: one item of SERVICE LIST. The agent keeps a file for each service that it runs and may
-// run alone, to start it without the cluster, also after a reboot.
+// run alone, to start it after a reboot without the cluster.
 #ifndef SK_CLI_SERVICE_DEFINITION_H
 #define SK_CLI_SERVICE_DEFINITION_H
 

@@ -19,7 +19,7 @@ static const sk_flag flags[] = {
     {"--lease", NULL, "MS", "how long after its machine's death it moves (default 2400)"},
     {"--lock", NULL, "KEY", "its lock (default service:NAME)"},
     {"--restore", NULL, "COMMAND", "restores its data, for the strategy restore"},
-    {"--alone", NULL, "yes|no", "may it run without the cluster, at the risk of two copies?"},
+    {"--alone", NULL, "yes|no", "may it start after a reboot without the cluster, at the risk of two copies?"},
     {"--needs", NULL, "cpu=N,memory=SIZE", "what a copy reserves, such as cpu=500m,memory=64mb"},
     {"--near", NULL, "LAT,LON", "prefer machines near this point"},
     {"--data", NULL, "SPACE", "prefer machines whose node leads or holds this space"},
