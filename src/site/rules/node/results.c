@@ -240,7 +240,9 @@ static enum sk_truth_cause cause_of_end(const sk_result_diff *self, const held_r
 {
     if (cause_on_paper(self, doubts)) return cause_on_paper(self, doubts);
     if (result->on_paper) return result->on_paper;
-    if (result->needs_gap) return SK_BY_GAP;
+    // A new leader cannot tell why a cut-out that it has never seen hold was waiting. A change of the rule may be why.
+    bool has_waited = !result->evaluation && self->values->gaps.protects && doubts.evidence.heard_ms;
+    if (result->needs_gap || has_waited) return SK_BY_GAP;
     uint64_t began_ms = doubts.evidence.whole_ms ? sk_rule_holds_since(keyspace_of(self), self->look->findings->rule,
                                                                        sk_buffer_slice(&result->name))
                                                  : 0;

@@ -114,6 +114,7 @@ static sk_evidence evidence_of(series_visit *visit, uint64_t end)
                                      sk_outranked_of(visit->step->run->keyspace, visit->key),
                                      closing.time,
                                      rule->window_ms,
+                                     .end = end,
                                      .every_ms = sk_rule_every(rule),
                                      .online_ms = sk_step_online_since(visit->step, &visit->series),
                                      .measure = measure_of(rule)};
