@@ -37,9 +37,10 @@ typedef struct selector_state {
     // Whether values hold at the series' own pace, and whether the panes are a walk's. A strict row walks only the windows
     // that need it.
     bool holds, walks, has_presence, has_range;
-    bool has_values; // and at most a second pass is left, which is one of these
+    bool has_lost_start; // and no walk for its values would note that
+    bool has_values;     // and at most a second pass is left, which is one of these
     bool seeks_gaps, checks_spacing, seeks_changes;
-    size_t second_step;
+    size_t gap_step, second_step;
     sk_uneven_pass uneven;
     sk_sample_hold *hold;
     sk_sample_walk walk;
@@ -255,8 +256,10 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     self->has_presence = evaluation->source->open(evaluation->source, &opened);
     sk_sample_cursor_open(&self->cursor, evaluation, SK_TRACK_VALUES);
     self->cursor.shows_ends = self->holds;
-    self->seeks_gaps = is_for_sensors(evaluation, series) &&
-                       (self->function == SK_FN_SUM_OVER_TIME || self->function == SK_FN_COUNT_OVER_TIME);
+    self->has_lost_start = evaluation->source->began && !self->holds && self->function <= SK_FN_QUANTILE_OVER_TIME;
+    self->seeks_gaps =
+        is_for_sensors(evaluation, series) &&
+        (self->function == SK_FN_SUM_OVER_TIME || self->function == SK_FN_COUNT_OVER_TIME || self->has_lost_start);
     if (self->holds || self->seeks_gaps || sk_sample_walk_has(self->function)) {
         open_hold(self, series->hold_ms, series->lookback_ms);
         self->hold->pace.for_sensors = is_for_sensors(evaluation, series);
@@ -266,7 +269,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     if (self->checks_spacing) sk_uneven_begin(&self->uneven);
     self->seeks_changes = reads_starts(self) && self->base.expr->at == SK_AT_STEP && !series->is_counter &&
                           self->function == SK_FN_LAST_OVER_TIME;
-    self->second_step = 0;
+    self->gap_step = self->second_step = 0;
     if (self->seeks_gaps) sk_sample_walk_begin(&self->walk, start_of(self, 0));
 }
 
@@ -323,6 +326,16 @@ static void note_expired(selector_state *self, int64_t end)
         sk_evaluation_note(self->base.evaluation, SK_NOTE_GAP, end, instant->last_until + 1);
 }
 
+// The series had a value before its first sample, if earlier ones are lost.
+static void note_lost_start(selector_state *self, int64_t time)
+{
+    const sk_instant *instant = &self->instant;
+    int64_t began = self->base.evaluation->source->began, from = time > began ? time : began;
+    int64_t last = instant->last_until < instant->setup.end ? instant->last_until : instant->setup.end;
+    if (began && instant->last.time == INT64_MIN && from <= last)
+        sk_evaluation_note(self->base.evaluation, SK_NOTE_GAP, from, last + 1);
+}
+
 static inline void put_last(selector_state *self, int64_t end)
 {
     const sk_instant *instant = &self->instant;
@@ -356,6 +369,7 @@ static bool take_last_samples(selector_state *self)
         if (self->holds && end >= instant->until) {
             if (!sk_instant_judge(instant, end)) return false;
             if (instant->state == SK_VALUE_NONE) note_expired(self, end);
+            note_lost_start(self, end);
         }
         put_last(self, end);
     }
@@ -512,10 +526,12 @@ static bool take_summaries(selector_state *self)
 }
 
 // A sum lacks the readings that never came. It does not walk, so its windows are walked afterwards for their gaps alone.
+// So are those of a series whose first samples are lost, even if it has no value, since a sum over series then lacks it.
 static bool note_gaps(selector_state *self)
 {
-    for (; self->seeks_gaps && self->base.filled && self->second_step < self->base.steps.count; self->second_step++) {
-        int64_t start = start_of(self, self->second_step), end = end_of(self, self->second_step);
+    bool seeks = self->seeks_gaps && (self->base.filled || self->has_lost_start);
+    for (; seeks && self->gap_step < self->base.steps.count; self->gap_step++) {
+        int64_t start = start_of(self, self->gap_step), end = end_of(self, self->gap_step);
         if (self->walk.reached < start) sk_sample_walk_begin(&self->walk, start);
         if (!sk_sample_walk_to(&self->walk, end, &(sk_window_summary){0})) return false;
     }

@@ -88,6 +88,8 @@ def a_restore_names_the_branches(office: Nodes) -> None:
     skein("backup", office.path("backup"), "-p", office.port(1))
     said = skein("restore", office.path("backup"), "--dir", office.path("restored"))
     check("as sent: east west\n" in said, said)
+    said = skein("recover", "--dir", office.path("restored"), "--force")
+    check("sent meanwhile: east west\n" in said, said)
 
 
 def an_echo_ends(shop: Nodes, office: Nodes) -> None:
@@ -139,6 +141,11 @@ def a_total_tells_of_what_stayed_behind(shop: Nodes, office: Nodes) -> None:
     shop.call(1, "TS.ADD", "water", NOW + 1, 240)
     send(shop, "south", office)
     expect(described(office, "south/water", "began"), b"%d" % (NOW - 240 * HOUR))
+    for query in "increase(water[9d])", "sum_over_time(water[1d] offset 5d)", "changes(water[9d])", "stddev_over_time(water[9d])", "water offset 5d":
+        notes = office.call(1, "TS.QUERY", query, "AT", NOW, "NOTES")[1]
+        check("no value is known" in str(notes), (query, notes))
+    for query in "water offset 11d", "sum_over_time(water[1d] offset 11d)", "changes(water[1d])", "water offset 1d":
+        expect(office.call(1, "TS.QUERY", query, "AT", NOW, "NOTES")[1], [])
 
 
 def main() -> None:
