@@ -213,7 +213,13 @@ def pulses(site):
     for minute, is_on_edge in (59, False), (60, True):
         site.call(1, "TS.ADD", "amounts", minute * MINUTE, 3)
         done = skein(site, "series", "export", "amounts", "--by", "hour", "--aggregate", "sum")
-        expect("sum_over_time" in done.stderr, is_on_edge)
+        expect("--dated end" in done.stderr, is_on_edge)
+    site.call(1, "TS.ADD", "amounts", 300 * MINUTE, 7)
+    for words, rows in ((("start",), [(0, 3), (1, 3), (5, 7)]), (("end",), [(0, 6), (4, 7)]),
+                        (("end", "--to", "1970-01-01T00:59:59"), [(0, 6)]), (("end", "--from", "1970-01-01T01:00"), [(4, 7)])):
+        done = skein(site, "series", "export", "amounts", "--by", "hour", "--aggregate", "sum", "--dated", *words)
+        expect([(int(row[11:13]), int(row.split(",")[1])) for row in done.stdout.splitlines()[1:]], rows)
+        check("--dated" not in done.stderr, done.stderr)
     site.pipeline(1, [("TS.ADD", "tips", minute * MINUTE, tips) for minute, tips in ((10, 3), (20, 65535), (30, 5), (3000, 0))])
     site.call(1, "TS.ALTER", "tips", "SCALE", 0.25, "VALID", "0,1000")
     expect(daily_sum(), 2)

@@ -49,6 +49,7 @@ static const sk_flag flags[] = {
     SK_FLAG_YES,
     {"--by", NULL, "UNIT", "export, query: one row for each hour, day, week, month or year of --tz"},
     {"--aggregate", NULL, "NAME", "what that row has: increase of a meter, mean, integral, sum, min, max, ..."},
+    {"--dated", NULL, "WHEN", "with --aggregate sum: each amount is dated at the start or at the end of its time"},
     {"--drop", NULL, NULL, "downsample: ends the policy for future series. set: takes back what the pattern gave"},
     {"--give-up", NULL, NULL, "damage: deletes what is lost, so that the rest can be read; coarser buckets stay"},
     {"--long", NULL, NULL, "list: with each series' type, unit, hold, title and words"},
@@ -143,6 +144,10 @@ static int read_times(sk_series_session *session, const char *part)
         return sk_cli_usage(arguments->verb,
                             "export takes --by hour, day, week, month or year together with one "
                             "--aggregate, such as increase for a meter, sum or mean; query takes --by alone");
+    const char *dated = sk_cli_value(arguments, "--dated");
+    bool sums = aggregate && sk_slice_equal_nocase(sk_slice_text(aggregate), "sum");
+    if (dated && !(sums && sk_text_is_among(sk_slice_text(dated), "start end")))
+        return sk_cli_usage(arguments->verb, "--dated takes start or end, and goes with --aggregate sum");
     return 0;
 }
 

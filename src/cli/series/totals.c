@@ -28,6 +28,7 @@ typedef struct total_export {
     const char *aggregator;
     bool takes_edges;   // release 0.5.0 does not, and is asked for one period at a time
     bool watches_edges; // for a reading that a sum may count for the wrong period
+    uint64_t shift;     // 1: a period has the amount on its last edge, and not that on its first
     uint64_t from, end;
     total_column *columns;
     size_t count, period_count;
@@ -50,15 +51,18 @@ static int choose_question(total_export *job)
     if (job->takes_edges && sk_slice_equal_nocase(sk_slice_text(job->aggregator), "min")) job->aggregator = "lowest";
     if (job->takes_edges && sk_slice_equal_nocase(sk_slice_text(job->aggregator), "max")) job->aggregator = "highest";
 
-    // Only for these does a period have the sample on its last edge.
+    const char *dated = sk_cli_value(session->arguments, "--dated");
+    job->shift = dated && !strcmp(dated, "end");
+
+    // For these a period always has the sample on its last edge.
     static const char *const walked[] = {"increase", "mean", "integral", "lowest", "highest"};
-    bool has_edge = false;
+    bool has_edge = job->shift;
     for (size_t i = 0; job->takes_edges && i < sizeof walked / sizeof *walked; i++)
         has_edge |= sk_slice_equal_nocase(sk_slice_text(job->aggregator), walked[i]);
     job->end = sk_period_edge(session->to);
     job->end += job->end == session->to && !has_edge;
     job->from = has_edge ? sk_period_first_edge(session->from, job->end) : session->from;
-    job->watches_edges = job->takes_edges && sk_slice_equal_nocase(sk_slice_text(job->aggregator), "sum");
+    job->watches_edges = !dated && job->takes_edges && sk_slice_equal_nocase(sk_slice_text(job->aggregator), "sum");
     return code;
 }
 
@@ -83,13 +87,13 @@ static int skip_empty_periods(total_export *job, uint64_t *from)
     for (total_column *column = job->columns; column < job->columns + job->count && *from < first; column++) {
         sk_slice argv[SK_RANGE_ARGUMENTS_MAX];
         const sk_resp_value *rows;
-        size_t argc = begin_request(job, column, (sk_window){*from, first}, argv);
+        size_t argc = begin_request(job, column, (sk_window){*from + job->shift, first + job->shift}, argv);
         argv[argc++] = sk_slice_text("1");
         argv[argc++] = sk_slice_text("COUNT");
         argv[argc++] = sk_slice_text("1");
         int code = sk_range_ask(job->session, argc, argv, "coarse guess", &column->notes, &rows);
         if (code) return code;
-        if (rows->count) first = sk_series_row(rows->items, 1).time;
+        if (rows->count) first = sk_series_row(rows->items, 1).time - job->shift;
     }
     if (first < job->end) first = sk_period_at(job->session, first).from;
     if (first > *from) *from = first;
@@ -133,8 +137,9 @@ static void tell_of_edges(const total_column *column)
     sk_buffer line = {0};
     sk_buffer_append_text(&line, "skein series: guess in ");
     sk_terminal_append(&line, column->key);
-    sk_buffer_append_text(&line, ": an amount on the edge of two periods counts for the later one. If each is dated at "
-                                 "the end of its time, use: skein series query 'sum_over_time(SERIES[1d])' --by ...\n");
+    sk_buffer_append_text(&line,
+                          ": an amount on the edge of two periods counts for the later one. If each is dated at "
+                          "the end of its time, as a logger does, say --dated end, and otherwise --dated start\n");
     fflush(stdout);
     fwrite(line.data, 1, line.size, stderr);
     sk_buffer_deinit(&line);
@@ -143,7 +148,7 @@ static void tell_of_edges(const total_column *column)
 static int read_page(total_export *job, total_column *column)
 {
     const sk_resp_value *rows;
-    int code = ask_for_page(job, column, 0, &column->notes, &rows);
+    int code = ask_for_page(job, column, job->shift, &column->notes, &rows);
     if (code) return code;
     column->rows = sk_resp_copy(&job->page, rows);
     if (!column->notes.is_old_node)
@@ -189,10 +194,11 @@ static void add_cell(total_export *job, total_column *column, sk_window period)
 // False: no series has a total for it.
 static bool add_row(total_export *job, sk_window period)
 {
+    uint64_t time = sk_period_at(job->session, period.from).from;
+    period = (sk_window){period.from + job->shift, period.end + job->shift};
     bool is_filled = false;
     for (size_t i = 0; i < job->count; i++) is_filled |= has_total(&job->columns[i], period);
     if (!is_filled) return false;
-    uint64_t time = sk_period_at(job->session, period.from).from;
     if (sk_output_wants_json(job->session->arguments)) {
         for (size_t i = 0; i < job->count; i++) print_json(&job->columns[i], period, time);
         return true;
