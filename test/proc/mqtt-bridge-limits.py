@@ -119,7 +119,7 @@ def one_is_too_large(site, name, limit, lines, count):
             wait_for("it is set aside", lambda: [one[b"payload"].decode() for one in rejected(site, name)] == large, 120, 0.1)
         with broker(site, port):
             far = listener(port, f"{name}/#")
-            site.call(1, "SET", f"bridge:{name}#retry", 1)
+            call(SKEIN, "bridge", "retry", name, "--addr", site.address(1))
             while large:
                 if (payload := far.receive().payload) in large:
                     large.remove(payload)
@@ -296,7 +296,8 @@ def a_connector_tells_what_does_not_cross(_):
             site.call(1, "MQTT", "PUBLISH", f"up/{payload}", payload, "QOS", 1)
         wait_for("the next has crossed", lambda: "up/good" in topics, 60)
         site.wait_state("hall", "has one set aside", lambda state: "set aside (1)" in state["words"] and state["success_age_ms"] is not None)
-        site.call(1, "DEL", "bridge:hall#rejected")
+        check(site.skein("bridge", "rejected", "hall").startswith("up/bad, 3 bytes: "), "it is not listed")
+        site.skein("bridge", "forget", "hall")
         site.wait_state("hall", "is well again", lambda state: state["state"] == "connected")
         far = free_port()
         add("hall", "")

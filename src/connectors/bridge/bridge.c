@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "connectors/bridge/rejected.h"
 #include "connectors/bridge/sections.h"
 #include "kit/claim.h"
 #include "kit/process.h"
@@ -95,6 +96,7 @@ static int run(const sk_arguments *arguments)
 {
     const char *given = sk_cli_value(arguments, "--mqtt-port");
     unsigned long port = arguments->credentials.tls ? TLS_PORT : PLAIN_PORT;
+    if (arguments->count == 2) return sk_bridge_run_rejected(arguments);
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one file is wanted");
     if (given && sk_cli_number(given, 1, UINT16_MAX, &port))
         return sk_cli_usage(arguments->verb, "--mqtt-port takes a port");
@@ -114,11 +116,14 @@ static const sk_flag flags[] = {
 
 const sk_verb sk_verb_bridge = {
     .name = "bridge",
-    .usage = "FILE [flags]",
+    .usage = "FILE [flags] | rejected NAME | retry NAME | forget NAME",
     .summary = "carries MQTT messages to and from other brokers",
-    .help = "FILE has `connection` sections as in mosquitto.conf. Run it on each machine, with that machine's node as\n"
-            "--addr: one of them runs each bridge, and another takes over when that one dies or loses its majority.\n"
-            "A line that it cannot honour is named, and then it does not start.\n",
+    .help =
+        "FILE has `connection` sections as in mosquitto.conf. Run it on each machine, with that machine's node as\n"
+        "--addr: one of them runs each bridge, and another takes over when that one dies or loses its majority.\n"
+        "A line that it cannot honour is named, and then it does not start.\n"
+        "`rejected` lists the messages that a bridge has set aside, also one that runs as a connector. `retry` sends\n"
+        "them again, and `forget` gives them up.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run,

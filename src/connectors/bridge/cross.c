@@ -248,11 +248,9 @@ static void tell_health(crossing *run)
     else if (job->lost_at && sk_client_now() < job->lost_at + loss_alert_time)
         sk_connector_fails(job->connector, "connected, but a message is lost: %s", job->loss);
     else if (count > 0)
-        sk_connector_fails(
-            job->connector,
-            "connected, but messages are set aside (%llu): see skein call XRANGE bridge:%.*s" SK_RELAY_KEY_REJECTED
-            " - +",
-            (unsigned long long)count, (int)name.size, (const char *)name.data);
+        sk_connector_fails(job->connector,
+                           "connected, but messages are set aside (%llu): see skein bridge rejected %.*s",
+                           (unsigned long long)count, (int)name.size, (const char *)name.data);
     else sk_connector_works(job->connector, "connected");
 }
 
