@@ -3,9 +3,12 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
+#include "acl/indirect.h"
+#include "base/log.h"
 #include "base/words.h"
 #include "client/socket_message.h"
 #include "wire/codec.h"
+#include "wire/connectors.h"
 
 enum { PATIENCE_S = 60 }; // A store that hangs must not keep the site down.
 
@@ -32,4 +35,25 @@ void sk_ended_logins_ask(sk_ended_logins *logins, int socket, const sk_restore *
     sk_buffer_deinit(&cluster);
     sk_buffer_deinit(&question);
     sk_buffer_deinit(&answer);
+}
+
+static void name_users(const sk_user_table *users, bool administrators, sk_buffer *out)
+{
+    size_t count = 0;
+    for (const sk_user *user = users->users; user < users->users + users->count; user++) {
+        char escaped[4 * SK_USER_NAME_MAX + 4];
+        sk_slice name = sk_slice_text(user->name);
+        if (!user->on || sk_text_begins(name, sk_slice_text(SK_CONNECTOR_USER)) ||
+            sk_acl_is_administrator(user) != administrators)
+            continue;
+        if (!count++) sk_buffer_printf(out, "These %s can log in:", administrators ? "administrators" : "other users");
+        sk_buffer_printf(out, " %s", sk_log_escape(escaped, sizeof escaped, name));
+    }
+    if (count) sk_buffer_append_byte(out, '\n');
+}
+
+void sk_ended_logins_name_users(const sk_user_table *users, sk_buffer *out)
+{
+    name_users(users, true, out);
+    name_users(users, false, out);
 }

@@ -15,5 +15,7 @@ typedef struct sk_ended_logins {
 // id in hex, its epoch, and the definitions of its backups' connectors. The answer has the first three fields.
 // Without one in time, nothing is known.
 void sk_ended_logins_ask(sk_ended_logins *logins, int socket, const sk_restore *restore);
+// No list knows what came after it, but the owner does. So this appends lines that name the users who can log in.
+void sk_ended_logins_name_users(const sk_user_table *users, sk_buffer *out);
 
 #endif

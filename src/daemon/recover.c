@@ -58,6 +58,7 @@ typedef struct recovery {
     sk_buffer text;              // for standard output
     sk_buffer backup_connectors; // of a recovery
     sk_buffer branches;          // the names of the sites that send here
+    sk_buffer users;             // lines that name those who can log in
     sk_ended_logins endings;
 } recovery;
 
@@ -83,10 +84,12 @@ static bool amend_users(sk_restore *restore, sk_user_table *users, unsigned leve
     uint64_t now_ms = sk_clock_wall_us() / 1000;
     if (now_ms < job->endings.time_ms) now_ms = job->endings.time_ms;
     if (level < SK_LEVEL_6) now_ms = 0;
-    if (!restore->disk || !job->endings.time_ms) return false; // only a check, or no list of ended logins counts
-    if (now_ms) sk_login_list_end_absent_users(users, now_ms);
-    sk_login_list_end_users(users, sk_buffer_slice(&job->endings.set), now_ms, &job->endings.report);
-    return now_ms || job->endings.report.size > 0;
+    if (!restore->disk) return false; // only a check
+    bool has_list = job->endings.time_ms;
+    if (has_list && now_ms) sk_login_list_end_absent_users(users, now_ms);
+    if (has_list) sk_login_list_end_users(users, sk_buffer_slice(&job->endings.set), now_ms, &job->endings.report);
+    sk_ended_logins_name_users(users, &job->users);
+    return has_list && (now_ms || job->endings.report.size > 0);
 }
 
 static void begin(recovery *job, const sk_options *options, sk_log_sink *log)
@@ -116,6 +119,7 @@ static int end(recovery *job, int status)
     sk_buffer_deinit(&job->text);
     sk_buffer_deinit(&job->backup_connectors);
     sk_buffer_deinit(&job->branches);
+    sk_buffer_deinit(&job->users);
     sk_buffer_deinit(&job->endings.set);
     sk_buffer_deinit(&job->endings.report);
     if (job->restore.file) close(job->file.descriptor);
@@ -462,6 +466,14 @@ static void tell_of_logins(recovery *job)
                      job->endings.report.size ? "Any other revoked" : "Revoked");
 }
 
+static void tell_of_branches(recovery *job, const char *heading)
+{
+    if (job->branches.size)
+        sk_buffer_printf(&job->text,
+                         "%s:%.*s\nTo get them again, remove the connector to this site there, and add it again.\n",
+                         heading, (int)job->branches.size, (const char *)job->branches.data);
+}
+
 // No backup knows what came after it.
 static void tell_what_is_undone(recovery *job)
 {
@@ -471,12 +483,9 @@ static void tell_what_is_undone(recovery *job)
             ? "This is a rehearsal, so it has no connectors: no virtual IP, messages, uplinks, Modbus or backups.\n"
             : "What changed after the backup's time is undone. Newer devices, logins, rules and readings are "
               "missing.\n");
-    if (job->branches.size && !job->options->rehearse)
-        sk_buffer_printf(&job->text,
-                         "These sites count their newer readings as sent:%.*s\n"
-                         "To get them again, remove the connector to this site there, and add it again.\n",
-                         (int)job->branches.size, (const char *)job->branches.data);
+    if (!job->options->rehearse) tell_of_branches(job, "These sites count their newer readings as sent");
     tell_of_logins(job);
+    sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->users));
 }
 
 int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)
@@ -561,13 +570,15 @@ static int recover_cluster(recovery *job, const char *path)
     if (job->options->served) sk_ended_logins_ask(&job->endings, STDIN_FILENO, &job->restore);
     int status = found_cluster(job, path, "recover");
     if (status || job->options->rehearse) return status;
+    tell_of_branches(job, "If this machine has been off, it lacks the readings that these sites sent meanwhile");
     if (job->endings.report.size)
         sk_buffer_append_text(&job->text, "These logins have ended while this machine was away, and stay ended:\n");
     sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->endings.report));
-    if (!job->endings.are_known)
-        sk_buffer_append_text(
-            &job->text, "No list of ended logins was read beside the backups. If this machine has been off, users\n"
-                        "and devices that were removed meanwhile are valid again: see skein user list.\n");
+    if (job->endings.are_known) return 0;
+    sk_buffer_append_text(&job->text,
+                          "No list of ended logins was read beside the backups. If this machine has been off, users\n"
+                          "and devices that were removed meanwhile are valid again: see skein user list.\n");
+    sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->users));
     return 0;
 }
 

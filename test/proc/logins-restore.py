@@ -76,7 +76,7 @@ def main():
         expect(admitted(port, passwords), set(passwords))
         os.rename(vault, vault + ".away")
         said = recover()
-        check("valid again" in said, said)
+        check("valid again" in said and "other users can log in: " + " ".join(USERS) + "\n" in said, said)
         os.rename(vault + ".away", vault)
 
         def restore(*flags):
@@ -91,6 +91,7 @@ def main():
         expect(admitted(port, passwords), {"kept", "undone", "freezer"})
         check("VALID AGAIN" not in said and "user kept: its certificates" in said and "device door: its secret" in said, said)
         check("user demoted: off" in said and "beside the backup is from 20" in said, said)
+        check("other users can log in: changed kept\n" in said, said)
         check(b"ab" * 16 not in fields(site.call(1, "DEVICE", "GET", "meter")).values(), "the certificate is back")
         check(site.call(1, "NODE", "MACHINE") != machine, "the lost machine's login counts")
         site.skein("user", "password", "changed")
