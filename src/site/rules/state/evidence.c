@@ -178,7 +178,7 @@ static bool find_fall(const sk_evidence_question *question, sk_evidence *evidenc
 {
     uint64_t end = question->end ? question->end - 1 : question->until, restart_ms = 0;
     uint64_t from = sk_minus(end, question->look_back_ms + question->every_ms);
-    uint64_t stopped_ms = sk_meter_stopped_at_zero(question->series, end);
+    uint64_t stopped_ms = sk_meter_stopped_at_zero(question->series, end, question->counts_restarts);
     if (!stopped_ms && !question->counts_restarts) restart_ms = sk_meter_restarted_at(question->series, from, end);
     if (!stopped_ms && !restart_ms) return false;
     evidence->gap_ms = earlier_of(evidence->gap_ms, stopped_ms ? stopped_ms : restart_ms - 1);

@@ -74,7 +74,7 @@ static bool are_zeros_declared(const sk_series *stored, const meter_fall *fall)
            (terms.exchange_count && terms.exchanges[terms.exchange_count - 1].time > (int64_t)fall->before.time);
 }
 
-uint64_t sk_meter_stopped_at_zero(const sk_series *stored, uint64_t until)
+uint64_t sk_meter_stopped_at_zero(const sk_series *stored, uint64_t until, bool is_meter)
 {
     sk_series_reader reader;
     meter_fall fall;
@@ -83,7 +83,10 @@ uint64_t sk_meter_stopped_at_zero(const sk_series *stored, uint64_t until)
     if (!find_fall(&reader, until, 0, &fall) || are_zeros_declared(stored, &fall)) return 0;
     bool has_rested = sk_series_last_until(&reader, sk_minus(fall.after.time, REST_MS), &earlier) &&
                       earlier.value == fall.before.value;
-    return has_only_risen(&reader, fall.before) && !(has_rested && is_daily(&reader, &fall)) ? fall.before.time : 0;
+    if (has_rested && is_daily(&reader, &fall)) return 0;
+    sk_description description = sk_description_of(stored->description);
+    is_meter |= sk_description_type(&description) == SK_QUANTITY_COUNTER;
+    return (is_meter && !has_rested) || has_only_risen(&reader, fall.before) ? fall.before.time : 0;
 }
 
 uint64_t sk_meter_restarted_at(const sk_series *stored, uint64_t from, uint64_t until)

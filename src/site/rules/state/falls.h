@@ -6,8 +6,8 @@
 #include "site/series/state/series.h"
 
 // The time of the last reading before the meter fell in the middle of its count, if it has shown only zeros since. 0: it has
-// not, or its owner has declared what they mean.
-uint64_t sk_meter_stopped_at_zero(const sk_series *stored, uint64_t until);
+// not, or its owner has declared what they mean. Without `is_meter`, the series' type or its readings must show that it is one.
+uint64_t sk_meter_stopped_at_zero(const sk_series *stored, uint64_t until, bool is_meter);
 // The time of the first reading after a restart between the two times, which left it far lower. 0: there is none.
 uint64_t sk_meter_restarted_at(const sk_series *stored, uint64_t from, uint64_t until);
 // It shows zero, and what it showed before was the count of one day.
