@@ -10,6 +10,7 @@
 #include "server/report/promise_connectors.h"
 #include "server/report/promise_orders.h"
 #include "server/report/promise_programs.h"
+#include "server/report/promise_spaces.h"
 #include "server/report/shares.h"
 #include "server/report/trouble.h"
 #include "server/report/user_certificates.h"
@@ -358,5 +359,6 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
     sk_promises_judge_connectors(node, vouched, stalled, out);
     sk_promises_judge_orders(node->broker.keyspace, broken_if_new(&self), out);
     sk_promises_judge_programs(node, out);
+    sk_promises_judge_spaces(node, out);
     judge_certificates(&self);
 }

@@ -80,7 +80,7 @@ static bool may_know(const void *owner, sk_slice device)
            sk_user_may_know_device(self->space->all->users, user_of(self->space, self->user), device);
 }
 
-static bool covers(const sk_space *own, const sk_space *space)
+bool sk_input_survey_covers(const sk_space *own, const sk_space *space)
 {
     if (space == own) return true;
     if (own->id != SK_SPACE_DEFAULT || !space->prefix.size || space->closing || space->diverged || space->status.remote)
@@ -95,7 +95,8 @@ bool sk_input_survey_can_open(const sk_space *space)
 {
     if (sk_space_is_loading(space->all->list[SK_SPACE_DEFAULT])) return false; // its devices would seem to be gone
     for (size_t i = 0; i < space->all->count; i++) {
-        if (covers(space, space->all->list[i]) && sk_space_is_loading(space->all->list[i])) return false;
+        if (sk_input_survey_covers(space, space->all->list[i]) && sk_space_is_loading(space->all->list[i]))
+            return false;
     }
     return true;
 }
@@ -143,7 +144,7 @@ sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *conditi
     self->tallies = sk_alloc_zeroed((condition->count + 1) * sizeof *self->tallies);
     self->held = sk_alloc(space->all->count * sizeof *self->held);
     for (size_t i = 0; i < space->all->count; i++) {
-        if (covers(space, space->all->list[i])) hold(self, space->all->list[i]);
+        if (sk_input_survey_covers(space, space->all->list[i])) hold(self, space->all->list[i]);
     }
     sk_series_source_take_devices(self->source, sk_device_labels_for(space->all, false, may_know, self));
     sk_series_source_show_empty(self->source, true);

@@ -9,8 +9,9 @@
 
 typedef struct sk_input_survey sk_input_survey;
 
-bool sk_input_survey_can_open(const sk_space *space);         // none of its spaces is half loaded
-bool sk_input_survey_has_other_spaces(const sk_space *space); // whose readings wake no rule
+bool sk_input_survey_covers(const sk_space *own, const sk_space *space); // a query of the first reads the second
+bool sk_input_survey_can_open(const sk_space *space);                    // none of its spaces is half loaded
+bool sk_input_survey_has_other_spaces(const sk_space *space);            // whose readings wake no rule
 // It borrows `look` and `condition`. NULL: `why` has gained a sentence.
 sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *condition, sk_buffer *why);
 bool sk_input_survey_loses_space(const sk_input_survey *survey); // it must be closed in this turn

@@ -1,0 +1,12 @@
+// A plain rule and an uplink each cover one space, while queries show all. So a space that a client makes later would
+// escape those of the default space unnoticed. From level 6 on unwatched/SPACE/RULE and unsent/SPACE/UPLINK have
+// rows while it does.
+#ifndef SK_SERVER_REPORT_PROMISE_SPACES_H
+#define SK_SERVER_REPORT_PROMISE_SPACES_H
+
+#include "server/command/command.h"
+#include "server/report/promise_list.h"
+
+void sk_promises_judge_spaces(const sk_node *node, sk_promises *out);
+
+#endif
