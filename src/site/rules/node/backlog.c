@@ -1,7 +1,9 @@
 #include "site/rules/node/backlog.h"
 
+#include "base/hash.h"
 #include "base/numbers.h"
 #include "site/rules/state/stale.h"
+#include "wire/codec.h"
 
 enum { STEPS_OF_WINDOW = 10 };
 
@@ -29,11 +31,13 @@ void sk_backlog_hear(sk_rule_backlog *self, const sk_condition *condition, sk_wa
     uint64_t window_ms = window_of(&condition->selectors[input->selector]);
     if (!self->step_ms || !window_ms || news->kind == SK_SAMPLES_CHANGED) return;
     bool is_unseen = news->from + sk_rule_later(window_ms, self->step_ms) < wall_ms;
-    // The younger readings at the end of a backlog say when its alarm has ended.
-    if (news->to + SK_LATE_MAX_MS < wall_ms || !(is_unseen || input->backlog_to)) return;
+    bool is_behind = news->kind == SK_SAMPLES_LATE;
+    // The younger readings at the end of a backlog say when its alarm has ended. Those that overtake it are not its end.
+    bool continues = input->backlog_to && (is_behind || !input->backlog_is_behind);
+    if (news->to + SK_LATE_MAX_MS < wall_ms || !(is_unseen || continues)) return;
+    input->backlog_is_behind = is_behind || (input->backlog_to && input->backlog_is_behind);
     // Behind the newest sample, the windows that follow are whole already.
-    uint64_t to =
-        news->kind == SK_SAMPLES_LATE ? sk_min(news->to + window_ms + self->step_ms, input->memory.newest) : 0;
+    uint64_t to = is_behind ? sk_min(news->to + window_ms + self->step_ms, input->memory.newest) : 0;
     uint64_t from = sk_rule_later(news->from, sk_minus(wall_ms, SK_LATE_MAX_MS));
     input->backlog_from = input->backlog_to ? sk_min(input->backlog_from, from) : from;
     input->backlog_last = sk_rule_later(input->backlog_to ? input->backlog_last : 0, news->to);
@@ -52,9 +56,96 @@ void sk_backlog_find(sk_rule_backlog *self, const sk_condition *condition, sk_wa
     sk_series_reader_init(&reader, series);
     if (!sk_series_first_from(&reader, sk_rule_later(seen, sk_minus(wall_ms, SK_LATE_MAX_MS)), &first)) return;
     sk_series_news news = {.from = first.time, .to = series->newest.time, .kind = SK_SAMPLES_ADDED};
+    uint64_t look = input->backlog_look;
     sk_backlog_hear(self, condition, input, &news, wall_ms);
-    input->backlog_look = 0; // they are in this look's snapshot
+    input->backlog_look = look; // they are in this look's snapshot
 }
+
+// ---- What is stored ----
+
+// Unlike the input's identity, it stays when its device gets another name or place.
+static sk_slice name_of(const sk_watched_input *input, uint8_t room[8])
+{
+    uint8_t where[24];
+    sk_put_u64(sk_put_u64(sk_put_u64(where, input->space), input->selector), input->word);
+    sk_put_u64(room, sk_hash64(sk_hash64(0, where, sizeof where), input->key.data, input->key.size));
+    return sk_slice_make(room, 8);
+}
+
+static void hear_run(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
+                     const sk_late_run *run, uint64_t from, uint64_t wall_ms)
+{
+    sk_series_news news = {.from = from, .to = run->to, .kind = run->is_behind ? SK_SAMPLES_LATE : SK_SAMPLES_ADDED};
+    sk_backlog_hear(self, condition, input, &news, wall_ms);
+    if (self->is_current) input->backlog_look = 0;
+}
+
+void sk_backlog_follow_runs(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
+                            const sk_keyspace *keyspace, sk_look *look)
+{
+    const sk_keyspace *own = sk_keyspace_of(look->space->machine);
+    uint64_t window_ms = window_of(&condition->selectors[input->selector]);
+    if (!self->step_ms || !window_ms) return;
+    sk_late_runs runs = sk_late_runs_of(keyspace, input->key);
+    bool is_first = !input->knows_place;
+    input->knows_place = true;
+    if (!runs.count) return;
+    uint8_t room[8];
+    sk_slice name = name_of(input, room);
+    if (look->is_survey) (void)sk_findings_keep(look->findings, own, SK_FOUND_REPLAYED, name);
+    if (is_first) input->heard = sk_late_place_of(own, look->findings->rule, name, look->wall_ms);
+    for (const sk_late_run *run = runs.list; run < runs.list + runs.count; run++) {
+        sk_late_place before = {run->number, run->number == input->heard.run ? input->heard.time : 0};
+        if (run->number < input->heard.run || run->to <= before.time) continue;
+        input->heard = (sk_late_place){run->number, run->to};
+        if (run->late_ms <= sk_rule_later(window_ms, self->step_ms)) continue; // the present has seen it
+        if (!input->owes_place) input->replayed = before;
+        input->owes_place = self->owes = true;
+        if (is_first || (input->space != look->space->id && run->is_behind))
+            hear_run(self, condition, input, run, sk_rule_later(run->from, before.time + 1), look->wall_ms);
+    }
+}
+
+// While steps are left, the last sample is among them, since the windows behind it are.
+static sk_late_place place_reached(const sk_watched_input *input)
+{
+    if (!input->backlog_to) return input->heard;
+    uint64_t next = sk_min(input->backlog_from, input->heard.time);
+    return (sk_late_place){input->replayed.run, sk_rule_later(input->replayed.time, sk_minus(next, 1))};
+}
+
+void sk_backlog_end_look(sk_rule_backlog *self, sk_look *look)
+{
+    const sk_keyspace *own = sk_keyspace_of(look->space->machine);
+    uint8_t name[8], bytes[SK_LATE_PLACE_SIZE];
+    sk_watched_input *input;
+    if (look->is_survey) {
+        (void)sk_findings_keep(look->findings, own, SK_FOUND_REPLAYED, (sk_slice){0});
+        sk_findings_end(look->findings, own, SK_FOUND_REPLAYED);
+    }
+    if (!self->owes) return;
+    self->owes = false;
+    for (sk_ordered_key at = {0}; (input = sk_inputs_next(&look->inputs->by_group, &at));) {
+        if (!input->owes_place) continue;
+        sk_late_place place = place_reached(input);
+        if (place.run != input->replayed.run || place.time != input->replayed.time)
+            sk_findings_change(look->findings,
+                               &(sk_finding){true, name_of(input, name), sk_late_place_encode(place, bytes),
+                                             .kind = SK_FOUND_REPLAYED});
+        input->replayed = place;
+        input->owes_place = input->backlog_to != 0;
+        self->owes |= input->owes_place;
+    }
+}
+
+void sk_backlog_give_up(const sk_rule_inputs *inputs)
+{
+    sk_watched_input *input;
+    for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));)
+        input->knows_place = input->owes_place = false;
+}
+
+// ---- Steps ----
 
 static bool has_settled(const sk_watched_input *input, uint64_t wall_ms)
 {

@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "site/rules/node/ordered.h"
 #include "site/rules/state/evidence.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/unknown.h"
 
 typedef struct sk_watched_input {
@@ -43,6 +44,10 @@ typedef struct sk_watched_input {
     uint64_t backlog_last;             // that of the last reading among them
     uint64_t backlog_ms, backlog_look; // the wall time at which those last grew, and the last look begun by then
     bool is_replayed;                  // by the last step
+    bool backlog_is_behind;            // it has come behind a newer reading
+    bool knows_place;                  // the next two are valid
+    sk_late_place heard, replayed;     // among its late runs
+    bool owes_place;                   // the stored one is behind `heard`
 
     // Of a query that switches (gaps.h).
     double last_value;     // the last valid one; NaN: it has none

@@ -95,6 +95,7 @@ static void rest(sk_rule_query *self)
 void sk_rule_query_give_up(sk_rule_query *self)
 {
     rest(self);
+    sk_backlog_give_up(self->inputs);
     self->knows_results = false;
 }
 
@@ -218,6 +219,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0},
                                 sk_series_online_since(&look->hearing, series), input);
     }
+    if (keyspace && series) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back
         input->renewal =
@@ -529,6 +531,7 @@ static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_
     // Surveys also bring the values up to date that reminders will quote.
     if (self->has_skipped || self->results.held.tree.count || sk_input_survey_has_other_spaces(look->space))
         sk_look_needs(look, SK_SURVEY_SOON);
+    sk_backlog_end_look(&self->replay, look);
     if (look->is_survey) end_survey(self, look, why);
     else if (self->is_cut && !self->is_woken) sk_look_needs(look, SK_SURVEY_NOW);
     if (!self->is_woken) self->inputs->polled_ms = self->began_ms;
@@ -549,6 +552,7 @@ static enum sk_rule_query_state end_update(sk_rule_query *self, sk_look *look)
 enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
     enum sk_rule_query_state state = SK_QUERY_GOES_ON;
+    self->replay.is_current = self->phase == RESTS;
     if (self->phase == RESTS && !begin_look(self, look, rule, why)) return SK_QUERY_FAILED;
     if (look->space->env->now > self->began + time_max) {
         sk_buffer_set(why, sk_slice_text("it takes more than a minute"));

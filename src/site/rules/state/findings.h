@@ -15,11 +15,12 @@ enum { SK_FINDINGS_MAX = 10000, SK_FINDINGS_OF_ORDER = 256, SK_FINDING_NAME_MAX 
 enum sk_finding_kind {
     SK_FOUND_CONDITION, // of a query or of health
     SK_FOUND_UNKNOWN, // `bytes` are a sentence. `value` is the time of the last valid reading, or 0 if the alarm must wait
-    SK_FOUND_UNSEEN, // the subject's condition held when it was last known, at the time `value`. With `bytes`,
-                     // some input behind it is live
-    SK_FOUND_STALE,  // it rests on an old reading (stale.h), or with `bytes` on a late one.
-                     // This and the next are for truth.h
-    SK_FOUND_JUDGED, // it has no name, and says that the findings before it are all
+    SK_FOUND_UNSEEN,   // the subject's condition held when it was last known, at the time `value`. With `bytes`,
+                       // some input behind it is live
+    SK_FOUND_STALE,    // it rests on an old reading (stale.h), or with `bytes` on a late one.
+                       // This and the next are for truth.h
+    SK_FOUND_JUDGED,   // it has no name, and says that the findings before it are all
+    SK_FOUND_REPLAYED, // `bytes` are an input's place (late_runs.h)
     SK_FINDING_KINDS
 };
 

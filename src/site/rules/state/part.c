@@ -11,6 +11,7 @@
 #include "site/rules/state/journal.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/silence.h"
 #include "site/rules/state/readings.h"
@@ -282,6 +283,7 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
 }
 
 const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
+                                                                                 .hear_old = sk_late_runs_note,
                                                                                  .correct = correct,
                                                                                  .settle = sk_rules_settle,
                                                                                  .needs = needs_series,

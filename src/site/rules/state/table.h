@@ -13,6 +13,7 @@
 //   findings.h     what the leader has found for a query, or of the nodes' health
 //   arrivals.h     silence, late samples, and clocks that are wrong
 //   outranked.h    samples that are stamped ahead, and older than the present value
+//   late_runs.h    samples that have come late, and how far a query has judged them
 //   evidence.h     whether a window can be believed, for a rule that switches
 //   unknown.h      series whose value is not known, and whose fault that is
 //   retired.h      series that rules pass by
@@ -59,6 +60,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_SPARED = 'p',     //                      a number in the outbox up to which it holds only wishes
     SK_RULE_ROW_WISHER = 'f',     //             rule     its space     (it has delivered wishes under this name)
     SK_RULE_ROW_OUTRANKED = 'j',  //             series   its newest    see outranked.h
+    SK_RULE_ROW_LATE = 'b',       //             series                 see late_runs.h
     // With an id:
     SK_RULE_ROW_NAME = 'R',       //                                    the rule's; see index.h
     SK_RULE_ROW_REVIEW = 'W',     //                      its reasons   the last row that it has seen (step/review.h)
@@ -86,6 +88,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_UNSEEN = 'Z',         //             subject  since
     SK_RULE_ROW_STALE = 'G',          //             subject            from level 6 on; see stale.h
     SK_RULE_ROW_JUDGED = 'E',         //                                likewise: the leader has judged this definition
+    SK_RULE_ROW_REPLAYED = 'd',       //             input              likewise: its place (late_runs.h)
     SK_RULE_ROW_QUIET = 'Q',          //             pattern  its end   sk_silence
     SK_RULE_ROW_SILENCE = 'q',        // kind        likewise; from level 6 on, and without an id if it is for all rules
     // With the id of a receiver:

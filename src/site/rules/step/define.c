@@ -6,6 +6,7 @@
 #include "resp/error_codes.h"
 #include "site/rules/state/alteration.h"
 #include "site/rules/state/index.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/when.h"
 #include "site/rules/step/reach.h"
 #include "site/rules/step/review.h"
@@ -153,6 +154,8 @@ static void define(sk_rule_step *step, sk_rule *rule, const sk_rule *old, enum s
     sk_wishes_follow_definition(step, rule, old, cause);
     sk_rule_row_discard(editor, SK_RULE_ROW(ERROR, .name = rule->name));
     sk_rule_row_discard(editor, SK_RULE_ROW(JUDGED, .id = rule->id));
+    if (rule->watches == SK_RULE_QUERY && step->run->setup->context.level >= SK_LEVEL_6)
+        sk_late_places_begin(editor, rule->id, step->now_ms);
     if (old && is_new) sk_rule_forget(editor, old);
     if (rule->of_stream) {
         if (is_new) sk_rule_cursor_put(editor, rule->id, sk_rule_source_end(editor->keyspace, rule));

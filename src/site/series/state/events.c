@@ -10,6 +10,12 @@ void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
         if (hooks->hear) hooks->hear(keyspace, event);
     }
+    if (event->from + SK_SERIES_OLD_MS >= event->wall_ms) return;
+    if (event->kind != SK_SERIES_ADDED && event->kind != SK_SERIES_LATE) return;
+    SK_EACH_PART (part, NULL, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->hear_old) hooks->hear_old(keyspace, event);
+    }
 }
 
 void sk_series_settle(sk_keyspace *keyspace)

@@ -17,7 +17,7 @@ enum sk_series_event_kind {
     SK_SERIES_UNREADABLE, // a reading has come at `wall_ms` that is no number, and so gives no sample; from level 5 on
 };
 
-enum { SK_SERIES_LISTED_MAX = 128 };
+enum { SK_SERIES_LISTED_MAX = 128, SK_SERIES_OLD_MS = 60 * 1000 };
 
 typedef struct sk_series_event {
     enum sk_series_event_kind kind;
@@ -61,6 +61,8 @@ struct sk_command_call;
 // Any may be NULL.
 typedef struct sk_series_hooks {
     void (*hear)(sk_keyspace *keyspace, const sk_series_event *event);
+    // Also, of ADDED and LATE, if a sample is older than SK_SERIES_OLD_MS. It is called even if the part has no state.
+    void (*hear_old)(sk_keyspace *keyspace, const sk_series_event *event);
     // While the key space `is_appending`, a part may put off what all samples do to one row. Now it must write that.
     void (*settle)(sk_keyspace *keyspace);
     sk_device_labels_finder *find_device;

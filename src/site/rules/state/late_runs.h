@@ -1,0 +1,40 @@
+// Times do not show when a sample arrived. So from level 6 on a series has a row with its last few *runs*: samples that
+// follow each other, and came between a minute and a day late. A rule with a window keeps a *place* among them, up to which
+// it has replayed them (node/backlog.h). From the two, any leader finds what is still to be judged.
+#ifndef SK_SITE_RULES_STATE_LATE_RUNS_H
+#define SK_SITE_RULES_STATE_LATE_RUNS_H
+
+#include "site/rules/state/table.h"
+#include "site/series/state/events.h"
+
+enum { SK_LATE_RUNS_MAX = 4, SK_LATE_MAX_MS = 24 * 60 * 60 * 1000 }; // these decide outcomes
+
+typedef struct sk_late_run {
+    uint64_t number;   // the wall time at which it began to arrive, but greater than that of the run before
+    uint64_t from, to; // the times of its samples
+    uint64_t late_ms;  // the most by which one was late
+    bool is_behind;    // it has come behind a newer sample
+} sk_late_run;
+
+typedef struct sk_late_runs {
+    size_t count;
+    sk_late_run list[SK_LATE_RUNS_MAX + 1]; // oldest first, with room for one that is being added
+} sk_late_runs;
+
+// Behind all earlier runs, and behind the samples of this one up to `time`.
+typedef struct sk_late_place {
+    uint64_t run, time;
+} sk_late_place;
+
+void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event); // the hook hear_old; it decides outcomes
+sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key);
+
+// What came before a rule's definition is not for it to judge.
+void sk_late_places_begin(sk_rule_editor *editor, uint64_t rule, uint64_t wall_ms);
+// `name` stands for one of the rule's inputs. The finding SK_FOUND_REPLAYED stores its place.
+sk_late_place sk_late_place_of(const sk_keyspace *keyspace, uint64_t rule, sk_slice name, uint64_t wall_ms);
+
+enum { SK_LATE_PLACE_SIZE = 16 };
+sk_slice sk_late_place_encode(sk_late_place place, uint8_t room[SK_LATE_PLACE_SIZE]);
+
+#endif
