@@ -54,7 +54,7 @@ def configure(site, plain, secure):
     old = write(site.path("old.conf"), f"connection safe\r\naddress 127.0.0.1:{secure}\r\nbridge_cafile {authority}.crt\r\nremote_username hub\r\n"
                 "remote_password a secret\r\nremote_clientid safe\r\nrestart_timeout 1\r\ntopic # both 2 here/ there/\r\n"
                 f"connection five\r\naddress 127.0.0.1:{plain}\r\nbridge_protocol_version mqttv50\r\nrestart_timeout 1\r\nstart_type lazy\r\n"
-                'notification_topic five/state\r\ntopic up/# out 1\r\ntopic "" in 1 lamp remote/lamp\r\n')
+                'notification_topic five/state\r\ntopic up/# out 1\r\ntopic "" in 1 lamp remote/lamp\r\ntopic +/desire in 1 $skein/device/ hall/\r\n')
     said = call(SKEIN, "import", "mosquitto", old, "--bridges", site.path("bridges.conf"), "--addr", site.address(1), code=1)
     check("old.conf:13: not taken: start_type" in said and "Wrote 2 bridges" in said and "secret" not in said, said)
     expect(os.stat(site.path("bridges.conf")).st_mode & 0o077, 0)
@@ -107,6 +107,15 @@ def both_ways(site, plain):
     check(3000 < far.receive().expiry <= 3600, "the expiry has not crossed")
 
 
+def order_and_take_back(site, plain):
+    """The other broker goes on retaining its order, and brings it again with each connection."""
+    site.call(1, "DEVICE", "ADD", "pump")
+    site.call(1, "MQTT", "LINK", "$skein/device/pump/desire", "STREAM", "orders", "MAXLEN", 100)
+    Client(plain, "office").publish("hall/pump/desire", '{"run":true}', retain=True)
+    wait_for("the order has crossed", lambda: b'{"run":true}' in site.call(1, "DEVICE", "GET", "pump"), 60)
+    site.call(1, "DEVICE", "DESIRE", "pump", '{"run":false}')
+
+
 def holder(site, number, bridges):
     name = site.call(number, "GET", "bridge:safe").decode()
     with open(f"/proc/{name.split(':')[-2]}/stat") as facts:
@@ -131,6 +140,7 @@ def main():
             ends.callback(bridges[number].terminate)
         with mosquitto.running(far, plain):
             both_ways(site, plain)
+            order_and_take_back(site, plain)
             for client, text in (Client(plain, "far-sink", **STORED), "there/out"), (site.connect(1, "near-sink", **STORED), "here/in"):
                 client.subscribe(text, 2)
                 client.goodbye()
@@ -153,6 +163,8 @@ def main():
             expect(take(sink, COUNT + 1), wanted)
             expect(take(site.connect(alive, "near-sink", **STORED), COUNT + 1), wanted)
             check(holder(site, alive, bridges) != dead, "the claim has not moved")
+            wait_for("the retained order has crossed again", lambda: site.call(alive, "XLEN", "orders") > 1, 60)
+            check(b'{"run":false}' in site.call(alive, "DEVICE", "GET", "pump"), "it has counted as a new order")
             for number in site.processes:
                 bridges[number].terminate()
                 expect(bridges[number].wait(60), 0)

@@ -6,13 +6,15 @@
 #include "base/hash.h"
 #include "connectors/bridge/ends.h"
 #include "connectors/bridge/notes.h"
+#include "mqtt/order_mark.h"
+#include "mqtt/topic.h"
 
 enum { LOCAL = SK_BRIDGE_LOCAL, REMOTE = SK_BRIDGE_REMOTE };
 enum { BACKLOG_MAX = 1024 * 1024 };
 
 static const sk_ns quiet_time = 200 * SK_MS, settle_time = 5 * SK_S, steady_time = 10 * SK_S;
 static const sk_ns repair_quiet_time = SK_S, trial_time = 10 * SK_S, look_pause = 5 * SK_S;
-static const sk_ns loss_alert_time = 600 * SK_S;
+static const sk_ns loss_alert_time = 600 * SK_S, replay_time = 60 * SK_S;
 
 // Subscribing brings retained messages. Each side does so only when what was queued has crossed, so that an old value does
 // not overwrite a newer one on its way.
@@ -34,12 +36,13 @@ typedef struct crossing {
     enum crossing_stage stage;
     enum sk_relay_ending ending; // once a function has returned false
     sk_ns began_at, staged_at, busy_at, look_at;
-    sk_ns repair_at;      // when to send what the other broker may have forgotten; 0: never
-    size_t subacks;       // that the stage waits for
-    sk_ring flights[2];   // by the side that they came from, oldest first
-    size_t sweeps[2];     // PUBCOMPs that answer our own PUBRELs
-    size_t offered;       // messages of QoS 1 or 2 from the cluster, for the suspect's plan
-    uint64_t asked_pings; // that had been sent to the other broker before its SUBSCRIBEs
+    sk_ns repair_at;        // when to send what the other broker may have forgotten; 0: never
+    sk_ns replays_until[2]; // a retained message from this side may be the answer to a subscription
+    size_t subacks;         // that the stage waits for
+    sk_ring flights[2];     // by the side that they came from, oldest first
+    size_t sweeps[2];       // PUBCOMPs that answer our own PUBRELs
+    size_t offered;         // messages of QoS 1 or 2 from the cluster, for the suspect's plan
+    uint64_t asked_pings;   // that had been sent to the other broker before its SUBSCRIBEs
     bool has_carried;
     char refusal[160]; // of a `topic` line; empty: none
     sk_buffer topic, properties;
@@ -105,6 +108,17 @@ static void send_message(crossing *run, int from, sk_mqtt_publish out, uint64_t 
     *(crossing_flight *)sk_ring_push(&run->flights[from]) = flight;
 }
 
+// An order that has waited for this connection is older than a cut-out may be. MQTT does not say whether a retained
+// message was just published or answers a subscription, so only the time can tell.
+static enum sk_order_mark mark_of(const crossing *run, int from, const sk_mqtt_publish *message)
+{
+    if ((run->stage == RUNNING && !message->retain) ||
+        !sk_mqtt_matches(sk_slice_text("$skein/device/+/desire"), message->topic))
+        return SK_MARK_NONE;
+    if (message->retain && sk_client_now() < run->replays_until[from]) return SK_MARK_AGAIN;
+    return run->stage == RUNNING ? SK_MARK_NONE : SK_MARK_ANEW;
+}
+
 static bool pass_message(crossing *run, int from, const sk_mqtt_publish *in)
 {
     sk_bridging *job = run->job;
@@ -114,6 +128,7 @@ static bool pass_message(crossing *run, int from, const sk_mqtt_publish *in)
     sk_mqtt_properties_copy(&run->properties, in->properties, SK_MQTT_FORWARDED);
     sk_mqtt_publish out = *in;
     if (in->topic.size > 0) out.topic = sk_bridge_map(job->bridge, (enum sk_bridge_side)from, in->topic, &run->topic);
+    if (out.topic.size > 0) sk_order_mark_put(&run->properties, mark_of(run, from, &out));
     out.properties = sk_buffer_slice(&run->properties);
     out.alias = 0;
     out.retain &= job->ends[to].retains && sk_relay_may_retain(job, to);
@@ -283,6 +298,7 @@ static void take_suback(crossing *run, int from, const sk_mqtt_packet *packet)
                        job->endpoints[from].host, (int)filter.size, (const char *)filter.data);
         sk_relay_log(job, "%s", run->refusal);
     }
+    run->replays_until[from] = sk_client_now() + replay_time;
     if (--run->subacks == 0) next_stage(run);
 }
 
@@ -355,6 +371,7 @@ static sk_ns subscribe_when_due(crossing *run)
         if (sk_client_now() < due) return due;
         int side = run->stage == LOCAL_DUE ? LOCAL : REMOTE;
         run->subacks = sk_relay_subscribe(job, side, job->ends[REMOTE].qos_max, SK_RELAY_OWN_RETAINED);
+        run->replays_until[side] = sk_client_now() + replay_time;
         run->asked_pings = job->ends[REMOTE].pings;
         next_stage(run);
         if (run->subacks == 0) next_stage(run);

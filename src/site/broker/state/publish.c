@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
+#include "mqtt/order_mark.h"
 #include "mqtt/topic.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/readings.h"
@@ -246,6 +247,17 @@ void sk_mqtt_tell_extension(sk_mqtt_change *change, const sk_mqtt_message *messa
     sk_write_sized(&change->for_extension, message->payload);
     sk_write_u64(&change->for_extension, message->publisher);
     sk_write_sized(&change->for_extension, message->account);
+    sk_write_sized(&change->for_extension, message->properties);
+}
+
+// A bridge has connected again, and brings a retained order that it has brought before.
+static bool is_replayed(const sk_mqtt_change *change, const sk_mqtt_message *message)
+{
+    sk_mqtt_retained old;
+    return message->retain && message->properties.size && change->totals.level >= SK_LEVEL_6 &&
+           sk_order_mark_of(message->properties) == SK_MARK_AGAIN &&
+           sk_mqtt_retained_get(change->keyspace, NULL, message->topic, &old) &&
+           sk_slice_equal(old.message.payload, message->payload);
 }
 
 static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, bool merged)
@@ -253,11 +265,12 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
     uint64_t sequence = ++change->totals.sequence;
+    bool is_news = (merged || !sent_directly) && !is_replayed(change, &message);
     if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change,
                  SK_MQTT_RECORD(EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly, .bytes = bytes));
-    if (merged || !sent_directly) sk_mqtt_tell_extension(change, &message);
+    if (is_news) sk_mqtt_tell_extension(change, &message);
     if (!(message.qos ? change->totals.routes : change->totals.qos0_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);

@@ -101,11 +101,10 @@ static void patch(sk_command_call *call, enum sk_twin_side side)
     sk_slice id = call->argv[2];
     int64_t expected = -1;
     if (!sk_device_call_is_home(call)) return;
-    bool is_automatic = side == SK_TWIN_DESIRED && call->argc == 5 && call->context->level >= SK_LEVEL_5 &&
-                        sk_call_is(call, 4, "automatic");
-    if (call->argc > 4 && !is_automatic &&
-        !(((call->argc == 6 && sk_call_is(call, 4, "ifversion")) || sk_call_fail(call, SK_ERR_SYNTAX)) &&
-          sk_call_integer_in(call, 5, 0, INT64_MAX, &expected)))
+    enum sk_order_giver giver = side == SK_TWIN_DESIRED ? sk_desire_giver(call) : SK_GIVER_PERSON;
+    size_t argc = call->argc - (giver != SK_GIVER_PERSON);
+    if (argc > 4 && !(((argc == 6 && sk_call_is(call, 4, "ifversion")) || sk_call_fail(call, SK_ERR_SYNTAX)) &&
+                      sk_call_integer_in(call, 5, 0, INT64_MAX, &expected)))
         return;
     int64_t version = (int64_t)sk_twin_of(call->keyspace, id).version[side];
     if (expected >= 0 && expected != version && sk_device_get(call->keyspace, id, &(sk_device){0})) {
@@ -114,9 +113,8 @@ static void patch(sk_command_call *call, enum sk_twin_side side)
     }
     sk_mqtt_change change;
     sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
-    const char *error = !is_automatic                         ? sk_twin_patch(&change, id, side, call->argv[3])
-                        : sk_restored_is_held(call->keyspace) ? sk_restored_defer(call->keyspace, id, call->argv[3])
-                                                              : sk_twin_patch_automatic(&change, id, call->argv[3]);
+    const char *error = side == SK_TWIN_DESIRED ? sk_desire_give(&change, id, call->argv[3], giver)
+                                                : sk_twin_patch(&change, id, side, call->argv[3]);
     if (error) { // it holds nothing, and ending it would write
         sk_reply_error(&call->reply, error);
         return;
@@ -125,13 +123,10 @@ static void patch(sk_command_call *call, enum sk_twin_side side)
     sk_mqtt_finish(&change);
 }
 
-// DEVICE DESIRE id patch [IFVERSION n | AUTOMATIC | FOR time | TWIN]
+// DEVICE DESIRE id patch ([IFVERSION n | FOR time] [AUTOMATIC | ANEW] | TWIN)
 void sk_run_device_desire(sk_command_call *call)
 {
-    // Below level 6 the new words are a syntax error, as they are to an older replica.
-    if (call->context->level >= SK_LEVEL_6 && sk_desire_needs_level_6(call->argc, call->argv))
-        sk_desire_run_level_6(call);
-    else patch(call, SK_TWIN_DESIRED);
+    if (!sk_desire_run_level_6(call)) patch(call, SK_TWIN_DESIRED);
 }
 
 // DEVICE REPORT id patch [IFVERSION n]

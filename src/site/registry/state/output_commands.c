@@ -64,12 +64,33 @@ void sk_run_device_wish(sk_command_call *call)
     sk_mqtt_finish(&change);
 }
 
-// ---- DEVICE DESIRE id patch (FOR time | TWIN) ----
+// ---- DEVICE DESIRE ----
+
+static enum sk_order_giver giver_of(size_t argc, const sk_slice *argv)
+{
+    if (argc != 5 && argc != 7) return SK_GIVER_PERSON;
+    if (sk_slice_equal_nocase(argv[argc - 1], "anew")) return SK_GIVER_CAUSE;
+    return sk_slice_equal_nocase(argv[argc - 1], "automatic") ? SK_GIVER_PROGRAM : SK_GIVER_PERSON;
+}
 
 bool sk_desire_needs_level_6(size_t argc, const sk_slice *argv)
 {
-    return (argc == 5 && sk_slice_equal_nocase(argv[4], "twin")) ||
-           (argc == 6 && sk_slice_equal_nocase(argv[4], "for"));
+    if (argc == 5) return sk_slice_equal_nocase(argv[4], "twin") || giver_of(argc, argv) == SK_GIVER_CAUSE;
+    return argc == 6 ? sk_slice_equal_nocase(argv[4], "for") : giver_of(argc, argv) != SK_GIVER_PERSON;
+}
+
+// Below its level a word is a syntax error, as it is to an older replica.
+enum sk_order_giver sk_desire_giver(const sk_command_call *call)
+{
+    bool is_known = call->context->level >= (sk_desire_needs_level_6(call->argc, call->argv) ? SK_LEVEL_6 : SK_LEVEL_5);
+    return is_known ? giver_of(call->argc, call->argv) : SK_GIVER_PERSON;
+}
+
+const char *sk_desire_give(sk_mqtt_change *change, sk_slice id, sk_slice patch, enum sk_order_giver giver)
+{
+    return giver != SK_GIVER_PERSON && sk_restored_is_held(change->keyspace)
+               ? sk_restored_defer(change->keyspace, id, patch)
+               : sk_twin_desire(change, id, patch, giver);
 }
 
 static bool has_word(sk_slice patch)
@@ -94,20 +115,31 @@ static void give_orders(sk_mqtt_change *change, sk_slice id, sk_slice patch)
     sk_buffer_deinit(&room);
 }
 
-static const char *desire_for(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_slice time)
+static const char *desire_for(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_slice time,
+                              enum sk_order_giver giver)
 {
     static const uint64_t year_ms = (uint64_t)366 * 24 * 60 * 60 * 1000;
     uint64_t for_ms;
     if (!sk_duration_parse(time, &for_ms) || for_ms > year_ms)
         return "ERR FOR takes a time such as 30m, of a year at most";
     if (!sk_outputs_take_time(change->keyspace, id, patch))
-        return "ERR no rule works this switch, so there is nothing to override; for a time limit, use the device's own "
-               "timer";
+        return "ERR no rule works this switch, or none would take this word back; for a time limit, use the device's "
+               "own timer";
     if (!for_ms == has_word(patch))
         return "ERR FOR takes a word and a time, or null and 0 to hand a switch back to its rules";
-    give_orders(change, id, patch);
-    sk_outputs_follow_person(change, id, patch, for_ms);
-    return NULL;
+    // Its time would run while it waited.
+    if (giver != SK_GIVER_PERSON && sk_restored_is_held(change->keyspace))
+        return "ERR the site was restored, and gives no orders yet: see skein device orders";
+    sk_buffer room = {0};
+    sk_slice taken = patch;
+    sk_giving giving = {giver, for_ms};
+    const char *error = sk_precedence_sift(change->keyspace, id, &taken, giving, &room);
+    if (!error) {
+        give_orders(change, id, taken);
+        sk_outputs_follow_orders(change, id, patch, giving);
+    }
+    sk_buffer_deinit(&room);
+    return error;
 }
 
 // A rule's event changes only the twin, since its wish works the actuators.
@@ -122,18 +154,23 @@ static const char *desire_of_twin(sk_mqtt_change *change, sk_slice id, sk_slice 
     return error;
 }
 
-void sk_desire_run_level_6(sk_command_call *call)
+bool sk_desire_run_level_6(sk_command_call *call)
 {
     const sk_slice *argv = call->argv;
     sk_mqtt_change change;
-    if (!sk_device_call_is_home(call)) return;
+    enum sk_order_giver giver = sk_desire_giver(call);
+    bool is_twin = call->argc == 5 && sk_slice_equal_nocase(argv[4], "twin");
+    bool has_time = call->argc == (giver == SK_GIVER_PERSON ? 6 : 7) && sk_slice_equal_nocase(argv[4], "for");
+    if (call->context->level < SK_LEVEL_6 || !(is_twin || has_time)) return false;
+    if (!sk_device_call_is_home(call)) return true;
     sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     const char *error =
-        call->argc == 5 ? desire_of_twin(&change, argv[2], argv[3]) : desire_for(&change, argv[2], argv[3], argv[5]);
+        is_twin ? desire_of_twin(&change, argv[2], argv[3]) : desire_for(&change, argv[2], argv[3], argv[5], giver);
     if (error) { // it holds nothing, and ending it would write
         sk_reply_error(&call->reply, error);
-        return;
+        return true;
     }
     sk_reply_integer(&call->reply, (int64_t)sk_twin_of(call->keyspace, argv[2]).version[SK_TWIN_DESIRED]);
     sk_mqtt_finish(&change);
+    return true;
 }

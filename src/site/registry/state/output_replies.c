@@ -35,6 +35,10 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         sk_buffer_printf(out,
                          "the rule %s cannot switch it, since %s has latched it %s: see skein device switch --resume",
                          wanted.waiting_rule, output.latch_rule, output.latch);
+    } else if (*output.missed && output.is_vetoed && !output.differs_since_ms) {
+        sk_buffer_printf(out,
+                         "a program wants it %s, but somebody has stopped it: order that state, or stop it with --for",
+                         output.missed);
     } else if (*output.missed && !*output.person && !output.differs_since_ms) {
         sk_buffer_printf(out, "a program wanted it %s during its repair: order the state that you want", output.missed);
     } else if (output.is_restored && !*output.person) {
@@ -89,9 +93,12 @@ size_t sk_outputs_reply(sk_command_call *call, sk_slice id)
     sk_reply *reply = &call->reply;
     sk_device_output output;
     size_t count = 0;
-    for (sk_buffer room = {0}; sk_output_next(call->keyspace, id, &room, &output); count++) {
+    for (sk_buffer room = {0}; sk_output_next(call->keyspace, id, &room, &output);) {
         sk_slice key = sk_buffer_slice(&room);
         sk_wanted wanted = sk_output_wanted(call->keyspace, id, key, &output);
+        if (!wanted.rule_count && !*output.person && !*output.missed && output.repeats_until_ms)
+            continue; // nobody wants anything
+        count++;
         sk_reply_map(reply, 10);
         sk_pair_bytes(reply, "id", id);
         sk_pair_bytes(reply, "point", key);

@@ -8,7 +8,8 @@
 #define NUMBERS(X) \
     X(person_ends_ms) X(latch_severity) X(latch_has_yielded) X(is_owed) X(is_passive) X(was_switch) X(series) X(mark) \
     X(awaits_report) X(online_since_ms) X(changed_ms) X(differs_since_ms) X(sent_ms) X(write_backs) X(budget_ends_ms) \
-    X(troubles) X(due_ms) X(person_began_ms) X(conflict_ends_ms) X(is_stopped) X(is_restored)
+    X(troubles) X(due_ms) X(person_began_ms) X(conflict_ends_ms) X(is_stopped) X(is_restored) \
+    X(is_automatic) X(repeats_until_ms) X(is_vetoed)
 // clang-format on
 #define TROUBLED(trouble, name) SK_DEVICE_IN(TROUBLED, sk_slice_text(sk_output_trouble_name(trouble)), name)
 
@@ -75,7 +76,7 @@ static void write_output(sk_buffer *out, const sk_device_output *output)
 #undef X
 }
 
-// A repair lists its device too, although no rule need have a wish for it.
+// An order that is remembered lists its device too, although no rule need have a wish for it.
 static void list_device(sk_keyspace *keyspace, sk_slice id)
 {
     if (sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, id)) ||

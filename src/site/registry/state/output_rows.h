@@ -25,7 +25,10 @@ typedef struct sk_device_output {
     char person[SK_ORDER_VALUE_SIZE]; // a person's order that overrides it
     uint64_t person_began_ms;
     uint64_t person_ends_ms;          // 0: when the rules' result changes
-    char missed[SK_ORDER_VALUE_SIZE]; // a program's last word, which a repair has kept from the device
+    uint64_t is_automatic;            // that order is a machine's
+    char missed[SK_ORDER_VALUE_SIZE]; // a program's last word, which somebody's stop has kept from the device
+    uint64_t repeats_until_ms;        // a program's next start only repeats its last
+    uint64_t is_vetoed;               // a person has stopped what that program keeps starting
 
     char latch[SK_ORDER_VALUE_SIZE], latch_rule[SK_WISH_RULE_SIZE];
     uint64_t latch_severity;

@@ -2,6 +2,8 @@
 
 #include "base/assert.h"
 #include "base/json_read.h"
+#include "base/level.h"
+#include "base/numbers.h"
 #include "base/words.h"
 #include "site/registry/format/entity.h"
 #include "site/registry/state/actuators.h"
@@ -32,12 +34,7 @@ static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const
 static void end_person(sk_device_output *output)
 {
     *output->person = 0;
-    output->person_ends_ms = 0;
-}
-
-static bool is_repaired(const sk_keyspace *keyspace, const sk_device_output *output)
-{
-    return output->person_ends_ms > keyspace->clock_ms && sk_word_stops(output->person);
+    output->person_ends_ms = output->is_automatic = 0;
 }
 
 // ---- The rules' result ----
@@ -202,7 +199,7 @@ static void add_outputs(sk_mqtt_change *change, sk_slice id)
 // U9. There is nothing to tell if the device runs, or its rules start it.
 static void tell_missed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
 {
-    if (!*output->missed || is_repaired(change->keyspace, output)) return;
+    if (!*output->missed || sk_output_is_repaired(change->keyspace, output)) return;
     sk_switch_report report = sk_actuator_report_of(change, id, key, output->missed);
     if (report.shows || !sk_actuator_exists(change->keyspace, id, key) ||
         (sk_words_agree(output->ruled, output->missed) && !output->is_passive)) {
@@ -214,19 +211,48 @@ static void tell_missed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_de
     output->troubles |= 1U << SK_OUTPUT_DIFFERS;
 }
 
-// A repair needs no rule, since it also holds against programs, and against a rule that is added meanwhile.
-static void remove_output(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
+// NULL: there is none, as for a temperature.
+static const char *word_that_undoes(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
 {
-    sk_device_output rest = {0};
-    if (is_repaired(change->keyspace, output)) {
+    const char *stop = sk_words_agree(word, "on") ? "off" : sk_words_agree(word, "open") ? "close" : NULL;
+    return stop && sk_actuator_takes(keyspace, id, key, stop, (char[SK_ORDER_TEXT_SIZE]){0}) ? stop : NULL;
+}
+
+// U7, for an order whose time is over and of whose output no rule wants anything. The stop is the rest of that
+// order, so it does not wait after a restore.
+static void undo_start(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
+{
+    const char *stop = word_that_undoes(change->keyspace, id, key, output->person);
+    if (!stop) return;
+    sk_switch_report report = sk_actuator_report_of(change, id, key, stop);
+    sk_actuator_give(change, id, key, report.is_toggle && report.shows ? SK_WORD_NULL : stop, false);
+}
+
+// An order with a time needs no rule. It also holds against programs and against a rule that is added meanwhile, and
+// the device is held against it.
+static void look_without_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_device_output rest = {.is_vetoed = output->is_vetoed};
+    bool exists = sk_actuator_exists(keyspace, id, key);
+    sk_switch_disown(change, id, key);
+    if (sk_output_is_timed(keyspace, output)) {
         memcpy(rest.person, output->person, sizeof rest.person);
         rest.person_began_ms = output->person_began_ms;
         rest.person_ends_ms = rest.due_ms = output->person_ends_ms;
+        rest.is_automatic = output->is_automatic;
+        rest.differs_since_ms = output->differs_since_ms;
+        if (exists) sk_output_steer(change, id, key, &rest);
+    } else if (output->person_ends_ms && exists) {
+        undo_start(change, id, key, output);
+    }
+    if (exists && output->repeats_until_ms > keyspace->clock_ms) {
+        rest.repeats_until_ms = output->repeats_until_ms;
+        rest.due_ms = rest.due_ms ? sk_min(rest.due_ms, rest.repeats_until_ms) : rest.repeats_until_ms;
     }
     memcpy(rest.missed, output->missed, sizeof rest.missed);
     tell_missed(change, id, key, &rest);
-    sk_switch_disown(change, id, key);
-    sk_output_put(change, id, key, *rest.person || *rest.missed ? &rest : NULL);
+    sk_output_put(change, id, key, *rest.person || *rest.missed || rest.repeats_until_ms ? &rest : NULL);
 }
 
 static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, const wish_news *news)
@@ -237,11 +263,12 @@ static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_ou
     output->was_switch |= sk_actuator_exists(keyspace, id, key);
     if (!wanted.rule_count ||
         !is_output(keyspace, id, key, wanted.needs_device, wanted.needs_switch || output->was_switch)) {
-        remove_output(change, id, key, output);
+        look_without_rules(change, id, key, output);
         return;
     }
     follow_rules(change, id, key, output, news);
     if (output->person_ends_ms && output->person_ends_ms <= keyspace->clock_ms) {
+        if (!*output->ruled) undo_start(change, id, key, output);
         output->is_owed = *output->ruled && !output->is_restored &&
                           !(sk_words_agree(output->person, output->ruled) && shows(change, id, key, output->ruled));
         output->is_passive = output->is_restored;
@@ -303,11 +330,6 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
 
 // ---- People and programs ----
 
-static bool has_outputs(const sk_keyspace *keyspace, sk_slice id)
-{
-    return sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id)) > 0;
-}
-
 // An order that clears the latch uncovers the other rules' result, which must not count as a change of it.
 static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, uint64_t for_ms)
 {
@@ -325,106 +347,89 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
     if (!output->person_ends_ms && sk_words_agree(output->person, output->ruled)) end_person(output);
 }
 
-void sk_outputs_follow_person(sk_mqtt_change *change, sk_slice id, sk_slice patch, uint64_t for_ms)
+// What tells a program's repeated start from a new one, and whether a person has answered it.
+static void note_giver(const sk_keyspace *keyspace, sk_device_output *output, const char *word, sk_giving giving)
 {
+    bool starts = !sk_word_stops(word) && !sk_words_agree(word, SK_WORD_NULL);
+    if (giving.giver == SK_GIVER_PROGRAM)
+        output->repeats_until_ms = starts ? keyspace->clock_ms + SK_ORDER_REPEAT_MS : 0;
+    if (giving.giver != SK_GIVER_PERSON) return;
+    output->is_vetoed = sk_word_stops(word) && giving.for_ms == SK_OUTPUT_UNTIL_CHANGE &&
+                        output->repeats_until_ms > keyspace->clock_ms && !sk_output_is_repaired(keyspace, output);
+}
+
+static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice value, sk_giving giving)
+{
+    sk_keyspace *keyspace = change->keyspace;
     sk_device_output output;
     sk_device_order order;
+    char word[SK_ORDER_VALUE_SIZE];
+    bool has_time = giving.for_ms != SK_OUTPUT_UNTIL_CHANGE, is_null = sk_json_type_of(value) == SK_JSON_NULL;
+    if (!sk_output_get(keyspace, id, key, &output) && !has_time && giving.giver != SK_GIVER_PROGRAM) return;
+    sk_switch_word(value, word);
+    enum sk_order_verdict verdict = sk_precedence_of(keyspace, id, key, &output, word, giving);
+    // A slip must not clear a latch.
+    sk_order_get(keyspace, id, key, &order);
+    if (verdict == SK_VERDICT_LEFT_OUT ||
+        (verdict == SK_VERDICT_TAKEN && !is_null &&
+         !sk_actuator_takes(keyspace, id, key, order.value, (char[SK_ORDER_TEXT_SIZE]){0})))
+        return;
+    bool is_in_repair = sk_output_is_repaired(keyspace, &output);
+    note_giver(keyspace, &output, word, giving);
+    if (!has_time || !is_in_repair || verdict == SK_VERDICT_MISSED) *output.missed = 0; // U9
+    if (verdict == SK_VERDICT_MISSED && !is_null) memcpy(output.missed, word, sizeof word);
+    if (verdict == SK_VERDICT_TAKEN && (has_time || !is_in_repair)) { // U7
+        // A machine that agrees with a person does not make the order its own.
+        bool is_persons = !output.is_automatic && sk_word_stops(output.person) && sk_word_stops(word);
+        output.is_automatic = giving.giver != SK_GIVER_PERSON && !is_persons;
+        output.is_vetoed &= sk_word_stops(word);
+        if (is_in_repair && giving.for_ms && keyspace->clock_ms + giving.for_ms < output.person_ends_ms)
+            giving.for_ms = output.person_ends_ms - keyspace->clock_ms;
+        // Resuming makes the time of a start run out, for U7.
+        if (!is_null) memcpy(output.person, word, sizeof word);
+        else if (!has_time || is_in_repair || !output.person_ends_ms) end_person(&output);
+        take_order(change, id, key, &output, giving.for_ms);
+    }
+    look(change, id, key, &output, &(wish_news){0});
+}
+
+void sk_outputs_follow_orders(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_giving giving)
+{
     sk_buffer room = {0};
-    bool is_timed = for_ms != SK_OUTPUT_UNTIL_CHANGE;
-    if ((!is_timed && !has_outputs(change->keyspace, id)) || !sk_json_read(patch, &patch)) return;
+    if (change->totals.level < SK_LEVEL_6 || !sk_json_read(patch, &patch)) return;
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
         sk_slice key = sk_actuator_key(name, &room);
-        if (!sk_actuator_exists(change->keyspace, id, key)) continue;
-        bool is_known = sk_output_get(change->keyspace, id, key, &output);
-        bool is_in_repair = is_repaired(change->keyspace, &output), had_missed = *output.missed;
-        if (!is_timed || !is_in_repair) *output.missed = 0; // U9
-        if (!is_timed && is_in_repair && had_missed) sk_output_put(change, id, key, &output);
-        if (!is_timed && (!is_known || is_in_repair)) continue; // U7
-        if (sk_json_type_of(value) == SK_JSON_NULL) end_person(&output);
-        else sk_switch_word(value, output.person);
-        // A slip must not clear a latch.
-        sk_order_get(change->keyspace, id, key, &order);
-        if (*output.person && !sk_actuator_takes(change->keyspace, id, key, order.value, (char[SK_ORDER_TEXT_SIZE]){0}))
-            continue;
-        take_order(change, id, key, &output, for_ms);
-        look(change, id, key, &output, &(wish_news){0});
+        if (sk_actuator_exists(change->keyspace, id, key)) follow_order(change, id, key, value, giving);
     }
     sk_buffer_deinit(&room);
 }
 
-// A member of a patch, with what it meets. Without an output, `output` and `wanted` are zeroed.
-typedef struct patch_member {
-    char word[SK_ORDER_VALUE_SIZE];
-    bool is_actuator;
-    sk_device_output output;
-    sk_wanted wanted;
-} patch_member;
-
-static patch_member member_of(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
+// U7: something must end a start. A site that is dead cannot, so a device without a rule has to use its own timer.
+static bool takes_no_time(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
 {
     sk_buffer room = {0};
     sk_slice key = sk_actuator_key(name, &room);
-    patch_member member = {.is_actuator = sk_actuator_exists(keyspace, id, key)};
-    sk_switch_word(value, member.word);
-    if (member.is_actuator && sk_output_get(keyspace, id, key, &member.output))
-        member.wanted = sk_output_wanted(keyspace, id, key, &member.output);
+    sk_device_output output;
+    char word[SK_ORDER_VALUE_SIZE];
+    sk_switch_word(value, word);
+    bool takes = sk_actuator_exists(keyspace, id, key);
+    if (takes && !sk_word_stops(word)) {
+        sk_output_get(keyspace, id, key, &output);
+        sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
+        if (sk_json_type_of(value) == SK_JSON_NULL)
+            takes = wanted.rule_count || *output.person || *output.missed || output.is_vetoed;
+        else
+            takes = wanted.rule_count &&
+                    ((wanted.ruled.reason && !wanted.ruled.latches) || word_that_undoes(keyspace, id, key, word));
+    }
     sk_buffer_deinit(&room);
-    return member;
-}
-
-// Without a rule, nothing would end a start.
-static bool takes_no_time(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
-{
-    patch_member member = member_of(keyspace, id, name, value);
-    bool ends_repair = sk_json_type_of(value) == SK_JSON_NULL && (*member.output.person || *member.output.missed);
-    return !member.is_actuator || !(member.wanted.rule_count || sk_word_stops(member.word) || ends_repair);
+    return !takes;
 }
 
 bool sk_outputs_take_time(const sk_keyspace *keyspace, sk_slice id, sk_slice patch)
 {
     return sk_actuators_are_named(keyspace, id, patch, NULL) &&
            !sk_patch_names(keyspace, id, patch, takes_no_time, NULL);
-}
-
-static bool breaks_repair(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
-{
-    patch_member member = member_of(keyspace, id, name, value);
-    return is_repaired(keyspace, &member.output) && !sk_word_stops(member.word);
-}
-
-bool sk_outputs_refuse(const sk_keyspace *keyspace, sk_slice id, sk_slice patch)
-{
-    return has_outputs(keyspace, id) && sk_patch_names(keyspace, id, patch, breaks_repair, NULL);
-}
-
-// A latch that is not critical yields, as it does to a rule: a function that fills a tank may be the other half of a
-// rule that stops the pump when it is full.
-static bool is_outranked(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
-{
-    patch_member member = member_of(keyspace, id, name, value);
-    const sk_wished_word *ruled = &member.wanted.ruled;
-    if (member.output.person_ends_ms > keyspace->clock_ms && !sk_word_stops(member.word)) return true;
-    return ruled->is_cut_out && (sk_word_is_active(ruled) || ruled->severity == SK_WISH_CRITICAL) &&
-           !sk_words_agree(member.word, ruled->word);
-}
-
-bool sk_outputs_outrank(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others)
-{
-    return has_outputs(keyspace, id) && sk_patch_names(keyspace, id, patch, is_outranked, others);
-}
-
-void sk_outputs_note_missed(sk_mqtt_change *change, sk_slice id, sk_slice patch)
-{
-    sk_buffer room = {0};
-    if (!sk_json_read(patch, &patch)) return;
-    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        patch_member member = member_of(change->keyspace, id, name, value);
-        if (!is_repaired(change->keyspace, &member.output) || sk_word_stops(member.word)) continue;
-        if (sk_json_type_of(value) == SK_JSON_NULL) *member.word = 0;
-        memcpy(member.output.missed, member.word, sizeof member.word);
-        sk_output_put(change, id, sk_actuator_key(name, &room), &member.output);
-    }
-    sk_buffer_deinit(&room);
 }
 
 bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)

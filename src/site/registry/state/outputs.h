@@ -6,6 +6,7 @@
 //   actuators.h         how each of the two takes an order, and reports
 //   output_rows.h       what is stored, and what wakes an output
 //   wanted.h            the wanted state
+//   precedence.h        whose order may override what
 //   outputs.c           what changes that state
 //   output_steering.h   what is done about a difference
 //   output_replies.h    who wants what, and what is wrong, for people
@@ -19,18 +20,20 @@
 //   U5  Only an *edge* starts what somebody has stopped, or ends another rule's latch. That is a condition which begins
 //       or ends by a reading, or a new rule. A sensor that fails is none. Whatever stops something needs none.
 //   U6  A rule that has gone blind while it held switches nothing on, except by its safe word.
-//   U7  A *repair* is a person's stop with a time. Only that time or an order with FOR ends it, and no other order starts
-//       the output meanwhile. Nobody can tell whether a plain order is a person's or a program's.
+//   U7  A *repair* is a stop with a time. Only that time or resuming ends it. No other order shortens it, or starts the
+//       output meanwhile, since nobody can tell whether an unmarked order is a person's or a program's. A start
+//       with a time ends with it: in the rules' result, and in a stop if they have none.
 //   U8  What a restore brings may stop a device, but starts none until a reading has borne it out.
 //   U9  A program's start that a repair has dropped is told once that is over, unless a later word has replaced it. It is
-//       not given then, since its cause may be gone, and a program need not say so.
+//       not given then, since its cause may be gone, and a program need not say so. One that a
+//       person's stop without a time has dropped is told at once.
 //
 // No argument may be borrowed from the table.
 #ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H
 #define SK_SITE_REGISTRY_STATE_OUTPUTS_H
 
 #include "redis/keyspace/outage.h"
-#include "site/registry/state/output_rows.h"
+#include "site/registry/state/precedence.h"
 
 enum sk_wish_manner {
     SK_WISH_CHANGES,
@@ -45,15 +48,9 @@ enum sk_wish_manner {
 void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk_slice json,
                           enum sk_wish_manner manner);
 
-// A person has just given the orders of this patch. With a time of 0, outputs go back to their rules instead.
-#define SK_OUTPUT_UNTIL_CHANGE UINT64_MAX
-void sk_outputs_follow_person(sk_mqtt_change *change, sk_slice id, sk_slice patch, uint64_t for_ms);
+// The orders that sk_precedence_sift has left of this patch have just been given.
+void sk_outputs_follow_orders(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_giving giving);
 bool sk_outputs_take_time(const sk_keyspace *keyspace, sk_slice id, sk_slice patch); // each member may have FOR
-bool sk_outputs_refuse(const sk_keyspace *keyspace, sk_slice id, sk_slice patch);    // a plain order, by U7
-// Whether a member of an AUTOMATIC patch yields to an order with a time, or to a cut-out. If so, appends the patch
-// without such members to `others`.
-bool sk_outputs_outrank(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others);
-void sk_outputs_note_missed(sk_mqtt_change *change, sk_slice id, sk_slice patch); // of such a patch, for U9
 // Whether the rules have a cause to want another value than this member of an older desired state has, or it is their
 // own start and U8 keeps it back.
 bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value);

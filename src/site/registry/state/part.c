@@ -3,12 +3,14 @@
 
 #include "base/level.h"
 #include "base/words.h"
+#include "mqtt/order_mark.h"
 #include "site/registry/state/absence.h"
 #include "site/registry/state/adopt.h"
 #include "site/registry/state/announcers.h"
 #include "site/registry/state/availability.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/orders.h"
+#include "site/registry/state/output_commands.h"
 #include "site/registry/state/outputs.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin_patch.h"
@@ -86,14 +88,20 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
     else notice(change, attachment, step->name, step->notice);
 }
 
+static enum sk_order_giver giver_of(const sk_mqtt_change *change, const sk_mqtt_message *message)
+{
+    enum sk_order_mark mark = change->totals.level >= SK_LEVEL_6 ? sk_order_mark_of(message->properties) : SK_MARK_NONE;
+    return mark == SK_MARK_NONE ? SK_GIVER_PERSON : mark == SK_MARK_AUTOMATIC ? SK_GIVER_PROGRAM : SK_GIVER_CAUSE;
+}
+
 static void take_message(sk_mqtt_change *change, const sk_mqtt_message *message)
 {
     sk_slice id, topic = message->topic, payload = message->payload;
     enum sk_device_topic kind = sk_device_topic_of(topic, &id);
     if (!kind) sk_adoption_hear(change, message);
     if (!kind || !payload.size) return; // an empty one clears what was retained by mistake
-    const char *error =
-        sk_twin_patch(change, id, kind == SK_DEVICE_TOPIC_DESIRE ? SK_TWIN_DESIRED : SK_TWIN_REPORTED, payload);
+    const char *error = kind == SK_DEVICE_TOPIC_DESIRE ? sk_desire_give(change, id, payload, giver_of(change, message))
+                                                       : sk_twin_patch(change, id, SK_TWIN_REPORTED, payload);
     if (error && sk_device_is_word(id)) sk_device_publish(change, id, "error", sk_slice_text(error), false);
 }
 
@@ -107,6 +115,7 @@ static void take_messages(sk_mqtt_change *change)
         message.payload = sk_read_sized(&reader);
         message.publisher = sk_read_u64(&reader);
         message.account = sk_read_sized(&reader);
+        message.properties = sk_read_sized(&reader);
         take_message(change, &message);
     }
     sk_buffer_deinit(&messages);

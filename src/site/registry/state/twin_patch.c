@@ -28,28 +28,26 @@ static const char *apply(sk_mqtt_change *change, sk_slice id, enum sk_twin_side 
         if (switches) sk_switches_give(change, id, patch);
     }
     if (!error) sk_twin_replace(change, id, side, sk_buffer_slice(&merged));
-    if (!error && orders && is_new) sk_outputs_follow_person(change, id, patch, SK_OUTPUT_UNTIL_CHANGE);
     sk_buffer_deinit(&merged);
+    return error;
+}
+
+const char *sk_twin_desire(sk_mqtt_change *change, sk_slice id, sk_slice patch, enum sk_order_giver giver)
+{
+    sk_buffer room = {0};
+    sk_slice taken = patch;
+    sk_giving giving = {giver, SK_OUTPUT_UNTIL_CHANGE};
+    const char *error = sk_precedence_sift(change->keyspace, id, &taken, giving, &room);
+    if (!error) error = apply(change, id, SK_TWIN_DESIRED, taken, true);
+    if (!error) sk_outputs_follow_orders(change, id, patch, giving);
+    sk_buffer_deinit(&room);
     return error;
 }
 
 const char *sk_twin_patch(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice patch)
 {
-    if (side == SK_TWIN_REPORTED && sk_orders_take_report(change, id, patch)) return NULL;
-    if (side == SK_TWIN_DESIRED && sk_outputs_refuse(change->keyspace, id, patch))
-        return "ERR it is stopped for a repair: resume it first, with skein device switch --resume";
-    return apply(change, id, side, patch, true);
-}
-
-// The other members still count, since one of them may stop something.
-const char *sk_twin_patch_automatic(sk_mqtt_change *change, sk_slice id, sk_slice patch)
-{
-    sk_buffer rest = {0};
-    bool is_cut = sk_outputs_outrank(change->keyspace, id, patch, &rest);
-    const char *error = sk_twin_patch(change, id, SK_TWIN_DESIRED, is_cut ? sk_buffer_slice(&rest) : patch);
-    if (is_cut && !error) sk_outputs_note_missed(change, id, patch);
-    sk_buffer_deinit(&rest);
-    return error;
+    if (side == SK_TWIN_DESIRED) return sk_twin_desire(change, id, patch, SK_GIVER_PERSON);
+    return sk_orders_take_report(change, id, patch) ? NULL : apply(change, id, side, patch, true);
 }
 
 void sk_twin_restore(sk_mqtt_change *change, sk_slice id, sk_slice patch)

@@ -2,12 +2,13 @@
 #ifndef SK_SITE_REGISTRY_STATE_TWIN_PATCH_H
 #define SK_SITE_REGISTRY_STATE_TWIN_PATCH_H
 
+#include "site/registry/state/precedence.h"
 #include "site/registry/state/twin.h"
 
 // Applies a merge patch and publishes what has changed. Returns NULL, or an error reply's text; then nothing has.
 const char *sk_twin_patch(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice patch);
-// The same for what a program or a rule's function desires. It leaves out what outranks that (sk_outputs_outrank).
-const char *sk_twin_patch_automatic(sk_mqtt_change *change, sk_slice id, sk_slice patch);
+// The same for desired state that need not be a person's. It leaves out what outranks its giver.
+const char *sk_twin_desire(sk_mqtt_change *change, sk_slice id, sk_slice patch, enum sk_order_giver giver);
 // The same for desired state that it had before, which a full registry takes too. It repeats no order, and brings back
 // no value that a rule has overruled since.
 void sk_twin_restore(sk_mqtt_change *change, sk_slice id, sk_slice patch);

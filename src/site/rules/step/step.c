@@ -246,8 +246,9 @@ static bool must_wait(const sk_rule_step *step)
 // What a rule's function desires of a device is no person's order.
 static const char *mark_automatic(size_t argc, const sk_slice *argv)
 {
-    bool desires = argc == 4 && sk_slice_equal_nocase(argv[0], "device") && sk_slice_equal_nocase(argv[1], "desire");
-    return desires ? "automatic" : NULL;
+    bool desires = (argc == 4 || argc == 6) && sk_slice_equal_nocase(argv[0], "device") &&
+                   sk_slice_equal_nocase(argv[1], "desire");
+    return desires ? "anew" : NULL;
 }
 
 bool sk_rule_input_call(sk_rule_step *step, sk_slice key, size_t count, const sk_slice *arguments)

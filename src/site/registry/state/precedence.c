@@ -1,0 +1,76 @@
+#include "site/registry/state/precedence.h"
+
+#include "base/json_read.h"
+#include "site/registry/state/actuators.h"
+#include "site/registry/state/twin.h"
+#include "site/registry/state/wanted.h"
+
+bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output)
+{
+    return output->person_ends_ms > keyspace->clock_ms;
+}
+
+bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output)
+{
+    return sk_output_is_timed(keyspace, output) && sk_word_stops(output->person);
+}
+
+// A latch that is not critical yields, as it does to a rule: a function that fills a tank may be the other half of a
+// rule that stops the pump when it is full.
+static bool opposes_cut_out(const sk_wished_word *ruled, const char *word)
+{
+    return ruled->is_cut_out && (sk_word_is_active(ruled) || ruled->severity == SK_WISH_CRITICAL) &&
+           !sk_words_agree(word, ruled->word);
+}
+
+enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
+                                       const sk_device_output *output, const char *word, sk_giving giving)
+{
+    bool stops = sk_word_stops(word), resumes = !giving.for_ms, has_time = giving.for_ms != SK_OUTPUT_UNTIL_CHANGE;
+    bool is_timed = sk_output_is_timed(keyspace, output);
+    if (sk_output_is_repaired(keyspace, output) && !stops && !resumes)
+        return giving.giver == SK_GIVER_PERSON ? SK_VERDICT_REFUSED : SK_VERDICT_MISSED;
+    if (giving.giver == SK_GIVER_PERSON) return SK_VERDICT_TAKEN;
+    bool changes_own = is_timed && has_time && output->is_automatic;
+    if ((resumes || (is_timed && !stops)) && !changes_own) return SK_VERDICT_LEFT_OUT;
+    sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
+    if (opposes_cut_out(&wanted.ruled, word)) return SK_VERDICT_LEFT_OUT;
+    // The end of its time would hand the output to its rules.
+    if (stops && has_time && !is_timed && sk_word_stops(output->person) && !output->is_automatic)
+        return SK_VERDICT_LEFT_OUT;
+    bool repeats = giving.giver == SK_GIVER_PROGRAM && !stops && !sk_words_agree(word, SK_WORD_NULL) &&
+                   output->repeats_until_ms > keyspace->clock_ms;
+    return repeats && output->is_vetoed ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
+}
+
+const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slice *patch, sk_giving giving,
+                               sk_buffer *room)
+{
+    sk_slice rest;
+    if (!sk_device_is_word(id) || !sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id)) ||
+        patch->size > SK_TWIN_SIZE_MAX || !sk_json_read(*patch, &rest) || sk_json_type_of(rest) != SK_JSON_OBJECT)
+        return NULL;
+    sk_buffer key_room = {0};
+    bool is_cut = false, is_refused = false;
+    sk_buffer_set(room, sk_slice_text("{"));
+    for (sk_slice name, value; sk_json_next(&rest, &name, &value);) {
+        sk_slice key = sk_actuator_key(name, &key_room);
+        sk_device_output output;
+        char word[SK_ORDER_VALUE_SIZE];
+        enum sk_order_verdict verdict = SK_VERDICT_TAKEN;
+        sk_switch_word(value, word);
+        if (sk_actuator_exists(keyspace, id, key) && sk_output_get(keyspace, id, key, &output))
+            verdict = sk_precedence_of(keyspace, id, key, &output, word, giving);
+        is_refused |= verdict == SK_VERDICT_REFUSED;
+        is_cut |= verdict != SK_VERDICT_TAKEN;
+        if (verdict != SK_VERDICT_TAKEN) continue;
+        if (room->size > 1) sk_buffer_append_byte(room, ',');
+        sk_buffer_append_slice(room, name);
+        sk_buffer_append_byte(room, ':');
+        sk_buffer_append_slice(room, value);
+    }
+    sk_buffer_append_byte(room, '}');
+    sk_buffer_deinit(&key_room);
+    if (is_cut) *patch = sk_buffer_slice(room);
+    return is_refused ? "ERR it is stopped for a repair: resume it first, with skein device switch --resume" : NULL;
+}

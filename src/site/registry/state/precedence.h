@@ -1,0 +1,47 @@
+// Whose order is this, and what may it override? All of it decides outcomes, from level 6 on.
+//
+//   what stands                               a person's order            a machine's
+//   a repair                                  stops, or resumes           stops, or resumes its own
+//   a start with a time                       does anything               stops, or changes its own with a time
+//   a cut-out that holds, a critical latch    does anything               agrees with it
+//   a person's stop without a time            does anything               starts, unless it only repeats itself
+//
+// What a person may not do is refused whole. Of a machine's patch the other members count, since one of them may stop
+// something.
+#ifndef SK_SITE_REGISTRY_STATE_PRECEDENCE_H
+#define SK_SITE_REGISTRY_STATE_PRECEDENCE_H
+
+#include "site/registry/state/output_rows.h"
+
+enum sk_order_giver {
+    SK_GIVER_PERSON,  // or a program that does not say what it is
+    SK_GIVER_PROGRAM, // it may say the same over and over
+    SK_GIVER_CAUSE,   // a machine for which something has just happened, such as a rule's function
+};
+
+#define SK_OUTPUT_UNTIL_CHANGE UINT64_MAX
+enum { SK_ORDER_REPEAT_MS = 30 * 60 * 1000 }; // a program's start that follows its last so soon has no new cause
+
+typedef struct sk_giving {
+    enum sk_order_giver giver;
+    uint64_t for_ms; // 0 resumes: outputs go back to their rules
+} sk_giving;
+
+enum sk_order_verdict {
+    SK_VERDICT_TAKEN,
+    SK_VERDICT_REFUSED,
+    SK_VERDICT_LEFT_OUT,
+    SK_VERDICT_MISSED, // it is left out, and somebody's stop is the reason (U9)
+};
+
+bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands
+bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output);
+
+enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
+                                       const sk_device_output *output, const char *word, sk_giving giving);
+// Narrows `patch` to the members that are taken, and keeps it in `room` if that changes it. Returns NULL, or an error
+// reply's text.
+const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slice *patch, sk_giving giving,
+                               sk_buffer *room);
+
+#endif
