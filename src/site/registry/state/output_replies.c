@@ -18,7 +18,7 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
     char why[SK_ORDER_TEXT_SIZE];
     sk_output_get(keyspace, id, key, &output);
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
-    if (trouble == SK_OUTPUT_AGAINST) {
+    if (trouble == SK_OUTPUT_AGAINST && (*output.person || !output.is_restored)) {
         sk_buffer_printf(out, "it was switched against the critical rule %s, which wants it %s", wanted.rule,
                          wanted.ruled.word);
     } else if (trouble == SK_OUTPUT_MISSING) {

@@ -21,6 +21,7 @@ typedef struct wish_news {
     bool is_restated; // it has other terms or another subject, though nothing need have happened
     bool ends_doubt;  // so a word that protects has gone out already
     bool is_quiet, is_gentle;
+    bool is_restored;  // it has begun on a backup's reading
     bool is_borne_out; // by the first reading since a restore
     bool is_first;     // the rule has had no wish that said anything
     bool is_unknown;   // it has had none at all and is not new, so nobody knows what has been done while it was away
@@ -134,7 +135,8 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
         output->is_passive = output->is_restored = false;
     }
     if (!may_switch(output, news, &wanted.ruled)) {
-        if (is_other) output->is_owed = output->is_restored = false;
+        if (is_other) output->is_owed = false;
+        if (is_other) output->is_restored = news->is_restored && !output->is_stopped;
         if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
         if (news->is_first && (news->is_quiet || !*output->ruled)) inherit_order(change, id, key, output);
     } else if (is_other || asks_anew(change, id, key, output, news, &said)) {
@@ -316,7 +318,8 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .ends = old.holds && (!wish.holds || (wish.rests && !old.rests)),
                       .ends_doubt = old.is_doubted && !wish.is_doubted && !is_redefined,
                       .goes_blind = wish.is_blind && !old.is_blind,
-                      .is_quiet = !json.size || manner == SK_WISH_QUIETLY,
+                      .is_quiet = !json.size || manner == SK_WISH_QUIETLY || manner == SK_WISH_RESTORED,
+                      .is_restored = manner == SK_WISH_RESTORED,
                       .is_borne_out = manner == SK_WISH_STILL,
                       .is_gentle = manner == SK_WISH_GENTLY,
                       .is_first = json.size && !old.holds && !old.rests};
@@ -491,6 +494,7 @@ static void amend_for_restore(sk_device_output *output, const void *gives)
         output->is_passive &= !sk_word_stops(*output->person ? output->person : output->ruled);
         return;
     }
+    if (!output->is_passive && sk_word_stops(output->ruled)) return; // its cause has come since the restore
     output->is_passive = true;
     output->is_owed = output->is_restored = false;
 }

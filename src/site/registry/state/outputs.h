@@ -37,11 +37,12 @@
 
 enum sk_wish_manner {
     SK_WISH_CHANGES,
-    SK_WISH_BEGINS,  // one more subject of the rule holds, which is a cause even if the wish is the same
-    SK_WISH_AGAIN,   // a definition or a label may have made the change, so it is no edge
-    SK_WISH_GENTLY,  // the condition is over, but may never have held. That is no edge, yet brings the second word
-    SK_WISH_STILL,   // the first reading since a restore bears the condition out. That is no edge
-    SK_WISH_QUIETLY, // nothing has happened in the world: the site was upgraded, or a series was removed
+    SK_WISH_BEGINS,   // one more subject of the rule holds, which is a cause even if the wish is the same
+    SK_WISH_AGAIN,    // a definition or a label may have made the change, so it is no edge
+    SK_WISH_GENTLY,   // the condition is over, but may never have held. That is no edge, yet brings the second word
+    SK_WISH_STILL,    // the first reading since a restore bears the condition out. That is no edge
+    SK_WISH_RESTORED, // it begins on a backup's reading, so U8 holds
+    SK_WISH_QUIETLY,  // nothing has happened in the world: the site was upgraded, or a series was removed
 };
 
 // An empty `json` withdraws it.
@@ -57,7 +58,8 @@ bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name
 
 void sk_outputs_run_task(sk_mqtt_change *change, sk_slice task); // ID, or ID/KEY
 
-// A restore begins to hold orders, and its owner ends that (restored.h). Unless that `gives`, what is owed is dropped.
+// A restore begins to hold orders, and its owner ends that (restored.h). Unless that `gives`, what is owed is dropped,
+// but for a stop whose cause has come since.
 void sk_outputs_hold(sk_mqtt_change *change);
 void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives);
 void sk_outputs_follow_outage(sk_mqtt_change *change, const sk_outage *outage);

@@ -9,7 +9,6 @@ static void inherit_alarm(sk_rule_editor *editor, const sk_rule *rule, sk_alarm 
     bool would_start = has_readings && (alarm->flags & SK_ALARM_WAITING) && rule->texts[SK_RULE_DEVICE].size &&
                        !sk_rule_protects(rule);
     if (!(alarm->flags & SK_ALARM_ACTIVE) && !would_start) return;
-    if (would_start) alarm->due = 0; // the rest of its FOR would pass without a reading
     if (has_readings) {
         alarm->flags |= SK_ALARM_INHERITED;
     } else if (alarm->id) {

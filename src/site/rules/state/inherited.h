@@ -2,7 +2,8 @@
 // that still holds is therefore told again, and its acknowledgement lapses.
 //
 // An alarm on a value is marked as *inherited*, and fires again with the first reading that keeps it up. Its rule then
-// switches again, also with SWITCHONLY. Any other alarm gets a shelf that ends at once, since the end of a shelf is told
+// switches again, also with SWITCHONLY. One that was waiting for FOR fires on time, but starts nothing before that reading.
+// Any other alarm gets a shelf that ends at once, since the end of a shelf is told
 // like a beginning.
 #ifndef SK_SITE_RULES_STATE_INHERITED_H
 #define SK_SITE_RULES_STATE_INHERITED_H

@@ -33,6 +33,7 @@ enum sk_truth_cause {
     SK_BY_REMOVAL,    // of a series
     SK_BY_DEFINITION, // or by a pause, an undo, a label or an offset
     SK_BY_ADDITION,   // somebody has just given the rule its device
+    SK_BY_RESTORE,    // a FOR has run out on a backup's reading (inherited.h)
 };
 
 // What a rule remembers for all its devices, in the WISH row without a name. Zeroed: it has not wished yet.

@@ -106,9 +106,9 @@ static void begin_episode(const sk_rule_step *step, sk_alarm *alarm, bool is_new
 }
 
 // With SWITCHONLY the row is active but has no id, so it is in no list and makes no event.
-static bool only_switch(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+static bool only_switch(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event, uint64_t flags)
 {
-    alarm->flags = SK_ALARM_ACTIVE;
+    alarm->flags = flags;
     alarm->id = alarm->due = alarm->lag = alarm->check_at = alarm->shelved_until = 0;
     alarm->value = event.value;
     if (is_level_6(step)) alarm->since = event.time;
@@ -120,15 +120,19 @@ static bool only_switch(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event
 
 static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
-    event.is_inherited = has(alarm, SK_ALARM_INHERITED) && has(alarm, SK_ALARM_ACTIVE);
-    if (step->rule->extras.only_switches && alarm->cause == SK_ALARM_VALUE) return only_switch(step, alarm, event);
+    bool is_unread = has(alarm, SK_ALARM_INHERITED) && !event.renews;
+    uint64_t flags = SK_ALARM_ACTIVE | (is_unread ? SK_ALARM_INHERITED : 0);
+    event.is_inherited = is_unread || (has(alarm, SK_ALARM_INHERITED) && has(alarm, SK_ALARM_ACTIVE));
+    if (is_unread) (void)sk_rule_unsettle(&step->editor, step->rule->id, SK_BY_RESTORE);
+    if (step->rule->extras.only_switches && alarm->cause == SK_ALARM_VALUE)
+        return only_switch(step, alarm, event, flags);
     const sk_rule_row *serial = SK_RULE_ROW(ALARM_SERIAL, .id = 0);
     bool is_new = sk_alarm_state_of(alarm) == SK_ALARM_CLOSED;
     if (is_new) alarm->id = sk_rule_row_number(step->run->keyspace, serial) + 1;
     alarm->remind_at = resumed_reminder(step, alarm);
     bool goes_on = alarm->remind_at;
     if (has(alarm, SK_ALARM_COVERED)) alarm->shelved_until = 0;
-    alarm->flags = SK_ALARM_ACTIVE;
+    alarm->flags = flags;
     alarm->lag = 0;
     if (sk_alarm_ask_silences(step, alarm) && is_new) alarm->flags |= SK_ALARM_ROUTINE;
     if (is_level_6(step)) begin_episode(step, alarm, is_new);

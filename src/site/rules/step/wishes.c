@@ -264,6 +264,7 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
         (state & RESTS) && ((last ^ state) & (HOLDS | RESTS)) && !((state & IS_BLIND) && rule->extras.safe.size);
     if (!wishing.has_begun) return "quietly";
     if (comes_to_rest && (last & HOLDS ? wishing.cause == SK_BY_REMOVAL : wishing.is_inherited)) return "quietly";
+    if (wishing.cause == SK_BY_RESTORE && (state & ~last & HOLDS)) return "restored";
     if (wishing.cause == SK_BY_ADDITION) return state & HOLDS ? "begins" : "";
     if (comes_to_rest && wishing.cause == SK_BY_GAP && !(last & IS_UNSETTLED)) return "gently";
     return wishing.cause || (last & IS_UNSETTLED) ? "again" : "";
@@ -390,6 +391,7 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     const sk_keyspace *keyspace = step->run->keyspace;
     enum sk_truth_cause cause = sk_rule_wishing_get(keyspace, step->rule->id).cause;
     uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & (STATE_BITS - HAS_ENDED);
+    if (cause == SK_BY_RESTORE) return;
     bool is_live =
         !cause && (sk_alarm_is_just_read(step, event) || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
     const char *manner = event->is_inherited && (last & HOLDS) ? "still" : "begins";
