@@ -91,6 +91,16 @@ def files(tool):
     check(not stored and "names no zone" in said and "k: 2 samples from 2024-03-14T09:30:00Z to 2024-03-14T13:30:00Z" in said, said)
 
 
+def repeated_titles(tool):
+    def again(text):
+        done = subprocess.run(tool.command("import", "k", "-"), input=text, capture_output=True, text=True, timeout=120)
+        return done.returncode, "have moved" in done.stderr, float(tool.site.call(1, "TS.GET", "k_kwh_3")[1])
+
+    check("columns 2 and 3 have the same name" in tool.imported("t,kWh,kWh\n2024-03-14 09:30,1,2\n")[1], "no word of it")
+    expect(again("t,kWh,kWh,kWh\n2024-03-14 09:30,,1,2\n2024-03-15 09:30,0,3,4\n"), (1, True, 2))
+    expect(again("t,kWh,kWh,kWh\n2024-03-14 09:30,1,5,\n"), (0, False, 5))  # a correction, and a new column at the right
+
+
 def the_repeated_hour(tool):
     rows = [f"27.10.2024 {clock};{i}\n" for i, clock in enumerate(("01:30", "02:00", "02:30", "02:00", "02:30", "03:00"))]
     wanted = {"k": [(1729985400000 + i * HOUR // 2, i) for i in range(len(rows))]}
@@ -133,7 +143,7 @@ def a_file_that_is_cut(tool):
 
 def main():
     with Nodes(1) as site:
-        for part in files, the_repeated_hour, patterns_and_terminals, a_file_that_is_cut, old_samples_raise_no_alarm:
+        for part in files, repeated_titles, the_repeated_hour, patterns_and_terminals, a_file_that_is_cut, old_samples_raise_no_alarm:
             part(Tool(site))
 
 

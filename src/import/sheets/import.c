@@ -18,12 +18,14 @@
 
 enum { FILE_SIZE_MAX = 1 << 30, PENDING_MAX = 256 * 1024, DAY_MS = 24 * 3600 * 1000 };
 enum { ROWS_OF_A_PATTERN = 10 }; // after so many, a column has shown how long its numbers are
+enum { ROWS_COMPARED = 32 };     // with what is stored, if titles repeat
 
 typedef struct target {
     sk_buffer key, batch;
     size_t count; // in the batch
     bool is_history, labels_in_key;
     uint64_t before;
+    size_t namesakes;     // the number of the first of the columns that have its name; 0: no other has it
     size_t cell_size_min; // 0: it has had no number
     sk_series_tally tally;
 } target;
@@ -39,6 +41,7 @@ typedef struct import {
     sk_slice typed_key; // with the quotes that `key` has lost
     sk_sheet_hints hints;
     bool labels_in_key, is_dry;
+    bool has_moved; // a column, since the last import
     size_t pending, rows, rows_in_all;
     uint64_t stored;
     uint64_t history_ms; // rules raise no alarms for samples before this
@@ -268,15 +271,86 @@ static void tell_namesakes_apart(import *job)
 {
     name_targets(job, NULL);
     for (size_t i = 0; i < job->sheet.width; i++) {
+        job->targets[i].namesakes = 0;
         sk_buffer *key = &job->targets[i].key;
         for (size_t other = 0; key->size && other < i; other++) {
             if (!sk_slice_equal(sk_buffer_slice(key), sk_buffer_slice(&job->targets[other].key))) continue;
             job->sheet.columns[i].suffixes++;
+            job->targets[i].namesakes = job->targets[other].namesakes =
+                job->targets[other].namesakes ? job->targets[other].namesakes : other + 1;
             sk_buffer_clear(key);
             sk_sheet_key(&job->sheet, job->key, i, NULL, key);
             other = SIZE_MAX; // the new name may be taken too
         }
     }
+}
+
+static bool read_cell(const sk_sheet *sheet, size_t column, double *out)
+{
+    sk_slice cell = sk_csv_cell(&sheet->row, column);
+    return !sk_values_is_missing(sheet, cell) && sk_written_number_read(cell, sheet->columns[column].mark, out);
+}
+
+// False: the series has no sample at that time, or the user may not read it.
+static bool read_stored(sk_server *server, const sk_buffer *key, int64_t ms, double *out)
+{
+    char time[24];
+    snprintf(time, sizeof time, "%lld", (long long)ms);
+    sk_slice argv[] = {sk_slice_text("TS.RANGE"), sk_buffer_slice(key), sk_slice_text(time), sk_slice_text(time)};
+    if (server->code) return false;
+    if (sk_server_call(server, 4, argv)) {
+        if (server->reply && server->reply->type == SK_RESP_FAILURE) server->code = 0;
+        return false;
+    }
+    return server->reply->count && sk_sample_parse(sk_resp_item(sk_resp_item(server->reply, 0), 1)->text, out);
+}
+
+// 1: the column's series has what another column of its name has in this row. -1: it has something else. 0: nothing.
+static int vote_on_move(import *job, size_t column, int64_t ms)
+{
+    const target *to = &job->targets[column];
+    double stored, value;
+    if (!to->namesakes || !read_stored(&job->session->server, &to->key, ms, &stored)) return 0;
+    bool is_own = read_cell(&job->sheet, column, &value) && value == stored, is_others = false;
+    for (size_t i = 0; i < job->sheet.width; i++) {
+        if (i != column && job->targets[i].namesakes == to->namesakes)
+            is_others |= read_cell(&job->sheet, i, &value) && value == stored;
+    }
+    return is_own && is_others ? 0 : is_others ? 1 : -1;
+}
+
+// A series of a repeated title is named by the place of its column. If a column was inserted since the last import, one
+// meter's history would replace another's. Returns an exit code.
+static int check_namesakes(import *job)
+{
+    sk_sheet *sheet = &job->sheet;
+    int votes[SK_CSV_CELLS_MAX] = {0}, code = 0;
+    size_t repeated = 0;
+    while (repeated < sheet->width && !sheet->columns[repeated].suffixes) repeated++;
+    if (repeated == sheet->width) return 0;
+    sk_report_say(&job->report,
+                  "columns %zu and %zu have the same name, so only their places tell their series apart: keep them "
+                  "there, or give each column its own header",
+                  job->targets[repeated].namesakes, repeated + 1);
+    sk_sheet_rows rows;
+    sk_sheet_rows_init(&rows, sheet);
+    int64_t ms = -1;
+    for (size_t count = 0; !code && count < ROWS_COMPARED && sk_sheet_rows_next(&rows); count++) {
+        if (rows.begins_source) name_targets(job, &sheet->row), code = keep_quoted_targets(job, &sheet->row);
+        if (sk_times_of_row(sheet, &sheet->row, rows.begins_source ? -1 : ms, &ms)) continue;
+        for (size_t i = 0; i < sheet->width; i++) votes[i] += vote_on_move(job, i, ms);
+    }
+    sk_sheet_rows_deinit(&rows);
+    for (size_t i = 0; !code && i < sheet->width; i++) {
+        if (votes[i] <= 0) continue;
+        sk_report_say(&job->report,
+                      "column %zu would replace the readings that another column has stored in %.*s, so the columns "
+                      "have moved: put new ones at the right, or import under another name",
+                      i + 1, (int)job->targets[i].key.size, (const char *)job->targets[i].key.data);
+        job->has_moved = true;
+        code = SK_EXIT_FAILED;
+    }
+    return code || job->is_dry ? code : sk_server_complain(&job->session->server);
 }
 
 static bool survey(import *job, sk_csv table)
@@ -314,11 +388,11 @@ static void give_notes(import *job)
 static int take_table(import *job)
 {
     sk_sheet *sheet = &job->sheet;
-    int code = 0;
     sk_sheet_rows rows;
     give_notes(job);
     tell_namesakes_apart(job);
     if (!job->hints.has_zone) sk_zone_set(*sheet->zone ? sheet->zone : "UTC");
+    int code = check_namesakes(job);
     sk_sheet_rows_init(&rows, sheet);
     while (!code && sk_sheet_rows_next(&rows)) {
         if (rows.begins_source) {
@@ -351,7 +425,7 @@ static int take_tables(import *job, sk_slice text)
     sk_report_finish(&job->report);
     printf("%llu samples %s in %zu series; %zu problems, %zu repeated times\n", (unsigned long long)job->stored,
            job->is_dry ? "would be stored" : "stored", job->report.series, job->report.problems, job->report.repeats);
-    if (code) fputs("skein series: the import is incomplete; it is safe to repeat it\n", stderr);
+    if (code && !job->has_moved) fputs("skein series: the import is incomplete; it is safe to repeat it\n", stderr);
     return code ? code : job->report.problems ? SK_EXIT_FAILED : SK_EXIT_OK;
 }
 
