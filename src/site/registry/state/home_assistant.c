@@ -134,7 +134,7 @@ static sk_slice describe(const announced *in, const struct aspect *aspect)
     sk_slice part = sk_slice_text(aspect->name), name = sk_drafts_key(out, name_of(in, aspect));
     sk_slice title = option(in, "name"), unique = option(in, "unique_id uniq_id");
     if (sk_description_check(SK_FIELD_TITLE, title)) title.size = 0;
-    bool is_one_of_many = out->is_level_6 && sk_text_is_among(name, "energy power"); // see meter_names.h
+    bool is_one_of_many = out->is_level_6 && sk_text_is_among(name, "energy power water gas"); // see meter_names.h
     sk_slice called = part.size || (in->class.size && !in->category.size && !is_one_of_many) ? name : in->object;
     sk_drafts_set(out, SK_ENTITY_TITLE,
                   title.size ? sk_drafts_join(out, title, " ", part) : sk_drafts_title(out, called));
