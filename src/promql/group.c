@@ -230,6 +230,22 @@ static bool finish(sk_grouping *self)
     return sk_operator_sweep(base, self->finish, GATHERED_WORK * self->gathered_count);
 }
 
+// Goes down through the operators that pass amounts on. The first member stands for an inner sum.
+static sk_row_origin origin_of(const sk_promql_operator *any, size_t row)
+{
+    for (; any->inputs[0] && !any->inputs[1]; any = any->inputs[0]) {
+        const sk_grouping *grouping = sk_grouping_of(any);
+        const sk_promql_operator *input = any->inputs[0];
+        size_t source = any->rows[row].source;
+        bool passes_on = grouping ? grouping->fold == SK_FOLD_ONLY ||
+                                        (grouping->fold == SK_FOLD_AGGREGATE && any->expr->function->code == SK_FN_SUM)
+                                  : any->expr->kind == SK_EXPR_BINARY && !any->expr->gives_bool && source == row;
+        if (!passes_on || source >= input->row_count) break;
+        row = source;
+    }
+    return sk_select_origin(any, row);
+}
+
 static bool compute(sk_promql_operator *base, size_t row)
 {
     sk_grouping *self = (sk_grouping *)base;
@@ -238,10 +254,13 @@ static bool compute(sk_promql_operator *base, size_t row)
     {
         base->filled = false;
         self->row = row;
+        self->addends = (sk_addends){0};
         for (self->member = base->rows[row].source; self->member != SK_NO_ROW;
              self->member = self->next[self->member]) {
             SK_AWAIT(base->line, sk_operator_compute(base->inputs[0], self->member, column_for_member(self)));
             if (!base->inputs[0]->filled) continue;
+            if (self->fold == SK_FOLD_AGGREGATE && base->expr->function->code == SK_FN_SUM)
+                sk_addends_check(&self->addends, evaluation, origin_of(base->inputs[0], self->member));
             SK_AWAIT(base->line, fold_member(self));
             base->filled = true;
         }

@@ -3,7 +3,7 @@
 #ifndef SK_PROMQL_GROUP_H
 #define SK_PROMQL_GROUP_H
 
-#include "promql/operator.h"
+#include "promql/addends.h"
 
 // How the members' values at one step become one.
 enum sk_fold {
@@ -39,6 +39,7 @@ struct sk_grouping {
 
     // Of the row under way.
     size_t row, member;
+    sk_addends addends;
     double *column;
     struct sk_accumulator *accumulators;
     sk_gathered *gathered;

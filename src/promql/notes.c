@@ -99,6 +99,12 @@ static void explain_guess(unsigned fields, sk_buffer *out)
         {SK_GUESS_CHANGED, "the value at the period's start counts, but it has changed within the period"},
         {SK_GUESS_RESUMED, "a value has not been reported again since its device or the site was away"},
         {SK_GUESS_CLOCK, "the site was not sure of the time after a power cut or a step of its clocks"},
+        {SK_GUESS_RELABELLED, "these readings were written in another unit than the series has now (convert them with "
+                              "skein series set --scale, and end this note with --relabelled 0)"},
+        {SK_GUESS_UNITS,
+         "it is added to a series with another unit (convert one with skein series set --scale --unit)"},
+        {SK_GUESS_JUMP, "a subquery counts the jump to a new scale, offset or meter as use (put increase or rate "
+                        "directly around the series)"},
     };
     const char *separator = "";
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {
@@ -123,6 +129,9 @@ void sk_note_explain(const sk_note *note, sk_slice key, sk_buffer *out)
     }
     if (note->kind == SK_NOTE_MISSING) explain_missing(fields, out);
     else if (note->kind == SK_NOTE_GUESS) explain_guess(fields, out);
+    else if (note->kind == SK_NOTE_DOUBLE && fields == SK_DOUBLE_METERS)
+        sk_buffer_append_text(out, "it is added to another meter of its device, which may count the same; choose the "
+                                   "meters by the label entity");
     else sk_buffer_append_text(out, texts[note->kind]);
     if (!note->doubt.reason) return;
     sk_buffer_append_text(out, ", and ");

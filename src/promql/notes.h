@@ -13,7 +13,7 @@ enum sk_note_kind {
     SK_NOTE_GUESS,   // a value was held for longer than is usual for its series, or a counter's step is in doubt
     SK_NOTE_COARSE,  // a window cuts a downsampled bucket
     SK_NOTE_MISSING, // the function needs what downsampling did not keep
-    SK_NOTE_DOUBLE,  // several series have the same labels
+    SK_NOTE_DOUBLE,  // several series have the same labels, or may count the same
     SK_NOTE_KINDS,
 };
 
@@ -22,6 +22,9 @@ enum { SK_NOTES_MAX = 64 };
 enum { SK_GUESS_RESUMED = 1 << 14, SK_GUESS_CLOCK = 1 << 15 };
 enum { SK_GUESS_FAR_EDGE = 1 << 13 }; // likewise: a meter was not read near a window's edge
 enum { SK_GUESS_CHANGED = 1 << 12 };  // likewise: the value at a period's start has not lasted to its end
+// Likewise: the series had another unit then; a sum has several units; a subquery counts a jump that is no use.
+enum { SK_GUESS_RELABELLED = 1 << 16, SK_GUESS_UNITS = 1 << 17, SK_GUESS_JUMP = 1 << 18 };
+enum { SK_DOUBLE_METERS = 1 }; // the `fields` of a DOUBLE: a sum has unlike meters of one device
 
 typedef struct sk_note {
     enum sk_note_kind kind;

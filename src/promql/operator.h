@@ -134,6 +134,16 @@ bool sk_select_samples(sk_promql_operator *self, size_t row, const sk_promql_sam
 bool sk_select_lists(sk_evaluation *evaluation, const sk_expr *selector, const sk_promql_found *found, int64_t from);
 bool sk_select_walks_subquery(const sk_evaluation *evaluation, enum sk_function_code function); // see walk.h
 
+// The series whose amounts a row gives, and the times that the query reads of it.
+typedef struct sk_row_origin {
+    const sk_promql_stored *stored; // NULL: there is none
+    const sk_expr *selector;
+    sk_slice labels;
+    int64_t from, end;
+} sk_row_origin;
+
+sk_row_origin sk_select_origin(const sk_promql_operator *any, size_t row); // there is none unless it is a selector
+
 // pointwise.c. The caller adds the scalars.
 sk_promql_operator *sk_operator_constant(sk_evaluation *evaluation, sk_steps steps, double value);
 sk_promql_operator *sk_operator_step_times(sk_evaluation *evaluation, sk_steps steps);

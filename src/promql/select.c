@@ -27,6 +27,7 @@ typedef struct selector_state {
     enum sk_function_code function;
     sk_promql_stored *stored; // by a row's source
     sk_sorter found;
+    bool is_counted;         // a subquery takes the steps between its values for use
     sk_promql_sample *inner; // the subquery's values
     size_t inner_count;
 
@@ -242,6 +243,16 @@ static unsigned fields_unused_by(enum sk_function_code function)
     return sk_sample_walk_is_for_meters(function) ? TOTALS : SK_ROLLUP_AREA | SK_ROLLUP_RISE;
 }
 
+// Only a function that reads the series itself can leave such a jump out.
+static void note_jumps(selector_state *self)
+{
+    sk_evaluation *evaluation = self->base.evaluation;
+    sk_promql_source *source = evaluation->source;
+    int64_t time = end_of(self, 0), end = end_of(self, self->base.steps.count - 1);
+    while (source->next_jump && (time = source->next_jump(source, time)) <= end)
+        sk_evaluation_note_guess(evaluation, SK_GUESS_JUMP, time - 1, time + self->base.steps.step_ms);
+}
+
 static void open_series(selector_state *self, const sk_promql_stored *series)
 {
     sk_evaluation *evaluation = self->base.evaluation;
@@ -254,6 +265,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
                           (self->function != SK_FN_DELTA || series->is_counter);
     self->has_range = series->has_range;
     self->has_presence = evaluation->source->open(evaluation->source, &opened);
+    if (self->is_counted && !opened.counts_steps && is_for_sensors(evaluation, series)) note_jumps(self);
     sk_sample_cursor_open(&self->cursor, evaluation, SK_TRACK_VALUES);
     self->cursor.shows_ends = self->holds;
     self->has_lost_start = evaluation->source->began && !self->holds && self->function <= SK_FN_QUANTILE_OVER_TIME;
@@ -655,6 +667,25 @@ bool sk_select_samples(sk_promql_operator *base, size_t row, const sk_promql_sam
     return true;
 }
 
+sk_row_origin sk_select_origin(const sk_promql_operator *any, size_t row)
+{
+    const selector_state *self = (const selector_state *)any;
+    if (any->kind->compute != compute || any->expr->kind != SK_EXPR_SELECTOR) return (sk_row_origin){0};
+    const sk_promql_stored *series = &self->stored[any->rows[row].source];
+    bool gives_amounts = sk_sample_walk_has(self->function) || self->function == SK_FN_SUM_OVER_TIME ||
+                         self->function == SK_FN_LAST_OVER_TIME;
+    if (!gives_amounts || series->word || !is_for_sensors(any->evaluation, series)) return (sk_row_origin){0};
+    return (sk_row_origin){series, any->expr, any->rows[row].labels, start_of(self, 0),
+                           end_of(self, any->steps.count - 1) + 1};
+}
+
+static void mark_counted(sk_promql_operator *any)
+{
+    if (!any) return;
+    if (any->kind->compute == compute) ((selector_state *)any)->is_counted = true;
+    for (size_t i = 0; i < SK_OPERATOR_INPUTS; i++) mark_counted(any->inputs[i]);
+}
+
 sk_promql_operator *sk_operator_select(sk_evaluation *evaluation, const sk_expr *expr, sk_steps steps,
                                        enum sk_function_code function, sk_promql_operator *inner)
 {
@@ -663,5 +694,6 @@ sk_promql_operator *sk_operator_select(sk_evaluation *evaluation, const sk_expr 
     selector_state *self = (selector_state *)sk_operator_open(evaluation, &kind, sizeof *self, expr, steps);
     self->function = function;
     self->base.inputs[0] = inner;
+    if (sk_sample_walk_is_for_meters(function)) mark_counted(inner);
     return &self->base;
 }

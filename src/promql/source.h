@@ -26,6 +26,7 @@ typedef struct sk_promql_stored {
     bool has_range;      // it has a valid range. A reading outside it is left out,
     bool marks_invalid;  // or is NaN, if this is set when it is opened
     bool is_counter;     // as it is declared
+    uint32_t unit;       // the same for series whose values have the same unit; 0: not known
     bool
         counts_steps; // when it is opened: it gives readings without offset and scale, and the reader scales their steps
 } sk_promql_stored;
@@ -70,10 +71,13 @@ struct sk_promql_source {
     // Of the open series, from that time on. `scale` is that of its steps meanwhile.
     sk_reception (*reception)(sk_promql_source *source, int64_t time, double *scale);
     bool (*is_time_guessed)(sk_promql_source *source, int64_t from, int64_t end); // by the site, for any of that time
+    // May be NULL. The first later time at which the open series gets another meter, scale or offset; else INT64_MAX.
+    int64_t (*next_jump)(sk_promql_source *source, int64_t time);
     // Opening a series may set these.
     const sk_meter_terms *meter; // if it `counts_steps`
     int64_t kept_from;           // what it had before this time has expired; 0: nothing has
     int64_t began;               // its samples from then until its first have been lost; 0: none have
+    int64_t relabelled;          // its samples before this time were written in another unit; 0: none were
     int64_t now_ms;              // no total covers a later time; 0: not known
     bool for_sensors;            // some of its series are. This decides for subqueries, which belong to no space
 };

@@ -795,6 +795,9 @@ bool sk_sample_walk_to(sk_sample_walk *walk, int64_t end, sk_window_summary *pan
     sk_sample_hold *hold = walk->setup.hold;
     SK_ASSERT(end <= walk->setup.end);
     if (walk->stretch_end != end) walk->stretch_from = walk->reached, walk->stretch_end = end;
+    int64_t relabelled = cursor->evaluation->source->relabelled;
+    if (relabelled && walk->reached < relabelled && !walk->setup.is_quiet)
+        sk_evaluation_note_guess(cursor->evaluation, SK_GUESS_RELABELLED, walk->reached, earlier(end, relabelled));
     while (walk->reached < end) {
         if (!sk_evaluation_may_go_on(cursor->evaluation) || (walk->task && !finish_task(walk)) ||
             !sk_sample_hold_follow_presence(hold, walk->reached) || !sk_sample_cursor_seek(cursor, walk->reached + 1))

@@ -111,7 +111,8 @@ def links_describe(site):
     shell(site, *words[:10], "energy", "unit", "MWh", "title", "Used", "labels", "device")
     wait_for("the series follows its link",
              lambda: not sensor.publish("z/door", '{"energy": 4}') and description(site, "energy{device=door}")["title"] == "Used")
-    says(site, "energy{device=door}", type="gauge", unit="Wh", writer={"unit": "MWh", "title": "Used"})
+    relabelled = description(site, "energy{device=door}")["relabelled"]  # its earlier readings had the link's former unit
+    says(site, "energy{device=door}", type="gauge", unit="Wh", writer={"unit": "MWh", "title": "Used", "relabelled": relabelled})
 
 
 def patterns_reach_present_and_future_series(site):
@@ -249,9 +250,22 @@ def calibrations_have_dates(site):
     shell(site, "series", "set", "ratio1*", "--scale", "80", "--from", "4000")
     says(site, "ratio1", scale="40,80@4000")
     says(site, "ratio2", scale="50")
-    for pattern in "probe1", "probe*", "prob*", "ratio1*":
+    check("a later date" in shell(site, "series", "set", "ratio1*", "--scale", "60", "--from", "3000"), "it hides the later date")
+    says(site, "ratio1", scale="40,60@3000,80@4000")
+    # What a selector has given to several series is listed, and outlasts a wider pattern.
+    phases = "phase[1]", "phase[2]"
+    for key in phases:
+        site.call(1, "TS.ADD", key, 1000, 1, "LABELS", "__name__", "phase", "shop", "a", "key", key)
+    check(shell(site, "series", "set", 'phase{shop="a"}', "--scale", "40").startswith("changed 2 series\n"), "the count")
+    shell(site, "series", "set", "phase*", "--scale", "2", "--title", "Phase")
+    expect(shell(site, "series", "set").count("]' --scale 40"), 2)
+    for key in phases:
+        says(site, key, scale="40", title="Phase")
+    shell(site, "series", "set", 'phase{shop="a"}', "--drop")
+    says(site, phases[0], scale="2")
+    for pattern in "probe1", "probe*", "prob*", "ratio1*", "phase*":
         shell(site, "series", "set", pattern, "--drop")
-    site.call(1, "DEL", "probe1", "ratio1", "ratio2")
+    site.call(1, "DEL", "probe1", "ratio1", "ratio2", *phases)
 
 
 def main():

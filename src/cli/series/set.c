@@ -13,7 +13,7 @@
 
 static const char *const flag_names[SK_DESCRIPTION_FIELDS] = {"--type",  "--unit",      "--title", "--hold",
                                                               "--valid", "--offset",    "--scale", "--falls",
-                                                              "--most",  "--exchanges", "--began"};
+                                                              "--most",  "--exchanges", "--began", "--relabelled"};
 
 static sk_description fields_of(const sk_resp_value *row)
 {
@@ -56,7 +56,9 @@ typedef struct setting {
     sk_description_change change;
     sk_resp_value patterns; // of that space
     sk_word_list copies;    // of other sites
-    size_t spared;          // those that match, but are not meant
+    bool has_changed;
+    bool has_later_date; // than --from, and that stays
+    size_t spared;       // those that match, but are not meant
     struct {
         size_t count;
         const char *key;           // the first
@@ -78,7 +80,6 @@ static bool is_own(const setting *job, const sk_resp_value *row)
 // Adds to the change that each field which the pattern has so far is taken back, unless it is given again.
 static void take_back_former(setting *job)
 {
-    read_patterns(job);
     for (size_t i = 0; i < job->patterns.count; i++) {
         const sk_resp_value *row = &job->patterns.items[i];
         if (!is_own(job, row)) continue;
@@ -164,6 +165,9 @@ static void date_calibration(setting *job, const sk_word_list *keys, enum sk_des
         if (!first) first = key;
     }
     if (!first) sk_calibration_amend(&text, former_of_pattern(job, field), job->change.texts[field], from);
+    sk_dated_numbers dates;
+    if (sk_calibration_parse_dated(sk_buffer_slice(&text), &dates))
+        job->has_later_date |= dates.items[dates.count - 1].from > from;
     job->change.texts[field] = sk_arena_copy(&job->arena, sk_buffer_slice(&text));
     sk_buffer_deinit(&text);
     sk_buffer_deinit(&other);
@@ -218,6 +222,10 @@ static void print_kept(const setting *job)
         sk_terminal_append(&line, sk_slice_text(job->kept[field].key));
         sk_buffer_append_text(&line, ", since a more exact pattern gives it. skein series set lists the patterns\n");
     }
+    if (job->has_later_date)
+        sk_buffer_append_text(&line,
+                              "skein series: this holds until a later date that was set before. skein series set "
+                              "lists the dates, and a number without --from replaces them all\n");
     fflush(stdout);
     if (line.size) fwrite(line.data, 1, line.size, stderr);
     sk_buffer_deinit(&line);
@@ -235,12 +243,9 @@ static size_t find_present(setting *job, sk_word_list *own)
     return found.count - own->count;
 }
 
-static void set_present(setting *job, const sk_arguments *arguments)
+static void print_outcome(const setting *job, const sk_arguments *arguments, size_t altered, bool is_kept,
+                          size_t elsewhere)
 {
-    sk_word_list own = {.arena = &job->arena};
-    size_t elsewhere = find_present(job, &own), altered = alter_all(job, &own);
-    bool is_kept = job->has_patterns && !sk_cli_value(arguments, "--drop");
-    if (job->server->code) return;
     if (sk_output_wants_json(arguments))
         sk_output_json_line("{s:I, s:b, s:I}", "series", (json_int_t)altered, "future", is_kept, "elsewhere",
                             (json_int_t)elsewhere);
@@ -252,16 +257,6 @@ static void set_present(setting *job, const sk_arguments *arguments)
             stderr,
             "skein series: %zu series of other spaces match too: to set them, begin the pattern with their prefix\n",
             elsewhere);
-}
-
-static void date_calibrations(setting *job, int64_t from)
-{
-    sk_word_list keys = {.arena = &job->arena};
-    read_patterns(job);
-    (void)find_present(job, &keys);
-    for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
-        if (job->change.texts[field].size) date_calibration(job, &keys, field, from);
-    }
 }
 
 static void print_patterns(setting *job, bool wants_json)
@@ -301,26 +296,95 @@ static int read_flags(const sk_arguments *arguments, sk_description_change *chan
                         "set takes one pattern, in quotes, and fields such as --type, --unit or --hold; or --drop");
 }
 
+// Stores the job's pattern, whose present series are these. False: there is nothing to change.
+static bool set_pattern(setting *job, const sk_arguments *arguments, const sk_word_list *keys, int64_t from)
+{
+    if (sk_cli_value(arguments, "--drop") || sk_cli_value(arguments, "--replace")) take_back_former(job);
+    if (sk_description_change_is_empty(&job->change)) return false;
+    job->has_changed = true;
+    for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
+        if (sk_cli_value(arguments, "--from") && job->change.texts[field].size)
+            date_calibration(job, keys, field, from);
+    }
+    store_pattern(job);
+    return true;
+}
+
+static const char *pattern_of_key(setting *job, const char *key)
+{
+    sk_buffer text = {0};
+    for (const char *at = key; *at; at++) {
+        if (at >= key + strlen(job->prefix) && strchr("*?[\\", *at)) sk_buffer_append_byte(&text, '\\');
+        sk_buffer_append_byte(&text, (uint8_t)*at);
+    }
+    sk_buffer_append_byte(&text, 0);
+    sk_slice kept = sk_arena_copy(&job->arena, sk_buffer_slice(&text));
+    sk_buffer_deinit(&text);
+    return (const char *)kept.data;
+}
+
+static bool has_own_pattern(const setting *job)
+{
+    for (size_t i = 0; i < job->patterns.count; i++) {
+        if (is_own(job, &job->patterns.items[i])) return true;
+    }
+    return false;
+}
+
+// Each series that a selector means gets its key as a pattern. So all that the owner has set is in one list, and a wider
+// pattern does not overwrite it.
+static size_t set_each(setting *job, const sk_arguments *arguments, const sk_word_list *keys, int64_t from)
+{
+    size_t altered = 0, needed = job->patterns.count;
+    for (size_t i = 0; i < keys->count && needed <= SK_DESCRIPTION_PATTERNS_MAX; i++) {
+        job->pattern = pattern_of_key(job, keys->list[i]);
+        needed += !sk_cli_value(arguments, "--drop") && !has_own_pattern(job);
+    }
+    if (needed > SK_DESCRIPTION_PATTERNS_MAX)
+        sk_server_fail(job->server, SK_EXIT_FAILED,
+                       sk_slice_text("a selector takes a pattern for each of its series, and a space has at most 256: "
+                                     "use a pattern with *"));
+    const sk_description_change wanted = job->change;
+    for (size_t i = 0; i < keys->count && !job->server->code; i++) {
+        sk_word_list one = {.arena = &job->arena};
+        sk_words_add(&one, keys->list[i]);
+        job->pattern = pattern_of_key(job, keys->list[i]);
+        job->change = wanted;
+        if (set_pattern(job, arguments, &one, from)) altered += alter_all(job, &one);
+    }
+    return altered;
+}
+
 static void set(setting *job, const sk_arguments *arguments, int64_t from)
 {
+    bool drops = sk_cli_value(arguments, "--drop");
     job->pattern = arguments->list[1];
     job->prefix = sk_series_prefix_of(&job->spaces, job->pattern);
     for (size_t i = 0; i < job->spaces.ordered.count; i++)
         job->has_patterns |= !strcmp(job->spaces.ordered.list[i], job->prefix);
-    if (!sk_cli_value(arguments, "--drop")) sk_advise_quotes(job->server, job->pattern);
+    if (!drops) sk_advise_quotes(job->server, job->pattern);
+    read_patterns(job);
     // A selector describes the series that it means now, unless it is the key of one.
-    if (sk_is_open_selector(job->pattern) &&
-        !sk_server_ask(job->server, (const char *const[]){"EXISTS", job->pattern, NULL}))
-        job->has_patterns &= job->server->reply->integer || sk_cli_value(arguments, "--drop");
-    if (sk_cli_value(arguments, "--drop") || sk_cli_value(arguments, "--replace")) take_back_former(job);
-    if (!job->server->code && sk_description_change_is_empty(&job->change))
+    bool is_selector = sk_is_open_selector(job->pattern) && !(drops && has_own_pattern(job)) && !job->server->code &&
+                       !sk_server_ask(job->server, (const char *const[]){"EXISTS", job->pattern, NULL}) &&
+                       !job->server->reply->integer;
+    job->copies.arena = &job->arena;
+    if (!job->server->code) sk_series_find_copies(job->server, &job->copies);
+    sk_word_list own = {.arena = &job->arena};
+    size_t elsewhere = 0, altered = 0;
+    if (is_selector || sk_cli_value(arguments, "--from")) elsewhere = find_present(job, &own);
+    if (is_selector && job->has_patterns) {
+        altered = set_each(job, arguments, &own, from);
+    } else if (set_pattern(job, arguments, &own, from)) {
+        own = (sk_word_list){.arena = &job->arena}; // a series may have appeared before the pattern was stored
+        elsewhere = find_present(job, &own);
+        altered = alter_all(job, &own);
+    }
+    if (!job->server->code && drops && !job->has_changed)
         sk_server_fail(job->server, SK_EXIT_FAILED,
                        sk_slice_text("there is no such pattern: skein series set lists them"));
-    job->copies.arena = &job->arena;
-    sk_series_find_copies(job->server, &job->copies);
-    if (sk_cli_value(arguments, "--from")) date_calibrations(job, from);
-    store_pattern(job);
-    if (!job->server->code) set_present(job, arguments);
+    if (!job->server->code)
+        print_outcome(job, arguments, altered, job->has_patterns && !drops && !is_selector, elsewhere);
 }
 
 int sk_series_set(sk_series_session *session)

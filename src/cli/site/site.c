@@ -16,6 +16,7 @@
 #include "kit/genesis.h"
 #include "kit/optional.h"
 #include "kit/output.h"
+#include "kit/selection.h"
 
 enum { FILE_SIZE_MAX = 16 << 20, SETTINGS_MAX = 4096 };
 
@@ -265,6 +266,8 @@ static int prune(application *job)
 // 0: with the others. The users whose change can take away our own rights come after all else.
 static int turn_of(const application *job, const sk_site_setting *setting)
 {
+    // A selector's patterns are not in the file, so pruning must not come after it.
+    if (setting->kind == SK_SETTING_DESCRIPTION) return sk_is_open_selector(setting->name.list[0]);
     if (setting->kind != SK_SETTING_USER) return 0;
     return !strcmp(setting->name.list[0], job->own_user) ? 2 : is_default(setting);
 }

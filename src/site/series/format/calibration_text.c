@@ -61,11 +61,16 @@ bool sk_calibration_is_scale(sk_slice text)
 void sk_calibration_amend(sk_buffer *out, sk_slice former, sk_slice number, int64_t from)
 {
     int64_t time;
-    for (sk_slice item; sk_text_next(&former, ',', &item);) {
+    for (sk_slice rest = former, item; sk_text_next(&rest, ',', &item);) {
         if (!parse_item(item, &(double){0}, &time) || time >= from) break;
         sk_buffer_append_slice(out, item);
         sk_buffer_append_byte(out, ',');
     }
     sk_buffer_append_slice(out, number);
     sk_buffer_printf(out, "@%" PRId64, from);
+    for (sk_slice item; sk_text_next(&former, ',', &item);) {
+        if (!parse_item(item, &(double){0}, &time) || time <= from) continue;
+        sk_buffer_append_byte(out, ',');
+        sk_buffer_append_slice(out, item);
+    }
 }

@@ -21,7 +21,7 @@ bool sk_calibration_parse_dated(sk_slice text, sk_dated_numbers *out); // an emp
 bool sk_calibration_is_range(sk_slice text);
 bool sk_calibration_is_offset(sk_slice text);
 bool sk_calibration_is_scale(sk_slice text);
-// Appends the offset or scale `former` with `number` from that time on, in place of all that it had from then on.
+// Appends the offset or scale `former` with `number` from that time on, until the next date that it has.
 void sk_calibration_amend(sk_buffer *out, sk_slice former, sk_slice number, int64_t from);
 
 #endif

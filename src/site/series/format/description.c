@@ -98,6 +98,7 @@ static const struct {
         {"exchanges", sk_meter_is_exchanges,
          "ERR TSDB: exchanges are up to 32 of MILLISECONDS[:OLD[:NEW]] with commas, the earliest first"},
     [SK_FIELD_BEGAN] = {"began", is_time, "ERR TSDB: a series' beginning is milliseconds since 1970"},
+    [SK_FIELD_RELABELLED] = {"relabelled", is_time, "ERR TSDB: a change of unit is milliseconds since 1970, or 0"},
 };
 
 const char *sk_description_field_name(enum sk_description_field field)
@@ -142,6 +143,27 @@ int64_t sk_description_began(const sk_description *description)
     int64_t ms;
     sk_slice text = sk_description_get(description, SK_FIELD_BEGAN);
     return text.size && sk_number_parse(text, &ms) ? ms : INT64_MAX;
+}
+
+int64_t sk_description_relabelled(const sk_description *description)
+{
+    int64_t ms;
+    sk_slice text = sk_description_get(description, SK_FIELD_RELABELLED);
+    return text.size && sk_number_parse(text, &ms) ? ms : 0;
+}
+
+// It decides outcomes. Case counts only where it tells milli from mega.
+uint32_t sk_description_unit_code(sk_slice unit)
+{
+    uint32_t code = 0;
+    while (unit.size) {
+        if (sk_text_take(&unit, " ") || sk_text_take(&unit, "°")) continue;
+        uint8_t byte = sk_text_take(&unit, "³") ? '3' : sk_text_take(&unit, "²") ? '2' : 0;
+        if (!byte) byte = unit.data[0], unit = sk_text_after(unit, 1);
+        bool folds = byte >= 'A' && byte <= 'Z' && (code || byte != 'M');
+        code = (code ^ (folds ? byte | 32u : byte)) * 16777619u;
+    }
+    return code;
 }
 
 // ---- Words ----

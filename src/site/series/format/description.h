@@ -26,7 +26,8 @@ enum sk_description_field {
     SK_FIELD_FALLS,
     SK_FIELD_MOST,
     SK_FIELD_EXCHANGES,
-    SK_FIELD_BEGAN, // it has had samples since this time, so a later first one follows a gap
+    SK_FIELD_BEGAN,      // it has had samples since this time, so a later first one follows a gap
+    SK_FIELD_RELABELLED, // its readings before this time were written in another unit
     SK_DESCRIPTION_FIELDS
 };
 // Those of level 5. Links, entities and Modbus maps give them, uplinks pass them on, and replies always have them.
@@ -71,7 +72,10 @@ const char *sk_quantity_name(enum sk_quantity type);
 enum sk_quantity sk_description_type(const sk_description *description);
 // For sk_pace_init: a duration, SK_HOLD_CHANGE or SK_HOLD_OBSERVED. Unless it is given, a state holds until it changes.
 int64_t sk_description_hold_ms(const sk_description *description);
-int64_t sk_description_began(const sk_description *description); // INT64_MAX: not given
+int64_t sk_description_began(const sk_description *description);      // INT64_MAX: not given
+int64_t sk_description_relabelled(const sk_description *description); // 0: not given
+// The same for the spellings of one unit, such as m3 and m³. 0: the text names none.
+uint32_t sk_description_unit_code(sk_slice unit);
 
 // ---- Words ----
 

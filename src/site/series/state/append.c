@@ -109,6 +109,7 @@ static sk_slice describe_by_batch(sk_series_writes *writes, const sk_batch_head 
     sk_description given = sk_description_of(head->description);
     sk_description_change change = sk_description_change_to(&given);
     change.has[SK_FIELD_BEGAN] = change.texts[SK_FIELD_BEGAN].size; // an uplink tells it once
+    change.has[SK_FIELD_RELABELLED] = head->is_copy || change.texts[SK_FIELD_RELABELLED].size;
     sk_series_describe_as(writes, SK_AUTHOR_WRITER, &change);
     return given.words;
 }

@@ -1,7 +1,11 @@
 #include "site/series/state/describe.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "base/level.h"
 #include "base/words.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/patterns.h"
 
 static bool keeps(const sk_description *old, const sk_description *now, enum sk_description_field field)
@@ -23,12 +27,31 @@ void sk_series_describe(sk_series_writes *writes, sk_slice description)
     writes->altered = true;
 }
 
+// A writer's new unit may come with new numbers, or may correct a wrong label. Only the owner knows which, so the time is
+// kept, and totals before it have a note. A copy is told this time by its original.
+static void mark_new_unit(const sk_series_writer *writer, sk_buffer *stored)
+{
+    const sk_series *series = &writer->series;
+    if (!series->filled || writer->added.are_first || sk_labels_are_of_copy(series->labels)) return;
+    sk_description old = sk_description_of(series->description), now = sk_description_of(sk_buffer_slice(stored));
+    uint32_t old_unit = sk_description_unit_code(old.given[SK_FIELD_UNIT][SK_AUTHOR_WRITER]);
+    uint32_t new_unit = sk_description_unit_code(now.given[SK_FIELD_UNIT][SK_AUTHOR_WRITER]);
+    if (!old_unit || !new_unit || old_unit == new_unit) return;
+    char time[24];
+    snprintf(time, sizeof time, "%" PRIu64, series->newest.time + (series->newest.time < INT64_MAX));
+    sk_description_change change = {.has[SK_FIELD_RELABELLED] = true};
+    sk_description_edit(stored, SK_AUTHOR_OWNER, &change); // what the owner has settled was an earlier change
+    change.texts[SK_FIELD_RELABELLED] = sk_slice_text(time);
+    sk_description_edit(stored, SK_AUTHOR_WRITER, &change);
+}
+
 void sk_series_describe_as(sk_series_writes *writes, enum sk_author author, const sk_description_change *change)
 {
     if (sk_description_change_is_empty(change)) return;
     sk_buffer stored = {0};
     sk_buffer_set(&stored, writes->writer.series.description);
     sk_description_edit(&stored, author, change);
+    if (author == SK_AUTHOR_WRITER && writes->level >= SK_LEVEL_6) mark_new_unit(&writes->writer, &stored);
     sk_series_describe(writes, sk_buffer_slice(&stored));
     sk_buffer_deinit(&stored);
 }

@@ -80,6 +80,10 @@ static void describe(const sk_series *series, sk_promql_stored *out)
     out->hold_ms = sk_description_hold_ms(&description);
     out->has_range = sk_description_get(&description, SK_FIELD_VALID).size > 0;
     out->is_counter = sk_description_type(&description) == SK_QUANTITY_COUNTER;
+    // An owner's unit converts nothing without a scale, and may come from a pattern that is too wide.
+    sk_slice written = description.given[SK_FIELD_UNIT][SK_AUTHOR_WRITER];
+    bool is_as_written = written.size && !sk_description_get(&description, SK_FIELD_SCALE).size;
+    out->unit = sk_description_unit_code(is_as_written ? written : sk_description_get(&description, SK_FIELD_UNIT));
 }
 
 // Replaces `labels` by those that a query sees. Returns the newest time; INT64_MIN: the series is not to be seen.
@@ -213,6 +217,8 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     base->meter = series->counts_steps ? &self->meter : NULL;
     base->kept_from = (int64_t)sk_timeline_kept_from(timeline);
     base->began = began_of(timeline);
+    sk_description description = sk_description_of(timeline->series.description);
+    base->relabelled = sk_description_relabelled(&description);
     base->now_ms = self->spaces[series->store]->absences.now_ms;
     return series->hold_ms == SK_HOLD_CHANGE && open_track(self, SK_TRACK_PRESENCE);
 }
@@ -305,6 +311,18 @@ static bool is_time_guessed(sk_promql_source *base, int64_t from, int64_t end)
            (int64_t)period.from_ms <= end;
 }
 
+static int64_t next_jump(sk_promql_source *base, int64_t time)
+{
+    const sk_series_source *self = (sk_series_source *)base;
+    int64_t next = sk_calibration_at(&self->calibration, time).end;
+    sk_meter_terms terms;
+    read_meter_terms(self->timelines[SK_TRACK_VALUES].series.description, &terms);
+    for (size_t i = 0; i < terms.exchange_count; i++) {
+        if (terms.exchanges[i].time > time && terms.exchanges[i].time < next) next = terms.exchanges[i].time;
+    }
+    return next;
+}
+
 // ---- The source ----
 
 sk_series_source *sk_series_source_open(void)
@@ -317,7 +335,8 @@ sk_series_source *sk_series_source_open(void)
                                       .open = open_series,
                                       .read = read_block,
                                       .reception = find_reception,
-                                      .is_time_guessed = is_time_guessed};
+                                      .is_time_guessed = is_time_guessed,
+                                      .next_jump = next_jump};
     return source;
 }
 
