@@ -6,6 +6,7 @@
 
 #include "base/level.h"
 #include "base/words.h"
+#include "cli/series/forwarded.h"
 #include "cli/series/range.h"
 #include "kit/consent.h"
 #include "kit/optional.h"
@@ -85,6 +86,11 @@ int sk_series_delete_period(sk_series_session *session)
                 "give a period that includes those times\n",
                 texts[0], texts[1]);
     }
+    sk_series_time(texts[0], session->from);
+    sk_series_time(texts[1], session->to);
+    if (deleted)
+        sk_series_tell_forwarded(&session->server, "delete", arguments->list[1],
+                                 (const char *const[]){"--from", texts[0], "--to", texts[1], NULL});
     return left.count ? SK_EXIT_FAILED : SK_EXIT_OK;
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "cli/series/copies.h"
+#include "cli/series/forwarded.h"
 #include "cli/series/list.h"
 #include "kit/consent.h"
 #include "kit/output.h"
@@ -81,6 +82,9 @@ int sk_series_remove(sk_series_session *session)
         size_t removed = sk_series_remove_keys(server, &keys);
         if (sk_output_wants_json(arguments)) sk_output_json_line("{s:I}", "removed", (json_int_t)removed);
         else printf("removed %zu series\n", removed);
+        if (removed && sk_series_tell_forwarded(server, "remove", keys.list[0], (const char *const[]){NULL}) &&
+            keys.count > 1)
+            fputs("skein series: that was for the first of these series, and the same goes for the others\n", stderr);
     }
     sk_arena_deinit(&arena);
     return code ? code : sk_server_complain(server);
