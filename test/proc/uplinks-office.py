@@ -1,4 +1,5 @@
 """At a head office a copy means what its original means, goes no further under that site's name, and comes from one site only."""
+import shlex
 import time
 
 from connectors import Machines
@@ -9,7 +10,7 @@ HOUR, NOW = 3600 * 1000, int(time.time()) * 1000
 
 
 def send(site: Nodes, name: str, office: Nodes) -> None:
-    site.call(1, "UPLINK", "CREATE", name, "SERIES")
+    site.call(1, "UPLINK", "CREATE", name, "SERIES", "WITH", "DESCRIPTIONS")
     skein("uplink", "run", name, "--drain", "--site", name, "--to", f"redis://{office.address(1)}", "-p", site.port(1))
 
 
@@ -36,9 +37,47 @@ def corrections_cross(shop: Nodes, office: Nodes) -> None:
     office.call(1, "TS.CREATE", "north/temperature{device=freezer,topic=state}")
     expect(len({line.index(" gauge") for line in skein("series", "list", "--long", "-p", office.port(1)).splitlines() if " gauge" in line}), 1)
     shop.call(1, "TS.ALTER", "cellar", "SCALE", "", "OFFSET", "")
-    shop.call(1, "TS.ADD", "cellar", "*", 11)
-    send(shop, "north", office)
-    expect(values(office, "sum(t)"), ["11"])
+    send(shop, "north", office)  # It has no new reading.
+    expect(values(office, "sum(t)"), ["10"])
+
+
+def copies_follow_labels_and_keys(shop: Nodes, office: Nodes) -> None:
+    def copies() -> dict[str, list[int]]:
+        send(shop, "north", office)
+        keys = office.call(1, "KEYS", "north/m:*")
+        return {key.decode().removeprefix("north/m:"): [at for at, _ in office.call(1, "TS.RANGE", key, "-", "+")] for key in keys}
+
+    def labels() -> dict[bytes, bytes]:
+        send(shop, "north", office)
+        return dict(office.call(1, "TS.MGET", "WITHLABELS", "FILTER", "is=probe")[0][1])
+    shop.call(1, "TS.ADD", "m:a", 305, 1, "LABELS", "is", "probe", "room", "fridge", "old", "1")
+    expect(copies(), {"a": [305]})
+    office.call(1, "TS.ALTER", "north/m:a", "LABELS", "is", "probe", "room", "fridge", "old", "1", "site", "north", "tenant", "ann")
+    shop.call(1, "TS.ALTER", "m:a", "LABELS", "is", "probe", "room", "freezer", "old", "1")
+    expect(labels(), {b"is": b"probe", b"room": b"freezer", b"old": b"1", b"site": b"north", b"tenant": b"ann"})
+    shop.call(1, "TS.ALTER", "m:a", "LABELS", "is", "probe")
+    expect(labels(), {b"is": b"probe", b"site": b"north", b"tenant": b"ann"})
+    office.call(1, "TS.ADD", "north/m:a", 303, 1)  # The shop no longer has such a sample.
+    for old, new in "ab", "bc", "cd":
+        shop.call(1, "RENAME", f"m:{old}", f"m:{new}")
+    expect(copies(), {"d": [303, 305]})
+    shop.call(1, "RENAME", "m:d", "m:e")
+    older = list(range(1, 200))  # More than the sender's first part.
+    shop.pipeline(1, [("TS.ADD", "m:d", at, 1) for at in older])
+    expect(copies(), {"d": older, "e": [303, 305]})
+    shop.call(1, "TS.ADD", "m:e", 306, 1)
+    check("formerly" not in str(shop.call(1, "UPLINK", "NEXT", "north", "WITH", "DESCRIPTIONS")), "the former key stays")
+    office.call(1, "TS.ADD", "north/m:own", 2, 1)
+    shop.call(1, "TS.ADD", "m:own", 4, 1)
+    shop.call(1, "RENAME", "m:own", "m:f")
+    shop.call(1, "RENAME", "m:d", "m:e")
+    expect(copies(), {"own": [2], "f": [4], "d": older, "e": [*older, 303, 305]})  # Only a copy moves, and none is overwritten.
+    shop.call(1, "RENAME", "m:f", "m:g")
+    shop.pipeline(1, [("TS.ADD", "m:f", 10, 1), ("TS.DEL", "m:g", "-", "+")])
+    copies()
+    shop.call(1, "TS.ADD", "m:g", 20, 1)
+    expect(copies()["f"], [10])  # It had gone into the old copy, before that was renamed.
+    office.call(1, "DEL", "north/m:own")
 
 
 def nothing_comes_back(shop: Nodes, office: Nodes) -> None:
@@ -69,6 +108,20 @@ def a_name_has_one_site(office: Nodes) -> None:
         wait_for("the successor's sample has waited", lambda: arrived() == [1, 2, 3], 90)
 
 
+def a_connector_tells_of_changes(shop: Machines, office: Nodes) -> None:
+    def type_at_office(said: str) -> None:
+        skein(*shlex.split(said.splitlines()[-1])[2:], "--yes", "-p", office.port(1))
+    shop.call(1, "RENAME", "fan", "a fan")
+    wait_for("the copy is renamed", lambda: office.call(1, "KEYS", "east/*fan") == [b"east/a fan"], 90)
+    wait_for("all is confirmed", lambda: fields(shop.call(1, "UPLINK", "INFO", "main"))["depth"] == 0, 90)
+    said = shop.skein("series", "delete", "a fan", "--from", "2h", "--to", "1m", "--yes")
+    expect(len(office.call(1, "TS.RANGE", "east/a fan", "-", "+")), 1)
+    type_at_office(said)
+    expect(office.call(1, "TS.RANGE", "east/a fan", "-", "+"), [])
+    type_at_office(shop.skein("series", "remove", "a fan", "--yes"))
+    expect(office.call(1, "KEYS", "east/*fan"), [])
+
+
 def absences_cross(office: Nodes) -> None:
     with Machines(1) as shop:
         shop.pipeline(1, [("DEVICE", "ADD", f"idle{number}") for number in range(200)])  # The pump is in the second part.
@@ -82,6 +135,7 @@ def absences_cross(office: Nodes) -> None:
         wait_for("both holds arrive", lambda: all(described(office, key, "hold") for key in ("east/pump", "east/fan")), 90)
         wait_for("only the fan uses power", lambda: values(office, "sum(power) or vector(0)") == ["2000"], 90)
         expect(office.call(1, "KEYS", "east/skein_presence*"), [b"east/skein_presence{id=pump}"])
+        a_connector_tells_of_changes(shop, office)
 
 
 def a_restore_names_the_branches(office: Nodes) -> None:
@@ -153,6 +207,7 @@ def main() -> None:
         for site in shop, office:
             site.call(1, "SPACE", "ALTER", "default", "OPTION", "promql", "sensors")
         corrections_cross(shop, office)
+        copies_follow_labels_and_keys(shop, office)
         nothing_comes_back(shop, office)
         a_name_has_one_site(office)
         absences_cross(office)

@@ -78,12 +78,35 @@ static void copies_end_while_their_site_is_overdue(void **state)
     assert_string_equal(say("XLEN alarms"), ":4\r\n");
 }
 
+static uint64_t uplink_rows(void)
+{
+    return keyspace()->metadata.tables[SK_TABLE_UPLINKS].count;
+}
+
+static void only_an_uplink_with_descriptions_tells_of_changes(void **state)
+{
+    MUST("TS.ADD a 1 1");
+    MUST("UPLINK CREATE plain SERIES");
+    MUST("RENAME a b");
+    assert_null(strstr(say("UPLINK NEXT plain WITH DESCRIPTIONS"), "formerly"));
+    MUST("UPLINK DROP plain");
+    MUST("UPLINK CREATE up SERIES KEYS m* WITH DESCRIPTIONS");
+    MUST("RENAME b m1");
+    assert_null(strstr(say("UPLINK NEXT up WITH DESCRIPTIONS"), "formerly"));
+    uint64_t before = uplink_rows();
+    for (int i = 1; i < 9; i++) MUST("RENAME m%d m%d", i, i + 1);
+    assert_non_null(strstr(say("UPLINK NEXT up WITH DESCRIPTIONS"), "formerly\r\n*2\r\n$2\r\nm1\r\n$2\r\nm8\r\n"));
+    assert_int_equal(uplink_rows(), before + 1);
+    MUST("UPLINK DROP up");
+    assert_int_equal(uplink_rows(), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(copies_do_not_use_the_devices_share),
-                                       TEST(a_copy_of_a_state_outlasts_its_retention),
-                                       TEST(copies_end_while_their_site_is_overdue)};
+    const struct CMUnitTest tests[] = {
+        TEST(copies_do_not_use_the_devices_share), TEST(a_copy_of_a_state_outlasts_its_retention),
+        TEST(copies_end_while_their_site_is_overdue), TEST(only_an_uplink_with_descriptions_tells_of_changes)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

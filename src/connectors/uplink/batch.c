@@ -183,6 +183,7 @@ bool sk_uplink_batch_read(sk_uplink_batch *batch, const char *name, const sk_res
     for (size_t i = 0; i < list->count; i++) count += batch->series ? sk_resp_item(&list->items[i], 2)->count : 1;
     batch->records = sk_arena_take(&batch->arena, (count + 1) * sizeof *batch->records);
     batch_reading reading = {batch, name, strlen(name) - short_size, .marks = batch->cursor};
+    batch->prefix = sk_slice_make(name, reading.prefix_size);
     take_marks(&reading, 4); // those of the whole batch
     sk_slice stream = whole_key(&reading, sk_resp_field(reply, "source")->text);
     bool good = true;

@@ -36,6 +36,7 @@ typedef struct sk_uplink_batch {
     const char *site; // NULL, or the label `site` for this site's own series. Reading keeps it
     bool series;
     sk_slice cursor;
+    sk_slice prefix; // of its space, which the keys in a meaning lack
     sk_uplink_record *records;
     size_t count, series_count;
     uint64_t epoch;

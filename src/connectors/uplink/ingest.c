@@ -66,6 +66,13 @@ void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const 
     sk_batch_add(out, 0, (sk_sample){.time = (uint64_t)record->time_ms, .value = record->value});
 }
 
+void sk_ingest_append_rename(sk_buffer *out, const char *login)
+{
+    uint8_t room[SK_ACCOUNT_SIZE_MAX];
+    sk_slice writer = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_slice_text(login ? login : ""));
+    sk_batch_begin(out, &(sk_batch_head){.writer = writer, .is_copy = true, .is_rename = true});
+}
+
 void sk_ingest_append_claim_key(sk_buffer *key, const char *site)
 {
     sk_buffer_printf(key, CLAIM_METRIC "{site=%s}", site);

@@ -7,8 +7,8 @@
 
 // How much a batch says. A receiver that refuses one form gets the next.
 enum sk_ingest_form {
-    SK_INGEST_COPY,      // all fields, and a series that exists takes the labels site, kind and place; it needs level 6
-    SK_INGEST_DESCRIBED, // the basic fields, and only a new series gets those labels
+    SK_INGEST_COPY,      // all fields, and a series that exists follows the labels and the key; it needs level 6
+    SK_INGEST_DESCRIBED, // the basic fields, and only a new series gets labels
     SK_INGEST_NONE,      // it is no Skein, or the login lacks the command
 };
 
@@ -19,6 +19,8 @@ bool sk_ingest_is_word(
 void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form,
                             bool with_place);
 void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form);
+// Appends the batch for both keys of a TS.INGEST by which the receiver renames a copy.
+void sk_ingest_append_rename(sk_buffer *out, const char *login);
 
 // A site *claims* its name by an empty series, whose mark of a copy is the site's random token. The receiver refuses that
 // batch with SK_ERROR_OTHER_SITE if the series has another token. Repeated, it shows that the site is still there.

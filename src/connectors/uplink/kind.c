@@ -219,8 +219,8 @@ static void make_uplink(sk_connector *connector, sk_server *admin, const char *n
 {
     const char *stream = setting(connector, "--stream"), *keys = setting(connector, "--keys");
     const char *age = setting(connector, "--maxage");
-    sk_slice words[WORDS_MAX + 8] = {sk_slice_text("UPLINK"), sk_slice_text("CREATE"), sk_slice_text(name),
-                                     sk_slice_text(stream ? "STREAM" : "SERIES")};
+    sk_slice words[WORDS_MAX + 10] = {sk_slice_text("UPLINK"), sk_slice_text("CREATE"), sk_slice_text(name),
+                                      sk_slice_text(stream ? "STREAM" : "SERIES")};
     size_t count = 4;
     char age_ms[32];
     sk_buffer selector = {0};
@@ -242,6 +242,11 @@ static void make_uplink(sk_connector *connector, sk_server *admin, const char *n
     if (age) (void)snprintf(age_ms, sizeof age_ms, "%lu000", strtoul(age, NULL, 10));
     if (age) words[count++] = sk_slice_text("MAXAGE");
     if (age) words[count++] = sk_slice_text(age_ms);
+    const sk_receiver *receiver = connector->state;
+    if (receiver->kind->takes_meaning && (receiver->site || setting(connector, PLACE_SETTING))) {
+        words[count++] = sk_slice_text("WITH");
+        words[count++] = sk_slice_text("DESCRIPTIONS");
+    }
     int attempts = 0;
     do { // a new space needs a moment
         sk_server_request(admin, count, words);

@@ -317,6 +317,41 @@ static void set_series_aside(sk_receiver *receiver, sk_uplink_record *records, s
     }
 }
 
+static void request_rename(sk_receiver *receiver, sk_slice former, const sk_uplink_record *record)
+{
+    to_redis *to = receiver->state;
+    sk_buffer from = {0}, key = {0}, batch = {0};
+    sk_buffer_set(&from, receiver->batch->prefix);
+    sk_buffer_append_slice(&from, former);
+    sk_buffer_set(&key, to->prefix);
+    sk_buffer_append_slice(&key, record->key);
+    sk_ingest_append_rename(&batch, receiver->user);
+    const sk_slice words[] = {sk_buffer_slice(&batch), sk_buffer_slice(&key), sk_buffer_slice(&batch)};
+    request(receiver, "TS.INGEST", &(sk_uplink_record){.key = sk_buffer_slice(&from)}, words, 3, 0);
+    sk_buffer_deinit(&from);
+    sk_buffer_deinit(&key);
+    sk_buffer_deinit(&batch);
+}
+
+// For the whole batch, since an earlier part may be of a new series with the former key. A receiver that cannot rename
+// its copy gets the samples all the same.
+static bool rename_copies(sk_receiver *receiver)
+{
+    const sk_uplink_batch *batch = receiver->batch;
+    bool *is_told = sk_alloc_zeroed(batch->series_count + 1), good = true;
+    size_t sent = 0;
+    for (const sk_uplink_record *one = batch->records; receiver->sends_place && one < batch->records + batch->count;
+         one++) {
+        if (sk_uplink_record_settled(one) || is_told[one->series]) continue;
+        is_told[one->series] = true;
+        const sk_resp_value *former = sk_resp_field(one->meaning, "formerly");
+        for (size_t i = 0; i < former->count; i++, sent++) request_rename(receiver, former->items[i].text, one);
+    }
+    while (good && sent--) good = !must_wait(receiver, next_reply(receiver));
+    sk_free(is_told);
+    return good;
+}
+
 // Tells each series' meaning ahead of its samples, in the present form. If that is refused, it chooses the next.
 static bool describe_once(sk_receiver *receiver, sk_uplink_record *records, size_t count, uint8_t *stages)
 {
@@ -381,6 +416,7 @@ static bool describe(sk_receiver *receiver, sk_uplink_record *records, size_t co
     }
     for (enum sk_ingest_form tried = SK_INGEST_NONE; to->form != tried && to->form != SK_INGEST_NONE;) {
         tried = to->form;
+        if (tried == SK_INGEST_COPY && !rename_copies(receiver)) return false;
         if (!describe_once(receiver, records, count, stages)) return false;
     }
     if (to->is_forbidden && receiver->site && receiver->sends_place) {

@@ -112,6 +112,17 @@ static bool stores_selector(const sk_command *row, const sk_request *request)
     return at + 1 < request->argc && sk_slice_equal_nocase(request->argv[at], "match");
 }
 
+static bool sends_changes(const sk_command *row, const sk_request *request)
+{
+    if (!sk_uplink_creates_series(&(sk_request){row, request->argc, request->argv})) return false;
+    for (size_t i = 4; i + 1 < request->argc; i++) {
+        if (sk_slice_equal_nocase(request->argv[i], "with") &&
+            sk_slice_equal_nocase(request->argv[i + 1], "descriptions"))
+            return true;
+    }
+    return false;
+}
+
 static bool needs_level_3(const sk_command *row, const sk_request *request)
 {
     bool writes_series = !(row->flags & (SK_COMMAND_READ | SK_COMMAND_NODE)) && sk_request_uses_series(request);
@@ -163,7 +174,7 @@ static bool needs_level_6(const sk_command *row, const sk_request *request)
         return sk_rule_needs_level_6(&(sk_request){row, request->argc, request->argv});
     if (sk_request_description_level(&(sk_request){row, request->argc, request->argv}) == SK_LEVEL_6) return true;
     if (has_word_for_silences(row, request)) return true;
-    if (stores_selector(row, request)) return true;
+    if (stores_selector(row, request) || sends_changes(row, request)) return true;
     if (!strcmp(row->name, "device|desire")) return sk_desire_needs_level_6(request->argc, request->argv);
     return sk_command_level(row) == SK_LEVEL_6;
 }

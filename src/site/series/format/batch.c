@@ -11,7 +11,8 @@ enum {
     FLAG_WRITER = 0x10,
     FLAG_UNREADABLE = 0x20,
     FLAG_HISTORY = 0x40,
-    FLAG_COPY = 0x80
+    FLAG_COPY = 0x80,
+    FLAG_RENAME = FLAG_LABELS_IN_KEY // in a copy, whose labels are never in its key
 };
 enum { TIMING_STAMPED = 0, TIMING_TWIN = 0x80, TIMING_REPEATABLE = 0x80 }; // the first two have no step
 #define STAMP_DANGER ((uint64_t)1 << 63)
@@ -108,7 +109,7 @@ static bool read_timing(sk_reader *reader, sk_batch_head *out)
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
 {
     uint8_t flags = (head->labels_in_key ? FLAG_LABELS_IN_KEY : 0) | (head->is_history ? FLAG_HISTORY : 0);
-    if (head->is_copy) flags |= FLAG_COPY;
+    if (head->is_copy) flags |= FLAG_COPY | (head->is_rename ? FLAG_RENAME : 0);
     if (head->is_unreadable) flags |= FLAG_UNREADABLE;
     if (head->description.size) flags |= FLAG_DESCRIBED;
     if (head->writer.size) flags |= FLAG_WRITER;
@@ -159,8 +160,12 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
         if (!sk_account_is_valid(batch->head.writer)) return false;
         flags ^= FLAG_WRITER;
     }
-    batch->head.is_copy = flags == FLAG_COPY && !sk_reader_left(&batch->rest);
-    if (batch->head.is_copy) flags = 0;
+    batch->head.is_copy = (flags & ~FLAG_RENAME) == FLAG_COPY && !sk_reader_left(&batch->rest);
+    if (batch->head.is_copy) {
+        batch->head.is_rename = flags & FLAG_RENAME;
+        batch->head.labels_in_key = false;
+        flags = 0;
+    }
     return !batch->rest.bad && flags <= FLAG_LABELS_IN_KEY && batch->head.retention_ms <= SK_TIME_MAX;
 }
 

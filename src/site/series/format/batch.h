@@ -64,9 +64,12 @@ typedef struct sk_batch_head {
     // From level 5 on, and only in a command's first batch: the account (account.h) that has sent all of them.
     sk_slice writer;
 
-    // From level 6 on, and only without samples: the series is a copy of another site's, so one that exists takes the
-    // labels site, kind and place from `labels`.
+    // From level 6 on, and only without samples: the series is a copy of another site's, so one that exists follows
+    // `labels` (site/series/state/original.h).
     bool is_copy;
+    // Only with that: the batch writes nothing. A command of two such batches says that the original has left the first
+    // key for the second.
+    bool is_rename;
 } sk_batch_head;
 
 // Whether a series that exists takes the batch's retention. It does so once, and not if it was given one of its own.

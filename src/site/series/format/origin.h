@@ -10,7 +10,7 @@
 #include "site/series/format/labels.h"
 
 #define SK_COPY_LABEL      "__copy__"
-#define SK_COPY_MARK       "yes"            // its value, except in a claim (connectors/uplink/ingest.h)
+#define SK_COPY_MARK       "yes"            // begins its value, except in a claim (connectors/uplink/ingest.h)
 #define SK_PRESENCE_METRIC "skein_presence" // a copy goes by that of its own site (site/series/state/presence.h)
 
 static inline bool sk_label_marks_copy(sk_slice name)

@@ -16,6 +16,7 @@
 #include "site/series/state/ending.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/opening.h"
+#include "site/series/state/original.h"
 #include "site/series/state/repeated_hour.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/share.h"
@@ -62,14 +63,6 @@ static const char *open_for_batch(const sk_command_call *call, sk_series_writes 
     return error;
 }
 
-// Appends those labels that say where a copy is from, or else all the others.
-static void pick_labels(sk_buffer *out, sk_slice labels, bool of_origin)
-{
-    for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
-        if (sk_text_is_among(name, "site kind place " SK_COPY_LABEL) == of_origin) sk_labels_add(out, name, value);
-    }
-}
-
 // Gives a copy's batch the mark of origin.h, in `room`. Without a site's name, its devices count as this site's.
 static void mark_copy(sk_batch_head *head, sk_buffer *room)
 {
@@ -83,22 +76,9 @@ static void mark_copy(sk_batch_head *head, sk_buffer *room)
 // A sender that brings its own mark thereby claims the series (connectors/uplink/ingest.h).
 static bool have_other_marks(sk_slice stored, sk_slice given)
 {
-    sk_slice name = sk_slice_text(SK_COPY_LABEL), old, new;
-    return sk_labels_get(stored, name, &old) && sk_labels_get(given, name, &new) && !sk_slice_equal(old, new);
-}
-
-static void follow_origin(sk_series_writes *writes, sk_slice given)
-{
-    sk_slice stored = writes->writer.series.labels;
-    if (sk_slice_equal(stored, given) || sk_labels_check(given)) return;
-    sk_buffer labels = {0};
-    pick_labels(&labels, stored, false);
-    pick_labels(&labels, given, true);
-    if (!sk_slice_equal(stored, sk_buffer_slice(&labels)) && !sk_labels_check(sk_buffer_slice(&labels))) {
-        sk_series_writer_set_labels(&writes->writer, sk_buffer_slice(&labels));
-        writes->altered = true;
-    }
-    sk_buffer_deinit(&labels);
+    sk_slice name = sk_slice_text(SK_COPY_LABEL), plain = sk_slice_text(SK_COPY_MARK), old, new;
+    if (!sk_labels_get(stored, name, &old) || !sk_labels_get(given, name, &new)) return false;
+    return !sk_slice_equal(sk_text_begins(old, plain) ? plain : old, new);
 }
 
 // Returns the batch's words.
@@ -201,7 +181,7 @@ static const char *open_batch(appending *in, sk_slice key, sk_batch_head *head)
     const char *error = open_for_batch(in->call, &in->writes, key, head);
     if (!error && have_other_marks(in->writes.writer.series.labels, head->labels))
         error = "OTHERSITE another site has sent this series";
-    if (!error) follow_origin(&in->writes, head->labels);
+    if (!error) sk_copy_follow_labels(&in->writes, head->labels);
     head->labels = given;
     sk_buffer_deinit(&marked);
     return error;
@@ -279,7 +259,8 @@ static bool append(appending *in, sk_command_call *call)
         sk_batch_list_open(&list, call->argv[i + 1]);
         if (i == 1) writer = list.batch.head.writer;
         list.batch.head.writer = writer;
-        append_batch(in, i / 2, call->argv[i], &list.batch);
+        if (!list.batch.head.is_rename) append_batch(in, i / 2, call->argv[i], &list.batch);
+        else if (i == 1 && call->argc == 5) sk_copy_follow_key(&in->writes, call->argv[1], call->argv[3]);
     }
     sk_series_close(&in->writes);
     if (is_outermost) sk_appends_end(keyspace);

@@ -22,6 +22,8 @@ void sk_series_describe(sk_series_writes *writes, sk_slice description)
     sk_series_writer_set_description(&writes->writer, description);
     if (!keeps_values && writes->writer.series.filled)
         sk_series_tell_correction(writes->writer.keyspace, writes->writer.key);
+    if (writes->level >= SK_LEVEL_6 && writes->writer.series.filled)
+        sk_series_tell_description(writes->keyspace, writes->writer.key, &writes->writer.series, writes->wall_ms);
     // Buckets leave invalid readings out, so those that still have their samples are calculated again.
     if (!keeps_range) sk_downsampled_note(&writes->writer.downsampled, 0, (sk_window){0, SK_TIME_END});
     writes->altered = true;

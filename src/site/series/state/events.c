@@ -33,3 +33,19 @@ void sk_series_tell_correction(sk_keyspace *keyspace, sk_slice key)
         if (hooks->correct) hooks->correct(keyspace, key);
     }
 }
+
+void sk_series_tell_description(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
+{
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->redescribe) hooks->redescribe(keyspace, key, series, wall_ms);
+    }
+}
+
+void sk_series_tell_rename(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series)
+{
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->rename) hooks->rename(keyspace, from, to, series);
+    }
+}

@@ -47,6 +47,8 @@ typedef struct sk_series_event {
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event);
 void sk_series_settle(sk_keyspace *keyspace);                        // calls that hook
 void sk_series_tell_correction(sk_keyspace *keyspace, sk_slice key); // likewise
+void sk_series_tell_description(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
+void sk_series_tell_rename(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series);
 
 // What the registry's table says of a device (device_labels.h). False: it has no such device.
 enum sk_device_label { SK_DEVICE_LABEL_KIND, SK_DEVICE_LABEL_NAME, SK_DEVICE_LABEL_PLACE, SK_DEVICE_LABEL_COUNT };
@@ -70,6 +72,9 @@ typedef struct sk_series_hooks {
     // Its device has got another kind, name or place. From level 6 on.
     void (*reselect)(sk_keyspace *keyspace, sk_slice key, const sk_series *series);
     void (*correct)(sk_keyspace *keyspace, sk_slice key); // it has got another offset or scale
+    void (*redescribe)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms); // in any field
+    // It has APPEARED at `to`, and the last event was its DROPPING at `from`.
+    void (*rename)(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series);
     // TS.UNDO: brings back what the part has put into this deletion. Replies [key, why] for each that stays, and returns
     // their number. It is called even if the part has no state.
     size_t (*undo)(struct sk_command_call *call, uint64_t deletion);

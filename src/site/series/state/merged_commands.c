@@ -240,6 +240,7 @@ void sk_merge_ts_ingest(sk_command_call *call)
     for (size_t i = 1; i < call->argc; i += 2) {
         sk_batch batch;
         sk_batch_open(&batch, call->argv[i + 1]);
+        if (batch.head.is_rename) continue; // this space renames nothing
         if (batch.head.changed_ms) follow_link(&all, call->argv[i], &batch.head);
         options.settings.retention_ms = batch.head.retention_ms;
         const char *error =

@@ -373,6 +373,7 @@ void sk_series_renamed(sk_keyspace *keyspace, sk_slice from, sk_slice to)
     sk_series series, source;
     sk_downsampling rule;
     if (!sk_series_get(&store, to, &series)) return;
+    sk_series_tell_rename(keyspace, from, to, &series);
     if (is_fed(&store, from, &series, &rule) && sk_series_get(&store, series.source, &source)) {
         sk_buffer rules = {0};
         for (sk_slice rest = source.rules; sk_downsampling_next(&rest, &rule);) {

@@ -13,8 +13,10 @@
 #include "site/series/state/stored_selector.h"
 #include "site/uplinks/state/absent.h"
 #include "site/uplinks/state/aside.h"
+#include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/maker.h"
 #include "site/uplinks/state/members.h"
+#include "site/uplinks/state/resend.h"
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/source.h"
 
@@ -129,6 +131,12 @@ static bool parse_uplink(sk_command_call *call, sk_uplink *uplink)
             if (!parse_keys(call, uplink, call->argv[++at])) return false;
             continue;
         }
+        if (uplink->kind == SK_UPLINK_SERIES && call->context->level >= SK_LEVEL_6 &&
+            sk_call_option(call, at, "with", 1) && sk_call_is(call, at + 1, "descriptions")) {
+            uplink->tells_changes = true;
+            at++;
+            continue;
+        }
         if (!sk_call_option(call, at, "maxage", 1)) return sk_call_fail(call, SK_ERR_SYNTAX);
         if (!sk_call_at_least(call, ++at, 1, "ERR MAXAGE is a positive number of milliseconds", &age_ms)) return false;
         uplink->age_max_ms = (uint64_t)age_ms;
@@ -145,6 +153,7 @@ static void alter(sk_command_call *call, sk_uplink *old, const sk_uplink *wanted
         return;
     }
     old->trim = wanted->trim;
+    old->tells_changes |= wanted->tells_changes;
     old->maker = wanted->maker;
     old->age_max_ms = wanted->age_max_ms;
     sk_uplink_put(call->keyspace, old);
@@ -178,6 +187,7 @@ void sk_run_uplink_drop(sk_command_call *call)
     uint64_t depth = sk_uplink_source_of(&uplink)->backlog(call->keyspace, &uplink).depth;
     if (sk_uplink_source_of(&uplink)->end) sk_uplink_source_of(&uplink)->end(call, &uplink);
     sk_aside_forget(call->keyspace, &uplink, true);
+    sk_uplink_forget_former_keys(call->keyspace, &uplink);
     sk_uplink_remove(call->keyspace, &uplink);
     sk_uplink_announce(call->keyspace, &uplink);
     sk_reply_integer(&call->reply, (int64_t)depth);
@@ -397,6 +407,7 @@ void sk_run_uplink_ack(sk_command_call *call)
     uplink.rejected += rejected;
     uplink.losing |= rejected > 0;
     if (count) uplink.acknowledged_ms = now_ms(call);
+    sk_uplink_resend_successors(call->keyspace, &uplink);
     sk_uplink_put(call->keyspace, &uplink);
     if (is_retry || (rejected && call->context->level >= SK_LEVEL_4))
         sk_aside_keep(call, &uplink, call->argv + 4, (size_t)rejected);

@@ -10,7 +10,9 @@
 #include "site/series/format/description.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/timeline.h"
+#include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/members.h"
+#include "wire/codec.h"
 
 bool sk_uplink_wants_meaning(const sk_command_call *call)
 {
@@ -74,7 +76,19 @@ static size_t reply_device(sk_reply *reply, const sk_keyspace *keyspace, sk_slic
     return pairs;
 }
 
-void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, const sk_series *series, uint64_t from)
+static size_t reply_former_keys(sk_reply *reply, sk_slice former)
+{
+    if (!former.size) return 0;
+    sk_reply_text(reply, "formerly");
+    size_t begin = reply->out->size, count = 0;
+    for (sk_reader keys = sk_reader_make(former); !keys.bad && sk_reader_left(&keys); count++)
+        sk_reply_bulk(reply, sk_read_sized(&keys));
+    sk_reply_insert_head(reply, begin, sk_reply_array, count);
+    return 1;
+}
+
+void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, sk_slice key, const sk_series *series,
+                             uint64_t from)
 {
     sk_reply *reply = &call->reply;
     size_t begin = reply->out->size, pairs = reply_description(reply, series->description, buckets_began(series, from));
@@ -82,6 +96,7 @@ void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, con
     sk_machine *home = uplink->maker ? NULL : call->context->site;
     if (sk_uplink_may_know_devices(uplink))
         pairs += reply_device(reply, home ? sk_keyspace_of(home) : call->keyspace, series->labels);
+    pairs += reply_former_keys(reply, sk_uplink_former_keys(call->keyspace, uplink, key));
     bool is_copy = sk_labels_are_of_copy(series->labels);
     if (is_copy) sk_pair_integer(reply, "copy", 1);
     sk_reply_insert_head(reply, begin, sk_reply_map, pairs + is_copy);

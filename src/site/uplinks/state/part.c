@@ -5,7 +5,9 @@
 #include "redis/part.h"
 #include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/claim.h"
+#include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/members.h"
+#include "site/uplinks/state/resend.h"
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/shortcut.h"
 #include "site/uplinks/state/source.h"
@@ -23,6 +25,7 @@ static void series_event(sk_keyspace *keyspace, const sk_series_event *event)
     if (event->kind == SK_SERIES_DROPPING) {
         sk_uplinks_settle(keyspace);
         sk_aside_series_goes(keyspace, event->key);
+        sk_uplinks_series_leaves(keyspace, event->key);
     }
     sk_uplinks_series_event(keyspace, event);
 }
@@ -31,6 +34,12 @@ static void reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *serie
 {
     sk_uplinks_settle(keyspace);
     sk_uplinks_reselect(keyspace, key, series);
+}
+
+static void redescribe(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
+{
+    sk_uplinks_settle(keyspace);
+    sk_uplinks_redescribed(keyspace, key, series, wall_ms);
 }
 
 static bool forwards(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
@@ -110,6 +119,8 @@ static const char *const deleting[] = {"uplink|drop", NULL};
 const sk_part sk_part_uplinks = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = series_event,
                                                                                    .settle = sk_uplinks_settle,
                                                                                    .reselect = reselect,
+                                                                                   .redescribe = redescribe,
+                                                                                   .rename = sk_uplinks_renamed,
                                                                                    .forwards = forwards},
                                  .deleting = deleting,
                                  .needs = "one order of all keys",

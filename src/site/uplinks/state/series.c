@@ -26,6 +26,7 @@
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
+#include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/marks.h"
 #include "site/uplinks/state/meaning.h"
 #include "site/uplinks/state/members.h"
@@ -77,11 +78,6 @@ typedef struct row_visit {
     damaged_rows *damaged;           // NULL but in UPLINK NEXT
     sk_held_rows *held;              // NULL but with AFTER
 } row_visit;
-
-static time_span before(uint64_t time)
-{
-    return time ? (time_span){0, time - 1} : NO_TIME;
-}
 
 static uint64_t count_in(const sk_series *series, time_span span)
 {
@@ -293,7 +289,7 @@ static void advance(time_span *span, const sk_series *series, uint64_t time)
 // Makes what is in `span` wait.
 static void widen(series_row *row, const sk_series *series, time_span span, unsigned level)
 {
-    time_span late = sk_span_overlap(span, before(row->spans[FRESH].from)), gained[SK_SPANS_MAX + 2];
+    time_span late = sk_span_overlap(span, sk_span_before(row->spans[FRESH].from)), gained[SK_SPANS_MAX + 2];
     if (sk_span_is_empty(late)) return;
     size_t at = sk_spans_add(row->spans, late, level >= SK_LEVEL_4 ? SK_SPANS_MAX : 1, gained);
     for (const time_span *part = gained; !sk_span_is_empty(*part); part++) row->count += count_in(series, *part);
@@ -482,7 +478,8 @@ static sk_uplink_backlog backlog(const sk_keyspace *keyspace, const sk_uplink *u
 // The part of a row's span that a batch with these ends has.
 static time_span part_read(const series_row *row, int span, const uint64_t *ends)
 {
-    return sk_span_overlap(row->spans[span], before(ends[span == FRESH ? SK_MARK_FRESH_END : SK_MARK_AGAIN_END]));
+    return sk_span_overlap(row->spans[span],
+                           sk_span_before(ends[span == FRESH ? SK_MARK_FRESH_END : SK_MARK_AGAIN_END]));
 }
 
 typedef struct row_digests {
@@ -597,7 +594,7 @@ static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_seri
 
 static time_span within_cut(const batch_cut *cut, time_span span)
 {
-    return sk_span_overlap(span, before(cut->time + (cut->ties > 0)));
+    return sk_span_overlap(span, sk_span_before(cut->time + (cut->ties > 0)));
 }
 
 // Returns the time behind what it has passed, or 0 for nothing.
@@ -650,7 +647,8 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     mark.tail = digests.tail;
     sk_row_mark_add(cursor, &mark);
     sk_reply_insert_head(reply, start, sk_reply_array, (size_t)(wanted - cut->left));
-    if (has_meaning) sk_uplink_reply_meaning(call, visit->uplink, series, unread(&visit->row, NULL, FRESH).from);
+    if (has_meaning)
+        sk_uplink_reply_meaning(call, visit->uplink, visit->key, series, unread(&visit->row, NULL, FRESH).from);
     sk_collection_charge(call, 1 + wanted - cut->left + reader.work / SK_SERIES_WORK_SAMPLES, 0);
 }
 
@@ -784,7 +782,7 @@ static uint64_t pass_row(sk_uplink *uplink, series_row *row, const sk_series *se
     for (int i = 0; i < SPANS; i++) {
         time_span part = part_read(row, i, mark->ends);
         if (sk_span_is_empty(part)) continue;
-        uint64_t all = count_in(series, part), old = count_in(series, sk_span_overlap(part, before(since_ms)));
+        uint64_t all = count_in(series, part), old = count_in(series, sk_span_overlap(part, sk_span_before(since_ms)));
         sk_uplink_lose(uplink, old);
         present += all - old;
         row->count = sk_minus(row->count, all);
@@ -834,7 +832,9 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     }
     for (const sk_held_row *row = held.rows; same && row < held.rows + held.count; row++) {
         if (!visit_number(&visit, row->mark.number) || !sk_series_get(&store, visit.key, &series)) continue;
-        present += pass_row(uplink, &visit.row, &series, &row->mark, since_ms, call->context->level);
+        uint64_t arrived = pass_row(uplink, &visit.row, &series, &row->mark, since_ms, call->context->level);
+        if (arrived) sk_uplink_pass_former_keys(call->keyspace, uplink, visit.key);
+        present += arrived;
         if (has_met_damage(call, failures)) present += recount_row(&visit.row, &series);
         visit.stays = call->context->level >= SK_LEVEL_6 && sk_uplink_rows_may_stay(call->keyspace, space_bytes);
         store_row(call->keyspace, uplink, &visit);

@@ -15,6 +15,11 @@ typedef struct sk_time_span {
 
 enum { SK_SPANS_MAX = 8 }; // decides outcomes
 
+static inline sk_time_span sk_span_before(uint64_t time)
+{
+    return time ? (sk_time_span){0, time - 1} : SK_NO_TIME;
+}
+
 static inline bool sk_span_is_empty(sk_time_span span)
 {
     return span.from > span.to;

@@ -7,7 +7,7 @@
 #include "site/uplinks/state/splice.h"
 
 // With FLAG_LIMITED, from level 4 on, the maker and the pattern of keys follow the source.
-enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2, FLAG_LIMITED = 4, FLAG_MEMBERS = 8 };
+enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2, FLAG_LIMITED = 4, FLAG_MEMBERS = 8, FLAG_CHANGES = 16 };
 enum { ROW_SIZE_MAX = 16 * SK_VARINT_SIZE_MAX + SK_UPLINK_SOURCE_MAX + SK_UPLINK_KEYS_MAX };
 
 #define NUMBERS(X)     \
@@ -61,6 +61,7 @@ static bool decode(sk_slice name, sk_slice bytes, sk_uplink *out)
     out->kind = kind;
     out->trim = flags & FLAG_TRIM;
     out->has_members = flags & FLAG_MEMBERS;
+    out->tells_changes = flags & FLAG_CHANGES;
     out->losing = flags & FLAG_LOSING;
     out->name_size = name.size;
     out->source_size = source.size;
@@ -92,7 +93,8 @@ void sk_uplink_put(sk_keyspace *keyspace, const sk_uplink *uplink)
     bool is_limited = uplink->maker || uplink->keys_size;
     *at++ = (uint8_t)uplink->kind;
     *at++ = (uint8_t)((uplink->trim ? FLAG_TRIM : 0) | (uplink->losing ? FLAG_LOSING : 0) |
-                      (is_limited ? FLAG_LIMITED : 0) | (uplink->has_members ? FLAG_MEMBERS : 0));
+                      (is_limited ? FLAG_LIMITED : 0) | (uplink->has_members ? FLAG_MEMBERS : 0) |
+                      (uplink->tells_changes ? FLAG_CHANGES : 0));
 #define X(field) at = sk_put_varint(at, uplink->field);
     NUMBERS(X)
 #undef X

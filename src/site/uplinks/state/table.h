@@ -1,7 +1,7 @@
 // The uplinks of a key space (docs/manual/uplinks.md), in a metadata table. An uplink keeps no records, only how far the
 // receiver has confirmed those of its source.
 //
-//     'a', name -> sk_uplink        first in the table; series.c, members.h and aside.c have the rest
+//     'a', name -> sk_uplink        first in the table; series.c, members.h, former_keys.h and aside.c have the rest
 //
 // Invariants
 //   U1  Every record that the source has accepted is sent, rejected, lost or waiting.
@@ -23,6 +23,7 @@ typedef struct sk_uplink {
     enum sk_uplink_kind kind;
     bool trim;
     bool has_members;    // SERIES: it selects as a query does (members.h)
+    bool tells_changes;  // SERIES, from level 6 on: it was made WITH DESCRIPTIONS (resend.h)
     bool losing;         // it has lost or rejected a record since the last batch that arrived whole
     uint64_t age_max_ms; // 0: none
     uint64_t epoch, serial;

@@ -1,0 +1,14 @@
+// How the copy of another site's series (site/series/format/origin.h) follows the labels and the key of its original.
+#ifndef SK_SITE_SERIES_STATE_ORIGINAL_H
+#define SK_SITE_SERIES_STATE_ORIGINAL_H
+
+#include "site/series/state/write.h"
+
+// The open series takes these labels, and loses those that its original no longer has. It keeps the ones that this site
+// has added. Their names follow SK_COPY_MARK in the mark, each with its size; a series without a mark keeps all others.
+void sk_copy_follow_labels(sk_series_writes *writes, sk_slice given);
+// Renames the copy at `from`. It does nothing if that is no copy, or if `to` is taken. So it may be repeated, and
+// destroys no sample.
+void sk_copy_follow_key(sk_series_writes *writes, sk_slice from, sk_slice to);
+
+#endif

@@ -1,0 +1,14 @@
+// What an uplink that was made WITH DESCRIPTIONS sends again, although no sample has changed.
+#ifndef SK_SITE_UPLINKS_STATE_RESEND_H
+#define SK_SITE_UPLINKS_STATE_RESEND_H
+
+#include "site/series/state/series.h"
+#include "site/uplinks/state/table.h"
+
+// Another Skein gets a description only together with a sample, so the newest waits again. The uplinks must be settled.
+void sk_uplinks_redescribed(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
+// After an ACK has passed its batch. What a new series had sent under a former key (former_keys.h) has moved with the old
+// copy, so it waits again. The caller puts the uplink.
+void sk_uplink_resend_successors(sk_keyspace *keyspace, sk_uplink *uplink);
+
+#endif
