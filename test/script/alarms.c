@@ -9,6 +9,7 @@
 //     connect ID, lose ID, leave ID  a device's MQTT connection begins, breaks, or ends with a goodbye
 //     retain ID TOPIC PAYLOAD        that connection publishes a retained message
 //     power-cut 10m
+//     cut-after 3 COMMAND            a power cut of a minute, when so many more entries have followed the command
 //     restore 10m                    a power cut, after which the data is as a restore leaves it
 //     clock +30m                     sets the node's clock, or with - sets it back
 //     level 4                        what the node takes for the cluster's level
@@ -232,6 +233,19 @@ static void cut_power(sk_ns duration)
     for (repeat *one = run.repeats; one < run.repeats + REPEATS_MAX; one++) one->due = w->now + one->period;
 }
 
+static void cut_after(char *rest)
+{
+    world *w = &site.w;
+    const sk_space *space = w->node->spaces.list[SK_SPACE_DEFAULT];
+    uint64_t last = space->applied + 1 + strtoul(strsep(&rest, " "), NULL, 10);
+    command(rest, NULL);
+    for (sk_ns end = w->now + 60 * SK_S; space->applied < last && w->now < end;) {
+        sk_ns next = sk_earlier(end, sk_earlier(sk_node_turn(w->node), sim_disk_next(w->disk)));
+        if (space->applied < last) turn(w, next > w->now ? next - w->now : SK_MS / 10);
+    }
+    cut_power(60 * SK_S);
+}
+
 // No entry makes these changes, so a snapshot has to keep them.
 static void restore(sk_ns duration)
 {
@@ -261,6 +275,7 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "leave")) send_packet(device_named(rest), sk_slice_make("\xe0", 2));
     else if (!strcmp(word, "retain")) retain(rest);
     else if (!strcmp(word, "power-cut")) cut_power(duration_of(rest));
+    else if (!strcmp(word, "cut-after")) cut_after(rest);
     else if (!strcmp(word, "restore")) restore(duration_of(rest));
     else if (!strcmp(word, "clock")) site_step_time((*rest == '-' ? -1 : 1) * (int64_t)(duration_of(rest + 1) / SK_MS));
     else if (!strcmp(word, "level"))

@@ -2,10 +2,13 @@
 
 #include "base/hash.h"
 #include "base/numbers.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/stale.h"
 #include "wire/codec.h"
 
-enum { STEPS_OF_WINDOW = 10 };
+enum { STEPS_OF_WINDOW = 10, SURVEY_DELAY_MS = 2 * 60 * 1000 };
+// Else each reading of a device whose clock is behind would cost a write for each rule.
+static const sk_ns store_pause = 60 * SK_S;
 
 // 0: the selector has none, or the rule does not need its samples.
 static uint64_t window_of(const sk_condition_selector *selector)
@@ -25,6 +28,23 @@ sk_rule_backlog sk_rule_backlog_of(const sk_condition *condition, uint64_t every
     return (sk_rule_backlog){.step_ms = shortest_ms ? sk_rule_later(shortest_ms / STEPS_OF_WINDOW, least_ms) : 0};
 }
 
+static void extend(sk_watched_input *input, sk_late_place more, uint64_t wall_ms)
+{
+    uint64_t from = sk_rule_later(more.from, sk_minus(wall_ms, SK_LATE_MAX_MS));
+    input->backlog_is_behind = more.is_behind || (input->backlog_to && input->backlog_is_behind);
+    input->backlog_from = input->backlog_to ? sk_min(input->backlog_from, from) : from;
+    input->backlog_last = sk_rule_later(input->backlog_to ? input->backlog_last : 0, more.last);
+    input->backlog_to = sk_rule_later(input->backlog_to, sk_min(more.to, wall_ms));
+}
+
+static void await_steps(sk_rule_backlog *self, sk_watched_input *input, sk_late_place more, uint64_t wall_ms)
+{
+    extend(input, more, wall_ms);
+    input->backlog_ms = wall_ms;
+    input->backlog_look = self->looks;
+    self->waits = true;
+}
+
 void sk_backlog_hear(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
                      const sk_series_news *news, uint64_t wall_ms)
 {
@@ -35,16 +55,10 @@ void sk_backlog_hear(sk_rule_backlog *self, const sk_condition *condition, sk_wa
     // The younger readings at the end of a backlog say when its alarm has ended. Those that overtake it are not its end.
     bool continues = input->backlog_to && (is_behind || !input->backlog_is_behind);
     if (news->to + SK_LATE_MAX_MS < wall_ms || !(is_unseen || continues)) return;
-    input->backlog_is_behind = is_behind || (input->backlog_to && input->backlog_is_behind);
     // Behind the newest sample, the windows that follow are whole already.
     uint64_t to = is_behind ? sk_min(news->to + window_ms + self->step_ms, input->memory.newest) : 0;
-    uint64_t from = sk_rule_later(news->from, sk_minus(wall_ms, SK_LATE_MAX_MS));
-    input->backlog_from = input->backlog_to ? sk_min(input->backlog_from, from) : from;
-    input->backlog_last = sk_rule_later(input->backlog_to ? input->backlog_last : 0, news->to);
-    input->backlog_to = sk_rule_later(input->backlog_to, sk_min(sk_rule_later(to, news->to), wall_ms));
-    input->backlog_ms = wall_ms;
-    input->backlog_look = self->looks;
-    self->waits = true;
+    sk_late_place more = {.from = news->from, sk_rule_later(to, news->to), news->to, is_behind};
+    await_steps(self, input, more, wall_ms);
 }
 
 void sk_backlog_find(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
@@ -72,20 +86,63 @@ static sk_slice name_of(const sk_watched_input *input, uint8_t room[8])
     return sk_slice_make(room, 8);
 }
 
-static void hear_run(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
-                     const sk_late_run *run, uint64_t from, uint64_t wall_ms)
+// For readings of which the journal will not tell. Those in order are followed by all newer ones, as when they came.
+static void add_moments(sk_rule_backlog *self, const sk_look *look, sk_watched_input *input, sk_late_place more)
 {
-    sk_series_news news = {.from = from, .to = run->to, .kind = run->is_behind ? SK_SAMPLES_LATE : SK_SAMPLES_ADDED};
-    sk_backlog_hear(self, condition, input, &news, wall_ms);
+    uint64_t from = sk_rule_later(more.from, sk_minus(look->wall_ms, SK_LATE_MAX_MS));
+    if (input->is_idle || sk_moments_are_spared(look->inputs, input)) return;
+    if (!more.is_behind) input->unjudged_to = 0;
+    sk_moments_add(self->moments, input, from, more.is_behind ? more.to : input->memory.newest - 1, more.is_behind);
+}
+
+static void resume(sk_rule_backlog *self, const sk_look *look, sk_watched_input *input, sk_late_place place)
+{
+    // A series that has only now come to match, by another label or place, does not bring its past along.
+    uint64_t matched_ms = sk_minus(look->wall_ms, self->step_ms + SURVEY_DELAY_MS);
+    bool has_joined = !self->takes_over && !place.to && place.run < matched_ms;
+    input->heard_run = has_joined ? matched_ms : place.run;
+    input->heard_time = place.time;
+    input->stored_place = 0;
+    if (has_joined || place.to) input->owes_place = self->owes = self->is_urgent = true;
+    if (!place.to || place.to + SK_LATE_MAX_MS < look->wall_ms) return;
+    if (self->moments) {
+        extend(input, place, look->wall_ms);
+        add_moments(self, look, input, place);
+        return;
+    }
+    await_steps(self, input, place, look->wall_ms);
     if (self->is_current) input->backlog_look = 0;
+}
+
+static void hear_run(sk_rule_backlog *self, const sk_condition *condition, const sk_look *look, sk_watched_input *input,
+                     const sk_late_run *run, bool is_untold)
+{
+    uint64_t from = sk_rule_later(run->from, run->number == input->heard_run ? input->heard_time + 1 : 0);
+    input->heard_run = run->number;
+    input->heard_time = run->to;
+    uint64_t seen_ms = sk_rule_later(window_of(&condition->selectors[input->selector]), self->step_ms);
+    if (run->to + SK_LATE_MAX_MS < look->wall_ms || (!self->moments && run->late_ms <= seen_ms)) return;
+    input->owes_place = self->owes = true;
+    // Between samples that came behind there may be others, which have been judged.
+    self->is_urgent |= run->is_behind || self->switches;
+    if (self->moments) {
+        sk_late_place more = {.from = from, run->to, run->to, run->is_behind};
+        extend(input, more, look->wall_ms);
+        if (is_untold) add_moments(self, look, input, more);
+    } else if (is_untold) {
+        sk_series_news news = {.from = from, .to = run->to};
+        news.kind = run->is_behind ? SK_SAMPLES_LATE : SK_SAMPLES_ADDED;
+        sk_backlog_hear(self, condition, input, &news, look->wall_ms);
+        if (self->is_current) input->backlog_look = 0;
+    }
 }
 
 void sk_backlog_follow_runs(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
                             const sk_keyspace *keyspace, sk_look *look)
 {
     const sk_keyspace *own = sk_keyspace_of(look->space->machine);
-    uint64_t window_ms = window_of(&condition->selectors[input->selector]);
-    if (!self->step_ms || !window_ms) return;
+    bool is_own = input->space == look->space->id;
+    if (self->moments ? !is_own : !self->step_ms || !window_of(&condition->selectors[input->selector])) return;
     sk_late_runs runs = sk_late_runs_of(keyspace, input->key);
     bool is_first = !input->knows_place;
     input->knows_place = true;
@@ -93,48 +150,80 @@ void sk_backlog_follow_runs(sk_rule_backlog *self, const sk_condition *condition
     uint8_t room[8];
     sk_slice name = name_of(input, room);
     if (look->is_survey) (void)sk_findings_keep(look->findings, own, SK_FOUND_REPLAYED, name);
-    if (is_first) input->heard = sk_late_place_of(own, look->findings->rule, name, look->wall_ms);
+    if (is_first) resume(self, look, input, sk_late_place_of(own, look->findings->rule, name, look->wall_ms));
     for (const sk_late_run *run = runs.list; run < runs.list + runs.count; run++) {
-        sk_late_place before = {run->number, run->number == input->heard.run ? input->heard.time : 0};
-        if (run->number < input->heard.run || run->to <= before.time) continue;
-        input->heard = (sk_late_place){run->number, run->to};
-        if (run->late_ms <= sk_rule_later(window_ms, self->step_ms)) continue; // the present has seen it
-        if (!input->owes_place) input->replayed = before;
-        input->owes_place = self->owes = true;
-        if (is_first || (input->space != look->space->id && run->is_behind))
-            hear_run(self, condition, input, run, sk_rule_later(run->from, before.time + 1), look->wall_ms);
+        if (run->number > input->heard_run || (run->number == input->heard_run && run->to > input->heard_time))
+            hear_run(self, condition, look, input, run, is_first || (!is_own && run->is_behind));
     }
 }
 
-// While steps are left, the last sample is among them, since the windows behind it are.
-static sk_late_place place_reached(const sk_watched_input *input)
+// A group's moments are taken in the order of their times. `time` is that of the first which is not over.
+static void pass_moments(sk_watched_input *input, uint64_t time)
 {
-    if (!input->backlog_to) return input->heard;
-    uint64_t next = sk_min(input->backlog_from, input->heard.time);
-    return (sk_late_place){input->replayed.run, sk_rule_later(input->replayed.time, sk_minus(next, 1))};
+    input->backlog_from = sk_rule_later(input->backlog_from, time);
+    if (time > input->backlog_to) input->backlog_to = 0;
+}
+
+// `step` is the time of one that has been taken for the input, but is not over; 0: there is none.
+static void store_place(sk_look *look, sk_watched_input *input, uint64_t step)
+{
+    uint8_t name[8], room[SK_LATE_PLACE_SIZE];
+    sk_late_place place = {input->heard_run,  input->heard_time,   input->backlog_from,
+                           input->backlog_to, input->backlog_last, input->backlog_is_behind};
+    if (step) place.from = sk_min(place.from, step);
+    place.to = sk_rule_later(place.to, step);
+    sk_slice bytes = sk_late_place_encode(place, room);
+    uint64_t hash = sk_hash64(0, bytes.data, bytes.size);
+    if (hash != input->stored_place)
+        sk_findings_change(look->findings, &(sk_finding){true, name_of(input, name), bytes, .kind = SK_FOUND_REPLAYED});
+    input->stored_place = hash;
+    input->owes_place = place.to != 0;
+}
+
+static bool is_behind_result(const sk_condition *condition, const sk_watched_input *input, sk_slice set)
+{
+    const sk_condition_selector *selector = &condition->selectors[input->selector];
+    return sk_condition_may_give(selector, set) &&
+           sk_label_choice_hash(&selector->shared, set) == sk_label_choice_hash(&selector->shared, input->labels);
+}
+
+void sk_backlog_before_change(sk_rule_backlog *self, const sk_condition *condition, sk_look *look, sk_moment moment,
+                              sk_slice set)
+{
+    sk_tree_cursor cursor;
+    if (!self->owes) return;
+    self->is_urgent = true;
+    sk_ordered_seek(&look->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
+    for (sk_watched_input *input;
+         sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *)) && input->group == moment.group;) {
+        look->work++;
+        if (!input->owes_place || (!self->moments && !is_behind_result(condition, input, set))) continue;
+        if (self->moments) pass_moments(input, moment.time);
+        store_place(look, input, moment.is_late && input->is_replayed ? moment.time : 0);
+    }
 }
 
 void sk_backlog_end_look(sk_rule_backlog *self, sk_look *look)
 {
     const sk_keyspace *own = sk_keyspace_of(look->space->machine);
-    uint8_t name[8], bytes[SK_LATE_PLACE_SIZE];
     sk_watched_input *input;
+    sk_moment next;
     if (look->is_survey) {
         (void)sk_findings_keep(look->findings, own, SK_FOUND_REPLAYED, (sk_slice){0});
         sk_findings_end(look->findings, own, SK_FOUND_REPLAYED);
     }
-    if (!self->owes) return;
-    self->owes = false;
+    if (!self->owes || (!self->is_urgent && look->space->env->now < self->stored_at + store_pause)) return;
+    self->owes = self->is_urgent = false;
+    self->stored_at = look->space->env->now;
     for (sk_ordered_key at = {0}; (input = sk_inputs_next(&look->inputs->by_group, &at));) {
         if (!input->owes_place) continue;
-        sk_late_place place = place_reached(input);
-        if (place.run != input->replayed.run || place.time != input->replayed.time)
-            sk_findings_change(look->findings,
-                               &(sk_finding){true, name_of(input, name), sk_late_place_encode(place, bytes),
-                                             .kind = SK_FOUND_REPLAYED});
-        input->replayed = place;
-        input->owes_place = input->backlog_to != 0;
+        if (self->moments) {
+            bool waits = sk_moments_peek(self->moments, input->group, &next) && next.group == input->group;
+            pass_moments(input, waits ? next.time : SK_MOMENT_PRESENT);
+        }
+        store_place(look, input, 0);
         self->owes |= input->owes_place;
+        self->is_urgent |= input->owes_place && input->backlog_is_behind;
     }
 }
 

@@ -3,22 +3,30 @@
 // of a tenth of its shortest window. Each step is a late moment (moments.h), for the results of those inputs alone.
 //
 // The journal tells of a backlog as it comes. What has come before this leader, or into another space, is found from the
-// series' late runs (state/late_runs.h). An input's place among those is stored behind the findings of its replay, so a
-// change of leader may repeat a step, but leaves none out.
+// series' late runs (state/late_runs.h). So it is for a query that each reading wakes, whose steps are those readings.
+//
+// An input's place is stored ahead of each change of a result that it is behind. A new leader may therefore repeat steps,
+// but only the last one that has changed something and those since, which change nothing a second time.
 #ifndef SK_SITE_RULES_NODE_BACKLOG_H
 #define SK_SITE_RULES_NODE_BACKLOG_H
 
 #include "site/rules/node/look.h"
+#include "site/rules/node/moments.h"
 #include "site/rules/state/condition.h"
 #include "site/rules/state/journal.h"
 
 // Zeroed, the query is never replayed.
 typedef struct sk_rule_backlog {
     uint64_t step_ms;
-    uint64_t looks;  // that have begun
-    bool waits;      // some input may have one
-    bool owes;       // likewise, `owes_place`
-    bool is_current; // nothing has been written since the look began
+    sk_ordered *moments; // of a query that each reading wakes; else NULL
+    bool switches;       // the rule does
+    uint64_t looks;      // that have begun
+    bool waits;          // some input may have one
+    bool owes;           // likewise, `owes_place`
+    bool is_urgent;      // places must be stored when this look ends
+    sk_ns stored_at;     // when they last were
+    bool takes_over;     // this look is the first of a leader or of a definition
+    bool is_current;     // nothing has been written since the look began
 } sk_rule_backlog;
 
 sk_rule_backlog sk_rule_backlog_of(const sk_condition *condition, uint64_t every_ms);
@@ -30,6 +38,9 @@ void sk_backlog_find(sk_rule_backlog *backlog, const sk_condition *condition, sk
 // Whenever the input is judged, and after sk_backlog_find. `keyspace` has its series.
 void sk_backlog_follow_runs(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                             const sk_keyspace *keyspace, sk_look *look);
+// The result with these labels is about to change at this moment.
+void sk_backlog_before_change(sk_rule_backlog *backlog, const sk_condition *condition, sk_look *look, sk_moment moment,
+                              sk_slice set);
 void sk_backlog_end_look(sk_rule_backlog *backlog, sk_look *look); // adds the places that have moved to its findings
 void sk_backlog_give_up(const sk_rule_inputs *inputs); // findings are lost, so the stored places count again
 // More of it is to be expected, so the present does not yet say how it has ended.

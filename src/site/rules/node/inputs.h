@@ -8,7 +8,6 @@
 #include "base/time.h"
 #include "site/rules/node/ordered.h"
 #include "site/rules/state/evidence.h"
-#include "site/rules/state/late_runs.h"
 #include "site/rules/state/unknown.h"
 
 typedef struct sk_watched_input {
@@ -39,15 +38,16 @@ typedef struct sk_watched_input {
     uint64_t group;
     uint64_t unjudged_to; // 1 + the time of the last reading that waits to be evaluated (moments.h); 0: none does
 
-    // Of a query with windows (backlog.h).
+    // Of a query's late readings (backlog.h).
     uint64_t backlog_from, backlog_to; // the times that have yet to be replayed; none if the second is 0
     uint64_t backlog_last;             // that of the last reading among them
     uint64_t backlog_ms, backlog_look; // the wall time at which those last grew, and the last look begun by then
     bool is_replayed;                  // by the last step
     bool backlog_is_behind;            // it has come behind a newer reading
     bool knows_place;                  // the next two are valid
-    sk_late_place heard, replayed;     // among its late runs
-    bool owes_place;                   // the stored one is behind `heard`
+    uint64_t heard_run, heard_time;    // as in sk_late_place
+    bool owes_place;                   // the stored one is behind, or has times that are yet to be judged
+    uint64_t stored_place;             // its hash
 
     // Of a query that switches (gaps.h).
     double last_value;     // the last valid one; NaN: it has none

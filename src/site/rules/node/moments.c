@@ -2,11 +2,18 @@
 
 #include "base/assert.h"
 
+enum { LARGE_GROUP = 64 };
+
 // Consecutive samples of one input. Its key is the group, the time of the first, and the input's identity.
 typedef struct sample_run {
     uint64_t selector;
     uint64_t late_to; // 1 + the time of the last, if they are late. Else it is 0, and the input has that time
 } sample_run;
+
+bool sk_moments_are_spared(const sk_rule_inputs *inputs, const sk_watched_input *input)
+{
+    return inputs->by_group.tree.count > LARGE_GROUP && sk_ordered_count(&inputs->by_group, input->group) > LARGE_GROUP;
+}
 
 void sk_moments_add(sk_ordered *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late)
 {

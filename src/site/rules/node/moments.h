@@ -14,6 +14,8 @@ typedef struct sk_moment {
     bool is_late;            // it has come behind a newer one
 } sk_moment;
 
+// Its group is too large to be evaluated for each reading.
+bool sk_moments_are_spared(const sk_rule_inputs *inputs, const sk_watched_input *input);
 // The input's samples from `from` to `to`.
 void sk_moments_add(sk_ordered *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late);
 void sk_moments_add_present(sk_ordered *moments, uint64_t group);

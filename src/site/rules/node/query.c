@@ -10,6 +10,7 @@
 #include "site/rules/node/meters.h"
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/when.h"
@@ -17,7 +18,6 @@
 #include "site/series/state/stamps.h"
 
 enum {
-    LARGE_GROUP = 64,
     MOMENTS_OF_LOOK = 256,    // for one group, so that a fast sensor keeps no other waiting
     BACKLOG_MAX = 100 * 1000, // of late readings, and of moments that one group takes without catching up
     EVALUATION_WORK = 64,
@@ -63,11 +63,14 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     sk_rule_query *self = sk_alloc_zeroed(sizeof *self);
     sk_condition *condition = &self->condition;
     self->inputs = inputs;
+    self->results.backlog = &self->replay;
     self->values = (sk_rule_values){.condition = condition, .inputs = inputs, .gaps = sk_rule_gaps_of(rule, level)};
     if (!sk_condition_init(condition, rule->when, &self->name)) return self;
     if (!condition->is_momentary) condition->group = (sk_label_choice){.keeps = true};
     self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;
     if (level >= SK_LEVEL_6) self->replay = sk_rule_backlog_of(condition, rule->every_ms);
+    if (self->is_woken) self->replay.moments = &self->moments;
+    self->replay.switches = self->values.gaps.switches;
     self->compares_newest = sk_when_compares_newest(condition->expr);
     if (rule->clears_query)
         condition->expr =
@@ -128,18 +131,12 @@ bool sk_rule_query_has_work(const sk_rule_query *self)
     return self->moments.tree.count > 0;
 }
 
-static bool is_in_large_group(const sk_rule_query *self, const sk_watched_input *input)
-{
-    return self->inputs->by_group.tree.count > LARGE_GROUP &&
-           sk_ordered_count(&self->inputs->by_group, input->group) > LARGE_GROUP;
-}
-
 bool sk_rule_query_hear(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news)
 {
     bool is_late = news->kind == SK_SAMPLES_LATE;
     bool toggles = (news->value == 0 || news->value == 1) && input->verdict.reading.value == 1 - news->value;
     if (!self->is_woken || news->kind == SK_SAMPLES_CHANGED) return false;
-    if (is_in_large_group(self, input) && (is_late || !(toggles || input->unjudged_to))) return false;
+    if (sk_moments_are_spared(self->inputs, input) && (is_late || !(toggles || input->unjudged_to))) return false;
     if (is_late && news->to + SK_LATE_MAX_MS < input->verdict.reading.time) return false;
     if (is_late && self->moments.tree.count > self->inputs->by_group.tree.count + BACKLOG_MAX) self->has_skipped = true;
     else sk_moments_add(&self->moments, input, news->from, news->to, is_late);
@@ -259,7 +256,7 @@ static void recover_readings(sk_rule_query *self, const sk_look *look, sk_watche
     uint64_t from = sk_rule_later(input->memory.newest, sk_minus(look->wall_ms, 2 * SK_RULE_QUERY_EVERY_MS));
     if (!self->is_woken || !self->knows_results || input->space != look->space->id || input->unjudged_to ||
         input->due <= look->space->env->now || !series->filled || series->newest.time < from ||
-        is_in_large_group(self, input))
+        sk_moments_are_spared(self->inputs, input))
         return;
     sk_series_reader reader;
     sk_sample first;
@@ -443,6 +440,14 @@ static sk_moment take_moment(sk_rule_query *self, sk_look *look, const sk_rule *
     return moment;
 }
 
+// The last reading of a backlog that came before this leader has run out unjudged, so the present does not show it.
+static bool has_run_out(const sk_rule_query *self, sk_moment moment)
+{
+    const sk_watched_input *input = moment.input;
+    return input && input->backlog_to && input->is_missing && !self->values.gaps.switches &&
+           sk_minus(input->memory.heard_ms, moment.time) < SK_STALE_AGE_MS;
+}
+
 static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
     self->values.replays = look->space->env->now < self->began + replay_max &&
@@ -455,7 +460,8 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
         return open_evaluation(self, look, rule, self->time, why);
     }
     sk_moment moment = take_moment(self, look, rule), next;
-    bool is_last = !moment.is_late && (!has_moment(self, &next) || next.time == SK_MOMENT_PRESENT);
+    bool is_last =
+        !moment.is_late && !has_run_out(self, moment) && (!has_moment(self, &next) || next.time == SK_MOMENT_PRESENT);
     bool is_past = !is_last && (moment.is_late || moment.time < sk_minus(look->wall_ms, SK_STALE_AGE_MS));
     if (!is_last && !moment.is_late) sk_moments_add_present(&self->moments, self->group);
     self->comparison = (sk_result_diff){&self->results, &self->values, look, moment, .is_past = is_past};
@@ -483,6 +489,7 @@ static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, 
     SK_ASSERT(look->is_survey || self->knows_results);
     self->phase = SEARCHES;
     self->replay.looks++;
+    self->replay.takes_over = !self->knows_results;
     self->began = look->space->env->now;
     self->began_ms = look->clock_ms;
     self->group = self->taken = 0;

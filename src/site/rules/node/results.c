@@ -85,8 +85,9 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
         sk_finding_name_of(sk_buffer_slice(&set), &spelled);
         bool is_whole = sk_slice_equal(subject, sk_buffer_slice(&spelled)) || (group->keeps && !group->list.count);
         uint64_t its_group = is_whole ? sk_label_choice_hash(group, sk_buffer_slice(&set)) : LAST_GROUP;
-        hold(results, its_group, subject, sk_buffer_slice(&set))->is_inherited =
-            sk_alarm_is_inherited(keyspace, rule, subject);
+        held_result *result = hold(results, its_group, subject, sk_buffer_slice(&set));
+        result->is_inherited = sk_alarm_is_inherited(keyspace, rule, subject);
+        result->is_late = sk_rule_row_exists(keyspace, SK_RULE_ROW(BEGUN_LATE, .id = rule, .name = subject));
     }
     sk_buffer_deinit(&set);
     sk_buffer_deinit(&spelled);
@@ -255,6 +256,12 @@ static bool is_beside_replay(const sk_result_diff *self, sk_slice set)
     return self->values->replays && !(sk_rule_values_doubts(self->values, set).flags & SK_DOUBT_REPLAYED);
 }
 
+static void add_change(const sk_result_diff *self, sk_slice set, const sk_finding *finding)
+{
+    sk_backlog_before_change(self->results->backlog, self->values->condition, self->look, self->moment, set);
+    sk_findings_change(self->look->findings, finding);
+}
+
 void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
 {
     if (is_beside_replay(self, set)) return;
@@ -272,7 +279,8 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     }
     if (begins) release(results, key_of(LAST_GROUP, finding.name));
     if (begins) result = hold(results, self->moment.group, finding.name, set);
-    result->is_late = self->moment.is_late && (begins || result->is_late);
+    bool was_late = result->is_late;
+    finding.is_late = result->is_late = self->moment.is_late && (begins || was_late);
     result->evaluation = results->evaluations;
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
     result->given_ms = self->look->wall_ms;
@@ -298,8 +306,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->renewal = sk_rule_later(result->renewal, doubts.renewal);
     if (!is_reported && (begins || renews || (was_old && !result->is_old)))
         finding.cause = cause_of_beginning(self, result, doubts);
-    if (finding.cause && !begins && !renews) finding.time = 0; // which would renew its alarm
-    if (begins || renews || finding.cause) sk_findings_change(self->look->findings, &finding);
+    bool is_news = finding.cause || was_late != result->is_late;
+    if (is_news && !begins && !renews) finding.time = 0; // which would renew its alarm
+    if (begins || renews || is_news) add_change(self, set, &finding);
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);
 }
 
@@ -328,8 +337,9 @@ static bool awaits_present(const sk_result_diff *self, held_result *result, sk_r
 static bool may_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
     if (is_hidden(self, result, doubts) || has_clash(self, sk_buffer_slice(&result->set))) return false;
+    bool awaits_reading = self->results->backlog->moments && self->values->known.size;
     return !result->is_late || time_of(self) || (doubts.flags & SK_DOUBT_RETIRED) ||
-           !(self->values->known.size || (doubts.flags & SK_DOUBT_BACKLOG));
+           !(awaits_reading || (doubts.flags & SK_DOUBT_BACKLOG));
 }
 
 static void end_trials(sk_rule_results *results, uint64_t group)
@@ -366,7 +376,7 @@ void sk_result_diff_end(sk_result_diff *self)
                           .is_dropped = doubts.flags & SK_DOUBT_RETIRED,
                           .cause = cause_of_end(self, result, doubts),
                           .time = time_of(self)};
-        sk_findings_change(self->look->findings, &end);
+        add_change(self, sk_buffer_slice(&result->set), &end);
         release(results, at);
     }
     if (self->values->gaps.switches && !self->moment.is_late) end_trials(results, self->moment.group);

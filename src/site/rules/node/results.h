@@ -6,10 +6,12 @@
 #ifndef SK_SITE_RULES_NODE_RESULTS_H
 #define SK_SITE_RULES_NODE_RESULTS_H
 
+#include "site/rules/node/backlog.h"
 #include "site/rules/node/values.h"
 
-// Zeroed, there are none.
+// Set the first, and zero the rest.
 typedef struct sk_rule_results {
+    sk_rule_backlog *backlog;
     sk_ordered held; // group, hash of the name
     uint64_t evaluations;
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches

@@ -86,15 +86,17 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
 
 sk_slice sk_late_place_encode(sk_late_place place, uint8_t room[SK_LATE_PLACE_SIZE])
 {
-    sk_put_u64(sk_put_u64(room, place.run), place.time);
-    return sk_slice_make(room, SK_LATE_PLACE_SIZE);
+    uint8_t *end = sk_put_u64(sk_put_u64(room, place.run), place.time);
+    if (place.to) end = sk_put_u64(sk_put_u64(sk_put_u64(end, place.from), place.to), place.last);
+    if (place.to) *end++ = place.is_behind;
+    return sk_slice_make(room, (size_t)(end - room));
 }
 
 void sk_late_places_begin(sk_rule_editor *editor, uint64_t rule, uint64_t wall_ms)
 {
     uint8_t room[SK_LATE_PLACE_SIZE];
     sk_rule_row_put(editor, SK_RULE_ROW(REPLAYED, .id = rule),
-                    sk_late_place_encode((sk_late_place){wall_ms, SK_TIME_MAX}, room), 0);
+                    sk_late_place_encode((sk_late_place){wall_ms, .time = SK_TIME_MAX}, room), 0);
 }
 
 static sk_late_place stored_place(const sk_keyspace *keyspace, uint64_t rule, sk_slice name)
@@ -102,8 +104,14 @@ static sk_late_place stored_place(const sk_keyspace *keyspace, uint64_t rule, sk
     sk_value row;
     if (!sk_rule_row_get(keyspace, SK_RULE_ROW(REPLAYED, .id = rule, .name = name), &row)) return (sk_late_place){0};
     sk_reader reader = sk_reader_make(row.bytes);
-    uint64_t run = sk_read_u64(&reader);
-    return (sk_late_place){run, sk_read_u64(&reader)};
+    sk_late_place place = {.run = sk_read_u64(&reader)};
+    place.time = sk_read_u64(&reader);
+    if (!sk_reader_left(&reader)) return place;
+    place.from = sk_read_u64(&reader);
+    place.to = sk_read_u64(&reader);
+    place.last = sk_read_u64(&reader);
+    place.is_behind = sk_read_u8(&reader);
+    return place;
 }
 
 sk_late_place sk_late_place_of(const sk_keyspace *keyspace, uint64_t rule, sk_slice name, uint64_t wall_ms)

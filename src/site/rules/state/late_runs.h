@@ -1,6 +1,6 @@
 // Times do not show when a sample arrived. So from level 6 on a series has a row with its last few *runs*: samples that
-// follow each other, and came between a minute and a day late. A rule with a window keeps a *place* among them, up to which
-// it has replayed them (node/backlog.h). From the two, any leader finds what is still to be judged.
+// follow each other, and came between a minute and a day late. A query keeps a *place* among them, up to which it has
+// judged them (node/backlog.h). From the two, any leader finds what is still to be judged.
 #ifndef SK_SITE_RULES_STATE_LATE_RUNS_H
 #define SK_SITE_RULES_STATE_LATE_RUNS_H
 
@@ -21,20 +21,22 @@ typedef struct sk_late_runs {
     sk_late_run list[SK_LATE_RUNS_MAX + 1]; // oldest first, with room for one that is being added
 } sk_late_runs;
 
-// Behind all earlier runs, and behind the samples of this one up to `time`.
 typedef struct sk_late_place {
-    uint64_t run, time;
+    uint64_t run, time; // all earlier runs have been heard of, and the samples of this one up to `time`
+    // Of those, the times that have yet to be judged, and the last sample among them. There are none if `to` is 0.
+    uint64_t from, to, last;
+    bool is_behind;
 } sk_late_place;
 
 void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event); // the hook hear_old; it decides outcomes
 sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key);
 
-// What came before a rule's definition is not for it to judge.
+// What came before a rule's definition, or during its pause, is not for it to judge.
 void sk_late_places_begin(sk_rule_editor *editor, uint64_t rule, uint64_t wall_ms);
 // `name` stands for one of the rule's inputs. The finding SK_FOUND_REPLAYED stores its place.
 sk_late_place sk_late_place_of(const sk_keyspace *keyspace, uint64_t rule, sk_slice name, uint64_t wall_ms);
 
-enum { SK_LATE_PLACE_SIZE = 16 };
+enum { SK_LATE_PLACE_SIZE = 5 * 8 + 1 };
 sk_slice sk_late_place_encode(sk_late_place place, uint8_t room[SK_LATE_PLACE_SIZE]);
 
 #endif

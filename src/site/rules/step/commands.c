@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "site/rules/state/findings.h"
 #include "site/rules/state/index.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/unknown.h"
 #include "site/rules/step/alarms.h"
@@ -36,6 +37,8 @@ static void run_pause(sk_eval_run *run, const sk_request *request, sk_reply *rep
     sk_rule_put(&step.editor, &rule);
     // What was found before a pause must switch nothing after it.
     if (was_paused) sk_rule_row_discard(&step.editor, SK_RULE_ROW(JUDGED, .id = rule.id));
+    if (was_paused && rule.watches == SK_RULE_QUERY && run->setup->context.level >= SK_LEVEL_6)
+        sk_late_places_begin(&step.editor, rule.id, step.now_ms);
     if (rule.paused && sk_rule_unsettle(&step.editor, rule.id, SK_BY_DEFINITION)) sk_wishes_update(&step);
     step.tally.recovered = true;
     (void)sk_rule_step_end(&step);

@@ -106,7 +106,7 @@ static bool is_obsolete(const sk_rule *rule, uint64_t reasons, enum sk_rule_row_
 {
     bool is_of_unknown = kind == SK_RULE_ROW_UNKNOWN || kind == SK_RULE_ROW_UNSEEN;
     bool is_of_subjects = kind == SK_RULE_ROW_CONDITION || kind == SK_RULE_ROW_CHANGED || kind == SK_RULE_ROW_QUEUE ||
-                          kind == SK_RULE_ROW_STALE;
+                          kind == SK_RULE_ROW_STALE || kind == SK_RULE_ROW_BEGUN_LATE;
     if (is_of_unknown && !sk_rule_tells_unknown(rule)) return true;
     return (is_of_unknown || is_of_subjects) && (reasons & SK_REVIEW_SUBJECTS);
 }
