@@ -198,7 +198,7 @@ static void call_keyless(const sk_eval_run *run, const sk_request *call, sk_repl
     size_t argc = call->argc;
     const sk_slice *argv = call->argv;
     const sk_command_context *context = &run->setup->context;
-    uint64_t wall_ms = context->clock_ms + (uint64_t)context->wall_offset_ms;
+    uint64_t wall_ms = context->clock_ms + (uint64_t)context->wall_offset_ms - context->lead_ms;
     uint8_t text[24];
     if (sk_slice_equal_nocase(argv[0], "time")) {
         sk_reply_array(reply, 2);

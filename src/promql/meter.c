@@ -11,7 +11,6 @@ enum {
     STARTING_MS = 5 * 60 * 1000, // zeros of up to this time never last,
     LONG_ZEROS_MS = 6 * HOUR_MS, // and those beyond this always do
     WATCHED_MS = 5 * 60 * 1000,  // a restart that takes longer may be an exchange, or hide the use before it
-    REPEAT_MS = 6 * 60 * 1000,   // more than the site follows its clocks back at once
     LONE_STEP_MAX = 10,          // without neighbours, or the first use of every new plug would be in doubt
 };
 
@@ -465,43 +464,6 @@ static void diagnose(sk_meter_judge *judge, const sk_counter_move *step, sk_mete
     else doubt(use, step, SK_DOUBT_RESTART, 0);
 }
 
-// ---- Repeated time ----
-
-// After a step back of the site's clocks, new readings lie among older and lower ones. The site records that as a short
-// period of guessed time.
-static bool falls_in_repeat(const sk_meter_judge *judge, sk_promql_source *source, const sk_counter_move *step)
-{
-    int64_t time = step->after.time;
-    return difference_of(step) < 0 && step->after.value > 0 && !step->among_buckets && !judge->is_quiet &&
-           !is_exchanged(judge->terms, step) && source->is_time_guessed &&
-           source->is_time_guessed(source, step->before.time, step->before.time) &&
-           source->is_time_guessed(source, time, time) &&
-           !source->is_time_guessed(source, time - REPEAT_MS, time - REPEAT_MS) &&
-           !source->is_time_guessed(source, time + REPEAT_MS, time + REPEAT_MS) && ms_of(step) < REPEAT_MS;
-}
-
-// The last time before the repeated period that `time` lies in.
-static int64_t time_before_repeat(sk_promql_source *source, int64_t time)
-{
-    int64_t sure = time - REPEAT_MS;
-    while (time - sure > 1) {
-        int64_t middle = sure + (time - sure) / 2;
-        if (source->is_time_guessed(source, sure, middle)) time = middle;
-        else sure = middle;
-    }
-    return sure;
-}
-
-// Whether the meter stays at or above the reading with which it entered the period. One that falls below has restarted
-// after all. The cursor is at the period's beginning.
-static bool keeps_its_count(const sk_sample_cursor *cursor, const sk_counter_move *step)
-{
-    sk_promql_sample entry = cursor->at ? sk_sample_cursor_behind(cursor) : sk_sample_cursor_ahead(cursor);
-    return entry.time <= step->before.time && step->after.value >= entry.value;
-}
-
-// ---- Steps ----
-
 // Books the step. True: its speed is still to be judged.
 static bool begin_step(sk_meter_judge *judge, sk_promql_source *source, const sk_counter_move *step, sk_meter_use *use)
 {
@@ -531,17 +493,9 @@ static bool begin_step(sk_meter_judge *judge, sk_promql_source *source, const sk
 bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const sk_counter_move *step,
                          sk_meter_use *use)
 {
-    sk_promql_source *source = cursor->evaluation->source;
     SK_RESUME(judge->line)
     {
-        if (falls_in_repeat(judge, source, step)) {
-            SK_AWAIT(judge->line, sk_sample_cursor_seek_back(cursor, time_before_repeat(source, step->after.time)));
-            if (!cursor->at)
-                SK_AWAIT(judge->line, sk_sample_cursor_seek(cursor, time_before_repeat(source, step->after.time)));
-            judge->booked = (sk_counter_use){difference_of(step), false};
-            if (keeps_its_count(cursor, step)) break;
-        }
-        if (!begin_step(judge, source, step, use)) break;
+        if (!begin_step(judge, cursor->evaluation->source, step, use)) break;
         sk_neighbours_glance(&judge->neighbours, cursor, step->before, step->after);
         if (may_hide_restart(judge, step)) {
             SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, RESTARTS_SEARCHED));

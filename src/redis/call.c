@@ -24,11 +24,16 @@ void sk_call_run(sk_command_call *call, sk_machine *machine, sk_command_run *run
     if (call->reply.over) call->reply.out->size = before;
 }
 
+static int64_t offset_of_dates(const sk_command_call *call)
+{
+    return (int64_t)((uint64_t)call->context->wall_offset_ms - call->context->lead_ms);
+}
+
 uint64_t sk_call_deadline(const sk_command_call *call, int64_t wall_ms)
 {
     int64_t deadline;
     call->keyspace->deadline_given = true;
-    if (__builtin_sub_overflow(wall_ms, call->context->wall_offset_ms, &deadline)) {
+    if (__builtin_sub_overflow(wall_ms, offset_of_dates(call), &deadline)) {
         deadline = wall_ms < 0 ? 1 : INT64_MAX;
     }
     return deadline < 1 ? 1 : (uint64_t)deadline;
@@ -37,7 +42,7 @@ uint64_t sk_call_deadline(const sk_command_call *call, int64_t wall_ms)
 int64_t sk_call_wall_of(const sk_command_call *call, uint64_t deadline)
 {
     int64_t wall;
-    return __builtin_add_overflow((int64_t)deadline, call->context->wall_offset_ms, &wall) ? INT64_MAX : wall;
+    return __builtin_add_overflow((int64_t)deadline, offset_of_dates(call), &wall) ? INT64_MAX : wall;
 }
 
 int64_t sk_call_left_ms(const sk_command_call *call, uint64_t deadline)

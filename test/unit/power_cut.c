@@ -421,10 +421,11 @@ static void clocks_that_step_back_are_not_followed(void **state)
     }
 }
 
-static int64_t lock_until(int64_t date_ms)
+static int64_t lock_until(const char *key, int64_t date_ms)
 {
-    MUST("SET lock a PXAT %" PRId64, date_ms);
-    return strtoll(say("PTTL lock") + 1, NULL, 10);
+    MUST("SET %s a PXAT %" PRId64, key, date_ms);
+    assert_in_range(strtoll(say("PEXPIRETIME %s", key) + 1, NULL, 10), date_ms - 500, date_ms + 500);
+    return strtoll(say("PTTL %s", key) + 1, NULL, 10);
 }
 
 static int64_t told_ms(void)
@@ -439,19 +440,27 @@ static int64_t told_ms(void)
 static void a_lock_with_a_date_lasts_after_a_step_back(void **state)
 {
     const int64_t steps_ms[] = {3000, 45000, 200000};
+    const char *keys[] = {"lock", "raft/lock", "crdt/lock", "paxos/lock"};
+    for (int i = 1; i < 4; i++)
+        MUST("SPACE CREATE s%d PREFIX %.*s PROTOCOL %.*s", i, (int)strlen(keys[i]) - 4, keys[i],
+             (int)strlen(keys[i]) - 5, keys[i]);
     report(1);
     site.ops.clock_source = clock_source;
     for (int i = 0; i < 3; i++) {
         set_wrong_clock(SK_CLOCK_FROM_SERVER, site.error_ms - steps_ms[i]);
-        assert_in_range(lock_until(true_ms() + site.error_ms + 30000), 29000, 30500);
+        for (int j = 0; j < 4; j++) {
+            assert_in_range(lock_until(keys[j], true_ms() + site.error_ms + 30000), 29000, 30500);
+            assert_in_range(lock_until(keys[j], told_ms() + 30000), 28000, 30500);
+            MUST("PEXPIRE %s 5000", keys[j]);
+            assert_in_range(strtoll(say("PTTL %s", keys[j]) + 1, NULL, 10), 4500, 5001);
+        }
         assert_false(has_warning());
     }
     set_wrong_clock(SK_CLOCK_FROM_SERVER, -HOUR);
     assert_true(is_behind());
-    assert_in_range(lock_until(told_ms() + 30000), 28000, 30500);
+    assert_in_range(lock_until("lock", told_ms() + 30000), 28000, 30500);
 }
 
-// Readings that kept their order by lying ahead of the site's time would be late for a window.
 static void a_small_step_back_delays_no_alarm(void **state)
 {
     MUST("TS.CREATE n LABELS __name__ n");
@@ -465,88 +474,37 @@ static void a_small_step_back_delays_no_alarm(void **state)
     assert_string_equal(say("XLEN events"), ":2\r\n");
 }
 
-static double increase_of(const char *name)
+// Meanwhile the node restarts, on a PC and on a Pi, whose guess the same clock then confirms.
+static void a_small_step_back_is_waited_out_in_silence(void **state)
 {
-    const char *reply = say("TS.QUERY 'increase(%s[1d])'", name), *value = reply + strlen(reply) - 2;
-    while (value[-1] != '\n') value--;
-    return strtod(value, NULL);
-}
-
-// The first step comes with an ordinary entry, and the second with an outage. `reset` truly restarts after the step, and
-// `polled` brings its own times.
-static void a_small_step_back_is_no_restart_of_a_counter(void **state)
-{
-    const int64_t steps_ms[] = {22000, 102000};
-    MUST("SPACE ALTER default OPTION promql sensors");
-    MUST("TS.CREATE today LABELS __name__ today");
-    MUST("TS.CREATE polled LABELS __name__ polled");
-    MUST("TS.CREATE reset LABELS __name__ reset");
-    for (int i = 0; i < 2; i++) {
-        for (int count = 1; count <= 60; count++) {
-            if (count == 31) set_wrong_clock(SK_CLOCK_FROM_SERVER, site.error_ms - steps_ms[i]);
-            MUST("TS.INCRBY today 1");
-            MUST("TS.ADD polled %" PRId64 " %d", site_ms(), 60 * i + count);
-            MUST("TS.ADD reset * %d", count < 31 ? 30 * i + count + 100 : count - 30);
-            if (count == 31) assert_true(is_recorded(SK_PERIOD_GUESSED, site_ms()));
-            wait_ms(7000);
-        }
-        assert_true(increase_of("today") == 60 * i + 59 && increase_of("polled") == 60 * i + 59);
-        assert_true(i || increase_of("reset") == 59);
-        wait_ms(HOUR);
-    }
-}
-
-// Whether the series has exactly the values from 1 to `last`, in that order.
-static bool counts_up_to(const char *key, int last)
-{
-    char line[100];
-    (void)snprintf(line, sizeof line, "TS.RANGE %s - +", key);
-    sk_resp_value all = ask_value(&site.w, &site.client, line);
-    bool counts = all.count == (size_t)last;
-    for (size_t i = 0; counts && i < all.count; i++)
-        counts = strtoul((const char *)all.items[i].items[1].text.data, NULL, 10) == i + 1;
-    sk_resp_value_deinit(&all);
-    return counts;
-}
-
-// A sensor reports at some pace until the step, once more soon after it, and then never again, as a door does.
-static void no_older_reading_outlives_a_newer_one(void **state)
-{
-    const int64_t steps_ms[] = {1200, 2000, 4000, 8000, 70000, 290000}, paces_ms[] = {100, 1000, 20000};
-    MUST("TS.CREATE door LABELS kind door");
-    MUST("RULE CREATE each SERIES FILTER kind=door TO events");
-    int count = 0;
+    const int64_t steps_ms[] = {3000, 45000, 90000, 50000, 50000};
+    report(1);
     site.ops.clock_source = clock_source;
-    source = SK_CLOCK_FROM_SERVER;
-    for (int i = 0; i < 18; i++) {
-        for (int j = 0; j <= 20; j++) {
-            if (j == 20) site.error_ms -= steps_ms[i / 3];
-            wait_ms(j < 20 ? paces_ms[i % 3] : steps_ms[i / 3] / 4);
-            count++;
-            if (i % 2) MUST("TS.ADD door * %d", count);
-            else ingest("door", (sk_batch_head){.timing.step_ms = 1}, site_ms(), 1, 1, count, count);
+    for (int i = 0; i < 5; i++) {
+        int64_t last_ms = site_ms(), added_ms = 0, end_ms = true_ms() + 11 * steps_ms[i];
+        source = SK_CLOCK_FROM_SERVER;
+        site.error_ms -= steps_ms[i];
+        for (int j = 0; true_ms() < end_ms; j++) {
+            if (j == 9 && i > 2) cut_power(0, 0, i == 3 ? SK_CLOCK_FROM_SERVER : SK_CLOCK_FROM_CARD);
+            if (j == 19 && i > 3) set_wrong_clock(served_pi, site.error_ms);
+            int64_t stamp_ms = site_ms(), before_ms = added_ms;
+            added_ms = strtoll(say("TS.INCRBY count 1") + 1, NULL, 10);
+            assert_true(stamp_ms >= last_ms && added_ms >= before_ms && (i > 2 || !has_warning()));
+            last_ms = stamp_ms;
+            wait_ms(j % 2 ? 1000 : 10);
         }
-        assert_true(counts_up_to("door", count) && field_of("TS.INFO door", "lastTimestamp") < site_ms() + 2000);
-        wait_ms(3000);
-        assert_int_equal(strtol(say("XLEN events") + 1, NULL, 10), count);
-        wait_ms(HOUR);
+        assert_true(!has_warning() && !field_of("NODE CLOCK", "counted"));
+        assert_int_equal(count_near("s", report(2) + site.error_ms), 1);
     }
 }
 
-static void moved_readings_are_sent_once(void **state)
+static void the_owner_need_not_wait_for_the_clocks(void **state)
 {
-    MUST("UPLINK CREATE up SERIES");
-    for (int value = 1; value <= 3; value++) report(value);
-    sk_resp_value next = ask_value(&site.w, &site.client, "UPLINK NEXT up");
-    sk_slice cursor = sk_resp_field(&next, "cursor")->text;
-    MUST("UPLINK ACK up %.*s", (int)cursor.size, (const char *)cursor.data);
-    sk_resp_value_deinit(&next);
-    for (int value = 4; value <= 5; value++) report(value);
-    set_wrong_clock(SK_CLOCK_FROM_SERVER, -30000);
-    report(6);
-    assert_true(counts_up_to("s", 6));
-    assert_int_equal(field_of("UPLINK INFO up", "depth"), 3);
-    assert_int_equal(field_of("UPLINK INFO up", "lost"), 0);
+    report(1);
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, -45000);
+    MUST("NODE SETTIME %" PRId64 " FORCE", true_ms() - 45000);
+    wait_ms(1000);
+    assert_true(llabs(site_ms() - true_ms() + 45000) < 1000);
 }
 
 // The leap is true, and the step back an hour later only happens to be about as long.
@@ -775,9 +733,8 @@ int main(void)
         TEST(clocks_that_step_back_are_not_followed),
         TEST(a_lock_with_a_date_lasts_after_a_step_back),
         TEST(a_small_step_back_delays_no_alarm),
-        TEST(a_small_step_back_is_no_restart_of_a_counter),
-        TEST(no_older_reading_outlives_a_newer_one),
-        TEST(moved_readings_are_sent_once),
+        TEST(a_small_step_back_is_waited_out_in_silence),
+        TEST(the_owner_need_not_wait_for_the_clocks),
         TEST(a_small_step_back_undoes_no_small_leap),
         TEST(a_true_leap_excuses_no_wrong_date),
         TEST(a_winters_pause_excuses_no_date_in_the_season),

@@ -106,7 +106,8 @@ static uint64_t cpu_ms(void *owner)
 static bool knows_time(void *owner)
 {
     const sk_space *space = ((const sk_script_owner *)owner)->space;
-    return sk_wall_look(space->members).agreed;
+    sk_wall wall = sk_wall_look(space->members);
+    return wall.agreed || wall.runs_slow;
 }
 
 static bool is_foreign(void *owner, sk_slice command)
@@ -136,6 +137,7 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
     bool ahead = envelope->clock_ms > space->clock.applied_ms;
     setup.context.clock_ms = ahead ? envelope->clock_ms : space->clock.applied_ms;
     setup.context.wall_offset_ms = sk_space_clock_offset_ms(&space->clock, envelope);
+    setup.context.lead_ms = envelope->lead_ms;
     setup.context.audience = space->all->audience;
     setup.context.grown_max = envelope->level < SK_LEVEL_3 ? SK_GROWN_MAX : 0;
     return setup;
@@ -175,7 +177,7 @@ static void stamp(sk_engine *engine, sk_envelope *envelope)
     if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
     if (!engine->byzantine) sk_space_clock_stamp(&engine->space.clock, envelope);
     // Even an empty entry may show a leap of the clocks.
-    if (engine->env->level >= SK_LEVEL_6 && sk_timekeeper_may_step(&engine->space, envelope))
+    if (engine->env->level >= SK_LEVEL_6 && sk_timekeeper_may_leap(&engine->space, envelope))
         envelope->level = engine->env->level;
     if (engine->all->tracer) sk_tracer_order(engine->all->tracer, sk_write_id_of(engine, envelope), engine->space.name);
 }

@@ -408,7 +408,9 @@ static void step_once(sk_engine *engine, sk_event *event)
         // While the clocks disagree ours may be the fast one, by which EXPIREAT would end a key early.
         if (space->protocol->per_key && !wall.agreed) event->wall_ms = wall.earliest_ms;
         event->sure_ms = wall.sure_ms;
+        if (!space->protocol->mergeable) event->wall_ms -= wall.lead_ms; // it stamps no readings
         if (space->protocol->mergeable) {
+            event->lead_ms = (uint32_t)wall.lead_ms;
             sk_due due = space->machine->mergeable->next_due(space->machine);
             event->sure_ms =
                 sk_wall_erases_until(engine->members, wall, due.own_ms < due.others_ms ? due.own_ms : due.others_ms);

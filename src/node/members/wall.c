@@ -186,9 +186,16 @@ static uint64_t confirmed_ms(const sk_members *members, const clock_tally *tally
     return tally->most_ms - tally->least_ms <= SK_WALL_APART_MS ? tally->set_ms : 0;
 }
 
-static void weigh_doubts(const sk_members *members, uint64_t own_ms, sk_wall *wall)
+// Once it runs slow, it does so until the clocks have quite caught up.
+static uint64_t lead_over(const sk_members *members, uint64_t clocks_ms)
 {
-    const sk_own_wall *own = &members->wall;
+    uint64_t lead_ms = sk_minus(logged_now_ms(members), clocks_ms);
+    return lead_ms > (members->wall.runs_slow ? 0 : SK_WALL_SET_MS) && lead_ms <= SK_WALL_SLOW_MAX_MS ? lead_ms : 0;
+}
+
+static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
+{
+    sk_own_wall *own = &members->wall;
     clock_tally tally = tally_clocks(members, own_ms, own->is_bare ? 0 : logged_now_ms(members) - SK_CLOCK_FALL_MS);
     wall->in_doubt = is_in_doubt(members, &tally);
     wall->is_set = tally.set_ms != 0;
@@ -199,25 +206,49 @@ static void weigh_doubts(const sk_members *members, uint64_t own_ms, sk_wall *wa
     }
     wall->is_guess = own->is_back ? own->is_guess : wall->in_doubt && !wall->true_ms;
     uint64_t now_ms = own->is_back ? logged_now_ms(members) : tally.guess_ms;
-    if (!wall->in_doubt && !wall->is_guess) {
-        if (!own->is_back || own->is_bare || !wall->are_apart) return;
+    bool is_running = own->is_back && !own->is_bare && !wall->is_guess;
+    if (!own->is_bare && !wall->is_guess)
+        wall->lead_ms = lead_over(members, wall->true_ms ? wall->true_ms : wall->fallen_ms);
+    own->runs_slow = wall->runs_slow = wall->lead_ms != 0;
+    if (wall->runs_slow) now_ms = logged_now_ms(members);
+    if (!wall->in_doubt && !wall->is_guess && !wall->runs_slow) {
+        if (!is_running || !wall->are_apart) return;
         if (now_ms < wall->sure_ms) now_ms = wall->sure_ms;
     }
 
-    if (!wall->is_guess && wall->true_ms) now_ms = wall->true_ms;
+    if (!wall->is_guess && !wall->runs_slow && wall->true_ms) now_ms = wall->true_ms;
     bool fit = wall->agreed && wall->most_ms <= now_ms + SK_WALL_SET_MS && now_ms <= wall->most_ms + SK_WALL_SET_MS;
-    if (fit && !wall->is_guess) return;
+    if (fit && !wall->is_guess && !wall->runs_slow) return;
     wall->now_ms = wall->earliest_ms = now_ms;
     wall->most_ms = wall->sure_ms = sk_min(wall->sure_ms, now_ms);
     wall->agreed = wall->own_wrong = false;
     wall->is_counted = own->is_back;
 }
 
+// The log's time slows down in small steps, and our own clock may be set while the others' are not. Neither may take
+// back the times that we stamp.
+static void smooth(sk_members *members, sk_wall *wall)
+{
+    sk_own_wall *own = &members->wall;
+    uint64_t passed_ms = (members->env->now - own->shown_at) / SK_MS;
+    uint64_t least_ms = own->shown_ms + passed_ms - passed_ms / SK_WALL_SLOW_PART;
+    if (own->is_bare || wall->now_ms >= least_ms || least_ms > wall->now_ms + SK_WALL_APART_MS) {
+        own->shown_ms = wall->now_ms;
+        own->shown_at = members->env->now;
+        return;
+    }
+    wall->now_ms = least_ms;
+    if (wall->runs_slow) wall->earliest_ms = least_ms;
+}
+
 sk_wall sk_wall_look(sk_members *members)
 {
     uint64_t own_ms = sk_wall_own_ms(members);
     sk_wall wall = by_clocks(members, own_ms);
-    if (members->wall.is_logged && members->env->level >= SK_LEVEL_6) weigh_doubts(members, own_ms, &wall);
+    if (members->wall.is_logged && members->env->level >= SK_LEVEL_6) {
+        weigh_doubts(members, own_ms, &wall);
+        smooth(members, &wall);
+    }
     if (wall.own_wrong) warn(members, own_ms, wall.now_ms);
     wall.settled_ms = settle(members, wall.sure_ms);
     if (!members->wall.is_logged) return wall;

@@ -11,8 +11,10 @@
 // contradicts it. Without that, while the clocks are apart, and while the site's time is a guess (redis/keyspace/site_time.h),
 // `now` is *counted* on from the default space's log. Below level 6 that is done only while `now` would be before 2020.
 //
-// The site's time never goes far back by itself among what is stored. So a clock that has fallen is doubtful too, at a start or
-// later. Only an entry of the timekeeper (node/space/timekeeper.h) brings the site down to such clocks.
+// The site's time never goes back by itself among what is stored. So a clock that has fallen is doubtful too, at a start or
+// later. Only an entry of the timekeeper (node/space/timekeeper.h) brings the site down to such clocks. If they are only
+// a little behind, the leader lets the log's time run *slow* until they have caught up. The dates of Redis's
+// commands, such as EXPIREAT's, still go by the clocks, since programs compute them from theirs.
 //
 // Members that we have not heard from since our start do not count. One that has no link only breaks a tie.
 //
@@ -26,7 +28,9 @@
 enum {
     // clocks this close count as equal, to allow for message delay
     SK_WALL_APART_MS = 5000,
-    SK_WALL_SET_MS = 500, // a larger jump means that the clock was set
+    SK_WALL_SET_MS = 500,                // a larger jump means that the clock was set
+    SK_WALL_SLOW_MAX_MS = 5 * 60 * 1000, // clocks that are further behind are not waited for
+    SK_WALL_SLOW_PART = 10,              // running slow loses one part in so many
 };
 
 // A clock outside this range is certainly wrong.
@@ -50,6 +54,8 @@ typedef struct sk_wall {
     // What the clocks are worth.
     uint64_t true_ms;   // the time that they confirm; 0: none
     uint64_t fallen_ms; // the time that they would confirm, had they not fallen; 0: none, or there is a true one
+    bool runs_slow;     // the log's time is a little ahead of one of these two
+    uint64_t lead_ms;   // by so much
     bool are_apart;     // a majority is known, doubtful or not, and allows times that are not close
     bool in_doubt;      // some are doubtful, and the others are no majority
     bool is_set;        // one of them has been

@@ -7,6 +7,7 @@
 #include "node/space/lease_orders.h"
 #include "node/space/timekeeper.h"
 #include "redis/keyspace/gap.h"
+#include "redis/keyspace/site_time.h"
 #include "redis/keyspace/trash.h"
 #include "redis/notice.h"
 #include "redis/request.h"
@@ -42,6 +43,7 @@ static sk_command_context context_of(const sk_space *space, const sk_effect *eff
     context.may_be_long = may_be_long(space, envelope);
     context.clock_ms = envelope->clock_ms > space->clock.applied_ms ? envelope->clock_ms : space->clock.applied_ms;
     if (envelope->flags & SK_ENVELOPE_OFFSET) context.wall_offset_ms = envelope->wall_offset_ms;
+    context.lead_ms = envelope->lead_ms;
     context.seed = sk_hash_mix(effect->apply.position, effect->apply.epoch);
     // Old logs contain reads. Nobody waits for them, and the dedup table would not keep a larger reply anyway.
     context.reply_max = SK_DEDUP_REPLY_MAX;
@@ -206,14 +208,15 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope 
         return false;
     }
     sk_space_choose_notices(space);
-    sk_time_step step = {0};
-    if (sk_timekeeper_may_step(space, envelope)) step = sk_timekeeper_step_of(space, envelope);
+    sk_time_period leap = {0};
+    if (sk_timekeeper_may_leap(space, envelope)) leap = sk_timekeeper_leap_of(space, envelope);
     sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, out->envelope);
-    if (!step.leap.to_ms && !step.repeat.to_ms) return sk_space_execute(space, effect, out);
+    if (!leap.to_ms) return sk_space_execute(space, effect, out);
     // The entry's own readings have the new time already. But nothing may change between a rehearsal and its entry.
+    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
     bool is_first = !sk_space_is_long(space, envelope) && !(envelope->flags & SK_ENVELOPE_CONTROL);
-    if (is_first) sk_timekeeper_record_step(space, step);
+    if (is_first) sk_time_note_leap(keyspace, leap);
     bool has_reply = sk_space_execute(space, effect, out);
-    if (!is_first) sk_timekeeper_record_step(space, step);
+    if (!is_first) sk_time_note_leap(keyspace, leap);
     return has_reply;
 }

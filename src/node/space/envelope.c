@@ -2,6 +2,8 @@
 
 #include "base/assert.h"
 
+enum { HAS_LEAD = 128, LEAD_MAX_MS = 1 << 20 };
+
 static uint64_t zigzag(int64_t value)
 {
     return ((uint64_t)value << 1) ^ (value < 0 ? UINT64_MAX : 0);
@@ -27,7 +29,8 @@ static size_t put_head(uint8_t *start, const sk_envelope *envelope)
         at = sk_put_varint(at, envelope->number - envelope->answered);
     }
     if (envelope->flags & SK_ENVELOPE_ROUTED) at = sk_put_varint(at, envelope->routing);
-    if (leveled) *at++ = (uint8_t)envelope->level;
+    if (leveled) *at++ = (uint8_t)(envelope->level | (envelope->lead_ms ? HAS_LEAD : 0));
+    if (leveled && envelope->lead_ms) at = sk_put_varint(at, envelope->lead_ms);
     return (size_t)(at - start);
 }
 
@@ -76,7 +79,12 @@ int sk_envelope_read(sk_slice payload, sk_envelope *out)
     envelope.level = SK_LEVEL_FIRST;
     if ((envelope.flags & (SK_ENVELOPE_GROWN | SK_ENVELOPE_TYPES)) == SK_ENVELOPE_TYPES) {
         envelope.flags |= SK_ENVELOPE_GROWN;
-        envelope.level = sk_read_u8(&reader);
+        uint8_t level = sk_read_u8(&reader);
+        uint64_t lead_ms = level & HAS_LEAD ? sk_read_varint(&reader) : 0;
+        envelope.level = level & (HAS_LEAD - 1);
+        envelope.lead_ms = (uint32_t)lead_ms;
+        if ((level & HAS_LEAD) && (envelope.level < SK_LEVEL_6 || !lead_ms || lead_ms > LEAD_MAX_MS))
+            return SK_EPROTOCOL;
         if (envelope.level <= SK_LEVEL_FIRST || envelope.level > SK_LEVEL) return SK_EPROTOCOL;
     }
     if (reader.bad) return SK_EPROTOCOL;

@@ -9,6 +9,7 @@
 //   behind    varint  (ORIGIN) number minus `answered`
 //   routing   varint  (ROUTED) the catalogue version that it was routed by
 //   level     u8      (TYPES without GROWN) the cluster's level when it was ordered; else SK_LEVEL_FIRST
+//   lead      varint  (128 added to the level) how far the wall time is ahead of the clocks while it runs slow
 //   command   the rest, as sk_command_encode writes it. If empty, the entry only moves the clock or uses a number
 //
 // CONTROL: the command is an order for controls.h. GROWN: it may not grow a string beyond SK_GROWN_MAX below level 3; entries of
@@ -41,6 +42,7 @@ typedef struct sk_envelope {
     uint64_t clock_ms;
     int64_t wall_offset_ms;
     sk_node_id origin;
+    uint32_t lead_ms; // from level 6 on
     uint64_t boot;
     uint64_t number;
     uint64_t answered; // every number up to here has been answered

@@ -207,6 +207,14 @@ void sk_space_clock_office(sk_space_clock *clock, bool leads, uint64_t epoch)
 
 // ---- Entries ----
 
+// The default space's time loses a tenth of what has passed since the last entry, so it never goes back. One entry takes
+// no more than nodes wait out (members/wall.c).
+static int64_t slowing_ms(const sk_space_clock *clock, uint64_t clock_ms)
+{
+    const uint64_t share = SK_WALL_SLOW_PART, most_ms = SK_WALL_SET_MS - 100;
+    return (int64_t)sk_min(sk_minus(clock_ms / share, clock->proposed_ms / share), most_ms);
+}
+
 // True if the log needs the new offset `out`. One clock alone never replaces an offset that a majority agreed on. Of
 // the possible times it takes the latest, which makes outages look shorter.
 static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_wall_offset *out)
@@ -223,6 +231,10 @@ static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_w
     if (is_behind && floor <= latest + SK_WALL_APART_MS) out->ms = floor < latest ? floor : latest;
     int64_t more = out->ms - last.ms;
     if (clock->astray) return true;
+    if (wall.runs_slow) {
+        if (clock->id == SK_SPACE_DEFAULT) out->ms = last.ms - slowing_ms(clock, clock_ms);
+        return out->ms != last.ms;
+    }
     bool is_outdated = wall.is_counted && (more > SK_WALL_APART_MS || more < -SK_WALL_APART_MS);
     if (last.source == SK_OFFSET_AGREED && out->source == SK_OFFSET_ALONE) return is_outdated;
     return last.source != out->source || more > SK_CLOCK_OFFSET_MS || more < -SK_CLOCK_OFFSET_MS;
@@ -230,11 +242,15 @@ static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_w
 
 void sk_space_clock_stamp(sk_space_clock *clock, sk_envelope *envelope)
 {
-    sk_wall_offset offset;
+    sk_wall_offset offset = {0};
     envelope->clock_ms = sk_space_clock_now(clock);
+    bool is_settled = clock->offset_checked_at == clock->env->now || (envelope->flags & SK_ENVELOPE_OFFSET);
+    bool is_wrong = !is_settled && is_offset_wrong(clock, envelope->clock_ms, &offset);
     if (envelope->clock_ms > clock->proposed_ms) clock->proposed_ms = envelope->clock_ms;
-    if (clock->offset_checked_at == clock->env->now || (envelope->flags & SK_ENVELOPE_OFFSET)) return;
-    if (!is_offset_wrong(clock, envelope->clock_ms, &offset)) {
+    bool may_lead = clock->members->wall.runs_slow && envelope->level >= SK_LEVEL_6;
+    envelope->lead_ms = may_lead ? (uint32_t)sk_wall_look(clock->members).lead_ms : 0;
+    if (is_settled) return;
+    if (!is_wrong) {
         clock->offset_checked_at = clock->env->now;
         return;
     }
@@ -285,9 +301,11 @@ static void look_at_offset(sk_space_clock *clock)
 {
     sk_wall_offset offset;
     bool agreed = last_offset(clock).source == SK_OFFSET_AGREED; // else an outage now could not be measured
-    if (agreed && clock->env->now < clock->look_again) return;
+    bool runs_slow = clock->members->wall.runs_slow;
+    if ((agreed || runs_slow) && clock->env->now < clock->look_again) return;
     clock->look_again = clock->env->now + look_pause;
-    if (counts(clock) && is_offset_wrong(clock, sk_space_clock_now(clock), &offset)) clock->entry_wanted = true;
+    bool matters = runs_slow ? clock->id == SK_SPACE_DEFAULT : counts(clock);
+    if (matters && is_offset_wrong(clock, sk_space_clock_now(clock), &offset)) clock->entry_wanted = true;
 }
 
 bool sk_space_clock_turn(sk_space_clock *clock)

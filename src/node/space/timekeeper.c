@@ -69,11 +69,11 @@ static uint64_t unproven_ms(const sk_space *space)
 
 // Most leaps are true: the site was off, or its machines slept. So it proves nothing that a step back is shorter than one.
 // It must undo the leap exactly, or be the first word on a return, or be too long for any outage and end before all that
-// was stored since. Steps of a few minutes match by chance.
+// was stored since. Steps of a few minutes match by chance, and can be waited out.
 static bool is_undoing(const sk_space *space, sk_step_back step, uint64_t wrong_ms, uint64_t true_ms)
 {
     uint64_t length_ms = sk_minus(wrong_ms, true_ms);
-    bool matches = step.is_exact && length_ms > SK_DRIFT_MAX_MS;
+    bool matches = step.is_exact && length_ms > SK_WALL_SLOW_MAX_MS;
     bool is_far = length_ms > SK_WALL_LEAP_MAX_MS && true_ms < step.since_ms;
     return step.undoes_leaps && (matches || length_ms <= unproven_ms(space) || is_far);
 }
@@ -89,12 +89,11 @@ static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t tru
     return outage;
 }
 
-// The time of fallen clocks, if they merely undo drift, or what the site has taken from clocks before. Else 0.
+// The time of fallen clocks, if they merely undo what the site has taken from clocks before. Else 0.
 static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
 {
     uint64_t now_ms = logged_now_ms(space);
     if (!wall->fallen_ms) return 0;
-    if (!space->clock.is_guess && now_ms <= wall->fallen_ms + SK_DRIFT_MAX_MS) return wall->fallen_ms;
     sk_step_back step = sk_time_step_back(keyspace_of(space), now_ms, wall->fallen_ms);
     return is_undoing(space, step, now_ms, wall->fallen_ms) ? wall->fallen_ms : 0;
 }
@@ -102,7 +101,7 @@ static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
 bool sk_timekeeper_refuses_clocks(const sk_space *home)
 {
     sk_wall wall = sk_wall_look(home->members);
-    return wall.is_counted && wall.fallen_ms && keyspace_of(home) && !excused_ms(home, &wall);
+    return wall.is_counted && wall.fallen_ms && !wall.runs_slow && keyspace_of(home) && !excused_ms(home, &wall);
 }
 
 static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outage *latest)
@@ -162,7 +161,7 @@ static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk
 static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     sk_time_period dark;
-    if (wall->true_ms <= latest->dark.from_ms ||
+    if (wall->runs_slow || wall->true_ms <= latest->dark.from_ms ||
         !sk_time_period_after(sk_time_record(keyspace_of(space)), SK_PERIOD_DARK, wall->true_ms + DARK_MIN_MS, &dark))
         return (sk_outage){0};
     return correction_of(space, dark.to_ms, wall->true_ms);
@@ -174,7 +173,7 @@ static sk_outage find_step_back(const sk_space *space, const sk_wall *wall)
 {
     const sk_outage *found = &space->clock.keeper.found;
     uint64_t now_ms = logged_now_ms(space);
-    if (space->clock.is_guess) return (sk_outage){0};
+    if (space->clock.is_guess || wall->runs_slow) return (sk_outage){0};
     if (found->kind == SK_OUTAGE_CONFIRMED && found->step_ms < -SK_CLOCK_FALL_MS)
         return correction_of(space, plus(now_ms, -found->step_ms), now_ms);
     if (!wall->true_ms || wall->true_ms + SK_CLOCK_FALL_MS >= now_ms) return (sk_outage){0};
@@ -187,8 +186,10 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
     uint64_t now_ms = logged_now_ms(space), owners_ms = plus(now_ms, keeper->owners_step_ms);
     if (keeper->returns) return find_return(space, wall, latest);
     uint64_t said_ms = keeper->has_owners_step ? owners_ms : excused_ms(space, wall);
-    if (space->clock.is_guess && (wall->true_ms || said_ms))
-        return confirmation_of(*latest, now_ms, wall->true_ms ? wall->true_ms : said_ms);
+    // Clocks that are only a little behind the guess bear it out, and the site then waits for them.
+    uint64_t true_ms = wall->true_ms < now_ms && now_ms <= wall->true_ms + SK_CLOCK_FALL_MS ? now_ms : wall->true_ms;
+    if (space->clock.is_guess && (true_ms || said_ms))
+        return confirmation_of(*latest, now_ms, true_ms ? true_ms : said_ms);
     if (said_ms) return way_back(space, now_ms, said_ms);
     sk_outage outage = find_refutation(space, wall);
     if (!outage.kind) outage = find_second_step(space, wall, *latest);
@@ -267,7 +268,9 @@ void sk_timekeeper_watch_clock(sk_space *space)
     space->members->wall.is_bare = !may_have_site || !sk_protocol_trusts_leader(space->protocol);
     sk_outage *presumed = &space->clock.keeper.presumed;
     if (presumed->leap_ms && !space->clock.keeper.returns && is_vouched_for(space)) presumed->leap_ms = 0;
-    if (keeps_time(space) && (has_just_stepped(space) || sk_wall_look(space->members).fallen_ms)) sk_space_touch(space);
+    if (!keeps_time(space)) return;
+    sk_wall wall = sk_wall_look(space->members);
+    if (has_just_stepped(space) || wall.fallen_ms || wall.runs_slow) sk_space_touch(space);
 }
 
 void sk_timekeeper_turn(sk_space *space)
@@ -281,8 +284,8 @@ void sk_timekeeper_turn(sk_space *space)
 // Nothing else wakes an idle node when its clock is set.
 sk_ns sk_timekeeper_deadline(const sk_space *space)
 {
-    bool waits = space->clock.is_guess && !space->clock.keeper.pauses && keeps_time(space);
-    return waits ? space->clock.keeper.look_at : SK_NEVER;
+    bool waits = space->clock.is_guess || space->members->wall.runs_slow;
+    return waits && !space->clock.keeper.pauses && keeps_time(space) ? space->clock.keeper.look_at : SK_NEVER;
 }
 
 bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope)
@@ -322,36 +325,20 @@ void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_
 
 // ---- Every replica ----
 
-sk_time_step sk_timekeeper_step_of(const sk_space *space, const sk_envelope *envelope)
+sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *envelope)
 {
     const sk_space_clock *clock = &space->clock;
-    sk_time_step step = {0};
-    if (envelope->level < SK_LEVEL_6 || !keyspace_of(space) || !sk_part_below(keyspace_of(space), NULL)) return step;
+    if (envelope->level < SK_LEVEL_6 || !keyspace_of(space) || !sk_part_below(keyspace_of(space), NULL))
+        return (sk_time_period){0};
     uint64_t clock_ms = envelope->clock_ms > clock->applied_ms ? envelope->clock_ms : clock->applied_ms;
     int64_t offset_ms = envelope->flags & SK_ENVELOPE_OFFSET ? envelope->wall_offset_ms : clock->offset.ms;
-    uint64_t last_ms = plus(clock->applied_ms, clock->offset.ms);
-    uint64_t old_ms = plus(clock_ms, clock->offset.ms), new_ms = plus(clock_ms, offset_ms);
-    if (last_ms < SK_WALL_BEGIN_MS) return step;
-    step.is_outage = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size &&
-                     envelope->command.data[0] == SK_CONTROL_OUTAGE;
-    if (new_ms > last_ms + SK_WALL_LEAP_MAX_MS) step.leap = (sk_time_period){last_ms, new_ms};
-    else if (new_ms > old_ms && !step.is_outage) step.leap = (sk_time_period){old_ms, new_ms};
-    else if (new_ms + SK_WALL_SET_MS < old_ms && old_ms <= new_ms + SK_DRIFT_MAX_MS)
-        step.repeat = (sk_time_period){new_ms, old_ms};
-    return step;
-}
-
-// Times that writers bring, such as those of Modbus, may now lie among older ones. So answers about them get a note.
-void sk_timekeeper_record_step(sk_space *space, sk_time_step step)
-{
-    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
-    sk_time_period repeat = step.repeat;
-    sk_time_note_leap(keyspace, step.leap);
-    if (!repeat.to_ms) return;
-    sk_time_note_repeat(keyspace, repeat);
-    if (step.is_outage || space->id != SK_SPACE_DEFAULT || repeat.to_ms < repeat.from_ms + SK_STEP_MIN_MS) return;
-    repeat.from_ms -= SK_STEP_MIN_MS; // a reading is stamped before its entry
-    sk_time_note_guessed(keyspace, &(sk_outage){.now_ms = repeat.to_ms}, repeat);
+    sk_time_period leap = {plus(clock->applied_ms, clock->offset.ms), plus(clock_ms, offset_ms)};
+    if (leap.from_ms < SK_WALL_BEGIN_MS) return (sk_time_period){0};
+    if (leap.to_ms > leap.from_ms + SK_WALL_LEAP_MAX_MS) return leap;
+    bool is_outage = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size &&
+                     envelope->command.data[0] == SK_CONTROL_OUTAGE; // which says itself what is unproven
+    leap.from_ms = plus(clock_ms, clock->offset.ms);
+    return !is_outage && leap.to_ms > leap.from_ms ? leap : (sk_time_period){0};
 }
 
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms)

@@ -23,20 +23,12 @@ void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_
 bool sk_timekeeper_refuses_clocks(const sk_space *home);
 
 // Of an entry that has not been applied yet. No time server proves a step of a month, so that is a leap whatever brings it.
-static inline bool sk_timekeeper_may_step(const sk_space *space, const sk_envelope *envelope)
+static inline bool sk_timekeeper_may_leap(const sk_space *space, const sk_envelope *envelope)
 {
     return (envelope->flags & SK_ENVELOPE_OFFSET) || envelope->clock_ms > space->clock.applied_ms + SK_WALL_LEAP_MAX_MS;
 }
 
-// What an entry does to the site's time. A period that is all zero is none.
-typedef struct sk_time_step {
-    sk_time_period leap;   // skipped, though nothing proves that it has passed
-    sk_time_period repeat; // to be passed again
-    bool is_outage;        // the entry records itself which times are guessed
-} sk_time_step;
-
-sk_time_step sk_timekeeper_step_of(const sk_space *space, const sk_envelope *envelope);
-void sk_timekeeper_record_step(sk_space *space, sk_time_step step);
+sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *envelope); // all zero: none
 
 // The order by which the owner says what time it is.
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms);

@@ -68,6 +68,7 @@ void sk_merger_resume(sk_merger *merger)
 void sk_merger_run(sk_merger *merger, const sk_event *event)
 {
     sk_command_context context = {.clock_ms = merger->wall_ms,
+                                  .lead_ms = event->lead_ms,
                                   .seed = event->submit.seed,
                                   .level = event->submit.level,
                                   .resp = event->submit.resp == 3 ? 3 : 2};

@@ -56,7 +56,7 @@ static void expire(sk_command_call *call, int64_t unit_ms, bool relative)
     bool overflow = __builtin_mul_overflow(time, unit_ms, &time);
     if (!overflow && renew.adds && sk_keyspace_find(call->keyspace, call->argv[1], &value))
         overflow = __builtin_add_overflow(time, sk_call_left_ms(call, value.meta), &time);
-    if (!overflow && relative) overflow = __builtin_add_overflow(time, sk_call_wall_ms(call), &time);
+    if (!overflow && relative) overflow = __builtin_add_overflow(time, sk_call_date_ms(call), &time);
     if (overflow) {
         sk_reply_errorf(&call->reply, "ERR invalid expire time in '%s' command", call->command->name);
         return;

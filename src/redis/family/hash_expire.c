@@ -32,7 +32,7 @@ static bool find_hash(sk_command_call *call, expire_request *out)
 
 static bool parse_time(sk_command_call *call, size_t at, int64_t unit_ms, bool relative, uint64_t *deadline)
 {
-    int64_t time, base = relative ? sk_call_wall_ms(call) : 0;
+    int64_t time, base = relative ? sk_call_date_ms(call) : 0;
     if (at == call->argc) return sk_call_fail(call, "ERR missing expire time");
     if (!sk_call_integer(call, at, &time)) return false;
     if (time < 0) return sk_call_fail(call, "ERR invalid expire time, must be >= 0");

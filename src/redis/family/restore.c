@@ -115,7 +115,7 @@ static bool parse(sk_command_call *call, uint64_t *deadline)
     if (!sk_call_integer(call, 2, &time)) return false;
     if (time < 0) return sk_call_fail(call, "ERR Invalid TTL value, must be >= 0");
     if (time == 0) return true;
-    if (!absolute && __builtin_add_overflow(time, sk_call_wall_ms(call), &time)) time = INT64_MAX;
+    if (!absolute && __builtin_add_overflow(time, sk_call_date_ms(call), &time)) time = INT64_MAX;
     *deadline = sk_call_deadline(call, time);
     return true;
 }

@@ -88,7 +88,7 @@ static bool take_time(sk_command_call *call, size_t index, uint32_t option, uint
     bool relative = option & (OPTION_EX | OPTION_PX);
     bool valid = time > 0 && !(seconds && time > INT64_MAX / 1000);
     if (valid && seconds) time *= 1000;
-    if (valid && relative) valid = !__builtin_add_overflow(time, sk_call_wall_ms(call), &time) && time > 0;
+    if (valid && relative) valid = !__builtin_add_overflow(time, sk_call_date_ms(call), &time) && time > 0;
     if (!valid) {
         sk_reply_errorf(&call->reply, "ERR invalid expire time in '%s' command", call->command->name);
         return false;

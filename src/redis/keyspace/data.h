@@ -201,6 +201,11 @@ static inline int64_t sk_call_wall_ms(const sk_command_call *call)
 {
     return (int64_t)call->keyspace->clock_ms + call->context->wall_offset_ms;
 }
+// The same by the clocks, from which programs compute dates. The two functions below go by this one.
+static inline int64_t sk_call_date_ms(const sk_command_call *call)
+{
+    return sk_call_wall_ms(call) - call->context->lead_ms;
+}
 // Wall time to a deadline. Not after the clock: in the past. Never 0, so never "none".
 uint64_t sk_call_deadline(const sk_command_call *call, int64_t wall_ms);
 int64_t sk_call_wall_of(const sk_command_call *call, uint64_t deadline); // and back

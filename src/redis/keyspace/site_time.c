@@ -2,7 +2,6 @@
 //
 //     "outage"                                            -> the latest, as sk_outage_write makes it; its kind
 //     "leapt"                                             -> since when series note their stamps, 8 bytes; until when
-//     "repeat"                                            -> the beginning of the repeated times, 8 bytes; their end
 //     "time", a period's kind, its end in 8 sorting bytes -> nothing; its beginning
 #include "redis/keyspace/site_time.h"
 
@@ -11,7 +10,7 @@
 #include "redis/part.h"
 #include "wire/codec.h"
 
-static const char latest_row[] = "outage", watch_row[] = "leapt", repeat_row[] = "repeat";
+static const char latest_row[] = "outage", watch_row[] = "leapt";
 
 enum { PREFIX_SIZE = 5, NAME_SIZE = PREFIX_SIZE + 8 };
 enum { UNDER_WAY_MS = 5000 }; // readings are stamped before the entry that shows a leap; it decides outcomes
@@ -106,7 +105,7 @@ static void end_periods_at(sk_keyspace *keyspace, enum sk_time_period_kind kind,
 void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_time_period period)
 {
     add_period(keyspace, SK_PERIOD_GUESSED, period);
-    if (period.to_ms > outage->now_ms + SK_DRIFT_MAX_MS) add_period(keyspace, SK_PERIOD_AHEAD, period);
+    if (period.to_ms > outage->now_ms) add_period(keyspace, SK_PERIOD_AHEAD, period);
 }
 
 // A guess that lasts has swallowed all later periods.
@@ -118,41 +117,13 @@ static void end_guess(sk_keyspace *keyspace, uint64_t from_ms)
         add_period(keyspace, SK_PERIOD_GUESSED, one);
 }
 
-static sk_time_period period_of_row(const sk_keyspace *keyspace, const char *name)
-{
-    sk_value row = sk_metadata_counter(&keyspace->metadata, name);
-    return row.bytes.size == 8 ? (sk_time_period){sk_get_u64(row.bytes.data), row.meta} : (sk_time_period){0};
-}
-
-static void put_period_row(sk_keyspace *keyspace, const char *name, sk_time_period period)
-{
-    uint8_t from[8];
-    (void)sk_put_u64(from, period.from_ms);
-    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(name), sk_slice_make(from, sizeof from),
-                    period.to_ms);
-}
-
-// ---- Small steps back ----
-
-sk_time_period sk_time_repeat(const sk_keyspace *keyspace)
-{
-    return period_of_row(keyspace, repeat_row);
-}
-
-// A second step may come before the first one's times have passed.
-void sk_time_note_repeat(sk_keyspace *keyspace, sk_time_period repeat)
-{
-    sk_time_period old = sk_time_repeat(keyspace);
-    if (old.to_ms > repeat.to_ms && old.to_ms <= repeat.from_ms + SK_DRIFT_MAX_MS) repeat.to_ms = old.to_ms;
-    put_period_row(keyspace, repeat_row, repeat);
-}
-
 // ---- Leaps ----
 
 // Empty if the series note nothing.
 static sk_time_period watched_period(const sk_keyspace *keyspace)
 {
-    return period_of_row(keyspace, watch_row);
+    sk_value row = sk_metadata_counter(&keyspace->metadata, watch_row);
+    return row.bytes.size == 8 ? (sk_time_period){sk_get_u64(row.bytes.data), row.meta} : (sk_time_period){0};
 }
 
 void sk_time_note_leap(sk_keyspace *keyspace, sk_time_period leap)
@@ -160,8 +131,10 @@ void sk_time_note_leap(sk_keyspace *keyspace, sk_time_period leap)
     if (leap.to_ms < leap.from_ms + SK_LEAP_MIN_MS) return;
     add_period(keyspace, SK_PERIOD_LEAPT, leap);
     sk_time_period watched = watched_period(keyspace);
-    uint64_t from_ms = watched.to_ms ? sk_min(watched.from_ms, leap.from_ms) : leap.from_ms;
-    put_period_row(keyspace, watch_row, (sk_time_period){from_ms, leap.to_ms + SK_LEAP_WATCH_MS});
+    uint8_t from[8];
+    (void)sk_put_u64(from, watched.to_ms ? sk_min(watched.from_ms, leap.from_ms) : leap.from_ms);
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(watch_row), sk_slice_make(from, sizeof from),
+                    leap.to_ms + SK_LEAP_WATCH_MS);
 }
 
 sk_step_back sk_time_step_back(const sk_keyspace *keyspace, uint64_t wrong_ms, uint64_t true_ms)

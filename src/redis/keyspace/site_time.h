@@ -26,9 +26,8 @@ enum {
     SK_STEP_MIN_MS = 2000,             // a smaller step shows that the guess was right
     SK_LEAP_MIN_MS = 60 * 1000,        // a smaller step is no leap, and a person who undoes one may miss by as much
     SK_LEAP_WATCH_MS =
-        24 * 60 * 60 * 1000,         // for so long readings move with a leap; it can also be undone for its own length
-    SK_DRIFT_MAX_MS = 5 * 60 * 1000, // clocks that fall no further are followed without the owner
-    SK_TIME_PERIODS_MAX = 16384,     // of each kind, which is a power cut a day for 44 years; then the shortest goes
+        24 * 60 * 60 * 1000,     // for so long readings move with a leap; it can also be undone for its own length
+    SK_TIME_PERIODS_MAX = 16384, // of each kind, which is a power cut a day for 44 years; then the shortest goes
 };
 
 typedef struct sk_site_time {
@@ -76,12 +75,6 @@ void sk_time_note_leap(sk_keyspace *keyspace, sk_time_period leap);
 sk_step_back sk_time_step_back(const sk_keyspace *keyspace, uint64_t wrong_ms, uint64_t true_ms);
 // The time from which on a step may yet move the readings that the site stamps. UINT64_MAX: none can.
 uint64_t sk_time_movable_from(const sk_keyspace *keyspace, const sk_outage *latest, uint64_t now_ms);
-
-// ---- Small steps back ----
-
-// The times that the site passes twice, since it has followed its clocks a little way back. Only the latest are kept.
-void sk_time_note_repeat(sk_keyspace *keyspace, sk_time_period repeat);
-sk_time_period sk_time_repeat(const sk_keyspace *keyspace); // all zero: there were none
 
 // ---- Outages ----
 

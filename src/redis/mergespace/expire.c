@@ -33,7 +33,7 @@ static void expire(sk_command_call *call, int64_t unit_ms, bool relative)
     }
     int64_t now = (int64_t)sk_merge_wall_ms(call);
     bool overflow = __builtin_mul_overflow(time, unit_ms, &time);
-    if (!overflow && relative) overflow = __builtin_add_overflow(time, now, &time);
+    if (!overflow) overflow = __builtin_add_overflow(time, relative ? now : call->context->lead_ms, &time);
     if (overflow) {
         sk_reply_errorf(&call->reply, "ERR invalid expire time in '%s' command", call->command->name);
         return;
@@ -85,7 +85,8 @@ static void reply_time(sk_command_call *call, int64_t unit_ms, bool left)
         return;
     }
     uint64_t ms = value.meta; // at most INT64_MAX
-    if (left) ms -= ms > sk_merge_wall_ms(call) ? sk_merge_wall_ms(call) : ms;
+    uint64_t from_ms = left ? sk_merge_wall_ms(call) : call->context->lead_ms;
+    ms -= ms > from_ms ? from_ms : ms;
     sk_reply_integer(&call->reply, (int64_t)((ms + (uint64_t)unit_ms / 2) / (uint64_t)unit_ms));
 }
 

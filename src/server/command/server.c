@@ -16,7 +16,8 @@
 void sk_node_run_time(sk_node_call *call)
 {
     sk_wall wall = sk_wall_look(&call->node->members);
-    uint64_t us = wall.is_counted ? wall.now_ms * 1000 : call->node->env.host->ops->wall_us(call->node->env.host);
+    uint64_t us = wall.is_counted ? (wall.now_ms - wall.lead_ms) * 1000
+                                  : call->node->env.host->ops->wall_us(call->node->env.host);
     char text[24];
     sk_reply_array(&call->reply, 2);
     snprintf(text, sizeof text, "%" PRIu64, us / 1000000);

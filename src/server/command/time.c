@@ -29,7 +29,7 @@ static const char *check_time(sk_node_call *call, const sk_wall *wall, uint64_t 
         return "ERR the time is in milliseconds since 1970, and lies between the years 2020 and 2099";
     if (!keyspace || call->node->env.identity.witness) return "ERR a witness keeps no time: ask another node";
     if (is_near) return NULL;
-    if (!wall->is_guess && (wall->true_ms || !(wall->in_doubt || wall->is_counted)))
+    if (!wall->is_guess && !wall->runs_slow && (wall->true_ms || !(wall->in_doubt || wall->is_counted)))
         return "ERR the site goes by the clocks of its machines: set those";
     uint64_t stored_ms = wall->is_guess ? sk_outage_latest(keyspace).dark.from_ms : wall->now_ms;
     if (!forces && now_ms < stored_ms)

@@ -8,7 +8,6 @@
 #include "redis/table.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/absences.h"
-#include "site/series/state/arrival_order.h"
 #include "site/series/state/balance.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/describe.h"
@@ -162,8 +161,6 @@ static const char *append_sample(appending *in, const sk_batch_head *head, sk_sl
     sk_series_writer *writer = &in->writes.writer;
     if (head->twin.other_ms) sample.time = sk_repeated_hour_choose(writer, head->twin, sample);
     if (in->outage.kind && head->timing.step_ms) sample.time = sk_restamp_arrival(&in->outage, writer, sample.time);
-    if (head->timing.step_ms && sample.time < writer->series.newest.time)
-        sample.time = sk_arrival_order_keep(&in->writes, sample.time);
     sample.time = sk_free_time(&in->times, writer, sample.time);
     const char *refusal = words.size ? renumber(&in->writes, words, &sample) : NULL;
     if (refusal || (head->stamp.time_ms && !sk_stamp_admit(writer, head->stamp, sample))) return refusal;

@@ -5,7 +5,6 @@
 #include "redis/arguments.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
-#include "site/series/state/arrival_order.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/describe.h"
@@ -53,30 +52,22 @@ static const char *find_to_change(const sk_command_call *call, sk_slice key, sk_
                                                                  : sk_series_absence(call->keyspace, key);
 }
 
-// `asked` is the time as the command has it.
-static bool is_stamped(sk_slice asked)
-{
-    return !asked.size || sk_slice_equal(asked, sk_slice_text("*"));
-}
-
 // A sample that IGNORE drops gets the newest one's time.
-static const char *put(sk_series_writes *writes, sk_slice asked, sk_sample *sample, enum sk_duplicates duplicates)
+static const char *put(sk_series_writer *writer, sk_sample *sample, enum sk_duplicates duplicates)
 {
-    sk_series_writer *writer = &writes->writer;
-    if (sample->time < writer->series.newest.time && is_stamped(asked))
-        sample->time = sk_arrival_order_keep(writes, sample->time);
     if (duplicates != SK_DUPLICATES_LAST || !sk_series_ignores(&writer->series, *sample))
         return sk_series_writer_put(writer, *sample, duplicates);
     sample->time = writer->series.newest.time;
     return NULL;
 }
 
+// `asked` is the time as the command has it.
 static void note_time(const sk_series_writes *writes, sk_slice asked, uint64_t time)
 {
     if (!sk_time_record(writes->keyspace)->count) return;
     sk_outage outage = sk_outage_latest(writes->keyspace);
     if (time < sk_time_movable_from(writes->keyspace, &outage, writes->wall_ms)) return;
-    sk_restamp_note(&writes->writer, time, is_stamped(asked));
+    sk_restamp_note(&writes->writer, time, !asked.size || sk_slice_equal(asked, sk_slice_text("*")));
 }
 
 static const sk_description_change no_change;
@@ -96,14 +87,13 @@ static bool takes_word(const sk_command_call *call, sk_slice key, sk_slice value
 }
 
 // A word keeps its new number only if the sample is stored. Without a word, the sample has its value.
-static const char *put_word(sk_series_writes *writes, sk_slice asked, sk_slice word, sk_sample *sample,
-                            enum sk_duplicates duplicates)
+static const char *put_word(sk_series_writes *writes, sk_slice word, sk_sample *sample, enum sk_duplicates duplicates)
 {
-    if (!word.size) return put(writes, asked, sample, duplicates);
+    if (!word.size) return put(&writes->writer, sample, duplicates);
     sk_buffer stored = {0};
     sk_buffer_set(&stored, writes->writer.series.description);
     const char *error = sk_description_take_word(&stored, word, &sample->value);
-    if (!error) error = put(writes, asked, sample, duplicates);
+    if (!error) error = put(&writes->writer, sample, duplicates);
     if (!error) sk_series_describe(writes, sk_buffer_slice(&stored));
     sk_buffer_deinit(&stored);
     return error;
@@ -176,7 +166,7 @@ void sk_run_ts_add(sk_command_call *call)
     if (!error) error = wrong_option;
     if (!error) error = sk_series_open_or_create(call, &writes, call->argv[1], &options);
     if (!error && !options.has_on_duplicate) options.on_duplicate = writes.writer.series.settings.duplicates;
-    if (!error) error = put_word(&writes, call->argv[2], word, &sample, options.on_duplicate);
+    if (!error) error = put_word(&writes, word, &sample, options.on_duplicate);
     if (!error) note_time(&writes, call->argv[2], sample.time);
     if (!error) sk_series_describe_as(&writes, SK_AUTHOR_WRITER, &options.description);
     sk_series_close(&writes);
@@ -195,8 +185,7 @@ void sk_run_ts_madd(sk_command_call *call)
         sk_slice word;
         const char *error = read_sample(call, &writes, call->argv + i, &no_change, &sample, &word);
         if (!error) error = sk_series_open_existing(&writes, call->argv[i]);
-        if (!error)
-            error = put_word(&writes, call->argv[i + 1], word, &sample, writes.writer.series.settings.duplicates);
+        if (!error) error = put_word(&writes, word, &sample, writes.writer.series.settings.duplicates);
         if (!error) note_time(&writes, call->argv[i + 1], sample.time);
         reply_time(call, error, sample.time);
         sk_keyspace_pace(call->keyspace, 1);
@@ -216,8 +205,6 @@ void sk_run_ts_incrby(sk_command_call *call)
     if (!error) error = sk_sample_of(options.time, call->argv[2], sk_call_wall_ms(call), &sample);
     if (!error && isnan(sample.value)) error = "ERR TSDB: invalid increase/decrease value";
     if (!error) error = sk_series_open_or_create(call, &writes, call->argv[1], &options);
-    if (!error && is_stamped(options.time) && !isnan(series->newest.value))
-        sample.time = sk_arrival_order_keep(&writes, sample.time);
     if (!error && series->filled && sample.time < series->newest.time)
         error = "ERR TSDB: timestamp must be equal to or higher than the maximum existing timestamp";
     if (!error && series->filled && isnan(series->newest.value))
@@ -225,7 +212,7 @@ void sk_run_ts_incrby(sk_command_call *call)
     if (!error) {
         double before = series->filled ? series->newest.value : 0;
         sample.value = sk_settled(sk_call_is(call, 0, "ts.decrby") ? before - sample.value : before + sample.value);
-        error = put(&writes, options.time, &sample, SK_DUPLICATES_LAST);
+        error = put(&writes.writer, &sample, SK_DUPLICATES_LAST);
     }
     if (!error) note_time(&writes, options.time, sample.time);
     if (!error) sk_series_describe_as(&writes, SK_AUTHOR_WRITER, &options.description);

@@ -39,7 +39,6 @@ typedef struct sk_series_event {
 
     // Not 0: the samples only move by so much (restamp.h). That is told as REMOVING, and then as ADDED or LATE.
     int64_t step_ms;
-    bool were_sent; // uplinks have sent them under their former times
 
     uint64_t *unsent; // of ASKING
 } sk_series_event;

@@ -52,7 +52,8 @@ void sk_restamp_note(const sk_series_writer *writer, uint64_t time, bool is_stam
     sk_series_row_put(writer->keyspace, SK_SERIES_ROW_GUESSED, writer->key, sk_slice_make(bytes, sizeof bytes), 0);
 }
 
-bool sk_restamp_copy(const sk_series *series, sk_window window, sk_buffer *out)
+// False: some cannot be read.
+static bool copy_samples(const sk_series *series, sk_window window, sk_buffer *out)
 {
     sk_series_reader reader;
     char room[SK_FLASH_ERROR_SIZE];
@@ -123,7 +124,7 @@ static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice
     if (*work + more > WORK_MAX) return false;
     *work += more;
     sk_buffer samples = {0};
-    bool is_read = sk_restamp_copy(&series, window, &samples);
+    bool is_read = copy_samples(&series, window, &samples);
     if (is_read && samples.size)
         move_samples(keyspace, outage, key, (const sk_sample *)(void *)samples.data, samples.size / sizeof(sk_sample));
     sk_buffer_deinit(&samples);

@@ -13,8 +13,6 @@
 uint64_t sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time);
 // After a sample was put at or after sk_time_movable_from. `is_stamped`: the site has chosen its time.
 void sk_restamp_note(const sk_series_writer *writer, uint64_t time, bool is_stamped);
-// Appends the samples that are about to move. False: some cannot be read.
-bool sk_restamp_copy(const sk_series *series, sk_window window, sk_buffer *out);
 // After a step back it also shows the samples that the wrong date has hidden.
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage);
 

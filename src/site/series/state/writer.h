@@ -20,7 +20,6 @@ typedef struct sk_series_writer {
     unsigned level;                     // of the entry; 0 after opening
     bool is_history, has_arrival_times; // see batch.h
     int64_t step_ms;                    // see events.h
-    bool were_sent;                     // likewise
     bool splits_runs;                   // it frees single chunks also with history on, which may read a file
     bool spares;                        // see retention.h
     uint64_t returned_end;              // the horizon was here, and has moved back

@@ -386,7 +386,6 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
 void sk_uplink_series_hear(sk_keyspace *keyspace, size_t index, const sk_series_event *event)
 {
     sk_uplink uplink;
-    if (event->were_sent && event->kind != SK_SERIES_REMOVING) return;
     // Which of them it had sent is forgotten, so if it has lost any, they all wait like late ones.
     if (!sk_uplink_at(keyspace, index, &uplink) || (event->kind == SK_SERIES_RETURNED && !uplink.lost)) return;
     row_visit visit = {.keyspace = keyspace, .uplink = &uplink};
