@@ -7,14 +7,16 @@ import os
 import signal
 import socket
 import subprocess
+import time
 
 import mosquitto
 from harness import check, expect, run, SKEIN, wait_for
 from mosquitto import call, certificate
-from mqtt import Brokers, Client, PUBLISH, PUBREC, PUBREL, PUBCOMP
+from mqtt import Brokers, Client, packet, PUBACK, PUBLISH, PUBREC, PUBREL, PUBCOMP, sized, varint
 
 STORED = {"clean": False, "session": 3600}
 COUNT = 150
+HOUR_MS = 3600000
 
 
 def write(path, text):
@@ -54,7 +56,8 @@ def configure(site, plain, secure):
     old = write(site.path("old.conf"), f"connection safe\r\naddress 127.0.0.1:{secure}\r\nbridge_cafile {authority}.crt\r\nremote_username hub\r\n"
                 "remote_password a secret\r\nremote_clientid safe\r\nrestart_timeout 1\r\ntopic # both 2 here/ there/\r\n"
                 f"connection five\r\naddress 127.0.0.1:{plain}\r\nbridge_protocol_version mqttv50\r\nrestart_timeout 1\r\nstart_type lazy\r\n"
-                'notification_topic five/state\r\ntopic up/# out 1\r\ntopic "" in 1 lamp remote/lamp\r\ntopic +/desire in 1 $skein/device/ hall/\r\n')
+                'notification_topic five/state\r\ntopic up/# out 1\r\ntopic "" in 1 lamp remote/lamp\r\ntopic +/desire in 1 $skein/device/ hall/\r\n'
+                'topic +/desire out 1 branch/ $skein/device/\r\n')
     said = call(SKEIN, "import", "mosquitto", old, "--bridges", site.path("bridges.conf"), "--addr", site.address(1), code=1)
     check("old.conf:13: not taken: start_type" in said and "Wrote 2 bridges" in said and "secret" not in said, said)
     expect(os.stat(site.path("bridges.conf")).st_mode & 0o077, 0)
@@ -116,6 +119,40 @@ def order_and_take_back(site, plain):
     site.call(1, "DEVICE", "DESIRE", "pump", '{"run":false}')
 
 
+def replay_by_another_broker(site):
+    """Its bridge says what it is in CONNECT, or with MQTT 5 by its state. A program's repeated order counts."""
+    for name, version, runs in ("marked", 4, b"false"), ("reporting", 5, b"false"), ("program", 5, b"true"):
+        site.call(1, "DEVICE", "ADD", f"{name}-pump")
+        for is_first in True, False:
+            client = Client(site.mqtt_port(1), name, version=version, bridge=name == "marked")
+            if name == "reporting":
+                client.publish(f"$SYS/broker/connection/{name}/state", "1", retain=True)
+            client.publish(f"$skein/device/{name}-pump/desire", '{"run":true}', retain=True)
+            client.goodbye()
+            check(b'{"run":%s}' % (b"true" if is_first else runs) in site.call(1, "DEVICE", "GET", f"{name}-pump"), name)
+            site.call(1, "DEVICE", "DESIRE", f"{name}-pump", '{"run":false}')
+
+
+def waited_orders(site):
+    """A start yields to a person's stop that may be younger, but to no stop from the same queue."""
+    site.call(1, "DEVICE", "ADD", "fan")
+    site.call(1, "DEVICE", "ENTITY", "fan", *"switch TYPE state TOPIC stat/fan COMMAND cmnd/fan SEND on ON SEND off OFF".split())
+    site.call(1, "MQTT", "LINK", "cmnd/fan", "STREAM", "fan", "MAXLEN", 100)
+    office = site.connect(1, "queue")
+
+    def order(word, waited_ms):
+        marks = b"".join(b"\x26" + sized(name) + sized(value) for name, value in (("skein-order", "anew"), ("skein-waited", str(waited_ms))))
+        office.send(packet(PUBLISH, sized("$skein/device/fan/desire") + b"\0\1" + varint(len(marks)) + marks + b'{"switch":"%s"}' % word, 2))
+        office.wait(PUBACK)
+        return site.call(1, "XREVRANGE", "fan", "+", "-", "COUNT", 1)[0][1][-1]
+
+    site.call(1, "DEVICE", "DESIRE", "fan", '{"switch":"off"}')
+    expect([order(word, HOUR_MS) for word in (b"on", b"off", b"on")], [b"OFF"] * 3)
+    check("somebody has stopped it" in str(site.call(1, "DEVICE", "ORDERS", "fan")), "nobody is told")
+    time.sleep(0.1)  # so the stop is older than the next order
+    expect([order(b"on", 1), order(b"off", HOUR_MS), order(b"on", HOUR_MS)], [b"ON", b"OFF", b"ON"])
+
+
 def holder(site, number, bridges):
     name = site.call(number, "GET", "bridge:safe").decode()
     with open(f"/proc/{name.split(':')[-2]}/stat") as facts:
@@ -130,6 +167,8 @@ def main():
         plain, secure = site.base + 15, site.base + 16
         bad_files(site)
         lacking_rights(site)
+        replay_by_another_broker(site)
+        waited_orders(site)
         far = configure(site, plain, secure)
         site.call(1, "ACL", "SETUSER", "bridges", "on", ">b", *"+get +set +publish +subscribe +readmode ~bridge:* &bridge:* alltopics".split())
         bridges = {}
@@ -141,9 +180,13 @@ def main():
         with mosquitto.running(far, plain):
             both_ways(site, plain)
             order_and_take_back(site, plain)
+            branch = Client(plain, "branch", **STORED)
+            branch.subscribe("$skein/device/+/desire", 1)
+            branch.goodbye()
             for client, text in (Client(plain, "far-sink", **STORED), "there/out"), (site.connect(1, "near-sink", **STORED), "here/in"):
                 client.subscribe(text, 2)
                 client.goodbye()
+        site.call(1, "MQTT", "PUBLISH", "branch/fan/desire", "{}", "QOS", 1)
         writer = site.connect(1, "near-writer")
         for number in range(COUNT):
             writer.publish("here/out", number, 2)
@@ -163,6 +206,8 @@ def main():
             expect(take(sink, COUNT + 1), wanted)
             expect(take(site.connect(alive, "near-sink", **STORED), COUNT + 1), wanted)
             check(holder(site, alive, bridges) != dead, "the claim has not moved")
+            queued = Client(plain, "branch", **STORED).wait(PUBLISH)
+            check(b"anew" in queued and b"skein-waited" in queued, f"an order that has waited is not marked: {queued}")
             wait_for("the retained order has crossed again", lambda: site.call(alive, "XLEN", "orders") > 1, 60)
             check(b'{"run":false}' in site.call(alive, "DEVICE", "GET", "pump"), "it has counted as a new order")
             for number in site.processes:

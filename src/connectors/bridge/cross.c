@@ -7,14 +7,13 @@
 #include "connectors/bridge/ends.h"
 #include "connectors/bridge/notes.h"
 #include "mqtt/order_mark.h"
-#include "mqtt/topic.h"
 
 enum { LOCAL = SK_BRIDGE_LOCAL, REMOTE = SK_BRIDGE_REMOTE };
 enum { BACKLOG_MAX = 1024 * 1024 };
 
 static const sk_ns quiet_time = 200 * SK_MS, settle_time = 5 * SK_S, steady_time = 10 * SK_S;
 static const sk_ns repair_quiet_time = SK_S, trial_time = 10 * SK_S, look_pause = 5 * SK_S;
-static const sk_ns loss_alert_time = 600 * SK_S, replay_time = 60 * SK_S;
+static const sk_ns loss_alert_time = 600 * SK_S, replay_time = SK_ORDER_REPLAY_S * SK_S;
 
 // Subscribing brings retained messages. Each side does so only when what was queued has crossed, so that an old value does
 // not overwrite a newer one on its way.
@@ -36,6 +35,7 @@ typedef struct crossing {
     enum crossing_stage stage;
     enum sk_relay_ending ending; // once a function has returned false
     sk_ns began_at, staged_at, busy_at, look_at;
+    sk_ns parted_at;        // messages may have waited for this connection since then
     sk_ns repair_at;        // when to send what the other broker may have forgotten; 0: never
     sk_ns replays_until[2]; // a retained message from this side may be the answer to a subscription
     size_t subacks;         // that the stage waits for
@@ -108,15 +108,13 @@ static void send_message(crossing *run, int from, sk_mqtt_publish out, uint64_t 
     *(crossing_flight *)sk_ring_push(&run->flights[from]) = flight;
 }
 
-// An order that has waited for this connection is older than a cut-out may be. MQTT does not say whether a retained
-// message was just published or answers a subscription, so only the time can tell.
-static enum sk_order_mark mark_of(const crossing *run, int from, const sk_mqtt_publish *message)
+// An order that has waited for this connection is older than a cut-out or a stop may be.
+static void mark_order(crossing *run, int from, const sk_mqtt_publish *message)
 {
-    if ((run->stage == RUNNING && !message->retain) ||
-        !sk_mqtt_matches(sk_slice_text("$skein/device/+/desire"), message->topic))
-        return SK_MARK_NONE;
-    if (message->retain && sk_client_now() < run->replays_until[from]) return SK_MARK_AGAIN;
-    return run->stage == RUNNING ? SK_MARK_NONE : SK_MARK_ANEW;
+    bool may_be_replay = message->retain && sk_client_now() < run->replays_until[from];
+    if ((run->stage == RUNNING && !may_be_replay) || !sk_order_is_topic(message->topic)) return;
+    sk_order_mark_put(&run->properties, may_be_replay ? SK_MARK_AGAIN : SK_MARK_ANEW);
+    sk_order_waited_put(&run->properties, (sk_client_now() - run->parted_at) / SK_MS);
 }
 
 static bool pass_message(crossing *run, int from, const sk_mqtt_publish *in)
@@ -128,7 +126,7 @@ static bool pass_message(crossing *run, int from, const sk_mqtt_publish *in)
     sk_mqtt_properties_copy(&run->properties, in->properties, SK_MQTT_FORWARDED);
     sk_mqtt_publish out = *in;
     if (in->topic.size > 0) out.topic = sk_bridge_map(job->bridge, (enum sk_bridge_side)from, in->topic, &run->topic);
-    if (out.topic.size > 0) sk_order_mark_put(&run->properties, mark_of(run, from, &out));
+    if (out.topic.size > 0) mark_order(run, from, &out);
     out.properties = sk_buffer_slice(&run->properties);
     out.alias = 0;
     out.retain &= job->ends[to].retains && sk_relay_may_retain(job, to);
@@ -305,6 +303,8 @@ static void take_suback(crossing *run, int from, const sk_mqtt_packet *packet)
 static bool take(crossing *run, int from, const sk_mqtt_packet *packet)
 {
     if (run->stage != RUNNING) run->busy_at = sk_client_now();
+    // The cluster's PUBACK counts too, so that a stop which has crossed is older than what is queued after it.
+    else if (from == REMOTE || packet->type != SK_MQTT_PUBLISH) run->job->in_touch_at = sk_client_now();
     if (packet->type == SK_MQTT_PUBLISH) return pass_message(run, from, &packet->publish);
     if (packet->type == SK_MQTT_PUBACK || packet->type == SK_MQTT_PUBREC) return pass_first_answer(run, from, packet);
     if (packet->type == SK_MQTT_PUBREL || packet->type == SK_MQTT_PUBCOMP) pass_release(run, from, packet);
@@ -420,6 +420,7 @@ enum sk_relay_ending sk_relay_cross(sk_bridging *job)
 {
     sk_ns now = sk_client_now();
     crossing run = {.job = job, .began_at = now, .staged_at = now, .busy_at = now, .look_at = now + SK_S};
+    run.parted_at = job->in_touch_at;
     for (int side = 0; side < 2; side++) sk_ring_init(&run.flights[side], sizeof(crossing_flight));
     if (job->local_is_new || !job->ends[LOCAL].session_present) release_all_ids(&run, LOCAL);
     if (!job->ends[REMOTE].session_present) release_all_ids(&run, REMOTE);

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "mqtt/topic.h"
 #include "site/broker/node/accounts.h"
+#include "site/broker/node/bridged.h"
 #include "site/broker/node/budget.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/deliver.h"
@@ -402,6 +403,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
     if (merged) return publish_merged(connection, publish, merged, &message);
     if (connection->cut_off) return refuse_cut_off(connection, publish);
+    if (message.topic.data[0] == '$') sk_mqtt_mark_bridged(connection, &message);
     return publish_ordered(connection, publish, message);
 }
 

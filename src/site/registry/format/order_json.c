@@ -46,6 +46,7 @@ static const struct order_field {
     {"wished", offsetof(sk_device_order, is_wished), 0},
     {"overdue", offsetof(sk_device_order, is_overdue), 0},
     {"stamp", offsetof(sk_device_order, stamp), 0},
+    {"stopped", offsetof(sk_device_order, stopped_ms), 0},
 };
 
 #define FIELDS_END (fields + sizeof fields / sizeof *fields)

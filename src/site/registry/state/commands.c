@@ -113,7 +113,7 @@ static void patch(sk_command_call *call, enum sk_twin_side side)
     }
     sk_mqtt_change change;
     sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
-    const char *error = side == SK_TWIN_DESIRED ? sk_desire_give(&change, id, call->argv[3], giver)
+    const char *error = side == SK_TWIN_DESIRED ? sk_desire_give(&change, id, call->argv[3], sk_giving_by(giver))
                                                 : sk_twin_patch(&change, id, side, call->argv[3]);
     if (error) { // it holds nothing, and ending it would write
         sk_reply_error(&call->reply, error);

@@ -87,11 +87,11 @@ enum sk_order_giver sk_desire_giver(const sk_command_call *call)
     return is_known ? giver_of(call->argc, call->argv) : SK_GIVER_PERSON;
 }
 
-const char *sk_desire_give(sk_mqtt_change *change, sk_slice id, sk_slice patch, enum sk_order_giver giver)
+const char *sk_desire_give(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_giving giving)
 {
-    return giver != SK_GIVER_PERSON && sk_restored_is_held(change->keyspace)
+    return giving.giver != SK_GIVER_PERSON && sk_restored_is_held(change->keyspace)
                ? sk_restored_defer(change->keyspace, id, patch)
-               : sk_twin_desire(change, id, patch, giver);
+               : sk_twin_desire(change, id, patch, giving);
 }
 
 static bool has_word(sk_slice patch)
@@ -133,7 +133,7 @@ static const char *desire_for(sk_mqtt_change *change, sk_slice id, sk_slice patc
         return "ERR the site was restored, and gives no orders yet: see skein device orders";
     sk_buffer room = {0};
     sk_slice taken = patch;
-    sk_giving giving = {giver, for_ms};
+    sk_giving giving = {.giver = giver, .for_ms = for_ms};
     const char *error = sk_precedence_sift(change->keyspace, id, &taken, giving, &room);
     if (!error) {
         give_orders(change, id, taken);

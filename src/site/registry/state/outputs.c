@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/json_read.h"
+#include "base/json_write.h"
 #include "base/level.h"
 #include "base/numbers.h"
 #include "base/words.h"
@@ -220,8 +221,8 @@ static const char *word_that_undoes(const sk_keyspace *keyspace, sk_slice id, sk
     return stop && sk_actuator_takes(keyspace, id, key, stop, (char[SK_ORDER_TEXT_SIZE]){0}) ? stop : NULL;
 }
 
-// U7, for an order whose time is over and of whose output no rule wants anything. The stop is the rest of that
-// order, so it does not wait after a restore.
+// U7, for an order whose time is over and whose output no rule will stop. The stop is the rest of that order, so it
+// does not wait after a restore. A backup's order never gets here (end_restored_start).
 static void undo_start(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
 {
     const char *stop = word_that_undoes(change->keyspace, id, key, output->person);
@@ -270,7 +271,8 @@ static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_ou
     }
     follow_rules(change, id, key, output, news);
     if (output->person_ends_ms && output->person_ends_ms <= keyspace->clock_ms) {
-        if (!*output->ruled) undo_start(change, id, key, output);
+        if (!*output->ruled || (sk_word_stops(output->ruled) && sk_restored_is_held(keyspace)))
+            undo_start(change, id, key, output);
         output->is_owed = *output->ruled && !output->is_restored &&
                           !(sk_words_agree(output->person, output->ruled) && shows(change, id, key, output->ruled));
         output->is_passive = output->is_restored;
@@ -361,6 +363,18 @@ static void note_giver(const sk_keyspace *keyspace, sk_device_output *output, co
                         output->repeats_until_ms > keyspace->clock_ms && !sk_output_is_repaired(keyspace, output);
 }
 
+// Most switches have no row as an output, so their order remembers this.
+static void note_stop(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word, sk_giving giving)
+{
+    sk_device_order order;
+    bool stops = sk_word_stops(word);
+    if (!sk_order_get(change->keyspace, id, key, &order) ||
+        (stops ? giving.giver != SK_GIVER_PERSON : !order.stopped_ms))
+        return;
+    order.stopped_ms = stops ? change->keyspace->clock_ms : 0;
+    sk_order_put(change, id, key, &order);
+}
+
 static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice value, sk_giving giving)
 {
     sk_keyspace *keyspace = change->keyspace;
@@ -368,7 +382,7 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     sk_device_order order;
     char word[SK_ORDER_VALUE_SIZE];
     bool has_time = giving.for_ms != SK_OUTPUT_UNTIL_CHANGE, is_null = sk_json_type_of(value) == SK_JSON_NULL;
-    if (!sk_output_get(keyspace, id, key, &output) && !has_time && giving.giver != SK_GIVER_PROGRAM) return;
+    bool is_known = sk_output_get(keyspace, id, key, &output);
     sk_switch_word(value, word);
     enum sk_order_verdict verdict = sk_precedence_of(keyspace, id, key, &output, word, giving);
     // A slip must not clear a latch.
@@ -377,11 +391,16 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
         (verdict == SK_VERDICT_TAKEN && !is_null &&
          !sk_actuator_takes(keyspace, id, key, order.value, (char[SK_ORDER_TEXT_SIZE]){0})))
         return;
+    if (verdict == SK_VERDICT_TAKEN) note_stop(change, id, key, word, giving);
+    if (!is_known && !has_time && giving.giver != SK_GIVER_PROGRAM && verdict == SK_VERDICT_TAKEN) return;
+    if (giving.giver == SK_GIVER_PERSON && !has_time && sk_word_stops(word) && output.is_automatic) end_person(&output);
     bool is_in_repair = sk_output_is_repaired(keyspace, &output);
+    bool keeps_time = !has_time && (is_in_repair || (is_null && sk_output_is_timed(keyspace, &output))); // U7
     note_giver(keyspace, &output, word, giving);
+    output.is_vetoed |= verdict == SK_VERDICT_MISSED && !is_in_repair;
     if (!has_time || !is_in_repair || verdict == SK_VERDICT_MISSED) *output.missed = 0; // U9
     if (verdict == SK_VERDICT_MISSED && !is_null) memcpy(output.missed, word, sizeof word);
-    if (verdict == SK_VERDICT_TAKEN && (has_time || !is_in_repair)) { // U7
+    if (verdict == SK_VERDICT_TAKEN && !keeps_time) {
         // A machine that agrees with a person does not make the order its own.
         bool is_persons = !output.is_automatic && sk_word_stops(output.person) && sk_word_stops(word);
         output.is_automatic = giving.giver != SK_GIVER_PERSON && !is_persons;
@@ -455,8 +474,10 @@ bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name
 
 // ---- Restores and outages ----
 
-static void amend_all(sk_mqtt_change *change, void (*amend)(sk_device_output *output, const void *cause),
-                      const void *cause)
+typedef void output_amend(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
+                          const void *cause);
+
+static void amend_all(sk_mqtt_change *change, output_amend *amend, const void *cause)
 {
     sk_buffer id = {0};
     sk_device_output output;
@@ -464,7 +485,7 @@ static void amend_all(sk_mqtt_change *change, void (*amend)(sk_device_output *ou
          sk_device_row_after(change->keyspace, SK_DEVICE_KEY(WISHED, sk_buffer_slice(&id)), &next, NULL);) {
         sk_buffer_set(&id, next);
         for (sk_buffer key = {0}; sk_output_next(change->keyspace, sk_buffer_slice(&id), &key, &output);) {
-            amend(&output, cause);
+            amend(change, sk_buffer_slice(&id), sk_buffer_slice(&key), &output, cause);
             sk_output_put(change, sk_buffer_slice(&id), sk_buffer_slice(&key), &output);
         }
         sk_outputs_wake(change, sk_buffer_slice(&id));
@@ -472,23 +493,45 @@ static void amend_all(sk_mqtt_change *change, void (*amend)(sk_device_output *ou
     sk_buffer_deinit(&id);
 }
 
+// U2, U7. A backup's start with a time may have ended long ago, so its stop waits like any other order. Nobody knows
+// what a command that toggles would do now.
+static void end_restored_start(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
+                               sk_patch_defer *defer)
+{
+    if (!output->person_ends_ms || sk_word_stops(output->person)) return;
+    const char *stop = *output->ruled ? NULL : word_that_undoes(change->keyspace, id, key, output->person);
+    end_person(output);
+    if (!stop || sk_actuator_report_of(change, id, key, stop).is_toggle) return;
+    sk_buffer patch = {0};
+    sk_buffer_append_byte(&patch, '{');
+    sk_json_append_string(&patch, key, SK_JSON_SHORTEST);
+    sk_buffer_append_byte(&patch, ':');
+    if (sk_actuator_is_set_point(change->keyspace, id, key)) sk_word_append_json(&patch, stop);
+    else sk_json_append_string(&patch, sk_slice_text(stop), SK_JSON_SHORTEST);
+    sk_buffer_append_byte(&patch, '}');
+    (void)defer(change->keyspace, id, sk_buffer_slice(&patch));
+    sk_buffer_deinit(&patch);
+}
+
 // U8. The rules may have switched since the backup, so its reports prove nothing, and their result is due once more. A
 // start is not if the device was stopped even then.
-static void amend_for_hold(sk_device_output *output, const void *unused)
+static void amend_for_hold(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
+                           const void *defer)
 {
+    end_restored_start(change, id, key, output, *(sk_patch_defer *const *)defer);
     bool is_due = *output->ruled && !output->is_passive, stops = sk_word_stops(output->ruled);
-    (void)unused;
     output->is_restored |= is_due && !stops && (*output->person || !output->differs_since_ms);
     output->is_owed = stops && (output->is_owed || (is_due && !*output->person));
     output->is_passive = true;
 }
 
-void sk_outputs_hold(sk_mqtt_change *change)
+void sk_outputs_hold(sk_mqtt_change *change, sk_patch_defer *defer)
 {
-    amend_all(change, amend_for_hold, NULL);
+    amend_all(change, amend_for_hold, &defer);
 }
 
-static void amend_for_restore(sk_device_output *output, const void *gives)
+static void amend_for_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
+                              const void *gives)
 {
     if (*(const bool *)gives) {
         output->is_passive &= !sk_word_stops(*output->person ? output->person : output->ruled);
@@ -505,7 +548,8 @@ void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives)
 }
 
 // In doubt, what a person has started for a time ends, and what a person has stopped stays so.
-static void amend_for_outage(sk_device_output *output, const void *cause)
+static void amend_for_outage(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
+                             const void *cause)
 {
     const sk_outage *outage = cause;
     if (!output->person_ends_ms || output->person_began_ms >= outage->back_clock_ms) return;

@@ -88,10 +88,13 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
     else notice(change, attachment, step->name, step->notice);
 }
 
-static enum sk_order_giver giver_of(const sk_mqtt_change *change, const sk_mqtt_message *message)
+static sk_giving giving_of(const sk_mqtt_change *change, const sk_mqtt_message *message)
 {
     enum sk_order_mark mark = change->totals.level >= SK_LEVEL_6 ? sk_order_mark_of(message->properties) : SK_MARK_NONE;
-    return mark == SK_MARK_NONE ? SK_GIVER_PERSON : mark == SK_MARK_AUTOMATIC ? SK_GIVER_PROGRAM : SK_GIVER_CAUSE;
+    if (mark == SK_MARK_NONE) return sk_giving_by(SK_GIVER_PERSON);
+    sk_giving giving = sk_giving_by(mark == SK_MARK_AUTOMATIC ? SK_GIVER_PROGRAM : SK_GIVER_CAUSE);
+    giving.waited_ms = sk_order_waited_ms(message->properties);
+    return giving;
 }
 
 static void take_message(sk_mqtt_change *change, const sk_mqtt_message *message)
@@ -100,7 +103,7 @@ static void take_message(sk_mqtt_change *change, const sk_mqtt_message *message)
     enum sk_device_topic kind = sk_device_topic_of(topic, &id);
     if (!kind) sk_adoption_hear(change, message);
     if (!kind || !payload.size) return; // an empty one clears what was retained by mistake
-    const char *error = kind == SK_DEVICE_TOPIC_DESIRE ? sk_desire_give(change, id, payload, giver_of(change, message))
+    const char *error = kind == SK_DEVICE_TOPIC_DESIRE ? sk_desire_give(change, id, payload, giving_of(change, message))
                                                        : sk_twin_patch(change, id, SK_TWIN_REPORTED, payload);
     if (error && sk_device_is_word(id)) sk_device_publish(change, id, "error", sk_slice_text(error), false);
 }

@@ -38,16 +38,19 @@ enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id,
     // The end of its time would hand the output to its rules.
     if (stops && has_time && !is_timed && sk_word_stops(output->person) && !output->is_automatic)
         return SK_VERDICT_LEFT_OUT;
-    bool repeats = giving.giver == SK_GIVER_PROGRAM && !stops && !sk_words_agree(word, SK_WORD_NULL) &&
-                   output->repeats_until_ms > keyspace->clock_ms;
-    return repeats && output->is_vetoed ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
+    if (stops || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
+    sk_device_order order;
+    sk_order_get(keyspace, id, key, &order);
+    bool repeats = giving.giver == SK_GIVER_PROGRAM && output->repeats_until_ms > keyspace->clock_ms;
+    bool may_be_older = order.stopped_ms && keyspace->clock_ms - order.stopped_ms < giving.waited_ms;
+    return (repeats && output->is_vetoed) || may_be_older ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
 }
 
 const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slice *patch, sk_giving giving,
                                sk_buffer *room)
 {
     sk_slice rest;
-    if (!sk_device_is_word(id) || !sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id)) ||
+    if (!sk_device_is_word(id) || (!giving.waited_ms && !sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id))) ||
         patch->size > SK_TWIN_SIZE_MAX || !sk_json_read(*patch, &rest) || sk_json_type_of(rest) != SK_JSON_OBJECT)
         return NULL;
     sk_buffer key_room = {0};
@@ -59,7 +62,7 @@ const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slic
         char word[SK_ORDER_VALUE_SIZE];
         enum sk_order_verdict verdict = SK_VERDICT_TAKEN;
         sk_switch_word(value, word);
-        if (sk_actuator_exists(keyspace, id, key) && sk_output_get(keyspace, id, key, &output))
+        if (sk_actuator_exists(keyspace, id, key) && (sk_output_get(keyspace, id, key, &output) || giving.waited_ms))
             verdict = sk_precedence_of(keyspace, id, key, &output, word, giving);
         is_refused |= verdict == SK_VERDICT_REFUSED;
         is_cut |= verdict != SK_VERDICT_TAKEN;

@@ -4,8 +4,10 @@
 //   a repair                                  stops, or resumes           stops, or resumes its own
 //   a start with a time                       does anything               stops, or changes its own with a time
 //   a cut-out that holds, a critical latch    does anything               agrees with it
-//   a person's stop without a time            does anything               starts, unless it only repeats itself
+//   a person's stop without a time            does anything               starts, unless it only repeats itself,
+//                                                                         or may be older than that stop
 //
+// A person's stop without a time replaces a machine's repair, whose end would else end that stop too.
 // What a person may not do is refused whole. Of a machine's patch the other members count, since one of them may stop
 // something.
 #ifndef SK_SITE_REGISTRY_STATE_PRECEDENCE_H
@@ -24,8 +26,14 @@ enum { SK_ORDER_REPEAT_MS = 30 * 60 * 1000 }; // a program's start that follows 
 
 typedef struct sk_giving {
     enum sk_order_giver giver;
-    uint64_t for_ms; // 0 resumes: outputs go back to their rules
+    uint64_t for_ms;    // 0 resumes: outputs go back to their rules
+    uint64_t waited_ms; // at most, in a queue
 } sk_giving;
+
+static inline sk_giving sk_giving_by(enum sk_order_giver giver)
+{
+    return (sk_giving){.giver = giver, .for_ms = SK_OUTPUT_UNTIL_CHANGE};
+}
 
 enum sk_order_verdict {
     SK_VERDICT_TAKEN,

@@ -112,7 +112,7 @@ void sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
     }
     for (sk_buffer id = {0}; next_name(keyspace, SK_DEVICE_ROW_DESIRED, &id);) hold_twin(&change, sk_buffer_slice(&id));
     drop_queued_orders(&change);
-    sk_outputs_hold(&change);
+    sk_outputs_hold(&change, sk_restored_defer);
     sk_mqtt_change_end(&change);
 }
 
@@ -181,7 +181,7 @@ static const char *end_device(sk_mqtt_change *change, sk_slice id, bool gives, s
     gives = gives && sk_device_get(keyspace, id, &(sk_device){0});
     if (gives && sk_device_row_get(keyspace, SK_DEVICE_KEY(DEFERRED, id), &row)) {
         sk_buffer_set(&patch, row.bytes);
-        error = sk_twin_desire(change, id, sk_buffer_slice(&patch), SK_GIVER_CAUSE);
+        error = sk_twin_desire(change, id, sk_buffer_slice(&patch), sk_giving_by(SK_GIVER_CAUSE));
     }
     sk_buffer_set(&patch, sk_twin_whole(keyspace, id, &room).state[SK_TWIN_DESIRED]);
     sk_buffer_set(&room, sk_twin_of(keyspace, id).state[SK_TWIN_DESIRED]);

@@ -32,11 +32,10 @@ static const char *apply(sk_mqtt_change *change, sk_slice id, enum sk_twin_side 
     return error;
 }
 
-const char *sk_twin_desire(sk_mqtt_change *change, sk_slice id, sk_slice patch, enum sk_order_giver giver)
+const char *sk_twin_desire(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_giving giving)
 {
     sk_buffer room = {0};
     sk_slice taken = patch;
-    sk_giving giving = {giver, SK_OUTPUT_UNTIL_CHANGE};
     const char *error = sk_precedence_sift(change->keyspace, id, &taken, giving, &room);
     if (!error) error = apply(change, id, SK_TWIN_DESIRED, taken, true);
     if (!error) sk_outputs_follow_orders(change, id, patch, giving);
@@ -46,7 +45,7 @@ const char *sk_twin_desire(sk_mqtt_change *change, sk_slice id, sk_slice patch, 
 
 const char *sk_twin_patch(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice patch)
 {
-    if (side == SK_TWIN_DESIRED) return sk_twin_desire(change, id, patch, SK_GIVER_PERSON);
+    if (side == SK_TWIN_DESIRED) return sk_twin_desire(change, id, patch, sk_giving_by(SK_GIVER_PERSON));
     return sk_orders_take_report(change, id, patch) ? NULL : apply(change, id, side, patch, true);
 }
 

@@ -1,0 +1,34 @@
+#include "site/broker/node/bridged.h"
+
+#include "base/level.h"
+#include "mqtt/order_mark.h"
+#include "site/broker/state/publish.h"
+
+static const sk_ns queue_time = 10 * SK_S; // a bridge sends its queue as soon as it has connected
+
+// With MQTT 5, Mosquitto does not say so in its CONNECT, but it still reports its state below its client id.
+static bool is_bridge(const sk_mqtt_connection *connection)
+{
+    sk_buffer topic = {0};
+    sk_buffer_printf(&topic, "$SYS/broker/connection/%.*s/state", (int)connection->id.size,
+                     (const char *)connection->id.data);
+    bool reports =
+        sk_mqtt_retained_get(connection->broker->keyspace, NULL, sk_buffer_slice(&topic), &(sk_mqtt_retained){0});
+    sk_buffer_deinit(&topic);
+    return connection->bridge || reports;
+}
+
+void sk_mqtt_mark_bridged(const sk_mqtt_connection *connection, sk_mqtt_message *message)
+{
+    sk_broker *broker = connection->broker;
+    sk_ns until = connection->since + (message->retain ? SK_ORDER_REPLAY_S * SK_S : queue_time);
+    if (broker->env->level < SK_LEVEL_6 || broker->env->now >= until || !sk_order_is_topic(message->topic) ||
+        sk_order_mark_of(message->properties) || !is_bridge(connection))
+        return;
+    sk_buffer marked = {0};
+    sk_buffer_set(&marked, message->properties);
+    sk_order_mark_put(&marked, SK_MARK_AGAIN);
+    sk_buffer_deinit(&broker->properties);
+    broker->properties = marked;
+    message->properties = sk_buffer_slice(&broker->properties);
+}
