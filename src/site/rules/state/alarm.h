@@ -34,6 +34,7 @@ enum {
     SK_ALARM_POSTPONED = 256,  // it was shelved after its acknowledgement
     SK_ALARM_RETURNED = 512,   // an earlier one has had the same id, and any acknowledgement may mean that one
     SK_ALARM_INHERITED = 1024, // it is from a backup, and no reading has borne it out (inherited.h)
+    SK_ALARM_UNDESIRED = 2048, // it has fired so, and its patch for the twin waits for that reading
 };
 
 // In the order of their urgency.

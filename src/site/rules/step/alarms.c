@@ -121,7 +121,8 @@ static bool only_switch(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event
 static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
     bool is_unread = has(alarm, SK_ALARM_INHERITED) && !event.renews;
-    uint64_t flags = SK_ALARM_ACTIVE | (is_unread ? SK_ALARM_INHERITED : 0);
+    uint64_t flags = SK_ALARM_ACTIVE | (is_unread ? SK_ALARM_INHERITED | SK_ALARM_UNDESIRED : 0);
+    event.owes_patch = !is_unread && has(alarm, SK_ALARM_UNDESIRED);
     event.is_inherited = is_unread || (has(alarm, SK_ALARM_INHERITED) && has(alarm, SK_ALARM_ACTIVE));
     if (is_unread) (void)sk_rule_unsettle(&step->editor, step->rule->id, SK_BY_RESTORE);
     if (step->rule->extras.only_switches && alarm->cause == SK_ALARM_VALUE)
@@ -209,7 +210,7 @@ static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
         if (!leave_silence(step, alarm, earlier)) return false;
     }
     if (was_active && alarm->changed_at) alarm->changed_at = sk_rule_later(clock_of(step), 1);
-    alarm->flags &= ~(uint64_t)(SK_ALARM_ACTIVE | SK_ALARM_WAITING | SK_ALARM_INHERITED);
+    alarm->flags &= ~(uint64_t)(SK_ALARM_ACTIVE | SK_ALARM_WAITING | SK_ALARM_INHERITED | SK_ALARM_UNDESIRED);
     alarm->due = alarm->lag = alarm->check_at = 0;
     event.patch = is_dropped ? 0 : patch_of(step->rule, alarm, SK_RULE_PATCH_RESOLVED);
     if (was_active && !alarm->id) sk_wishes_follow_event(step, &event);

@@ -113,7 +113,8 @@ static bool waits_for_others(sk_rule_step *step, const sk_rule_event *event)
 
 static bool desire(sk_rule_step *step, const sk_rule_event *event)
 {
-    if (event->is_inherited && !sk_rule_protects(step->rule)) return true; // the owner may have desired otherwise
+    // The owner may have desired otherwise since the backup.
+    if (event->is_inherited && !event->owes_patch && !sk_rule_protects(step->rule)) return true;
     if (waits_for_others(step, event) || is_foreign(step, event->key)) return true;
     if (!expand(step, step->rule->texts[SK_RULE_DEVICE], event->labels)) return false;
     const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("desire"), sk_buffer_slice(&step->scratch),

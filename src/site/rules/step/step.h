@@ -97,6 +97,7 @@ typedef struct sk_rule_event {
     enum sk_rule_text patch; // 0: none
     bool renews;             // a condition that holds already begins again
     bool is_inherited;       // for all that is known, it has held ever since the backup (state/inherited.h)
+    bool owes_patch;         // though it is inherited, the backup has never desired that
     const char *error;       // not NULL: only this is reported
     const sk_alarm *alarm;   // as the event leaves it; NULL: it is about none
 } sk_rule_event;
