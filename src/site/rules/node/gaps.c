@@ -51,7 +51,6 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk
                                      .heard_ms = input->verdict.since_ms,
                                      .online_ms = online_ms,
                                      .measure = selector->measure,
-                                     .counts_restarts = selector->counts_restarts,
                                      .runs_empty =
                                          selector->expr->range_ms && !input->for_sensors && !selector->counts};
     input->evidence = sk_evidence_of(rule, &question);

@@ -1,8 +1,10 @@
 #include "site/rules/node/meters.h"
 
 #include "base/hash.h"
-#include "site/rules/state/falls.h"
+#include "base/numbers.h"
 #include "site/rules/state/index.h"
+
+enum { SHORTEST_DAY_MS = 23 * 60 * 60 * 1000, LONGEST_DAY_MS = 25 * 60 * 60 * 1000 };
 
 // The other steps count, and a rule judges them as they are. Zeros may be those of a counter that restarts, and must not
 // bring a safe word.
@@ -12,14 +14,22 @@ static bool leaves_out_use(const sk_rule *rule, const sk_doubt *doubt)
     return doubt->reason == SK_DOUBT_DISCARDED || doubt->reason == SK_DOUBT_FALL;
 }
 
-// Zeros that go on have no step yet, and so no time. Those of a daily counter leave out nothing.
-static bool is_night(sk_look *look, const sk_watched_input *input, const sk_doubt *doubt)
+// Zeros that go on have no step yet, and so no time. They leave out nothing if the meter also fell a day before they began.
+// Until then a daily counter looks like a new meter that has died.
+static bool is_night(sk_look *look, const sk_watched_input *input, const sk_note *note)
 {
     const sk_space *space = sk_spaces_find(look->space->all, input->space);
-    if (doubt->reason != SK_DOUBT_ZEROS || doubt->time || !space) return false;
+    if (note->doubt.reason != SK_DOUBT_ZEROS || note->doubt.time || !space) return false;
     sk_series_store store = sk_series_store_of(sk_keyspace_of(space->machine));
     sk_series series;
-    return sk_series_get(&store, input->key, &series) && sk_meter_rests_for_night(&series, look->wall_ms);
+    sk_series_reader reader;
+    sk_sample zero, evening, morning;
+    if (!sk_series_get(&store, input->key, &series)) return false;
+    sk_series_reader_init(&reader, &series);
+    return sk_series_first_from(&reader, (uint64_t)note->from + 1, &zero) &&
+           sk_series_last_until(&reader, sk_minus(zero.time, LONGEST_DAY_MS), &evening) &&
+           sk_series_last_until(&reader, sk_minus(zero.time, SHORTEST_DAY_MS), &morning) &&
+           morning.value < evening.value / 2;
 }
 
 static void complain(sk_look *look, const sk_rule *rule, const sk_watched_input *input, const sk_doubt *doubt)
@@ -43,7 +53,7 @@ static void follow_note(const sk_promql_note *note, sk_rule_values *values, sk_l
          (input = sk_inputs_next(values->inputs->readers, &at)) && at.first == series && at.second == rule->id;) {
         const sk_condition_selector *selector = &values->condition->selectors[input->selector];
         if (input->is_idle || !selector->is_input || selector->reads_present) continue;
-        if (is_night(look, input, &note->note.doubt)) continue;
+        if (is_night(look, input, &note->note)) continue;
         sk_rule_values_distrust(values, input);
         sk_look_needs(look, SK_SURVEY_SOON);
         sk_ordered_key set = SK_ORDERED_KEY(sk_hash64(0, input->labels.data, input->labels.size), 0, 0);

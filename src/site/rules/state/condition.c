@@ -81,7 +81,6 @@ static void enter_call(sk_condition *self, const sk_expr *call, sk_condition_sel
     const sk_label_choice grouping = {call->grouping, call->keeps};
     const sk_slice bound = sk_slice_text("le");
     role->counts |= counts_samples(code);
-    role->counts_restarts |= code == SK_FN_RATE || code == SK_FN_INCREASE;
     if (code >= SK_FN_SUM) role->join = NULL;
     if (code == SK_FN_ABSENT || code == SK_FN_ABSENT_OVER_TIME) role->is_input = role->is_evidence = false;
     if (code >= SK_FN_ABSENT && code <= SK_FN_VECTOR) {

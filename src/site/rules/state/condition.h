@@ -29,7 +29,6 @@ typedef struct sk_condition_selector {
     bool is_input;            // the rule cannot know its answer without these series
     bool is_required;         // nor can it hold if there are none
     bool counts;              // a window without samples is an answer
-    bool counts_restarts;     // of a meter, as increase() does
     bool is_evidence;         // its values count, and not only whether there are any
     const sk_expr *join;      // whose side it is, with its labels as they are; NULL: none
     uint64_t extra_reach_ms;  // of subqueries around it

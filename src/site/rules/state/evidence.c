@@ -7,7 +7,6 @@
 #include "promql/pace.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/switches.h"
-#include "site/rules/state/falls.h"
 #include "site/rules/state/readings.h"
 #include "site/series/format/description.h"
 #include "site/series/state/value.h"
@@ -173,19 +172,6 @@ static void find_stray(sk_series_reader *reader, const sk_rule *rule, const sk_e
     evidence->borne_out_ms = sk_rule_later(evidence->borne_out_ms, evidence->whole_ms);
 }
 
-// E8. True: it still shows zero, so nobody knows when the gap will end.
-static bool find_fall(const sk_evidence_question *question, sk_evidence *evidence)
-{
-    uint64_t end = question->end ? question->end - 1 : question->until, restart_ms = 0;
-    uint64_t from = sk_minus(end, question->look_back_ms + question->every_ms);
-    uint64_t stopped_ms = sk_meter_stopped_at_zero(question->series, end, question->counts_restarts);
-    if (!stopped_ms && !question->counts_restarts) restart_ms = sk_meter_restarted_at(question->series, from, end);
-    if (!stopped_ms && !restart_ms) return false;
-    evidence->gap_ms = earlier_of(evidence->gap_ms, stopped_ms ? stopped_ms : restart_ms - 1);
-    evidence->whole_ms = sk_rule_later(evidence->whole_ms, restart_ms + question->look_back_ms + 1);
-    return stopped_ms != 0;
-}
-
 sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *question)
 {
     sk_rule_readings room;
@@ -204,8 +190,6 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
     else if (is_awaited) pause_ms = span_ms;
     if (pause_ms) find_gaps(&reader, rule, question, last.time, pause_ms, &evidence);
     find_stray(&reader, rule, question, last.time, &evidence);
-    bool is_at_zero =
-        question->measure == SK_MEASURE_DIFFERENCE && sk_rule_protects(rule) && find_fall(question, &evidence);
     if (is_awaited) {
         evidence.heard_ms = question->heard_ms ? question->heard_ms : sk_rule_later(last.time, 1);
     } else if (question->runs_empty && last.time + span_ms <= question->until) {
@@ -224,8 +208,7 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
     // E1. A level rests on its last reading until the next is overdue, as a present value does.
     if (is_paced && question->measure == SK_MEASURE_LEVEL && !question->runs_empty) evidence.heard_ms = SK_TIME_MAX;
     if (!evidence.whole_ms) return evidence;
-    bool goes_on = is_at_zero || sk_is_outranked(&question->outranked, last.time);
-    evidence.whole_ms = goes_on ? SK_TIME_MAX : evidence.whole_ms + lag_ms;
+    evidence.whole_ms = sk_is_outranked(&question->outranked, last.time) ? SK_TIME_MAX : evidence.whole_ms + lag_ms;
     evidence.borne_out_ms =
         sk_rule_later(evidence.borne_out_ms + lag_ms, evidence.whole_ms) + pause_ms + question->every_ms;
     return evidence;

@@ -22,8 +22,6 @@
 //   E6  A beginning is no edge if its look-back has a gap, or a reading is late. Nor is the end of what has held only
 //       beside a gap.
 //   E7  A condition that holds again while its end is withheld is renewed, so that waiting never costs a stop or an alarm.
-//   E8  To a rule that protects, a meter's fall to zero is a gap until it counts again (falls.h). Its restart is one too,
-//       unless the condition allows for restarts.
 #ifndef SK_SITE_RULES_STATE_EVIDENCE_H
 #define SK_SITE_RULES_STATE_EVIDENCE_H
 
@@ -48,12 +46,10 @@ typedef struct sk_evidence_question {
     sk_outranked outranked;
     uint64_t until;        // later samples do not count
     uint64_t look_back_ms; // not 0
-    uint64_t end;          // of the look-back, if that is before `until`; else 0
     uint64_t every_ms;     // from one judgement of the condition to the next
     uint64_t heard_ms;     // the arrival of the last valid reading; 0: its own time
     uint64_t online_ms;    // since then its device is known to be there, and the site to listen; 0: it is not
     bool runs_empty;       // a window without samples has no value, though the series' last one may hold
-    bool counts_restarts;  // as increase() does
     enum sk_measure measure;
 } sk_evidence_question;
 

@@ -114,7 +114,6 @@ static sk_evidence evidence_of(series_visit *visit, uint64_t end)
                                      sk_outranked_of(visit->step->run->keyspace, visit->key),
                                      closing.time,
                                      rule->window_ms,
-                                     .end = end,
                                      .every_ms = sk_rule_every(rule),
                                      .online_ms = sk_step_online_since(visit->step, &visit->series),
                                      .measure = measure_of(rule)};
@@ -127,31 +126,17 @@ static sk_evidence evidence_of(series_visit *visit, uint64_t end)
     return counts && evidence.is_of_events && !sk_rule_protects(rule) ? (sk_evidence){0} : evidence;
 }
 
-// The verdict on the window from which a wait would have lasted this long by the next one. It is judged again, so that
-// the time at which the wait began need not be stored. `value` stays NaN if it had nothing to judge.
-static enum sk_rule_verdict judge_earlier(series_visit *visit, uint64_t end, uint64_t wait_ms, uint64_t began_ms,
-                                          double *value)
-{
-    uint64_t every_ms = sk_rule_every(visit->rule), first = sk_minus(end, wait_ms / every_ms * every_ms), work = 0;
-    if (first == end) return SK_RULE_EVENT;
-    if (first <= began_ms) {
-        *value = 0;
-        return SK_RULE_QUIET;
-    }
-    enum sk_rule_verdict verdict = sk_rule_judge(&visit->view, first, WINDOW_SAMPLES_MAX, value, &work);
-    visit->step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
-    return verdict;
-}
-
-// E4 and E7 of evidence.h. A lost reading makes a rise dip, so only a longer lapse makes its return a new beginning.
+// E4 of evidence.h: the wait will have lasted too long by the next window. The one that began it is judged again, so that
+// its time need not be stored.
 static void withhold_end(series_visit *visit, const sk_evidence *evidence, uint64_t end, uint64_t began_ms)
 {
-    double value = NAN;
-    if (judge_earlier(visit, end, sk_evidence_patience(evidence, 0), began_ms, &value) != SK_RULE_QUIET || isnan(value))
-        visit->track.flags |= SK_TRACK_LAPSED;
-    if (judge_earlier(visit, end, sk_evidence_patience(evidence, visit->rule->unknown_ms), began_ms, &value) ==
-        SK_RULE_EVENT)
+    uint64_t every_ms = sk_rule_every(visit->rule), work = 0;
+    uint64_t first = sk_minus(end, sk_evidence_patience(evidence, visit->rule->unknown_ms) / every_ms * every_ms);
+    visit->track.flags |= SK_TRACK_LAPSED;
+    if (first == end || (first > began_ms &&
+                         sk_rule_judge(&visit->view, first, WINDOW_SAMPLES_MAX, &(double){0}, &work) == SK_RULE_EVENT))
         visit->track.flags |= SK_TRACK_WITHHELD;
+    visit->step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
 }
 
 // A window of a rule that switches has crossed its limit (evidence.h). False: the step is held.
