@@ -86,6 +86,21 @@ static void list_missing(const sk_security *security, sk_buffer *out)
         list_if_missing(security, floating + at, out);
 }
 
+// Likewise those that it has. A new authority may be limited to other names, and would refuse the whole certificate.
+static void list_kept(const char *dir, sk_buffer *out)
+{
+    sk_buffer all = {0};
+    sk_pki_list_hosts(dir, &all);
+    for (size_t at = 0, start = 0; at < all.size; at++) {
+        if (all.data[at] != ',') continue;
+        all.data[at] = 0;
+        const char *host = (const char *)all.data + start;
+        if (sk_pki_permits(dir, host, &(sk_tls_problem){0})) sk_buffer_printf(out, "%s,", host);
+        start = at + 1;
+    }
+    sk_buffer_deinit(&all);
+}
+
 // If so, `hosts` gets those of the next one, and a zero byte.
 static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
 {
@@ -100,7 +115,7 @@ static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
     list_missing(renewal->security, hosts);
     bool due = renewal->hurries || hosts->size || sk_pki_is_aging(own, now) || now < own->not_before ||
                life > (int64_t)SK_PKI_NODE_LIFE_DAYS_MAX * SK_TLS_DAY_S;
-    sk_pki_list_hosts(renewal->security->config.tls_dir, hosts);
+    list_kept(renewal->security->config.tls_dir, hosts);
     sk_buffer_append_byte(hosts, 0);
     return due;
 }

@@ -115,7 +115,7 @@ bool sk_names_permitted(X509 *authority, const char *hosts, sk_tls_problem *prob
     sk_ssl.ERR_clear_error();
     return permitted || sk_tls_fail(problem,
                                     "the authority is limited to other names than %s: use one of those, or make "
-                                    "another with skein pki rotate --names",
+                                    "another with skein ca replace --names",
                                     host);
 }
 

@@ -173,6 +173,31 @@ def restores(site, login):
     wait_for("a device publishes", lambda: site.attempt(4, f"skein pub devices/pump/flow 1 -h 10.0.0.4 -p 1883 {login}").returncode == 0, 60, 0.2)
 
 
+def leaves_the_network_of_its_authority(site: Namespaces) -> None:
+    """First by a new router, and then by a fire."""
+    site.switch_off(4)
+    for number in 1, 2:
+        install(site, number)
+    site.type(1, "skein-setup 10.0.0.1 --nodes 1 --names 10.0.0.0/24")
+    join(site, 2)
+    secret = f"--passphrase-file {site.work}/secret"
+    site.type(1, f"echo sesame >{site.work}/secret; skein backup {site.work}/limited --authority /var/lib/skein/tls {secret}")
+    site.renumber("10.1.0")
+
+    def mends(line: str, *numbers: int) -> None:
+        said = site.type(numbers[0], line, code=1)
+        check("sudo skein ca replace --now --names" in said and "no node answers" not in said, said)
+        site.type(numbers[0], "skein ca replace --now --names 10.1.0.0/24")
+        for number in numbers:
+            site.type(numbers[0], f"cd /etc/skein/admin; skein call PING -h 10.1.0.{number} --cacert ../ca.crt --cert client.crt --key client.key")
+
+    mends("skein-setup 10.1.0.1 --moved 10.1.0.2", 1, 2)
+    for number in 1, 2:
+        site.switch_off(number)
+    install(site, 3)
+    mends(f"skein-setup 10.1.0.3 --restore {site.work}/limited {secret}", 3)
+
+
 def main():
     enter_namespace()
     with Namespaces() as site:
@@ -203,6 +228,7 @@ def main():
         goes_back_with_its_authority(site)
         moves_its_data(site)
         may_lack_the_right_to_addresses(site)
+        leaves_the_network_of_its_authority(site)
 
 
 run(main)

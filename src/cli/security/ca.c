@@ -54,6 +54,7 @@ typedef struct ca_job {
     size_t member_count;
     sk_tls_files files;
     sk_server node; // the member that was asked last
+    sk_tls *pinned; // its context, if not the login's
     sk_tls_problem problem;
 } ca_job;
 
@@ -61,12 +62,28 @@ typedef struct ca_job {
 
 // ---- The members ----
 
-// On a new connection each time, which reads the files of the login again.
-static bool ask(ca_job *job, const ca_member *member, const char *const *words)
+// On a new connection each time, which reads the files of the login again. With a `pin`, any node of that authority will do.
+static bool ask_once(ca_job *job, sk_endpoint address, const char *pin, const char *const *words)
 {
     sk_server_deinit(&job->node);
-    sk_server_init_node(&job->node, NULL, &member->address, patience);
-    return !sk_server_ask(&job->node, words) || FAIL(job, "node %" PRId64 ": %.400s", member->id, job->node.problem);
+    sk_tls_close(job->pinned);
+    sk_tls_config config = {.pin = pin, .certificate = job->files.config.certificate, .key = job->files.config.key};
+    job->pinned = pin ? sk_tls_open(&config, &job->problem) : NULL;
+    if (job->pinned) {
+        address.credentials.tls = job->pinned;
+        address.credentials.files = NULL;
+    }
+    sk_server_init_node(&job->node, NULL, &address, patience);
+    return !sk_server_ask(&job->node, words);
+}
+
+// A site that has left the networks to which its authority is limited has no certificates for its addresses yet.
+static bool ask(ca_job *job, const ca_member *member, const char *const *words)
+{
+    bool good = ask_once(job, member->address, NULL, words);
+    for (size_t i = 0; !good && i < job->authority_count && sk_remote_tls_failed(&job->node.remote); i++)
+        good = ask_once(job, member->address, job->authorities[i].fingerprint, words);
+    return good || FAIL(job, "node %" PRId64 ": %.400s", member->id, job->node.problem);
 }
 
 static bool read_authorities(ca_job *job)
@@ -273,6 +290,7 @@ static int run_action(sk_server *entry, const sk_arguments *arguments)
     json_decref(lacking);
     int code = good ? SK_EXIT_OK : job.node.code == SK_EXIT_NO_PERMISSION ? job.node.code : SK_EXIT_FAILED;
     sk_server_deinit(&job.node);
+    sk_tls_close(job.pinned);
     return code;
 }
 

@@ -27,11 +27,19 @@ static void join(sk_setup_job *job)
     unsetenv("SKEIN_TOKEN");
 }
 
+bool sk_setup_is_beyond_authority(const sk_setup_job *job, const char *host)
+{
+    sk_tls_problem problem;
+    return sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY) && sk_pki_check_hosts(host, &problem) &&
+           !sk_pki_permits(job->tls_dir, host, &problem);
+}
+
 static void certify(sk_setup_job *job, const char *node)
 {
     sk_word_list words;
     if (sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY)) {
-        words = sk_setup_words(job, SK_WORDS(job->skein, "pki", "node", node, job->address, "--out", job->tls_dir));
+        const char *host = sk_setup_is_beyond_authority(job, job->address) ? "localhost" : job->address;
+        words = sk_setup_words(job, SK_WORDS(job->skein, "pki", "node", node, host, "--out", job->tls_dir));
     } else {
         words = sk_setup_words(job, SK_WORDS(job->skein, "pki", "init", job->address, "--node", node));
         sk_words_add_option(&words, "--names", job->asked.names);
@@ -139,11 +147,13 @@ void sk_setup_configure_node(sk_setup_job *job)
     if (job->aside) sk_setup_say(job, "The old data is in %s. Delete it when you no longer need it.", job->aside);
 }
 
+// A site that has moved is down, and can replace its authority only once its machines have found each other.
 static void change_address(sk_setup_job *job)
 {
     sk_tls_problem problem;
     if (sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY) &&
-        !(sk_pki_check_hosts(job->address, &problem) && sk_pki_permits(job->tls_dir, job->address, &problem))) {
+        !(sk_pki_check_hosts(job->address, &problem) &&
+          (job->asked.moved || sk_pki_permits(job->tls_dir, job->address, &problem)))) {
         sk_setup_warn(job, "%s", problem.text);
         sk_setup_fail(job, "the site's authority cannot name %s", job->address);
     }

@@ -198,13 +198,28 @@ static bool take_login_and_port(sk_setup_job *job, bool wants_port)
     return !job->asked.finish && (!shares_key || sk_setup_has_role(job, "self", "learner"));
 }
 
-// The new addresses at which no node of the site answers with a certificate for that address, each after a blank.
+static bool has_member_at(sk_setup_job *job, const char *host)
+{
+    const sk_resp_value *all = sk_setup_ask(job, 0, SK_WORDS("NODE", "LIST"));
+    for (size_t i = 0; i < all->count; i++) {
+        const sk_resp_value *row = &all->items[i];
+        const char *address = sk_setup_keep(job->arena, sk_resp_field(row, "client_address")->text);
+        if ((sk_resp_field(row, "self")->integer || sk_resp_field(row, "linked")->integer) &&
+            !strcmp(sk_setup_host_of(job->arena, address), host))
+            return true;
+    }
+    return false;
+}
+
+// The new addresses at which no node of the site answers, with a certificate for that address if it can have one. Each
+// follows a blank.
 static const char *not_moved(sk_setup_job *job)
 {
     const char *missing = "", *all = sk_setup_format(job->arena, "%s,%s", job->address, job->asked.moved);
     for (sk_slice rest = sk_slice_text(all), one; rest.size && sk_text_next(&rest, ',', &one);) {
         const char *host = sk_setup_keep(job->arena, sk_text_trim(one));
-        if (!sk_setup_is_admin_at(job, host, SK_SETUP_ADMIN))
+        if (sk_setup_is_beyond_authority(job, host) ? !has_member_at(job, host)
+                                                    : !sk_setup_is_admin_at(job, host, SK_SETUP_ADMIN))
             missing = sk_setup_format(job->arena, "%s %s", missing, host);
     }
     return missing;
@@ -225,6 +240,19 @@ static void await_move(sk_setup_job *job)
     }
     sk_setup_note(job, "others", NULL);
     sk_setup_say(job, "All machines have taken their new addresses.");
+}
+
+// The site stores, raises alarms and serves its plain port all the same, so it is better up than down.
+static void check_authority(sk_setup_job *job)
+{
+    if (!sk_setup_is_beyond_authority(job, job->address)) return;
+    sk_setup_warn(job,
+                  "the site runs, but NO DEVICE WITH TLS, NO BROWSER AND NO NEW MACHINE CAN CONNECT, since its CA is "
+                  "limited to other names than %s. Make a CA for all that the site has now, such as "
+                  "site.example,10.0.0.0/24:\n\n    sudo skein ca replace --now --names NAMES\n\n"
+                  "Then give them the new " SK_SETUP_AUTHORITY ", and a new machine a new token.",
+                  job->address);
+    job->exit_code = SK_EXIT_FAILED;
 }
 
 // `task` is what has just been finished, or "".
@@ -261,6 +289,7 @@ void sk_setup_finish(sk_setup_job *job)
         if (asked->moved) await_move(job);
         change_site(job);
         if (!sk_setup_has_role(job, "self", "witness")) show_site(job, task);
+        if (*task || asked->moved) check_authority(job);
     } else if (!job->plan.steps[SK_SETUP_MAKE_NODE] || asked->virtual_ip || asked->sync_every) {
         job->exit_code = SK_EXIT_FAILED; // but a new node runs all the same
     }

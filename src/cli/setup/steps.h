@@ -17,6 +17,7 @@ void sk_setup_make_node(sk_setup_job *job);      // the data directory, for a ne
 void sk_setup_configure_node(sk_setup_job *job); // the settings of a node that has not run yet
 void sk_setup_change_node(sk_setup_job *job);    // those of one that has
 void sk_setup_start(sk_setup_job *job);
+bool sk_setup_is_beyond_authority(const sk_setup_job *job, const char *host); // which was limited with --names
 
 // recovery.c
 const char *sk_setup_restore(sk_setup_job *job); // returns the node's number
