@@ -300,13 +300,27 @@ static int revoke_certificates(sk_server *server, const sk_arguments *arguments)
     return 0;
 }
 
+// False also if we may not ask.
+static bool may_run(sk_server *server, const char *name, const char *command, const char *subcommand)
+{
+    if (server->code) return false;
+    if (!sk_server_ask(server, (const char *const[]){"ACL", "DRYRUN", name, command, subcommand, "x", "x", NULL}))
+        return sk_slice_equal(server->reply->text, sk_slice_text("OK"));
+    if (server->code != SK_EXIT_UNAVAILABLE) server->code = 0;
+    return false;
+}
+
 static int remove_user(sk_server *server, const sk_arguments *arguments)
 {
     const char *name = arguments->list[1];
     if (is_own(server, name)) refuse(server, "you are logged in as this user: log in as another one to remove it");
+    bool may_own_rules = may_run(server, name, "RULE", "CREATE") && !may_run(server, name, "ACL", "SETUSER");
     if (server->code || sk_server_ask(server, (const char *const[]){"ACL", "DELUSER", name, NULL})) return 0;
     if (!server->reply->integer) refuse(server, no_such_user);
     else puts(sk_cli_value(arguments, "--json") ? "{\"removed\": true}" : "removed the user");
+    if (!server->code && may_own_rules)
+        fputs("skein user: any rules and links that it has made stop, until you add them again: see skein rule list\n",
+              stderr);
     return 0;
 }
 
