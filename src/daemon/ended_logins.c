@@ -18,6 +18,10 @@ void sk_ended_logins_ask(sk_ended_logins *logins, int socket, const sk_restore *
     sk_text_append_hex(&cluster, restore->old_cluster.bytes, SK_CLUSTER_ID_SIZE);
     sk_write_sized(&question, sk_buffer_slice(&cluster));
     sk_write_u32(&question, restore->epoch);
+    const sk_fork_point *home = restore->fork.points; // the default space is the first
+    sk_write_u64(&question, logins->users_version);
+    sk_write_u64(&question, home->term);
+    sk_write_u64(&question, home->position);
     sk_buffer_append_slice(&question, sk_buffer_slice(restore->backup_connectors));
     struct timeval patience = {.tv_sec = PATIENCE_S};
     bool has_answer = !setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) &&

@@ -5,15 +5,16 @@
 #include "node/backup/restore.h"
 
 typedef struct sk_ended_logins {
-    bool are_known;   // all of them
-    uint64_t time_ms; // by which they had ended; 0: no list was found
-    sk_buffer set;    // see wire/login_set.h
-    sk_buffer report; // a line for each that the state had
+    bool are_known;         // all of them
+    uint64_t time_ms;       // by which they had ended; 0: no list was found
+    sk_buffer set;          // see wire/login_set.h
+    sk_buffer report;       // a line for each that the state had
+    uint32_t users_version; // of that state
 } sk_ended_logins;
 
 // For a recovery that has been checked: asks skein, at the socket (cli/cluster/recover.h). The question has the old cluster's
-// id in hex, its epoch, and the definitions of its backups' connectors. The answer has the first three fields.
-// Without one in time, nothing is known.
+// id in hex, its epoch, the users' version, the default space's term and position, and the definitions of its backups'
+// connectors. The answer has the first three fields. Without one in time, nothing is known.
 void sk_ended_logins_ask(sk_ended_logins *logins, int socket, const sk_restore *restore);
 // No list knows what came after it, but the owner does. So this appends lines that name the users who can log in.
 void sk_ended_logins_name_users(const sk_user_table *users, sk_buffer *out);

@@ -15,6 +15,7 @@
 #include "client/passphrase.h"
 #include "client/remote.h"
 #include "client/text_file.h"
+#include "daemon/connector_logins.h"
 #include "daemon/directory.h"
 #include "daemon/ended_logins.h"
 #include "daemon/found.h"
@@ -78,18 +79,21 @@ static void amend_space(sk_restore *restore, sk_machine *machine)
 }
 
 // A fresh card's clock may be far behind, so certificates end no earlier than the list of ended logins says.
-static bool amend_users(sk_restore *restore, sk_user_table *users, unsigned level)
+static bool amend_users(sk_restore *restore, sk_user_table *users, sk_machine *system)
 {
     recovery *job = SK_CONTAINER(restore, recovery, restore);
     uint64_t now_ms = sk_clock_wall_us() / 1000;
     if (now_ms < job->endings.time_ms) now_ms = job->endings.time_ms;
-    if (level < SK_LEVEL_6) now_ms = 0;
+    if (restore->level < SK_LEVEL_6) now_ms = 0;
+    job->endings.users_version = users->version;
     if (!restore->disk) return false; // only a check
     bool has_list = job->endings.time_ms;
     if (has_list && now_ms) sk_login_list_end_absent_users(users, now_ms);
     if (has_list) sk_login_list_end_users(users, sk_buffer_slice(&job->endings.set), now_ms, &job->endings.report);
     sk_ended_logins_name_users(users, &job->users);
-    return has_list && (now_ms || job->endings.report.size > 0);
+    // A backup from below level 6 opens as it is, unless a list shows that its site has come further.
+    bool has_connectors = (restore->level >= SK_LEVEL_6 || has_list) && sk_connector_logins_renew(users, system);
+    return has_connectors || (has_list && (now_ms || job->endings.report.size > 0));
 }
 
 static void begin(recovery *job, const sk_options *options, sk_log_sink *log)

@@ -10,8 +10,8 @@ import time
 import unittest.mock
 
 from backups import saved
-from connectors import Machines
-from harness import BUILD, check, expect, run, wait_for
+from connectors import ADMIN, Machines
+from harness import BUILD, Resp, check, expect, run, wait_for
 from nodes import fields, skein
 
 
@@ -79,7 +79,17 @@ def an_old_image_changes_nothing(site, vault):
 
 
 def the_later_connector_comes_first(site: Machines, vault: str, passphrase: tuple[str, str]) -> None:
-    site.skein("connector", "add", "second", "backup", "--to", vault, *passphrase, "--node", 1)
+    site.wait_state("nightly", "rests", lambda state: state["state"] == "waiting")
+    with Resp(site.port(1), 60) as reader:
+        reader.call("AUTH", *ADMIN.values())
+        reader.call("BACKUP", "BEGIN")
+        site.skein("connector", "add", "second", "backup", "--to", vault, *passphrase, "--node", 1)
+
+        def waits() -> bool:
+            reader.call("BACKUP", "SYNC", "default")  # else the node ends this backup after a minute
+            return "waits for another backup" in site.runner_log(1)
+        wait_for("it waits its turn", waits, 120, 0.1)
+        reader.call("BACKUP", "NEXT")
     saved(site, "second", 1)
     site.wait_state("second", "rests", lambda state: state["state"] == "waiting")
     site.skein("connector", "remove", "second")
@@ -102,6 +112,15 @@ def a_successor_comes_first(site, vault, passphrase):
     wait_until_behind(site, vault)
 
 
+def an_old_machine_was_on_again(site: Machines, vault: str, passphrase: tuple[str, str]) -> None:
+    """It has saved after the site that was restored without --succeed."""
+    copy = shutil.copytree(vault, site.path("both"))
+    first, = glob.glob(f"{copy}/*-e2-000001-*.backup")
+    shutil.copy(first, f"{first.rpartition('-000001-')[0]}-000002-20980101T000000Z.backup")
+    redate(first, 2020)
+    check("side by side" in skein("restore", copy, "--check", *passphrase, code=1), "it has gone by the date")
+
+
 def a_restored_older_backup_goes_on(site, vault, passphrase):
     site.kill(1)
     before = backups(vault)
@@ -111,6 +130,7 @@ def a_restored_older_backup_goes_on(site, vault, passphrase):
     expect(site.call(1, "GET", "season"), b"summer")
     site.wait_state("nightly", "saves", lambda state: state["state"] == "waiting")
     check(set(backups(vault)) > set(before), backups(vault))
+    an_old_machine_was_on_again(site, vault, passphrase)
     for path in before:
         os.remove(path)
 

@@ -3,12 +3,14 @@
 import glob
 import json
 import os
+import re
 import shutil
+import subprocess
 
 import mqtt
 from backups import saved
 from connectors import Machines
-from harness import check, expect, free_port, run, wait_for
+from harness import SKEIN, Resp, check, expect, free_port, run, wait_for
 from nodes import fields, skein
 
 USERS, DEVICES = ("removed", "changed", "off", "demoted", "kept"), ("door", "sold", "undone", "freezer")
@@ -37,6 +39,26 @@ def end_logins(site, vault):
     wait_for("older lists go", lambda: len(glob.glob(f"{vault}/*.logins")) == 2)
 
 
+def connector_password(site: Machines) -> bytes:
+    password, = re.findall(rb"(?s)secret:password.{1,8}?([0-9a-f]{32})", site.call(1, "BACKUP", "CONNECTOR", "nightly"))
+    return password
+
+
+def reads_as_the_connectors_do(site: Machines, vault: str) -> None:
+    """With the package, the node's user may not read what the connectors' user has written. Only a true root can show that."""
+    passwd = site.write("passwd", "root:x:0:0::/:\nskein:x:901:901::/:\nskein-connectors:x:902:902::/:\n")
+    os.chmod(passwd, 0o644)
+    os.chmod(site.path(""), 0o711)
+    own = shutil.copytree(site.path("drawer"), site.path("own"))
+    inside = f"mount --bind {passwd} /etc/passwd; chown -R 901 {own}; chown -R 902 {vault}; chmod 700 {vault}"
+    trial = f"{inside}; setpriv --reuid 901 --regid 901 --clear-groups sh -c '{SKEIN} --version && ls {own}'"
+    if os.geteuid() or subprocess.run(["unshare", "-m", "sh", "-ec", trial], capture_output=True).returncode:
+        return
+    done = subprocess.run(["unshare", "-m", "sh", "-ec", f"{inside}; {SKEIN} recover --dir {own} --force --as skein"], capture_output=True, text=True)
+    check("user removed: removed" in done.stdout and "valid again" not in done.stdout, done)
+    expect(os.stat(f"{own}/identity").st_uid, 901)
+
+
 def main():
     port = free_port()
     with Machines(1, lambda number: ("--mqtt-port", port)) as site:
@@ -44,6 +66,9 @@ def main():
         os.mkdir(vault)
         passwords = {name: json.loads(site.skein(kind, "add", name, "--json"))["password"]
                      for kind, names in (("user", USERS), ("device", DEVICES)) for name in names}
+        for rights, is_told in ("+@all", False), ("+@read", False), ("+@all -acl -config", True):
+            site.call(1, "ACL", "SETUSER", "leaver", "on", "~*", "&*", *rights.split())
+            expect("rules and links" in site.skein("user", "remove", "leaver"), is_told)
         site.call(1, "DEVICE", "ADD", "meter", "CERTIFICATE", "ab" * 16)
         machine = site.call(1, "NODE", "MACHINE")
         site.skein("connector", "add", "nightly", "backup", "--to", vault, *passphrase)
@@ -54,7 +79,10 @@ def main():
         site.boot(1)
         site.call(1, "DBSIZE")
         end_logins(site, vault)
-        site.kill(1)
+        old_password = connector_password(site)
+        site.kill_runner(1)
+        site.call(1, "ACL", "SETUSER", "off", "on")  # the list still says that it is off
+        site.end(1)
         said = skein("recover", "--dir", site.path(1), "--force")
         check("ended" not in said, said)
         site.start(1)
@@ -78,6 +106,7 @@ def main():
         said = recover()
         check("valid again" in said and "other users can log in: " + " ".join(USERS) + "\n" in said, said)
         os.rename(vault + ".away", vault)
+        reads_as_the_connectors_do(site, vault)
 
         def restore(*flags):
             site.end(1)
@@ -95,6 +124,9 @@ def main():
         check(b"ab" * 16 not in fields(site.call(1, "DEVICE", "GET", "meter")).values(), "the certificate is back")
         check(site.call(1, "NODE", "MACHINE") != machine, "the lost machine's login counts")
         site.skein("user", "password", "changed")
+        with Resp(site.port(1), 60) as client:
+            old, new = client.pipeline([("AUTH", "connector:nightly", one) for one in (old_password, connector_password(site))])
+        check("WRONGPASS" in str(old) and new == "OK", f"a lost card's login gets {old}, and the connector's {new}")
 
         check("VALID AGAIN" in restore("--revive-logins"), "it does not warn")
         expect(admitted(port, passwords), set(passwords))

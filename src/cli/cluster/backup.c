@@ -106,7 +106,9 @@ static int run_in_skeind(const sk_arguments *arguments)
     }
     if (!sk_find_program("skeind", skeind, sizeof skeind)) {
         if (restore && sk_restore_needs_store(arguments)) return sk_restore_from_store(arguments, argv);
-        if (!restore && wants_endings(arguments) && sk_recover_serve_endings()) *at = "--served";
+        const char *user = sk_cli_value(arguments, "--as");
+        if (!restore && wants_endings(arguments) && sk_recover_serve_endings(user)) *at = "--served";
+        if (!restore && !sk_restore_become(user)) return sk_cli_usage(verb, "it cannot act as the user %s", user);
         execv(skeind, (char **)(uintptr_t)argv);
     }
     fprintf(stderr, "skein %s: needs skeind, beside this program or in PATH\n", verb->name);
@@ -167,6 +169,7 @@ static const sk_flag recover_flags[] = {
     {"--force", NULL, NULL, "do it; without this it only shows what the node has"},
     {"--rehearse", NULL, NULL, "make an unrelated cluster without connectors, to read a retired node's data"},
     {"--revive-logins", NULL, NULL, "do not ask the backups' places which logins have ended while it was away"},
+    {"--as", NULL, "USER", "for root: read those places as the connectors do, and write DIR as this user"},
     {"--config", NULL, "FILE", "the node's settings, which may name DIR"},
     {"--log-level", NULL, "LEVEL", "as for skeind"},
     {"--for-setup", NULL, NULL, "for skein setup: print the facts that it reads, and no advice on the next steps"},

@@ -1,9 +1,11 @@
 #include "cli/cluster/recover.h"
 
+#include <pwd.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "cli/cluster/restore.h"
 #include "client/socket_message.h"
 #include "connectors/backup/endings.h"
 #include "connectors/backup/save.h"
@@ -12,17 +14,22 @@
 #include "kit/process.h"
 #include "wire/codec.h"
 
+#define CONNECTORS_USER "skein-connectors"
+
+enum { LIFE_S = 120 }; // A child that has become another user does not end with its parent, and a store may hang.
+
 typedef struct endings_search {
     uint32_t epoch;
+    sk_endings_place data;
     sk_found_endings all; // `has_own`: some connector's lists are whole
 } endings_search;
 
 // The connector's own list says from when on those of others count, such as a connector that was added later.
-static bool read_lists(const sk_archive *archive, sk_found_endings *all)
+static bool read_lists(const sk_archive *archive, const sk_endings_place *data, sk_found_endings *all)
 {
     sk_found_endings own = {0}, found = {0};
-    bool good = sk_endings_find(archive, UINT64_MAX, &own) &&
-                (!own.has_own || sk_endings_find(archive, own.time_s - 1, &found));
+    bool good = sk_endings_find(archive, UINT64_MAX, data, &own) &&
+                (!own.has_own || sk_endings_find(archive, own.time_s - 1, data, &found));
     all->has_own |= good && own.has_own && !found.unread.size;
     if (all->time_s < found.time_s) all->time_s = found.time_s;
     sk_buffer_append_slice(&all->set, sk_buffer_slice(&found.set));
@@ -41,7 +48,7 @@ static void search_store(endings_search *search, sk_connector *connector)
     } else if (saver.is_incremental) {
         sk_saver_name_archive(&saver, search->epoch);
         sk_saver_derive_key(&saver);
-        if (!read_lists(&saver.archive, &search->all)) why = store.why;
+        if (!read_lists(&saver.archive, &search->data, &search->all)) why = store.why;
     }
     if (why) (void)fprintf(stderr, "skein recover: the backups of %s cannot be read: %s\n", connector->name, why);
     sk_store_hang_up(&store);
@@ -52,9 +59,13 @@ static void answer(int socket)
 {
     sk_buffer question = {0}, out = {0};
     if (!sk_socket_message_receive(socket, &question)) return;
+    (void)alarm(LIFE_S);
     sk_reader rest = sk_reader_make(sk_buffer_slice(&question));
     sk_slice cluster = sk_read_sized(&rest);
     endings_search search = {.epoch = sk_read_u32(&rest)};
+    search.data.users_version = sk_read_u64(&rest);
+    search.data.term = sk_read_u64(&rest);
+    search.data.position = sk_read_u64(&rest);
     while (sk_reader_left(&rest) && !rest.bad) {
         sk_connector connector;
         sk_connector_init(&connector);
@@ -72,14 +83,14 @@ static void answer(int socket)
     sk_buffer_deinit(&out);
 }
 
-bool sk_recover_serve_endings(void)
+bool sk_recover_serve_endings(const char *user)
 {
     int sockets[2];
     if (socketpair(AF_UNIX, SOCK_STREAM, 0, sockets)) return false;
     pid_t child = sk_fork_bound(SIGKILL);
     close(sockets[!child]);
     if (!child) {
-        answer(sockets[0]);
+        if (sk_restore_become(user && getpwnam(CONNECTORS_USER) ? CONNECTORS_USER : user)) answer(sockets[0]);
         _exit(0);
     }
     return child > 0 && dup2(sockets[1], STDIN_FILENO) >= 0 && !close(sockets[1]);

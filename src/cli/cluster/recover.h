@@ -7,6 +7,8 @@
 #include <stdbool.h>
 
 // Starts that child, and makes its socket this process's standard input. False: see errno.
-bool sk_recover_serve_endings(void);
+// `user` is NULL, or the one whom root is about to become. The child then becomes the connectors' user, who has written
+// the lists. It must not stay root, since the node's user decides what the connectors' definitions say.
+bool sk_recover_serve_endings(const char *user);
 
 #endif

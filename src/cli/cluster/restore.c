@@ -106,7 +106,7 @@ static bool find_endings(store_restore *job, const sk_arguments *arguments)
     memcpy(archive.salt, job->backup.head.salt, sizeof archive.salt);
     (void)sk_backup_name_split(sk_slice_text(job->name), &name);
     bool is_wanted = job->backup.head.size && !sk_cli_value(arguments, "--revive-logins"); // single files have none
-    bool good = !is_wanted || sk_endings_find(&archive, (uint64_t)name.time_s, &found);
+    bool good = !is_wanted || sk_endings_find(&archive, (uint64_t)name.time_s, NULL, &found);
     if (found.unread.size)
         (void)fprintf(stderr, "These lists of ended logins cannot be read, or have another passphrase:\n%.*s",
                       (int)found.unread.size, (const char *)found.unread.data);
@@ -128,7 +128,7 @@ static void renew_authority(store_restore *job, sk_slice passphrase)
                       "WARNING: the newest backup cannot tell which CA the site had last: %s\n"
                       "If you have replaced the CA since this backup, replace it again: skein ca replace --now\n",
                       job->store.why);
-    else if (is_renewed)
+    if (is_renewed)
         (void)fputs("The CA has changed since this backup, so it comes from the newest one (--revive-logins keeps the "
                     "old one).\n",
                     stderr);
@@ -186,11 +186,13 @@ static void serve(store_restore *job, int socket)
     sk_buffer_deinit(&bytes);
 }
 
-static bool become(const char *name)
+bool sk_restore_become(const char *name)
 {
     const struct passwd *user = name ? getpwnam(name) : NULL;
     if (!user) return !name;
-    return user->pw_uid == geteuid() || (!setgroups(0, NULL) && !setgid(user->pw_gid) && !setuid(user->pw_uid));
+    uid_t uid = user->pw_uid;
+    gid_t gid = user->pw_gid;
+    return uid == geteuid() || (!initgroups(name, gid) && !setgid(gid) && !setuid(uid));
 }
 
 static int run_skeind(store_restore *job, const char **argv, const char *user)
@@ -202,7 +204,7 @@ static int run_skeind(store_restore *job, const char **argv, const char *user)
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets)) return complain(job, strerror(errno));
     pid_t child = sk_fork_bound(SIGKILL);
     if (!child) {
-        if (become(user) && dup2(sockets[1], STDIN_FILENO) >= 0) execv(argv[0], (char **)(uintptr_t)argv);
+        if (sk_restore_become(user) && dup2(sockets[1], STDIN_FILENO) >= 0) execv(argv[0], (char **)(uintptr_t)argv);
         _exit(complain(job, strerror(errno)));
     }
     close(sockets[1]);

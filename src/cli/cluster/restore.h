@@ -8,5 +8,7 @@
 bool sk_restore_needs_store(const sk_arguments *arguments);
 // `argv` runs skeind's restore, and has room for one more word. Returns the exit code.
 int sk_restore_from_store(const sk_arguments *arguments, const char **argv);
+// Takes on this user for good, unless it is NULL. False: there is no such user, or this is not root.
+bool sk_restore_become(const char *name);
 
 #endif

@@ -166,9 +166,10 @@ void sk_setup_resume_recovery(sk_setup_job *job)
     sk_word_list words = sk_setup_words(job, SK_WORDS(job->skein, "recover", "--config", SK_SETUP_CONFIG, "--log-level",
                                                       "error", "--force", "--for-setup"));
     if (job->asked.revive_logins) sk_words_add(&words, "--revive-logins");
+    if (job->switches_user) sk_words_add_option(&words, "--as", SK_SETUP_USER);
     sk_setup_result result = {.output = ""};
     if (sk_setup_has(job, "restoring") || !sk_setup_has(job, "recovered"))
-        result = sk_setup_run(job, SK_SETUP_AS_NODE | SK_SETUP_TAKE_OUTPUT, words);
+        result = sk_setup_run(job, SK_SETUP_TAKE_OUTPUT, words);
     if (result.code) {
         (void)sk_setup_units(job, "start");
         sk_setup_fail(job, "the site is not recovered");

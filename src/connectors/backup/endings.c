@@ -5,6 +5,7 @@
 #include <sys/random.h>
 
 #include "base/level.h"
+#include "base/numbers.h"
 #include "base/text.h"
 #include "base/words.h"
 #include "connectors/backup/now.h"
@@ -13,7 +14,7 @@
 
 #define SUFFIX ".logins"
 
-enum { NUMBER_DIGITS = 9, TAIL_SIZE = NUMBER_DIGITS + sizeof SUFFIX - 1 };
+enum { KEY_PART_SIZE = 9, NUMBER_DIGITS = 9, TAIL_SIZE = NUMBER_DIGITS + sizeof SUFFIX - 1 };
 enum { PIECE_SIZE = 1024 * 1024, IDS_A_SECOND = 20000 };
 
 static const sk_ns look_pause = 2 * SK_S, node_patience = 10 * SK_S;
@@ -107,8 +108,9 @@ static const sk_resp_value *ask_for_logins(sk_endings *endings)
 static sk_endings_file successor_of(const sk_endings_file *stored, const sk_resp_value *logins)
 {
     sk_endings_file next = {.since_s = stored->since_s,
-                            .users_version = (uint64_t)sk_resp_field(logins, "users")->integer,
-                            .position = (uint64_t)sk_resp_field(logins, "position")->integer,
+                            .place.users_version = (uint64_t)sk_resp_field(logins, "users")->integer,
+                            .place.term = (uint64_t)sk_resp_field(logins, "term")->integer,
+                            .place.position = (uint64_t)sk_resp_field(logins, "position")->integer,
                             .generation = (uint64_t)sk_resp_field(logins, "generation")->integer};
     sk_slice live = sk_resp_field(logins, "ids")->text;
     sk_buffer_set(&next.live, live);
@@ -157,7 +159,7 @@ static void remove_from(sk_store *store, const sk_buffer *names, size_t at)
 
 static bool is_behind(const sk_endings_file *next, const sk_endings_file *stored)
 {
-    return next->users_version < stored->users_version || next->position < stored->position;
+    return next->place.users_version < stored->place.users_version || next->place.position < stored->place.position;
 }
 
 static bool update(sk_endings *endings, const sk_resp_value *logins)
@@ -227,8 +229,23 @@ void sk_endings_deinit(sk_endings *endings)
 
 // ---- Restoring ----
 
+static bool is_of_cluster(const endings_name *name, const sk_archive *archive)
+{
+    sk_backup_origin its, own;
+    sk_slice prefix = sk_slice_make(name->stem, (size_t)sk_minus(strlen(name->stem), KEY_PART_SIZE));
+    return sk_backup_origin_read(prefix, &its) && sk_backup_origin_read(sk_slice_text(archive->prefix), &own) &&
+           sk_slice_equal(its.cluster, own.cluster);
+}
+
+// A leader that was cut off may have a longer log than the others, but not their later term.
+static bool has_reached(const sk_endings_place *data, const sk_endings_place *list)
+{
+    return data->users_version >= list->users_version && data->term >= list->term && data->position >= list->position;
+}
+
 // Another's file from before the backup does not count: if the backup has a login that had ended, the owner revived it.
-bool sk_endings_find(const sk_archive *archive, uint64_t backup_time_s, sk_found_endings *out)
+bool sk_endings_find(const sk_archive *archive, uint64_t backup_time_s, const sk_endings_place *data,
+                     sk_found_endings *out)
 {
     const endings_name own = own_name(archive), *name, *done = NULL;
     sk_buffer names = {0};
@@ -242,7 +259,8 @@ bool sk_endings_find(const sk_archive *archive, uint64_t backup_time_s, sk_found
         if (result == SK_ARCHIVE_READ) {
             done = name;
             out->has_own |= is_own && file.since_s <= backup_time_s;
-            if (counts) sk_buffer_append_slice(&out->set, sk_buffer_slice(&file.ended));
+            bool is_past = data && is_of_cluster(name, archive) && has_reached(data, &file.place);
+            if (counts && !is_past) sk_buffer_append_slice(&out->set, sk_buffer_slice(&file.ended));
             uint64_t ended_s = file.generation / 1000 > file.time_s ? file.generation / 1000 : file.time_s;
             if (counts && ended_s >= out->time_s) out->time_s = ended_s + 1;
         } else if (result == SK_ARCHIVE_FAILED && is_own) {

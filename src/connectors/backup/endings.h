@@ -40,6 +40,9 @@ typedef struct sk_found_endings {
 
 // Reads the file of the archive's connector, and those that the site's other connectors and clusters have written since
 // the backup. Needs the archive's salt too. False: see the store's `why`.
-bool sk_endings_find(const sk_archive *archive, uint64_t backup_time_s, sk_found_endings *out);
+// `data` is NULL, or the place of a state of the archive's cluster. A file that is no newer ends nothing in that state: its
+// connector has gone on elsewhere, and the owner may have given a login back since.
+bool sk_endings_find(const sk_archive *archive, uint64_t backup_time_s, const sk_endings_place *data,
+                     sk_found_endings *out);
 
 #endif

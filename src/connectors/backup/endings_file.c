@@ -18,11 +18,12 @@ void sk_endings_file_write(const sk_endings_file *file, const sk_secret *key, sk
     sk_secret own = key_of(key, out->data + out->size - HEAD_SIZE);
     sk_buffer plain = {0};
     sk_write_varint(&plain, file->since_s);
-    sk_write_varint(&plain, file->users_version);
-    sk_write_varint(&plain, file->position);
+    sk_write_varint(&plain, file->place.users_version);
+    sk_write_varint(&plain, file->place.position);
     sk_write_varint(&plain, file->generation);
     sk_write_sized(&plain, sk_buffer_slice(&file->live));
     sk_write_sized(&plain, sk_buffer_slice(&file->ended));
+    sk_write_varint(&plain, file->place.term);
     sk_secret_encrypt(&own, sk_buffer_slice(&plain), out);
     sk_buffer_deinit(&plain);
 }
@@ -34,10 +35,10 @@ static bool read_body(sk_endings_file *file, sk_slice plain)
     uint64_t users_version = sk_read_varint(&reader), position = sk_read_varint(&reader);
     uint64_t generation = sk_read_varint(&reader);
     sk_slice live = sk_read_sized(&reader), ended = sk_read_sized(&reader);
+    uint64_t term = sk_read_varint(&reader);
     if (reader.bad || live.size % SK_LOGIN_ID_SIZE || ended.size % SK_LOGIN_ID_SIZE) return false;
     file->since_s = since_s;
-    file->users_version = users_version;
-    file->position = position;
+    file->place = (sk_endings_place){users_version, term, position};
     file->generation = generation;
     sk_buffer_set(&file->live, live);
     sk_buffer_set(&file->ended, ended);

@@ -14,10 +14,13 @@ static void add_tip(sk_ring *all, sk_slice line)
     next.prefix_size = sk_backup_name_split(line, &next.parts);
     if (!sk_backup_origin_read(sk_slice_make(line.data, next.prefix_size), &(sk_backup_origin){0})) return;
     memcpy(next.name, line.data, line.size);
+    next.oldest = next.parts;
     for (size_t i = 0; i < all->count; i++) {
         sk_backup_tip *one = sk_ring_at(all, i);
         if (one->prefix_size != next.prefix_size || memcmp(one->name, next.name, next.prefix_size) != 0) continue;
+        sk_backup_name oldest = one->oldest.number < next.oldest.number ? one->oldest : next.oldest;
         if (next.parts.number > one->parts.number) *one = next;
+        one->oldest = oldest;
         return;
     }
     *(sk_backup_tip *)sk_ring_push(all) = next;

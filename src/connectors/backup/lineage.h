@@ -27,6 +27,7 @@ typedef struct sk_backup_tip {
     char name[SK_BACKUP_NAME_SIZE];
     size_t prefix_size;
     sk_backup_name parts;
+    sk_backup_name oldest; // of those that are kept
 } sk_backup_tip;
 
 void sk_backup_tips_read(sk_slice lines, sk_ring *out);          // begins the ring

@@ -15,6 +15,8 @@
 #define SALT_FIELD "backup-salt"
 #define KEY_FIELD  SK_CONNECTOR_SECRET "key"
 
+static const sk_ns turn_pause = 500 * SK_MS;
+
 // ---- Keys ----
 
 bool sk_saver_check(sk_saver *saver, sk_connector *connector)
@@ -251,6 +253,17 @@ static void on_record(sk_server *node, void *context, sk_slice record)
     if (backup->writer_failed) sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text(backup->store->why));
 }
 
+// Else this backup would end one that is running. A node below level 6 cannot tell.
+static void await_turn(const sk_saver *saver, sk_server *node)
+{
+    const char *const words[] = {"BACKUP", "RESERVE", NULL};
+    for (bool has_said = false; saver->lineage.epoch && !sk_server_ask(node, words) && !node->reply->integer;
+         has_said = true) {
+        if (!has_said) sk_connector_log(saver->archive.store->connector, "it waits for another backup to end");
+        sk_client_sleep(turn_pause);
+    }
+}
+
 static bool save_increment(sk_saver *saver, running_backup *backup, sk_backup_name name)
 {
     sk_store *store = backup->store;
@@ -259,7 +272,8 @@ static bool save_increment(sk_saver *saver, running_backup *backup, sk_backup_na
     sk_backup_fetcher fetcher = {.node = &backup->node, .choice = saver->choice, .may_lack = saver->lineage.epoch > 0};
     store->on_wait = on_wait;
     store->context = &fetcher;
-    if (!sk_server_open(&backup->node)) sk_backup_fetch(&fetcher, on_record, backup);
+    if (!sk_server_open(&backup->node)) await_turn(saver, &backup->node);
+    if (!backup->node.code) sk_backup_fetch(&fetcher, on_record, backup);
     store->on_wait = NULL;
     store->context = NULL;
     if (backup->node.code && !backup->writer_failed) sk_store_fail(store, true, "%s", backup->node.problem);

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/calendar.h"
 #include "base/list.h"
 #include "base/numbers.h"
 #include "base/text.h"
@@ -17,6 +18,7 @@ typedef struct backup_candidate {
     const sk_backup_tip *tip;
     sk_backup_origin origin;
     sk_manifest_head head; // without its packs; zeroed if it has none
+    bool is_out;           // another is certainly newer
 } backup_candidate;
 
 // A restored or recovered site has a new cluster id, but its connectors keep their salt.
@@ -46,30 +48,62 @@ static bool is_overtaken(const backup_candidate *one, const backup_candidate *al
     return false;
 }
 
-// Only below level 6, and between two clusters of which neither has succeeded the other, is there nothing but the date.
-static const backup_candidate *choose(const backup_candidate *all, size_t count, sk_buffer *lines)
+// A site that was restored without --succeed names no parent, but begins to save after that one has ended. An old machine
+// that is switched on again, or a clone, saves side by side with the other cluster. Once the first backup has been pruned,
+// the position must speak for it too, since a restored site counts on from its parent's.
+static bool follows(const backup_candidate *one, const backup_candidate *other)
+{
+    if (sk_slice_equal(one->origin.cluster, other->origin.cluster)) return true;
+    if (!one->origin.epoch && !other->origin.epoch) return true; // below level 6 there is nothing but the date
+    return one->tip->oldest.time_s >= other->tip->parts.time_s &&
+           (one->tip->oldest.number == 1 || one->head.position > other->head.position);
+}
+
+static void describe(const backup_candidate *one, bool is_past, sk_buffer *lines)
+{
+    char since[SK_MINUTE_TEXT_SIZE];
+    sk_buffer_printf(lines, "    %s (%s %s UTC)\n", one->tip->name,
+                     is_past ? "of an earlier epoch; kept since" : "kept since",
+                     sk_date_minute_text((uint64_t)one->tip->oldest.time_s * 1000, since));
+}
+
+// NULL: the owner must choose, and the store's `why` says so.
+static const backup_candidate *choose(sk_store *store, backup_candidate *all, size_t count, sk_buffer *lines)
 {
     const backup_candidate *newest = NULL;
-    bool is_one_site = true;
-    for (const backup_candidate *one = all; one < all + count; one++) {
+    for (backup_candidate *one = all; one < all + count; one++) {
         bool is_past = is_succeeded(one, all, count);
-        if (count > 1) sk_buffer_printf(lines, "    %s%s\n", one->tip->name, is_past ? " (of an earlier epoch)" : "");
-        if (is_past || is_overtaken(one, all, count)) continue;
-        is_one_site &= !newest || is_same_site(newest, one);
-        if (!newest || one->tip->parts.time_s > newest->tip->parts.time_s) newest = one;
+        if (count > 1) describe(one, is_past, lines);
+        one->is_out = is_past || is_overtaken(one, all, count);
+        if (!one->is_out && (!newest || one->tip->parts.time_s > newest->tip->parts.time_s)) newest = one;
     }
-    return is_one_site ? newest : NULL;
+    const char *doubt = newest ? NULL : "none of these is the newest";
+    for (const backup_candidate *one = all; newest && one < all + count; one++) {
+        if (one->is_out) continue;
+        if (!is_same_site(newest, one)) doubt = "these may be of different sites";
+        else if (!doubt && !follows(newest, one))
+            doubt = "two copies of this site have saved side by side. If an old machine was on again after a restore, "
+                    "the latest date has its old data, and you want the cluster that began later";
+    }
+    if (doubt) (void)sk_store_fail(store, false, "%s. Put the name of one behind the folder's", doubt);
+    return doubt ? NULL : newest;
 }
 
-// A clone may save in the same place, with the same salt. It is no heir, since it has not succeeded the cluster.
-static bool is_heir(const backup_candidate *one, const sk_backup_origin *of)
+typedef struct heir_filter {
+    sk_backup_origin of;
+    const uint8_t *salt; // every cluster that has it may be an heir; NULL: only a successor is
+} heir_filter;
+
+static bool may_be_heir(const backup_candidate *one, const heir_filter *heirs)
 {
-    return sk_slice_equal(one->origin.connector, of->connector) &&
-           (sk_slice_equal(one->origin.cluster, of->cluster) || sk_text_is_among(of->cluster, one->head.ancestors));
+    return sk_slice_equal(one->origin.connector, heirs->of.connector) &&
+           (sk_slice_equal(one->origin.cluster, heirs->of.cluster) ||
+            sk_text_is_among(heirs->of.cluster, one->head.ancestors) ||
+            (heirs->salt && one->head.size && !memcmp(one->head.salt, heirs->salt, sizeof one->head.salt)));
 }
 
-// With `of`, only its heirs count.
-static bool find_newest(sk_store *store, const sk_backup_origin *of, char name[SK_BACKUP_NAME_SIZE],
+// Without `heirs`, all backups count.
+static bool find_newest(sk_store *store, const heir_filter *heirs, char name[SK_BACKUP_NAME_SIZE],
                         sk_buffer *candidates)
 {
     sk_buffer lines = {0};
@@ -84,13 +118,11 @@ static bool find_newest(sk_store *store, const sk_backup_origin *of, char name[S
         one.origin = sk_backup_tip_origin(one.tip);
         if (tips.count > 1) (void)sk_archive_read_head(store, one.tip->name, &one.head);
         sk_free(one.head.packs.list);
-        if (!of || is_heir(&one, of)) all[count++] = one;
+        if (!heirs || may_be_heir(&one, heirs)) all[count++] = one;
     }
-    const backup_candidate *newest = good ? choose(all, count, candidates) : NULL;
+    const backup_candidate *newest = good ? choose(store, all, count, candidates) : NULL;
     if (newest) memcpy(name, newest->tip->name, sizeof newest->tip->name);
-    else if (good)
-        good =
-            sk_store_fail(store, false, "these may be of different sites, so put the name of one behind the folder's");
+    good = newest;
     sk_free(all);
     sk_ring_deinit(&tips);
     sk_buffer_deinit(&lines);
@@ -220,14 +252,16 @@ static bool read_authority(sk_store *store, const char *name, const sk_manifest_
 bool sk_stored_backup_renew_authority(sk_stored_backup *backup, sk_slice passphrase, bool *is_renewed)
 {
     sk_store *store = backup->archive.store;
-    sk_backup_origin origin;
+    heir_filter heirs = {.salt = backup->head.salt};
     *is_renewed = false;
-    if (!sk_backup_origin_read(sk_slice_text(backup->head.prefix), &origin)) return true; // a single file
+    if (!sk_backup_origin_read(sk_slice_text(backup->head.prefix), &heirs.of)) return true; // a single file
     char name[SK_BACKUP_NAME_SIZE];
     sk_manifest_head head = {0};
     sk_buffer candidates = {0}, authority = {0};
-    bool good =
-        find_newest(store, &origin, name, &candidates) && sk_archive_read_head(store, name, &head) == SK_ARCHIVE_READ;
+    bool is_sure = find_newest(store, &heirs, name, &candidates);
+    heirs.salt = NULL; // in doubt, the other cluster may be a clone with a CA of its own
+    bool good = (is_sure || find_newest(store, &heirs, name, &candidates)) &&
+                sk_archive_read_head(store, name, &head) == SK_ARCHIVE_READ;
     if (good && head.authority_version && head.authority_version != backup->head.authority_version)
         good = read_authority(store, name, &head, passphrase, &authority);
     *is_renewed =
@@ -236,7 +270,7 @@ bool sk_stored_backup_renew_authority(sk_stored_backup *backup, sk_slice passphr
     if (*is_renewed) backup->authority = authority;
     sk_free(head.packs.list);
     sk_buffer_deinit(&candidates);
-    return good;
+    return good && (is_sure || sk_store_fail(store, false, "two copies of the site have saved there side by side"));
 }
 
 void sk_stored_backup_deinit(sk_stored_backup *backup)

@@ -24,13 +24,14 @@ typedef struct sk_stored_backup {
     uint64_t fetched_offset;
 } sk_stored_backup;
 
-// Chooses the newest backup by epoch, and then by number or position, unless those in the store may be of several sites.
+// Chooses the newest backup by epoch, and then by number or position, unless those in the store may be of several sites,
+// or of two copies of one that have both gone on.
 // `candidates` gets the newest of each connector and cluster, a line each, if there are several.
 bool sk_stored_backup_find(sk_store *store, char name[SK_BACKUP_NAME_SIZE], sk_buffer *candidates);
 // The store and the name are borrowed. The passphrase may be empty.
 bool sk_stored_backup_init(sk_stored_backup *backup, sk_store *store, const char *name, sk_slice passphrase);
 // Before it is served: gives it the certificate authority of the newest backup that its connector has made of its cluster,
-// or of a successor. False: that cannot be read, and it keeps its own.
+// or of one that has followed. False: it may not have the latest, since that cannot be read or is in doubt.
 bool sk_stored_backup_renew_authority(sk_stored_backup *backup, sk_slice passphrase, bool *is_renewed);
 void sk_stored_backup_deinit(sk_stored_backup *backup);
 

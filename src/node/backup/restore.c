@@ -126,7 +126,7 @@ static void amend_users(restore_job *job, sk_machine *system)
     if (sk_user_table_version(job->users) > sk_user_table_version(newest)) newest = job->users;
     sk_user_table table;
     sk_user_table_init(&table);
-    if (!sk_user_table_read(&table, newest) && job->order->amend_users(job->order, &table, job->catalogue.level)) {
+    if (!sk_user_table_read(&table, newest) && job->order->amend_users(job->order, &table, system)) {
         table.version++;
         sk_user_table_write(&table, &job->amended_users);
         job->users = sk_buffer_slice(&job->amended_users);

@@ -29,8 +29,8 @@ typedef struct sk_restore {
     uint32_t successions_known; // of an earlier successor of the backup's site; 0: none
     // May change each space but the system's, once it is loaded. May be NULL.
     void (*amend)(struct sk_restore *restore, sk_machine *machine);
-    // May change the users of a backup of that level, and says whether it has. May be NULL.
-    bool (*amend_users)(struct sk_restore *restore, sk_user_table *users, unsigned level);
+    // May change the users, and what the system space keeps of their logins. Says whether it has. May be NULL.
+    bool (*amend_users)(struct sk_restore *restore, sk_user_table *users, sk_machine *system);
     sk_buffer *backup_connectors; // gets their definitions, each sized; may be NULL
     bool is_same_machine;         // as the one that had the backup's node, so its saved login goes on
 

@@ -126,6 +126,17 @@ void sk_connectors_remove_all(sk_keyspace *keyspace)
     }
 }
 
+void sk_connectors_amend(sk_slice definition, const char *name, sk_slice value, sk_buffer *key, sk_buffer *out)
+{
+    sk_slice words[WORDS_MAX];
+    size_t count = decode(definition, words, WORDS_MAX);
+    for (size_t i = 0; i + 1 < count; i += 2) {
+        if (sk_slice_equal(words[i], sk_slice_text(name))) words[i + 1] = value;
+    }
+    sk_buffer_append_slice(key, key_of(sk_connectors_field(definition, "name"), (char[KEY_SIZE]){0}));
+    sk_command_encode(out, count, words);
+}
+
 // ---- Listing ----
 
 static void reply_public_fields(sk_slice definition, sk_reply *reply)

@@ -19,5 +19,7 @@ uint64_t sk_connectors_version(const sk_keyspace *keyspace);
 // All of them, by name; borrowed until the next change. Returns their number.
 size_t sk_connectors_get(const sk_keyspace *keyspace, sk_slice out[SK_CONNECTORS_MAX]);
 sk_slice sk_connectors_field(sk_slice definition, const char *name); // empty: it has none
+// For a node that does not run: appends the definition with another value in a field that it has, and its key.
+void sk_connectors_amend(sk_slice definition, const char *name, sk_slice value, sk_buffer *key, sk_buffer *out);
 
 #endif

@@ -166,9 +166,10 @@ void sk_node_run_backup_logins(sk_node_call *call)
     } else {
         sk_buffer ids = {0};
         sk_login_list(&node->users.table, node->broker.keyspace, &ids);
-        sk_reply_map(&call->reply, 5);
+        sk_reply_map(&call->reply, 6);
         sk_pair_integer(&call->reply, "stamp", stamp_of_logins(node));
         sk_pair_integer(&call->reply, "users", node->users.table.version);
+        sk_pair_integer(&call->reply, "term", node->broker.home->applied_epoch);
         sk_pair_integer(&call->reply, "position", node->broker.home->applied);
         sk_pair_integer(&call->reply, "generation", sk_user_table_ended_generation(&node->users.table));
         sk_pair_bytes(&call->reply, "ids", sk_buffer_slice(&ids));
@@ -183,6 +184,21 @@ static void reply_piece(sk_node *node, sk_reply *reply, const sk_buffer *piece, 
     sk_reply_bulk(reply, sk_buffer_slice(piece));
     sk_reply_integer(reply, more);
     if (node->backup.lacks_history) sk_reply_integer(reply, 1);
+}
+
+// A node serves one backup at a time, and BEGIN ends the one before it. A reader that can wait asks here first.
+void sk_node_run_backup_reserve(sk_node_call *call)
+{
+    sk_node *node = call->node;
+    sk_export *backup = &node->backup;
+    bool is_own = backup->client == call->client->id;
+    bool is_taken = !is_own && node->env.now < backup->expires && sk_clients_find(call->client->all, backup->client);
+    if (!is_taken) {
+        if (!is_own) sk_export_end(backup);
+        backup->client = call->client->id;
+        backup->expires = node->env.now + reader_patience;
+    }
+    sk_reply_integer(&call->reply, !is_taken);
 }
 
 void sk_node_run_backup_begin(sk_node_call *call)

@@ -75,7 +75,7 @@ static void visit_rights(login_walk *walk, sk_user *user)
 static void visit_user(login_walk *walk, sk_user_table *table, sk_user *user, uint64_t now_ms)
 {
     sk_slice name = sk_slice_text(user->name), none = sk_slice_text("");
-    // A connector comes back as the backup has it, and needs the user that it had then.
+    // A connector comes back as the backup has it, but with a new password (daemon/connector_logins.h).
     if (sk_text_begins(name, sk_slice_text(SK_CONNECTOR_USER))) return;
     if (user->id != SK_USER_DEFAULT && visit(walk, USER_EXISTS, name, none)) {
         sk_user_remove(table, user, now_ms);
