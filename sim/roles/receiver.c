@@ -10,7 +10,8 @@
 //     - in the end each picture equals the truth.
 //   Nothing is in excess
 //     - no message says what was never so, and none repeats what is confirmed;
-//     - the budget holds, and no unacknowledged alarm changes more than four times within a hold-down.
+//     - the budget holds, and no unacknowledged alarm changes more than four times within a hold-down,
+//       or a critical one as often as its ration allows besides.
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -21,7 +22,7 @@
 enum { PLANT, WORKER };
 enum { FREEZER, DOOR, BATTERY, LOST, RULES }; // the first two are critical; only the last has several subjects
 enum { SUBJECTS = 8, SHELVED_SUBJECT = SUBJECTS - 1, SAMPLES_MAX = 40, RECIPIENTS = 2 };
-enum { FETCHED = 3, NAMED = 2, BURST = 2, CHANGES_MAX = 4, TOKEN_SIZE = 72 };
+enum { FETCHED = 3, NAMED = 2, BURST = 2, CHANGES_MAX = 4, RATION_MAX = 5 + 4, TOKEN_SIZE = 72 };
 // An acknowledgement makes way for a subject's next alarm, and people may still be owed the beginning and the end of the last.
 // So the alarms are bounded, or a fast node would gather more than the budget can tell before the run must be over.
 enum { ACKNOWLEDGED_MAX = 12 }; // of a subject
@@ -47,8 +48,8 @@ typedef struct believed_subject {
     enum belief belief;
     sk_ns missed_since; // its alarm is known to have fired, and no message has said so since; 0: it is not so
     uint32_t missed_id;
-    sk_ns changed_at[CHANGES_MAX]; // the last changes of this id, oldest first
-    char confirmed[TOKEN_SIZE];    // after the faults
+    sk_ns changed_at[CHANGES_MAX + RATION_MAX]; // the last changes of this id, oldest first
+    char confirmed[TOKEN_SIZE];                 // after the faults
 } believed_subject;
 
 typedef struct recipient_picture {
@@ -313,9 +314,9 @@ static bool changes_too_often(const sim_role_call *call, believed_subject *belie
     const people_state *state = call->state;
     if (believed->id != alarm->id) memset(believed->changed_at, 0, sizeof believed->changed_at);
     if (believed->belief == alarm->belief && !alarm->begins) return false;
-    sk_ns oldest = believed->changed_at[0];
+    sk_ns oldest = believed->changed_at[is_critical(alarm->subject) ? 0 : RATION_MAX];
     memmove(believed->changed_at, believed->changed_at + 1, sizeof believed->changed_at - sizeof oldest);
-    believed->changed_at[CHANGES_MAX - 1] = call->world->now;
+    believed->changed_at[CHANGES_MAX + RATION_MAX - 1] = call->world->now;
     return oldest > state->mishap_at && call->world->now < oldest + hold && alarm->subject != SHELVED_SUBJECT &&
            !may_be_acknowledged(state, alarm->subject, alarm->id);
 }

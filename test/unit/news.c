@@ -471,7 +471,8 @@ static void believe(bad_days *days, unsigned rule, const sk_resp_value *alarm)
     if (!fires && one->until) fail_msg("an alarm of %s is said to be over while it holds", rules[rule].name);
     if (one->hour != days->now / HOUR) one->changes = 0;
     one->hour = days->now / HOUR;
-    if (++one->changes > 4) fail_msg("an alarm of %s is told too often", rules[rule].name);
+    unsigned ration = rules[rule].is_critical ? 5 + 4 : 0; // what it has, and what it gains in the hour
+    if (++one->changes > 4 + ration) fail_msg("an alarm of %s is told too often", rules[rule].name);
     one->is_believed = fires;
 }
 

@@ -247,11 +247,53 @@ static void a_healthy_week_sends_at_most_ten_messages(void **state)
     assert_int_equal(store.escalations, 1);
 }
 
+// ---- A critical alarm that comes and goes ----
+
+static unsigned press_and_wait(int64_t ms)
+{
+    sk_buffer text = {0};
+    MUST("TS.ADD button * 1");
+    pass_until(true_ms() + 100);
+    MUST("TS.ADD button * 0");
+    pass_until(true_ms() + 900);
+    unsigned messages = phone_take_message("phone", &text);
+    pass_until(true_ms() + ms - 1000);
+    sk_buffer_deinit(&text);
+    return messages;
+}
+
+static void each_call_for_help_is_told_within_a_ration(void **state)
+{
+    sk_buffer text = {0};
+    MUST("TS.ADD button * 0");
+    MUST("RULE CREATE sos WHEN 'button == 1' SEVERITY critical UNKNOWN off");
+    MUST("RECEIVER SET phone STREAM alarms TO a");
+    pass_until(true_ms() + MINUTE);
+    for (int i = 0; i < 2 + 5; i++) assert_int_equal(press_and_wait(MINUTE), 1);
+
+    // The next one waits, but is not forgotten.
+    assert_int_equal(press_and_wait(8 * MINUTE), 0);
+    assert_false(phone_take_message("phone", &text));
+    pass_until(true_ms() + 3 * MINUTE);
+    assert_true(phone_take_message("phone", &text));
+    sk_buffer_deinit(&text);
+
+    unsigned messages = 0;
+    for (int i = 0; i < 4 * 60; i++) messages += press_and_wait(MINUTE);
+    assert_in_range(messages, 15, 17);
+
+    // Another sensor's alarm finds the budget unspent.
+    MUST("TS.ADD other * 1 LABELS __name__ button");
+    assert_int_equal(press_and_wait(50 * MINUTE), 1);
+    assert_int_equal(press_and_wait(MINUTE), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_episode_outside_a_silence_is_told),
         cmocka_unit_test_setup_teardown(a_healthy_week_sends_at_most_ten_messages, site_open, site_close),
+        cmocka_unit_test_setup_teardown(each_call_for_help_is_told_within_a_ration, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -266,6 +266,7 @@ static void change_told(message_call *message, uint32_t to, enum told_change cha
         alarm_token token;
         sk_news news;
         if (!read_named(message, at, &token, &news)) continue;
+        if (change == TOLD_CONFIRMED) sk_news_spend_ration(&message->look, &news, token.view.episode);
         for (size_t i = 0; i < message->look.recipients.count; i++) {
             if (!(to >> i & 1)) continue;
             sk_news_told told = sk_news_told_to(&news, &message->look.recipients.list[i]);

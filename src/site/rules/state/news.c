@@ -47,12 +47,38 @@ static bool is_heard_by(const sk_alarm_receiver *receiver, const sk_news *news)
     return news->reminders >= receiver->least_reminders && sk_receiver_hears(receiver, news->rule, news->severity);
 }
 
+static uint64_t last_told_episode(const sk_news_look *look, const sk_news *news)
+{
+    uint64_t last = 0;
+    for (size_t i = 0; i < look->recipients.count; i++)
+        last = sk_rule_later(last, sk_news_told_to(news, &look->recipients.list[i]).view.episode);
+    return last;
+}
+
 static bool is_told_to_any(const sk_news_look *look, const sk_news *news)
 {
     for (size_t i = 0; i < look->recipients.count; i++) {
         if (sk_news_told_to(news, &look->recipients.list[i]).view.episode == news->episode) return true;
     }
     return false;
+}
+
+void sk_news_spend_ration(const sk_news_look *look, sk_news *news, uint64_t episode)
+{
+    if (!(news->flags & SK_NEWS_IS_RATIONED) || episode <= last_told_episode(look, news)) return;
+    uint64_t refill_ms = look->receiver->hold_ms / SK_NEWS_RATION_GAIN;
+    // A reminder does not wait for the ration, and must leave no debt.
+    news->ration_full_at = sk_min(sk_rule_later(news->ration_full_at, look->clock_ms) + refill_ms,
+                                  look->clock_ms + SK_NEWS_RATION_SIZE * refill_ms);
+}
+
+static uint64_t rationed_till(const sk_news_look *look, const sk_news *news)
+{
+    uint64_t refill_ms = look->receiver->hold_ms / SK_NEWS_RATION_GAIN;
+    uint64_t has_one_at = sk_minus(news->ration_full_at, (SK_NEWS_RATION_SIZE - 1) * refill_ms);
+    bool waits = (news->flags & (SK_NEWS_IS_RATIONED | SK_NEWS_IS_ACKNOWLEDGED)) == SK_NEWS_IS_RATIONED &&
+                 look->clock_ms < has_one_at && !is_told_to_any(look, news);
+    return waits ? has_one_at : 0;
 }
 
 // An acknowledgement that may mean an earlier episode waits behind the beginning of this one.
@@ -73,6 +99,7 @@ sk_news_present sk_news_present_of(sk_news_look *look, const sk_news *news)
                         (standing == STANDING_CLOSED && look->clock_ms >= news->changed_at + UNTOLD_KEPT_MS);
     enum sk_news_state state = !fires ? SK_NEWS_RESOLVED : is_acknowledged ? SK_NEWS_ACKNOWLEDGED : SK_NEWS_FIRING;
     return (sk_news_present){.view = {news->episode, state, state == SK_NEWS_FIRING ? news->reminder : 0},
+                             .rationed_till = state == SK_NEWS_FIRING ? rationed_till(look, news) : 0,
                              .is_silent = news->flags & SK_NEWS_IS_SHELVED,
                              .is_heard = (!(news->flags & SK_NEWS_IS_SHELVED) || (news->flags & SK_NEWS_IS_OWED)) &&
                                          (fires || !(is_acknowledged || is_forgotten)) && is_heard_by(receiver, news),
@@ -85,7 +112,8 @@ enum sk_news_class sk_news_class_of(const sk_news *news, const sk_news_present *
     sk_news_told told = sk_news_told_to(news, recipient);
     const sk_news_view *view = &present->view;
     bool is_firing = view->state == SK_NEWS_FIRING, is_over = view->state == SK_NEWS_RESOLVED;
-    bool is_unknown = told.view.episode != view->episode || (is_firing && told.view.state != SK_NEWS_FIRING);
+    bool is_unknown = (told.view.episode != view->episode && !present->rationed_till) ||
+                      (is_firing && told.view.state != SK_NEWS_FIRING);
     // A new recipient hears nothing of what was over or silent before its time.
     if (is_unknown && present->is_heard &&
         (!(is_over || present->is_silent) || news->changed_at >= recipient->added_at)) {
@@ -112,6 +140,7 @@ bool sk_news_is_on_its_way(const sk_keyspace *keyspace, uint64_t alarm, uint64_t
         sk_news_look_init(&look, keyspace, &receiver, clock_ms);
         sk_news_present present = sk_news_present_of(&look, &news);
         if (is_told_to_any(&look, &news)) return false;
+        present.rationed_till = 0;
         for (size_t k = 0; k < look.recipients.count; k++)
             is_awaited |= sk_news_class_of(&news, &present, &look.recipients.list[k]) <= SK_NEWS_BEGINNING;
     }

@@ -9,6 +9,8 @@
 // An alarm *counts as firing* while its condition holds. An unacknowledged one that has returned within the receiver's
 // `hold_ms` is *flapping*, and counts as firing until it has stayed away for that long. An *episode* begins whenever an
 // alarm starts to count as firing, and when a flapping one has held for SK_NEWS_LASTING_MS.
+// Each return of a critical alarm begins one too, since it may be a new call for help. Messages about those come out of
+// the alarm's *ration*, a token bucket. While that is empty, the return waits until it has lasted or there is a token.
 // The beginning of a critical alarm is *urgent* if the recipient has been told of none
 // of its rule for as long as the budget takes to gain a message.
 //
@@ -23,6 +25,8 @@
 #include "site/rules/state/news_rows.h"
 
 enum { SK_NEWS_LASTING_MS = 10 * 60 * 1000 }; // longer than a door is open, and shorter than food takes to thaw
+// With the default hold-down, one alarm's ration is less than the common budget, so it delays no other alarm.
+enum { SK_NEWS_RATION_SIZE = 5, SK_NEWS_RATION_GAIN = 4 }; // the gain is for each hold-down
 
 // In the order in which they are told.
 enum sk_news_class { SK_NEWS_CRITICAL_BEGINNING, SK_NEWS_BEGINNING, SK_NEWS_CHANGE, SK_NEWS_NONE };
@@ -40,10 +44,11 @@ typedef struct sk_news_look {
 // An alarm now, which is the same for all recipients.
 typedef struct sk_news_present {
     sk_news_view view;
-    bool is_heard;      // those who know nothing of it are to be told
-    bool is_silent;     // only a beginning that is owed is told, and an end
-    bool is_dropped;    // it has not ended by itself
-    uint64_t held_till; // it counts as firing until then, though its condition is over; 0: it is not so
+    bool is_heard;          // those who know nothing of it are to be told
+    bool is_silent;         // only a beginning that is owed is told, and an end
+    bool is_dropped;        // it has not ended by itself
+    uint64_t held_till;     // it counts as firing until then, though its condition is over; 0: it is not so
+    uint64_t rationed_till; // its return waits until then for those who believe it to be firing; 0: it does not wait
 } sk_news_present;
 
 void sk_news_look_init(sk_news_look *look, const sk_keyspace *keyspace, const sk_alarm_receiver *receiver,
@@ -51,6 +56,8 @@ void sk_news_look_init(sk_news_look *look, const sk_keyspace *keyspace, const sk
 bool sk_news_is_held(const sk_alarm_receiver *receiver, const sk_news *news, uint64_t clock_ms); // as `held_till`
 sk_news_present sk_news_present_of(sk_news_look *look, const sk_news *news);
 enum sk_news_class sk_news_class_of(const sk_news *news, const sk_news_present *present, const sk_recipient *recipient);
+// Call it before a recipient is known to have been told of this episode. The first pays for all.
+void sk_news_spend_ration(const sk_news_look *look, sk_news *news, uint64_t episode);
 // Is somebody to be told of the alarm's present episode, and has nobody been told yet?
 bool sk_news_is_on_its_way(const sk_keyspace *keyspace, uint64_t alarm, uint64_t clock_ms);
 // Removes what is no longer needed among so many rows, from a place that `choice` picks. Nothing else removes rows, so

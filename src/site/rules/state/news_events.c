@@ -49,14 +49,18 @@ static void change(const sk_alarm_receiver *receiver, sk_news *news, const sk_ne
     bool is_active = flags & SK_NEWS_IS_ACTIVE, was_active = news->flags & SK_NEWS_IS_ACTIVE;
     bool begins = is_active && (!was_active || is_among(event, "firing absent"));
     bool is_flapping = news->flags & SK_NEWS_IS_FLAPPING;
-    if ((begins && !sk_news_is_held(receiver, news, clock_ms)) || is_among(event, "unshelved")) {
+    bool is_fresh = (begins && !sk_news_is_held(receiver, news, clock_ms)) || is_among(event, "unshelved");
+    bool returns = begins && !is_fresh && event->alarm && event->alarm->check_at; // only from level 6 on
+    if (returns && severity_of(event) == SK_SEVERITY_CRITICAL) flags |= SK_NEWS_IS_RATIONED;
+    if (is_fresh || (flags & SK_NEWS_IS_RATIONED)) {
         news->episode = clock_ms > news->episode ? clock_ms : news->episode + 1;
         news->began = event->alarm ? event->alarm->since : event->time;
-    } else if (begins && event->alarm && event->alarm->check_at) {
+    } else if (returns) {
         flags |= SK_NEWS_IS_EXCUSED;
     } else if (is_active) {
         flags |= news->flags & (SK_NEWS_IS_EXCUSED | SK_NEWS_IS_LASTING);
     }
+    if (!is_fresh) flags |= news->flags & SK_NEWS_IS_RATIONED;
     if (begins) is_flapping = news->changed_at && !was_active && clock_ms < news->changed_at + receiver->hold_ms;
     if (is_active != was_active) news->changed_at = clock_ms ? clock_ms : 1;
     if (is_active) news->alarming_value = event->value;
@@ -118,9 +122,11 @@ void sk_news_follow_lasting(sk_rule_editor *editor, const sk_alarm *alarm, uint6
     sk_alarm_receiver receiver;
     sk_news news;
     for (size_t i = 0; sk_receiver_at(editor->keyspace, i, &receiver); i++) {
-        if (!sk_news_get(editor->keyspace, &receiver, alarm->id, &news) || !(news.flags & SK_NEWS_IS_EXCUSED)) continue;
-        news.flags ^= SK_NEWS_IS_EXCUSED | SK_NEWS_IS_LASTING;
-        news.episode = sk_rule_later(clock_ms, news.episode + 1);
+        if (!sk_news_get(editor->keyspace, &receiver, alarm->id, &news) ||
+            !(news.flags & (SK_NEWS_IS_EXCUSED | SK_NEWS_IS_RATIONED)))
+            continue;
+        if (news.flags & SK_NEWS_IS_EXCUSED) news.episode = sk_rule_later(clock_ms, news.episode + 1);
+        news.flags = (news.flags & ~(uint64_t)(SK_NEWS_IS_EXCUSED | SK_NEWS_IS_RATIONED)) | SK_NEWS_IS_LASTING;
         news.began = alarm->since;
         news.alarming_value = news.value = alarm->value;
         news.text = sk_buffer_slice(&alarm->text);

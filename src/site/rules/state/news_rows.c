@@ -30,6 +30,7 @@ static void decode(uint64_t key, const sk_value *row, sk_news *out)
         TOLD(X)
 #undef X
     }
+    out->ration_full_at = sk_reader_left(&reader) ? sk_read_varint(&reader) : 0;
 }
 
 bool sk_news_get(const sk_keyspace *keyspace, const sk_alarm_receiver *receiver, uint64_t key, sk_news *out)
@@ -67,6 +68,7 @@ void sk_news_put(sk_rule_editor *editor, const sk_alarm_receiver *receiver, cons
         TOLD(X)
 #undef X
     }
+    if (news->ration_full_at) sk_write_varint(&bytes, news->ration_full_at);
     sk_rule_row_put(editor, SK_RULE_ROW(NEWS, .id = receiver->id, .count = 1, .numbers = {news->key}),
                     sk_buffer_slice(&bytes), news->flags);
     sk_buffer_deinit(&bytes);

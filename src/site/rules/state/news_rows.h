@@ -18,6 +18,7 @@ enum {
     SK_NEWS_IS_EXCUSED = 128,   // its last return has begun no episode, since it is flapping
     SK_NEWS_IS_LASTING = 256,   // that return has lasted, and has begun one after all
     SK_NEWS_IS_OVERTAKEN = 512, // it has returned, and was acknowledged before anybody was told of that
+    SK_NEWS_IS_RATIONED = 1024, // its episode is the return of a critical alarm that is flapping
 };
 
 // What a message says of an alarm.
@@ -40,6 +41,7 @@ typedef struct sk_news {
     uint64_t flags, severity, episode;
     uint64_t reminders, reminder; // as the alarm counts them; and a number for the last, which never repeats
     uint64_t changed_at;          // by the space's clock: when the condition last began or ended
+    uint64_t ration_full_at;      // by the same clock; 0: it was never used. From level 6 on
     uint64_t began, time;         // times of day: of the episode's first event, and of the last event
     double alarming_value, value; // of the last event while the condition held, and of the last of all
     sk_slice rule, subject, text, user, comment;

@@ -268,6 +268,7 @@ void sk_next_message_plan(sk_news_look *look, uint32_t skipped, uint32_t retryin
     for (; sk_news_at(look->keyspace, look->receiver, out->rows, &news); out->rows++) {
         sk_news_present present = sk_news_present_of(look, &news);
         if (present.held_till) out->due_at = sk_min(out->due_at, present.held_till);
+        if (present.rationed_till) out->due_at = sk_min(out->due_at, present.rationed_till);
         for (size_t i = 0; i < count; i++) count_news(look, &news, &present, i, &totals[i], out);
     }
     for (size_t i = 0; i < count; i++) {
