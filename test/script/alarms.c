@@ -7,7 +7,7 @@
 //     wait 10m
 //     quiet 1h                       waits, and nothing but the repeated commands may be written meanwhile
 //     connect ID, lose ID, leave ID  a device's MQTT connection begins, breaks, or ends with a goodbye
-//     retain ID TOPIC PAYLOAD        that connection publishes a retained message
+//     retain ID TOPIC PAYLOAD        that connection publishes a retained message; retain0 does so at QoS 0
 //     power-cut 10m
 //     cut-after 3 COMMAND            a power cut of a minute, when so many more entries have followed the command
 //     restore 10m                    a power cut, after which the data is as a restore leaves it
@@ -216,12 +216,12 @@ static void connect_device(device *one)
     if (one->link.output.size != 4 || one->link.output.data[3]) FAIL("%s could not connect", one->id);
 }
 
-static void retain(char *rest)
+static void retain(char *rest, uint8_t qos)
 {
     device *one = device_named(strsep(&rest, " "));
     sk_slice topic = sk_slice_text(strsep(&rest, " "));
     sk_mqtt_put_publish(&one->link.input, SK_MQTT_3_1_1,
-                        &(sk_mqtt_publish){topic, sk_slice_text(rest), .qos = 1, .id = 1, .retain = true});
+                        &(sk_mqtt_publish){topic, sk_slice_text(rest), .qos = qos, .id = qos, .retain = true});
     send_packet(one, (sk_slice){0});
 }
 
@@ -273,7 +273,8 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "quiet")) be_quiet(duration_of(rest));
     else if (!strcmp(word, "connect")) connect_device(device_named(rest));
     else if (!strcmp(word, "leave")) send_packet(device_named(rest), sk_slice_make("\xe0", 2));
-    else if (!strcmp(word, "retain")) retain(rest);
+    else if (!strcmp(word, "retain")) retain(rest, 1);
+    else if (!strcmp(word, "retain0")) retain(rest, 0);
     else if (!strcmp(word, "power-cut")) cut_power(duration_of(rest));
     else if (!strcmp(word, "cut-after")) cut_after(rest);
     else if (!strcmp(word, "restore")) restore(duration_of(rest));

@@ -165,6 +165,7 @@ static bool wants(void *owner, const sk_mqtt_message *message)
     if (message->topic.data[0] != '$' && !adopts(devices)) return false;
     notice_gateway(devices, message);
     if (devices->has_lost) notice_reading(devices, message);
+    if (broker->env->level >= SK_LEVEL_6 && sk_zigbee_changes_list(broker->keyspace, message)) return true;
     if (!sk_devices_want(broker->keyspace, message->topic)) return false;
     sk_presence_follow_attachment(devices);
     uint64_t *last = under_way(devices, message->topic);

@@ -6,6 +6,7 @@
 #include "site/registry/state/announcement.h"
 #include "site/registry/state/announcers.h"
 #include "site/registry/state/availability_level5.h"
+#include "site/registry/state/departures.h"
 #include "site/registry/state/discovery.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/gateway.h"
@@ -56,8 +57,13 @@ static void forget_announcement(sk_mqtt_change *change, sk_slice id, sk_slice to
     sk_announcer_forget(change, id, topic);
 }
 
-// `whole`: all its other announcements go too.
-static void withdraw(sk_mqtt_change *change, sk_slice topic, bool whole)
+enum withdrawal {
+    WITHDRAWN_ONE,
+    WITHDRAWN_ALL,        // all its other announcements go too
+    WITHDRAWN_BY_GATEWAY, // one, by an empty message
+};
+
+static void withdraw(sk_mqtt_change *change, sk_slice topic, enum withdrawal how)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_value row;
@@ -65,19 +71,21 @@ static void withdraw(sk_mqtt_change *change, sk_slice topic, bool whole)
     sk_buffer kept = {0}, other = {0};
     sk_slice id = copy(&kept, row.bytes);
     if (change->totals.level >= SK_LEVEL_6) sk_availability_note_gaps(keyspace, id);
+    bool is_lost = how == WITHDRAWN_BY_GATEWAY && sk_departure_hear(change, id);
     forget_announcement(change, id, topic);
-    while (whole && sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL))
+    while (how == WITHDRAWN_ALL && sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL))
         forget_announcement(change, id, copy(&other, topic));
     sk_device_draft draft;
     load(keyspace, id, &draft);
     bool gone = !sum_up(keyspace, id, &draft);
     if (gone) {
         sk_device_unwatch(keyspace, id, sk_buffer_slice(&draft.fields[SK_DEVICE_WATCHED]));
-        if (draft.fields[SK_DEVICE_TOLD].size) sk_presence_set(change, id, SK_PRESENCE_OFFLINE, 0);
+        if (draft.fields[SK_DEVICE_TOLD].size)
+            sk_presence_set(change, id, is_lost ? SK_PRESENCE_LOST : SK_PRESENCE_OFFLINE, 0);
         for (enum sk_device_field field = SK_DEVICE_ADOPTED; field <= SK_DEVICE_TOLD; field++)
             sk_buffer_clear(&draft.fields[field]);
     }
-    if (gone && !draft.fields[SK_DEVICE_KEPT].size) sk_device_withdraw(change, id);
+    if (gone && !is_lost && !draft.fields[SK_DEVICE_KEPT].size) sk_device_withdraw(change, id);
     else sk_device_save(change, id, &draft);
     sk_device_draft_deinit(&draft);
     sk_buffer_deinit(&kept);
@@ -104,7 +112,7 @@ void sk_adoption_review(sk_mqtt_change *change, sk_slice id)
         if (may_announce(change, id, sk_mqtt_retained_get(keyspace, NULL, topic, &said) ? said.message.publisher : 0))
             continue;
         sk_buffer kept = {0};
-        withdraw(change, copy(&kept, topic), true);
+        withdraw(change, copy(&kept, topic), WITHDRAWN_ALL);
         sk_buffer_deinit(&kept);
         return;
     }
@@ -128,7 +136,7 @@ static void take(sk_mqtt_change *change, const sk_discovery *heard, sk_announcem
     sk_value row;
     bool known = sk_device_row_get(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), &row);
     bool same = known && sk_slice_equal(row.bytes, id);
-    if (known && !same) withdraw(change, topic, false);
+    if (known && !same) withdraw(change, topic, WITHDRAWN_ONE);
     if (same && said->presence) sk_presence_set(change, id, said->presence, 0);
     if ((same && said->presence) ||
         (reads ? !sk_discovery_has_room(change, heard, id) : sk_devices_are_full(keyspace)) ||
@@ -194,9 +202,9 @@ static void hear(sk_mqtt_change *change, const sk_mqtt_message *message, enum oc
         sk_announcement_deinit(&said);
         change->keyspace->machine.work += payload.size / BYTES_PER_UNIT;
     } else if (convention) { // a Homie device ends with its state
-        withdraw(change, topic,
-                 sk_mqtt_matches(sk_slice_text("+/$state"), rest) ||
-                     sk_mqtt_matches(sk_slice_text("5/+/$state"), rest));
+        bool is_state =
+            sk_mqtt_matches(sk_slice_text("+/$state"), rest) || sk_mqtt_matches(sk_slice_text("5/+/$state"), rest);
+        withdraw(change, topic, is_state ? WITHDRAWN_ALL : WITHDRAWN_BY_GATEWAY);
     }
     if (change->totals.level >= SK_LEVEL_6) sk_availability_hear(change, message);
     else sk_level5_tell_watchers(change, topic, payload);
@@ -245,7 +253,7 @@ void sk_adoption_withdraw(sk_mqtt_change *change, sk_slice id)
     sk_buffer kept = {0};
     sk_slice topic;
     if (sk_device_row_from(change->keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL))
-        withdraw(change, copy(&kept, topic), true);
+        withdraw(change, copy(&kept, topic), WITHDRAWN_ALL);
     sk_buffer_deinit(&kept);
 }
 

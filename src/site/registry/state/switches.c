@@ -6,6 +6,7 @@
 #include "site/broker/state/publish.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/motors.h"
+#include "site/registry/state/zigbee_groups.h"
 #include "site/series/format/description.h"
 #include "site/series/format/text.h"
 #include "site/series/state/series.h"
@@ -144,6 +145,11 @@ static bool write_command(const sk_keyspace *keyspace, sk_slice id, sk_slice key
                                                       .qos = 1});
     sk_buffer_deinit(&payload);
     return !*why;
+}
+
+static void send_command(sk_mqtt_change *change, sk_slice id, sk_slice message, const char *word)
+{
+    if (!sk_zigbee_group_send(change, id, message, word)) sk_mqtt_publish_logged(change, message, false);
 }
 
 bool sk_switch_has_command(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word,
@@ -318,7 +324,7 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         order->sent_ms = now_ms;
         order->seen_ms = has_reported ? last.time : 0;
         order->former = has_reported ? sk_switch_mark(last.value) : 0;
-        order->stamp = order->is_wished ? stamp : 0;
+        order->stamp = stamp;
         order->tries = 0;
         order->is_spent = is_once || is_toggle(keyspace, id, key, order->value);
         return true;
@@ -342,7 +348,7 @@ void sk_switch_look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device
     } else if (advance(change, id, key, order) && (order->is_wished || order->writes < SENDS_MAX)) {
         order->writes++;
         order->tries++;
-        sk_mqtt_publish_logged(change, sk_buffer_slice(&message), false);
+        send_command(change, id, sk_buffer_slice(&message), order->value);
     }
     bool is_fresh = order->state == SK_ORDER_WRITING && keyspace->clock_ms < order->sent_ms + LOOK_LATER_MS;
     bool is_old = order->is_wished && order->state == SK_ORDER_GIVEN && keyspace->clock_ms >= order->expires_ms;
@@ -385,7 +391,7 @@ void sk_switch_repeat(sk_mqtt_change *change, sk_slice id, sk_slice key, const c
 {
     sk_buffer message = {0};
     if (write_command(change->keyspace, id, key, word, &message, (char[SK_ORDER_TEXT_SIZE]){0}))
-        sk_mqtt_publish_logged(change, sk_buffer_slice(&message), false);
+        send_command(change, id, sk_buffer_slice(&message), word);
     sk_buffer_deinit(&message);
 }
 

@@ -15,7 +15,6 @@
 #include "site/series/state/stamps.h"
 
 #define USUAL_BASE  "zigbee2mqtt"
-#define DEVICE_ID   "zigbee2mqtt_"       // and its address
 #define BRIDGE_ID   "zigbee2mqtt_bridge" // and its stick's address
 #define STATE_TOPIC "/bridge/state"
 
@@ -107,9 +106,14 @@ bool sk_zigbee_is_saved(sk_slice payload)
 
 // ---- A device's gateway ----
 
+static bool ends_with(sk_slice topic, const char *suffix)
+{
+    return topic.size > strlen(suffix) && is(sk_text_after(topic, topic.size - strlen(suffix)), suffix);
+}
+
 static bool has_state_suffix(sk_slice topic)
 {
-    return topic.size > strlen(STATE_TOPIC) && is(sk_text_after(topic, topic.size - strlen(STATE_TOPIC)), STATE_TOPIC);
+    return ends_with(topic, STATE_TOPIC);
 }
 
 bool sk_zigbee_is_state_topic(const sk_keyspace *keyspace, sk_slice topic)
@@ -138,7 +142,7 @@ static sk_slice base_of(sk_slice state_topic)
     return state_topic;
 }
 
-static sk_slice find_base(const sk_keyspace *keyspace, sk_slice id)
+sk_slice sk_zigbee_base(const sk_keyspace *keyspace, sk_slice id)
 {
     return base_of(sk_zigbee_state_topic(keyspace, id));
 }
@@ -155,6 +159,19 @@ static bool find_retained(const sk_keyspace *keyspace, const sk_mqtt_local *loca
     return found;
 }
 
+bool sk_zigbee_find_retained(const sk_keyspace *keyspace, sk_slice id, const char *rest, sk_mqtt_retained *out)
+{
+    return find_retained(keyspace, NULL, sk_zigbee_base(keyspace, id), rest, out);
+}
+
+bool sk_zigbee_changes_list(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    sk_slice topic = message->topic;
+    sk_mqtt_retained old;
+    return message->retain && (ends_with(topic, "/bridge/devices") || ends_with(topic, "/bridge/groups")) &&
+           sk_mqtt_retained_get(keyspace, NULL, topic, &old) && !sk_slice_equal(old.message.payload, message->payload);
+}
+
 bool sk_zigbee_is_online(sk_slice word)
 {
     return is(word, "{\"state\":\"online\"}") || is(word, "online");
@@ -169,7 +186,7 @@ bool sk_zigbee_forgets(const sk_keyspace *keyspace, sk_slice id, uint64_t *scann
 {
     sk_mqtt_retained info;
     sk_zigbee_settings settings;
-    if (!find_retained(keyspace, NULL, find_base(keyspace, id), "/bridge/info", &info)) return false;
+    if (!sk_zigbee_find_retained(keyspace, id, "/bridge/info", &info)) return false;
     if (info.message.payload.size <= INFO_SIZE_MAX) *scanned += info.message.payload.size;
     return sk_zigbee_settings_read(info.message.payload, &settings) && settings.has[SK_ZIGBEE_NO_SAVED_STATES];
 }
@@ -190,14 +207,20 @@ static sk_slice behind(sk_slice text, sk_slice mark)
 
 // Empty: it is not listed. The list can have a megabyte, which is too much to parse for each device. But its members
 // are sorted by name, and only a device's own address comes before its interview.
+static sk_slice behind_address(sk_slice list, sk_slice address)
+{
+    sk_buffer mark = {0};
+    sk_buffer_printf(&mark, "\"%.*s\",\"interview", (int)address.size, (const char *)address.data);
+    sk_slice rest = behind(list, sk_buffer_slice(&mark));
+    sk_buffer_deinit(&mark);
+    return rest;
+}
+
 static sk_slice find_power_source(const sk_keyspace *keyspace, sk_slice base, sk_slice address)
 {
     sk_mqtt_retained list;
     if (!find_retained(keyspace, NULL, base, "/bridge/devices", &list)) return (sk_slice){0};
-    sk_buffer mark = {0};
-    sk_buffer_printf(&mark, "\"%.*s\",\"interview", (int)address.size, (const char *)address.data);
-    sk_slice rest = behind(list.message.payload, sk_buffer_slice(&mark)), source = {0};
-    sk_buffer_deinit(&mark);
+    sk_slice rest = behind_address(list.message.payload, address), source = {0};
     rest.size -= behind(rest, sk_slice_text("\"ieee_address\"")).size;
     rest = behind(rest, sk_slice_text("\"power_source\":\""));
     return rest.size && sk_text_next(&rest, '"', &source) ? source : (sk_slice){0};
@@ -211,7 +234,21 @@ static sk_slice address_of(const sk_keyspace *keyspace, sk_slice id)
     for (sk_slice name = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(HARDWARE, name), &name, &row);) {
         if (sk_slice_equal(row.bytes, id)) hardware = name;
     }
-    return sk_text_begins(hardware, sk_slice_text(DEVICE_ID)) ? sk_text_after(hardware, strlen(DEVICE_ID)) : hardware;
+    return sk_text_begins(hardware, sk_slice_text(SK_ZIGBEE_DEVICE_ID))
+               ? sk_text_after(hardware, strlen(SK_ZIGBEE_DEVICE_ID))
+               : hardware;
+}
+
+// The ids of groups and of the gateway itself have no address.
+bool sk_zigbee_is_unlisted(const sk_keyspace *keyspace, sk_slice id, uint64_t *scanned)
+{
+    sk_mqtt_retained list;
+    sk_slice address = address_of(keyspace, id);
+    if (!sk_text_begins(address, sk_slice_text("0x")) ||
+        !sk_zigbee_find_retained(keyspace, id, "/bridge/devices", &list))
+        return false;
+    *scanned += list.message.payload.size;
+    return !behind_address(list.message.payload, address).size;
 }
 
 // After its timeout, a device on mains power still waits for its turn to be pinged. Each device before it may be one that
@@ -232,7 +269,7 @@ uint64_t sk_zigbee_timeout_ms(const sk_keyspace *keyspace, sk_slice id)
     sk_mqtt_retained info;
     sk_zigbee_settings settings;
     sk_device device;
-    sk_slice json, base = find_base(keyspace, id), address = address_of(keyspace, id);
+    sk_slice json, base = sk_zigbee_base(keyspace, id), address = address_of(keyspace, id);
     if (!sk_device_get(keyspace, id, &device) || has_state_suffix(device.fields[SK_DEVICE_WATCHED]) ||
         !find_retained(keyspace, NULL, base, "/bridge/info", &info) ||
         !sk_zigbee_settings_read(info.message.payload, &settings) || !settings.has[SK_ZIGBEE_LAST_SEEN] ||
@@ -296,7 +333,7 @@ bool sk_zigbee_is_left_out(const sk_keyspace *keyspace, sk_slice state_topic, sk
     sk_buffer_append_text(&text, ",\"ieee_address\":\"");
     sk_slice rest = behind(list.message.payload, sk_buffer_slice(&text));
     bool is_listed = rest.size && sk_text_next(&rest, '"', &address);
-    sk_buffer_set(&text, sk_slice_text(DEVICE_ID));
+    sk_buffer_set(&text, sk_slice_text(SK_ZIGBEE_DEVICE_ID));
     if (is_listed) sk_buffer_append_slice(&text, address);
     (void)sk_hardware_identify(keyspace, &text);
     bool is_read = sk_entity_after(keyspace, sk_buffer_slice(&text), &(sk_slice){0}, &(sk_entity){0});
@@ -317,7 +354,7 @@ static bool next_base(const sk_keyspace *keyspace, sk_slice *id, sk_slice *base)
     }
     while (sk_device_row_after(keyspace, SK_DEVICE_KEY(RECORD, *id), id, NULL) &&
            sk_text_begins(*id, sk_slice_text(BRIDGE_ID))) {
-        *base = find_base(keyspace, *id);
+        *base = sk_zigbee_base(keyspace, *id);
         if (!is(*base, USUAL_BASE)) return true;
     }
     return false;

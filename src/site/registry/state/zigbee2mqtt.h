@@ -4,12 +4,15 @@
 //     BASE/bridge/state   retained: "online" after each connection. Every device has it among its availability topics
 //     BASE/bridge/info    retained: its settings
 //     BASE/bridge/devices retained: a list of its devices
+//     BASE/bridge/groups  retained: a list of its groups, with their members
 //     BASE/NAME           a device's whole state. `last_seen` in it is its stamp (site/series/state/stamps.h)
 #ifndef SK_SITE_REGISTRY_STATE_ZIGBEE2MQTT_H
 #define SK_SITE_REGISTRY_STATE_ZIGBEE2MQTT_H
 
 #include "site/broker/state/publish.h"
 #include "site/registry/state/table.h"
+
+#define SK_ZIGBEE_DEVICE_ID "zigbee2mqtt_" // and its address
 
 // It begins to repeat its states after half a minute, and sends one at a time. This decides outcomes.
 enum { SK_ZIGBEE_REPEATS_MS = 5 * 60 * 1000 };
@@ -60,6 +63,10 @@ void sk_zigbee_greeting_topic_of(const sk_keyspace *keyspace, sk_slice state_top
 bool sk_zigbee_is_unannounced(const sk_keyspace *keyspace, sk_slice state_topic, const sk_mqtt_message *message);
 bool sk_zigbee_is_left_out(const sk_keyspace *keyspace, sk_slice state_topic, sk_slice topic); // of such a message
 
+// Whether a gateway retains another list of its devices or groups. Entries read those, so it cannot wait for the minute
+// that other changes at QoS 0 do.
+bool sk_zigbee_changes_list(const sk_keyspace *keyspace, const sk_mqtt_message *message);
+
 // For a node that looks for dead devices (site/registry/node/deadlines.h).
 typedef struct sk_zigbee_reading {
     uint64_t stamp_ms, arrival_ms; // by the gateway's clock, and by the site's
@@ -78,5 +85,10 @@ bool sk_zigbee_begins_run(const sk_keyspace *keyspace, const sk_mqtt_message *me
 bool sk_zigbee_is_announced(const sk_keyspace *keyspace, sk_slice topic);               // an entity has this topic
 // Whether the device's gateway begins each run without states. It adds the bytes that it has read to `scanned`.
 bool sk_zigbee_forgets(const sk_keyspace *keyspace, sk_slice id, uint64_t *scanned);
+// Whether the gateway's list of devices lacks this one. It adds to `scanned` too.
+bool sk_zigbee_is_unlisted(const sk_keyspace *keyspace, sk_slice id, uint64_t *scanned);
+// The base topic of the device's gateway, or nothing, and a message below that. Both are borrowed from the tables.
+sk_slice sk_zigbee_base(const sk_keyspace *keyspace, sk_slice id);
+bool sk_zigbee_find_retained(const sk_keyspace *keyspace, sk_slice id, const char *rest, sk_mqtt_retained *out);
 
 #endif
