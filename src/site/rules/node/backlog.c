@@ -1,7 +1,9 @@
 #include "site/rules/node/backlog.h"
 
+#include "base/alloc.h"
 #include "base/hash.h"
 #include "base/numbers.h"
+#include "site/rules/node/holes.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/stale.h"
 #include "wire/codec.h"
@@ -73,6 +75,21 @@ void sk_backlog_find(sk_rule_backlog *self, const sk_condition *condition, sk_wa
     uint64_t look = input->backlog_look;
     sk_backlog_hear(self, condition, input, &news, wall_ms);
     input->backlog_look = look; // they are in this look's snapshot
+}
+
+void sk_backlog_follow_holes(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
+                             const sk_series *series, sk_look *look)
+{
+    sk_hole_span filled[SK_HOLES_MAX];
+    if (!self->step_ms || !window_of(&condition->selectors[input->selector])) return;
+    if (!input->holes) input->holes = sk_alloc_zeroed(sizeof *input->holes);
+    size_t count = sk_holes_follow(input->holes, series, look->wall_ms, filled, &look->work);
+    uint64_t last_look = input->backlog_look;
+    for (size_t i = 0; i < count; i++) {
+        sk_series_news news = {.from = filled[i].from, .to = filled[i].to, .kind = SK_SAMPLES_LATE};
+        sk_backlog_hear(self, condition, input, &news, look->wall_ms);
+    }
+    input->backlog_look = last_look; // they are in this look's snapshot
 }
 
 // ---- What is stored ----

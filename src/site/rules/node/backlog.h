@@ -4,6 +4,7 @@
 //
 // The journal tells of a backlog as it comes. What has come before this leader, or into another space, is found from the
 // series' late runs (state/late_runs.h). So it is for a query that each reading wakes, whose steps are those readings.
+// A mergeable space has no runs, but holes (holes.h).
 //
 // An input's place is stored ahead of each change of a result that it is behind. A new leader may therefore repeat steps,
 // but only the last one that has changed something and those since, which change nothing a second time.
@@ -35,6 +36,9 @@ void sk_backlog_hear(sk_rule_backlog *backlog, const sk_condition *condition, sk
 // For an input of another space, of which no journal tells. `seen` is 1 + the time of its newest sample at the last look.
 void sk_backlog_find(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                      const sk_series *series, uint64_t seen, uint64_t wall_ms);
+// Likewise, for what has come behind a newer sample in a mergeable space.
+void sk_backlog_follow_holes(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
+                             const sk_series *series, sk_look *look);
 // Whenever the input is judged, and after sk_backlog_find. `keyspace` has its series.
 void sk_backlog_follow_runs(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                             const sk_keyspace *keyspace, sk_look *look);

@@ -53,6 +53,7 @@ void sk_inputs_remove_unfound(sk_rule_inputs *inputs, void (*note)(sk_ordered *g
         sk_inputs_plan(inputs, input, SK_NEVER);
         sk_ordered_remove(inputs->readers, reader_key(inputs, input));
         sk_ordered_remove(&inputs->by_group, group_key(input));
+        sk_free(input->holes);
         sk_free(input);
     }
 }
@@ -62,6 +63,7 @@ void sk_inputs_clear(sk_rule_inputs *inputs)
     sk_ordered_key at = {0};
     for (sk_watched_input *input; (input = sk_inputs_next(&inputs->by_group, &at));) {
         sk_ordered_remove(inputs->readers, reader_key(inputs, input));
+        sk_free(input->holes);
         sk_free(input);
     }
     sk_ordered_clear(&inputs->by_group);

@@ -48,6 +48,7 @@ typedef struct sk_watched_input {
     uint64_t heard_run, heard_time;    // as in sk_late_place
     bool owes_place;                   // the stored one is behind, or has times that are yet to be judged
     uint64_t stored_place;             // its hash
+    struct sk_holes *holes;            // owned; NULL: it is not of a mergeable space
 
     // Of a query that switches (gaps.h).
     double last_value;     // the last valid one; NaN: it has none

@@ -208,6 +208,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         judge_live_input(self, look, rule, input, series);
         if (input->space != look->space->id && before.wall_ms)
             sk_backlog_find(&self->replay, &self->condition, input, series, before.memory.newest, look->wall_ms);
+        if (!keyspace) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
         follow_staleness(look, rule, input, &before);
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
