@@ -94,6 +94,7 @@ void sk_look_resume(sk_look *look, const sk_rule *rule)
 void sk_look_deinit(sk_look *look)
 {
     sk_buffer_deinit(&look->links);
+    sk_unit_check_deinit(&look->units);
     sk_buffer_deinit(&look->cursor);
     sk_buffer_deinit(&look->text);
     *look = (sk_look){0};
@@ -354,6 +355,7 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
         return;
     }
     look->has_live_series = true;
+    if (look->is_survey) sk_unit_check_add(&look->units, 0, sk_limit_of_plain_rule(rule), key, &series);
     // Only valid readings move the time at which the series falls silent.
     uint64_t arrived = track.written_at;
     if (rule->idle_ms && track.silent_at && track.silent_at != SK_RULE_NEVER)
@@ -474,7 +476,8 @@ static void add_whole_links(sk_look *look, const sk_rule *rule)
     for (uint64_t i = 0; sk_rule_row_at(keyspace_of(look), rows, i, &name, &(sk_value){0}); i++) {
         sk_presence presence = sk_reading_route_of_device(&look->hearing, name).presence;
         bool is_back = presence.state == SK_PRESENCE_ONLINE || presence.state == SK_PRESENCE_SLEEPING;
-        if (is_back || sk_slice_equal(name, SK_SUBJECT_RULE) || sk_slice_equal(name, SK_SUBJECT_SPACE))
+        if (is_back || sk_slice_equal(name, SK_SUBJECT_RULE) || sk_slice_equal(name, SK_SUBJECT_SPACE) ||
+            sk_slice_equal(name, SK_SUBJECT_UNITS))
             add_known(look, name);
     }
 }
@@ -483,6 +486,9 @@ void sk_look_end(sk_look *look, const sk_rule *rule)
 {
     const broken_link *links = (const broken_link *)(const void *)look->links.data;
     for (size_t i = 0; i < look->links.size / sizeof *links; i++) add_link(look, rule, &links[i]);
+    if (look->units.complaint.size && look->space->env->level >= SK_LEVEL_6)
+        sk_look_complain(look, rule, SK_SUBJECT_UNITS, "has one limit for series in ",
+                         sk_buffer_slice(&look->units.complaint));
     add_whole_links(look, rule);
     sk_findings_end_unknown(look->findings, keyspace_of(look));
 }

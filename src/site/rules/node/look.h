@@ -8,6 +8,7 @@
 
 #include "node/engine/engine.h"
 #include "site/rules/node/inputs.h"
+#include "site/rules/node/units.h"
 #include "site/rules/state/findings.h"
 
 enum { SK_LOOK_SLICE_WORK = 8192 };
@@ -29,6 +30,7 @@ typedef struct sk_look {
     sk_series_store store;
 
     sk_buffer links; // that are broken
+    sk_unit_check units;
     sk_buffer cursor, text;
     bool has_matched, has_live_series, is_at_offline;
 } sk_look;

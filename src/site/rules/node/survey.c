@@ -252,10 +252,16 @@ static bool take_series(sk_input_survey *self, const sk_rule *rule, const sk_pro
     if (!sk_series_get(space->id == self->space->id ? &self->look->store : &space->store, key, &out->series))
         return false;
     bool is_empty = !found->newest && !out->series.filled;
+    bool is_live = !keyspace || !sk_series_retired_since(keyspace, key, &out->series);
     // A namesake at another site does not make up for the sensor that a device lacks.
     if (!rule->texts[SK_RULE_DEVICE].size || !sk_label_set_get(set, SK_ORIGIN_LABEL).size) {
         if (!is_empty || (keyspace && sk_series_unread_since(keyspace, key, &out->series))) count_series(self, set);
-        self->tallies[self->at].has_live_series |= !keyspace || !sk_series_retired_since(keyspace, key, &out->series);
+        self->tallies[self->at].has_live_series |= is_live;
+    }
+    if (is_live && !is_empty && !found->stored.word) {
+        const sk_expr *selector = self->condition->selectors[self->at].expr;
+        sk_unit_check_add(&self->look->units, self->at, sk_limit_of_selector(self->condition->expr, selector), key,
+                          &out->series);
     }
     const uint64_t place[] = {space->id, self->at, found->stored.word, found->stored.for_sensors,
                               sk_hash64(0, key.data, key.size)};

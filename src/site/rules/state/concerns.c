@@ -203,7 +203,8 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
     if (cause == SK_ALARM_ABSENCE && subject.size <= SK_DEVICE_WORD_MAX &&
         sk_device_get(keyspace, subject, &(sk_device){0}))
         walk.gateway = subject;
-    if (walk.gateway.size || sk_slice_equal(subject, SK_SUBJECT_SPACE)) return visit_all(&walk);
+    if (walk.gateway.size || sk_slice_equal(subject, SK_SUBJECT_SPACE) || sk_slice_equal(subject, SK_SUBJECT_UNITS))
+        return visit_all(&walk);
     if (rule->watches != SK_RULE_QUERY || sk_slice_equal(subject, SK_SUBJECT_RULE)) return true;
     walk.is_result = cause == SK_ALARM_VALUE;
     walk.is_of_own_site = !sk_name_has_origin(subject) && sk_rule_keeps_sites_apart(rule);

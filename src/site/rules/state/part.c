@@ -92,6 +92,13 @@ static void correct(sk_keyspace *keyspace, sk_slice key)
     }
 }
 
+// The leader surveys its rules again, since the series may have got another unit.
+static void redescribe(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
+{
+    (void)key, (void)series, (void)wall_ms;
+    keyspace->keeps_journal = false;
+}
+
 // `had`: the series has a track, which is `before`. `guess` is of its place, or NULL.
 static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event, bool had,
                         const sk_rule_track *before, sk_tree_guess *guess)
@@ -285,6 +292,7 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
 const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
                                                                                  .hear_old = sk_late_runs_note,
                                                                                  .correct = correct,
+                                                                                 .redescribe = redescribe,
                                                                                  .settle = sk_rules_settle,
                                                                                  .needs = needs_series,
                                                                                  .retired_since = sk_series_retired_in},

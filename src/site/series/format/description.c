@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "resp/number.h"
 #include "site/series/format/calibration_text.h"
 #include "site/series/format/duration.h"
@@ -155,10 +156,21 @@ int64_t sk_description_relabelled(const sk_description *description)
 // It decides outcomes. Case counts only where it tells milli from mega.
 uint32_t sk_description_unit_code(sk_slice unit)
 {
+    static const struct {
+        const char *usual, *others;
+    } spellings[] = {{"L", "litre litres liter liters"},
+                     {"C", "℃ degC celsius Celsius"},
+                     {"F", "℉ degF fahrenheit Fahrenheit"},
+                     {"%", "percent %RH %rH"},
+                     {"lx", "lux Lux"}};
     uint32_t code = 0;
+    for (size_t i = 0; unit.size > 2 && i < sizeof spellings / sizeof *spellings; i++) {
+        if (sk_text_is_among(unit, spellings[i].others)) unit = sk_slice_text(spellings[i].usual);
+    }
     while (unit.size) {
-        if (sk_text_take(&unit, " ") || sk_text_take(&unit, "°")) continue;
+        if (sk_text_take(&unit, " ") || sk_text_take(&unit, "°") || sk_text_take(&unit, "º")) continue;
         uint8_t byte = sk_text_take(&unit, "³") ? '3' : sk_text_take(&unit, "²") ? '2' : 0;
+        if (!byte && (sk_text_take(&unit, "µ") || sk_text_take(&unit, "μ"))) byte = 'u'; // the sign, and Greek's letter
         if (!byte) byte = unit.data[0], unit = sk_text_after(unit, 1);
         bool folds = byte >= 'A' && byte <= 'Z' && (code || byte != 'M');
         code = (code ^ (folds ? byte | 32u : byte)) * 16777619u;

@@ -11,6 +11,7 @@
 #include "site/series/format/description.h"
 #include "site/series/format/meter_fields.h"
 #include "site/series/format/shown.h"
+#include "site/series/format/value_unit.h"
 #include "site/series/state/calibrated.h"
 #include "site/series/state/candidates.h"
 #include "site/series/state/presence.h"
@@ -80,10 +81,7 @@ static void describe(const sk_series *series, sk_promql_stored *out)
     out->hold_ms = sk_description_hold_ms(&description);
     out->has_range = sk_description_get(&description, SK_FIELD_VALID).size > 0;
     out->is_counter = sk_description_type(&description) == SK_QUANTITY_COUNTER;
-    // An owner's unit converts nothing without a scale, and may come from a pattern that is too wide.
-    sk_slice written = description.given[SK_FIELD_UNIT][SK_AUTHOR_WRITER];
-    bool is_as_written = written.size && !sk_description_get(&description, SK_FIELD_SCALE).size;
-    out->unit = sk_description_unit_code(is_as_written ? written : sk_description_get(&description, SK_FIELD_UNIT));
+    out->unit = sk_description_unit_code(sk_value_unit(&description));
 }
 
 // Replaces `labels` by those that a query sees. Returns the newest time; INT64_MIN: the series is not to be seen.

@@ -1,0 +1,29 @@
+// One limit cannot be right for a meter in L and another in m³. A survey compares the units of the series that share a
+// limit, and the rule tells of two that differ in its alarm SK_SUBJECT_UNITS. It judges and switches all the same.
+#ifndef SK_SITE_RULES_NODE_UNITS_H
+#define SK_SITE_RULES_NODE_UNITS_H
+
+#include "promql/syntax.h"
+#include "site/rules/state/definition.h"
+#include "site/series/state/series.h"
+
+// What values are compared with. Zero is the same in all units but those of temperature.
+enum sk_limit_kind { SK_LIMIT_NONE, SK_LIMIT_ZERO, SK_LIMIT_OTHER };
+
+enum sk_limit_kind sk_limit_of_plain_rule(const sk_rule *rule);
+enum sk_limit_kind sk_limit_of_selector(const sk_expr *query, const sk_expr *selector);
+
+// It begins zeroed.
+typedef struct sk_unit_check {
+    size_t selector;
+    uint32_t code;       // of its first series that has a unit; 0: none has yet
+    sk_buffer unit, key; // of that series
+    sk_buffer complaint; // empty: no units differ
+} sk_unit_check;
+
+// The series of one selector must follow each other.
+void sk_unit_check_add(sk_unit_check *check, size_t selector, enum sk_limit_kind limit, sk_slice key,
+                       const sk_series *series);
+void sk_unit_check_deinit(sk_unit_check *check);
+
+#endif
