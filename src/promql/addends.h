@@ -8,7 +8,8 @@
 // Zeroed, the sum has no member yet.
 typedef struct sk_addends {
     uint32_t unit;
-    sk_slice last_meter; // its labels
+    sk_slice last_meter;       // its labels
+    bool has_whole, has_first; // of that device's meters: one that is no channel, and a first channel
 } sk_addends;
 
 // For each member that has values, in their order, once it is computed.

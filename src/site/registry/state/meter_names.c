@@ -5,14 +5,23 @@
 #include "site/registry/state/units.h"
 
 // These decide outcomes. The words are those of Zigbee2MQTT, ESPHome and wmbusmeters.
-#define FED_IN_WORDS  "produced production reverse returned export exported"
+#define FED_IN_WORDS  "produced reverse returned export exported"
 #define EXPORT_TOTALS "energy_export produced_energy energy_produced reverse_energy"
 // A reading that was put aside at the end of a period.
 #define PAST_WORDS "yesterday previous target"
 // A counter of one period. It is a copy beside another meter, and else the only one that the device has.
-#define PERIOD_WORDS "today daily week weekly month monthly year yearly last"
-// What the sensor that is called like its class has counted too. These may end in a number.
-#define PART_WORDS "l a b c phase t tier tariff total"
+#define PERIOD_WORDS "today daily week weekly month monthly year yearly last session"
+// What the sensor that is called like its class has counted too. The first may be followed by a number.
+#define NUMBERED_WORDS "l phase t tier tariff"
+#define PART_WORDS     NUMBERED_WORDS " a b c total"
+// These do not say whose meter it is.
+#define NEUTRAL_WORDS "energy power water gas active consumed consumption output this to grid wh kwh w kw m"
+#define KNOWN_WORDS   NEUTRAL_WORDS " " PART_WORDS " " PERIOD_WORDS " " PAST_WORDS " " FED_IN_WORDS
+// wmbusmeters' keys for what is fed in begin so. The word alone may name a factory's hall.
+#define PRODUCTION "total_energy_production"
+// Whole keys of Zigbee2MQTT that repeat `energy` or `power`.
+#define COPY_KEYS \
+    "mean_power active_energy energy_consumed energy_balance balance_energy energy_meter_start energy_meter_now"
 // Beside these, `power` is the first phase.
 #define FURTHER_PHASES "power_phase_b power_phase_c"
 
@@ -35,15 +44,44 @@ static bool is_meter_of(const sk_entity *entity, sk_slice class)
     return sk_slice_equal(class_of(entity), class) && !entity->fields[SK_ENTITY_DISABLED].size;
 }
 
-static bool is_fed_in(sk_slice key, sk_slice class)
+static sk_slice without_number(sk_slice word)
 {
-    return sk_text_is_among(class, "energy") && sk_drafts_key_mentions(key, FED_IN_WORDS);
+    while (word.size && word.data[word.size - 1] >= '0' && word.data[word.size - 1] <= '9') word.size--;
+    return word;
 }
 
-static bool is_part(sk_slice key)
+// Whether all its words are known. Any other may name a tenant, as in flat_2_daily_energy.
+static bool is_plain(sk_slice key)
 {
+    if (sk_text_is_among(key, COPY_KEYS)) return true;
+    bool takes_number = false;
+    if (sk_text_take(&key, PRODUCTION)) (void)sk_text_take(&key, "_");
+    for (sk_slice word; key.size && sk_text_next(&key, '_', &word);) {
+        sk_slice letters = without_number(word);
+        if (letters.size ? !sk_text_is_among(letters, KNOWN_WORDS) : !takes_number) return false;
+        takes_number = sk_text_is_among(word, NUMBERED_WORDS);
+    }
+    return true;
+}
+
+// Before an unknown word it is part of a name, as in export_office_energy.
+static bool is_fed_in(sk_slice key, sk_slice class)
+{
+    bool is = sk_text_begins(key, sk_slice_text(PRODUCTION));
+    if (is) key = sk_text_after(key, strlen(PRODUCTION));
     for (sk_slice word; sk_text_next(&key, '_', &word);) {
-        while (word.size && word.data[word.size - 1] >= '0' && word.data[word.size - 1] <= '9') word.size--;
+        word = without_number(word);
+        if (word.size) is = sk_text_is_among(word, FED_IN_WORDS) || (is && sk_text_is_among(word, KNOWN_WORDS));
+    }
+    return is && sk_text_is_among(class, "energy");
+}
+
+// Only electricity has phases and tariffs.
+static bool is_part(sk_slice key, sk_slice class)
+{
+    if (sk_text_is_among(key, COPY_KEYS)) return true;
+    for (sk_slice word; sk_text_is_among(class, "energy power") && sk_text_next(&key, '_', &word);) {
+        word = without_number(word);
         if (word.size && sk_text_is_among(word, PART_WORDS)) return true;
     }
     return false;
@@ -68,7 +106,8 @@ static bool has_lifelong_meter(sk_keyspace *keyspace, sk_slice id, sk_slice key,
 {
     sk_entity meter;
     for (sk_slice other = {0}; sk_entity_after(keyspace, id, &other, &meter); keyspace->machine.work++) {
-        if (is_meter_of(&meter, class) && is_lifelong(other) && is_fed_in(other, class) == is_fed_in(key, class))
+        if (is_meter_of(&meter, class) && is_lifelong(other) && is_plain(other) &&
+            is_fed_in(other, class) == is_fed_in(key, class))
             return true;
     }
     return false;
@@ -88,10 +127,10 @@ static sk_slice name_of(sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_sli
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (has_series(keyspace, id, key, names[i])) return names[i];
     }
-    if (sk_text_is_among(key, EXPORT_TOTALS " " FURTHER_PHASES)) return shared;
+    if (!is_plain(key) || sk_text_is_among(key, EXPORT_TOTALS " " FURTHER_PHASES)) return shared;
     bool is_copy = sk_drafts_key_mentions(key, PAST_WORDS) ||
                    (!is_lifelong(key) && has_lifelong_meter(keyspace, id, key, class)) ||
-                   (is_part(key) && has_total(keyspace, id, key, class));
+                   (is_part(key, class) && has_total(keyspace, id, key, class));
     return is_copy ? key : shared;
 }
 
@@ -114,7 +153,7 @@ void sk_meter_name_parts(sk_mqtt_change *change, sk_slice id, sk_slice key)
     sk_buffer copy = {0}, items = {0};
     for (sk_slice at = {0}; sk_entity_after(keyspace, id, &at, &part); keyspace->machine.work++) {
         if (!sk_slice_equal(class_of(&part), class) || sk_slice_equal(part.fields[SK_ENTITY_NAME], at) ||
-            (is_lifelong(at) && !is_part(at)))
+            (is_lifelong(at) && !is_part(at, class)))
             continue;
         // The owner's own declarations stay as they are.
         if (!sk_device_row_get(keyspace, SK_DEVICE_IN(ANNOUNCED, id, part.fields[SK_ENTITY_SOURCE]), &(sk_value){0}))

@@ -2,7 +2,7 @@
 // once, so what is fed in is `energy_export`, and a phase, a tariff or a day's counter beside a total has its key as its
 // name. From level 6 on.
 //
-// A key that tells nothing shares the name. A meter that is left out of a sum is missed by nobody, whereas one too many
+// A key with any unknown word shares the name. A meter that is left out of a sum is missed by nobody, whereas one too many
 // gives a note (promql/addends.h).
 //
 // Invariant: an entity that has a series keeps it.

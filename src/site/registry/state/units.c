@@ -2,10 +2,9 @@
 
 #include <stdio.h>
 
-#include "base/text.h"
 #include "site/registry/format/template.h"
 #include "site/series/format/description.h"
-#include "site/series/state/index.h"
+#include "site/series/state/series.h"
 
 // It decides outcomes.
 static const struct known_unit {
@@ -61,11 +60,6 @@ void sk_unit_put(sk_buffer *items, sk_slice unit, bool is_level_6)
     else (void)sk_entity_put(items, SK_ENTITY_UNIT, unit, (sk_slice){0});
 }
 
-static sk_slice written_unit(const sk_series *series)
-{
-    return sk_description_of(series->description).given[SK_FIELD_UNIT][SK_AUTHOR_WRITER];
-}
-
 bool sk_unit_of_series(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity, sk_slice *out)
 {
     sk_series_store store = sk_series_store_of(keyspace);
@@ -73,33 +67,9 @@ bool sk_unit_of_series(const sk_keyspace *keyspace, sk_slice id, sk_slice key, c
     sk_series series;
     sk_entity_series(&name, id, key, entity);
     bool exists = sk_series_get(&store, sk_buffer_slice(&name), &series);
-    *out = exists ? written_unit(&series) : (sk_slice){0};
+    *out = exists ? sk_description_of(series.description).given[SK_FIELD_UNIT][SK_AUTHOR_WRITER] : (sk_slice){0};
     sk_buffer_deinit(&name);
     return exists;
-}
-
-static const struct known_unit *alike(const struct known_unit *unit, sk_slice name)
-{
-    const struct known_unit *other = find_unit(name);
-    return other && !strcmp(other->base, unit->base) ? other : NULL;
-}
-
-// One limit and one sum must fit all water meters. A site that has some already has its rules in their unit.
-static const struct known_unit *unit_for_new(const sk_keyspace *keyspace, const sk_entity *entity,
-                                             const struct known_unit *announced)
-{
-    enum { NAMESAKES_MAX = 8 }; // it decides outcomes
-    sk_slice class = entity->fields[SK_ENTITY_CLASS], keys[NAMESAKES_MAX];
-    if (!sk_text_is_among(class, "water gas")) return NULL;
-    sk_series_store store = sk_series_store_of(keyspace);
-    uint64_t count = sk_series_with_label(&store, sk_slice_text("__name__"), class, keys, NAMESAKES_MAX);
-    for (size_t i = 0; i < count && i < NAMESAKES_MAX; i++) {
-        sk_series series;
-        const struct known_unit *usual =
-            sk_series_get(&store, keys[i], &series) ? alike(announced, written_unit(&series)) : NULL;
-        if (usual) return usual;
-    }
-    return alike(announced, sk_slice_text(sk_text_is_among(class, "water") ? "L" : "m³"));
 }
 
 void sk_unit_keep(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_buffer *items)
@@ -108,11 +78,10 @@ void sk_unit_keep(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_buf
     const struct known_unit *from = find_unit(entity.fields[SK_ENTITY_UNIT]);
     sk_slice stored;
     // Commands are not converted, and must have the unit of the readings.
-    if (!from || entity.fields[SK_ENTITY_COMMAND].size) return;
-    const struct known_unit *to = sk_unit_of_series(keyspace, id, key, &entity, &stored)
-                                      ? alike(from, stored)
-                                      : unit_for_new(keyspace, &entity, from);
-    if (!to || to == from) return;
+    if (!from || entity.fields[SK_ENTITY_COMMAND].size || !sk_unit_of_series(keyspace, id, key, &entity, &stored))
+        return;
+    const struct known_unit *to = find_unit(stored);
+    if (!to || to == from || strcmp(to->base, from->base) != 0) return;
     double scale;
     if (!sk_template_number(entity.fields[SK_ENTITY_SCALE], &scale)) scale = 1;
     // With fewer digits than the first, a conversion there and back gives exactly 1.

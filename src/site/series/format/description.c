@@ -158,13 +158,11 @@ uint32_t sk_description_unit_code(sk_slice unit)
 {
     static const struct {
         const char *usual, *others;
-    } spellings[] = {{"L", "litre litres liter liters"},
-                     {"C", "℃ degC celsius Celsius"},
-                     {"F", "℉ degF fahrenheit Fahrenheit"},
-                     {"%", "percent %RH %rH"},
-                     {"lx", "lux Lux"}};
+    } spellings[] = {
+        {"L", "litre litres liter liters Liter Litre"}, {"m3", "M3 M³"},          {"C", "℃ degC celsius Celsius"},
+        {"F", "℉ degF fahrenheit Fahrenheit"},          {"%", "percent %RH %rH"}, {"lx", "lux Lux"}};
     uint32_t code = 0;
-    for (size_t i = 0; unit.size > 2 && i < sizeof spellings / sizeof *spellings; i++) {
+    for (size_t i = 0; unit.size > 1 && i < sizeof spellings / sizeof *spellings; i++) {
         if (sk_text_is_among(unit, spellings[i].others)) unit = sk_slice_text(spellings[i].usual);
     }
     while (unit.size) {
