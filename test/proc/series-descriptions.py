@@ -252,17 +252,17 @@ def calibrations_have_dates(site):
     says(site, "ratio2", scale="50")
     check("a later date" in shell(site, "series", "set", "ratio1*", "--scale", "60", "--from", "3000"), "it hides the later date")
     says(site, "ratio1", scale="40,60@3000,80@4000")
-    # What a selector has given to several series is listed, and outlasts a wider pattern.
+    # What a selector has given to several series outlasts a pattern that repeats its number, but not a new number.
     phases = "phase[1]", "phase[2]"
     for key in phases:
         site.call(1, "TS.ADD", key, 1000, 1, "LABELS", "__name__", "phase", "shop", "a", "key", key)
+    shell(site, "series", "set", "phase*", "--scale", "2")
     check(shell(site, "series", "set", 'phase{shop="a"}', "--scale", "40").startswith("changed 2 series\n"), "the count")
-    shell(site, "series", "set", "phase*", "--scale", "2", "--title", "Phase")
-    expect(shell(site, "series", "set").count("]' --scale 40"), 2)
+    check("2 series keep their own --scale" in shell(site, "series", "set", "phase*", "--scale", "2", "--title", "Phase"), "no word of it")
     for key in phases:
         says(site, key, scale="40", title="Phase")
-    shell(site, "series", "set", 'phase{shop="a"}', "--drop")
-    says(site, phases[0], scale="2")
+    shell(site, "series", "set", "phase*", "--scale", "3")
+    says(site, phases[0], scale="3")
     for pattern in "probe1", "probe*", "prob*", "ratio1*", "phase*":
         shell(site, "series", "set", pattern, "--drop")
     site.call(1, "DEL", "probe1", "ratio1", "ratio2", *phases)

@@ -54,15 +54,16 @@ typedef struct setting {
     const char *prefix; // of the pattern's space
     bool has_patterns;  // that space is ordered
     sk_description_change change;
-    sk_resp_value patterns; // of that space
-    sk_word_list copies;    // of other sites
-    bool has_changed;
-    bool has_later_date; // than --from, and that stays
-    size_t spared;       // those that match, but are not meant
+    sk_resp_value patterns;                  // of that space
+    sk_word_list copies;                     // of other sites
+    bool has_later_date;                     // than --from, and that stays
+    bool is_restated[SK_DESCRIPTION_FIELDS]; // an offset or scale that the pattern had before
+    size_t spared;                           // those that match, but are not meant
     struct {
         size_t count;
-        const char *key;           // the first
-    } kept[SK_DESCRIPTION_FIELDS]; // series to which a more exact pattern gives that field
+        const char *key;            // the first
+    } kept[SK_DESCRIPTION_FIELDS],  // series to which a more exact pattern gives that field
+        own[SK_DESCRIPTION_FIELDS]; // and those that have it from no pattern
 } setting;
 
 static void read_patterns(setting *job)
@@ -80,6 +81,7 @@ static bool is_own(const setting *job, const sk_resp_value *row)
 // Adds to the change that each field which the pattern has so far is taken back, unless it is given again.
 static void take_back_former(setting *job)
 {
+    read_patterns(job);
     for (size_t i = 0; i < job->patterns.count; i++) {
         const sk_resp_value *row = &job->patterns.items[i];
         if (!is_own(job, row)) continue;
@@ -212,10 +214,55 @@ static size_t alter_all(setting *job, const sk_word_list *keys)
     return altered;
 }
 
+static void find_restated(setting *job)
+{
+    read_patterns(job);
+    for (size_t i = 0; i < job->patterns.count; i++) {
+        if (!is_own(job, &job->patterns.items[i])) continue;
+        sk_description own = fields_of(&job->patterns.items[i]);
+        for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++)
+            job->is_restated[field] = job->change.texts[field].size &&
+                                      sk_slice_equal(job->change.texts[field], sk_description_get(&own, field));
+    }
+}
+
+// What a selector has given is in no pattern. It stays if a pattern only repeats its number, as a site's file does.
+static size_t alter_sparing(setting *job, const sk_word_list *keys)
+{
+    if (!job->is_restated[SK_FIELD_OFFSET] && !job->is_restated[SK_FIELD_SCALE]) return alter_all(job, keys);
+    const sk_description_change wanted = job->change;
+    size_t altered = 0;
+    for (size_t i = 0; i < keys->count; i++) {
+        const char *key = keys->list[i];
+        if (job->server->code || sk_server_ask(job->server, (const char *const[]){"TS.INFO", key, "DESCRIPTION", NULL}))
+            break;
+        sk_pattern_choice choice = choose(job, key);
+        for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
+            sk_slice present =
+                sk_resp_field(sk_resp_field(job->server->reply, "owner"), sk_description_field_name(field))->text;
+            if (!job->is_restated[field] || !present.size || sk_slice_equal(present, choice.fields.texts[field]))
+                continue;
+            job->change.has[field] = false;
+            if (!job->own[field].count++) job->own[field].key = key;
+        }
+        sk_word_list one = {.arena = &job->arena};
+        sk_words_add(&one, key);
+        if (!sk_description_change_is_empty(&job->change)) altered += alter_all(job, &one);
+        job->change = wanted;
+    }
+    return altered;
+}
+
 static void print_kept(const setting *job)
 {
     sk_buffer line = {0};
     for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+        if (job->own[field].count) {
+            sk_buffer_printf(&line, "skein series: %zu series keep their own %s, such as ", job->own[field].count,
+                             flag_names[field]);
+            sk_terminal_append(&line, sk_slice_text(job->own[field].key));
+            sk_buffer_append_text(&line, ". To change it, name them by a selector or a key\n");
+        }
         if (!job->kept[field].count) continue;
         sk_buffer_printf(&line, "skein series: %s is not changed for %zu series, such as ", flag_names[field],
                          job->kept[field].count);
@@ -243,9 +290,12 @@ static size_t find_present(setting *job, sk_word_list *own)
     return found.count - own->count;
 }
 
-static void print_outcome(const setting *job, const sk_arguments *arguments, size_t altered, bool is_kept,
-                          size_t elsewhere)
+static void set_present(setting *job, const sk_arguments *arguments)
 {
+    sk_word_list own = {.arena = &job->arena};
+    size_t elsewhere = find_present(job, &own), altered = alter_sparing(job, &own);
+    bool is_kept = job->has_patterns && !sk_cli_value(arguments, "--drop");
+    if (job->server->code) return;
     if (sk_output_wants_json(arguments))
         sk_output_json_line("{s:I, s:b, s:I}", "series", (json_int_t)altered, "future", is_kept, "elsewhere",
                             (json_int_t)elsewhere);
@@ -257,6 +307,16 @@ static void print_outcome(const setting *job, const sk_arguments *arguments, siz
             stderr,
             "skein series: %zu series of other spaces match too: to set them, begin the pattern with their prefix\n",
             elsewhere);
+}
+
+static void date_calibrations(setting *job, int64_t from)
+{
+    sk_word_list keys = {.arena = &job->arena};
+    read_patterns(job);
+    (void)find_present(job, &keys);
+    for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
+        if (job->change.texts[field].size) date_calibration(job, &keys, field, from);
+    }
 }
 
 static void print_patterns(setting *job, bool wants_json)
@@ -296,95 +356,27 @@ static int read_flags(const sk_arguments *arguments, sk_description_change *chan
                         "set takes one pattern, in quotes, and fields such as --type, --unit or --hold; or --drop");
 }
 
-// Stores the job's pattern, whose present series are these. False: there is nothing to change.
-static bool set_pattern(setting *job, const sk_arguments *arguments, const sk_word_list *keys, int64_t from)
-{
-    if (sk_cli_value(arguments, "--drop") || sk_cli_value(arguments, "--replace")) take_back_former(job);
-    if (sk_description_change_is_empty(&job->change)) return false;
-    job->has_changed = true;
-    for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
-        if (sk_cli_value(arguments, "--from") && job->change.texts[field].size)
-            date_calibration(job, keys, field, from);
-    }
-    store_pattern(job);
-    return true;
-}
-
-static const char *pattern_of_key(setting *job, const char *key)
-{
-    sk_buffer text = {0};
-    for (const char *at = key; *at; at++) {
-        if (at >= key + strlen(job->prefix) && strchr("*?[\\", *at)) sk_buffer_append_byte(&text, '\\');
-        sk_buffer_append_byte(&text, (uint8_t)*at);
-    }
-    sk_buffer_append_byte(&text, 0);
-    sk_slice kept = sk_arena_copy(&job->arena, sk_buffer_slice(&text));
-    sk_buffer_deinit(&text);
-    return (const char *)kept.data;
-}
-
-static bool has_own_pattern(const setting *job)
-{
-    for (size_t i = 0; i < job->patterns.count; i++) {
-        if (is_own(job, &job->patterns.items[i])) return true;
-    }
-    return false;
-}
-
-// Each series that a selector means gets its key as a pattern. So all that the owner has set is in one list, and a wider
-// pattern does not overwrite it.
-static size_t set_each(setting *job, const sk_arguments *arguments, const sk_word_list *keys, int64_t from)
-{
-    size_t altered = 0, needed = job->patterns.count;
-    for (size_t i = 0; i < keys->count && needed <= SK_DESCRIPTION_PATTERNS_MAX; i++) {
-        job->pattern = pattern_of_key(job, keys->list[i]);
-        needed += !sk_cli_value(arguments, "--drop") && !has_own_pattern(job);
-    }
-    if (needed > SK_DESCRIPTION_PATTERNS_MAX)
-        sk_server_fail(job->server, SK_EXIT_FAILED,
-                       sk_slice_text("a selector takes a pattern for each of its series, and a space has at most 256: "
-                                     "use a pattern with *"));
-    const sk_description_change wanted = job->change;
-    for (size_t i = 0; i < keys->count && !job->server->code; i++) {
-        sk_word_list one = {.arena = &job->arena};
-        sk_words_add(&one, keys->list[i]);
-        job->pattern = pattern_of_key(job, keys->list[i]);
-        job->change = wanted;
-        if (set_pattern(job, arguments, &one, from)) altered += alter_all(job, &one);
-    }
-    return altered;
-}
-
 static void set(setting *job, const sk_arguments *arguments, int64_t from)
 {
-    bool drops = sk_cli_value(arguments, "--drop");
     job->pattern = arguments->list[1];
     job->prefix = sk_series_prefix_of(&job->spaces, job->pattern);
     for (size_t i = 0; i < job->spaces.ordered.count; i++)
         job->has_patterns |= !strcmp(job->spaces.ordered.list[i], job->prefix);
-    if (!drops) sk_advise_quotes(job->server, job->pattern);
-    read_patterns(job);
+    if (!sk_cli_value(arguments, "--drop")) sk_advise_quotes(job->server, job->pattern);
     // A selector describes the series that it means now, unless it is the key of one.
-    bool is_selector = sk_is_open_selector(job->pattern) && !(drops && has_own_pattern(job)) && !job->server->code &&
-                       !sk_server_ask(job->server, (const char *const[]){"EXISTS", job->pattern, NULL}) &&
-                       !job->server->reply->integer;
-    job->copies.arena = &job->arena;
-    if (!job->server->code) sk_series_find_copies(job->server, &job->copies);
-    sk_word_list own = {.arena = &job->arena};
-    size_t elsewhere = 0, altered = 0;
-    if (is_selector || sk_cli_value(arguments, "--from")) elsewhere = find_present(job, &own);
-    if (is_selector && job->has_patterns) {
-        altered = set_each(job, arguments, &own, from);
-    } else if (set_pattern(job, arguments, &own, from)) {
-        own = (sk_word_list){.arena = &job->arena}; // a series may have appeared before the pattern was stored
-        elsewhere = find_present(job, &own);
-        altered = alter_all(job, &own);
-    }
-    if (!job->server->code && drops && !job->has_changed)
+    if (sk_is_open_selector(job->pattern) &&
+        !sk_server_ask(job->server, (const char *const[]){"EXISTS", job->pattern, NULL}))
+        job->has_patterns &= job->server->reply->integer || sk_cli_value(arguments, "--drop");
+    if (sk_cli_value(arguments, "--drop") || sk_cli_value(arguments, "--replace")) take_back_former(job);
+    if (!job->server->code && sk_description_change_is_empty(&job->change))
         sk_server_fail(job->server, SK_EXIT_FAILED,
                        sk_slice_text("there is no such pattern: skein series set lists them"));
-    if (!job->server->code)
-        print_outcome(job, arguments, altered, job->has_patterns && !drops && !is_selector, elsewhere);
+    job->copies.arena = &job->arena;
+    sk_series_find_copies(job->server, &job->copies);
+    if (sk_cli_value(arguments, "--from")) date_calibrations(job, from);
+    if (strpbrk(job->pattern, "*?")) find_restated(job);
+    store_pattern(job);
+    if (!job->server->code) set_present(job, arguments);
 }
 
 int sk_series_set(sk_series_session *session)
