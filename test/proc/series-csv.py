@@ -92,13 +92,17 @@ def files(tool):
 
 
 def repeated_titles(tool):
-    def again(text):
-        done = subprocess.run(tool.command("import", "k", "-"), input=text, capture_output=True, text=True, timeout=120)
+    def again(text, *flags):
+        done = subprocess.run(tool.command("import", "k", "-", *flags), input=text, capture_output=True, text=True, timeout=120)
         return done.returncode, "have moved" in done.stderr, float(tool.site.call(1, "TS.GET", "k_kwh_3")[1])
 
     check("columns 2 and 3 have the same name" in tool.imported("t,kWh,kWh\n2024-03-14 09:30,1,2\n")[1], "no word of it")
     expect(again("t,kWh,kWh,kWh\n2024-03-14 09:30,,1,2\n2024-03-15 09:30,0,3,4\n"), (1, True, 2))
     expect(again("t,kWh,kWh,kWh\n2024-03-14 09:30,1,5,\n"), (0, False, 5))  # a correction, and a new column at the right
+    newer = "".join(f"2024-04-01 09:{minute},7,8,9\n" for minute in range(59, 10, -1))
+    expect(again(f"t,kWh,kWh,kWh\n{newer}2024-03-14 09:30,0,1,5\n"), (1, True, 5))
+    expect(again("t,kWh,m3\n2024-03-14 09:30,5,0\n"), (1, True, 5))  # the left one is deleted
+    expect(again("t,kWh,kWh\n2024-03-14 09:30,5,1\n", "--replace"), (0, False, 1))
 
 
 def the_repeated_hour(tool):

@@ -68,7 +68,7 @@ static const sk_flag flags[] = {
     {"--at", NULL, "TIME", "exchange: readings from then on are the new meter's. With --drop, takes that back"},
     {"--old", NULL, "READING", "exchange: the old meter's last"},
     {"--new", NULL, "READING", "exchange: the new meter's first"},
-    {"--replace", NULL, NULL, "set: takes back the pattern's other fields"},
+    {"--replace", NULL, NULL, "set: takes back the pattern's other fields. import: also if columns seem to have moved"},
     {"--alarms", NULL, "STREAM", "plot: where rules append their events (default: alarms, if it exists)"},
     {"--step", NULL, "TIME", "query with --from: such as 1h (default: what the plot can show)"},
     {"--lookback", NULL, "TIME", "query: for how long a series' newest sample counts (default: its hold, or 5m)"},

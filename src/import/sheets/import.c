@@ -18,7 +18,7 @@
 
 enum { FILE_SIZE_MAX = 1 << 30, PENDING_MAX = 256 * 1024, DAY_MS = 24 * 3600 * 1000 };
 enum { ROWS_OF_A_PATTERN = 10 }; // after so many, a column has shown how long its numbers are
-enum { ROWS_COMPARED = 32 };     // with what is stored, if titles repeat
+enum { ROWS_COMPARED = 32 };     // with what is stored, for each column
 
 typedef struct target {
     sk_buffer key, batch;
@@ -28,6 +28,11 @@ typedef struct target {
     size_t namesakes;     // the number of the first of the columns that have its name; 0: no other has it
     size_t cell_size_min; // 0: it has had no number
     sk_series_tally tally;
+    // The comparison with what is stored.
+    int64_t stored_from, stored_end;
+    uint64_t former; // bit k: a series has its name, and the number of the column that is k + 1 further right
+    bool knows_former;
+    int compared, votes;
 } target;
 
 typedef struct stamp {
@@ -291,61 +296,130 @@ static bool read_cell(const sk_sheet *sheet, size_t column, double *out)
     return !sk_values_is_missing(sheet, cell) && sk_written_number_read(cell, sheet->columns[column].mark, out);
 }
 
-// False: the series has no sample at that time, or the user may not read it.
-static bool read_stored(sk_server *server, const sk_buffer *key, int64_t ms, double *out)
+// The first sample that the command finds. NULL: there is none, or the user may not read it.
+static const sk_resp_value *find_sample(sk_server *server, const char *command, const sk_buffer *key, int64_t from,
+                                        int64_t to)
 {
-    char time[24];
-    snprintf(time, sizeof time, "%lld", (long long)ms);
-    sk_slice argv[] = {sk_slice_text("TS.RANGE"), sk_buffer_slice(key), sk_slice_text(time), sk_slice_text(time)};
-    if (server->code) return false;
-    if (sk_server_call(server, 4, argv)) {
+    char times[2][24];
+    snprintf(times[0], sizeof times[0], "%lld", (long long)from);
+    snprintf(times[1], sizeof times[1], "%lld", (long long)to);
+    sk_slice argv[] = {sk_slice_text(command),  sk_buffer_slice(key),   sk_slice_text(times[0]),
+                       sk_slice_text(times[1]), sk_slice_text("COUNT"), sk_slice_text("1")};
+    if (server->code) return NULL;
+    if (sk_server_call(server, 6, argv)) {
         if (server->reply && server->reply->type == SK_RESP_FAILURE) server->code = 0;
-        return false;
+        return NULL;
     }
-    return server->reply->count && sk_sample_parse(sk_resp_item(sk_resp_item(server->reply, 0), 1)->text, out);
+    return server->reply->count ? sk_resp_item(server->reply, 0) : NULL;
 }
 
-// 1: the column's series has what another column of its name has in this row. -1: it has something else. 0: nothing.
+static bool read_stored(sk_server *server, const sk_buffer *key, int64_t ms, double *out)
+{
+    const sk_resp_value *sample = find_sample(server, "TS.RANGE", key, ms, ms);
+    return sample && sk_sample_parse(sk_resp_item(sample, 1)->text, out);
+}
+
+// False: there is nothing to compare.
+static bool find_stored_span(sk_server *server, target *to)
+{
+    to->stored_end = 0;
+    to->knows_former = false;
+    const sk_resp_value *sample =
+        to->key.size && to->compared < ROWS_COMPARED ? find_sample(server, "TS.RANGE", &to->key, 0, INT64_MAX) : NULL;
+    if (!sample) return false;
+    to->stored_from = sk_resp_item(sample, 0)->integer;
+    sample = find_sample(server, "TS.REVRANGE", &to->key, 0, INT64_MAX - 1);
+    if (sample) to->stored_end = sk_resp_item(sample, 0)->integer + 1;
+    return true;
+}
+
+// Whether the value is stored for a column of its name that stood further right, before others were deleted.
+static bool was_further_right(import *job, size_t column, int64_t ms, double value)
+{
+    target *to = &job->targets[column];
+    sk_server *server = &job->session->server;
+    sk_slice own = sk_buffer_slice(to->namesakes ? &job->targets[to->namesakes - 1].key : &to->key);
+    const uint8_t *brace = memchr(own.data, '{', own.size);
+    size_t name_size = brace ? (size_t)(brace - own.data) : own.size;
+    sk_buffer key = {0};
+    bool was = false;
+    if (!to->knows_former) to->former = 0;
+    for (size_t k = 0; k < 64; k++) {
+        sk_buffer_set(&key, sk_slice_make(own.data, name_size));
+        sk_buffer_printf(&key, "_%zu", column + 2 + k);
+        sk_buffer_append_slice(&key, sk_text_after(own, name_size));
+        if (!to->knows_former) to->former |= (uint64_t)exists(server, &key) << k;
+        double stored;
+        was |= (to->former >> k & 1) && read_stored(server, &key, ms, &stored) && stored == value;
+    }
+    to->knows_former = true;
+    sk_buffer_deinit(&key);
+    return was;
+}
+
+// 1: this row shows that another meter has taken the column's place. -1: it speaks against that. 0: neither.
 static int vote_on_move(import *job, size_t column, int64_t ms)
 {
-    const target *to = &job->targets[column];
-    double stored, value;
-    if (!to->namesakes || !read_stored(&job->session->server, &to->key, ms, &stored)) return 0;
-    bool is_own = read_cell(&job->sheet, column, &value) && value == stored, is_others = false;
-    for (size_t i = 0; i < job->sheet.width; i++) {
+    target *to = &job->targets[column];
+    double stored, own, value;
+    if (to->compared == ROWS_COMPARED || ms < to->stored_from || ms >= to->stored_end ||
+        !read_stored(&job->session->server, &to->key, ms, &stored))
+        return 0;
+    to->compared++;
+    bool has_own = read_cell(&job->sheet, column, &own), is_others = false;
+    for (size_t i = 0; to->namesakes && i < job->sheet.width; i++) {
         if (i != column && job->targets[i].namesakes == to->namesakes)
             is_others |= read_cell(&job->sheet, i, &value) && value == stored;
     }
-    return is_own && is_others ? 0 : is_others ? 1 : -1;
+    if (has_own && own == stored) return is_others ? 0 : -1;
+    return is_others || (has_own && was_further_right(job, column, ms, own)) ? 1 : -1;
 }
 
-// A series of a repeated title is named by the place of its column. If a column was inserted since the last import, one
-// meter's history would replace another's. Returns an exit code.
-static int check_namesakes(import *job)
+static int compare_with_stored(import *job)
 {
     sk_sheet *sheet = &job->sheet;
-    int votes[SK_CSV_CELLS_MAX] = {0}, code = 0;
-    size_t repeated = 0;
-    while (repeated < sheet->width && !sheet->columns[repeated].suffixes) repeated++;
-    if (repeated == sheet->width) return 0;
-    sk_report_say(&job->report,
-                  "columns %zu and %zu have the same name, so only their places tell their series apart: keep them "
-                  "there, or give each column its own header",
-                  job->targets[repeated].namesakes, repeated + 1);
     sk_sheet_rows rows;
     sk_sheet_rows_init(&rows, sheet);
     int64_t ms = -1;
-    for (size_t count = 0; !code && count < ROWS_COMPARED && sk_sheet_rows_next(&rows); count++) {
-        if (rows.begins_source) name_targets(job, &sheet->row), code = keep_quoted_targets(job, &sheet->row);
-        if (sk_times_of_row(sheet, &sheet->row, rows.begins_source ? -1 : ms, &ms)) continue;
-        for (size_t i = 0; i < sheet->width; i++) votes[i] += vote_on_move(job, i, ms);
+    int code = 0;
+    bool has_stored = false;
+    for (size_t i = 0; i < sheet->width; i++) job->targets[i].compared = job->targets[i].votes = 0;
+    while (!code && sk_sheet_rows_next(&rows)) {
+        if (rows.begins_source) {
+            name_targets(job, &sheet->row);
+            code = keep_quoted_targets(job, &sheet->row);
+            has_stored = false;
+            for (size_t i = 0; i < sheet->width; i++)
+                has_stored |= find_stored_span(&job->session->server, &job->targets[i]);
+        }
+        if (!has_stored || sk_times_of_row(sheet, &sheet->row, rows.begins_source ? -1 : ms, &ms)) continue;
+        for (size_t i = 0; i < sheet->width; i++) job->targets[i].votes += vote_on_move(job, i, ms);
     }
     sk_sheet_rows_deinit(&rows);
+    return code;
+}
+
+// A series of a repeated title is named by the place of its column. If a column was inserted or deleted since the last
+// import, one meter's history would replace another's. Returns an exit code.
+static int check_namesakes(import *job)
+{
+    sk_sheet *sheet = &job->sheet;
+    size_t repeated = 0, values = 0;
+    while (repeated < sheet->width && !sheet->columns[repeated].suffixes) repeated++;
+    for (size_t i = 0; i < sheet->width; i++) values += job->targets[i].key.size > 0;
+    if (repeated < sheet->width)
+        sk_report_say(&job->report,
+                      "columns %zu and %zu have the same name, so only their places tell their series apart: keep them "
+                      "there, or give each column its own header",
+                      job->targets[repeated].namesakes, repeated + 1);
+    else if (values < 2 || sheet->is_influx || job->is_dry) return 0;
+    if (sk_cli_value(job->session->arguments, "--replace")) return 0;
+    int code = compare_with_stored(job);
     for (size_t i = 0; !code && i < sheet->width; i++) {
-        if (votes[i] <= 0) continue;
+        if (job->targets[i].votes <= 0) continue;
         sk_report_say(&job->report,
                       "column %zu would replace the readings that another column has stored in %.*s, so the columns "
-                      "have moved: put new ones at the right, or import under another name",
+                      "have moved: keep old ones in their places, import under another name, or say --replace",
                       i + 1, (int)job->targets[i].key.size, (const char *)job->targets[i].key.data);
         job->has_moved = true;
         code = SK_EXIT_FAILED;
