@@ -477,16 +477,17 @@ static void a_small_step_back_delays_no_alarm(void **state)
 // Meanwhile the node restarts, on a PC and on a Pi, whose guess the same clock then confirms.
 static void a_small_step_back_is_waited_out_in_silence(void **state)
 {
-    const int64_t steps_ms[] = {3000, 45000, 90000, 50000, 50000};
+    const int64_t steps_ms[] = {3000, 45000, 90000, 50000, 50000, 200000, 200000};
     report(1);
     site.ops.clock_source = clock_source;
-    for (int i = 0; i < 5; i++) {
+    for (int i = 0; i < 7; i++) {
         int64_t last_ms = site_ms(), added_ms = 0, end_ms = true_ms() + 11 * steps_ms[i];
         source = SK_CLOCK_FROM_SERVER;
         site.error_ms -= steps_ms[i];
         for (int j = 0; true_ms() < end_ms; j++) {
-            if (j == 9 && i > 2) cut_power(0, 0, i == 3 ? SK_CLOCK_FROM_SERVER : SK_CLOCK_FROM_CARD);
-            if (j == 19 && i > 3) set_wrong_clock(served_pi, site.error_ms);
+            if (j == 9 && i > 2) cut_power(0, 0, i % 2 ? SK_CLOCK_FROM_SERVER : SK_CLOCK_FROM_CARD);
+            if (j == 19 && i > 2 && i % 2 == 0) set_wrong_clock(served_pi, site.error_ms);
+            assert_true(j < 20 || !guesses());
             int64_t stamp_ms = site_ms(), before_ms = added_ms;
             added_ms = strtoll(say("TS.INCRBY count 1") + 1, NULL, 10);
             assert_true(stamp_ms >= last_ms && added_ms >= before_ms && (i > 2 || !has_warning()));
@@ -496,6 +497,24 @@ static void a_small_step_back_is_waited_out_in_silence(void **state)
         assert_true(!has_warning() && !field_of("NODE CLOCK", "counted"));
         assert_int_equal(count_near("s", report(2) + site.error_ms), 1);
     }
+}
+
+// A gateway's stamps and a sensor's own times come from clocks that have stepped with the site's.
+static void clocks_that_step_with_the_sites_lose_no_reading(void **state)
+{
+    MUST("TS.CREATE level LABELS __name__ level");
+    MUST("RULE CREATE full WHEN 'level > 5' TO events");
+    site.ops.clock_source = clock_source;
+    for (int i = 0; i < 3; i++) {
+        if (i == 2) set_wrong_clock(SK_CLOCK_FROM_SERVER, -40000);
+        int64_t clock_ms = true_ms() + site.error_ms;
+        sk_batch_head head = {.timing.step_ms = 1, .stamp = {.time_ms = (uint64_t)clock_ms, .run = 1}};
+        ingest("door", head, site_ms(), 1, 1, i, i);
+        MUST("TS.ADD level %" PRId64 " %d", clock_ms, i == 1 ? 9 : 1);
+        wait_ms(3000);
+    }
+    assert_int_equal(field_of("TS.INFO door", "totalSamples"), 3);
+    assert_string_equal(say("XLEN events"), ":2\r\n"); // a late reading would end no alarm
 }
 
 static void the_owner_need_not_wait_for_the_clocks(void **state)
@@ -734,6 +753,7 @@ int main(void)
         TEST(a_lock_with_a_date_lasts_after_a_step_back),
         TEST(a_small_step_back_delays_no_alarm),
         TEST(a_small_step_back_is_waited_out_in_silence),
+        TEST(clocks_that_step_with_the_sites_lose_no_reading),
         TEST(the_owner_need_not_wait_for_the_clocks),
         TEST(a_small_step_back_undoes_no_small_leap),
         TEST(a_true_leap_excuses_no_wrong_date),

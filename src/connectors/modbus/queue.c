@@ -3,11 +3,11 @@
 #include "base/alloc.h"
 
 enum {
-    RETRY_SHARE = 10,   // retries that hold up the others get one part in so many of the line's time
-    SLOW_SHARE = 4,     // and so do slow units
-    SLOW_FACTOR = 4,    // a unit is slow beside one whose requests are so many times quicker
-    PROBATION = 10,     // visits
-    CLOCK_STEP_MS = 500 // backwards, after which the periods begin anew
+    RETRY_SHARE = 10,    // retries that hold up the others get one part in so many of the line's time
+    SLOW_SHARE = 4,      // and so do slow units
+    SLOW_FACTOR = 4,     // a unit is slow beside one whose requests are so many times quicker
+    PROBATION = 10,      // visits
+    CLOCK_STEP_MS = 2000 // backwards, after which the periods begin anew; a site that runs slow takes smaller ones
 };
 
 // The pause between retries doubles from the first to the second.

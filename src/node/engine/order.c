@@ -179,6 +179,8 @@ static void stamp(sk_engine *engine, sk_envelope *envelope)
     // Even an empty entry may show a leap of the clocks.
     if (engine->env->level >= SK_LEVEL_6 && sk_timekeeper_may_leap(&engine->space, envelope))
         envelope->level = engine->env->level;
+    bool has_lead = engine->members->wall.runs_slow && envelope->level >= SK_LEVEL_6 && !engine->byzantine;
+    envelope->lead_ms = has_lead ? (uint32_t)sk_wall_look(engine->members).lead_ms : 0;
     if (engine->all->tracer) sk_tracer_order(engine->all->tracer, sk_write_id_of(engine, envelope), engine->space.name);
 }
 

@@ -31,10 +31,11 @@ typedef struct sk_own_wall {
     bool has_settled;
     sk_ns leapt_at; // when the majority's time left that behind; 0: it has not
     sk_clock_watch watch;
-    bool is_back;      // since its start, this node has had the default space's time from a leader
-    bool is_guess;     // as that space says
-    bool runs_slow;    // at the last look
-    uint64_t shown_ms; // `now` at the last look at which the clocks or the log have decided it
+    bool is_back;           // since its start, this node has had the default space's time from a leader
+    bool is_guess;          // as that space says
+    bool runs_slow;         // at the last look
+    uint64_t slow_until_ms; // as the default space says; before that time it may be ahead of right clocks
+    uint64_t shown_ms;      // `now` at the last look at which the clocks or the log have decided it
     sk_ns shown_at;
     bool is_bare; // that space has no readings or other state of a site, so clocks may fall
 } sk_own_wall;

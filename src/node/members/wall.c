@@ -203,6 +203,12 @@ static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
     if (wall->in_doubt && !wall->true_ms) {
         clock_tally with_fallen = tally_clocks(members, own_ms, 0);
         wall->fallen_ms = confirmed_ms(members, &with_fallen, wall);
+        // If the site was running slow when it went off, clocks that are a little behind have no old date.
+        bool was_slow = (!own->is_back || own->is_guess) && logged_now_ms(members) < own->slow_until_ms;
+        if (was_slow && lead_over(members, wall->fallen_ms)) {
+            wall->true_ms = wall->fallen_ms;
+            wall->fallen_ms = 0;
+        }
     }
     wall->is_guess = own->is_back ? own->is_guess : wall->in_doubt && !wall->true_ms;
     uint64_t now_ms = own->is_back ? logged_now_ms(members) : tally.guess_ms;

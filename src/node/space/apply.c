@@ -211,6 +211,7 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope 
     sk_time_period leap = {0};
     if (sk_timekeeper_may_leap(space, envelope)) leap = sk_timekeeper_leap_of(space, envelope);
     sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, out->envelope);
+    if (envelope->lead_ms && !sk_space_is_long(space, envelope)) sk_timekeeper_note_lead(space, envelope->lead_ms);
     if (!leap.to_ms) return sk_space_execute(space, effect, out);
     // The entry's own readings have the new time already. But nothing may change between a rehearsal and its entry.
     sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);

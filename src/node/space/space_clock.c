@@ -114,7 +114,11 @@ void sk_space_clock_follow_guess(sk_space_clock *clock)
 {
     const sk_keyspace *keyspace = sk_keyspace_of(clock->machine);
     clock->is_guess = keyspace && !sk_site_time_is_sure(keyspace);
-    if (clock->id == SK_SPACE_DEFAULT) clock->members->wall.is_guess = clock->is_guess;
+    if (clock->id != SK_SPACE_DEFAULT) return;
+    uint64_t until_ms = keyspace ? sk_time_slow_until(keyspace) : 0;
+    bool is_stuck = clock->is_guess && sk_outage_latest(keyspace).dark.from_ms < until_ms; // a guess never runs slow
+    clock->members->wall.is_guess = clock->is_guess;
+    clock->members->wall.slow_until_ms = is_stuck ? UINT64_MAX : until_ms;
 }
 
 void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t epoch)
@@ -247,8 +251,6 @@ void sk_space_clock_stamp(sk_space_clock *clock, sk_envelope *envelope)
     bool is_settled = clock->offset_checked_at == clock->env->now || (envelope->flags & SK_ENVELOPE_OFFSET);
     bool is_wrong = !is_settled && is_offset_wrong(clock, envelope->clock_ms, &offset);
     if (envelope->clock_ms > clock->proposed_ms) clock->proposed_ms = envelope->clock_ms;
-    bool may_lead = clock->members->wall.runs_slow && envelope->level >= SK_LEVEL_6;
-    envelope->lead_ms = may_lead ? (uint32_t)sk_wall_look(clock->members).lead_ms : 0;
     if (is_settled) return;
     if (!is_wrong) {
         clock->offset_checked_at = clock->env->now;

@@ -187,7 +187,7 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
     if (keeper->returns) return find_return(space, wall, latest);
     uint64_t said_ms = keeper->has_owners_step ? owners_ms : excused_ms(space, wall);
     // Clocks that are only a little behind the guess bear it out, and the site then waits for them.
-    uint64_t true_ms = wall->true_ms < now_ms && now_ms <= wall->true_ms + SK_CLOCK_FALL_MS ? now_ms : wall->true_ms;
+    uint64_t true_ms = wall->true_ms < now_ms && now_ms <= wall->true_ms + SK_WALL_SLOW_MAX_MS ? now_ms : wall->true_ms;
     if (space->clock.is_guess && (true_ms || said_ms))
         return confirmation_of(*latest, now_ms, true_ms ? true_ms : said_ms);
     if (said_ms) return way_back(space, now_ms, said_ms);
@@ -339,6 +339,16 @@ sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *e
                      envelope->command.data[0] == SK_CONTROL_OUTAGE; // which says itself what is unproven
     leap.from_ms = plus(clock_ms, clock->offset.ms);
     return !is_outage && leap.to_ms > leap.from_ms ? leap : (sk_time_period){0};
+}
+
+void sk_timekeeper_note_lead(sk_space *space, uint32_t lead_ms)
+{
+    if (space->id != SK_SPACE_DEFAULT || !keyspace_of(space)) return;
+    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
+    uint64_t until_ms = plus(space->clock.applied_ms, space->clock.offset.ms) + (uint64_t)lead_ms * SK_WALL_SLOW_PART;
+    if (until_ms <= sk_time_slow_until(keyspace)) return;
+    sk_time_note_slow(keyspace, until_ms);
+    sk_space_clock_follow_guess(&space->clock);
 }
 
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms)

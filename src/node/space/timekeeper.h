@@ -30,6 +30,9 @@ static inline bool sk_timekeeper_may_leap(const sk_space *space, const sk_envelo
 
 sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *envelope); // all zero: none
 
+// Before an entry that has a lead is executed. A leader that comes after an outage must know that the site was ahead.
+void sk_timekeeper_note_lead(sk_space *space, uint32_t lead_ms);
+
 // The order by which the owner says what time it is.
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms);
 // Applies the command of a control entry, if it is one of these two orders.

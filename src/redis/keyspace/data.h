@@ -53,6 +53,7 @@ struct sk_keyspace {
     sk_metadata metadata;
     // No part of the state. A command that was given a deadline has set it if it changes its key (sk_register_value).
     bool deadline_given, deadline_set;
+    uint32_t lead_ms; // no part of it either: that of the entry which is being applied (sk_command_context)
     uint64_t clock_ms;
     uint64_t changes;    // keys ever added or removed; used by SCAN cursors
     uint64_t content;    // sum of a hash of each entry, modulo 2^64

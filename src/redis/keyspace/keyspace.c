@@ -38,8 +38,9 @@ static const sk_keyspace *keyspace_of_const(const sk_machine *machine)
     return SK_CONTAINER(machine, sk_keyspace, machine);
 }
 
-static void begin_entry(sk_keyspace *keyspace, uint64_t clock_ms, size_t expired_max)
+static void begin_entry(sk_keyspace *keyspace, uint64_t clock_ms, uint32_t lead_ms, size_t expired_max)
 {
+    keyspace->lead_ms = lead_ms;
     sk_keyspace_report_entry(keyspace);
     if (clock_ms > keyspace->clock_ms) keyspace->clock_ms = clock_ms;
     sk_keyspace_remove_expired(keyspace, expired_max);
@@ -186,7 +187,7 @@ static bool is_bookkeeping(sk_slice command)
 static void apply(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
-    if (!context->is_part) begin_entry(keyspace, context->clock_ms, EXPIRED_PER_APPLY);
+    if (!context->is_part) begin_entry(keyspace, context->clock_ms, context->lead_ms, EXPIRED_PER_APPLY);
     uint64_t content = keyspace->content;
     bool is_clients = true;
     if (!context->is_part && sk_prepared_blocks_entry(keyspace, command, context->level))
@@ -240,7 +241,7 @@ static void prefetch(sk_machine *machine, const sk_slice *entries, size_t count)
 static void advance(sk_machine *machine, uint64_t clock_ms)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
-    begin_entry(keyspace, clock_ms, EXPIRED_PER_ADVANCE);
+    begin_entry(keyspace, clock_ms, 0, EXPIRED_PER_ADVANCE);
     sk_keyspace_report(keyspace, NULL);
 }
 
@@ -416,6 +417,7 @@ sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage)
     fork->index.postings.garbage = fork->index.due.garbage = fork->garbage;
     fork->metadata = sk_metadata_snapshot(&keyspace->metadata, fork->garbage);
     fork->clock_ms = keyspace->clock_ms;
+    fork->lead_ms = keyspace->lead_ms;
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
     fork->collected = keyspace->collected;

@@ -2,6 +2,7 @@
 //
 //     "outage"                                            -> the latest, as sk_outage_write makes it; its kind
 //     "leapt"                                             -> since when series note their stamps, 8 bytes; until when
+//     "slow"                                              -> nothing; until when the time runs slow
 //     "time", a period's kind, its end in 8 sorting bytes -> nothing; its beginning
 #include "redis/keyspace/site_time.h"
 
@@ -10,7 +11,7 @@
 #include "redis/part.h"
 #include "wire/codec.h"
 
-static const char latest_row[] = "outage", watch_row[] = "leapt";
+static const char latest_row[] = "outage", watch_row[] = "leapt", slow_row[] = "slow";
 
 enum { PREFIX_SIZE = 5, NAME_SIZE = PREFIX_SIZE + 8 };
 enum { UNDER_WAY_MS = 5000 }; // readings are stamped before the entry that shows a leap; it decides outcomes
@@ -159,6 +160,18 @@ uint64_t sk_time_movable_from(const sk_keyspace *keyspace, const sk_outage *late
     if (sk_outage_may_move_readings(latest, keyspace->clock_ms)) return latest->dark.from_ms;
     sk_time_period watched = watched_period(keyspace);
     return now_ms < watched.to_ms ? watched.from_ms : UINT64_MAX;
+}
+
+// ---- Running slow ----
+
+uint64_t sk_time_slow_until(const sk_keyspace *keyspace)
+{
+    return sk_metadata_counter(&keyspace->metadata, slow_row).meta;
+}
+
+void sk_time_note_slow(sk_keyspace *keyspace, uint64_t until_ms)
+{
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(slow_row), (sk_slice){0}, until_ms);
 }
 
 // ---- Outages ----

@@ -76,6 +76,12 @@ sk_step_back sk_time_step_back(const sk_keyspace *keyspace, uint64_t wrong_ms, u
 // The time from which on a step may yet move the readings that the site stamps. UINT64_MAX: none can.
 uint64_t sk_time_movable_from(const sk_keyspace *keyspace, const sk_outage *latest, uint64_t now_ms);
 
+// ---- Running slow (node/members/wall.h) ----
+
+uint64_t sk_time_slow_until(
+    const sk_keyspace *keyspace); // about then the clocks have caught up; 0: it never has run slow
+void sk_time_note_slow(sk_keyspace *keyspace, uint64_t until_ms);
+
 // ---- Outages ----
 
 // While this holds of the latest outage, samples from its beginning on have no final times, and uplinks keep them back.

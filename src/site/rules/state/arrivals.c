@@ -259,7 +259,7 @@ static void skip_old_windows(const sk_rule_view *view, uint64_t time)
 static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
     sk_rule_track *track = view->track;
-    uint64_t time = event->to, wall_ms = view->wall_ms;
+    uint64_t time = event->to, wall_ms = sk_present_for(time, view->wall_ms, editor->keyspace->lead_ms);
     bool single = !view->rule->window_ms, paced = keeps_pace(view, time);
     bool is_present = time <= wall_ms + NEAR_MS && wall_ms <= time + NEAR_MS;
     bool is_ahead = time > sk_rule_series_now(view) + NEAR_MS;
@@ -310,10 +310,11 @@ static void skip_history(const sk_rule_view *view, const sk_series_event *event)
 }
 
 // `before` is the track as the write has found it.
-static void note_staleness(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before)
+static void note_staleness(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before,
+                           uint64_t lead_ms)
 {
     if (event->to < view->track->seen) return;
-    uint64_t age_ms = event->has_arrival_times ? 0 : sk_minus(view->wall_ms, event->to);
+    uint64_t age_ms = event->has_arrival_times ? 0 : sk_minus(view->wall_ms, event->to + lead_ms);
     view->track->flags &= ~(uint64_t)SK_TRACK_STALE;
     if (sk_rule_keeps_truth(view->rule, view->level) &&
         sk_reading_is_stale(age_ms, sk_minus(event->to, before->written),
@@ -353,7 +354,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     note_presence(view, event);
     const sk_rule_track before = *track;
     follow_clock(editor, view, event);
-    note_staleness(view, event, &before);
+    note_staleness(view, event, &before, editor->keyspace->lead_ms);
     queue_renewal(editor, view, event, after);
     uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;
     uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after) : 0;

@@ -34,10 +34,12 @@ static uint64_t time_before(const sk_series_event *event)
 // A forecast that is renewed replaces its samples, or adds some in the future. Neither is a present reading.
 void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late)
 {
-    uint64_t time = late->to, newest = late->series->newest.time, near_ms = late->wall_ms + SK_STAMP_AHEAD_MS;
+    uint64_t time = late->to, newest = late->series->newest.time;
+    uint64_t now_ms = sk_present_for(time, late->wall_ms, editor->keyspace->lead_ms),
+             near_ms = now_ms + SK_STAMP_AHEAD_MS;
     if (late->level < SK_LEVEL_6) return;
     sk_outranked marks = sk_outranked_of(editor->keyspace, late->key);
-    bool outranks = late->listed && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= late->wall_ms;
+    bool outranks = late->listed && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= now_ms;
     if (!outranks && !sk_is_outranked(&marks, time)) return;
     uint64_t before = time_before(late), passed = sk_is_outranked(&marks, before) ? before : marks.passed;
     put(editor, late->key, (sk_outranked){time, outranks ? newest : marks.newest, passed});

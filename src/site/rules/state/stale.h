@@ -19,6 +19,15 @@ static inline bool sk_reading_is_stale(uint64_t age_ms, uint64_t moved_ms, uint6
     return age_ms > SK_STALE_AGE_MS && (moved_ms < passed_ms / 2 || moved_ms > 2 * passed_ms + SK_STALE_JITTER_MS);
 }
 
+// The present, as a reading with this time knows it. While the site runs slow, a clock that is right is `lead_ms` behind.
+static inline uint64_t sk_present_for(uint64_t time, uint64_t now_ms, uint64_t lead_ms)
+{
+    const uint64_t near_ms = 5000;
+    return time + lead_ms <= now_ms + near_ms && now_ms <= time + lead_ms + near_ms && time + near_ms / 10 < now_ms
+               ? now_ms - lead_ms
+               : now_ms;
+}
+
 // Whether it counts once the buffer is empty. A leak that is reported late must still close its valve.
 static inline bool sk_stale_reading_settles(sk_sample reading, uint64_t now_ms)
 {

@@ -382,7 +382,7 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
         return false;
     (void)sk_rule_track_get(keyspace, rule->id, event->key, &track);
     return !step->takes_late_sample && !(track.flags & SK_TRACK_RAISED_LATE) &&
-           event->time + SK_STALE_AGE_MS >= step->now_ms;
+           event->time + SK_STALE_AGE_MS + step->run->setup->context.lead_ms >= step->now_ms;
 }
 
 // Unless a live reading has begun it, the subject only raises a doubt. A cut-out goes out for that too.

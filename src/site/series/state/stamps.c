@@ -1,5 +1,6 @@
 #include "site/series/state/stamps.h"
 
+#include "base/numbers.h"
 #include "site/series/state/table.h"
 
 enum { EARLIER_KEPT = 4 }; // it decides outcomes
@@ -86,6 +87,7 @@ typedef struct stamped {
     const sk_series *series;
     stamp_row row;
     bool is_held;
+    uint64_t lead_ms; // of the sample's time over right clocks, while the site runs slow
 } stamped;
 
 static bool says_danger(const stamped *one)
@@ -170,7 +172,7 @@ static bool may_have_missed_end(const stamped *one)
 static bool shows_clock_set_back(const stamped *one)
 {
     sk_batch_stamp stamp = one->stamp, last = one->row.last, first = one->row.repeated;
-    uint64_t future_ms = one->sample.time + SK_STAMP_AHEAD_MS;
+    uint64_t future_ms = one->sample.time + SK_STAMP_AHEAD_MS - one->lead_ms;
     if (last.time_ms > future_ms && stamp.time_ms <= future_ms) return true;
     if (is_of_new_run(one)) return stamp.forgets || (stamp.run == first.run && stamp.time_ms != first.time_ms);
     if (!stamp.is_danger && falls_between_readings(one)) return true;
@@ -242,7 +244,12 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
     sk_slice key = writer->key;
     bool is_early = stamp.run & SK_STAMP_EARLY;
     stamp.run &= ~SK_STAMP_EARLY;
-    stamped one = {stamp, sample, &writer->series, load_row(keyspace, key), stamp.is_danger && is_held(keyspace, key)};
+    stamped one = {stamp,
+                   sample,
+                   &writer->series,
+                   load_row(keyspace, key),
+                   stamp.is_danger && is_held(keyspace, key),
+                   sk_min(keyspace->lead_ms, sample.time)};
     if (is_sent_again(&one)) return false;
     if (is_doubtful_end(&one)) {
         if (!one.is_held) sk_series_row_put(keyspace, SK_SERIES_ROW_DOUBTED, key, (sk_slice){0}, 0);
