@@ -39,7 +39,7 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         sk_buffer_printf(out,
                          "a program wants it %s, but somebody has stopped it: order that state, or stop it with --for",
                          output.missed);
-    } else if (*output.missed && !*output.person && !output.differs_since_ms) {
+    } else if (*output.missed && !output.differs_since_ms) {
         sk_buffer_printf(out, "a program wanted it %s during its repair: order the state that you want", output.missed);
     } else if (output.is_restored && !*output.person) {
         sk_buffer_printf(out,

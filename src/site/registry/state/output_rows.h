@@ -26,6 +26,8 @@ typedef struct sk_device_output {
     uint64_t person_began_ms;
     uint64_t person_ends_ms;          // 0: when the rules' result changes
     uint64_t is_automatic;            // that order is a machine's
+    uint64_t hides_stop;              // it is a machine's repair, and a person's stop without a time stands too
+    uint64_t owes_stop;               // a start's time is over, and the stop that ends it has yet to arrive
     char missed[SK_ORDER_VALUE_SIZE]; // a program's last word, which somebody's stop has kept from the device
     uint64_t repeats_until_ms;        // a program's next start only repeats its last
     uint64_t is_vetoed;               // a person has stopped what that program keeps starting
@@ -38,6 +40,7 @@ typedef struct sk_device_output {
     uint64_t is_passive;  // that result has come without a cause for switching, so it is not enforced
     uint64_t is_stopped;  // by a person, at the device or for all that is known, since the last edge
     uint64_t is_restored; // that result is a backup's and starts something, so it waits for a reading
+    uint64_t is_ungiven;  // and it has begun since the restore, so it is none of the backup's orders
     uint64_t was_switch;
 
     uint64_t series;           // a hash of its key; 0: it has none

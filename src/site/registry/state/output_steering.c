@@ -24,11 +24,25 @@ typedef struct output_look {
     bool is_set_point, has_returned;
 } output_look;
 
+// U7. Until it has arrived, the stop that ends a start is wanted as a rule's would be. Any other order replaces it.
+static void want_owed_stop(output_look *look)
+{
+    sk_device_output *output = look->output;
+    const sk_device_order *order = &look->order;
+    bool is_unsent = order->state == SK_ORDER_NONE || order->is_waiting;
+    if (!output->owes_stop || (is_unsent && sk_restored_is_held(look->change->keyspace))) return;
+    bool is_free = !*look->wanted.word, is_open = sk_order_is_under_way(order) || order->state >= SK_ORDER_FAILED;
+    output->owes_stop = is_free && is_open && order->is_wished && sk_word_stops(order->value);
+    if (output->owes_stop) memcpy(look->wanted.word, order->value, sizeof look->wanted.word);
+    else if (is_free) output->is_owed = false;
+}
+
 static void read_state(output_look *look)
 {
     look->wanted = sk_output_wanted(look->change->keyspace, look->id, look->key, look->output);
-    look->report = sk_actuator_report_of(look->change, look->id, look->key, look->wanted.word);
     sk_order_get(look->change->keyspace, look->id, look->key, &look->order);
+    want_owed_stop(look);
+    look->report = sk_actuator_report_of(look->change, look->id, look->key, look->wanted.word);
 }
 
 // If that time is yet to come, the output is looked at then.

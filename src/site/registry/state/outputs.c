@@ -36,7 +36,12 @@ static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const
 static void end_person(sk_device_output *output)
 {
     *output->person = 0;
-    output->person_ends_ms = output->is_automatic = 0;
+    output->person_ends_ms = output->is_automatic = output->hides_stop = 0;
+}
+
+static bool is_stopped_by_machine(const sk_device_output *output) // for a time, which may just have run out
+{
+    return output->is_automatic && output->person_ends_ms && sk_word_stops(output->person);
 }
 
 // ---- The rules' result ----
@@ -74,6 +79,7 @@ static void review_latch(sk_device_output *output, sk_slice key, const wish_news
 static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool ends_stop, bool is_shown)
 {
     bool is_timed = output->person_ends_ms;
+    if (ends_stop) output->hides_stop = output->is_stopped = false;
     if (sk_word_stops(output->person) ? !is_timed && ends_stop : !is_timed || wanted->ruled.is_cut_out)
         end_person(output);
     output->is_owed =
@@ -129,7 +135,8 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
-    if (news->is_edge) output->is_stopped = false;
+    // While a machine's repair hides the device's state, nothing would show again that it was stopped.
+    if (news->is_edge) output->is_stopped &= is_stopped_by_machine(output);
     else if (news->is_unknown) output->is_stopped = true;
     if (output->is_restored && news->is_borne_out && sk_words_agree(said.word, output->ruled)) { // U8
         output->is_owed = !*output->person;
@@ -137,7 +144,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     }
     if (!may_switch(output, news, &wanted.ruled)) {
         if (is_other) output->is_owed = false;
-        if (is_other) output->is_restored = news->is_restored && !output->is_stopped;
+        if (is_other) output->is_restored = output->is_ungiven = news->is_restored && !output->is_stopped;
         if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
         if (news->is_first && (news->is_quiet || !*output->ruled)) inherit_order(change, id, key, output);
     } else if (is_other || asks_anew(change, id, key, output, news, &said)) {
@@ -222,13 +229,34 @@ static const char *word_that_undoes(const sk_keyspace *keyspace, sk_slice id, sk
 }
 
 // U7, for an order whose time is over and whose output no rule will stop. The stop is the rest of that order, so it
-// does not wait after a restore. A backup's order never gets here (end_restored_start).
-static void undo_start(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
+// does not wait after a restore, unless that order is a backup's (end_restored_start). False: nothing undoes `word`.
+static bool undo_start(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word, bool is_wished)
 {
-    const char *stop = word_that_undoes(change->keyspace, id, key, output->person);
-    if (!stop) return;
+    const char *stop = word_that_undoes(change->keyspace, id, key, word);
+    if (!stop) return false;
     sk_switch_report report = sk_actuator_report_of(change, id, key, stop);
-    sk_actuator_give(change, id, key, report.is_toggle && report.shows ? SK_WORD_NULL : stop, false);
+    sk_actuator_give(change, id, key, report.is_toggle && report.shows ? SK_WORD_NULL : stop,
+                     is_wished && !sk_actuator_is_set_point(change->keyspace, id, key));
+    return true;
+}
+
+// U5, U7. The end of a machine's repair is no edge, so it leaves stopped what somebody else has stopped.
+static void end_time(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
+{
+    sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
+    bool is_shown = *output->ruled && shows(change, id, key, output->ruled);
+    bool agrees = sk_words_agree(output->person, output->ruled);
+    if (output->hides_stop && !agrees) {
+        output->person_ends_ms = output->is_automatic = output->hides_stop = 0;
+        return;
+    }
+    if (!*output->ruled || (sk_word_stops(output->ruled) && sk_restored_is_held(change->keyspace)))
+        output->owes_stop = undo_start(change, id, key, output->person, true);
+    bool stays = is_stopped_by_machine(output) && output->is_stopped && !sk_word_protects(&wanted.ruled) && !is_shown;
+    output->is_passive = output->is_restored || stays;
+    output->is_owed = *output->ruled && !output->is_passive && !(agrees && is_shown);
+    output->is_restored &= !stays;
+    end_person(output);
 }
 
 // An order with a time needs no rule. It also holds against programs and against a rule that is added meanwhile, and
@@ -244,10 +272,11 @@ static void look_without_rules(sk_mqtt_change *change, sk_slice id, sk_slice key
         rest.person_began_ms = output->person_began_ms;
         rest.person_ends_ms = rest.due_ms = output->person_ends_ms;
         rest.is_automatic = output->is_automatic;
+        rest.hides_stop = output->hides_stop;
         rest.differs_since_ms = output->differs_since_ms;
         if (exists) sk_output_steer(change, id, key, &rest);
     } else if (output->person_ends_ms && exists) {
-        undo_start(change, id, key, output);
+        (void)undo_start(change, id, key, output->person, false);
     }
     if (exists && output->repeats_until_ms > keyspace->clock_ms) {
         rest.repeats_until_ms = output->repeats_until_ms;
@@ -270,14 +299,7 @@ static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_ou
         return;
     }
     follow_rules(change, id, key, output, news);
-    if (output->person_ends_ms && output->person_ends_ms <= keyspace->clock_ms) {
-        if (!*output->ruled || (sk_word_stops(output->ruled) && sk_restored_is_held(keyspace)))
-            undo_start(change, id, key, output);
-        output->is_owed = *output->ruled && !output->is_restored &&
-                          !(sk_words_agree(output->person, output->ruled) && shows(change, id, key, output->ruled));
-        output->is_passive = output->is_restored;
-        end_person(output);
-    }
+    if (output->person_ends_ms && output->person_ends_ms <= keyspace->clock_ms) end_time(change, id, key, output);
     sk_output_steer(change, id, key, output);
     tell_missed(change, id, key, output);
     sk_output_put(change, id, key, output);
@@ -360,7 +382,37 @@ static void note_giver(const sk_keyspace *keyspace, sk_device_output *output, co
         output->repeats_until_ms = starts ? keyspace->clock_ms + SK_ORDER_REPEAT_MS : 0;
     if (giving.giver != SK_GIVER_PERSON) return;
     output->is_vetoed = sk_word_stops(word) && giving.for_ms == SK_OUTPUT_UNTIL_CHANGE &&
-                        output->repeats_until_ms > keyspace->clock_ms && !sk_output_is_repaired(keyspace, output);
+                        output->repeats_until_ms > keyspace->clock_ms &&
+                        (output->is_automatic || !sk_output_is_repaired(keyspace, output));
+}
+
+// A machine that begins, lengthens or resumes a repair leaves others' stops as they are. A device that is off because
+// a start has failed to reach it was stopped by nobody.
+static void replace_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, const char *word,
+                          sk_giving giving)
+{
+    uint64_t now_ms = change->keyspace->clock_ms;
+    bool has_time = giving.for_ms != SK_OUTPUT_UNTIL_CHANGE, stops = sk_word_stops(word);
+    bool is_machine = giving.giver != SK_GIVER_PERSON, is_in_repair = sk_output_is_repaired(change->keyspace, output);
+    bool is_persons = !output->is_automatic && sk_word_stops(output->person);
+    bool is_own_stop = output->is_automatic && !output->person_ends_ms;
+    bool repairs = is_machine && has_time && (stops || is_in_repair) && !(is_persons && is_in_repair);
+    bool stays_stopped = repairs && output->is_stopped && !is_own_stop && !output->awaits_report;
+    output->hides_stop = repairs && (output->hides_stop || is_persons);
+    if (!giving.for_ms && (stays_stopped || output->hides_stop)) {
+        output->person_ends_ms = now_ms;
+        return;
+    }
+    // A machine that agrees with a person does not make the order its own.
+    output->is_automatic = repairs || (is_machine && !(is_persons && stops));
+    output->is_vetoed &= stops;
+    if (is_in_repair && giving.for_ms && now_ms + giving.for_ms < output->person_ends_ms)
+        giving.for_ms = output->person_ends_ms - now_ms;
+    // Resuming makes the time of a start run out, for U7.
+    if (!sk_words_agree(word, SK_WORD_NULL)) memcpy(output->person, word, sizeof output->person);
+    else if (!has_time || is_in_repair || !output->person_ends_ms) end_person(output);
+    take_order(change, id, key, output, giving.for_ms);
+    output->is_stopped |= stays_stopped || output->hides_stop;
 }
 
 // Most switches have no row as an output, so their order remembers this.
@@ -393,25 +445,15 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
         return;
     if (verdict == SK_VERDICT_TAKEN) note_stop(change, id, key, word, giving);
     if (!is_known && !has_time && giving.giver != SK_GIVER_PROGRAM && verdict == SK_VERDICT_TAKEN) return;
-    if (giving.giver == SK_GIVER_PERSON && !has_time && sk_word_stops(word) && output.is_automatic) end_person(&output);
     bool is_in_repair = sk_output_is_repaired(keyspace, &output);
     bool keeps_time = !has_time && (is_in_repair || (is_null && sk_output_is_timed(keyspace, &output))); // U7
     note_giver(keyspace, &output, word, giving);
     output.is_vetoed |= verdict == SK_VERDICT_MISSED && !is_in_repair;
     if (!has_time || !is_in_repair || verdict == SK_VERDICT_MISSED) *output.missed = 0; // U9
     if (verdict == SK_VERDICT_MISSED && !is_null) memcpy(output.missed, word, sizeof word);
-    if (verdict == SK_VERDICT_TAKEN && !keeps_time) {
-        // A machine that agrees with a person does not make the order its own.
-        bool is_persons = !output.is_automatic && sk_word_stops(output.person) && sk_word_stops(word);
-        output.is_automatic = giving.giver != SK_GIVER_PERSON && !is_persons;
-        output.is_vetoed &= sk_word_stops(word);
-        if (is_in_repair && giving.for_ms && keyspace->clock_ms + giving.for_ms < output.person_ends_ms)
-            giving.for_ms = output.person_ends_ms - keyspace->clock_ms;
-        // Resuming makes the time of a start run out, for U7.
-        if (!is_null) memcpy(output.person, word, sizeof word);
-        else if (!has_time || is_in_repair || !output.person_ends_ms) end_person(&output);
-        take_order(change, id, key, &output, giving.for_ms);
-    }
+    if (verdict == SK_VERDICT_TAKEN && !keeps_time) replace_order(change, id, key, &output, word, giving);
+    else if (giving.giver == SK_GIVER_PERSON && sk_word_stops(word) && output.is_automatic)
+        output.hides_stop = output.is_stopped = true;
     look(change, id, key, &output, &(wish_news){0});
 }
 
@@ -493,15 +535,17 @@ static void amend_all(sk_mqtt_change *change, output_amend *amend, const void *c
     sk_buffer_deinit(&id);
 }
 
-// U2, U7. A backup's start with a time may have ended long ago, so its stop waits like any other order. Nobody knows
-// what a command that toggles would do now.
+// U2, U7. A backup's start with a time may have ended long ago, so its stop waits until the restore ends. Nobody
+// knows what a command that toggles would do now.
 static void end_restored_start(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                                sk_patch_defer *defer)
 {
     if (!output->person_ends_ms || sk_word_stops(output->person)) return;
-    const char *stop = *output->ruled ? NULL : word_that_undoes(change->keyspace, id, key, output->person);
+    const char *stop = word_that_undoes(change->keyspace, id, key, output->person);
     end_person(output);
     if (!stop || sk_actuator_report_of(change, id, key, stop).is_toggle) return;
+    output->owes_stop = true;
+    if (*output->ruled) return;
     sk_buffer patch = {0};
     sk_buffer_append_byte(&patch, '{');
     sk_json_append_string(&patch, key, SK_JSON_SHORTEST);
@@ -520,6 +564,7 @@ static void amend_for_hold(sk_mqtt_change *change, sk_slice id, sk_slice key, sk
 {
     end_restored_start(change, id, key, output, *(sk_patch_defer *const *)defer);
     bool is_due = *output->ruled && !output->is_passive, stops = sk_word_stops(output->ruled);
+    output->is_ungiven &= output->is_restored;
     output->is_restored |= is_due && !stops && (*output->person || !output->differs_since_ms);
     output->is_owed = stops && (output->is_owed || (is_due && !*output->person));
     output->is_passive = true;
@@ -538,8 +583,12 @@ static void amend_for_restore(sk_mqtt_change *change, sk_slice id, sk_slice key,
         return;
     }
     if (!output->is_passive && sk_word_stops(output->ruled)) return; // its cause has come since the restore
-    output->is_passive = true;
-    output->is_owed = output->is_restored = false;
+    bool owes_stop = output->owes_stop && !*output->person;
+    output->is_owed = owes_stop && sk_word_stops(output->ruled);
+    output->is_passive = !output->is_owed;
+    output->is_restored &= output->is_ungiven;
+    if (owes_stop && !*output->ruled && !undo_start(change, id, key, "on", true))
+        (void)undo_start(change, id, key, "open", true);
 }
 
 void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives)

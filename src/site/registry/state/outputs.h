@@ -59,7 +59,7 @@ bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name
 void sk_outputs_run_task(sk_mqtt_change *change, sk_slice task); // ID, or ID/KEY
 
 // A restore begins to hold orders, and its owner ends that (restored.h). Unless that `gives`, what is owed is dropped,
-// but for a stop whose cause has come since.
+// but for a stop whose cause has come since, or that ends a start with a time.
 typedef const char *sk_patch_defer(sk_keyspace *keyspace, sk_slice id, sk_slice patch);
 void sk_outputs_hold(sk_mqtt_change *change, sk_patch_defer *defer);
 void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives);

@@ -35,9 +35,6 @@ enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id,
     if ((resumes || (is_timed && !stops)) && !changes_own) return SK_VERDICT_LEFT_OUT;
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
     if (opposes_cut_out(&wanted.ruled, word)) return SK_VERDICT_LEFT_OUT;
-    // The end of its time would hand the output to its rules.
-    if (stops && has_time && !is_timed && sk_word_stops(output->person) && !output->is_automatic)
-        return SK_VERDICT_LEFT_OUT;
     if (stops || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
     sk_device_order order;
     sk_order_get(keyspace, id, key, &order);

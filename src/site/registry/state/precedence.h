@@ -7,7 +7,7 @@
 //   a person's stop without a time            does anything               starts, unless it only repeats itself,
 //                                                                         or may be older than that stop
 //
-// A person's stop without a time replaces a machine's repair, whose end would else end that stop too.
+// A machine's repair and a person's stop without a time, also one at the device, both stand, each until its own end.
 // What a person may not do is refused whole. Of a machine's patch the other members count, since one of them may stop
 // something.
 #ifndef SK_SITE_REGISTRY_STATE_PRECEDENCE_H
