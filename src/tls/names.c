@@ -119,6 +119,15 @@ bool sk_names_permitted(X509 *authority, const char *hosts, sk_tls_problem *prob
                                     host);
 }
 
+bool sk_names_would_permit(const sk_buffer *limits, const char *host)
+{
+    X509 *draft = sk_ssl.X509_new();
+    bool permitted = draft && sk_x509_extend(draft, draft, NID_name_constraints, (const char *)limits->data) &&
+                     sk_names_permitted(draft, host, &(sk_tls_problem){0});
+    sk_ssl.X509_free(draft);
+    return permitted;
+}
+
 static void list_of_type(X509 *certificate, int type, sk_buffer *out)
 {
     OPENSSL_STACK *names = sk_ssl.X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);

@@ -15,6 +15,8 @@ bool sk_names_limits(const char *domains_and_networks, sk_buffer *out, sk_tls_pr
 bool sk_x509_extend(X509 *certificate, X509 *issuer, int id, const char *value);
 // Whether the authority's limits, if it has any, permit all of these hosts.
 bool sk_names_permitted(X509 *authority, const char *hosts, sk_tls_problem *problem);
+// Whether an authority with these `limits`, from sk_names_limits, would permit the host.
+bool sk_names_would_permit(const sk_buffer *limits, const char *host);
 // Appends a certificate's first 64 names and first 64 addresses other than loopback, each with a comma.
 void sk_names_list(X509 *certificate, sk_buffer *out);
 

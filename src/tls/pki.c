@@ -278,6 +278,15 @@ bool sk_pki_permits(const char *dir, const char *hosts, sk_tls_problem *problem)
     return ok;
 }
 
+bool sk_pki_would_permit(const char *limits, const char *host)
+{
+    sk_buffer notation = {0};
+    bool ok =
+        !*limits || !sk_names_limits(limits, &notation, &(sk_tls_problem){0}) || sk_names_would_permit(&notation, host);
+    sk_buffer_deinit(&notation);
+    return ok;
+}
+
 bool sk_pki_add_authority(const char *dir, const char *limits, sk_tls_problem *problem)
 {
     char path[PATH_MAX], name[SK_TLS_NAME_MAX];

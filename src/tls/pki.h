@@ -53,6 +53,8 @@ bool sk_pki_read_authorities(const char *dir, sk_buffer *out, sk_tls_problem *pr
 bool sk_pki_names_host(const char *dir, const char *host);
 void sk_pki_list_hosts(const char *dir, sk_buffer *out); // appends those that it has, each with a comma
 bool sk_pki_permits(const char *dir, const char *hosts, sk_tls_problem *problem); // by the newest authority
+// By an authority with these `limits`. Malformed ones are left to sk_pki_add_authority. Call it after reading a certificate.
+bool sk_pki_would_permit(const char *limits, const char *host);
 // Whose key the directory has: 0 for the newest authority, 1 for the one before. Else, with `problem`: SK_PKI_NO_KEY,
 // or -1 for a file that is of no use.
 int sk_pki_key_rank(const char *dir, sk_tls_problem *problem);

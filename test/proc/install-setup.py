@@ -182,6 +182,8 @@ def leaves_the_network_of_its_authority(site: Namespaces) -> None:
     join(site, 2)
     secret = f"--passphrase-file {site.work}/secret"
     site.type(1, f"echo sesame >{site.work}/secret; skein backup {site.work}/limited --authority /var/lib/skein/tls {secret}")
+    said = site.type(1, "skein ca replace --names 10.1.0.0/24", code=1)
+    check("Add: 10.0.0.1 10.0.0.2" in said and "trusts one CA" in site.type(1, "skein ca status"), said)
     site.renumber("10.1.0")
 
     def mends(line: str, *numbers: int) -> None:

@@ -14,6 +14,8 @@
 #include <sys/stat.h>
 
 #include "base/level.h"
+#include "base/text.h"
+#include "base/words.h"
 #include "connectors/runner/actions.h"
 #include "kit/action.h"
 #include "kit/ask.h"
@@ -42,6 +44,7 @@ static const sk_flag flags[] = {
 typedef struct ca_member {
     int64_t id;
     sk_endpoint address;
+    sk_endpoint advertised; // where clients find it; zeroed if that is unknown
 } ca_member;
 
 typedef struct ca_job {
@@ -108,8 +111,11 @@ static bool add_member(ca_job *job, const sk_resp_value *row, const sk_server *e
 {
     char address[SK_HOST_SIZE_MAX];
     ca_member *member = &job->members[job->member_count++];
-    *member = (ca_member){sk_resp_field(row, "id")->integer, entry->endpoint};
+    *member = (ca_member){.id = sk_resp_field(row, "id")->integer, .address = entry->endpoint};
     sk_terminal_copy(address, sizeof address, sk_resp_field(row, "client_address")->text);
+    if (sk_endpoint_parse(address, 0, &member->advertised) ||
+        sk_text_is_among(sk_slice_text(member->advertised.host), "0.0.0.0 ::"))
+        member->advertised = (sk_endpoint){0};
     if (!sk_resp_field(row, "self")->integer &&
         (!sk_resp_field(row, "linked")->integer || sk_endpoint_parse(address, 0, &member->address)))
         return FAIL(job, "node %" PRId64 " is away: bring it back, or run skein member remove %" PRId64, member->id,
@@ -168,12 +174,44 @@ static bool renew_saved_certificate(ca_job *job)
 
 // ---- The steps ----
 
+// Appends the machines' addresses and the hosts of this node's certificate, which include the virtual IP, each with a
+// comma. A site that has moved beyond its authority's networks has no use for the latter.
+static void list_needed_hosts(const ca_job *job, sk_buffer *out)
+{
+    const char *own = job->members[job->member_count - 1].advertised.host;
+    if (sk_pki_permits(job->dir, own, &(sk_tls_problem){0})) sk_pki_list_hosts(job->dir, out);
+    for (size_t i = 0; i < job->member_count; i++) {
+        const char *host = job->members[i].advertised.host;
+        if (*host) sk_buffer_printf(out, "%s,", host);
+    }
+}
+
+// A renewal drops the hosts that the new authority forbids, and no client could connect there with TLS.
+static bool check_names(ca_job *job, const char *names)
+{
+    sk_buffer hosts = {0}, missing = {0};
+    list_needed_hosts(job, &hosts);
+    for (sk_slice rest = sk_buffer_slice(&hosts), one; rest.size && sk_text_next(&rest, ',', &one);) {
+        char host[SK_HOST_SIZE_MAX];
+        sk_terminal_copy(host, sizeof host, one);
+        if (!sk_pki_would_permit(names, host) && !sk_text_is_among(one, missing.size ? (const char *)missing.data : ""))
+            sk_buffer_printf(&missing, "%s ", host);
+    }
+    bool good = !missing.size || FAIL(job, "the site's certificates need more than these --names. Add: %.400s",
+                                      (const char *)missing.data);
+    sk_buffer_deinit(&hosts);
+    sk_buffer_deinit(&missing);
+    return good;
+}
+
 static bool make_authority(ca_job *job)
 {
     if (job->files.config.certificate && !sk_login_saved(job->arguments, "SKEIN_CERT"))
         return FAIL(job, "your certificate would end on the way: use the saved login, or a password");
     const char *names = sk_cli_value(job->arguments, "--names");
-    if (job->authority_count == 1) return sk_pki_add_authority(job->dir, names, &job->problem) && read_authorities(job);
+    if (job->authority_count == 1)
+        return (!names || check_names(job, names)) && sk_pki_add_authority(job->dir, names, &job->problem) &&
+               read_authorities(job);
     if (names) return FAIL(job, "the new CA is made already: go on without --names");
     return sk_pki_key_rank(job->dir, &job->problem) == 0 ||
            FAIL(job, "this machine lacks the new CA's key: go on where you began");
