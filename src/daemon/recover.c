@@ -446,6 +446,17 @@ static int check_site_is_gone(const sk_member_table *members)
     return 0;
 }
 
+// It is written only at a change, so nothing tells a list that is complete from one on a disk that was put away.
+static void tell_date_of_list(recovery *job)
+{
+    char when[DATE_SIZE];
+    format_date(job->endings.time_ms, when);
+    sk_buffer_printf(&job->text,
+                     "The list of ended logins beside the backup is from %s.\n"
+                     "If you have shut anybody out after that, do so again: skein device revoke, skein user remove.\n",
+                     when);
+}
+
 static void tell_of_logins(recovery *job)
 {
     if (job->endings.report.size)
@@ -453,14 +464,7 @@ static void tell_of_logins(recovery *job)
             &job->text, "These logins have ended since the backup, and stay ended (--revive-logins keeps them):\n");
     sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->endings.report));
     if (job->endings.are_known) {
-        // It is written only at a change, so nothing tells a list that is complete from one on a disk that was put away.
-        char when[DATE_SIZE];
-        format_date(job->endings.time_ms, when);
-        sk_buffer_printf(
-            &job->text,
-            "The list of ended logins beside the backup is from %s.\n"
-            "If you have shut anybody out after that, do so again: skein device revoke, skein user remove.\n",
-            when);
+        tell_date_of_list(job);
         return;
     }
     sk_buffer_printf(&job->text,
@@ -578,10 +582,11 @@ static int recover_cluster(recovery *job, const char *path)
     if (job->endings.report.size)
         sk_buffer_append_text(&job->text, "These logins have ended while this machine was away, and stay ended:\n");
     sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->endings.report));
-    if (job->endings.are_known) return 0;
-    sk_buffer_append_text(&job->text,
-                          "No list of ended logins was read beside the backups. If this machine has been off, users\n"
-                          "and devices that were removed meanwhile are valid again: see skein user list.\n");
+    if (job->endings.are_known) tell_date_of_list(job);
+    else
+        sk_buffer_append_text(
+            &job->text, "No list of ended logins was read beside the backups. If this machine has been off, users\n"
+                        "and devices that were removed meanwhile are valid again: see skein user list.\n");
     sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->users));
     return 0;
 }

@@ -84,7 +84,8 @@ def main():
         site.call(1, "ACL", "SETUSER", "off", "on")  # the list still says that it is off
         site.end(1)
         said = skein("recover", "--dir", site.path(1), "--force")
-        check("ended" not in said, said)
+        check("stay ended" not in said, said)
+        check("beside the backup is from 20" in said and "other users can log in: " in said, said)  # the list may be old
         site.start(1)
         expect(site.call(1, "NODE", "MACHINE"), machine)
 
