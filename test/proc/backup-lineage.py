@@ -119,6 +119,11 @@ def an_old_machine_was_on_again(site: Machines, vault: str, passphrase: tuple[st
     shutil.copy(first, f"{first.rpartition('-000001-')[0]}-000002-20980101T000000Z.backup")
     redate(first, 2020)
     check("side by side" in skein("restore", copy, "--check", *passphrase, code=1), "it has gone by the date")
+    level5 = site.path("level5")
+    os.mkdir(level5)
+    for cluster, number, year in ("0000000a", 1, 2020), ("0000000b", 1, 2021), ("0000000a", 2, 2022):
+        shutil.copy(max(backups(vault)), f"{level5}/nightly-{cluster}-00000{number}-{year}0101T000000Z.backup")
+    check("side by side" in skein("restore", level5, "--check", *passphrase, code=1), "below level 6 it has gone by the date")
 
 
 def a_restored_older_backup_goes_on(site, vault, passphrase):

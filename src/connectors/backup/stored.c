@@ -54,7 +54,8 @@ static bool is_overtaken(const backup_candidate *one, const backup_candidate *al
 static bool follows(const backup_candidate *one, const backup_candidate *other)
 {
     if (sk_slice_equal(one->origin.cluster, other->origin.cluster)) return true;
-    if (!one->origin.epoch && !other->origin.epoch) return true; // below level 6 there is nothing but the date
+    // Below level 6 there is nothing but dates, and the latest backup wins unless its cluster began first.
+    if (!one->origin.epoch && !other->origin.epoch) return one->tip->oldest.time_s >= other->tip->oldest.time_s;
     return one->tip->oldest.time_s >= other->tip->parts.time_s &&
            (one->tip->oldest.number == 1 || one->head.position > other->head.position);
 }
