@@ -50,13 +50,16 @@ def copies_follow_labels_and_keys(shop: Nodes, office: Nodes) -> None:
     def labels() -> dict[bytes, bytes]:
         send(shop, "north", office)
         return dict(office.call(1, "TS.MGET", "WITHLABELS", "FILTER", "is=probe")[0][1])
-    shop.call(1, "TS.ADD", "m:a", 305, 1, "LABELS", "is", "probe", "room", "fridge", "old", "1")
+    shop.call(1, "TS.ADD", "m:a", 305, 1, "LABELS", "is", "probe", "room", "fridge", "old", "1", "floor", "1", "gone", "1")
     expect(copies(), {"a": [305]})
-    office.call(1, "TS.ALTER", "north/m:a", "LABELS", "is", "probe", "room", "fridge", "old", "1", "site", "north", "tenant", "ann")
-    shop.call(1, "TS.ALTER", "m:a", "LABELS", "is", "probe", "room", "freezer", "old", "1")
-    expect(labels(), {b"is": b"probe", b"room": b"freezer", b"old": b"1", b"site": b"north", b"tenant": b"ann"})
+    office.call(1, "TS.ALTER", "north/m:a", "LABELS", "is", "probe", "room", "fridge", "old", "1", "site", "north", "tenant", "ann", "floor", "2")
+    kept = {b"is": b"probe", b"site": b"north", b"tenant": b"ann", b"floor": b"2"}
+    shop.call(1, "TS.ADD", "m:a", 305, 2, "ON_DUPLICATE", "LAST")
+    expect(labels(), {**kept, b"room": b"fridge", b"old": b"1"})
+    shop.call(1, "TS.ALTER", "m:a", "LABELS", "is", "probe", "room", "freezer", "old", "1", "floor", "1", "gone", "1")
+    expect(labels(), {**kept, b"room": b"freezer", b"old": b"1"})
     shop.call(1, "TS.ALTER", "m:a", "LABELS", "is", "probe")
-    expect(labels(), {b"is": b"probe", b"site": b"north", b"tenant": b"ann"})
+    expect(labels(), kept)
     office.call(1, "TS.ADD", "north/m:a", 303, 1)  # The shop no longer has such a sample.
     for old, new in "ab", "bc", "cd":
         shop.call(1, "RENAME", f"m:{old}", f"m:{new}")

@@ -6,11 +6,14 @@
 #include "site/series/state/view_writes.h"
 #include "wire/codec.h"
 
-// Whether this site has given the stored label `name`, which the original does not have.
-static bool is_added_here(sk_slice stored, sk_slice name)
+// Whether this site has added, changed or removed the label. TS.ALTER takes the mark away, so then any difference counts.
+static bool is_set_here(sk_slice stored, sk_slice given, sk_slice name)
 {
-    sk_slice mark;
-    if (!sk_labels_get(stored, sk_slice_text(SK_COPY_LABEL), &mark)) return !sk_text_is_among(name, "site kind place");
+    sk_slice mark, ours, theirs;
+    if (sk_labels_get(stored, name, &ours) && sk_labels_get(given, name, &theirs) && sk_slice_equal(ours, theirs))
+        return false;
+    if (!sk_labels_get(stored, sk_slice_text(SK_COPY_LABEL), &mark))
+        return !sk_text_is_among(name, "site kind place " SK_COPY_LABEL);
     if (!sk_text_take(&mark, SK_COPY_MARK)) return false;
     for (sk_reader names = sk_reader_make(mark); !names.bad && sk_reader_left(&names);) {
         if (sk_slice_equal(sk_read_sized(&names), name)) return true;
@@ -20,19 +23,22 @@ static bool is_added_here(sk_slice stored, sk_slice name)
 
 static void merge_labels(sk_buffer *out, sk_slice stored, sk_slice given)
 {
-    sk_buffer added = {0}, mark = {0};
+    sk_buffer own = {0}, mark = {0};
     sk_buffer_append_text(&mark, SK_COPY_MARK);
     for (sk_slice rest = stored, name, value; sk_labels_next(&rest, &name, &value);) {
-        if (sk_labels_get(given, name, &(sk_slice){0}) || !is_added_here(stored, name)) continue;
-        sk_labels_add(&added, name, value);
+        if (!is_set_here(stored, given, name)) continue;
+        sk_labels_add(&own, name, value);
         sk_write_sized(&mark, name);
     }
-    for (sk_slice name, value; sk_labels_next(&given, &name, &value);) {
-        bool is_mark = sk_label_marks_copy(name) && sk_slice_equal(value, sk_slice_text(SK_COPY_MARK));
-        sk_labels_add(out, name, is_mark ? sk_buffer_slice(&mark) : value);
+    for (sk_slice rest = given, name, value; sk_labels_next(&rest, &name, &value);) {
+        if (!sk_labels_get(stored, name, &value) && is_set_here(stored, given, name)) sk_write_sized(&mark, name);
     }
-    sk_buffer_append_slice(out, sk_buffer_slice(&added));
-    sk_buffer_deinit(&added);
+    for (sk_slice rest = given, name, value; sk_labels_next(&rest, &name, &value);) {
+        bool is_mark = sk_label_marks_copy(name) && sk_slice_equal(value, sk_slice_text(SK_COPY_MARK));
+        if (!is_set_here(stored, given, name)) sk_labels_add(out, name, is_mark ? sk_buffer_slice(&mark) : value);
+    }
+    sk_buffer_append_slice(out, sk_buffer_slice(&own));
+    sk_buffer_deinit(&own);
     sk_buffer_deinit(&mark);
 }
 

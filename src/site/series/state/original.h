@@ -4,8 +4,9 @@
 
 #include "site/series/state/write.h"
 
-// The open series takes these labels, and loses those that its original no longer has. It keeps the ones that this site
-// has added. Their names follow SK_COPY_MARK in the mark, each with its size; a series without a mark keeps all others.
+// The open series takes these labels, and loses those that its original no longer has. What this site has added,
+// changed or removed stays so, until the original agrees. Those names follow SK_COPY_MARK in the mark, each with its
+// size. A series without a mark takes only site, kind and place.
 void sk_copy_follow_labels(sk_series_writes *writes, sk_slice given);
 // Renames the copy at `from`. It does nothing if that is no copy, or if `to` is taken. So it may be repeated, and
 // destroys no sample.
