@@ -47,6 +47,10 @@ def copies_follow_labels_and_keys(shop: Nodes, office: Nodes) -> None:
         keys = office.call(1, "KEYS", "north/m:*")
         return {key.decode().removeprefix("north/m:"): [at for at, _ in office.call(1, "TS.RANGE", key, "-", "+")] for key in keys}
 
+    def left_over() -> str:
+        report = office.call(1, "NODE", "REPORT").decode()
+        return report if "may count twice" in report else ""
+
     def labels() -> dict[bytes, bytes]:
         send(shop, "north", office)
         return dict(office.call(1, "TS.MGET", "WITHLABELS", "FILTER", "is=probe")[0][1])
@@ -75,6 +79,15 @@ def copies_follow_labels_and_keys(shop: Nodes, office: Nodes) -> None:
     shop.call(1, "RENAME", "m:own", "m:f")
     shop.call(1, "RENAME", "m:d", "m:e")
     expect(copies(), {"own": [2], "f": [4], "d": older, "e": [*older, 303, 305]})  # Only a copy moves, and none is overwritten.
+    check("north/m:d" in left_over() and "__copy" not in str(office.call(1, "TS.INFO", "north/m:d")), left_over())
+    shop.call(1, "TS.ADD", "m:d", 200, 1)
+    copies()
+    expect(left_over(), "")  # The key is in use again.
+    shop.call(1, "RENAME", "m:d", "m:e")
+    copies()
+    check("north/m:d" in left_over(), "the office is not told")
+    skein("series", "remove", "north/m:d", "--yes", "-p", office.port(1))
+    expect(left_over(), "")
     shop.call(1, "RENAME", "m:f", "m:g")
     shop.pipeline(1, [("TS.ADD", "m:f", 10, 1), ("TS.DEL", "m:g", "-", "+")])
     copies()

@@ -8,6 +8,7 @@
 #include "redis/keyspace/site_time.h"
 #include "server/report/outage.h"
 #include "server/report/promise_connectors.h"
+#include "server/report/promise_copies.h"
 #include "server/report/promise_orders.h"
 #include "server/report/promise_programs.h"
 #include "server/report/promise_spaces.h"
@@ -360,5 +361,6 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
     sk_promises_judge_orders(node->broker.keyspace, broken_if_new(&self), out);
     sk_promises_judge_programs(node, out);
     sk_promises_judge_spaces(node, out);
+    sk_promises_judge_copies(node, out);
     judge_certificates(&self);
 }

@@ -236,7 +236,7 @@ static void reply_label(sk_reply *reply, sk_slice name, const sk_slice *value)
 
 void sk_reply_labels(sk_reply *reply, sk_slice labels)
 {
-    reply_pairs(reply, sk_labels_count(labels) - sk_labels_are_of_copy(labels));
+    reply_pairs(reply, sk_labels_count_shown(labels));
     for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
         if (!sk_label_marks_copy(name)) reply_label(reply, name, &value);
     }

@@ -55,6 +55,21 @@ void sk_copy_follow_labels(sk_series_writes *writes, sk_slice given)
     sk_buffer_deinit(&labels);
 }
 
+// The label goes when the key has an original again, which does not have it.
+static void mark_as_left(sk_series_writes *writes, sk_slice key, sk_slice stored)
+{
+    sk_buffer labels = {0};
+    sk_buffer_set(&labels, stored);
+    sk_labels_add(&labels, sk_slice_text(SK_LEFT_LABEL), sk_slice_text(SK_COPY_MARK));
+    if (!sk_labels_check(sk_buffer_slice(&labels))) { // which also refuses a second one
+        sk_series_open(writes, key);
+        sk_series_writer_set_labels(&writes->writer, sk_buffer_slice(&labels));
+        writes->altered = true;
+        sk_series_close(writes);
+    }
+    sk_buffer_deinit(&labels);
+}
+
 void sk_copy_follow_key(sk_series_writes *writes, sk_slice from, sk_slice to)
 {
     sk_keyspace *keyspace = writes->keyspace;
@@ -64,8 +79,11 @@ void sk_copy_follow_key(sk_series_writes *writes, sk_slice from, sk_slice to)
     if (!sk_keyspace_look(keyspace, from, &value) || !sk_is_series(&value)) return;
     sk_series_view(sk_value_branch(&value), &series);
     if (!sk_labels_are_of_copy(series.labels) || sk_series_is_hidden(&series)) return;
-    if (sk_keyspace_look(keyspace, to, &(sk_value){0}) || sk_site_owns(keyspace, to, NULL)) return;
-    if (sk_view_refusal(keyspace, to)) return;
+    if (sk_slice_equal(from, to) || sk_site_owns(keyspace, to, NULL) || sk_view_refusal(keyspace, to)) return;
+    if (sk_keyspace_look(keyspace, to, &(sk_value){0})) {
+        mark_as_left(writes, from, series.labels);
+        return;
+    }
     sk_series_settle(keyspace);
     sk_keyspace_put(keyspace, to, value);
     sk_keyspace_remove(keyspace, from);

@@ -104,7 +104,7 @@ void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, sk_
 
 void sk_uplink_reply_labels(sk_reply *reply, const sk_series *series)
 {
-    sk_reply_array(reply, 2 * (sk_labels_count(series->labels) - sk_labels_are_of_copy(series->labels)));
+    sk_reply_array(reply, 2 * sk_labels_count_shown(series->labels));
     for (sk_slice rest = series->labels, name, value; sk_labels_next(&rest, &name, &value);) {
         if (sk_label_marks_copy(name)) continue;
         sk_reply_bulk(reply, name);
