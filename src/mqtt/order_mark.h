@@ -8,7 +8,13 @@ enum sk_order_mark {
     SK_MARK_NONE,
     SK_MARK_AUTOMATIC, // as that word of DEVICE DESIRE
     SK_MARK_ANEW,      // likewise
-    SK_MARK_AGAIN,     // a subscription has brought it. It is no order if it is retained here already, and else as ANEW
+};
+
+// The user property skein-bridged, which each bridge on an order's way adds.
+enum sk_order_way {
+    SK_WAY_DIRECT,
+    SK_WAY_LIVE,
+    SK_WAY_LATE, // it may be of any age: it was in a queue, or a subscription has brought it
 };
 
 // MQTT does not say whether a retained message was just published or answers a subscription. So a bridge's message
@@ -16,11 +22,9 @@ enum sk_order_mark {
 enum { SK_ORDER_REPLAY_S = 60 };
 
 bool sk_order_is_topic(sk_slice topic);
-enum sk_order_mark sk_order_mark_of(sk_slice properties); // of several, the last in this list; it decides outcomes
-void sk_order_mark_put(sk_buffer *properties, enum sk_order_mark mark);
-
-// The user property skein-waited: how long a marked order may have been in a queue.
-uint64_t sk_order_waited_ms(sk_slice properties); // of several, the longest; 0 without one; it decides outcomes
-void sk_order_waited_put(sk_buffer *properties, uint64_t waited_ms);
+// Of several, these return the last in its list. They decide outcomes.
+enum sk_order_mark sk_order_mark_of(sk_slice properties);
+enum sk_order_way sk_order_way_of(sk_slice properties);
+void sk_order_way_put(sk_buffer *properties, bool is_late);
 
 #endif

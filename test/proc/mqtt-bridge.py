@@ -7,7 +7,6 @@ import os
 import signal
 import socket
 import subprocess
-import time
 
 import mosquitto
 from harness import check, expect, run, SKEIN, wait_for
@@ -16,7 +15,6 @@ from mqtt import Brokers, Client, packet, PUBACK, PUBLISH, PUBREC, PUBREL, PUBCO
 
 STORED = {"clean": False, "session": 3600}
 COUNT = 150
-HOUR_MS = 3600000
 
 
 def write(path, text):
@@ -110,47 +108,61 @@ def both_ways(site, plain):
     check(3000 < far.receive().expiry <= 3600, "the expiry has not crossed")
 
 
+def add_switch(site, name):
+    """Returns a function that gives the last command which the device was sent. It answers none."""
+    site.call(1, "DEVICE", "ADD", name)
+    site.call(1, "DEVICE", "ENTITY", name, *f"switch TYPE state TOPIC stat/{name} COMMAND cmnd/{name} SEND on ON SEND off OFF".split())
+    site.call(1, "MQTT", "LINK", f"cmnd/{name}", "STREAM", name, "MAXLEN", 100)
+    return lambda number=1: site.call(number, "XREVRANGE", name, "+", "-", "COUNT", 1)[0][1][-1]
+
+
+def is_told(site, name, number=1):
+    return "may be old" in str(site.call(number, "DEVICE", "ORDERS", name))
+
+
 def order_and_take_back(site, plain):
     """The other broker goes on retaining its order, and brings it again with each connection."""
-    site.call(1, "DEVICE", "ADD", "pump")
-    site.call(1, "MQTT", "LINK", "$skein/device/pump/desire", "STREAM", "orders", "MAXLEN", 100)
-    Client(plain, "office").publish("hall/pump/desire", '{"run":true}', retain=True)
-    wait_for("the order has crossed", lambda: b'{"run":true}' in site.call(1, "DEVICE", "GET", "pump"), 60)
-    site.call(1, "DEVICE", "DESIRE", "pump", '{"run":false}')
+    last = add_switch(site, "pump")
+    Client(plain, "office").publish("hall/pump/desire", '{"switch":"on"}', retain=True)
+    wait_for("the order has crossed", lambda: site.call(1, "XLEN", "pump"), 60)
+    site.call(1, "DEVICE", "DESIRE", "pump", '{"switch":"off"}')
+    return last
 
 
 def replay_by_another_broker(site):
-    """Its bridge says what it is in CONNECT, or with MQTT 5 by its state. A program's repeated order counts."""
-    for name, version, runs in ("marked", 4, b"false"), ("reporting", 5, b"false"), ("program", 5, b"true"):
-        site.call(1, "DEVICE", "ADD", f"{name}-pump")
-        for is_first in True, False:
+    """Its bridge says what it is in CONNECT, or with MQTT 5 by its state. A program's repeated order counts, as any stop does."""
+    for name, version, runs in ("marked", 4, b"OFF"), ("reporting", 5, b"OFF"), ("program", 5, b"ON"):
+        last = add_switch(site, f"{name}-pump")
+        for word, wanted, local in ("on", b"ON", "off"), ("on", runs, "on"), ("off", b"OFF", "on"), ("off", b"OFF", "on"):
             client = Client(site.mqtt_port(1), name, version=version, bridge=name == "marked")
             if name == "reporting":
                 client.publish(f"$SYS/broker/connection/{name}/state", "1", retain=True)
-            client.publish(f"$skein/device/{name}-pump/desire", '{"run":true}', retain=True)
+            client.publish(f"$skein/device/{name}-pump/desire", '{"switch":"%s"}' % word, 1, retain=True)
             client.goodbye()
-            check(b'{"run":%s}' % (b"true" if is_first else runs) in site.call(1, "DEVICE", "GET", f"{name}-pump"), name)
-            site.call(1, "DEVICE", "DESIRE", f"{name}-pump", '{"run":false}')
+            expect((name, word, last()), (name, word, wanted))
+            site.call(1, "DEVICE", "DESIRE", f"{name}-pump", '{"switch":"%s"}' % local)
 
 
-def waited_orders(site):
-    """A start yields to a person's stop that may be younger, but to no stop from the same queue."""
-    site.call(1, "DEVICE", "ADD", "fan")
-    site.call(1, "DEVICE", "ENTITY", "fan", *"switch TYPE state TOPIC stat/fan COMMAND cmnd/fan SEND on ON SEND off OFF".split())
-    site.call(1, "MQTT", "LINK", "cmnd/fan", "STREAM", "fan", "MAXLEN", 100)
-    office = site.connect(1, "queue")
+def late_orders(site):
+    """A late start yields to a person's stop at the site. It yields to one from a bridge only if it is a replay."""
+    last, office = add_switch(site, "fan"), site.connect(1, "queue")
 
-    def order(word, waited_ms):
-        marks = b"".join(b"\x26" + sized(name) + sized(value) for name, value in (("skein-order", "anew"), ("skein-waited", str(waited_ms))))
-        office.send(packet(PUBLISH, sized("$skein/device/fan/desire") + b"\0\1" + varint(len(marks)) + marks + b'{"switch":"%s"}' % word, 2))
+    def order(word, way, giver="", retain=False):
+        marks = b"".join(b"\x26" + sized(name) + sized(value) for name, value in (("skein-order", giver), ("skein-bridged", way)))
+        office.send(packet(PUBLISH, sized("$skein/device/fan/desire") + b"\0\1" + varint(len(marks)) + marks + b'{"switch":"%s"}' % word, 2 | retain))
         office.wait(PUBACK)
-        return site.call(1, "XREVRANGE", "fan", "+", "-", "COUNT", 1)[0][1][-1]
+        return last()
 
     site.call(1, "DEVICE", "DESIRE", "fan", '{"switch":"off"}')
-    expect([order(word, HOUR_MS) for word in (b"on", b"off", b"on")], [b"OFF"] * 3)
-    check("somebody has stopped it" in str(site.call(1, "DEVICE", "ORDERS", "fan")), "nobody is told")
-    time.sleep(0.1)  # so the stop is older than the next order
-    expect([order(b"on", 1), order(b"off", HOUR_MS), order(b"on", HOUR_MS)], [b"ON", b"OFF", b"ON"])
+    expect([order(word, "late") for word in (b"on", b"off", b"on")], [b"OFF"] * 3)
+    check(is_told(site, "fan"), "nobody is told")
+    expect([order(b"on", "live"), order(b"off", "late"), order(b"on", "late")], [b"ON", b"OFF", b"ON"])
+    expect([order(b"off", "live"), order(b"on", "late", retain=True), order(b"on", "late", retain=True)], [b"OFF", b"ON", b"ON"])
+    check(not is_told(site, "fan"), "a start that is under way counts as missed")
+    expect([order(b"off", "live"), order(b"on", "late", retain=True)], [b"OFF"] * 2)
+    check(is_told(site, "fan"), "nobody is told of the replay")
+    # Waiting gives a program's repeat no new cause.
+    expect([order(b"on", "live", "automatic"), order(b"off", "live"), order(b"on", "late", "automatic")], [b"ON", b"OFF", b"OFF"])
 
 
 def holder(site, number, bridges):
@@ -168,7 +180,7 @@ def main():
         bad_files(site)
         lacking_rights(site)
         replay_by_another_broker(site)
-        waited_orders(site)
+        late_orders(site)
         far = configure(site, plain, secure)
         site.call(1, "ACL", "SETUSER", "bridges", "on", ">b", *"+get +set +publish +subscribe +readmode ~bridge:* &bridge:* alltopics".split())
         bridges = {}
@@ -179,7 +191,7 @@ def main():
             ends.callback(bridges[number].terminate)
         with mosquitto.running(far, plain):
             both_ways(site, plain)
-            order_and_take_back(site, plain)
+            last = order_and_take_back(site, plain)
             branch = Client(plain, "branch", **STORED)
             branch.subscribe("$skein/device/+/desire", 1)
             branch.goodbye()
@@ -207,9 +219,9 @@ def main():
             expect(take(site.connect(alive, "near-sink", **STORED), COUNT + 1), wanted)
             check(holder(site, alive, bridges) != dead, "the claim has not moved")
             queued = Client(plain, "branch", **STORED).wait(PUBLISH)
-            check(b"anew" in queued and b"skein-waited" in queued, f"an order that has waited is not marked: {queued}")
-            wait_for("the retained order has crossed again", lambda: site.call(alive, "XLEN", "orders") > 1, 60)
-            check(b'{"run":false}' in site.call(alive, "DEVICE", "GET", "pump"), "it has counted as a new order")
+            check(sized("skein-bridged") + sized("late") in queued, f"an order that has waited is not marked: {queued}")
+            wait_for("the retained order has crossed again", lambda: is_told(site, "pump", alive), 60)
+            expect(last(alive), b"OFF")
             for number in site.processes:
                 bridges[number].terminate()
                 expect(bridges[number].wait(60), 0)

@@ -35,7 +35,6 @@ typedef struct crossing {
     enum crossing_stage stage;
     enum sk_relay_ending ending; // once a function has returned false
     sk_ns began_at, staged_at, busy_at, look_at;
-    sk_ns parted_at;        // messages may have waited for this connection since then
     sk_ns repair_at;        // when to send what the other broker may have forgotten; 0: never
     sk_ns replays_until[2]; // a retained message from this side may be the answer to a subscription
     size_t subacks;         // that the stage waits for
@@ -112,9 +111,7 @@ static void send_message(crossing *run, int from, sk_mqtt_publish out, uint64_t 
 static void mark_order(crossing *run, int from, const sk_mqtt_publish *message)
 {
     bool may_be_replay = message->retain && sk_client_now() < run->replays_until[from];
-    if ((run->stage == RUNNING && !may_be_replay) || !sk_order_is_topic(message->topic)) return;
-    sk_order_mark_put(&run->properties, may_be_replay ? SK_MARK_AGAIN : SK_MARK_ANEW);
-    sk_order_waited_put(&run->properties, (sk_client_now() - run->parted_at) / SK_MS);
+    if (sk_order_is_topic(message->topic)) sk_order_way_put(&run->properties, run->stage != RUNNING || may_be_replay);
 }
 
 static bool pass_message(crossing *run, int from, const sk_mqtt_publish *in)
@@ -303,8 +300,6 @@ static void take_suback(crossing *run, int from, const sk_mqtt_packet *packet)
 static bool take(crossing *run, int from, const sk_mqtt_packet *packet)
 {
     if (run->stage != RUNNING) run->busy_at = sk_client_now();
-    // The cluster's PUBACK counts too, so that a stop which has crossed is older than what is queued after it.
-    else if (from == REMOTE || packet->type != SK_MQTT_PUBLISH) run->job->in_touch_at = sk_client_now();
     if (packet->type == SK_MQTT_PUBLISH) return pass_message(run, from, &packet->publish);
     if (packet->type == SK_MQTT_PUBACK || packet->type == SK_MQTT_PUBREC) return pass_first_answer(run, from, packet);
     if (packet->type == SK_MQTT_PUBREL || packet->type == SK_MQTT_PUBCOMP) pass_release(run, from, packet);
@@ -420,7 +415,6 @@ enum sk_relay_ending sk_relay_cross(sk_bridging *job)
 {
     sk_ns now = sk_client_now();
     crossing run = {.job = job, .began_at = now, .staged_at = now, .busy_at = now, .look_at = now + SK_S};
-    run.parted_at = job->in_touch_at;
     for (int side = 0; side < 2; side++) sk_ring_init(&run.flights[side], sizeof(crossing_flight));
     if (job->local_is_new || !job->ends[LOCAL].session_present) release_all_ids(&run, LOCAL);
     if (!job->ends[REMOTE].session_present) release_all_ids(&run, REMOTE);

@@ -16,7 +16,6 @@ static void init_relay(sk_bridging *job, const sk_relay_setup *setup)
                          .connector = setup->connector,
                          .endpoints = {setup->local, {.credentials = setup->far}},
                          .node_endpoint = setup->node};
-    job->in_touch_at = sk_client_now();
     sk_remote_init(&job->node);
     sk_relay_usual_id(setup->bridge, SK_BRIDGE_LOCAL, job->ids[LOCAL]);
     sk_relay_usual_id(setup->bridge, SK_BRIDGE_REMOTE, job->ids[REMOTE]);

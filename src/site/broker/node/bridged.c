@@ -22,12 +22,10 @@ void sk_mqtt_mark_bridged(const sk_mqtt_connection *connection, sk_mqtt_message 
 {
     sk_broker *broker = connection->broker;
     sk_ns until = connection->since + (message->retain ? SK_ORDER_REPLAY_S * SK_S : queue_time);
-    if (broker->env->level < SK_LEVEL_6 || broker->env->now >= until || !sk_order_is_topic(message->topic) ||
-        sk_order_mark_of(message->properties) || !is_bridge(connection))
-        return;
+    if (broker->env->level < SK_LEVEL_6 || !sk_order_is_topic(message->topic) || !is_bridge(connection)) return;
     sk_buffer marked = {0};
     sk_buffer_set(&marked, message->properties);
-    sk_order_mark_put(&marked, SK_MARK_AGAIN);
+    sk_order_way_put(&marked, broker->env->now < until);
     sk_buffer_deinit(&broker->properties);
     broker->properties = marked;
     message->properties = sk_buffer_slice(&broker->properties);

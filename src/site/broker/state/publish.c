@@ -240,7 +240,7 @@ static void follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, cons
     else if (route->kind == SK_MQTT_ROUTE_SERIES) add_to_series(change, route->number, message);
 }
 
-void sk_mqtt_tell_extension(sk_mqtt_change *change, const sk_mqtt_message *message)
+static void tell_extension(sk_mqtt_change *change, const sk_mqtt_message *message, bool is_replay)
 {
     if (!sk_mqtt_extension_wants(change->keyspace, message->topic)) return;
     sk_write_sized(&change->for_extension, message->topic);
@@ -248,14 +248,20 @@ void sk_mqtt_tell_extension(sk_mqtt_change *change, const sk_mqtt_message *messa
     sk_write_u64(&change->for_extension, message->publisher);
     sk_write_sized(&change->for_extension, message->account);
     sk_write_sized(&change->for_extension, message->properties);
+    sk_write_u8(&change->for_extension, is_replay);
 }
 
-// A bridge has connected again, and brings a retained order that it has brought before.
+void sk_mqtt_tell_extension(sk_mqtt_change *change, const sk_mqtt_message *message)
+{
+    tell_extension(change, message, false);
+}
+
+// A bridge has connected again, and brings a retained order that is here already. It may yet have been given anew.
 static bool is_replayed(const sk_mqtt_change *change, const sk_mqtt_message *message)
 {
     sk_mqtt_retained old;
     return message->retain && message->properties.size && change->totals.level >= SK_LEVEL_6 &&
-           sk_order_mark_of(message->properties) == SK_MARK_AGAIN &&
+           sk_order_way_of(message->properties) == SK_WAY_LATE &&
            sk_mqtt_retained_get(change->keyspace, NULL, message->topic, &old) &&
            sk_slice_equal(old.message.payload, message->payload);
 }
@@ -265,12 +271,12 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
     uint64_t sequence = ++change->totals.sequence;
-    bool is_news = (merged || !sent_directly) && !is_replayed(change, &message);
+    bool is_replay = is_replayed(change, &message);
     if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change,
                  SK_MQTT_RECORD(EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly, .bytes = bytes));
-    if (is_news) sk_mqtt_tell_extension(change, &message);
+    if (merged || !sent_directly) tell_extension(change, &message, is_replay);
     if (!(message.qos ? change->totals.routes : change->totals.qos0_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);

@@ -87,9 +87,20 @@ enum sk_order_giver sk_desire_giver(const sk_command_call *call)
     return is_known ? giver_of(call->argc, call->argv) : SK_GIVER_PERSON;
 }
 
+static bool is_no_stop(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
+{
+    (void)keyspace, (void)id, (void)name;
+    char word[SK_ORDER_VALUE_SIZE];
+    sk_switch_word(value, word);
+    return !sk_word_stops(word);
+}
+
 const char *sk_desire_give(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_giving giving)
 {
-    return giving.giver != SK_GIVER_PERSON && sk_restored_is_held(change->keyspace)
+    // A late stop may be a person's.
+    bool is_late_stop = giving.is_late && giving.giver == SK_GIVER_CAUSE &&
+                        !sk_patch_names(change->keyspace, id, patch, is_no_stop, NULL);
+    return giving.giver != SK_GIVER_PERSON && !is_late_stop && sk_restored_is_held(change->keyspace)
                ? sk_restored_defer(change->keyspace, id, patch)
                : sk_twin_desire(change, id, patch, giving);
 }

@@ -35,6 +35,9 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         sk_buffer_printf(out,
                          "the rule %s cannot switch it, since %s has latched it %s: see skein device switch --resume",
                          wanted.waiting_rule, output.latch_rule, output.latch);
+    } else if (*output.missed && output.missed_is_late && !output.differs_since_ms) {
+        sk_buffer_printf(out, "a bridge has brought the order %s, which may be old: order the state that you want",
+                         output.missed);
     } else if (*output.missed && output.is_vetoed && !output.differs_since_ms) {
         sk_buffer_printf(out,
                          "a program wants it %s, but somebody has stopped it: order that state, or stop it with --for",

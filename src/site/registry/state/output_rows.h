@@ -31,6 +31,7 @@ typedef struct sk_device_output {
     char missed[SK_ORDER_VALUE_SIZE]; // a program's last word, which somebody's stop has kept from the device
     uint64_t repeats_until_ms;        // a program's next start only repeats its last
     uint64_t is_vetoed;               // a person has stopped what that program keeps starting
+    uint64_t missed_is_late;          // a bridge has brought that order, which may be old
 
     char latch[SK_ORDER_VALUE_SIZE], latch_rule[SK_WISH_RULE_SIZE];
     uint64_t latch_severity;

@@ -264,7 +264,7 @@ static void end_time(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
 static void look_without_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
 {
     sk_keyspace *keyspace = change->keyspace;
-    sk_device_output rest = {.is_vetoed = output->is_vetoed};
+    sk_device_output rest = {.is_vetoed = output->is_vetoed, .missed_is_late = output->missed_is_late};
     bool exists = sk_actuator_exists(keyspace, id, key);
     sk_switch_disown(change, id, key);
     if (sk_output_is_timed(keyspace, output)) {
@@ -415,13 +415,14 @@ static void replace_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     output->is_stopped |= stays_stopped || output->hides_stop;
 }
 
-// Most switches have no row as an output, so their order remembers this.
+// Most switches have no row as an output, so their order remembers this. A stop from a bridge is older than
+// what that brings later.
 static void note_stop(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word, sk_giving giving)
 {
     sk_device_order order;
     bool stops = sk_word_stops(word);
     if (!sk_order_get(change->keyspace, id, key, &order) ||
-        (stops ? giving.giver != SK_GIVER_PERSON : !order.stopped_ms))
+        (stops ? giving.giver != SK_GIVER_PERSON || giving.is_bridged : !order.stopped_ms))
         return;
     order.stopped_ms = stops ? change->keyspace->clock_ms : 0;
     sk_order_put(change, id, key, &order);
@@ -448,9 +449,10 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     bool is_in_repair = sk_output_is_repaired(keyspace, &output);
     bool keeps_time = !has_time && (is_in_repair || (is_null && sk_output_is_timed(keyspace, &output))); // U7
     note_giver(keyspace, &output, word, giving);
-    output.is_vetoed |= verdict == SK_VERDICT_MISSED && !is_in_repair;
+    output.is_vetoed |= verdict == SK_VERDICT_MISSED && !is_in_repair && order.stopped_ms;
     if (!has_time || !is_in_repair || verdict == SK_VERDICT_MISSED) *output.missed = 0; // U9
     if (verdict == SK_VERDICT_MISSED && !is_null) memcpy(output.missed, word, sizeof word);
+    output.missed_is_late = verdict == SK_VERDICT_MISSED && giving.is_late && !is_in_repair;
     if (verdict == SK_VERDICT_TAKEN && !keeps_time) replace_order(change, id, key, &output, word, giving);
     else if (giving.giver == SK_GIVER_PERSON && sk_word_stops(word) && output.is_automatic)
         output.hides_stop = output.is_stopped = true;

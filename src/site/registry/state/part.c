@@ -88,23 +88,28 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
     else notice(change, attachment, step->name, step->notice);
 }
 
-static sk_giving giving_of(const sk_mqtt_change *change, const sk_mqtt_message *message)
+static sk_giving giving_of(const sk_mqtt_change *change, const sk_mqtt_message *message, bool is_replay)
 {
-    enum sk_order_mark mark = change->totals.level >= SK_LEVEL_6 ? sk_order_mark_of(message->properties) : SK_MARK_NONE;
-    if (mark == SK_MARK_NONE) return sk_giving_by(SK_GIVER_PERSON);
-    sk_giving giving = sk_giving_by(mark == SK_MARK_AUTOMATIC ? SK_GIVER_PROGRAM : SK_GIVER_CAUSE);
-    giving.waited_ms = sk_order_waited_ms(message->properties);
+    sk_giving giving = sk_giving_by(SK_GIVER_PERSON);
+    if (change->totals.level < SK_LEVEL_6) return giving;
+    enum sk_order_mark mark = sk_order_mark_of(message->properties);
+    enum sk_order_way way = sk_order_way_of(message->properties);
+    giving.is_bridged = way != SK_WAY_DIRECT;
+    giving.is_late = way == SK_WAY_LATE;
+    giving.is_replay = is_replay;
+    if (mark || giving.is_late) giving.giver = mark == SK_MARK_AUTOMATIC ? SK_GIVER_PROGRAM : SK_GIVER_CAUSE;
     return giving;
 }
 
-static void take_message(sk_mqtt_change *change, const sk_mqtt_message *message)
+static void take_message(sk_mqtt_change *change, const sk_mqtt_message *message, bool is_replay)
 {
     sk_slice id, topic = message->topic, payload = message->payload;
     enum sk_device_topic kind = sk_device_topic_of(topic, &id);
     if (!kind) sk_adoption_hear(change, message);
     if (!kind || !payload.size) return; // an empty one clears what was retained by mistake
-    const char *error = kind == SK_DEVICE_TOPIC_DESIRE ? sk_desire_give(change, id, payload, giving_of(change, message))
-                                                       : sk_twin_patch(change, id, SK_TWIN_REPORTED, payload);
+    const char *error = kind == SK_DEVICE_TOPIC_DESIRE
+                            ? sk_desire_give(change, id, payload, giving_of(change, message, is_replay))
+                            : sk_twin_patch(change, id, SK_TWIN_REPORTED, payload);
     if (error && sk_device_is_word(id)) sk_device_publish(change, id, "error", sk_slice_text(error), false);
 }
 
@@ -119,7 +124,7 @@ static void take_messages(sk_mqtt_change *change)
         message.publisher = sk_read_u64(&reader);
         message.account = sk_read_sized(&reader);
         message.properties = sk_read_sized(&reader);
-        take_message(change, &message);
+        take_message(change, &message, sk_read_u8(&reader));
     }
     sk_buffer_deinit(&messages);
 }

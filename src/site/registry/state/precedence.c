@@ -34,12 +34,17 @@ enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id,
     bool changes_own = is_timed && has_time && output->is_automatic;
     if ((resumes || (is_timed && !stops)) && !changes_own) return SK_VERDICT_LEFT_OUT;
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
-    if (opposes_cut_out(&wanted.ruled, word)) return SK_VERDICT_LEFT_OUT;
+    if (opposes_cut_out(&wanted.ruled, word)) // one that holds has its own alarm
+        return giving.is_late && !stops && !sk_word_is_active(&wanted.ruled) ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
     if (stops || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
     sk_device_order order;
     sk_order_get(keyspace, id, key, &order);
     bool repeats = giving.giver == SK_GIVER_PROGRAM && output->repeats_until_ms > keyspace->clock_ms;
-    bool may_be_older = order.stopped_ms && keyspace->clock_ms - order.stopped_ms < giving.waited_ms;
+    // A bridge's subscription brings once more what its queue has just brought.
+    if (giving.is_replay && order.state <= SK_ORDER_WRITING && *order.value && sk_words_agree(word, order.value))
+        return SK_VERDICT_LEFT_OUT;
+    bool is_stopped = order.stopped_ms || (wanted.ruled.is_cut_out && !sk_words_agree(word, wanted.ruled.word));
+    bool may_be_older = giving.is_replay || (giving.is_late && is_stopped);
     return (repeats && output->is_vetoed) || may_be_older ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
 }
 
@@ -47,7 +52,7 @@ const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slic
                                sk_buffer *room)
 {
     sk_slice rest;
-    if (!sk_device_is_word(id) || (!giving.waited_ms && !sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id))) ||
+    if (!sk_device_is_word(id) || (!giving.is_late && !sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id))) ||
         patch->size > SK_TWIN_SIZE_MAX || !sk_json_read(*patch, &rest) || sk_json_type_of(rest) != SK_JSON_OBJECT)
         return NULL;
     sk_buffer key_room = {0};
@@ -59,7 +64,7 @@ const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slic
         char word[SK_ORDER_VALUE_SIZE];
         enum sk_order_verdict verdict = SK_VERDICT_TAKEN;
         sk_switch_word(value, word);
-        if (sk_actuator_exists(keyspace, id, key) && (sk_output_get(keyspace, id, key, &output) || giving.waited_ms))
+        if (sk_actuator_exists(keyspace, id, key) && (sk_output_get(keyspace, id, key, &output) || giving.is_late))
             verdict = sk_precedence_of(keyspace, id, key, &output, word, giving);
         is_refused |= verdict == SK_VERDICT_REFUSED;
         is_cut |= verdict != SK_VERDICT_TAKEN;

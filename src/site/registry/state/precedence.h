@@ -4,8 +4,10 @@
 //   a repair                                  stops, or resumes           stops, or resumes its own
 //   a start with a time                       does anything               stops, or changes its own with a time
 //   a cut-out that holds, a critical latch    does anything               agrees with it
-//   a person's stop without a time            does anything               starts, unless it only repeats itself,
-//                                                                         or may be older than that stop
+//   a person's stop without a time            does anything               starts, unless it only repeats itself
+//
+// A late order, which a bridge has brought and whose age nobody knows, is a machine's. It stops, but it starts nothing
+// that a latch or a person at the site has stopped, and a replay starts nothing at all. The owner is told instead.
 //
 // A machine's repair and a person's stop without a time, also one at the device, both stand, each until its own end.
 // What a person may not do is refused whole. Of a machine's patch the other members count, since one of them may stop
@@ -26,8 +28,9 @@ enum { SK_ORDER_REPEAT_MS = 30 * 60 * 1000 }; // a program's start that follows 
 
 typedef struct sk_giving {
     enum sk_order_giver giver;
-    uint64_t for_ms;    // 0 resumes: outputs go back to their rules
-    uint64_t waited_ms; // at most, in a queue
+    uint64_t for_ms; // 0 resumes: outputs go back to their rules
+    bool is_bridged, is_late;
+    bool is_replay; // it is late, and the same was retained already
 } sk_giving;
 
 static inline sk_giving sk_giving_by(enum sk_order_giver giver)
