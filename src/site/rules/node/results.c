@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/numbers.h"
 #include "promql/clashes.h"
 #include "site/rules/state/inherited.h"
 
@@ -12,9 +13,15 @@ enum { RESULT_WORK = 64, BACKLOG_WAIT_MS = 5 * 60 * 1000 };
 typedef struct held_result {
     sk_buffer name, set;
     uint64_t evaluation;          // the last that has given it
+    uint64_t replayed;            // likewise, of the steps of a replay
     uint64_t renewal;             // as in its doubts
     uint64_t given_ms;            // the wall time of that evaluation
     uint64_t backlog_ms;          // since then its end has waited for a backlog; 0: it does not
+    uint64_t began_ms;            // the time of the moment that has begun it; 0: it was loaded
+    sk_sample late_first;         // the earliest of a row of late moments that have all given it
+    uint64_t late_last;           // the time of the latest; 0: there is no such row
+    uint64_t late_lapse;          // the time of the latest late moment that has not given it
+    sk_sample joined;             // the first of a row that reaches `began_ms`; its time is 0 if there is none
     bool is_beside_gap;           // an input was missing then
     bool needs_gap;               // and its last value would not have given it
     bool is_fresh;                // an input was stale then, but the others gave it too
@@ -262,6 +269,57 @@ static void add_change(const sk_result_diff *self, sk_slice set, const sk_findin
     sk_findings_change(self->look->findings, finding);
 }
 
+static void add_note(const sk_result_diff *self, const held_result *result, sk_sample first)
+{
+    sk_finding note = {
+        .name = sk_buffer_slice(&result->name), .value = first.value, .is_late = true, .time = first.time};
+    add_change(self, sk_buffer_slice(&result->set), &note);
+}
+
+// Late moments change no result that the present holds, and may come newest first. So they are measured apart, and an
+// alarm that only waits is told if they have outlasted FOR (site/rules/step/past.h). The row ends at `until`.
+static void end_late_row(const sk_result_diff *self, held_result *result, uint64_t until)
+{
+    uint64_t first = result->late_first.time, for_ms = self->results->for_ms;
+    uint64_t lasted_ms = sk_minus(sk_rule_later(until, result->late_last + 1), first);
+    bool joins = result->late_last > result->late_lapse && result->late_last + for_ms >= result->began_ms;
+    if (joins && first < result->began_ms && !result->is_late) result->joined = result->late_first;
+    if (result->late_last && lasted_ms > for_ms) add_note(self, result, result->late_first);
+    result->late_last = 0;
+}
+
+// The moment gives the result.
+static void extend_late_row(const sk_result_diff *self, held_result *result, double value, bool may_begin)
+{
+    uint64_t time = self->moment.time, for_ms = self->results->for_ms;
+    if (!for_ms) return;
+    if (!self->moment.is_late) {
+        if (result->late_last >= result->late_first.time + for_ms) end_late_row(self, result, 0); // the leader may die
+        return;
+    }
+    bool begins_anew = may_begin && !self->values->replays && time > result->late_last + for_ms;
+    if (begins_anew || time + for_ms < result->late_first.time) end_late_row(self, result, 0);
+    if (!result->late_last && !may_begin) return;
+    if (!result->late_last || time < result->late_first.time) result->late_first = (sk_sample){time, value};
+    result->late_last = sk_rule_later(result->late_last, time);
+}
+
+// The late moment does not give the result.
+static void break_late_row(const sk_result_diff *self, held_result *result)
+{
+    result->late_lapse = sk_rule_later(result->late_lapse, self->moment.time);
+    if (self->moment.time > result->joined.time) result->joined.time = 0;
+    end_late_row(self, result, self->moment.time);
+}
+
+// The result ends. A row that reaches its beginning has lasted until now.
+static void join_late_row(const sk_result_diff *self, held_result *result)
+{
+    end_late_row(self, result, 0);
+    uint64_t lasted_ms = sk_minus(sk_min(self->moment.time, self->look->wall_ms), result->joined.time);
+    if (result->joined.time && lasted_ms > self->results->for_ms) add_note(self, result, result->joined);
+}
+
 void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
 {
     if (is_beside_replay(self, set)) return;
@@ -272,13 +330,19 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (has_clash(self, set)) return;
     bool begins =
         !sk_ordered_get(&results->held, key_of(self->moment.group, finding.name), &result, sizeof(held_result *));
+    if (!begins) extend_late_row(self, result, value, may_begin);
+    if (!begins && self->values->replays) result->replayed = results->evaluations;
     if (begins ? !may_begin : self->values->replays && !result->is_late) return;
     if (begins && !sk_findings_have_room(keyspace_of(self), finding.name, results->held.tree.count)) {
         self->is_cut = true;
         return;
     }
     if (begins) release(results, key_of(LAST_GROUP, finding.name));
-    if (begins) result = hold(results, self->moment.group, finding.name, set);
+    if (begins) {
+        result = hold(results, self->moment.group, finding.name, set);
+        result->began_ms = sk_min(self->moment.time, self->look->wall_ms);
+        extend_late_row(self, result, value, true);
+    }
     bool was_late = result->is_late;
     finding.is_late = result->is_late = self->moment.is_late && (begins || was_late);
     result->evaluation = results->evaluations;
@@ -359,8 +423,10 @@ void sk_result_diff_end(sk_result_diff *self)
     held_result *result;
     for (sk_ordered_key at = SK_ORDERED_KEY(self->moment.group, 0, 0);
          (result = first_from(results, &at)) && at.first == self->moment.group; at = sk_ordered_after(at)) {
-        if (result->evaluation == results->evaluations || (self->moment.is_late && !result->is_late)) continue;
+        if (result->evaluation == results->evaluations || result->replayed == results->evaluations) continue;
         if (is_beside_replay(self, sk_buffer_slice(&result->set))) continue;
+        if (self->moment.is_late) break_late_row(self, result);
+        if (self->moment.is_late && !result->is_late) continue;
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);
@@ -372,6 +438,7 @@ void sk_result_diff_end(sk_result_diff *self)
         result->has_lapsed |=
             is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts.evidence);
         if (!ends) continue;
+        join_late_row(self, result);
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = doubts.flags & SK_DOUBT_RETIRED,
                           .cause = cause_of_end(self, result, doubts),

@@ -9,9 +9,10 @@
 #include "site/rules/node/backlog.h"
 #include "site/rules/node/values.h"
 
-// Set the first, and zero the rest.
+// Set the first two, and zero the rest.
 typedef struct sk_rule_results {
     sk_rule_backlog *backlog;
+    uint64_t for_ms; // the rule's; 0 below level 6
     sk_ordered held; // group, hash of the name
     uint64_t evaluations;
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches

@@ -89,13 +89,20 @@ bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arriv
     return view->level >= SK_LEVEL_6 && !arrival->is_late && (view->track->flags & SK_TRACK_RAISED_LATE);
 }
 
+bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival *arrival)
+{
+    return view->level >= SK_LEVEL_6 && view->rule->for_ms && arrival->is_late &&
+           sk_rule_crosses(view, false, arrival->sample.value);
+}
+
 // False: the queue is full.
 static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice key, sk_rule_arrival arrival)
 {
     uint64_t id = view->rule->id;
     bool is_behind = view->track->queued || view->track->due <= view->wall_ms; // so its flags may still change
     if (!is_behind && !arrival.renews && !sk_rule_arrival_makes_event(view, &arrival) &&
-        !sk_rule_arrival_fires_again(view, &arrival) && !sk_rule_arrival_outdates_late(view, &arrival))
+        !sk_rule_arrival_fires_again(view, &arrival) && !sk_rule_arrival_outdates_late(view, &arrival) &&
+        !sk_rule_arrival_needs_note(view, &arrival))
         return true;
     bool has_place = view->level >= SK_LEVEL_6 && view->track->queued < OWN_PLACES;
     if (!has_place && sk_rule_row_count(editor->keyspace, SK_RULE_ROW(QUEUE, .id = id)) >= QUEUE_MAX) return false;

@@ -40,5 +40,7 @@ bool sk_rule_arrival_makes_event(const sk_rule_view *view, const sk_rule_arrival
 bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival *arrival);
 // From level 6 on, a present value takes over an alarm that a late sample has begun, even if it makes no event.
 bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arrival *arrival);
+// From level 6 on, a late sample may show that an alarm which only waits for FOR is owed (site/rules/step/past.h).
+bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival *arrival);
 
 #endif

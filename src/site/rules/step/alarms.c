@@ -6,6 +6,7 @@
 #include "base/words.h"
 #include "site/rules/state/news.h"
 #include "site/rules/state/news_events.h"
+#include "site/rules/step/past.h"
 #include "site/rules/step/silencing.h"
 #include "site/rules/step/subjects.h"
 #include "wire/codec.h"
@@ -190,6 +191,22 @@ static uint64_t lasted_ms(const sk_rule_step *step, const sk_alarm *alarm, uint6
     return sk_min(sk_minus(until, alarm->began), alarm->lag ? waited_ms + alarm->lag : UINT64_MAX);
 }
 
+// `ending` cuts the wait short, but the alarm may be owed to late readings (past.h). Those switch nothing.
+static bool fire_for_past(sk_rule_step *step, sk_alarm *alarm, sk_rule_event *ending)
+{
+    sk_excursion past;
+    if (!sk_past_find(step, alarm, &past)) return true;
+    sk_rule_event earlier = *ending;
+    earlier.time = past.first.time + step->rule->for_ms;
+    earlier.value = past.first.value;
+    ending->time = sk_rule_later(ending->time, past.until);
+    bool was_late = step->takes_late_sample;
+    step->takes_late_sample = true;
+    bool is_done = fire(step, alarm, earlier);
+    step->takes_late_sample = was_late;
+    return is_done;
+}
+
 static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
     bool is_dropped = !strcmp(event.kind, "dropped");
@@ -201,6 +218,8 @@ static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
         earlier.value = alarm->value;
         if (!fire(step, alarm, earlier)) return false;
     }
+    if (has(alarm, SK_ALARM_WAITING) && !is_dropped && !fire_for_past(step, alarm, &event)) return false;
+    sk_past_forget(step, alarm);
     bool was_active = has(alarm, SK_ALARM_ACTIVE);
     if (was_active && !is_dropped && has(alarm, SK_ALARM_UNANNOUNCED) &&
         sk_alarm_has_escaped(step, alarm, event.time)) {

@@ -10,6 +10,7 @@
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/step/past.h"
 #include "site/rules/step/reach.h"
 #include "site/rules/step/wording.h"
 #include "site/series/format/duration.h"
@@ -148,6 +149,10 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
 {
     sk_finding finding;
     for (size_t i = 0; i < SK_FINDINGS_OF_ORDER && sk_findings_read_next(&findings, &finding); i++) {
+        if (finding.is_late && !finding.holds) {
+            sk_past_note(step, finding.name, (sk_sample){finding.time, finding.value});
+            continue;
+        }
         const sk_rule_row row = {.kind = sk_finding_row(finding.kind), .id = step->rule->id, .name = finding.name};
         bool held = sk_rule_row_exists(step->run->keyspace, &row);
         if (finding.holds) sk_rule_row_put(&step->editor, &row, finding.bytes, sk_bits_of(finding.value));

@@ -8,6 +8,7 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/when.h"
+#include "site/rules/step/past.h"
 #include "site/rules/step/subjects.h"
 #include "site/series/format/shown.h"
 #include "site/series/state/device_labels.h"
@@ -261,10 +262,12 @@ static bool take_arrival(series_visit *visit, const sk_rule_arrival *arrival)
         return emit(visit, (sk_rule_event){.kind = "firing", .time = peak.time, .value = peak.value});
     }
     if (sk_rule_arrival_outdates_late(&visit->view, arrival)) track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
-    if (!sk_rule_arrival_makes_event(&visit->view, arrival)) return true;
-    if (!announce(visit, arrival->sample.time, arrival->sample.value)) return false;
-    track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
-    if (arrival->is_late && (track->flags & SK_TRACK_FIRING)) track->flags |= SK_TRACK_RAISED_LATE;
+    if (sk_rule_arrival_makes_event(&visit->view, arrival)) {
+        if (!announce(visit, arrival->sample.time, arrival->sample.value)) return false;
+        track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
+        if (arrival->is_late && (track->flags & SK_TRACK_FIRING)) track->flags |= SK_TRACK_RAISED_LATE;
+    }
+    if (sk_rule_arrival_needs_note(&visit->view, arrival)) sk_past_note(visit->step, visit->key, arrival->sample);
     return true;
 }
 
