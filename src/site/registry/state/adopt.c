@@ -10,6 +10,7 @@
 #include "site/registry/state/discovery.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/gateway.h"
+#include "site/registry/state/zigbee_groups.h"
 #include "site/registry/state/thermostats.h"
 #include "site/broker/state/publish.h"
 
@@ -85,7 +86,7 @@ static void withdraw(sk_mqtt_change *change, sk_slice topic, enum withdrawal how
         for (enum sk_device_field field = SK_DEVICE_ADOPTED; field <= SK_DEVICE_TOLD; field++)
             sk_buffer_clear(&draft.fields[field]);
     }
-    if (gone && !is_lost && !draft.fields[SK_DEVICE_KEPT].size) sk_device_withdraw(change, id);
+    if (gone && !is_lost && !draft.fields[SK_DEVICE_KEPT].size) sk_zigbee_group_withdraw(change, id);
     else sk_device_save(change, id, &draft);
     sk_device_draft_deinit(&draft);
     sk_buffer_deinit(&kept);
@@ -206,6 +207,7 @@ static void hear(sk_mqtt_change *change, const sk_mqtt_message *message, enum oc
             sk_mqtt_matches(sk_slice_text("+/$state"), rest) || sk_mqtt_matches(sk_slice_text("5/+/$state"), rest);
         withdraw(change, topic, is_state ? WITHDRAWN_ALL : WITHDRAWN_BY_GATEWAY);
     }
+    if (change->totals.level >= SK_LEVEL_6) sk_zigbee_groups_hear(change, message);
     if (change->totals.level >= SK_LEVEL_6) sk_availability_hear(change, message);
     else sk_level5_tell_watchers(change, topic, payload);
 }

@@ -3,9 +3,13 @@
 #include <math.h>
 #include <stdio.h>
 #include "base/json_read.h"
+#include "base/level.h"
+#include "base/words.h"
 #include "site/broker/state/publish.h"
+#include "site/registry/format/wish.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/motors.h"
+#include "site/registry/state/zigbee2mqtt.h"
 #include "site/registry/state/zigbee_groups.h"
 #include "site/series/format/description.h"
 #include "site/series/format/text.h"
@@ -147,11 +151,6 @@ static bool write_command(const sk_keyspace *keyspace, sk_slice id, sk_slice key
     return !*why;
 }
 
-static void send_command(sk_mqtt_change *change, sk_slice id, sk_slice message, const char *word)
-{
-    if (!sk_zigbee_group_send(change, id, message, word)) sk_mqtt_publish_logged(change, message, false);
-}
-
 bool sk_switch_has_command(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word,
                            char why[SK_ORDER_TEXT_SIZE])
 {
@@ -233,6 +232,85 @@ bool sk_switch_is_away(const sk_keyspace *keyspace, sk_slice id)
     return has_never_come || state == SK_PRESENCE_LOST || state == SK_PRESENCE_OFFLINE;
 }
 
+// ---- Zigbee groups ----
+
+enum member_state { UNKNOWN, FOLLOWS, LAGS };
+
+// Whether the member shows the word, or has done so since that time of the space's clock.
+static enum member_state judge_member(const sk_mqtt_change *change, const sk_zigbee_members *member, uint64_t since_ms)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    uint64_t offset_ms = (uint64_t)change->totals.wall_offset_ms;
+    sk_slice id = sk_buffer_slice(&member->id), key = sk_buffer_slice(&member->key);
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    sk_sample last;
+    sk_device_order order = {.seen_ms = since_ms + offset_ms};
+    snprintf(order.value, sizeof order.value, "%s", member->word);
+    if (!key.size || !find_series(keyspace, &store, id, key, &series, &(uint64_t){0})) return UNKNOWN;
+    if (find_last_report(&series, keyspace->clock_ms + offset_ms, &last) &&
+        has_followed(&series, last, &order, SETTLED_MS))
+        return FOLLOWS;
+    // One that is away has an alarm of its own, so only a stop waits for it.
+    return sk_switch_is_away(keyspace, id) && !sk_word_stops(member->word) ? UNKNOWN : LAGS;
+}
+
+// UNKNOWN: the device's own series has to tell, as for any that is no group.
+static enum member_state judge_members(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word,
+                                       uint64_t since_ms)
+{
+    sk_buffer command = {0};
+    sk_zigbee_members walk = {0};
+    size_t counts[LAGS + 1] = {0};
+    if (change->totals.level >= SK_LEVEL_6 && sk_zigbee_base(change->keyspace, id).size &&
+        write_command(change->keyspace, id, key, word, &command, (char[SK_ORDER_TEXT_SIZE]){0}))
+        (void)sk_zigbee_members_begin(&walk, change, id, sk_buffer_slice(&command), word);
+    while (sk_zigbee_members_next(&walk, change->keyspace)) counts[judge_member(change, &walk, since_ms)]++;
+    sk_zigbee_members_end(&walk);
+    sk_buffer_deinit(&command);
+    return counts[LAGS] ? LAGS : counts[FOLLOWS] && !counts[UNKNOWN] ? FOLLOWS : UNKNOWN;
+}
+
+// The gateway derives no position from the members', so a group of blinds has one only by the multicast. Such a command
+// is sent once anyway, and the members still have to confirm it.
+static bool needs_multicast(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice message, const char *word)
+{
+    sk_entity entity;
+    sk_zigbee_members walk;
+    if (!sk_sample_parse(sk_slice_text(word), &(double){0}) || !sk_entity_get(change->keyspace, id, key, &entity) ||
+        !sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "cover"))
+        return false;
+    (void)sk_zigbee_members_begin(&walk, change, id, message, word);
+    while (sk_zigbee_members_next(&walk, change->keyspace)) continue;
+    sk_zigbee_members_end(&walk);
+    return !walk.held;
+}
+
+// What is only sent again leaves out the members that a person has stopped since `given_ms`, and those that have
+// followed since `sent_ms`. Either may be 0.
+static void send_command(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice message, const char *word,
+                         uint64_t given_ms, uint64_t sent_ms)
+{
+    sk_zigbee_members walk = {0};
+    sk_buffer bytes = {0};
+    if (needs_multicast(change, id, key, message, word) || !sk_zigbee_members_begin(&walk, change, id, message, word))
+        sk_mqtt_publish_logged(change, message, false);
+    while (sk_zigbee_members_next(&walk, change->keyspace)) {
+        sk_device_order own;
+        if (given_ms && walk.key.size && !sk_word_stops(word) &&
+            sk_order_get(change->keyspace, sk_buffer_slice(&walk.id), sk_buffer_slice(&walk.key), &own) &&
+            own.stopped_ms > given_ms)
+            continue;
+        if (sent_ms && judge_member(change, &walk, sent_ms) == FOLLOWS) continue;
+        sk_buffer_clear(&bytes);
+        sk_mqtt_message_write(&bytes, &walk.message);
+        sk_mqtt_publish_logged(change, sk_buffer_slice(&bytes), false);
+    }
+    change->keyspace->machine.work += walk.work;
+    sk_zigbee_members_end(&walk);
+    sk_buffer_deinit(&bytes);
+}
+
 // ---- An order's life ----
 
 // A garage door may have one command for open and closed. Repeating it would undo it.
@@ -262,6 +340,7 @@ sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, 
         return report;
     report.mark = sk_switch_mark(last.value);
     report.time = last.time;
+    report.lags = *word && judge_members(change, id, key, word, keyspace->clock_ms) == LAGS;
     report.shows = *word && (shows(&series, last.value, word) || sk_motor_is_stop(change, id, key, word));
     return report;
 }
@@ -273,7 +352,7 @@ static bool is_unheard(const sk_device_order *order, uint64_t stamp)
 
 bool sk_switch_has_answered(const sk_switch_report *report, const sk_device_order *order)
 {
-    return report->time > order->seen_ms && !is_unheard(order, report->stamp);
+    return !report->lags && report->time > order->seen_ms && !is_unheard(order, report->stamp);
 }
 
 // Presence can be wrong, and a valve must close all the same. Only a new report shows that such a command has arrived.
@@ -310,8 +389,13 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         order->state = SK_ORDER_DELIVERED;
         return true;
     }
-    if (is_out && has_reported && !is_unheard(order, stamp) && has_followed(&series, last, order, now_ms)) {
+    enum member_state members = is_out ? judge_members(change, id, key, order->value, order->sent_ms) : UNKNOWN;
+    bool is_shown = is_out && has_reported && !is_unheard(order, stamp) && has_followed(&series, last, order, now_ms);
+    if (is_shown ? members != LAGS : members == FOLLOWS && now_ms >= order->sent_ms + SETTLED_MS) {
         order->state = SK_ORDER_CONFIRMED;
+    } else if (!order->is_spent && sk_zigbee_group_forbids(change, id, key, order->value)) {
+        order->state = order->is_wished ? SK_ORDER_GIVEN : SK_ORDER_FAILED;
+        SAY(order->why, "a repair or a critical rule holds its Zigbee group off; switch or resume the group");
     } else if (!is_out && !order->is_wished && now_ms >= order->expires_ms) {
         order->state = SK_ORDER_EXPIRED;
         SAY(order->why, "it was not switched to %s, since the device has stayed away", order->value);
@@ -346,9 +430,11 @@ void sk_switch_look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device
     if (!write_command(keyspace, id, key, order->value, &message, order->why)) {
         order->state = SK_ORDER_FAILED;
     } else if (advance(change, id, key, order) && (order->is_wished || order->writes < SENDS_MAX)) {
+        bool is_repeat = order->state == SK_ORDER_WRITING && order->tries;
         order->writes++;
         order->tries++;
-        send_command(change, id, sk_buffer_slice(&message), order->value);
+        send_command(change, id, key, sk_buffer_slice(&message), order->value, is_repeat ? order->given_ms : 0,
+                     is_repeat ? order->sent_ms : 0);
     }
     bool is_fresh = order->state == SK_ORDER_WRITING && keyspace->clock_ms < order->sent_ms + LOOK_LATER_MS;
     bool is_old = order->is_wished && order->state == SK_ORDER_GIVEN && keyspace->clock_ms >= order->expires_ms;
@@ -390,8 +476,11 @@ void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const cha
 void sk_switch_repeat(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
 {
     sk_buffer message = {0};
-    if (write_command(change->keyspace, id, key, word, &message, (char[SK_ORDER_TEXT_SIZE]){0}))
-        send_command(change, id, sk_buffer_slice(&message), word);
+    sk_device_order order;
+    sk_order_get(change->keyspace, id, key, &order);
+    if (write_command(change->keyspace, id, key, word, &message, (char[SK_ORDER_TEXT_SIZE]){0}) &&
+        !sk_zigbee_group_forbids(change, id, key, word))
+        send_command(change, id, key, sk_buffer_slice(&message), word, order.given_ms, 0);
     sk_buffer_deinit(&message);
 }
 

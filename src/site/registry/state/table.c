@@ -251,12 +251,20 @@ bool sk_adoption_reads(const sk_keyspace *keyspace, sk_slice topic, sk_slice res
     return sk_device_row_get(keyspace, SK_DEVICE_KEY(ADOPTION, topic), &row) && row.meta >= SK_ADOPTION_READS;
 }
 
+// That list matters only to rules' wishes (zigbee_groups.h), of which there are none below level 6.
+static bool lists_groups(const sk_keyspace *keyspace, sk_slice topic)
+{
+    sk_slice end = sk_slice_text("/bridge/groups");
+    return topic.size > end.size && sk_slice_equal(sk_text_after(topic, topic.size - end.size), end) &&
+           sk_device_row_count(keyspace, SK_DEVICE_ROWS(WISHED));
+}
+
 bool sk_devices_want(const sk_keyspace *keyspace, sk_slice topic)
 {
     sk_slice part;
     if (!sk_device_table(keyspace)->count) return false;
     enum sk_device_topic kind = sk_device_topic_of(topic, &part);
     if (kind) return kind != SK_DEVICE_TOPIC_RESERVED;
-    return sk_convention_of(keyspace, topic, &part) ||
+    return sk_convention_of(keyspace, topic, &part) || lists_groups(keyspace, topic) ||
            sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, topic), &(sk_value){0});
 }
