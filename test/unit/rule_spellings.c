@@ -1,14 +1,17 @@
-// For random histories, all spellings of one condition have the same episodes. No crowd of other series changes them.
+// For random histories, all spellings of one condition have the same episodes. No crowd of other series changes them,
+// and neither does the space in which the series lie.
 #include "base/prng.h"
 #include "server/command/command.h"
 #include "test/support/timed_node.h"
 
 enum { DEVICES = 3, MISHAPS = 120, SPELLINGS = 3 };
 static const char *const spellings[SPELLINGS] = {"x > 5", "x + 0 > 5", "max by (device) (x) > 5"};
+static const char *const spellings_of_twins[SPELLINGS - 1] = {"y + 0 > 5", "max by (device) (y) > 5"};
 
 typedef struct history {
     uint64_t seed;
     const char *options;
+    const char *protocol; // of a space that has twins of the series, which the queries read; NULL: there is none
 } history;
 
 // The node gets a turn only when it has asked for one, so a deadline that it forgets shows.
@@ -32,17 +35,26 @@ static int draw_value(sk_prng *random)
     return draw(random, 12) ? 2 + draw(random, 8) : 85;
 }
 
-static void make_history(sk_prng *random)
+static void write_mishap(const char *key, int kind, int64_t now_ms, int value, int other)
+{
+    if (kind == 0) (void)ingest(key, (sk_batch_head){0}, now_ms - 11 * MINUTE, 2 * MINUTE, 5, value, other);
+    else if (kind == 1) (void)ingest(key, (sk_batch_head){0}, now_ms - 10, 1, 6, value, other);
+    else if (kind == 2) MUST("TS.ADD %s %" PRId64 " nan", key, now_ms);
+    else MUST("TS.ADD %s %" PRId64 " %d", key, now_ms, value);
+}
+
+static void make_history(sk_prng *random, bool has_twins)
 {
     for (int i = 0; i < MISHAPS; i++) {
-        char key[] = {'d', (char)('0' + draw(random, DEVICES)), 0};
+        char twin[] = "far:d0", *key = twin + strlen("far:");
+        key[1] = (char)('0' + draw(random, DEVICES));
         int kind = draw(random, 10), value = draw_value(random), other = draw_value(random);
         pass(kind == 0 ? 12 * MINUTE : 1000 + 7000 * draw(random, 3));
-        if (kind == 0) (void)ingest(key, (sk_batch_head){0}, true_ms() - 11 * MINUTE, 2 * MINUTE, 5, value, other);
-        else if (kind == 1) (void)ingest(key, (sk_batch_head){0}, true_ms() - 10, 1, 6, value, other);
-        else if (kind == 2) MUST("TS.ADD %s * nan", key);
-        else MUST("TS.ADD %s * %d", key, value);
-        if (kind != 3) continue;
+        int64_t now_ms = true_ms();
+        write_mishap(key, kind, now_ms, value, other);
+        if (has_twins) write_mishap(twin, kind, now_ms, value, other);
+        // In another space nothing shows that a reading has come a moment behind a newer one.
+        if (kind != 3 || has_twins) continue;
         pass(100);
         MUST("TS.ADD %s %" PRId64 " %d", key, true_ms() - 500, other);
     }
@@ -75,9 +87,16 @@ static void spellings_agree(void **state)
     sk_buffer plain = {0}, other = {0};
     sk_prng_init(&random, wanted->seed);
     for (int i = 0; i < DEVICES; i++) MUST("TS.ADD d%d * 2 LABELS __name__ x device d%d topic state", i, i);
-    for (int i = 0; i < SPELLINGS; i++)
-        MUST("RULE CREATE r%d WHEN '%s' TO events%d %s", i, spellings[i], i, wanted->options);
-    make_history(&random);
+    if (wanted->protocol) {
+        MUST("SPACE CREATE far PREFIX far: PROTOCOL %s", wanted->protocol);
+        pass(5000);
+        for (int i = 0; i < DEVICES; i++) MUST("TS.ADD far:d%d * 2 LABELS __name__ y device d%d topic state", i, i);
+    }
+    for (int i = 0; i < SPELLINGS; i++) {
+        const char *when = i && wanted->protocol ? spellings_of_twins[i - 1] : spellings[i];
+        MUST("RULE CREATE r%d WHEN '%s' TO events%d %s", i, when, i, wanted->options);
+    }
+    make_history(&random, wanted->protocol != NULL);
     for (int device = 0; device < DEVICES; device++) {
         list_episodes(0, device, &plain);
         assert_non_null(strstr((const char *)plain.data, "resolved"));
@@ -110,8 +129,11 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup_teardown(many_silent_sensors_hide_no_other, site_open, site_close)};
     int failed = argc > 1 ? 0 : cmocka_run_group_tests(crowd, NULL, NULL);
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
-        history one = {(argc > 1 ? strtoull(argv[1], NULL, 10) : 1) + i, options[i]};
-        const struct CMUnitTest tests[] = {{spellings[0], spellings_agree, site_open, site_close, &one}};
+        history one = {(argc > 1 ? strtoull(argv[1], NULL, 10) : 1) + i, options[i], NULL};
+        // Another space is read every ten seconds, so there FOR is no more exact than that.
+        history twins = {one.seed, strstr(options[i], "FOR") ? "" : options[i], one.seed % 2 ? "raft" : "crdt"};
+        const struct CMUnitTest tests[] = {{spellings[0], spellings_agree, site_open, site_close, &one},
+                                           {twins.protocol, spellings_agree, site_open, site_close, &twins}};
         failed += cmocka_run_group_tests(tests, NULL, NULL);
     }
     return failed != 0;

@@ -63,33 +63,77 @@ void sk_backlog_hear(sk_rule_backlog *self, const sk_condition *condition, sk_wa
     await_steps(self, input, more, wall_ms);
 }
 
+// ---- Other spaces ----
+
+static bool is_followed(const sk_rule_backlog *self, const sk_condition *condition, const sk_look *look,
+                        const sk_watched_input *input)
+{
+    if (self->moments) return input->space == look->space->id || !sk_moments_are_spared(look->inputs, input);
+    return self->step_ms && window_of(&condition->selectors[input->selector]);
+}
+
+// Of samples in this look's snapshot.
+static void hear_found(sk_rule_backlog *self, const sk_condition *condition, const sk_look *look,
+                       sk_watched_input *input, sk_series_news news)
+{
+    uint64_t last_look = input->backlog_look;
+    if (self->moments) sk_moments_add(self->moments, input, news.from, news.to, news.kind == SK_SAMPLES_LATE);
+    else sk_backlog_hear(self, condition, input, &news, look->wall_ms);
+    input->backlog_look = last_look;
+}
+
+// Only the present may end a result then. Else these readings would end one only for it to begin again, and wait out its
+// FOR: a cut-out that holds now, or what another input has begun since.
+static bool is_superseded(const sk_rule_backlog *self, const sk_look *look, const sk_watched_input *input,
+                          sk_series_news news)
+{
+    if (self->switches && news.from + SK_STALE_AGE_MS < look->wall_ms) return true;
+    return news.from < self->changed_ms && sk_ordered_count(&look->inputs->by_group, input->group) > 1;
+}
+
+// Late moments put a rule that switches in doubt until the next survey. A clock that is merely behind must not keep it so.
+static bool is_backlog(const sk_look *look, const sk_watched_input *before, sk_series_news news)
+{
+    uint64_t age_ms = sk_minus(look->wall_ms, news.from), last = before->verdict.reading.time;
+    bool was_behind = last + SK_STALE_AGE_MS / 2 < before->memory.heard_ms;
+    if (!was_behind || news.to - news.from > SK_STALE_AGE_MS) return age_ms > SK_STALE_AGE_MS;
+    return sk_reading_is_stale(age_ms, news.to - last, sk_minus(look->wall_ms, before->memory.heard_ms));
+}
+
 void sk_backlog_find(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
-                     const sk_series *series, uint64_t seen, uint64_t wall_ms)
+                     const sk_series *series, const sk_watched_input *before, const sk_look *look)
 {
     sk_series_reader reader;
     sk_sample first;
-    if (!self->step_ms || !series->filled || series->newest.time < seen) return;
+    // Moments go by the present reading, which a stray from the future does not hide.
+    uint64_t seen = self->moments ? before->verdict.reading.time + 1 : before->memory.newest;
+    uint64_t to = self->moments ? input->verdict.reading.time : series->newest.time;
+    if (!is_followed(self, condition, look, input) || !series->filled || to < seen) return;
     sk_series_reader_init(&reader, series);
-    if (!sk_series_first_from(&reader, sk_rule_later(seen, sk_minus(wall_ms, SK_LATE_MAX_MS)), &first)) return;
-    sk_series_news news = {.from = first.time, .to = series->newest.time, .kind = SK_SAMPLES_ADDED};
-    uint64_t look = input->backlog_look;
-    sk_backlog_hear(self, condition, input, &news, wall_ms);
-    input->backlog_look = look; // they are in this look's snapshot
+    uint64_t from = sk_rule_later(seen, sk_minus(look->wall_ms, SK_LATE_MAX_MS));
+    // Samples that only a step of the site's clock has brought into the past have been seen before.
+    if (before->memory.newest <= look->wall_ms) from = sk_rule_later(from, sk_min(before->memory.newest, to));
+    if (!sk_series_first_from(&reader, from, &first) || first.time > to) return;
+    sk_series_news news = {.from = first.time, .to = to, .kind = SK_SAMPLES_ADDED};
+    if (self->moments && is_superseded(self, look, input, news)) {
+        if (!self->switches || is_backlog(look, before, news))
+            sk_moments_add(self->moments, input, news.from, to, true);
+        news.from = news.to = look->wall_ms;
+    }
+    hear_found(self, condition, look, input, news);
 }
 
 void sk_backlog_follow_holes(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
                              const sk_series *series, sk_look *look)
 {
     sk_hole_span filled[SK_HOLES_MAX];
-    if (!self->step_ms || !window_of(&condition->selectors[input->selector])) return;
+    if (!is_followed(self, condition, look, input)) return;
     if (!input->holes) input->holes = sk_alloc_zeroed(sizeof *input->holes);
     size_t count = sk_holes_follow(input->holes, series, look->wall_ms, filled, &look->work);
-    uint64_t last_look = input->backlog_look;
     for (size_t i = 0; i < count; i++) {
         sk_series_news news = {.from = filled[i].from, .to = filled[i].to, .kind = SK_SAMPLES_LATE};
-        sk_backlog_hear(self, condition, input, &news, look->wall_ms);
+        hear_found(self, condition, look, input, news);
     }
-    input->backlog_look = last_look; // they are in this look's snapshot
 }
 
 // ---- What is stored ----
@@ -108,6 +152,9 @@ static void add_moments(sk_rule_backlog *self, const sk_look *look, sk_watched_i
 {
     uint64_t from = sk_rule_later(more.from, sk_minus(look->wall_ms, SK_LATE_MAX_MS));
     if (input->is_idle || sk_moments_are_spared(look->inputs, input)) return;
+    // The runs of another space may be ahead of its snapshot. The next survey finds those readings in order.
+    if (input->space != look->space->id) more.to = sk_min(more.to, input->verdict.reading.time);
+    if (input->space != look->space->id && from > more.to) return;
     if (!more.is_behind) input->unjudged_to = 0;
     sk_moments_add(self->moments, input, from, more.is_behind ? more.to : input->memory.newest - 1, more.is_behind);
 }
@@ -159,7 +206,7 @@ void sk_backlog_follow_runs(sk_rule_backlog *self, const sk_condition *condition
 {
     const sk_keyspace *own = sk_keyspace_of(look->space->machine);
     bool is_own = input->space == look->space->id;
-    if (self->moments ? !is_own : !self->step_ms || !window_of(&condition->selectors[input->selector])) return;
+    if (!is_followed(self, condition, look, input)) return;
     sk_late_runs runs = sk_late_runs_of(keyspace, input->key);
     bool is_first = !input->knows_place;
     input->knows_place = true;
@@ -208,6 +255,7 @@ void sk_backlog_before_change(sk_rule_backlog *self, const sk_condition *conditi
                               sk_slice set)
 {
     sk_tree_cursor cursor;
+    self->changed_ms = sk_min(sk_rule_later(self->changed_ms, moment.time), look->wall_ms);
     if (!self->owes) return;
     self->is_urgent = true;
     sk_ordered_seek(&look->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);

@@ -4,7 +4,7 @@
 //
 // The journal tells of a backlog as it comes. What has come before this leader, or into another space, is found from the
 // series' late runs (state/late_runs.h). So it is for a query that each reading wakes, whose steps are those readings.
-// A mergeable space has no runs, but holes (holes.h).
+// A mergeable space has no runs, but holes (holes.h). What another space has got in order, each survey finds by its times.
 //
 // An input's place is stored ahead of each change of a result that it is behind. A new leader may therefore repeat steps,
 // but only the last one that has changed something and those since, which change nothing a second time.
@@ -26,6 +26,7 @@ typedef struct sk_rule_backlog {
     bool owes;           // likewise, `owes_place`
     bool is_urgent;      // places must be stored when this look ends
     sk_ns stored_at;     // when they last were
+    uint64_t changed_ms; // the latest time for which a result has changed
     bool takes_over;     // this look is the first of a leader or of a definition
     bool is_current;     // nothing has been written since the look began
 } sk_rule_backlog;
@@ -33,9 +34,9 @@ typedef struct sk_rule_backlog {
 sk_rule_backlog sk_rule_backlog_of(const sk_condition *condition, uint64_t every_ms);
 void sk_backlog_hear(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                      const sk_series_news *news, uint64_t wall_ms);
-// For an input of another space, of which no journal tells. `seen` is 1 + the time of its newest sample at the last look.
+// For an input of another space, of which no journal tells. `before` is the input as the last look has left it.
 void sk_backlog_find(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
-                     const sk_series *series, uint64_t seen, uint64_t wall_ms);
+                     const sk_series *series, const sk_watched_input *before, const sk_look *look);
 // Likewise, for what has come behind a newer sample in a mergeable space.
 void sk_backlog_follow_holes(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                              const sk_series *series, sk_look *look);

@@ -10,6 +10,7 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/step/reach.h"
+#include "site/series/state/slices.h"
 #include "site/series/state/stamps.h"
 
 enum { SLEEP_MAX_MS = 24 * 60 * 60 * 1000, SUBJECT_WORK = 32, LINKS_MAX = 256, NAME_SHOWN_MAX = SK_ALARM_TEXT_MAX / 2 };
@@ -318,11 +319,22 @@ void sk_look_at_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *
     else sk_look_needs(look, SK_SURVEY_SOON);
 }
 
+bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_series_store *room, sk_series *out)
+{
+    if (input->space == look->space->id) return sk_series_get(&look->store, input->key, out);
+    const sk_space *space = sk_spaces_find(look->space->all, input->space);
+    sk_command_context context;
+    if (!space || space->closing || sk_space_is_loading(space)) return false;
+    sk_space_context(space, 2, &context);
+    return sk_machine_series(space->machine, &context, room) && sk_series_get(room, input->key, out);
+}
+
 bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out)
 {
+    sk_series_store room;
     sk_series series;
     look->work += SUBJECT_WORK;
-    if (!sk_series_get(&look->store, input->key, &series)) return false;
+    if (!sk_look_series(look, input, &room, &series)) return false;
     sk_rule_input how = {&series, .lookback_ms = sk_look_lookback(look, input->space)};
     sk_series_value value = sk_rule_value_at(&look->hearing, rule, &how, time);
     *out = (sk_sample){value.time, value.value};

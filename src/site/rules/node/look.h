@@ -59,7 +59,9 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
 // After `is_stale` is set. A rule that gets nothing but old readings of an input is blind after its grace.
 void sk_look_at_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name);
 void sk_look_past_input(sk_look *look, sk_watched_input *input); // makes it idle
-// The reading of an input of the rule's own space that counted at `time`. False: its value was not known then.
+// The input's series as it is now, in whatever space. It may borrow `room`. False: it has gone, or its space cannot be read.
+bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_series_store *room, sk_series *out);
+// The reading of an input that counted at `time`. False: its value was not known then.
 bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out);
 uint64_t sk_look_lookback(const sk_look *look, uint32_t space);
 // Something is unknown for a reason other than a series' silence. Its alarm waits for the rule's delay.

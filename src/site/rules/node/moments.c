@@ -39,20 +39,20 @@ bool sk_moments_peek(const sk_ordered *moments, uint64_t group, sk_moment *out)
 }
 
 // The time of the input's first sample after `time` and before `end`. False: there is none.
-static bool find_next(const sk_series_store *store, const sk_watched_input *input, uint64_t *time, uint64_t end)
+static bool find_next(const sk_look *look, const sk_watched_input *input, uint64_t *time, uint64_t end)
 {
+    sk_series_store room;
     sk_series series;
     sk_series_reader reader;
     sk_sample next;
-    if (*time + 1 >= end || !sk_series_get(store, input->key, &series)) return false;
+    if (*time + 1 >= end || !sk_look_series(look, input, &room, &series)) return false;
     sk_series_reader_init(&reader, &series);
     if (!sk_series_first_from(&reader, *time + 1, &next) || next.time >= end) return false;
     *time = next.time;
     return true;
 }
 
-sk_moment sk_moments_take(sk_ordered *moments, uint64_t group, const sk_rule_inputs *inputs,
-                          const sk_series_store *store)
+sk_moment sk_moments_take(sk_ordered *moments, uint64_t group, const sk_look *look)
 {
     sk_ordered_key key = SK_ORDERED_KEY(group, 0, 0);
     sample_run run;
@@ -61,12 +61,11 @@ sk_moment sk_moments_take(sk_ordered *moments, uint64_t group, const sk_rule_inp
     sk_ordered_remove(moments, key);
     sk_moment moment = {key.first, key.second, .is_late = run.late_to != 0};
     if (moment.time == SK_MOMENT_PRESENT ||
-        !sk_ordered_get(&inputs->by_group, SK_ORDERED_KEY(moment.group, run.selector, key.third), &moment.input,
+        !sk_ordered_get(&look->inputs->by_group, SK_ORDERED_KEY(moment.group, run.selector, key.third), &moment.input,
                         sizeof(sk_watched_input *)))
         return moment;
     uint64_t end = moment.is_late ? run.late_to : moment.input->unjudged_to, next = moment.time;
     if (!moment.is_late) moment.input->unjudged_to = 0;
-    if (find_next(store, moment.input, &next, end))
-        sk_moments_add(moments, moment.input, next, end - 1, moment.is_late);
+    if (find_next(look, moment.input, &next, end)) sk_moments_add(moments, moment.input, next, end - 1, moment.is_late);
     return moment;
 }

@@ -3,7 +3,7 @@
 #ifndef SK_SITE_RULES_NODE_MOMENTS_H
 #define SK_SITE_RULES_NODE_MOMENTS_H
 
-#include "site/rules/node/inputs.h"
+#include "site/rules/node/look.h"
 
 #define SK_MOMENT_PRESENT UINT64_MAX
 
@@ -22,8 +22,7 @@ void sk_moments_add_present(sk_ordered *moments, uint64_t group);
 
 // The earliest moment of the first group from `group` on, without its input. False: there is none.
 bool sk_moments_peek(const sk_ordered *moments, uint64_t group, sk_moment *out);
-// Removes that moment, which must exist. `store` has the rule's own series.
-sk_moment sk_moments_take(sk_ordered *moments, uint64_t group, const sk_rule_inputs *inputs,
-                          const sk_series_store *store);
+// Removes that moment, which must exist.
+sk_moment sk_moments_take(sk_ordered *moments, uint64_t group, const sk_look *look);
 
 #endif

@@ -205,10 +205,15 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     sk_finding_name_of(input->labels, &self->name);
     if (retired_ms || is_empty) {
         sk_look_past_input(look, input);
+        // The reading that revives it must not make a backlog of its past.
+        if (!is_empty && input->space != look->space->id) {
+            input->verdict.reading.time = sk_min(series->newest.time, look->wall_ms);
+            input->memory.newest = series->newest.time + 1;
+        }
     } else {
         judge_live_input(self, look, rule, input, series);
         if (input->space != look->space->id && before.wall_ms)
-            sk_backlog_find(&self->replay, &self->condition, input, series, before.memory.newest, look->wall_ms);
+            sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
         if (!keyspace) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
         follow_staleness(look, rule, input, &before);
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
@@ -429,16 +434,19 @@ static bool find_group(sk_rule_query *self)
 static sk_moment take_moment(sk_rule_query *self, sk_look *look, const sk_rule *rule)
 {
     sk_moment moment, next;
+    bool is_own;
     do {
-        moment = sk_moments_take(&self->moments, self->group, self->inputs, &look->store);
-        if (moment.input && judge_alone(self, look, rule, moment.input) && moment.is_late)
+        moment = sk_moments_take(&self->moments, self->group, look);
+        // An input of another space is judged only by surveys, which find its readings.
+        is_own = moment.input && moment.input->space == look->space->id;
+        if (is_own && judge_alone(self, look, rule, moment.input) && moment.is_late)
             sk_moments_add_present(&self->moments, self->group);
     } while (has_moment(self, &next) && next.time == moment.time);
     self->taken++;
     // A reading from the future has its turn when its input is due.
     if (moment.time > look->wall_ms + SK_PRESENT_SLACK_MS) return (sk_moment){moment.group, .time = SK_MOMENT_PRESENT};
     // Behind a stray from the future, each reading only seems late.
-    if (moment.input && moment.time >= moment.input->verdict.reading.time) moment.is_late = false;
+    if (is_own && moment.time >= moment.input->verdict.reading.time) moment.is_late = false;
     return moment;
 }
 

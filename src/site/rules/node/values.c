@@ -178,7 +178,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
 {
     sk_sample reading = input->verdict.reading;
     bool is_missing = input->is_missing;
-    if (time != SK_MOMENT_PRESENT && input->space == look->space->id && (reading.time > time || is_missing))
+    if (time != SK_MOMENT_PRESENT && (reading.time > time || is_missing))
         is_missing = !sk_look_back(look, rule, input, time, &reading);
     note_doubts(self, rule, input, is_missing, look->wall_ms);
     look->work++;
