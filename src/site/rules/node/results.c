@@ -406,6 +406,15 @@ static bool may_end(const sk_result_diff *self, const held_result *result, sk_re
            !(awaits_reading || (doubts.flags & SK_DOUBT_BACKLOG));
 }
 
+// One input's backlog may lead through times before another input has begun the result.
+static bool precedes(const sk_result_diff *self, const held_result *result)
+{
+    if (!self->is_past) return false;
+    if (result->began_ms) return self->moment.time < result->began_ms;
+    return self->moment.time <
+           sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
+}
+
 static void end_trials(sk_rule_results *results, uint64_t group)
 {
     for (sk_ordered_key at = SK_ORDERED_KEY(group, 0, 0);
@@ -426,7 +435,7 @@ void sk_result_diff_end(sk_result_diff *self)
         if (result->evaluation == results->evaluations || result->replayed == results->evaluations) continue;
         if (is_beside_replay(self, sk_buffer_slice(&result->set))) continue;
         if (self->moment.is_late) break_late_row(self, result);
-        if (self->moment.is_late && !result->is_late) continue;
+        if (!result->is_late && (self->moment.is_late || precedes(self, result))) continue;
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);
