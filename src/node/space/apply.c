@@ -211,13 +211,13 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope 
     sk_time_period leap = {0};
     if (sk_timekeeper_may_leap(space, envelope)) leap = sk_timekeeper_leap_of(space, envelope);
     sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, out->envelope);
-    if (envelope->lead_ms && !sk_space_is_long(space, envelope)) sk_timekeeper_note_lead(space, envelope->lead_ms);
-    if (!leap.to_ms) return sk_space_execute(space, effect, out);
+    if (!leap.to_ms && !envelope->lead_ms) return sk_space_execute(space, effect, out);
     // The entry's own readings have the new time already. But nothing may change between a rehearsal and its entry.
     sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
-    bool is_first = !sk_space_is_long(space, envelope) && !(envelope->flags & SK_ENVELOPE_CONTROL);
+    bool is_first = leap.to_ms && !sk_space_is_long(space, envelope) && !(envelope->flags & SK_ENVELOPE_CONTROL);
     if (is_first) sk_time_note_leap(keyspace, leap);
     bool has_reply = sk_space_execute(space, effect, out);
-    if (!is_first) sk_time_note_leap(keyspace, leap);
+    if (leap.to_ms && !is_first) sk_time_note_leap(keyspace, leap);
+    if (envelope->lead_ms) sk_timekeeper_note_lead(space, envelope->lead_ms);
     return has_reply;
 }

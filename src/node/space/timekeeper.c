@@ -373,6 +373,7 @@ static void on_outage(sk_space *space, const sk_outage *outage)
     sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
     sk_keyspace_report_entry(keyspace);
     if (space->clock.applied_ms > keyspace->clock_ms) keyspace->clock_ms = space->clock.applied_ms;
+    keyspace->lead_ms = 0; // the last entry's is in no snapshot
     sk_outage_apply(keyspace, *outage);
     sk_keyspace_report(keyspace, NULL);
     sk_space_clock_follow_guess(&space->clock);
