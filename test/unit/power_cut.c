@@ -517,6 +517,27 @@ static void clocks_that_step_with_the_sites_lose_no_reading(void **state)
     assert_string_equal(say("XLEN events"), ":2\r\n"); // a late reading would end no alarm
 }
 
+// The step is longer than the window, and the sensor's own clock makes it too.
+static void a_window_follows_readings_with_right_times(void **state)
+{
+    MUST("DEVICE ADD heater");
+    MUST("DEVICE ENTITY heater switch TYPE state TOPIC stat/heater COMMAND cmnd/heater SEND on ON SEND off OFF");
+    MUST("MQTT LINK cmnd/heater STREAM sent MAXLEN 100");
+    MUST("TS.CREATE casing LABELS __name__ casing");
+    MUST("RULE CREATE hot WHEN 'max_over_time(casing[20s]) > 50' EVERY 2s SEVERITY critical TO events DESIRE heater "
+         "'{\"switch\":\"off\"}' '{\"switch\":\"on\"}'");
+    site.ops.clock_source = clock_source;
+    source = SK_CLOCK_FROM_SERVER;
+    for (int i = 0; i < 300; i++) {
+        if (i == 20) site.error_ms -= 250000;
+        MUST("TS.ADD casing %" PRId64 " %d", true_ms() + site.error_ms, i / 10 == 4 || i / 10 == 20 ? 90 : 20);
+        wait_ms(2000);
+        if (i == 43 || i == 203) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "OFF"));
+        if (i == 75 || i == 235) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "ON"));
+    }
+    assert_string_equal(say("XLEN events"), ":4\r\n");
+}
+
 static void the_owner_need_not_wait_for_the_clocks(void **state)
 {
     report(1);
@@ -754,6 +775,7 @@ int main(void)
         TEST(a_small_step_back_delays_no_alarm),
         TEST(a_small_step_back_is_waited_out_in_silence),
         TEST(clocks_that_step_with_the_sites_lose_no_reading),
+        TEST(a_window_follows_readings_with_right_times),
         TEST(the_owner_need_not_wait_for_the_clocks),
         TEST(a_small_step_back_undoes_no_small_leap),
         TEST(a_true_leap_excuses_no_wrong_date),

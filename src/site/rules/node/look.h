@@ -23,6 +23,7 @@ typedef struct sk_look {
     bool is_survey;            // else it judges single inputs, and leaves alarms for the unknown to the next survey
     enum sk_survey_need needs; // because of what it has seen
     uint64_t next_ms;          // of devices: the wall time before which only a write can change what it has found
+    uint64_t lag_ms;           // of `wall_ms` behind the site's time (stamping.h)
 
     // Of the slice under way.
     uint64_t clock_ms, wall_ms, work;

@@ -13,7 +13,7 @@ static sk_silence_moment moment_of(const sk_rule_step *step)
 {
     const sk_eval_setup *setup = step->run->setup;
     bool is_sure = (!setup->knows_time || setup->knows_time(setup->owner)) && sk_site_time_is_sure(step->run->keyspace);
-    return (sk_silence_moment){setup->context.clock_ms, is_sure ? step->now_ms : 0};
+    return (sk_silence_moment){setup->context.clock_ms, is_sure ? sk_minus(step->now_ms, setup->context.lead_ms) : 0};
 }
 
 static sk_coverage coverage_at(const sk_rule_step *step, const sk_alarm *alarm, sk_silence_moment moment)
