@@ -517,8 +517,7 @@ static void clocks_that_step_with_the_sites_lose_no_reading(void **state)
     assert_string_equal(say("XLEN events"), ":2\r\n"); // a late reading would end no alarm
 }
 
-// The step is longer than the window, and the sensor's own clock makes it too.
-static void a_window_follows_readings_with_right_times(void **state)
+static void add_cut_out(void)
 {
     MUST("DEVICE ADD heater");
     MUST("DEVICE ENTITY heater switch TYPE state TOPIC stat/heater COMMAND cmnd/heater SEND on ON SEND off OFF");
@@ -528,6 +527,12 @@ static void a_window_follows_readings_with_right_times(void **state)
          "'{\"switch\":\"off\"}' '{\"switch\":\"on\"}'");
     site.ops.clock_source = clock_source;
     source = SK_CLOCK_FROM_SERVER;
+}
+
+// The step is longer than the window, and the sensor's own clock makes it too.
+static void a_window_follows_readings_with_right_times(void **state)
+{
+    add_cut_out();
     for (int i = 0; i < 300; i++) {
         if (i == 20) site.error_ms -= 250000;
         MUST("TS.ADD casing %" PRId64 " %d", true_ms() + site.error_ms, i / 10 == 4 || i / 10 == 20 ? 90 : 20);
@@ -536,6 +541,21 @@ static void a_window_follows_readings_with_right_times(void **state)
         if (i == 75 || i == 235) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "ON"));
     }
     assert_string_equal(say("XLEN events"), ":4\r\n");
+}
+
+// The rule cannot go by the clocks, since its other sensor has the site's times. It may hold the heater off for longer.
+static void a_cut_out_sees_right_times_beside_the_sites(void **state)
+{
+    add_cut_out();
+    MUST("TS.CREATE other LABELS __name__ casing device other");
+    for (int i = 0; i < 1500; i++) {
+        if (i == 20) site.error_ms -= 250000;
+        MUST("TS.ADD casing %" PRId64 " %d", true_ms() + site.error_ms, i / 20 == 3 ? 90 : 20);
+        MUST("TS.ADD other * 20");
+        wait_ms(2000);
+        if (i >= 68 && i < 90) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "OFF"));
+    }
+    assert_non_null(strstr(say("DEVICE ORDERS heater"), "rests"));
 }
 
 static void the_owner_need_not_wait_for_the_clocks(void **state)
@@ -776,6 +796,7 @@ int main(void)
         TEST(a_small_step_back_is_waited_out_in_silence),
         TEST(clocks_that_step_with_the_sites_lose_no_reading),
         TEST(a_window_follows_readings_with_right_times),
+        TEST(a_cut_out_sees_right_times_beside_the_sites),
         TEST(the_owner_need_not_wait_for_the_clocks),
         TEST(a_small_step_back_undoes_no_small_leap),
         TEST(a_true_leap_excuses_no_wrong_date),

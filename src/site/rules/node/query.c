@@ -6,6 +6,7 @@
 #include "promql/clashes.h"
 #include "promql/number.h"
 #include "promql/promql.h"
+#include "site/rules/node/stamping.h"
 #include "site/rules/node/backlog.h"
 #include "site/rules/node/meters.h"
 #include "site/rules/node/results.h"
@@ -463,8 +464,9 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
     self->values.replays = look->space->env->now < self->began + replay_max &&
                            sk_backlog_take(&self->replay, self->inputs, self->group, look->wall_ms, &self->time);
     if (self->values.replays) {
-        sk_moment step = {self->group, .time = self->time, .is_late = true};
-        self->comparison = (sk_result_diff){&self->results, &self->values, look, step, .is_past = true};
+        bool is_past = !self->values.gaps.protects || !sk_stamping_is_present(look->space, self->inputs, self->time);
+        sk_moment step = {self->group, .time = self->time, .is_late = is_past};
+        self->comparison = (sk_result_diff){&self->results, &self->values, look, step, .is_past = is_past};
         self->looks_before = false;
         self->tried = SK_TRIALS_ALL;
         return open_evaluation(self, look, rule, self->time, why);

@@ -1,6 +1,7 @@
 #include "site/rules/node/stamping.h"
 
 #include "node/members/wall.h"
+#include "site/rules/state/stale.h"
 
 void sk_stamping_note(const sk_space *space, sk_watched_input *input, uint64_t time)
 {
@@ -24,4 +25,15 @@ uint64_t sk_stamping_lag_ms(const sk_space *space, const sk_rule_inputs *inputs)
         is_by_clocks |= input->is_by_clocks;
     }
     return is_by_clocks ? sk_wall_look(space->members).lead_ms : 0;
+}
+
+bool sk_stamping_is_present(const sk_space *space, const sk_rule_inputs *inputs, uint64_t time)
+{
+    sk_ordered_key at = {0};
+    if (!space->members->wall.runs_slow) return false;
+    for (const sk_watched_input *input; (input = sk_inputs_next(&inputs->by_group, &at));) {
+        if (input->is_replayed && !input->is_by_clocks) return false;
+    }
+    sk_wall wall = sk_wall_look(space->members);
+    return time + wall.lead_ms + SK_STALE_AGE_MS >= wall.now_ms;
 }
