@@ -87,7 +87,7 @@ typedef struct sk_device_order {
     // Of an output (site/registry/state/outputs.h), from level 6 on.
     uint64_t is_wished;  // by a rule
     uint64_t is_overdue; // it counts as failed while it is under way
-    uint64_t stamp;      // of a switch's series when its command went out (site/series/state/stamps.h); 0: none
+    uint64_t stamp;      // of a switch's series when a rule's command went out (site/series/state/stamps.h); 0: none
     uint64_t stopped_ms; // a person's last stop, unless a start has been ordered since. It outlasts the order
 } sk_device_order;
 

@@ -408,7 +408,7 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         order->sent_ms = now_ms;
         order->seen_ms = has_reported ? last.time : 0;
         order->former = has_reported ? sk_switch_mark(last.value) : 0;
-        order->stamp = stamp;
+        order->stamp = order->is_wished ? stamp : 0;
         order->tries = 0;
         order->is_spent = is_once || is_toggle(keyspace, id, key, order->value);
         return true;
