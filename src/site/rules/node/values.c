@@ -155,7 +155,7 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     }
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
     if (input->backlog_ms && sk_backlog_goes_on(input, wall_ms)) doubts.flags |= SK_DOUBT_BACKLOG;
-    // Evidence is of the present. A replay needs none, since it switches nothing.
+    // Evidence is of the present. A replay needs none, since it can at most bring a cut-out (stamping.h).
     if (!input->is_idle && !self->replays) doubts.evidence = input->evidence;
     if (doubts.flags || doubts.renewed_ms || doubts.evidence.heard_ms || doubts.evidence.whole_ms)
         add_doubts(self, input, doubts);
