@@ -20,9 +20,9 @@ class Files(NamedTuple):
     history_bytes: float  # a day
 
     def gigabytes_a_day(self, log_gigabytes: float, traffic: Traffic) -> float:
-        """A snapshot is due after so many bytes of entries, or of the log before it is packed. Only commits from memory are."""
+        """A snapshot is due after so many bytes of entries, or of the log before it is packed. Only a site with sync-every packs it."""
         entries = ORDINARY.rate * DAY_S * ENTRY_SIZE_MAX
-        unpacked = log_gigabytes * 1e9 + (entries if traffic.from_memory and traffic.nodes == readings.NODES else 0)
+        unpacked = log_gigabytes * 1e9 + (entries if traffic.from_memory else 0)
         snapshots = math.ceil(max(entries / readings.SNAPSHOT_BYTES, unpacked / readings.LOG_SIZE_MAX))
         return (snapshots * self.snapshot_bytes + self.history_bytes) / 1e9
 

@@ -57,6 +57,27 @@ static void readings_share_syncs_while_a_node_is_away(void **state)
     close_site(s);
 }
 
+// Such as an uplink's cursor.
+static void a_long_entry_takes_one_block_while_a_node_is_away(void **state)
+{
+    enum { BLOCK = 4096 };
+    site *s = open_site(2);
+    sk_buffer line = {0};
+    order(s, "SPACE ALTER default OPTION sync-every 5s");
+    group_stop(&s->g, 3);
+    pass(s, 12 * SK_S);
+    sk_buffer_append_text(&line, "SET cursor ");
+    for (unsigned row = 0; line.size < 3 * BLOCK / 2; row++) sk_buffer_printf(&line, "%u.1.0.1790000000000.", row);
+    sk_buffer_append_byte(&line, 0);
+    sk_wal_stats before = log_of(s);
+    order(s, (const char *)line.data);
+    pass(s, 40 * SK_MS);
+    assert_int_equal(log_of(s).batches, before.batches + 1);
+    assert_in_range(log_of(s).batch_bytes - before.batch_bytes, 1, BLOCK);
+    sk_buffer_deinit(&line);
+    close_site(s);
+}
+
 static void a_picture_that_no_link_can_read_is_not_written(void **state)
 {
     static uint8_t picture[20 * KB] = {0xff, 0xd8};
@@ -77,6 +98,7 @@ static void a_picture_that_no_link_can_read_is_not_written(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(readings_share_syncs_while_a_node_is_away),
+                                       cmocka_unit_test(a_long_entry_takes_one_block_while_a_node_is_away),
                                        cmocka_unit_test(a_picture_that_no_link_can_read_is_not_written)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "node/engine/cause.h"
+#include "node/engine/risk.h"
 #include "redis/part.h"
 #include "store/pages.h"
 #include "store/wal_prune.h"
@@ -63,13 +64,15 @@ static uint32_t writers_of(const sk_engine *engine, const sk_record *record)
 }
 
 // For readings that wait for sync-every. A flood fills its batches sooner than this, and is not slowed down by packing.
-static bool is_worth_packing(const sk_engine *engine)
+// While readings are left to disks, they are gathered before they come here, and an uplink's cursor outweighs them.
+static bool is_worth_packing(const sk_engine *engine, const sk_effect *effect)
 {
     static const sk_ns gathering_min = 100 * SK_MS;
     const sk_env *env = engine->env;
+    if (env->level < SK_LEVEL_5 || env->identity.level < SK_LEVEL_5) return false;
+    if (sk_risk_is_left_to_disks(engine)) return true;
     const durability_mark *oldest = sk_ring_at(&engine->marks, 0);
-    return engine->space.status.counted && env->now >= oldest->at + gathering_min && env->level >= SK_LEVEL_5 &&
-           env->identity.level >= SK_LEVEL_5;
+    return effect->persist.within && engine->space.status.counted && env->now >= oldest->at + gathering_min;
 }
 
 void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
@@ -101,7 +104,7 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     if (!within && sk_record_is_entry(record.kind))
         sk_gather_add(&engine->all->gather, writers_of(engine, &record), engine->env->now);
     else if (!within) engine->all->gather.hurried = true;
-    if (effect->persist.within && is_worth_packing(engine)) sk_wal_allow_packing(engine->all->wal);
+    if (is_worth_packing(engine, effect)) sk_wal_allow_packing(engine->all->wal);
     if (sk_list_empty(&engine->marked)) sk_list_push_back(&engine->all->marked, &engine->marked);
 }
 
