@@ -34,7 +34,7 @@ typedef struct selector_state {
     // Of the row under way.
     bool open;
     sk_sample_cursor cursor;
-    int64_t range_ms, reached;
+    int64_t range_ms, lag_ms, reached;
     // Whether values hold at the series' own pace, and whether the panes are a walk's. A strict row walks only the windows
     // that need it.
     bool holds, walks, has_presence, has_range;
@@ -73,7 +73,8 @@ static inline int64_t end_of(const selector_state *self, size_t step)
 {
     const sk_expr *expr = self->base.expr;
     int64_t time = reads_starts(self) ? self->base.steps.edges[step] : sk_step_time(&self->base.steps, step);
-    return expr->at == SK_AT_STEP ? time - expr->offset_ms : sk_select_end(self->base.evaluation, expr, time);
+    return expr->at == SK_AT_STEP ? time - expr->offset_ms - self->lag_ms
+                                  : sk_select_end(self->base.evaluation, expr, time);
 }
 
 // Of a window with a range.
@@ -257,6 +258,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
 {
     sk_evaluation *evaluation = self->base.evaluation;
     self->range_ms = range_of(evaluation, self->base.expr, series);
+    self->lag_ms = series->lag_ms;
     self->holds = needs_hold(evaluation, self->base.expr, self->function, series);
     sk_promql_stored opened = *series;
     opened.unused = fields_unused_by(self->function);
@@ -318,6 +320,7 @@ static void close_row(selector_state *self, size_t row)
     self->inner = sk_evaluation_give(self->base.evaluation, self->inner);
     self->search = sk_evaluation_give(self->base.evaluation, self->search);
     self->open = false;
+    self->lag_ms = 0;
 }
 
 static inline void put(selector_state *self, bool has_value, double value)
@@ -356,7 +359,7 @@ static inline void put_last(selector_state *self, int64_t end)
     if (self->function == SK_FN_LAST_OVER_TIME) {
         put(self, counts, last.value);
     } else if (self->function == SK_FN_TIMESTAMP || self->function == SK_FN_PRESENT_OVER_TIME) {
-        put(self, counts, self->function == SK_FN_TIMESTAMP ? (double)last.time / 1000 : 1);
+        put(self, counts, self->function == SK_FN_TIMESTAMP ? (double)(last.time + self->lag_ms) / 1000 : 1);
     } else if (before.time <= end - instant->held_ms) {
         put(self, false, 0);
     } else if (self->function == SK_FN_IDELTA) {

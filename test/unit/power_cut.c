@@ -529,33 +529,20 @@ static void add_cut_out(void)
     source = SK_CLOCK_FROM_SERVER;
 }
 
-// The step is longer than the window, and the sensor's own clock makes it too.
-static void a_window_follows_readings_with_right_times(void **state)
-{
-    add_cut_out();
-    for (int i = 0; i < 300; i++) {
-        if (i == 20) site.error_ms -= 250000;
-        MUST("TS.ADD casing %" PRId64 " %d", true_ms() + site.error_ms, i / 10 == 4 || i / 10 == 20 ? 90 : 20);
-        wait_ms(2000);
-        if (i == 43 || i == 203) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "OFF"));
-        if (i == 75 || i == 235) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "ON"));
-    }
-    assert_string_equal(say("XLEN events"), ":4\r\n");
-}
-
-// The rule cannot go by the clocks, since its other sensor has the site's times. It may hold the heater off for longer.
-static void a_cut_out_sees_right_times_beside_the_sites(void **state)
+// The step is longer than the window. One sensor's own clock makes it too, and the site stamps the other's readings.
+static void a_window_follows_right_times_and_the_sites(void **state)
 {
     add_cut_out();
     MUST("TS.CREATE other LABELS __name__ casing device other");
-    for (int i = 0; i < 1500; i++) {
+    for (int i = 0; i < 300; i++) {
         if (i == 20) site.error_ms -= 250000;
-        MUST("TS.ADD casing %" PRId64 " %d", true_ms() + site.error_ms, i / 20 == 3 ? 90 : 20);
-        MUST("TS.ADD other * 20");
+        MUST("TS.ADD casing %" PRId64 " %d", true_ms() + site.error_ms, i / 10 == 4 || i / 10 == 20 ? 90 : 20);
+        MUST("TS.ADD other * %d", i / 10 == 12 ? 90 : 20);
         wait_ms(2000);
-        if (i >= 68 && i < 90) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "OFF"));
+        if (i == 43 || i == 123 || i == 203) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "OFF"));
+        if (i == 75 || i == 155 || i == 235) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "ON"));
     }
-    assert_non_null(strstr(say("DEVICE ORDERS heater"), "rests"));
+    assert_string_equal(say("XLEN events"), ":6\r\n");
 }
 
 static void the_owner_need_not_wait_for_the_clocks(void **state)
@@ -795,8 +782,7 @@ int main(void)
         TEST(a_small_step_back_delays_no_alarm),
         TEST(a_small_step_back_is_waited_out_in_silence),
         TEST(clocks_that_step_with_the_sites_lose_no_reading),
-        TEST(a_window_follows_readings_with_right_times),
-        TEST(a_cut_out_sees_right_times_beside_the_sites),
+        TEST(a_window_follows_right_times_and_the_sites),
         TEST(the_owner_need_not_wait_for_the_clocks),
         TEST(a_small_step_back_undoes_no_small_leap),
         TEST(a_true_leap_excuses_no_wrong_date),

@@ -329,14 +329,17 @@ bool sk_backlog_take(sk_rule_backlog *self, const sk_rule_inputs *inputs, uint64
     self->waits = false;
     for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
         self->waits |= input->backlog_to != 0;
-        if (input->group == group && is_ready(self, input, wall_ms)) from = sk_min(from, input->backlog_from);
+        if (input->group == group && is_ready(self, input, wall_ms - input->lag_ms))
+            from = sk_min(from, input->backlog_from + input->lag_ms);
     }
     if (from == UINT64_MAX) return false;
     uint64_t step = from + (self->step_ms - from % self->step_ms) % self->step_ms;
     for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
-        input->is_replayed = input->group == group && is_ready(self, input, wall_ms) && input->backlog_from <= step;
-        if (input->is_replayed) input->backlog_from = step + 1;
-        if (input->is_replayed && input->backlog_to <= step) input->backlog_to = 0;
+        uint64_t own_step = sk_minus(step, input->lag_ms);
+        input->is_replayed =
+            input->group == group && is_ready(self, input, wall_ms - input->lag_ms) && input->backlog_from <= own_step;
+        if (input->is_replayed) input->backlog_from = own_step + 1;
+        if (input->is_replayed && input->backlog_to <= own_step) input->backlog_to = 0;
     }
     *time = sk_min(step, wall_ms);
     return true;

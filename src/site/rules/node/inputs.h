@@ -38,7 +38,7 @@ typedef struct sk_watched_input {
     uint64_t group;
     uint64_t unjudged_to; // 1 + the time of the last reading that waits to be evaluated (moments.h); 0: none does
 
-    bool is_by_clocks, is_by_site; // its last reading's time, while the site runs slow (stamping.h)
+    uint64_t lag_ms; // of its time behind the site's (stamping.h)
 
     // Of a query's late readings (backlog.h).
     uint64_t backlog_from, backlog_to; // the times that have yet to be replayed; none if the second is 0

@@ -5,7 +5,6 @@
 #include "node/members/wall.h"
 #include "promql/request.h"
 #include "site/registry/state/gateway.h"
-#include "site/rules/node/stamping.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/retired.h"
@@ -67,8 +66,7 @@ void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, sk
                       .findings = findings,
                       .inputs = inputs,
                       .is_survey = is_survey,
-                      .next_ms = SK_RULE_NEVER,
-                      .lag_ms = sk_stamping_lag_ms(space, inputs)};
+                      .next_ms = SK_RULE_NEVER};
     inputs->survey += is_survey;
     inputs->found = 0;
 }
@@ -85,13 +83,19 @@ void sk_look_resume(sk_look *look, const sk_rule *rule)
     const sk_space *space = look->space;
     look->work = 0;
     look->clock_ms = sk_space_clock_now(&space->clock);
-    look->wall_ms = sk_wall_look(space->members).now_ms - look->lag_ms;
+    look->wall_ms = sk_wall_look(space->members).now_ms;
     look->lookback_ms = lookback_of(look, space->id);
     look->store = sk_series_store_of(keyspace_of(look));
     sk_hearing_init(&look->hearing, keyspace_of(look), look->clock_ms, look->wall_ms);
     // A step finds the silence of IDLE, and sees only its own space.
     if (space->id == SK_SPACE_DEFAULT || !rule->idle_ms)
         look->hearing.registry = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);
+}
+
+void sk_look_shift(sk_look *look, int64_t by_ms)
+{
+    look->hearing.now_ms = look->wall_ms += (uint64_t)by_ms;
+    if (look->hearing.since_ms) look->hearing.since_ms += (uint64_t)by_ms;
 }
 
 void sk_look_deinit(sk_look *look)
@@ -288,10 +292,6 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
         // A gateway's reading has the time of its arrival, so it lies ahead only if the site's clock was set back.
         else if (newest > look->wall_ms && sk_stamp_of_newest(keyspace, input->key, how.series))
             how.present_time = newest;
-        // While the site runs slow, readings with right times lag before they have passed the newest one.
-        if (sk_is_outranked(&outranked, newest) && look->space->members->wall.runs_slow)
-            input->memory.lag_ms =
-                sk_min(sk_minus(look->wall_ms, outranked.present), sk_wall_look(look->space->members).lead_ms);
     }
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;

@@ -23,7 +23,6 @@ typedef struct sk_look {
     bool is_survey;            // else it judges single inputs, and leaves alarms for the unknown to the next survey
     enum sk_survey_need needs; // because of what it has seen
     uint64_t next_ms;          // of devices: the wall time before which only a write can change what it has found
-    uint64_t lag_ms;           // of `wall_ms` behind the site's time (stamping.h)
 
     // Of the slice under way.
     uint64_t clock_ms, wall_ms, work;
@@ -52,6 +51,7 @@ static inline void sk_look_needs(sk_look *look, enum sk_survey_need need)
 
 // ---- For queries (query.h) ----
 
+void sk_look_shift(sk_look *look, int64_t by_ms); // to an input's own time (stamping.h), and back
 // Judges an input, and plans when to do so again. Of `how` the caller sets the series and what a query reaches. `name` is
 // the subject of its alarm, or empty if it has none. `heard_ms` is the arrival of its newest sample, or 0 if only the
 // looks can tell that.

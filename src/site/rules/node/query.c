@@ -204,6 +204,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     bool is_empty = !series || (!series->filled && !(keyspace && sk_series_unread_since(keyspace, input->key, series)));
     input->was_just_retired = retired_ms && retired_ms + 2 * rule->every_ms + RETIRED_LATELY_MS > look->wall_ms;
     sk_finding_name_of(input->labels, &self->name);
+    if (series && !self->is_woken) sk_stamping_follow(look->space, input, keyspace, series);
+    sk_look_shift(look, -(int64_t)input->lag_ms);
     if (retired_ms || is_empty) {
         sk_look_past_input(look, input);
         // The reading that revives it must not make a backlog of its past.
@@ -225,6 +227,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 sk_series_online_since(&look->hearing, series), input);
     }
     if (keyspace && series) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
+    sk_look_shift(look, (int64_t)input->lag_ms);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back
         input->renewal =
@@ -464,9 +467,8 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
     self->values.replays = look->space->env->now < self->began + replay_max &&
                            sk_backlog_take(&self->replay, self->inputs, self->group, look->wall_ms, &self->time);
     if (self->values.replays) {
-        bool is_past = !self->values.gaps.protects || !sk_stamping_is_present(look->space, self->inputs, self->time);
-        sk_moment step = {self->group, .time = self->time, .is_late = is_past};
-        self->comparison = (sk_result_diff){&self->results, &self->values, look, step, .is_past = is_past};
+        sk_moment step = {self->group, .time = self->time, .is_late = true};
+        self->comparison = (sk_result_diff){&self->results, &self->values, look, step, .is_past = true};
         self->looks_before = false;
         self->tried = SK_TRIALS_ALL;
         return open_evaluation(self, look, rule, self->time, why);

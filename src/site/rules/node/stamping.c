@@ -1,39 +1,37 @@
 #include "site/rules/node/stamping.h"
 
+#include "base/numbers.h"
 #include "node/members/wall.h"
+#include "site/rules/state/outranked.h"
 #include "site/rules/state/stale.h"
 
-void sk_stamping_note(const sk_space *space, sk_watched_input *input, uint64_t time)
+// The sample has arrived at most `waited_ms` ago. One that is late by either time says nothing of its clock.
+static void note(const sk_wall *wall, sk_watched_input *input, uint64_t time, uint64_t waited_ms)
+{
+    uint64_t age_ms = sk_minus(wall->now_ms, time);
+    if (age_ms > wall->lead_ms + SK_WALL_APART_MS + waited_ms) return;
+    input->lag_ms = age_ms > wall->lead_ms / 2 && age_ms > waited_ms ? sk_min(wall->lead_ms, age_ms) : 0;
+}
+
+void sk_stamping_hear(const sk_space *space, sk_watched_input *input, uint64_t time)
+{
+    if (!space->members->wall.runs_slow) return;
+    sk_wall wall = sk_wall_look(space->members);
+    note(&wall, input, time, 0);
+}
+
+void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk_keyspace *keyspace,
+                        const sk_series *series)
 {
     if (!space->members->wall.runs_slow) {
-        input->is_by_clocks = input->is_by_site = false;
+        input->lag_ms = 0;
         return;
     }
     sk_wall wall = sk_wall_look(space->members);
-    if (time + wall.lead_ms + SK_WALL_APART_MS < wall.now_ms) return; // it is late by either
-    input->is_by_clocks = time + wall.lead_ms / 2 < wall.now_ms;
-    input->is_by_site = !input->is_by_clocks;
-}
-
-uint64_t sk_stamping_lag_ms(const sk_space *space, const sk_rule_inputs *inputs)
-{
-    bool is_by_clocks = false;
-    sk_ordered_key at = {0};
-    if (!space->members->wall.runs_slow) return 0;
-    for (const sk_watched_input *input; (input = sk_inputs_next(&inputs->by_group, &at));) {
-        if (input->is_by_site) return 0;
-        is_by_clocks |= input->is_by_clocks;
-    }
-    return is_by_clocks ? sk_wall_look(space->members).lead_ms : 0;
-}
-
-bool sk_stamping_is_present(const sk_space *space, const sk_rule_inputs *inputs, uint64_t time)
-{
-    sk_ordered_key at = {0};
-    if (!space->members->wall.runs_slow) return false;
-    for (const sk_watched_input *input; (input = sk_inputs_next(&inputs->by_group, &at));) {
-        if (input->is_replayed && !input->is_by_clocks) return false;
-    }
-    sk_wall wall = sk_wall_look(space->members);
-    return time + wall.lead_ms + SK_STALE_AGE_MS >= wall.now_ms;
+    sk_outranked outranked = keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0};
+    uint64_t time = sk_is_outranked(&outranked, series->newest.time) ? outranked.present : series->newest.time;
+    if (!input->wall_ms) note(&wall, input, time, SK_STALE_AGE_MS);
+    else if (input->space != space->id && time != input->verdict.reading.time)
+        note(&wall, input, time, sk_minus(sk_space_clock_now(&space->clock), input->clock_ms));
+    input->lag_ms = sk_min(input->lag_ms, wall.lead_ms);
 }

@@ -1,5 +1,6 @@
 #include "site/rules/node/values.h"
 
+#include "base/hash.h"
 #include "base/numbers.h"
 #include "promql/number.h"
 #include "site/rules/node/backlog.h"
@@ -17,6 +18,11 @@ static const known_value *known_at(const sk_rule_values *self, size_t index)
 {
     return index < self->known.size / sizeof(known_value) ? (const known_value *)(void *)self->known.data + index
                                                           : NULL;
+}
+
+static sk_ordered_key lag_key(sk_slice series)
+{
+    return SK_ORDERED_KEY(sk_hash64(0, series.data, series.size), 0, 0);
 }
 
 // ---- The source ----
@@ -43,12 +49,14 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
     sk_rule_values *self = (sk_rule_values *)base;
     const sk_condition_selector *selector = &self->condition->selectors[self->selector];
     if (!selector->reads_present) {
-        bool is_found = self->history->next(self->history, out, work);
-        if (is_found && !sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site))
-            out->labels = (sk_slice){0};
+        if (!self->history->next(self->history, out, work)) return false;
+        if (!sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site)) out->labels = (sk_slice){0};
+        if (self->lags.tree.count && out->labels.size &&
+            sk_ordered_get(&self->lags, lag_key(out->stored.key), &out->stored.lag_ms, sizeof out->stored.lag_ms))
+            out->newest += out->stored.lag_ms;
         // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
         out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
-        return is_found;
+        return true;
     }
     const known_value *value = known_at(self, self->at);
     if (!value || value->input->selector != self->selector) return false;
@@ -154,9 +162,9 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
     }
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
-    if (input->backlog_ms && sk_backlog_goes_on(input, wall_ms)) doubts.flags |= SK_DOUBT_BACKLOG;
-    // Evidence is of the present. A replay needs none, since it can at most bring a cut-out (stamping.h).
-    if (!input->is_idle && !self->replays) doubts.evidence = input->evidence;
+    if (input->backlog_ms && sk_backlog_goes_on(input, wall_ms - input->lag_ms)) doubts.flags |= SK_DOUBT_BACKLOG;
+    // Evidence is of the present. A replay needs none, since it switches nothing.
+    if (!input->is_idle && !self->replays) doubts.evidence = sk_evidence_shifted(input->evidence, input->lag_ms);
     if (doubts.flags || doubts.renewed_ms || doubts.evidence.heard_ms || doubts.evidence.whole_ms)
         add_doubts(self, input, doubts);
 }
@@ -178,14 +186,15 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
 {
     sk_sample reading = input->verdict.reading;
     bool is_missing = input->is_missing;
-    if (time != SK_MOMENT_PRESENT && (reading.time > time || is_missing))
-        is_missing = !sk_look_back(look, rule, input, time, &reading);
+    if (time != SK_MOMENT_PRESENT && (reading.time + input->lag_ms > time || is_missing))
+        is_missing = !sk_look_back(look, rule, input, sk_minus(time, input->lag_ms), &reading);
+    if (input->lag_ms) sk_ordered_put(&self->lags, lag_key(input->key), &input->lag_ms, sizeof input->lag_ms);
     note_doubts(self, rule, input, is_missing, look->wall_ms);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
         (is_missing && !self->is_lasting))
         return;
-    known_value value = {input, {(int64_t)sk_min(reading.time, look->wall_ms), reading.value}};
+    known_value value = {input, {(int64_t)sk_min(reading.time + input->lag_ms, look->wall_ms), reading.value}};
     if (input->word) value.sample.value = sk_promql_word_value(reading.value, input->word);
     sk_buffer_append(&self->known, &value, sizeof value);
 }
@@ -223,6 +232,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     self->is_abandoned = moment.group != 0;
     sk_buffer_clear(&self->known);
     sk_ordered_clear(&self->doubts);
+    sk_ordered_clear(&self->lags);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
@@ -239,4 +249,5 @@ void sk_rule_values_clear(sk_rule_values *self)
 {
     sk_buffer_deinit(&self->known);
     sk_ordered_clear(&self->doubts);
+    sk_ordered_clear(&self->lags);
 }

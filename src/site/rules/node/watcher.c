@@ -27,7 +27,6 @@ struct sk_watched_rule {
     sk_ns surveyed_at, survey_at; // the last and the next. Of a polled query, any look counts as the last
     sk_ns rests_until;
     sk_ns due;       // as it is on the agenda
-    uint64_t lag_ms; // as in its last look
     bool has_inputs; // a survey has found them, so they can be judged singly
 };
 
@@ -214,8 +213,8 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
             input->memory.future.late_time = news->to;
         if (is_polled(rule)) {
             uint64_t wall_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
-            if (news->kind != SK_SAMPLES_CHANGED) sk_stamping_note(space, input, news->to);
-            sk_rule_query_hear_polled(rule->query, input, news, wall_ms - rule->lag_ms);
+            if (news->kind != SK_SAMPLES_CHANGED) sk_stamping_hear(space, input, news->to);
+            sk_rule_query_hear_polled(rule->query, input, news, wall_ms - input->lag_ms);
             sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, now));
             continue;
         }
@@ -351,7 +350,6 @@ static bool begin_look(sk_rule_watcher *self, const sk_space *space, const sk_ru
     self->findings.rule = rule->id;
     self->findings.next_ms = sk_space_clock_now(&space->clock) + turn->pause / SK_MS;
     sk_look_begin(&self->look, space, rule, &turn->inputs, &self->findings, is_survey);
-    turn->lag_ms = self->look.lag_ms;
     return !rule->paused;
 }
 

@@ -214,6 +214,16 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
     return evidence;
 }
 
+sk_evidence sk_evidence_shifted(sk_evidence evidence, uint64_t by_ms)
+{
+    uint64_t *times[] = {&evidence.heard_ms, &evidence.expected_ms, &evidence.due_ms,
+                         &evidence.gap_ms,   &evidence.whole_ms,    &evidence.borne_out_ms};
+    for (size_t i = 0; i < sizeof times / sizeof *times; i++) {
+        if (*times[i] && *times[i] < SK_TIME_MAX) *times[i] += by_ms;
+    }
+    return evidence;
+}
+
 void sk_evidence_merge(sk_evidence *all, const sk_evidence *more)
 {
     all->heard_ms = earlier_of(all->heard_ms, more->heard_ms);

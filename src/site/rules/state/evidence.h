@@ -55,6 +55,7 @@ typedef struct sk_evidence_question {
 
 // It may read the series' files, so it decides nothing at apply.
 sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *question);
+sk_evidence sk_evidence_shifted(sk_evidence evidence, uint64_t by_ms); // as a clock that is so far ahead has it
 void sk_evidence_merge(sk_evidence *all, const sk_evidence *more);
 
 bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical and its second does not
