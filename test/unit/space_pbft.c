@@ -24,7 +24,7 @@ static void answers(group *g, sk_node_id id, const char *lines, const char *want
     group_disconnect(g, id, &c);
 }
 
-static void open_owners(group *g)
+static void create_space(group *g)
 {
     group_prepare(g, 4);
     for (sk_node_id id = 1; id <= 4; id++) {
@@ -38,6 +38,11 @@ static void open_owners(group *g)
     char line[SIM_SWARM_CREATE_MAX + 64];
     snprintf(line, sizeof line, "SPACE CREATE data PREFIX d PROTOCOL pbft %s", swarm.create);
     answers(g, 1, line, "+OK");
+}
+
+static void open_owners(group *g)
+{
+    create_space(g);
     answers(g, 4, "SET da 1", "+OK");
 }
 
@@ -191,6 +196,29 @@ static void B08_a_false_snapshot_replaces_nothing(void **state)
     group_close(&g);
 }
 
+// A write to node 3's log fails before the space's first record is on disk. The other three commit without it.
+static void B15_no_snapshot_is_taken_before_the_first_record(void **state)
+{
+    group g;
+    create_space(&g);
+    GROUP_UNTIL(&g, engine_at(&g, 3));
+    sk_engine *engine = engine_at(&g, 3);
+    sim_disk_rule(g.nodes[3].w.disk, SIM_DISK_FAIL, 1u << SK_DISK_WRITE, 1, 1, SK_EIO);
+    answers(&g, 4, "SET da 1", "+OK");
+    GROUP_UNTIL(&g, engine->space.applied && sk_wal_is_resting(engine->all->wal));
+    engine->snapshot_wanted = true;
+    sk_space_touch(&engine->space);
+    for (int i = 0; i < 20; i++) group_turn(&g);
+    assert_int_equal(engine->durable_number, 0);
+    group_stop(&g, 3);
+    group_stop(&g, 2);
+    group_start(&g, 3);
+    GROUP_UNTIL(&g, engine_at(&g, 3));
+    assert_false(engine_at(&g, 3)->space.status.recovering);
+    answers(&g, 1, "INCR da", ":2");
+    group_close(&g);
+}
+
 static void B11_a_call_runs_once_whoever_orders_it(void **state)
 {
     group g;
@@ -261,6 +289,7 @@ int main(void)
         cmocka_unit_test(B09_a_costly_batch_is_spread_over_turns),
         cmocka_unit_test(B22_a_peers_answer_is_ignored),
         cmocka_unit_test(B08_a_false_snapshot_replaces_nothing),
+        cmocka_unit_test(B15_no_snapshot_is_taken_before_the_first_record),
         cmocka_unit_test(B11_a_call_runs_once_whoever_orders_it),
         cmocka_unit_test(a_call_is_refused_while_the_users_are_unknown),
         cmocka_unit_test(B21_one_wrong_clock_expires_nothing),

@@ -196,6 +196,8 @@ static bool wanted(const sk_engine *engine)
     if (engine->space.applied < engine->snapshot.position || engine->space.status.loading) return false;
     if (engine->env->stopping && engine->space.status.at_risk) return false;
     if (sk_risk_is_stalled(&engine->space)) return false; // it would only take the room of another space's
+    // A start that finds a snapshot and no record takes the replica's votes for lost.
+    if (engine->byzantine && !engine->durable_number && !engine->snapshot.position) return false;
     if (is_swollen(engine)) return is_room(engine->all);
     bool again = engine->snapshot_damaged || (engine->snapshot_unused && sk_list_empty(&engine->transfers.incoming));
     if (engine->space.applied == engine->snapshot.position && !again) return false;

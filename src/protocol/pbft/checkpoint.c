@@ -8,6 +8,8 @@
 //   SEND_STATE  ->  one of f + 1 that agree. The node checks the digest before the file replaces anything
 #include "protocol/pbft/replica.h"
 
+enum { FIRST_STATE_RECORD = 1 }; // a replica saves its state before it does anything else
+
 static const sk_ns time_per_byte = SK_US; // that a source is given at first
 
 // Batches below the snapshot stay in memory while there is room, for members that are a little behind.
@@ -116,7 +118,8 @@ void sk_pbft_transfer_tick(sk_pbft_replica *r)
     }
     sk_pbft_message message = {
         .kind = SK_PBFT_NEED_STATE, .committed = sk_pbft_committed(r), .asks = transfer->rounds++ > 0};
-    sk_pbft_send(r, SK_PBFT_OTHERS(r), &message, 0);
+    // A start that finds a snapshot and no STATE takes its records for lost (rule 9), so that record goes first.
+    sk_pbft_send(r, SK_PBFT_OTHERS(r), &message, FIRST_STATE_RECORD);
 }
 
 // The lock stays, even if it is below the snapshot: it still covers every COMMIT that we have sent.
