@@ -237,6 +237,7 @@ static void B10_a_liar_cannot_depose_the_primary(void **state)
     cluster *c = four(8);
     only_to(c, SK_PBFT_STATUS, 0);
     for (unsigned i = 0; i < 3; i++) inject_timeout(c, 3, i, 1, 0);
+    for (unsigned i = 0; i < 3; i++) inject(c, 3, i, (sk_pbft_message){.kind = SK_PBFT_ABSTAIN, .number = 1});
     for (unsigned i = 1; i < 3; i++)
         inject(c, 3, i, (sk_pbft_message){.kind = SK_PBFT_BUNDLE, .bytes = first_bundle(c, 3, 3)});
     run_for(c, 5 * SK_S);

@@ -63,7 +63,7 @@ enum sk_pbft_kind {
     SK_PBFT_NEED_STATE,  // committed; asks: for a new checkpoint
     SK_PBFT_CHECKPOINT,  // point: position and digest of a snapshot; number: its size; signature
     SK_PBFT_SEND_STATE,  // point: as in the CHECKPOINT
-    SK_PBFT_ABSTAIN,     // number: a view whose primary, the sender, is recovering. Older programs ignore it
+    SK_PBFT_ABSTAIN,     // number: a view in which the sender is recovering. Older programs ignore it
     SK_PBFT_KIND_END
 };
 

@@ -59,10 +59,10 @@ typedef struct sk_pbft_member {
     sk_pbft_checkpoint checkpoint;
     sk_pbft_slot slot;
 
-    // Unproven. These only decide what is sent.
+    // Unproven. These only decide what is sent, and when.
     bool linked, reported; // reported: it has sent a STATUS over this link
     uint64_t view, committed;
-    uint64_t abstains; // a view that it will not lead; shortens the wait for it
+    uint64_t abstains; // a view in which it neither leads nor votes; shortens the wait for it
     sk_ns heard, round_trip, bulk_at, resend_at, help_at;
     sk_ns polled_at, poll_pause; // when we last asked for its STATUS, and how soon we may again
     sk_pbft_point asked;         // its newest ASK,

@@ -64,7 +64,7 @@ void sk_pbft_on_status(sk_pbft_replica *r, unsigned from, const sk_pbft_message 
     if (r->now < member->help_at) return;
     member->help_at = r->now + pause;
     if (message->number <= r->view + 1) sk_pbft_send_timeout(r, 1u << from);
-    if (r->recovering && sk_pbft_is_primary(r)) // it can neither lead nor sign a TIMEOUT
+    if (r->recovering) // it can neither lead, vote nor sign a TIMEOUT
         sk_pbft_send(r, 1u << from, &(sk_pbft_message){.kind = SK_PBFT_ABSTAIN, .number = r->view}, 0);
     resend_votes(r, from, false, &message->lock->point);
     resend_votes(r, from, true, &message->commit->point);

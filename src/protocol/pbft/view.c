@@ -1,5 +1,6 @@
-// The view change. A replica leaves its view when its timer runs out, or when f + 1 members or the primary have left.
-// A quorum of TIMEOUTs begins the next view for everybody who sees them (B18). Timers never affect safety.
+// The view change. A replica leaves its view when its timer runs out, when f + 1 members or the primary have left, or
+// when no quorum remains to vote. A quorum of TIMEOUTs begins the next view for everybody who sees them (B18). Timers
+// never affect safety.
 #include "protocol/pbft/replica.h"
 
 static void restart_timers(sk_pbft_replica *r)
@@ -100,6 +101,15 @@ static bool others_have_left(const sk_pbft_replica *r)
     return count > sk_trust_faults(r->trust) || r->members[sk_pbft_primary_of(r, r->view)].timed_out >= r->view;
 }
 
+// Those who have left or abstain vote no more in this view. If the rest are no quorum, the timer need not show it.
+static bool lacks_quorum(const sk_pbft_replica *r)
+{
+    unsigned voters = 0;
+    for (unsigned i = 0; i < r->trust->count; i++)
+        voters += r->members[i].timed_out < r->view && r->members[i].abstains != r->view;
+    return voters < sk_trust_quorum(r->trust);
+}
+
 // Rule 11. A directory that was replaced and is started again looks intact, but its successor may have proposed in this
 // view. If so, a bundle of the successor is below our base (rule 9). We go on voting, since it may also be one that our
 // own last life left under way. The TIMEOUTs that we have gathered show that no later view has begun.
@@ -129,7 +139,7 @@ static void choose_base(sk_pbft_replica *r)
 
 void sk_pbft_view_advance(sk_pbft_replica *r)
 {
-    if (!r->left && others_have_left(r)) r->left = true;
+    if (!r->left && (others_have_left(r) || lacks_quorum(r))) r->left = true;
     if (owed_timeout(r) > r->timeout_sent) sk_pbft_send_timeout(r, SK_PBFT_ALL);
     choose_base(r);
 }
