@@ -50,6 +50,7 @@ typedef struct sk_device_output {
     uint64_t online_since_ms;  // of its device's presence, to notice a return
     uint64_t changed_ms;       // when it last switched, or was told to
     uint64_t differs_since_ms; // 0: it does not
+    uint64_t lacks_member;     // it is a Zigbee group that shows its start, but one of its members does not
     uint64_t sent_ms;
     uint64_t write_backs, budget_ends_ms;
     uint64_t conflict_ends_ms; // a cut-out was switched back, which is told until then

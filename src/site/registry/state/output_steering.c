@@ -11,6 +11,7 @@ enum {
     SETTLE_MS = 3000,     // a report may have crossed a command, and a device that has restarted has yet to subscribe
     CONFLICT_MS = 300000, // longer than the rule `health` waits
     RETRY_MS = 600000,    // of a failed order that protects or is kept, even without a sign of life
+    MEMBERS_MS = 30000,   // between looks at a group's members; shorter than the rule `health` waits
 };
 
 typedef struct output_look {
@@ -292,6 +293,21 @@ static void command(output_look *look)
 
 // ---- Troubles ----
 
+// U4. A member may have been held off when the start went out, or have restarted since. Neither its reports nor the end
+// of its hold wake the group. It is only told, since a hand may have stopped it. Stops need no such look: a group is on
+// while any member is.
+static bool lacks_member(output_look *look)
+{
+    const sk_wanted *wanted = &look->wanted;
+    const sk_device_output *output = look->output;
+    bool is_standing = *output->person ? output->person_ends_ms != 0 : wanted->ruled.reason != SK_WISH_LATCHED;
+    bool seems_so = look->report.mark ? look->report.shows : *wanted->word && look->order.state == SK_ORDER_CONFIRMED;
+    if (!is_standing || !seems_so || sk_word_stops(wanted->word) || output->is_owed) return false;
+    enum sk_switch_members members = sk_switch_members_of(look->change, look->id, look->key, wanted->word);
+    if (members != SK_MEMBERS_NONE) (void)has_come(look, look->now_ms + MEMBERS_MS);
+    return members == SK_MEMBERS_LAG && !is_unfulfilled(&look->order);
+}
+
 // An order that has failed is an alarm of its own, and is not told twice.
 static uint64_t troubles_of(output_look *look)
 {
@@ -310,7 +326,7 @@ static uint64_t troubles_of(output_look *look)
     if (is_gone || !sk_output_is_usable(keyspace, look->id, look->key, (char[SK_ORDER_TEXT_SIZE]){0}))
         troubles |= 1U << SK_OUTPUT_MISSING;
     if (is_critical(look) && (is_wrong || is_overruled)) return troubles | 1U << SK_OUTPUT_AGAINST;
-    return troubles | (is_wrong ? 1U << SK_OUTPUT_DIFFERS : 0);
+    return troubles | (is_wrong || look->output->lacks_member ? 1U << SK_OUTPUT_DIFFERS : 0);
 }
 
 void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
@@ -328,6 +344,7 @@ void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
     if (starts_blindly(&look)) put_off_order(&look);
     else if (*look.wanted.word && !sk_restored_is_held(change->keyspace)) command(&look);
     withdraw_order(&look);
+    output->lacks_member = lacks_member(&look);
     output->troubles = troubles_of(&look);
     SK_ASSERT(!output->due_ms || output->due_ms > look.now_ms);
 }

@@ -424,7 +424,10 @@ static void note_stop(sk_mqtt_change *change, sk_slice id, sk_slice key, const c
     if (!sk_order_get(change->keyspace, id, key, &order) ||
         (stops ? giving.giver != SK_GIVER_PERSON || giving.is_bridged : !order.stopped_ms))
         return;
-    order.stopped_ms = stops ? change->keyspace->clock_ms : 0;
+    if (!stops) order.stopped_ms = 0;
+    else
+        order.stopped_ms =
+            giving.for_ms == SK_OUTPUT_UNTIL_CHANGE ? change->keyspace->clock_ms : SK_STOPPED_LONG_AGO_MS;
     sk_order_put(change, id, key, &order);
 }
 

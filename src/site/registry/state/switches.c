@@ -255,6 +255,14 @@ static enum member_state judge_member(const sk_mqtt_change *change, const sk_zig
     return sk_switch_is_away(keyspace, id) && !sk_word_stops(member->word) ? UNKNOWN : LAGS;
 }
 
+static bool begin_walk(sk_zigbee_members *walk, const sk_mqtt_change *change, sk_slice id, sk_slice key,
+                       const char *word, sk_buffer *command)
+{
+    return change->totals.level >= SK_LEVEL_6 && sk_zigbee_base(change->keyspace, id).size &&
+           write_command(change->keyspace, id, key, word, command, (char[SK_ORDER_TEXT_SIZE]){0}) &&
+           sk_zigbee_members_begin(walk, change, id, sk_buffer_slice(command), word);
+}
+
 // UNKNOWN: the device's own series has to tell, as for any that is no group.
 static enum member_state judge_members(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word,
                                        uint64_t since_ms)
@@ -262,13 +270,36 @@ static enum member_state judge_members(const sk_mqtt_change *change, sk_slice id
     sk_buffer command = {0};
     sk_zigbee_members walk = {0};
     size_t counts[LAGS + 1] = {0};
-    if (change->totals.level >= SK_LEVEL_6 && sk_zigbee_base(change->keyspace, id).size &&
-        write_command(change->keyspace, id, key, word, &command, (char[SK_ORDER_TEXT_SIZE]){0}))
-        (void)sk_zigbee_members_begin(&walk, change, id, sk_buffer_slice(&command), word);
+    (void)begin_walk(&walk, change, id, key, word, &command);
     while (sk_zigbee_members_next(&walk, change->keyspace)) counts[judge_member(change, &walk, since_ms)]++;
     sk_zigbee_members_end(&walk);
     sk_buffer_deinit(&command);
     return counts[LAGS] ? LAGS : counts[FOLLOWS] && !counts[UNKNOWN] ? FOLLOWS : UNKNOWN;
+}
+
+static bool is_stopped_since(const sk_keyspace *keyspace, const sk_zigbee_members *member, uint64_t since_ms)
+{
+    sk_device_order own;
+    return member->key.size &&
+           sk_order_get(keyspace, sk_buffer_slice(&member->id), sk_buffer_slice(&member->key), &own) &&
+           own.stopped_ms > since_ms && own.stopped_ms != SK_STOPPED_LONG_AGO_MS;
+}
+
+enum sk_switch_members sk_switch_members_of(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *start)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_buffer command = {0};
+    sk_zigbee_members walk = {0};
+    sk_device_order order;
+    sk_order_get(keyspace, id, key, &order);
+    bool is_group = begin_walk(&walk, change, id, key, start, &command), lags = false;
+    while (!lags && sk_zigbee_members_next(&walk, keyspace))
+        lags = judge_member(change, &walk, keyspace->clock_ms) == LAGS &&
+               !is_stopped_since(keyspace, &walk, order.given_ms);
+    if (is_group) keyspace->machine.work += walk.work;
+    sk_zigbee_members_end(&walk);
+    sk_buffer_deinit(&command);
+    return lags ? SK_MEMBERS_LAG : is_group ? SK_MEMBERS_FOLLOW : SK_MEMBERS_NONE;
 }
 
 // The gateway derives no position from the members', so a group of blinds has one only by the multicast. Such a command
@@ -296,11 +327,7 @@ static void send_command(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     if (needs_multicast(change, id, key, message, word) || !sk_zigbee_members_begin(&walk, change, id, message, word))
         sk_mqtt_publish_logged(change, message, false);
     while (sk_zigbee_members_next(&walk, change->keyspace)) {
-        sk_device_order own;
-        if (given_ms && walk.key.size && !sk_word_stops(word) &&
-            sk_order_get(change->keyspace, sk_buffer_slice(&walk.id), sk_buffer_slice(&walk.key), &own) &&
-            own.stopped_ms > given_ms)
-            continue;
+        if (given_ms && !sk_word_stops(word) && is_stopped_since(change->keyspace, &walk, given_ms)) continue;
         if (sent_ms && judge_member(change, &walk, sent_ms) == FOLLOWS) continue;
         sk_buffer_clear(&bytes);
         sk_mqtt_message_write(&bytes, &walk.message);

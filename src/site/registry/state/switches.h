@@ -46,6 +46,13 @@ sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, 
 // the device has said nothing. Only the stamp shows that, since it has not moved.
 bool sk_switch_has_answered(const sk_switch_report *report, const sk_device_order *order);
 
+// A Zigbee group shows a start while one member does. Members that are held off or away do not count here, nor do those
+// that a person has stopped since the group's order.
+enum sk_switch_members { SK_MEMBERS_NONE, SK_MEMBERS_FOLLOW, SK_MEMBERS_LAG }; // NONE: it is no group
+enum sk_switch_members sk_switch_members_of(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *start);
+// The `stopped_ms` of a repair. That holds for its time, and afterwards outranks no group's order.
+enum { SK_STOPPED_LONG_AGO_MS = 1 };
+
 void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word, bool is_wished);
 void sk_switch_repeat(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word); // once, and as no order
 void sk_switch_disown(sk_mqtt_change *change, sk_slice id,
