@@ -43,7 +43,8 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
                          "a program wants it %s, but somebody has stopped it: order that state, or stop it with --for",
                          output.missed);
     } else if (*output.missed && !output.differs_since_ms) {
-        sk_buffer_printf(out, "a program wanted it %s during its repair: order the state that you want", output.missed);
+        sk_buffer_printf(out, "a program wanted it %s during its repair or timed start: order the state that you want",
+                         output.missed);
     } else if (output.lacks_member) {
         sk_buffer_printf(out, "%s%s wants it %s, but a member of the group reports otherwise: order that state again",
                          *output.person ? "a person" : "the rule ", *output.person ? "" : wanted.rule, wanted.word);

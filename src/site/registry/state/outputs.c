@@ -206,12 +206,16 @@ static void add_outputs(sk_mqtt_change *change, sk_slice id)
     sk_buffer_deinit(&keys);
 }
 
-// U9. There is nothing to tell if the device runs, or its rules start it.
+// U9. There is nothing to tell if the device runs and is not being stopped, or its rules start it.
 static void tell_missed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
 {
-    if (!*output->missed || sk_output_is_repaired(change->keyspace, output)) return;
+    if (!*output->missed || sk_output_is_timed(change->keyspace, output)) return;
+    sk_device_order order;
+    sk_order_get(change->keyspace, id, key, &order);
+    bool is_leaving =
+        output->is_owed || (sk_order_is_under_way(&order) && !sk_words_agree(order.value, output->missed));
     sk_switch_report report = sk_actuator_report_of(change, id, key, output->missed);
-    if (report.shows || !sk_actuator_exists(change->keyspace, id, key) ||
+    if ((report.shows && !is_leaving) || !sk_actuator_exists(change->keyspace, id, key) ||
         (sk_words_agree(output->ruled, output->missed) && !output->is_passive)) {
         *output->missed = 0;
         return;

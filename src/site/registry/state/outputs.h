@@ -24,8 +24,8 @@
 //       output meanwhile, since nobody can tell whether an unmarked order is a person's or a program's. A start
 //       with a time ends with it: in the rules' result, and in a stop if they have none.
 //   U8  What a restore brings may stop a device, but starts none until a reading has borne it out.
-//   U9  A program's start that a repair has dropped is told once that is over, unless a later word has replaced it. It is
-//       not given then, since its cause may be gone, and a program need not say so. One that a
+//   U9  A program's start that an order with a time has dropped is told once that is over, unless a later word has
+//       replaced it. It is not given then, since its cause may be gone, and a program need not say so. One that a
 //       person's stop without a time has dropped is told at once.
 //
 // No argument may be borrowed from the table.

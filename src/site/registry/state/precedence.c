@@ -32,7 +32,8 @@ enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id,
         return giving.giver == SK_GIVER_PERSON ? SK_VERDICT_REFUSED : SK_VERDICT_MISSED;
     if (giving.giver == SK_GIVER_PERSON) return SK_VERDICT_TAKEN;
     bool changes_own = is_timed && has_time && output->is_automatic;
-    if ((resumes || (is_timed && !stops)) && !changes_own) return SK_VERDICT_LEFT_OUT;
+    bool outlasts = is_timed && giving.for_ms > output->person_ends_ms - keyspace->clock_ms;
+    if ((resumes || (is_timed && !stops)) && !changes_own) return outlasts ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
     if (opposes_cut_out(&wanted.ruled, word)) // one that holds has its own alarm
         return giving.is_late && !stops && !sk_word_is_active(&wanted.ruled) ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;

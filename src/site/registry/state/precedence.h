@@ -42,7 +42,7 @@ enum sk_order_verdict {
     SK_VERDICT_TAKEN,
     SK_VERDICT_REFUSED,
     SK_VERDICT_LEFT_OUT,
-    SK_VERDICT_MISSED, // it is left out, and somebody's stop is the reason (U9)
+    SK_VERDICT_MISSED, // it is left out, and somebody's stop or the end of a start's time is the reason (U9)
 };
 
 bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands
