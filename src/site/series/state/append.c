@@ -1,5 +1,8 @@
 #include "site/series/state/append.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "base/level.h"
 #include "base/list.h"
 #include "base/text.h"
@@ -16,6 +19,7 @@
 #include "site/series/state/free_time.h"
 #include "site/series/state/opening.h"
 #include "site/series/state/original.h"
+#include "site/series/state/receipts.h"
 #include "site/series/state/repeated_hour.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/share.h"
@@ -221,6 +225,12 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         writes->altered = true;
     }
     if (head->is_copy) hear_claim(writes, key, head->labels);
+    char rewind[32];
+    uint64_t kept_ms;
+    if (head->is_copy && head->stamp.time_ms && !sk_receipt_renew(writes->keyspace, key, head->stamp, &kept_ms)) {
+        snprintf(rewind, sizeof rewind, "REWIND %" PRIu64, kept_ms);
+        first = rewind;
+    }
     note(in, index, batch, refused, first);
 }
 
