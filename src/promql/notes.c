@@ -105,6 +105,9 @@ static void explain_guess(unsigned fields, sk_buffer *out)
          "it is added to a series with another unit (convert one with skein series set --scale --unit)"},
         {SK_GUESS_JUMP, "a subquery counts the jump to a new scale, offset or meter as use (put increase or rate "
                         "directly around the series)"},
+        {SK_GUESS_TWO_WAY, "this device also counts what is fed in as energy (subtract its energy_export)"},
+        {SK_GUESS_LEFT_OVER, "its site has renamed this series over another, so both count the same (remove this one "
+                             "with skein series remove)"},
     };
     const char *separator = "";
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {

@@ -24,6 +24,8 @@ enum { SK_GUESS_FAR_EDGE = 1 << 13 }; // likewise: a meter was not read near a w
 enum { SK_GUESS_CHANGED = 1 << 12 };  // likewise: the value at a period's start has not lasted to its end
 // Likewise: the series had another unit then; a sum has several units; a subquery counts a jump that is no use.
 enum { SK_GUESS_RELABELLED = 1 << 16, SK_GUESS_UNITS = 1 << 17, SK_GUESS_JUMP = 1 << 18 };
+// Likewise: a meter also counts what is fed in; a copy could not follow its original to another key.
+enum { SK_GUESS_TWO_WAY = 1 << 19, SK_GUESS_LEFT_OVER = 1 << 20 };
 enum { SK_DOUBLE_METERS = 1 }; // the `fields` of a DOUBLE: a sum has unlike meters of one device
 
 typedef struct sk_note {

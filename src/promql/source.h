@@ -79,6 +79,8 @@ struct sk_promql_source {
     int64_t kept_from;           // what it had before this time has expired; 0: nothing has
     int64_t began;               // its samples from then until its first have been lost; 0: none have
     int64_t relabelled;          // its samples before this time were written in another unit; 0: none were
+    int64_t two_way_until;       // before this time it has also counted what was fed in; 0: it has not
+    bool is_left_over;           // it is a copy whose original has taken the place of another series
     int64_t now_ms;              // no total covers a later time; 0: not known
     bool for_sensors;            // some of its series are. This decides for subqueries, which belong to no space
 };

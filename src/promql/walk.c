@@ -789,15 +789,23 @@ static bool note_edges(sk_sample_walk *walk)
     return true;
 }
 
+// Notes what is known of all the series' samples before `until`, unless that is 0.
+static void note_before(const sk_sample_walk *walk, unsigned why, int64_t until, int64_t end)
+{
+    if (until && walk->reached < until && !walk->setup.is_quiet)
+        sk_evaluation_note_guess(walk->setup.cursor->evaluation, why, walk->reached, earlier(end, until));
+}
+
 bool sk_sample_walk_to(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
 {
     sk_sample_cursor *cursor = walk->setup.cursor;
     sk_sample_hold *hold = walk->setup.hold;
     SK_ASSERT(end <= walk->setup.end);
     if (walk->stretch_end != end) walk->stretch_from = walk->reached, walk->stretch_end = end;
-    int64_t relabelled = cursor->evaluation->source->relabelled;
-    if (relabelled && walk->reached < relabelled && !walk->setup.is_quiet)
-        sk_evaluation_note_guess(cursor->evaluation, SK_GUESS_RELABELLED, walk->reached, earlier(end, relabelled));
+    const sk_promql_source *source = cursor->evaluation->source;
+    note_before(walk, SK_GUESS_RELABELLED, source->relabelled, end);
+    note_before(walk, SK_GUESS_TWO_WAY, source->two_way_until, end);
+    note_before(walk, SK_GUESS_LEFT_OVER, source->is_left_over ? INT64_MAX : 0, end);
     while (walk->reached < end) {
         if (!sk_evaluation_may_go_on(cursor->evaluation) || (walk->task && !finish_task(walk)) ||
             !sk_sample_hold_follow_presence(hold, walk->reached) || !sk_sample_cursor_seek(cursor, walk->reached + 1))

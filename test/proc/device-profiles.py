@@ -112,8 +112,15 @@ def shelly(site):
     flat = add(site, "flat", "shelly", [])
     both = {"aenergy": {"total": 1600}, "ret_aenergy": {"total": 600}}
     send(flat, "flat/events/rpc", {"method": "NotifyStatus", "params": {"pm1:0": both, "switch:1": both}})
+    send(flat, "flat/events/rpc", {"method": "NotifyStatus", "params": {"switch:2": {"ret_aenergy": {"total": 0}}}})
+    rest = {"energy": "1 kWh", "energy_2": "1 kWh", "energy_export_2": "0.6 kWh", "energy_export_3": "0 kWh"}
+    has(site, "flat", energy_export="0.6 kWh", **rest)
+    # Firmware that sends the totals apart cannot be followed, so the bill has a note.
     send(flat, "flat/events/rpc", {"method": "NotifyStatus", "params": {"pm1:0": {"ret_aenergy": {"total": 700}}}})
-    has(site, "flat", energy="1 kWh", energy_export="0.7 kWh", energy_2="1 kWh", energy_export_2="0.6 kWh")
+    has(site, "flat", energy_export="0.7 kWh", device_counts_export="1", **rest)
+    site.call(1, "SPACE", "ALTER", "default", "OPTION", "promql", "sensors")
+    for series, is_noted in ('energy{device="flat"}', True), ('energy_export{device="flat"}', False), ('energy{device="heater"}', False):
+        expect("fed in" in str(site.call(1, "TS.QUERY", f"sum(increase({series}[1h]))", "NOTES")[1]), is_noted)
     old = add(site, "old", "shelly-gen1", ["shellies/command", "shellies/old/relay/0/command"])
     for topic, payload in ("relay/0", "overpower"), ("relay/0/power", "8.46"), ("relay/0/energy", "120000"), ("sensor/state", "close"):
         send(old, f"shellies/old/{topic}", payload)

@@ -63,6 +63,10 @@ static const char *const tasmota[] = {
     "{{ (m.aenergy.total - fed) | round(3) \\", \
     "if m.aenergy.total is defined and (fed == 0 or value_json.method != 'NotifyFullStatus') else '' }}\""
 
+// The rest of another such template. One message of that firmware cannot give the right `energy`, so a sign is stored, for
+// which its totals get a note (site/series/state/promql_source.c).
+#define SHELLY_TOTALS_APART "{{ 1 if m.ret_aenergy.total > 0 and m.aenergy is not defined else '' }}\" \\"
+
 static const char *const shelly[] = {
     "# Shelly from the second generation on. It reports only what has changed, and counts energy in Wh.",
     "allow {id}/#",
@@ -97,6 +101,18 @@ static const char *const shelly[] = {
     SHELLY_ENERGY_USED,
     "reading energy_export scale 0.001 path params.switch:0.ret_aenergy.total path params.pm1:0.ret_aenergy.total \\",
     "    path params.em1data:0.total_act_ret_energy path params.emdata:0.total_act_ret",
+    "reading device_counts_export type state \\",
+    "    template \"{% set m = value_json.params['pm1:0'] %}\\",
+    SHELLY_TOTALS_APART,
+    "    template \"{% set m = value_json.params['switch:0'] %}\\",
+    SHELLY_TOTALS_APART,
+    "    template \"{% set m = value_json.params['switch:1'] %}\\",
+    SHELLY_TOTALS_APART,
+    "    template \"{% set m = value_json.params['switch:2'] %}\\",
+    SHELLY_TOTALS_APART,
+    "    template \"{% set m = value_json.params['switch:3'] %}\\",
+    SHELLY_TOTALS_APART,
+    "    title 'Energy includes what is fed in'",
     "for key in voltage current",
     "  reading {key} hold change path params.switch:0.{key} path params.pm1:0.{key} path params.em1:0.{key}",
     "end",

@@ -10,6 +10,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/series/format/description.h"
 #include "site/series/format/meter_fields.h"
+#include "site/series/format/origin.h"
 #include "site/series/format/shown.h"
 #include "site/series/format/value_unit.h"
 #include "site/series/state/calibrated.h"
@@ -205,6 +206,22 @@ static int64_t began_of(const sk_timeline *timeline)
     return began == INT64_MAX ? 0 : began ? began : 1;
 }
 
+// A profile stores this reading whenever it cannot take what is fed in out of a device's `energy`.
+static int64_t two_way_until(const sk_series_store *store, sk_slice key, sk_slice labels)
+{
+    static const char start[] = "energy{device=";
+    const uint8_t *name = key.size ? memmem(key.data, key.size, start, strlen(start)) : NULL;
+    sk_slice id;
+    if (!name || !sk_labels_get(labels, sk_slice_text("device"), &id)) return 0;
+    sk_buffer other = {0};
+    sk_buffer_append(&other, key.data, (size_t)(name - key.data)); // the prefix of a copy
+    sk_buffer_printf(&other, "device_counts_export{device=%.*s}", (int)id.size, (const char *)id.data);
+    sk_series sign;
+    bool has_sign = sk_series_get(store, sk_buffer_slice(&other), &sign) && sign.filled;
+    sk_buffer_deinit(&other);
+    return has_sign ? (int64_t)sign.newest.time : 0;
+}
+
 static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
 {
     sk_series_source *self = (sk_series_source *)base;
@@ -217,6 +234,10 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     base->began = began_of(timeline);
     sk_description description = sk_description_of(timeline->series.description);
     base->relabelled = sk_description_relabelled(&description);
+    sk_slice labels = timeline->series.labels;
+    base->two_way_until =
+        series->counts_steps ? two_way_until(&self->spaces[series->store]->store, series->key, labels) : 0;
+    base->is_left_over = sk_labels_get(labels, sk_slice_text(SK_LEFT_LABEL), &(sk_slice){0});
     base->now_ms = self->spaces[series->store]->absences.now_ms;
     return series->hold_ms == SK_HOLD_CHANGE && open_track(self, SK_TRACK_PRESENCE);
 }
