@@ -288,12 +288,37 @@ static void each_call_for_help_is_told_within_a_ration(void **state)
     assert_int_equal(press_and_wait(MINUTE), 1);
 }
 
+// Each rule's returns come at another time, so together they would need more than the budget gains.
+static void returns_leave_the_reserve_to_a_first_alarm(void **state)
+{
+    enum { HOVERING = 5 };
+    sk_buffer text = {0};
+    MUST("RECEIVER SET phone STREAM alarms TO a");
+    for (int i = 0; i <= HOVERING; i++) MUST("RULE CREATE r%d EXTERNAL SEVERITY critical", i);
+    for (int tick = 0; tick < 3 * 60; tick++) {
+        MUST("ALARM SET r%d x t", tick / 3 % HOVERING);
+        pass_until(true_ms() + MINUTE);
+        MUST("ALARM SET r%d", tick / 3 % HOVERING);
+        pass_until(true_ms() + MINUTE);
+        (void)phone_take_message("phone", &text);
+    }
+    assert_non_null(strstr(say("RECEIVER INFO phone"), "reserve\r\n:10"));
+
+    MUST("ALARM SET r0 x t");
+    MUST("ALARM SET r%d x sos", HOVERING);
+    pass_until(true_ms() + 10000);
+    assert_true(phone_take_message("phone", &text));
+    assert_non_null(memmem(text.data, text.size, "sos", 3));
+    sk_buffer_deinit(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_episode_outside_a_silence_is_told),
         cmocka_unit_test_setup_teardown(a_healthy_week_sends_at_most_ten_messages, site_open, site_close),
         cmocka_unit_test_setup_teardown(each_call_for_help_is_told_within_a_ration, site_open, site_close),
+        cmocka_unit_test_setup_teardown(returns_leave_the_reserve_to_a_first_alarm, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -299,7 +299,7 @@ static bool is_due(message_call *message, size_t index)
     sk_news news;
     if (!read_named(message, message->tokens_at, &token, &news)) return false;
     bool is_urgent = is_critical_beginning(&message->look, &news, &token, recipient) &&
-                     sk_turn_is_urgent(&message->look, recipient, news.rule);
+                     sk_turn_is_urgent(&message->look, recipient, &news);
     return is_paid_for(message, index) ||
            sk_budget_due(&message->receiver, recipient, is_urgent) <= message->look.clock_ms;
 }

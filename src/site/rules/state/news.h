@@ -13,6 +13,7 @@
 // the alarm's *ration*, a token bucket. While that is empty, the return waits until it has lasted or there is a token.
 // The beginning of a critical alarm is *urgent* if the recipient has been told of none
 // of its rule for as long as the budget takes to gain a message.
+// A return is urgent only while half of the reserve is left.
 //
 // Invariants
 //   W1  What a recipient was told changes only when a message that named the alarm is confirmed.

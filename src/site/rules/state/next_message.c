@@ -29,15 +29,22 @@ static rule_turn turn_of(const sk_news_look *look, const sk_recipient *recipient
     return (rule_turn){value.meta, sk_read_varint(&reader)};
 }
 
-static uint64_t urgent_from(const sk_news_look *look, const sk_recipient *recipient, sk_slice rule)
+static uint64_t affordable_from(const sk_news_look *look, const sk_recipient *recipient, const sk_news *news)
 {
-    uint64_t critical_at = turn_of(look, recipient, rule).critical_at;
-    return critical_at ? critical_at + sk_budget_refill_ms(look->receiver) : 0;
+    return news->flags & (SK_NEWS_IS_RATIONED | SK_NEWS_IS_LASTING) ? sk_budget_spare_from(look->receiver, recipient)
+                                                                    : 0;
 }
 
-bool sk_turn_is_urgent(const sk_news_look *look, const sk_recipient *recipient, sk_slice rule)
+static uint64_t urgent_from(const sk_news_look *look, const sk_recipient *recipient, const sk_news *news)
 {
-    return urgent_from(look, recipient, rule) <= look->clock_ms;
+    uint64_t critical_at = turn_of(look, recipient, news->rule).critical_at;
+    return sk_rule_later(critical_at ? critical_at + sk_budget_refill_ms(look->receiver) : 0,
+                         affordable_from(look, recipient, news));
+}
+
+bool sk_turn_is_urgent(const sk_news_look *look, const sk_recipient *recipient, const sk_news *news)
+{
+    return urgent_from(look, recipient, news) <= look->clock_ms;
 }
 
 void sk_turn_take(sk_rule_editor *editor, const sk_news_look *look, const sk_recipient *recipient, sk_slice rule,
@@ -121,7 +128,7 @@ static void count_news(const sk_news_look *look, const sk_news *news, const sk_n
     add_to_total(&totals->ordinary, news, class);
     if (class < totals->best) totals->best = class;
     if (class == SK_NEWS_CRITICAL_BEGINNING && totals->urgent_at > look->clock_ms)
-        totals->urgent_at = sk_min(totals->urgent_at, urgent_from(look, recipient, news->rule));
+        totals->urgent_at = sk_min(totals->urgent_at, urgent_from(look, recipient, news));
 }
 
 static uint64_t later_of(uint64_t one, uint64_t other)
@@ -152,7 +159,8 @@ typedef struct ranked_news {
     uint64_t turn_at; // when its rule last had a turn
     uint64_t payer;   // a hash; 0: nobody
     bool is_over_share;
-    bool has_ended; // a beginning that is told too late
+    bool is_unaffordable; // a return for which the reserve would not pay
+    bool has_ended;       // a beginning that is told too late
 } ranked_news;
 
 static int compare_numbers(uint64_t one, uint64_t other)
@@ -173,6 +181,7 @@ static int compare_by_rule(const void *first, const void *second)
     const ranked_news *one = first, *other = second;
     int order = compare_numbers(one->class, other->class);
     if (!order) order = sk_slice_compare(one->rule, other->rule);
+    if (!order) order = compare_numbers(one->is_unaffordable, other->is_unaffordable);
     if (!order) order = compare_numbers(one->is_over_share, other->is_over_share);
     return order ? order : compare_ages(one, other);
 }
@@ -182,6 +191,7 @@ static int compare_by_turn(const void *first, const void *second)
     const ranked_news *one = first, *other = second;
     int order = compare_numbers(one->class, other->class);
     if (!order) order = compare_numbers(one->place, other->place);
+    if (!order) order = compare_numbers(one->is_unaffordable, other->is_unaffordable);
     if (!order) order = compare_numbers(one->turn_at, other->turn_at);
     return order ? order : compare_ages(one, other);
 }
@@ -238,10 +248,12 @@ static void rank(sk_news_look *look, const sk_recipient *recipient, const recipi
         uint64_t retry_at = retry_time_of(look, &news, recipient);
         if (class == SK_NEWS_NONE || (retry_at != 0) != of_refused || retry_at > look->clock_ms) continue;
         bool has_ended = class <= SK_NEWS_BEGINNING && present.view.state == SK_NEWS_RESOLVED;
+        bool is_unaffordable = affordable_from(look, recipient, &news) > look->clock_ms;
         // Among those that were refused, the one that was tried longest ago is the first.
         list[out->count++] = (ranked_news){.key = news.key,
                                            .episode = of_refused ? retry_at : news.episode,
                                            .has_ended = has_ended && !of_refused,
+                                           .is_unaffordable = is_unaffordable && !of_refused,
                                            .rule = of_refused ? (sk_slice){0} : news.rule,
                                            .payer = of_refused ? 0 : payer_of(look, &news),
                                            .class = of_refused ? SK_NEWS_CHANGE : class};

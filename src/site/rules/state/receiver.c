@@ -205,6 +205,13 @@ void sk_budget_spend(const sk_alarm_receiver *receiver, sk_recipient *recipient,
     recipient->noted_at = clock_ms;
 }
 
+uint64_t sk_budget_spare_from(const sk_alarm_receiver *receiver, const sk_recipient *recipient)
+{
+    token_bucket spare = reserve_of(receiver, recipient);
+    spare.size /= 2;
+    return sk_min(has_one_at(common_of(receiver, recipient)), has_one_at(spare));
+}
+
 uint64_t sk_budget_common(const sk_alarm_receiver *receiver, const sk_recipient *recipient, uint64_t clock_ms)
 {
     return content_of(common_of(receiver, recipient), clock_ms);
