@@ -3,6 +3,7 @@
 #include <math.h>
 #include "base/numbers.h"
 #include "base/words.h"
+#include "site/series/format/selector.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/findings.h"
 #include "site/rules/state/readings.h"
@@ -340,6 +341,17 @@ bool sk_alarm_is_just_read(const sk_rule_step *step, const sk_rule_event *event)
            event->time > sk_alarm_unknown_since(step->run->keyspace, rule->id, event->key);
 }
 
+// A backlog's alarm may fire only when its condition's row has gone. The subject spells the same labels.
+static sk_slice spelled_labels(const sk_alarm *alarm, sk_buffer *room)
+{
+    sk_syntax syntax = {0};
+    const sk_expr *expr = sk_selector_parse(&syntax, sk_buffer_slice(&alarm->subject), NULL);
+    for (size_t i = 0; expr && i < expr->matcher_count; i++)
+        sk_labels_add(room, expr->matchers[i].name, expr->matchers[i].value);
+    sk_arena_deinit(&syntax.arena);
+    return sk_buffer_slice(room);
+}
+
 static void describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels, bool was_just_read)
 {
     const sk_rule *rule = step->rule;
@@ -350,6 +362,10 @@ static void describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels,
         alarm->cause == SK_ALARM_ABSENCE && find_unknown(step, sk_buffer_slice(&alarm->subject), &unknown);
     if (is_unknown && !unknown.bytes.size && text->size && rule->watches != SK_RULE_DEVICES) return; // see review.c
     sk_alarm_wording wording = sk_alarm_wording_of(step, sk_buffer_slice(&alarm->subject));
+    sk_buffer spelled = {0};
+    if (rule->watches == SK_RULE_QUERY && alarm->cause == SK_ALARM_VALUE && !labels.size &&
+        step->run->setup->context.level >= SK_LEVEL_6)
+        labels = spelled_labels(alarm, &spelled);
     sk_buffer_clear(text);
     if (is_unknown && rule->watches != SK_RULE_DEVICES) {
         append_found(text, &wording, unknown.bytes);
@@ -377,6 +393,7 @@ static void describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels,
         append_age(text, step, "no data for",
                    sk_alarm_unknown_since(step->run->keyspace, rule->id, sk_buffer_slice(&alarm->subject)));
     cut(text);
+    sk_buffer_deinit(&spelled);
 }
 
 void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels)
