@@ -59,7 +59,9 @@ void sk_backlog_hear(sk_rule_backlog *self, const sk_condition *condition, sk_wa
     if (news->to + SK_LATE_MAX_MS < wall_ms || !(is_unseen || continues)) return;
     // Behind the newest sample, the windows that follow are whole already.
     uint64_t to = is_behind ? sk_min(news->to + window_ms + self->step_ms, input->memory.newest) : 0;
-    sk_late_place more = {.from = news->from, sk_rule_later(to, news->to), news->to, is_behind};
+    // An excursion may have begun in the piece before, which was too short for FOR by itself.
+    uint64_t from = sk_minus(news->from, is_behind ? self->for_ms : 0);
+    sk_late_place more = {.from = from, sk_rule_later(to, news->to), news->to, is_behind};
     await_steps(self, input, more, wall_ms);
 }
 
@@ -343,4 +345,19 @@ bool sk_backlog_take(sk_rule_backlog *self, const sk_rule_inputs *inputs, uint64
     }
     *time = sk_min(step, wall_ms);
     return true;
+}
+
+void sk_backlog_prolong(sk_rule_backlog *self, const sk_condition *condition, sk_look *look, sk_moment step,
+                        sk_slice set)
+{
+    sk_tree_cursor cursor;
+    sk_ordered_seek(&look->inputs->by_group, SK_ORDERED_KEY(step.group, 0, 0), &cursor);
+    for (sk_watched_input *input;
+         sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *)) && input->group == step.group;) {
+        look->work++;
+        if (!input->is_replayed || input->backlog_to || !input->backlog_is_behind) continue;
+        if (step.time + 1 >= input->memory.newest || !is_behind_result(condition, input, set)) continue;
+        input->backlog_to = step.time + self->step_ms;
+        self->waits = true;
+    }
 }

@@ -18,7 +18,7 @@
 
 // Zeroed, the query is never replayed.
 typedef struct sk_rule_backlog {
-    uint64_t step_ms;
+    uint64_t step_ms, for_ms;
     sk_ordered *moments; // of a query that each reading wakes; else NULL
     bool switches;       // the rule does
     uint64_t looks;      // that have begun
@@ -53,5 +53,8 @@ bool sk_backlog_goes_on(const sk_watched_input *input, uint64_t wall_ms);
 // Takes the group's earliest step, and sets `is_replayed` in the inputs that it is for. False: there is none.
 bool sk_backlog_take(sk_rule_backlog *backlog, const sk_rule_inputs *inputs, uint64_t group, uint64_t wall_ms,
                      uint64_t *time);
+// The result with these labels needs the step after this one too, even if that has been judged before.
+void sk_backlog_prolong(sk_rule_backlog *backlog, const sk_condition *condition, sk_look *look, sk_moment step,
+                        sk_slice set);
 
 #endif

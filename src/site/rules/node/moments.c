@@ -19,7 +19,9 @@ void sk_moments_add(sk_ordered *moments, sk_watched_input *input, uint64_t from,
 {
     sk_ordered_key key = SK_ORDERED_KEY(input->group, from, input->identity);
     sample_run run = {input->selector, are_late ? to + 1 : 0};
-    bool is_listed = are_late ? sk_ordered_get(moments, key, &(sample_run){0}, sizeof run) : input->unjudged_to != 0;
+    sample_run listed;
+    bool is_listed = are_late ? sk_ordered_get(moments, key, &listed, sizeof run) : input->unjudged_to != 0;
+    if (are_late && is_listed && listed.late_to) is_listed = listed.late_to > to;
     if (!is_listed) sk_ordered_put(moments, key, &run, sizeof run);
     if (!are_late) input->unjudged_to = to + 1;
 }
@@ -38,8 +40,7 @@ bool sk_moments_peek(const sk_ordered *moments, uint64_t group, sk_moment *out)
     return true;
 }
 
-// The time of the input's first sample after `time` and before `end`. False: there is none.
-static bool find_next(const sk_look *look, const sk_watched_input *input, uint64_t *time, uint64_t end)
+bool sk_moments_find_next(const sk_look *look, const sk_watched_input *input, uint64_t *time, uint64_t end)
 {
     sk_series_store room;
     sk_series series;
@@ -66,6 +67,7 @@ sk_moment sk_moments_take(sk_ordered *moments, uint64_t group, const sk_look *lo
         return moment;
     uint64_t end = moment.is_late ? run.late_to : moment.input->unjudged_to, next = moment.time;
     if (!moment.is_late) moment.input->unjudged_to = 0;
-    if (find_next(look, moment.input, &next, end)) sk_moments_add(moments, moment.input, next, end - 1, moment.is_late);
+    if (sk_moments_find_next(look, moment.input, &next, end))
+        sk_moments_add(moments, moment.input, next, end - 1, moment.is_late);
     return moment;
 }

@@ -24,5 +24,7 @@ void sk_moments_add_present(sk_ordered *moments, uint64_t group);
 bool sk_moments_peek(const sk_ordered *moments, uint64_t group, sk_moment *out);
 // Removes that moment, which must exist.
 sk_moment sk_moments_take(sk_ordered *moments, uint64_t group, const sk_look *look);
+// Moves `time` to the input's first sample after it and before `end`. False: there is none.
+bool sk_moments_find_next(const sk_look *look, const sk_watched_input *input, uint64_t *time, uint64_t end);
 
 #endif

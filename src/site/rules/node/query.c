@@ -72,6 +72,7 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;
     if (level >= SK_LEVEL_6) self->replay = sk_rule_backlog_of(condition, rule->every_ms);
     if (self->is_woken) self->replay.moments = &self->moments;
+    self->replay.for_ms = self->results.for_ms;
     self->replay.switches = self->values.gaps.switches;
     self->compares_newest = sk_when_compares_newest(condition->expr);
     if (rule->clears_query)

@@ -20,6 +20,7 @@ typedef struct held_result {
     uint64_t began_ms;            // the time of the moment that has begun it; 0: it was loaded
     sk_sample late_first;         // the earliest of a row of late moments that have all given it
     uint64_t late_last;           // the time of the latest; 0: there is no such row
+    uint64_t late_next;           // the time of the stored reading that follows the row; 0: none is known
     uint64_t late_lapse;          // the time of the latest late moment that has not given it
     sk_sample joined;             // the first of a row that reaches `began_ms`; its time is 0 if there is none
     bool is_beside_gap;           // an input was missing then
@@ -277,15 +278,37 @@ static void add_note(const sk_result_diff *self, const held_result *result, sk_s
 }
 
 // Late moments change no result that the present holds, and may come newest first. So they are measured apart, and an
-// alarm that only waits is told if they have outlasted FOR (site/rules/step/past.h). The row ends at `until`.
+// alarm that only waits is told if they have outlasted FOR (site/rules/step/past.h). The row ends at `until`, or if that
+// is not after it, with the next stored reading.
 static void end_late_row(const sk_result_diff *self, held_result *result, uint64_t until)
 {
     uint64_t first = result->late_first.time, for_ms = self->results->for_ms;
-    uint64_t lasted_ms = sk_minus(sk_rule_later(until, result->late_last + 1), first);
+    // An earlier moment says nothing of the row's end. So one that is still short begins again when its turn comes.
+    if (result->late_last && result->late_last < first + for_ms && self->moment.time < first && self->moment.input) {
+        sk_moments_add(self->results->backlog->moments, self->moment.input, first, first, true);
+        result->late_next = 0;
+    }
+    if (until <= result->late_last) until = sk_rule_later(result->late_next, result->late_last + 1);
+    uint64_t lasted_ms = sk_minus(until, first);
     bool joins = result->late_last > result->late_lapse && result->late_last + for_ms >= result->began_ms;
     if (joins && first < result->began_ms && !result->is_late) result->joined = result->late_first;
     if (result->late_last && lasted_ms > for_ms) add_note(self, result, result->late_first);
-    result->late_last = 0;
+    result->late_last = result->late_next = 0;
+}
+
+// The rest of an excursion may have come earlier. So the readings that follow a row are judged again, until one ends it
+// or it has outlasted FOR. A plain rule reads them in its series.
+static void follow_late_row(const sk_result_diff *self, held_result *result)
+{
+    sk_watched_input *input = self->moment.input;
+    uint64_t next = self->moment.time, enough = result->late_first.time + self->results->for_ms;
+    if (next != result->late_last) return;
+    if (self->values->replays && next <= enough)
+        sk_backlog_prolong(self->results->backlog, self->values->condition, self->look, self->moment,
+                           sk_buffer_slice(&result->set));
+    if (!input) return;
+    result->late_next = sk_moments_find_next(self->look, input, &next, input->verdict.reading.time + 1) ? next : 0;
+    if (result->late_next && next <= enough) sk_moments_add(self->results->backlog->moments, input, next, next, true);
 }
 
 // The moment gives the result.
@@ -302,6 +325,7 @@ static void extend_late_row(const sk_result_diff *self, held_result *result, dou
     if (!result->late_last && !may_begin) return;
     if (!result->late_last || time < result->late_first.time) result->late_first = (sk_sample){time, value};
     result->late_last = sk_rule_later(result->late_last, time);
+    follow_late_row(self, result);
 }
 
 // The late moment does not give the result.

@@ -18,8 +18,9 @@ enum {
     PACE_MS = 200,            // writes that are closer show no pace
     FIRST_SILENCE_MS = 10000, // see note_presence
     QUEUE_MAX = 10000,
-    OWN_PLACES = 4,     // of each series in a full queue, from level 6 on: enough for an alarm's beginning and end
-    LOOK_BACK_MAX = 64, // samples between CLEAR and the threshold
+    OWN_PLACES = 4,        // of each series in a full queue, from level 6 on: enough for an alarm's beginning and end
+    LOOK_BACK_MAX = 64,    // samples between CLEAR and the threshold
+    LOOK_AHEAD_MAX = 1024, // samples within FOR
 };
 #define DAY_MS ((uint64_t)24 * 60 * 60 * 1000)
 
@@ -124,15 +125,28 @@ static bool is_too_old(const sk_rule_view *view, const sk_series_event *event, u
     return !event->has_arrival_times && time + DAY_MS < view->track->seen;
 }
 
-// Not if it is too old, or belongs to an alarm that the sample before it has had.
+// The end of an excursion may have come before its beginning.
+static bool ends_within_for(const sk_rule_view *view, sk_sample at)
+{
+    uint64_t until = sk_min(at.time + view->rule->for_ms, reached(view) - 1);
+    if (view->level < SK_LEVEL_6) return false;
+    for (int i = 0; i < LOOK_AHEAD_MAX && at.time < until && sk_series_first_from(view->reader, at.time + 1, &at);
+         i++) {
+        if (sk_rule_crosses(view, true, at.value)) return at.time <= until;
+    }
+    return false;
+}
+
+// Not if it is too old, belongs to an alarm that the sample before it has had, or begins an excursion that is too short.
 static bool late_one_counts(const sk_rule_view *view, const sk_series_event *event, sk_sample sample)
 {
     sk_sample before;
     if (!view->rule->threshold || is_too_old(view, event, sample.time)) return false;
     if (!sk_rule_crosses(view, false, sample.value) || !sample.time) return true;
-    return !sk_series_last_until(view->reader, sample.time - 1, &before) ||
-           !sk_rule_crosses(view, false, before.value) ||
-           (view->level >= SK_LEVEL_6 && is_too_old(view, event, before.time));
+    bool begins = !sk_series_last_until(view->reader, sample.time - 1, &before) ||
+                  !sk_rule_crosses(view, false, before.value) ||
+                  (view->level >= SK_LEVEL_6 && is_too_old(view, event, before.time));
+    return begins && !ends_within_for(view, sample);
 }
 
 // The samples of one write on their way into the queue.
