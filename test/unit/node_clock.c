@@ -548,6 +548,35 @@ static void one_wrong_clock_of_two_stamps_nothing(void **state)
     group_close(&g);
 }
 
+static enum sk_clock_source from_card(sk_node_host *host)
+{
+    return SK_CLOCK_FROM_CARD;
+}
+
+// Its readings would lie ahead of later ones once the time is confirmed.
+static void a_node_that_starts_first_keeps_no_lead_over_the_guess(void **state)
+{
+    group g;
+    open_site_of_three(&g);
+    sk_node_host_ops pi = *g.nodes[1].w.host.ops;
+    pi.clock_source = from_card;
+    stop_all(&g);
+    for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].wall_error_ms = -1800 * 1000;
+    for (sk_node_id id = 3; id >= 1; id--) {
+        group_start(&g, id);
+        g.nodes[id].w.host.ops = &pi;
+        if (id == 3) group_run(&g, 3 * SK_S);
+    }
+    GROUP_UNTIL(&g, group_leader(&g));
+    group_run(&g, SK_S);
+    for (sk_node_id id = 1; id <= 3; id++) {
+        const sk_space_clock *clock = &group_space(&g, id)->clock;
+        assert_true(clock->is_guess);
+        near((int64_t)sk_wall_look(clock->members).now_ms, (int64_t)sk_space_clock_now(clock) + clock->offset.ms, 100);
+    }
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -567,6 +596,7 @@ int main(void)
         cmocka_unit_test(a_suspension_within_a_turn_leaves_no_clock_wrong),
         cmocka_unit_test(a_dead_machines_clock_holds_nobody_up),
         cmocka_unit_test(one_wrong_clock_of_two_stamps_nothing),
+        cmocka_unit_test(a_node_that_starts_first_keeps_no_lead_over_the_guess),
         cmocka_unit_test(O08_one_wrong_clock_clears_nothing),
         cmocka_unit_test(O08_a_clock_that_is_behind_keeps_nothing),
         cmocka_unit_test(O08_a_node_alone_clears_its_own),

@@ -232,10 +232,11 @@ static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
 }
 
 // The log's time slows down in small steps, and our own clock may be set while the others' are not. Neither may take
-// back the times that we stamp.
+// back the times that we stamp. Until the site is back we count alone, and may be ahead of the time that it then takes.
 static void smooth(sk_members *members, sk_wall *wall)
 {
     sk_own_wall *own = &members->wall;
+    if (!own->is_back) return;
     uint64_t passed_ms = (members->env->now - own->shown_at) / SK_MS;
     uint64_t least_ms = own->shown_ms + passed_ms - passed_ms / SK_WALL_SLOW_PART;
     if (own->is_bare || wall->now_ms >= least_ms || least_ms > wall->now_ms + SK_WALL_APART_MS) {
