@@ -344,6 +344,25 @@ static void a_second_step_belongs_to_the_outage(void **state)
     }
 }
 
+// A PC's first time server only corrects its clock. The second step ends a pause of its virtual machine.
+static void a_clock_that_has_stood_still_makes_an_outage(void **state)
+{
+    site.ops.clock_source = clock_source;
+    source = SK_CLOCK_FROM_BATTERY;
+    for (int is_paused = 0; is_paused < 2; is_paused++) {
+        MUST("MQTT RESTORE \"\" SESSION visitor%d 3600", is_paused);
+        MUST("MQTT RESTORE \"\" SESSION resident%d 36000", is_paused);
+        MUST("LOCK job%d 60000", is_paused);
+        int64_t before_ms = report(1) + site.error_ms;
+        set_wrong_clock(SK_CLOCK_FROM_SERVER, site.error_ms + 5 * HOUR);
+        wait_ms(10000);
+        assert_int_equal(is_recorded(SK_PERIOD_DARK, before_ms + HOUR), is_paused);
+        assert_int_equal(!strstr(say("MQTT CLIENTS *"), "visitor"), is_paused);
+        assert_non_null(strstr(say("MQTT CLIENTS *"), "resident"));
+        assert_string_equal(say("EXISTS job%d", is_paused), ":1\r\n");
+    }
+}
+
 static bool is_behind(void)
 {
     return strstr(say("INFO everything"), "clock_behind");
@@ -775,6 +794,7 @@ int main(void)
         TEST(a_sound_clock_is_believed_until_a_server_refutes_it),
         TEST(an_old_date_confirms_nothing),
         TEST(a_second_step_belongs_to_the_outage),
+        TEST(a_clock_that_has_stood_still_makes_an_outage),
         TEST(the_owners_word_outlasts_an_old_date),
         TEST(a_site_that_was_ahead_finds_its_time),
         TEST(clocks_that_step_back_are_not_followed),

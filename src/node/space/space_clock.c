@@ -154,6 +154,15 @@ void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_rec
     tell_members(clock);
 }
 
+// For timekeeper.c. An outage's own entry clears it.
+static void note_skipped(sk_space_clock *clock, uint64_t step_ms)
+{
+    uint64_t from_ms = clock->applied_ms + (uint64_t)clock->offset.ms, to_ms = from_ms + step_ms;
+    clock->keeper.skipped =
+        (sk_outage){SK_OUTAGE_MEASURED, {from_ms, to_ms}, clock->applied_ms, step_ms, .now_ms = to_ms};
+    clock->keeper.look_at = 0;
+}
+
 void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epoch, const sk_envelope *envelope)
 {
     if (clock->keeper.returns && !clock->whole) // until our first entry, which may come before the outage's own
@@ -166,6 +175,7 @@ void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epo
             clock->keeper.found.kind = SK_OUTAGE_CONFIRMED; // for timekeeper.c; an outage's own entry clears it
             clock->keeper.found.step_ms = step_ms;
         }
+        if (clock->keeper.is_served && step_ms >= SK_LEAP_MIN_MS) note_skipped(clock, (uint64_t)step_ms);
         clock->offset = offset_of(envelope);
     }
     forget_offsets_to(clock, position);

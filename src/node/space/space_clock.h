@@ -40,6 +40,8 @@ typedef struct sk_timekeeper {
     int64_t owners_step_ms; // the owner's time minus the log's
     sk_outage found;        // by the members' gaps, and not entered yet
     sk_outage presumed;     // the last return, if it went by clocks that no time server had set
+    bool is_served;         // a time server had set our clock when it last ran steadily
+    sk_outage skipped;      // the last step forward of such a clock
     sk_ns look_at;
 } sk_timekeeper;
 

@@ -157,6 +157,23 @@ static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk
     return latest;
 }
 
+// The clock is read last, since a server's step may come between the two questions.
+static bool is_vouched_for(const sk_space *space)
+{
+    if (!sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER)) return false;
+    return sk_wall_own_ms(space->members) + SK_LEAP_MIN_MS >= logged_now_ms(space);
+}
+
+// A clock that a time server has borne out before and after its step forward has stood still, as a paused virtual
+// machine's does.
+static sk_outage find_standstill(const sk_space *space)
+{
+    sk_outage skipped = space->clock.keeper.skipped;
+    uint64_t age_ms = sk_minus(sk_space_clock_now(&space->clock), skipped.back_clock_ms);
+    if (!skipped.kind || skipped.lost_ms > SK_WALL_LEAP_MAX_MS || age_ms > SK_GUESS_WAIT_MS) return (sk_outage){0};
+    return logged_now_ms(space) >= skipped.dark.to_ms && is_vouched_for(space) ? skipped : (sk_outage){0};
+}
+
 // Clocks that were ahead at a return have made the outage reach into the future.
 static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
@@ -194,6 +211,7 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
     sk_outage outage = find_refutation(space, wall);
     if (!outage.kind) outage = find_second_step(space, wall, *latest);
     if (!outage.kind) outage = find_step_back(space, wall);
+    if (!outage.kind) outage = find_standstill(space);
     if (!outage.kind && keeper->found.kind == SK_OUTAGE_MEASURED) {
         outage = keeper->found;
         if (!wall->is_set) outage.leap_ms = outage.dark.to_ms - outage.dark.from_ms;
@@ -244,7 +262,8 @@ void sk_timekeeper_office(sk_space *space)
     bool may_have_site = keeps_time(space) && (has_site(space) || space->applied < space->recovered);
     keeper->returns = may_have_site && space->id == SK_SPACE_DEFAULT && !space->clock.whole;
     keeper->pauses = keeper->returns || (may_have_site && space->clock.offsets.count);
-    keeper->found.kind = SK_OUTAGE_NONE;
+    keeper->found.kind = keeper->skipped.kind = SK_OUTAGE_NONE;
+    keeper->is_served = false;
     keeper->look_at = 0;
 }
 
@@ -252,13 +271,6 @@ static bool has_just_stepped(const sk_space *space)
 {
     sk_ns stepped_at = space->members->wall.watch.stepped_at;
     return stepped_at && space->env->now < stepped_at + SK_CLOCK_STEP_SETTLES;
-}
-
-// The clock is read last, since a server's step may come between the two questions.
-static bool is_vouched_for(const sk_space *space)
-{
-    if (!sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER)) return false;
-    return sk_wall_own_ms(space->members) + SK_LEAP_MIN_MS >= logged_now_ms(space);
 }
 
 void sk_timekeeper_watch_clock(sk_space *space)
@@ -269,7 +281,11 @@ void sk_timekeeper_watch_clock(sk_space *space)
     sk_outage *presumed = &space->clock.keeper.presumed;
     if (presumed->leap_ms && !space->clock.keeper.returns && is_vouched_for(space)) presumed->leap_ms = 0;
     if (!keeps_time(space)) return;
+    bool is_served = sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER);
     sk_wall wall = sk_wall_look(space->members);
+    // It must tell of the time before a step until an entry has taken that.
+    if (!has_just_stepped(space) && sk_wall_own_ms(space->members) < logged_now_ms(space) + SK_LEAP_MIN_MS)
+        space->clock.keeper.is_served = is_served && !space->clock.is_guess;
     if (has_just_stepped(space) || wall.fallen_ms || wall.runs_slow) sk_space_touch(space);
 }
 
@@ -378,7 +394,7 @@ static void on_outage(sk_space *space, const sk_outage *outage)
     sk_keyspace_report(keyspace, NULL);
     sk_space_clock_follow_guess(&space->clock);
     keeper->has_owners_step = false;
-    keeper->found.kind = SK_OUTAGE_NONE;
+    keeper->found.kind = keeper->skipped.kind = SK_OUTAGE_NONE;
     if (outage->kind != SK_OUTAGE_MEASURED) keeper->presumed.kind = SK_OUTAGE_NONE;
     if (space->clock.whole) keeper->returns = false; // else the entry is an earlier leader's
     for (size_t i = SK_SPACE_DEFAULT + 1; space->id == SK_SPACE_DEFAULT && i < space->all->count; i++) {
