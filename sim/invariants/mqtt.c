@@ -1,8 +1,10 @@
 #include "sim/invariants/mqtt.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include "base/alloc.h"
 #include "server/command/command.h"
+#include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/state/apply.h"
 #include "resp/number.h"
@@ -269,11 +271,22 @@ bool sim_mqtt_may_refuse(const sim_mqtt *mqtt, const sim_link *link)
     return link->left || !link->waited_in || link->waited_in != time_alone(mqtt, link->node);
 }
 
+// Under which a link has just been accepted; 0: cut off. Output is read after the turn, and the node may have attached
+// later in that turn. It has then closed the connection, or is about to.
+static uint64_t attachment_at_connack(const sk_broker *broker, const sim_link *link)
+{
+    if (broker->attachment.since != broker->env->now) return broker->attachment.id;
+    char id[16];
+    snprintf(id, sizeof id, "d%" PRIu32, link->device);
+    const sk_mqtt_connection *connection = sk_mqtt_find(broker, sk_slice_text(id));
+    return connection && !connection->cut_off ? broker->attachment.id : 0;
+}
+
 void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
 {
     device_view *own = &mqtt->subscribers[link->device];
     link->accepted = ++mqtt->now;
-    link->attachment = broker_of(mqtt, link->node)->attachment.id;
+    link->attachment = attachment_at_connack(broker_of(mqtt, link->node), link);
     if (link->left && (!link->will_delay_s || !link->stored)) will_is_due(mqtt, link);
     if (link->attachment) {
         mqtt->knows[link->node] = link->opened;
