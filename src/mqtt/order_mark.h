@@ -14,7 +14,8 @@ enum sk_order_mark {
 enum sk_order_way {
     SK_WAY_DIRECT,
     SK_WAY_LIVE,
-    SK_WAY_LATE, // it may be of any age: it was in a queue, or a subscription has brought it
+    SK_WAY_LATE,     // it was in a queue, or a subscription may have brought it
+    SK_WAY_REPLAYED, // a subscription has brought it, from a broker that marks no live message as retained
 };
 
 // MQTT does not say whether a retained message was just published or answers a subscription. So a bridge's message
@@ -25,6 +26,10 @@ bool sk_order_is_topic(sk_slice topic);
 // Of several, these return the last in its list. They decide outcomes.
 enum sk_order_mark sk_order_mark_of(sk_slice properties);
 enum sk_order_way sk_order_way_of(sk_slice properties);
-void sk_order_way_put(sk_buffer *properties, bool is_late);
+void sk_order_way_put(sk_buffer *properties, enum sk_order_way way);
+
+// The user property skein-waited: a late order is no older than this. 0: nobody knows, as when it was late twice.
+uint64_t sk_order_waited_ms(sk_slice properties);
+void sk_order_waited_put(sk_buffer *properties, uint64_t waited_ms); // after its way
 
 #endif

@@ -7,6 +7,7 @@ import os
 import signal
 import socket
 import subprocess
+import time
 
 import mosquitto
 from harness import check, expect, run, SKEIN, wait_for
@@ -144,12 +145,13 @@ def replay_by_another_broker(site):
 
 
 def late_orders(site):
-    """A late start yields to a person's stop at the site. It yields to one from a bridge only if it is a replay."""
+    """A late order overrides only what it is known to be newer than. Otherwise the fan stands, and the owner is told."""
     last, office = add_switch(site, "fan"), site.connect(1, "queue")
 
-    def order(word, way, giver="", retain=False):
-        marks = b"".join(b"\x26" + sized(name) + sized(value) for name, value in (("skein-order", giver), ("skein-bridged", way)))
-        office.send(packet(PUBLISH, sized("$skein/device/fan/desire") + b"\0\1" + varint(len(marks)) + marks + b'{"switch":"%s"}' % word, 2 | retain))
+    def order(word, way, giver="", retain=False, waited="", name="fan", key=b"switch"):
+        time.sleep(0.02)  # so that it is more than a millisecond newer than what came before
+        marks = b"".join(b"\x26" + sized(mark) + sized(value) for mark, value in (("skein-order", giver), ("skein-bridged", way), ("skein-waited", waited)))
+        office.send(packet(PUBLISH, sized(f"$skein/device/{name}/desire") + b"\0\1" + varint(len(marks)) + marks + b'{"%s":"%s"}' % (key, word), 2 | retain))
         office.wait(PUBACK)
         return last()
 
@@ -163,6 +165,52 @@ def late_orders(site):
     check(is_told(site, "fan"), "nobody is told of the replay")
     # Waiting gives a program's repeat no new cause.
     expect([order(b"on", "live", "automatic"), order(b"off", "live"), order(b"on", "late", "automatic")], [b"ON", b"OFF", b"OFF"])
+    site.call(1, "DEVICE", "DESIRE", "fan", '{"switch":"off"}')
+    expect([order(b"on", "late", waited=waited) for waited in ("3600000", "-1", "soon")], [b"OFF"] * 3)
+    expect([order(b"on", "replayed", waited="1"), order(b"on", "late", waited="1")], [b"OFF", b"ON"])
+    # A stop is given at any age.
+    for way, waited, told in ("late", "3600000", True), ("replayed", "", True), ("late", "1", False), ("live", "", False):
+        site.call(1, "DEVICE", "DESIRE", "fan", '{"switch":"on"}')
+        check(not is_told(site, "fan"), "a start leaves the doubt")
+        expect((way, order(b"off", way, waited=waited), is_told(site, "fan")), (way, b"OFF", told))
+    site.call(1, "TS.ADD", "heat", "*", 40, "HOLD", "1d", "LABELS", "__name__", "heat")
+    site.call(1, "RULE", "CREATE", "heat", "WHEN", "heat > 30", "DESIRE", "fan", '{"switch":"on"}', '{"switch":"off"}', "SWITCHONLY")
+    wait_for("the rule starts the fan", lambda: last() == b"ON", 60)
+    expect([(order(b"off", way), is_told(site, "fan")) for way in ("replayed", "replayed", "live")], [(b"OFF", True)] * 2 + [(b"OFF", False)])
+    site.call(1, "RULE", "DROP", "heat")
+    # Closing a door moves it.
+    site.call(1, "DEVICE", "ADD", "door")
+    site.call(1, "DEVICE", "ENTITY", "door", *"cover TYPE state TOPIC stat/door COMMAND cmnd/fan SEND closed CLOSE SEND stop STOP".split())
+    expect([order(b"closed", "replayed", name="door", key=b"cover"), is_told(site, "door")], [b"OFF", True])
+    expect(order(b"closed", "late", name="door", key=b"cover"), b"CLOSE")
+
+
+def ages_of_orders(site, far, plain):
+    """A new process knows when the line broke. Plain MQTT 3 keeps the retain flag only for what a subscription brings."""
+    conf = write(site.path("aged.conf"), f"connection aged\naddress 127.0.0.1:{plain}\ntry_private false\ntopic aged/desire in 1 $skein/device/ old/\n")
+    near = site.connect(1, "aged-near")
+    near.subscribe("$skein/device/aged/desire")
+
+    @contextlib.contextmanager
+    def bridging():
+        with subprocess.Popen([SKEIN, "bridge", conf, "--addr", site.address(1), "--mqtt-port", str(site.mqtt_port(1))]) as bridge:
+            try:
+                yield
+            finally:
+                bridge.terminate()
+
+    with contextlib.ExitStack() as first:
+        with mosquitto.running(far, plain):
+            Client(plain, "office").publish("old/aged/desire", "{}", 1, retain=True)
+            first.enter_context(bridging())
+            check(sized("replayed") in near.wait(PUBLISH), "a subscription's answer is not marked")
+        wait_for("the break is noted", lambda: site.call(1, "GET", "bridge:aged#heard"), 60)
+    with mosquitto.running(far, plain):
+        Client(plain, "office").publish("old/aged/desire", '{"n":1}', 1)
+        with bridging():
+            while not (queued := near.wait(PUBLISH)).endswith(b'{"n":1}'):
+                pass
+    check(sized("skein-waited") in queued and sized("skein-waited") + sized("0") not in queued, f"a queued order has no age: {queued}")
 
 
 def holder(site, number, bridges):
@@ -182,6 +230,7 @@ def main():
         replay_by_another_broker(site)
         late_orders(site)
         far = configure(site, plain, secure)
+        ages_of_orders(site, far, plain)
         site.call(1, "ACL", "SETUSER", "bridges", "on", ">b", *"+get +set +publish +subscribe +readmode ~bridge:* &bridge:* alltopics".split())
         bridges = {}
         for number in 1, 2, 3:

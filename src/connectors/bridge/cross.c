@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "connectors/bridge/ends.h"
 #include "connectors/bridge/notes.h"
+#include "kit/duration.h"
 #include "mqtt/order_mark.h"
 
 enum { LOCAL = SK_BRIDGE_LOCAL, REMOTE = SK_BRIDGE_REMOTE };
@@ -42,7 +43,8 @@ typedef struct crossing {
     size_t sweeps[2];       // PUBCOMPs that answer our own PUBRELs
     size_t offered;         // messages of QoS 1 or 2 from the cluster, for the suspect's plan
     uint64_t asked_pings;   // that had been sent to the other broker before its SUBSCRIBEs
-    bool has_carried;
+    int64_t parted_ms;      // 0, or when the line last worked before this connection, by the time of day
+    bool has_carried, has_read_parted;
     char refusal[160]; // of a `topic` line; empty: none
     sk_buffer topic, properties;
 } crossing;
@@ -107,11 +109,27 @@ static void send_message(crossing *run, int from, sk_mqtt_publish out, uint64_t 
     *(crossing_flight *)sk_ring_push(&run->flights[from]) = flight;
 }
 
-// An order that has waited for this connection is older than a cut-out or a stop may be.
+// 0: nobody knows.
+static uint64_t parted_for_ms(crossing *run)
+{
+    if (!run->has_read_parted) run->parted_ms = sk_relay_load_heard_ms(run->job);
+    run->has_read_parted = true;
+    int64_t now_ms = sk_wall_ms();
+    return run->parted_ms > 0 && now_ms > run->parted_ms ? (uint64_t)(now_ms - run->parted_ms) : 0;
+}
+
+// Says what is known of an order's age. One from the other broker's queue is newer than the line's break, unless it was
+// sent before, or was late when it got there.
 static void mark_order(crossing *run, int from, const sk_mqtt_publish *message)
 {
     bool may_be_replay = message->retain && sk_client_now() < run->replays_until[from];
-    if (sk_order_is_topic(message->topic)) sk_order_way_put(&run->properties, run->stage != RUNNING || may_be_replay);
+    enum sk_order_way way = run->stage != RUNNING || may_be_replay ? SK_WAY_LATE : SK_WAY_LIVE;
+    if (!sk_order_is_topic(message->topic)) return;
+    if (message->retain && way == SK_WAY_LATE && !sk_relay_hears_retain(run->job, from)) way = SK_WAY_REPLAYED;
+    bool is_bounded = from == REMOTE && way == SK_WAY_LATE && !may_be_replay && !message->dup &&
+                      sk_order_way_of(message->properties) < SK_WAY_LATE;
+    sk_order_way_put(&run->properties, way);
+    if (is_bounded) sk_order_waited_put(&run->properties, parted_for_ms(run));
 }
 
 static bool pass_message(crossing *run, int from, const sk_mqtt_publish *in)
@@ -329,10 +347,14 @@ static bool take_all(crossing *run, int side)
     sk_bridging *job = run->job;
     sk_mqtt_remote *end = &job->ends[side];
     sk_mqtt_packet packet;
+    uint64_t pongs = end->pongs;
+    bool has_heard = false;
     int found;
     while ((found = sk_mqtt_remote_next(end, &packet)) > 0) {
         if (!take(run, side, &packet)) return false;
+        has_heard = true;
     }
+    if (side == REMOTE && run->stage == RUNNING && (has_heard || end->pongs > pongs)) job->heard_at = sk_client_now();
     if (found == 0) return true;
     if (side == LOCAL || end->is_silent || blames_no_message(end->reason))
         return sk_relay_fail(job, "%s", end->problem);

@@ -49,6 +49,11 @@ static bool has_mark(const sk_bridging *job, int side, unsigned concessions)
     return sk_relay_version(job, side) != SK_MQTT_5 && !job->bridge->plain_client && !(concessions & SK_RELAY_NO_MARK);
 }
 
+bool sk_relay_hears_retain(const sk_bridging *job, int side)
+{
+    return sk_relay_version(job, side) == SK_MQTT_5 || has_mark(job, side, job->concessions);
+}
+
 // A test has no will and no stored session, so that it leaves no trace.
 static bool open_end(sk_bridging *job, int side, uint16_t window, unsigned concessions, bool is_probe)
 {

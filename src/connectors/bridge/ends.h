@@ -10,6 +10,7 @@ bool sk_relay_open_local(sk_bridging *job, uint16_t window);
 bool sk_relay_open_far(sk_bridging *job, bool is_probe); // tries each address
 bool sk_relay_tells(const sk_bridging *job, int side);
 void sk_relay_tell(sk_bridging *job, int side, const char *state);
+bool sk_relay_hears_retain(const sk_bridging *job, int side); // plain MQTT 3 clears that flag on a live message
 bool sk_relay_may_retain(const sk_bridging *job, int side);
 
 enum sk_relay_retained { SK_RELAY_NONE_RETAINED, SK_RELAY_OWN_RETAINED, SK_RELAY_ALL_RETAINED };

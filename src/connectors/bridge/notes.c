@@ -5,8 +5,10 @@
 #include <sys/random.h>
 
 #include "base/words.h"
+#include "kit/duration.h"
 #include "kit/errors.h"
 #include "mqtt/topic.h"
+#include "resp/number.h"
 
 enum { REMOTE = SK_BRIDGE_REMOTE, WORDS_MAX = 16 };
 enum { REJECTED_BYTES = 4 * 1024 * 1024 };
@@ -96,4 +98,25 @@ bool sk_relay_is_asked_to_retry(sk_bridging *job)
     if (!reply || !sk_slice_equal(reply->text, sk_slice_text("1"))) return false;
     reply = sk_relay_ask(job, "SET", SK_RELAY_KEY_RETRY, 1, (sk_slice[]){sk_slice_text("0")});
     return reply && reply->type != SK_RESP_FAILURE;
+}
+
+// ---- The age of a queue ----
+
+void sk_relay_store_heard(sk_bridging *job)
+{
+    char digits[24], problem[sizeof job->problem];
+    if (!job->heard_at || job->lacks_keys) return;
+    int64_t silent_ms = (int64_t)((sk_client_now() - job->heard_at) / SK_MS) + 1;
+    (void)snprintf(digits, sizeof digits, "%" PRId64, sk_wall_ms() - silent_ms);
+    job->heard_at = 0;
+    memcpy(problem, job->problem, sizeof problem); // why the line broke matters more
+    (void)sk_relay_ask(job, "SET", SK_RELAY_KEY_HEARD, 1, (sk_slice[]){sk_slice_text(digits)});
+    memcpy(job->problem, problem, sizeof problem);
+}
+
+int64_t sk_relay_load_heard_ms(sk_bridging *job)
+{
+    int64_t heard_ms;
+    const sk_resp_value *reply = job->lacks_keys ? NULL : sk_relay_ask(job, "GET", SK_RELAY_KEY_HEARD, 0, NULL);
+    return reply && reply->type == SK_RESP_BULK && sk_number_parse(reply->text, &heard_ms) ? heard_ms : 0;
 }

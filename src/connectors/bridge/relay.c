@@ -5,6 +5,7 @@
 
 #include "connectors/bridge/cross.h"
 #include "connectors/bridge/ends.h"
+#include "connectors/bridge/notes.h"
 #include "connectors/bridge/retry.h"
 
 enum { LOCAL = SK_BRIDGE_LOCAL, REMOTE = SK_BRIDGE_REMOTE };
@@ -43,6 +44,7 @@ static enum sk_relay_ending attempt(sk_bridging *job)
         // Also after a failure: an acknowledgement that stayed here would bring its message again.
         sk_mqtt_remote_leave(&job->ends[LOCAL], sk_client_now() + SK_S);
         sk_mqtt_remote_deinit(&job->ends[LOCAL]);
+        sk_relay_store_heard(job);
     }
     sk_mqtt_remote_deinit(&job->ends[REMOTE]);
     return ending;

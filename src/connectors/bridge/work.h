@@ -31,6 +31,7 @@ typedef struct sk_bridging {
     unsigned concessions;
     uint16_t local_receive_max;
     sk_suspect suspect;
+    sk_ns heard_at;    // 0, or when this connection last heard the other broker, once it was running
     uint64_t left_out; // messages
     sk_ns lost_at;     // 0, or when the last of QoS 1 or 2 was left out and not kept
     char loss[128];    // why

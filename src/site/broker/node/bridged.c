@@ -25,7 +25,7 @@ void sk_mqtt_mark_bridged(const sk_mqtt_connection *connection, sk_mqtt_message 
     if (broker->env->level < SK_LEVEL_6 || !sk_order_is_topic(message->topic) || !is_bridge(connection)) return;
     sk_buffer marked = {0};
     sk_buffer_set(&marked, message->properties);
-    sk_order_way_put(&marked, broker->env->now < until);
+    sk_order_way_put(&marked, broker->env->now < until ? SK_WAY_LATE : SK_WAY_LIVE);
     sk_buffer_deinit(&broker->properties);
     broker->properties = marked;
     message->properties = sk_buffer_slice(&broker->properties);

@@ -56,7 +56,10 @@ bool sk_order_give(sk_device_order *order, sk_slice json, uint64_t now_ms)
     bool stands =
         order->state <= SK_ORDER_WRITING || (order->state == SK_ORDER_CONFIRMED && order->terms.mode != SK_ORDER_ONCE);
     if (stands && has_value(order, json) && !order->is_waiting && !order->is_inherited) return false;
-    *order = (sk_device_order){.terms = order->terms, .revision = order->revision, .stopped_ms = order->stopped_ms};
+    *order = (sk_device_order){.terms = order->terms,
+                               .revision = order->revision,
+                               .stopped_ms = order->stopped_ms,
+                               .started_ms = order->started_ms};
     sk_slice_put((uint8_t *)order->value, sk_order_value(json));
     if (!*order->value) return true;
     order->state = SK_ORDER_GIVEN;

@@ -89,6 +89,7 @@ typedef struct sk_device_order {
     uint64_t is_overdue; // it counts as failed while it is under way
     uint64_t stamp;      // of a switch's series when a rule's command went out (site/series/state/stamps.h); 0: none
     uint64_t stopped_ms; // a person's last stop, unless a start has been ordered since. It outlasts the order
+    uint64_t started_ms; // likewise a person's last start at the site, unless anything else has been ordered since
 } sk_device_order;
 
 typedef struct sk_order_event {

@@ -47,6 +47,7 @@ static const struct order_field {
     {"overdue", offsetof(sk_device_order, is_overdue), 0},
     {"stamp", offsetof(sk_device_order, stamp), 0},
     {"stopped", offsetof(sk_device_order, stopped_ms), 0},
+    {"started", offsetof(sk_device_order, started_ms), 0},
 };
 
 #define FIELDS_END (fields + sizeof fields / sizeof *fields)

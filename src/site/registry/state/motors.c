@@ -33,14 +33,27 @@ bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
            appliance_of(change, id, key).kind == SK_APPLIANCE_MOTOR;
 }
 
+static bool is_valve(sk_slice key, const sk_entity *entity)
+{
+    sk_slice component = entity->fields[SK_ENTITY_COMPONENT], name = entity->fields[SK_ENTITY_NAME];
+    return sk_text_is_among(component.size ? component : name.size ? name : key, "valve");
+}
+
+bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
+{
+    sk_entity entity;
+    if (!sk_word_stops(word)) return false;
+    return sk_words_agree(word, "stop") || sk_words_agree(word, "stopped") ||
+           !sk_entity_get(keyspace, id, key, &entity) || sk_appliance_of(key, &entity).kind != SK_APPLIANCE_MOTOR ||
+           is_valve(key, &entity);
+}
+
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)
 {
     sk_entity entity;
     if (appliance_of(change, id, key).kind != SK_APPLIANCE_MOTOR) return false;
     sk_entity_get(change->keyspace, id, key, &entity);
-    sk_slice component = entity.fields[SK_ENTITY_COMPONENT], name = entity.fields[SK_ENTITY_NAME];
-    bool is_valve = sk_text_is_among(component.size ? component : name.size ? name : key, "valve");
-    return !is_valve || !order->is_wished || !sk_word_stops(order->value);
+    return !is_valve(key, &entity) || !order->is_wished || !sk_word_stops(order->value);
 }
 
 static bool has_changed(const sk_series *series, uint64_t since_wall_ms)

@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "site/registry/format/entity.h"
 #include "site/registry/state/actuators.h"
+#include "site/registry/state/motors.h"
 #include "site/registry/state/output_steering.h"
 
 enum { WISH_WORK = 8 }; // it decides outcomes
@@ -206,7 +207,8 @@ static void add_outputs(sk_mqtt_change *change, sk_slice id)
     sk_buffer_deinit(&keys);
 }
 
-// U9. There is nothing to tell if the device runs and is not being stopped, or its rules start it.
+// U9. There is nothing to tell if the device runs and is not being stopped, or its rules start it. A late stop was
+// given, so that is told until the device runs again, or its rules want it stopped too.
 static void tell_missed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
 {
     if (!*output->missed || sk_output_is_timed(change->keyspace, output)) return;
@@ -215,7 +217,11 @@ static void tell_missed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_de
     bool is_leaving =
         output->is_owed || (sk_order_is_under_way(&order) && !sk_words_agree(order.value, output->missed));
     sk_switch_report report = sk_actuator_report_of(change, id, key, output->missed);
-    if ((report.shows && !is_leaving) || !sk_actuator_exists(change->keyspace, id, key) ||
+    bool is_over = report.shows && !is_leaving;
+    if (sk_motor_word_halts(change->keyspace, id, key, output->missed))
+        is_over = !sk_words_agree(order.value, output->missed) ||
+                  (report.mark && !report.shows && !sk_order_is_under_way(&order));
+    if (is_over || !sk_actuator_exists(change->keyspace, id, key) ||
         (sk_words_agree(output->ruled, output->missed) && !output->is_passive)) {
         *output->missed = 0;
         return;
@@ -425,11 +431,13 @@ static void note_stop(sk_mqtt_change *change, sk_slice id, sk_slice key, const c
 {
     sk_device_order order;
     bool stops = sk_word_stops(word);
+    bool is_at_site = giving.giver == SK_GIVER_PERSON && !giving.is_bridged;
     if (!sk_order_get(change->keyspace, id, key, &order) ||
-        (stops ? giving.giver != SK_GIVER_PERSON || giving.is_bridged : !order.stopped_ms))
+        !(is_at_site || order.started_ms || (order.stopped_ms && !stops)))
         return;
+    order.started_ms = is_at_site && !stops && !sk_words_agree(word, SK_WORD_NULL) ? change->keyspace->clock_ms : 0;
     if (!stops) order.stopped_ms = 0;
-    else
+    else if (is_at_site)
         order.stopped_ms =
             giving.for_ms == SK_OUTPUT_UNTIL_CHANGE ? change->keyspace->clock_ms : SK_STOPPED_LONG_AGO_MS;
     sk_order_put(change, id, key, &order);
@@ -451,15 +459,17 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
         (verdict == SK_VERDICT_TAKEN && !is_null &&
          !sk_actuator_takes(keyspace, id, key, order.value, (char[SK_ORDER_TEXT_SIZE]){0})))
         return;
+    bool is_doubted = verdict == SK_VERDICT_TAKEN && sk_precedence_doubts_stop(change, id, key, &output, word, giving);
+    bool is_told = verdict == SK_VERDICT_MISSED || is_doubted;
     if (verdict == SK_VERDICT_TAKEN) note_stop(change, id, key, word, giving);
-    if (!is_known && !has_time && giving.giver != SK_GIVER_PROGRAM && verdict == SK_VERDICT_TAKEN) return;
+    if (!is_known && !has_time && giving.giver != SK_GIVER_PROGRAM && !is_told) return;
     bool is_in_repair = sk_output_is_repaired(keyspace, &output);
     bool keeps_time = !has_time && (is_in_repair || (is_null && sk_output_is_timed(keyspace, &output))); // U7
     note_giver(keyspace, &output, word, giving);
     output.is_vetoed |= verdict == SK_VERDICT_MISSED && !is_in_repair && order.stopped_ms;
     if (!has_time || !is_in_repair || verdict == SK_VERDICT_MISSED) *output.missed = 0; // U9
-    if (verdict == SK_VERDICT_MISSED && !is_null) memcpy(output.missed, word, sizeof word);
-    output.missed_is_late = verdict == SK_VERDICT_MISSED && giving.is_late && !is_in_repair;
+    if (is_told && !is_null) memcpy(output.missed, word, sizeof word);
+    output.missed_is_late = is_told && giving.is_late && !is_in_repair;
     if (verdict == SK_VERDICT_TAKEN && !keeps_time) replace_order(change, id, key, &output, word, giving);
     else if (giving.giver == SK_GIVER_PERSON && sk_word_stops(word) && output.is_automatic)
         output.hides_stop = output.is_stopped = true;

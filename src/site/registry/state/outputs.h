@@ -26,7 +26,7 @@
 //   U8  What a restore brings may stop a device, but starts none until a reading has borne it out.
 //   U9  A program's start that an order with a time has dropped is told once that is over, unless a later word has
 //       replaced it. It is not given then, since its cause may be gone, and a program need not say so. One that a
-//       person's stop without a time has dropped is told at once.
+//       person's stop without a time has dropped is told at once. So is a late stop that may be older than what it ends.
 //
 // No argument may be borrowed from the table.
 #ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H

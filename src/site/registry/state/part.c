@@ -95,8 +95,9 @@ static sk_giving giving_of(const sk_mqtt_change *change, const sk_mqtt_message *
     enum sk_order_mark mark = sk_order_mark_of(message->properties);
     enum sk_order_way way = sk_order_way_of(message->properties);
     giving.is_bridged = way != SK_WAY_DIRECT;
-    giving.is_late = way == SK_WAY_LATE;
-    giving.is_replay = is_replay;
+    giving.is_late = way >= SK_WAY_LATE;
+    giving.is_replay = is_replay || way == SK_WAY_REPLAYED;
+    if (giving.is_late && !giving.is_replay) giving.waited_ms = sk_order_waited_ms(message->properties);
     if (mark || giving.is_late) giving.giver = mark == SK_MARK_AUTOMATIC ? SK_GIVER_PROGRAM : SK_GIVER_CAUSE;
     return giving;
 }

@@ -2,6 +2,7 @@
 
 #include "base/json_read.h"
 #include "site/registry/state/actuators.h"
+#include "site/registry/state/motors.h"
 #include "site/registry/state/twin.h"
 #include "site/registry/state/wanted.h"
 
@@ -23,12 +24,18 @@ static bool opposes_cut_out(const sk_wished_word *ruled, const char *word)
            !sk_words_agree(word, ruled->word);
 }
 
+// The time of a latch or of a repair is not known.
+static bool is_newer(const sk_keyspace *keyspace, sk_giving giving, uint64_t than_ms)
+{
+    return giving.waited_ms && than_ms > SK_STOPPED_LONG_AGO_MS && than_ms + giving.waited_ms < keyspace->clock_ms;
+}
+
 enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
                                        const sk_device_output *output, const char *word, sk_giving giving)
 {
     bool stops = sk_word_stops(word), resumes = !giving.for_ms, has_time = giving.for_ms != SK_OUTPUT_UNTIL_CHANGE;
-    bool is_timed = sk_output_is_timed(keyspace, output);
-    if (sk_output_is_repaired(keyspace, output) && !stops && !resumes)
+    bool is_timed = sk_output_is_timed(keyspace, output), halts = sk_motor_word_halts(keyspace, id, key, word);
+    if (sk_output_is_repaired(keyspace, output) && !halts && !sk_words_agree(word, output->person) && !resumes)
         return giving.giver == SK_GIVER_PERSON ? SK_VERDICT_REFUSED : SK_VERDICT_MISSED;
     if (giving.giver == SK_GIVER_PERSON) return SK_VERDICT_TAKEN;
     bool changes_own = is_timed && has_time && output->is_automatic;
@@ -37,16 +44,38 @@ enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id,
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
     if (opposes_cut_out(&wanted.ruled, word)) // one that holds has its own alarm
         return giving.is_late && !stops && !sk_word_is_active(&wanted.ruled) ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
-    if (stops || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
+    if ((giving.is_late ? halts : stops) || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
     sk_device_order order;
     sk_order_get(keyspace, id, key, &order);
     bool repeats = giving.giver == SK_GIVER_PROGRAM && output->repeats_until_ms > keyspace->clock_ms;
     // A bridge's subscription brings once more what its queue has just brought.
     if (giving.is_replay && order.state <= SK_ORDER_WRITING && *order.value && sk_words_agree(word, order.value))
         return SK_VERDICT_LEFT_OUT;
-    bool is_stopped = order.stopped_ms || (wanted.ruled.is_cut_out && !sk_words_agree(word, wanted.ruled.word));
+    // A program's start may only repeat one from before the stop, however new the message is.
+    bool follows_stop = giving.giver != SK_GIVER_PROGRAM && is_newer(keyspace, giving, order.stopped_ms);
+    bool is_stopped =
+        (order.stopped_ms && !follows_stop) || (wanted.ruled.is_cut_out && !sk_words_agree(word, wanted.ruled.word));
     bool may_be_older = giving.is_replay || (giving.is_late && is_stopped);
     return (repeats && output->is_vetoed) || may_be_older ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
+}
+
+bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
+                               const char *word, sk_giving giving)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    if (!giving.is_late || !sk_motor_word_halts(keyspace, id, key, word)) return false;
+    if (output->missed_is_late && sk_words_agree(word, output->missed)) return true; // it settles no doubt
+    sk_device_order order;
+    sk_order_get(keyspace, id, key, &order);
+    sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
+    if (sk_motor_word_halts(keyspace, id, key, wanted.word)) return false;
+    if (!*output->person && *wanted.word && !sk_words_agree(wanted.word, SK_WORD_NULL))
+        return !is_newer(keyspace, giving, wanted.ruled.since_ms);
+    sk_switch_report report = sk_actuator_report_of(change, id, key, word);
+    if (report.shows) return false;
+    if (order.started_ms) return !is_newer(keyspace, giving, order.started_ms);
+    // It was started at the device or over a bridge, unless the same stop is still on its way.
+    return giving.is_replay && report.mark && order.given_ms == keyspace->clock_ms && order.writes <= 1;
 }
 
 const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slice *patch, sk_giving giving,

@@ -6,8 +6,11 @@
 //   a cut-out that holds, a critical latch    does anything               agrees with it
 //   a person's stop without a time            does anything               starts, unless it only repeats itself
 //
-// A late order, which a bridge has brought and whose age nobody knows, is a machine's. It stops, but it starts nothing
-// that a latch or a person at the site has stopped, and a replay starts nothing at all. The owner is told instead.
+// A late order, which a bridge has brought after a break, is a machine's. It overrides only what it is known to be newer
+// than. Where it may be older, the device stands still and the owner is told: a start is left out, and a stop is given.
+// A queued order is newer than the line's last sign of life, if the bridge knows that. A replay may be of any age, so it
+// is newer than nothing. No late order ends a latch. Closing a door or a blind moves it, so here that is a start, as it
+// is in a repair.
 //
 // A machine's repair and a person's stop without a time, also one at the device, both stand, each until its own end.
 // What a person may not do is refused whole. Of a machine's patch the other members count, since one of them may stop
@@ -28,9 +31,10 @@ enum { SK_ORDER_REPEAT_MS = 30 * 60 * 1000 }; // a program's start that follows 
 
 typedef struct sk_giving {
     enum sk_order_giver giver;
-    uint64_t for_ms; // 0 resumes: outputs go back to their rules
+    uint64_t for_ms;    // 0 resumes: outputs go back to their rules
+    uint64_t waited_ms; // a late order is no older; 0: nobody knows
     bool is_bridged, is_late;
-    bool is_replay; // it is late, and the same was retained already
+    bool is_replay; // it is late, and cannot be told from one that has come before
 } sk_giving;
 
 static inline sk_giving sk_giving_by(enum sk_order_giver giver)
@@ -50,6 +54,9 @@ bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *
 
 enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
                                        const sk_device_output *output, const char *word, sk_giving giving);
+// Of a late order that has just been given, with the output as it was: it has stopped what it may be older than.
+bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
+                               const char *word, sk_giving giving);
 // Narrows `patch` to the members that are taken, and keeps it in `room` if that changes it. Returns NULL, or an error
 // reply's text.
 const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slice *patch, sk_giving giving,

@@ -497,6 +497,7 @@ void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const cha
     // Nor must a rule's next order end that alarm.
     order.is_overdue = is_wished && sk_order_alarm_of(&old) == SK_ORDER_ALARM_FAILED;
     order.stopped_ms = old.stopped_ms;
+    order.started_ms = old.started_ms;
     sk_switch_look(change, id, key, &order);
 }
 
