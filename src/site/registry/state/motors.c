@@ -6,6 +6,7 @@
 #include "site/registry/format/appliance.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entity_readings.h"
+#include "site/registry/state/output_rows.h"
 #include "site/series/state/series.h"
 
 static sk_appliance appliance_of(const sk_mqtt_change *change, sk_slice id, sk_slice key)
@@ -46,6 +47,20 @@ bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
     return sk_words_agree(word, "stop") || sk_words_agree(word, "stopped") ||
            !sk_entity_get(keyspace, id, key, &entity) || sk_appliance_of(key, &entity).kind != SK_APPLIANCE_MOTOR ||
            is_valve(key, &entity);
+}
+
+bool sk_motor_is_held(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
+{
+    sk_device_output output;
+    if (appliance_of(change, id, key).kind != SK_APPLIANCE_MOTOR ||
+        sk_motor_word_halts(change->keyspace, id, key, word))
+        return false;
+    for (sk_slice other = {0}; next_sibling(change, id, key, &other, &(sk_entity){0});) {
+        if (sk_output_get(change->keyspace, id, other, &output) && output.person_ends_ms > change->keyspace->clock_ms &&
+            sk_word_stops(output.person))
+            return true;
+    }
+    return false;
 }
 
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)
