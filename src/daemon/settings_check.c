@@ -129,7 +129,8 @@ static int check_bind(const sk_settings *settings, const char *key, const char *
                       key, host);
     return refuse(
         problem, size,
-        "%s: %s can be reached from other machines, so it needs TLS and users. Run `skein pki init ADDRESS --dir %s`, "
+        "%s: %s can be reached from other machines, so it needs TLS and users. If this machine had them, its files are "
+        "missing: is their disk mounted? For a new site, run `skein pki init ADDRESS --dir %s`, "
         "start skeind, then `redis-cli -h %s -p %u ACL SETUSER default '>PASSWORD'` (or, on a network that you trust "
         "entirely, set allow-open = yes)",
         key, host, dir, host, (unsigned)settings->port);

@@ -18,6 +18,7 @@ enum { SETTLE_MS = 500, SECOND_TURN_MS = 2100 };
 
 static const sk_ns look_pause = 2 * SK_S;
 static const char *const folders[] = {".", "wal", "snap", SK_HISTORY_FOLDER, SK_AUDIT_FOLDER};
+enum { FOLDER_OF_LOG = 1, FOLDER_OF_SNAPSHOTS = 2 };
 enum { INNER_FOLDERS = sizeof folders / sizeof *folders, FOLDERS = INNER_FOLDERS + 1 };
 
 static const char *path_of(const sk_folder_watch *watch, size_t folder, char room[PATH_MAX])
@@ -47,12 +48,22 @@ uint64_t sk_folder_watch_stamp(sk_folder_watch *watch, sk_ns now)
     return watch->stamp;
 }
 
+uint64_t sk_folder_watch_size_of(const sk_folder_watch *watch, const char *name)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    if (!watch->directory) return UINT64_MAX;
+    (void)snprintf(path, sizeof path, "%s/%s", watch->directory, name);
+    return stat(path, &status) ? UINT64_MAX : (uint64_t)status.st_size;
+}
+
 // Adding a watch again changes nothing, and a folder that is missing gets one when it has been made.
 static void add_watches(const sk_folder_watch *watch)
 {
     for (size_t i = 0; i < FOLDERS; i++) {
         char room[PATH_MAX];
         uint32_t events = IN_ONLYDIR | IN_DELETE | IN_MOVED_FROM | (i == 0 ? IN_CREATE : 0);
+        if (i == FOLDER_OF_LOG || i == FOLDER_OF_SNAPSHOTS) events |= IN_CLOSE_WRITE;
         (void)inotify_add_watch(watch->fd, path_of(watch, i, room), events);
     }
 }
@@ -75,7 +86,7 @@ static bool is_deletion(const struct inotify_event *event)
 {
     const char *ending = event->len ? strrchr(event->name, '.') : NULL;
     if (ending && (!strcmp(ending, ".part") || !strcmp(ending, ".new"))) return false;
-    return event->mask & (IN_DELETE | IN_MOVED_FROM | IN_Q_OVERFLOW);
+    return event->mask & (IN_DELETE | IN_MOVED_FROM | IN_CLOSE_WRITE | IN_Q_OVERFLOW);
 }
 
 static void on_events(uv_poll_t *poll, int status, int events)

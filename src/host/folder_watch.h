@@ -4,6 +4,9 @@
 //
 // The half second lets a command such as rm -r finish before anything is put back. Without inotify, whose instances are
 // limited, the stamp still follows in the turns that happen anyway.
+//
+// A program that empties a file of the log or a snapshot shows itself by closing it, which counts as a deletion. To watch
+// for changes instead would wake the node at each of its own writes.
 #ifndef SK_HOST_FOLDER_WATCH_H
 #define SK_HOST_FOLDER_WATCH_H
 
@@ -31,5 +34,6 @@ void sk_folder_watch_open(sk_folder_watch *watch, uv_loop_t *loop); // after the
 void sk_folder_watch_close(sk_folder_watch *watch);                 // the loop must run once more
 // A number that changes with the folders. It looks at them once in two seconds at most.
 uint64_t sk_folder_watch_stamp(sk_folder_watch *watch, sk_ns now);
+uint64_t sk_folder_watch_size_of(const sk_folder_watch *watch, const char *name); // UINT64_MAX: unknown
 
 #endif

@@ -182,6 +182,11 @@ static uint64_t face_folders_stamp(sk_node_host *interface)
     return sk_host_folders_stamp(host_of(interface));
 }
 
+static uint64_t face_file_size(sk_node_host *interface, const char *name)
+{
+    return sk_folder_watch_size_of(&host_of(interface)->folders, name);
+}
+
 static size_t face_memory_rss(sk_node_host *interface)
 {
     return sk_memory_rss();
@@ -241,6 +246,7 @@ static const sk_node_host_ops host_ops = {
     .profile = face_profile,
     .capacity = face_capacity,
     .folders_stamp = face_folders_stamp,
+    .file_size = face_file_size,
     .memory_rss = face_memory_rss,
     .cpu_time = face_cpu_time,
     .metrics = face_metrics,

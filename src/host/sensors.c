@@ -156,6 +156,8 @@ sk_capacity sk_sensors_capacity(const char *directory)
     if (directory && !statvfs(directory, &disk)) {
         found.disk_free = (uint64_t)disk.f_bavail * disk.f_frsize;
         found.disk_total = (uint64_t)disk.f_blocks * disk.f_frsize;
+        found.inodes_free = disk.f_favail;
+        found.inodes_total = disk.f_files;
     }
     char text[160]; // these are the first and third line
     read_start(AT_FDCWD, "/proc/meminfo", text, sizeof text);

@@ -142,6 +142,7 @@ bool sk_wal_over(const sk_wal *wal);
 bool sk_wal_is_far_over(const sk_wal *wal);
 // Another writer found the disk full: deletes the spares until there is room again.
 void sk_wal_room_wanted(sk_wal *wal);
+void sk_wal_room_made(sk_wal *wal);            // a log that has found the disk full tries again
 uint64_t sk_wal_disk_bytes(const sk_wal *wal); // of all its files
 uint64_t sk_wal_bytes_left(const sk_wal *wal); // in the current segment, after what waits to be written
 // Before the log is opened: deletes its reserve. The log makes another when there is room. False: there was none.
@@ -164,8 +165,9 @@ uint64_t sk_wal_current_segment(const sk_wal *wal);
 // it. Then it is moved to lost/. False: that was known, or it is no longer part of the log.
 bool sk_wal_condemn(sk_wal *wal, uint64_t segment);
 bool sk_wal_has_condemned(const sk_wal *wal);
-// Asks about each file that the log relies on. A segment that is gone is condemned, and other files are made anew.
-void sk_wal_replace_gone(sk_wal *wal, bool (*is_gone)(void *context, const char *name), void *context);
+// Asks about each file that the log relies on, with the size that it must have at least. A segment that is gone is
+// condemned, and other files are made anew.
+void sk_wal_replace_gone(sk_wal *wal, bool (*is_gone)(void *context, const char *name, uint64_t size), void *context);
 
 // From level 6, and while nobody else uses a segment's name: begins to rename the next N.log to N.wal, if there is one.
 void sk_wal_rename_next(sk_wal *wal);

@@ -429,6 +429,13 @@ void sk_wal_sync_folder(sk_wal *wal)
     sk_wal_submit(wal, &wal->folder_request, folder_done, wal);
 }
 
+void sk_wal_room_made(sk_wal *wal)
+{
+    if (wal->full) wal->full = wal->resting = false;
+    sk_wal_prepare_early(wal);
+    sk_wal_write_next(wal);
+}
+
 static void unlinked(sk_disk_request *request)
 {
     sk_wal_segment *segment = request->owner;
@@ -438,9 +445,7 @@ static void unlinked(sk_disk_request *request)
     close_if_idle(segment);
     wal->folder_dirty = true;
     sk_wal_sync_folder(wal);
-    if (wal->full) wal->full = wal->resting = false; // worth another try
-    sk_wal_prepare_early(wal);
-    sk_wal_write_next(wal);
+    sk_wal_room_made(wal);
 }
 
 static void drop(sk_wal *wal, sk_wal_segment *segment, bool spare)
@@ -560,24 +565,25 @@ bool sk_wal_has_condemned(const sk_wal *wal)
     return wal->condemned != 0;
 }
 
-void sk_wal_replace_gone(sk_wal *wal, bool (*is_gone)(void *context, const char *name), void *context)
+void sk_wal_replace_gone(sk_wal *wal, bool (*is_gone)(void *context, const char *name, uint64_t size), void *context)
 {
     SK_ASSERT(!wal->renaming);
     char name[SK_DISK_NAME_MAX];
     for (sk_list *node = wal->segments.next; node != &wal->segments; node = node->next) {
         const sk_wal_segment *segment = SK_CONTAINER(node, sk_wal_segment, link);
         sk_wal_segment_name(wal, name, "wal", segment->number);
-        if (segment->durable && !segment->condemned && is_gone(context, name)) sk_wal_condemn(wal, segment->number);
+        if (segment->durable && !segment->condemned && is_gone(context, name, segment->size))
+            sk_wal_condemn(wal, segment->number);
     }
     bool lacks_spare = false;
     for (sk_list *node = wal->spares.next; node != &wal->spares; node = node->next) {
         sk_wal_spare_name(name, SK_CONTAINER(node, sk_wal_segment, link)->number);
-        lacks_spare |= is_gone(context, name);
+        lacks_spare |= is_gone(context, name, wal->config.segment_size);
     }
     if (lacks_spare) spares_drop(wal);
-    if (wal->reserve_there && is_gone(context, reserve_name)) wal->reserve_there = false;
+    if (wal->reserve_there && is_gone(context, reserve_name, 0)) wal->reserve_there = false;
     sk_wal_segment_name(wal, name, "wal", wal->current->number + 1);
-    if (wal->preparing == SK_WAL_PREPARED && is_gone(context, name)) {
+    if (wal->preparing == SK_WAL_PREPARED && is_gone(context, name, wal->next->size)) {
         unprepare(wal);
         wal->batch_wanted = true; // which takes its announcement back
     }

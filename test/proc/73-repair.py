@@ -31,7 +31,12 @@ def delete(path, _):
 
 
 def truncate(path, _):
-    os.truncate(path, os.path.getsize(path) // 2)
+    with open(path, "r+b") as file:
+        file.truncate(os.path.getsize(path) // 2)
+
+
+def empty(path, _):
+    pathlib.Path(path).write_bytes(b"")
 
 
 def swap(path, other):
@@ -94,11 +99,12 @@ def while_running(damage):
         other.fill()
         for pattern in DATA:
             damage(site.file(1, pattern), other.file(1, pattern))
-            if damage is delete:
-                wait_for("it is missed without a scrub", lambda: site.call(1, "PING") and "has been deleted" in site.log(1))
-            expect(site.scrub(1)["damaged"], int(damage is not delete))
+            is_missed = damage in (delete, empty) or (damage is truncate and pattern.startswith("wal"))
+            if is_missed:
+                wait_for("it is missed without a scrub", lambda: site.call(1, "PING") and "this node needs has been" in site.log(1), 60)
+            expect(site.scrub(1)["damaged"], int(not is_missed))
             site.check_whole()
-            expect(len(re.findall("found a bad file|has been deleted", site.log(1))), 1)
+            expect(len(re.findall("found a bad file|this node needs has been", site.log(1))), 1)
             site.end(1)
             site.start(1)
             site.check_whole()
@@ -193,7 +199,7 @@ def main():
     groups = (["identity", "boot"], DATA[::-1] + ["spaces"], WITHOUT_DATA)
     with ThreadPoolExecutor(16) as pool:
         stopped = [pool.submit(while_stopped, damage, group) for damage in ways for group in groups]
-        running = [pool.submit(while_running, damage) for damage in ways]
+        running = [pool.submit(while_running, damage) for damage in (*ways, empty)]
         for job in [pool.submit(comparing), pool.submit(diverging), pool.submit(diverging_while_needed)]:
             job.result()
     figure("repaired_at_start", sum(job.result() for job in stopped))

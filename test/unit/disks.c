@@ -1,5 +1,7 @@
 // Disks that fill, with history or with other programs' files; and the memory of many slow series.
+#include "base/calendar.h"
 #include "node/history/disk_bound.h"
+#include "node/members/wall.h"
 #include "server/report/memory_use.h"
 #include "site/broker/node/mqtt.h"
 #include "test/support/small_disks.h"
@@ -216,6 +218,72 @@ static void a_disk_is_told_of_at_nine_tenths(void **state)
     }
 }
 
+static void disk_full_ends_when_room_is_made(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    fill_up(1);
+    for (int i = 0; i < 40 && !sk_wal_stats_of(engine_of(1)->all->wal).full; i++) MUST(say("SET k %03000d", i));
+    pass(3);
+    assert_true(HAS_TROUBLE(1, disk_full));
+    leave_room(1, site.gateways[1].disk_size);
+    pass(3);
+    assert_false(HAS_TROUBLE(1, disk_full));
+}
+
+// Cuts node 1's power, and zeroes the sector of its log that has the text.
+static void spoil_log_at(const char *text)
+{
+    static const char name[] = "wal/0000000000000001.wal";
+    sim_gateway *gateway = &site.gateways[1];
+    sim_gateway_power_off(gateway);
+    sk_slice log = sim_disk_file(gateway->disk, name);
+    size_t at = 0;
+    while (at + strlen(text) < log.size && memcmp(log.data + at, text, strlen(text)) != 0) at++;
+    assert_true(at + strlen(text) < log.size && sim_disk_zero_sector(gateway->disk, name, at));
+    sim_gateway_start(gateway);
+    pass(5);
+}
+
+static void write_twice(void)
+{
+    MUST(say("SET k the-first"));
+    pass(120);
+    MUST(say("SET k the-last"));
+}
+
+static void a_lone_node_tells_since_when_it_has_lost_writes(void **state)
+{
+    char date[SK_MINUTE_TEXT_SIZE], since[64];
+    open_site((uint64_t[]){20000, 0});
+    MUST(say("SET k kept"));
+    (void)snprintf(since, sizeof since, "since %s UTC may be lost",
+                   sk_date_minute_text(sk_wall_look(engine_of(1)->members).now_ms, date));
+    write_twice();
+    spoil_log_at("the-first");
+    assert_string_equal(say("GET k"), "$4\r\nkept\r\n");
+    assert_true(is_told("loss", since));
+    sim_site_run(&site, 3600 * SK_S);
+    assert_false(is_told("loss", "may be lost"));
+}
+
+static void a_torn_last_write_is_no_loss(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    write_twice();
+    spoil_log_at("the-last");
+    assert_string_equal(say("GET k"), "$9\r\nthe-first\r\n");
+    assert_false(is_told("loss", "may be lost"));
+}
+
+static void what_peers_refill_is_no_loss(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    write_twice();
+    spoil_log_at("the-first");
+    assert_true(engine_of(1)->all->found.damaged);
+    assert_false(is_told("loss", "may be lost"));
+}
+
 static void history_stops_growing_before_memory_is_full(void **state)
 {
     open_site((uint64_t[]){20000, 0});
@@ -409,6 +477,10 @@ int main(void)
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(one_small_disk_fills_alone_and_catches_up),
         TEST(a_disk_is_told_of_at_nine_tenths),
+        TEST(disk_full_ends_when_room_is_made),
+        TEST(a_lone_node_tells_since_when_it_has_lost_writes),
+        TEST(a_torn_last_write_is_no_loss),
+        TEST(what_peers_refill_is_no_loss),
         TEST(history_stops_growing_before_memory_is_full),
         TEST(a_large_script_leaves_room_for_readings),
         TEST(many_small_scripts_leave_room_for_readings),

@@ -86,10 +86,23 @@ static uint64_t needed_to_catch_up(const sk_engine *engine, uint64_t history)
 }
 
 // On a large disk a tenth is still plenty. The alert ends later than it begins, so that it does not come and go.
+static bool is_scarce(const sk_disks *disks, uint64_t left, uint64_t total, uint64_t plenty)
+{
+    uint64_t wanted = sk_min(total / 10, plenty);
+    return left < wanted + (disks->is_filling ? wanted / 4 : 0);
+}
+
 static bool is_filling(const sk_disks *disks, sk_capacity has)
 {
-    uint64_t wanted = sk_min(has.disk_total / 10, UINT64_C(8) << 30);
-    return has.disk_free < wanted + (disks->is_filling ? wanted / 4 : 0);
+    return is_scarce(disks, has.disk_free, has.disk_total, UINT64_C(8) << 30) ||
+           is_scarce(disks, has.inodes_free, has.inodes_total, 10000);
+}
+
+// Enough for the log's reserve too. Only the change counts, since a disk with free bytes may still refuse a file.
+static bool has_gained_room(const sk_disks *disks, const sk_engines *engines, sk_capacity has)
+{
+    uint64_t needed = sk_log_room_needed(engines) + engines->env->config.wal.segment_size;
+    return disks->free < needed && has.disk_free >= needed;
 }
 
 static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
@@ -99,6 +112,7 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
     sk_capacity has = env->host->ops->capacity ? env->host->ops->capacity(env->host) : (sk_capacity){0};
     disks->measured_at = env->now;
     disks->durable = sk_wal_durable(engines->wal);
+    if (disks->was_full && has_gained_room(disks, engines, has)) sk_wal_room_made(engines->wal);
     disks->free = has.disk_total ? has.disk_free : UINT64_MAX;
     disks->measurements++;
     disks->is_filling = is_filling(disks, has);

@@ -53,7 +53,18 @@ static bool misses_snapshot(sk_cluster *cluster, const sk_space *space)
     if (sk_wal_snapshot_noted(cluster->engines->wal, space->id) <= sk_engine_of(space)->snapshot.position) return false;
     sk_log(cluster->env->sink, SK_LOG_ERROR, "msg=\"a snapshot is gone: refilling from peers\" space=%s", space->name);
     sk_wal_note_snapshot(cluster->engines->wal, space->id, sk_engine_of(space)->snapshot.position);
+    cluster->engines->loss = SK_LOST_SNAPSHOT;
     return true;
+}
+
+static bool can_be_refilled(const sk_cluster *cluster)
+{
+    const sk_members *members = cluster->members;
+    for (size_t i = 0; i < members->peer_count; i++) {
+        if (members->peers[i].votes) return true;
+    }
+    const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
+    return system->protocol->status(system->replica).recovering;
 }
 
 static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
@@ -79,6 +90,8 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
     if (cluster->engines->found.what[0])
         sk_log(cluster->env->sink, SK_LOG_WARN, "msg=\"log recovered\" found=\"%s\"", cluster->engines->found.what);
     cluster->engines->healing = cluster->engines->found.damaged;
+    cluster->engines->loss = cluster->engines->found.damaged ? SK_LOST_END_OF_LOG : SK_LOST_NOTHING;
+    if (lost) cluster->engines->loss = SK_LOST_SNAPSHOT;
     sk_unlisted_forget_dropped(cluster);
     sk_unlisted_in_snapshots(cluster, true);
     for (size_t i = 0; i < cluster->spaces->count; i++) {
@@ -89,6 +102,7 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
         sk_engine_tell_options(sk_engine_of(cluster->spaces->list[i]));
         sk_engine_tell_seats(sk_engine_of(cluster->spaces->list[i]));
     }
+    if (cluster->engines->loss && can_be_refilled(cluster)) cluster->engines->loss = SK_LOST_NOTHING;
     return 0;
 }
 

@@ -23,6 +23,9 @@
 #include "node/space/calls.h"
 #include "store/snapshot.h"
 
+// What the only voter found damaged at its start. Nobody can refill it, so it serves what is left.
+enum sk_start_loss { SK_LOST_NOTHING, SK_LOST_END_OF_LOG, SK_LOST_SNAPSHOT };
+
 // What all engines of a node share.
 typedef struct sk_engines {
     sk_env *env;
@@ -47,6 +50,7 @@ typedef struct sk_engines {
     // The write-ahead log.
     sk_wal *wal;
     sk_wal_owner wal_owner;
+    enum sk_start_loss loss;
     sk_wal_found found; // by recovery
     sk_ns sync_at;      // when the records appended since the last flush must go to the disk; SK_NEVER: there are none
     size_t unsynced;    // their bytes

@@ -67,8 +67,11 @@ typedef struct sk_node_host_ops {
     sk_capacity (*capacity)(sk_node_host *host); // may be NULL
     size_t (*memory_rss)(sk_node_host *host);    // resident bytes of the process, for INFO; 0: unknown
     sk_cpu_time (*cpu_time)(sk_node_host *host); // used by the process; zeros: unknown
-    // A number that changes when a file of the node's directory or its folders comes or goes. May be NULL.
+    // A number that changes when a file of the node's directory or its folders comes or goes, or may have been cut
+    // short. May be NULL.
     uint64_t (*folders_stamp)(sk_node_host *host);
+    // Of a file, by its name for the disk (store/disk.h); UINT64_MAX: unknown. May be NULL.
+    uint64_t (*file_size)(sk_node_host *host, const char *name);
     // Appends the host's own metrics (observe/metric.h). May be NULL.
     void (*metrics)(sk_node_host *host, sk_buffer *out);
     // Appends the TZif file of a zone whose name sk_tz_is_name accepts; nothing if there is none. May be NULL.

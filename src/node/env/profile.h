@@ -20,6 +20,7 @@ typedef struct sk_profile {
 typedef struct sk_capacity {
     uint64_t disk_free, disk_total;     // where the node's directory is
     uint64_t memory_free, memory_total; // of the machine
+    uint64_t inodes_free, inodes_total; // of that disk; these are counts
 } sk_capacity;
 
 #endif

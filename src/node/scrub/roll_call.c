@@ -38,15 +38,22 @@ static bool has_name(const sk_buffer *sorted, const char *name)
     return sorted->size && bsearch(&hash, sorted->data, sorted->size / sizeof hash, sizeof hash, compare);
 }
 
+static bool is_shorter(sk_node_host *host, const char *name, uint64_t size)
+{
+    return size && host->ops->file_size && host->ops->file_size(host, name) < size;
+}
+
 // Before the listing this only notes the name.
-static bool is_gone(void *context, const char *name)
+static bool is_gone(void *context, const char *name, uint64_t size_min)
 {
     sk_roll_call *roll = context;
     if (roll->phase == SK_ROLL_IDLE) add_name(&roll->expected, name);
-    if (roll->phase != SK_ROLL_LISTED || !has_name(&roll->expected, name) || has_name(&roll->listed, name))
-        return false;
-    sk_log(roll->engines->env->sink, SK_LOG_ERROR, "msg=\"a file that this node needs has been deleted\" file=%s",
-           name);
+    if (roll->phase != SK_ROLL_LISTED || !has_name(&roll->expected, name)) return false;
+    bool is_there = has_name(&roll->listed, name);
+    if (is_there && !is_shorter(roll->engines->env->host, name, size_min)) return false;
+    sk_log(roll->engines->env->sink, SK_LOG_ERROR, "msg=\"a file that this node needs has been %s\" file=%s",
+           is_there ? "cut short" : "deleted", name);
+    roll->engines->damage_suspected |= is_there; // the same command may have met files that are not measured here
     roll->gone++;
     return true;
 }
@@ -74,7 +81,7 @@ static void on_written(sk_replacement *file, int error)
 static void call_small_file(sk_roll_call *roll, const char *name)
 {
     sk_pledge *pledge = &roll->engines->members->pledge;
-    if (pledge->writing || !is_gone(roll, name)) return;
+    if (pledge->writing || !is_gone(roll, name, 0)) return;
     pledge->retry_at = SK_NEVER;
     roll->phase = SK_ROLL_WRITING;
     roll->file =
@@ -89,7 +96,7 @@ static void call_history(sk_roll_call *roll, sk_history_files *files)
         sk_history_file *file = SK_CONTAINER(link, sk_history_file, link);
         char name[SK_DISK_NAME_MAX];
         sk_history_name(name, files->space->id, file->number, false);
-        if (file->damaged || !file->count || !is_gone(roll, name)) continue;
+        if (file->damaged || !file->count || !is_gone(roll, name, 0)) continue;
         files->has_folder = false;
         for (sk_run *run = file->runs; run < file->runs + file->count; run++) {
             if (!run->replaced) (void)sk_run_judge(files, run, SK_ENOENT, (sk_slice){0});
@@ -101,7 +108,8 @@ static void call_space(sk_roll_call *roll, sk_engine *engine)
 {
     char name[SK_DISK_NAME_MAX];
     sk_snapshot_name(name, "snap", engine->space.id, engine->snapshot.position, "snap");
-    if (sk_snapshot_is_relied_on(engine) && is_gone(roll, name)) sk_snapshot_condemn(engine);
+    // The file may be a peer's of the same position, so its exact size is not known.
+    if (sk_snapshot_is_relied_on(engine) && is_gone(roll, name, 1)) sk_snapshot_condemn(engine);
     if (engine->history) call_history(roll, &engine->history->files);
 }
 
@@ -113,7 +121,7 @@ static void call_all(sk_roll_call *roll)
         if (!spaces->list[i]->closing) call_space(roll, sk_engine_of(spaces->list[i]));
     }
     sk_catalogue_cache *cache = &spaces->cache;
-    if (cache->durable && !cache->writing && !sk_catalogue_cache_lost(cache) && is_gone(roll, "spaces")) {
+    if (cache->durable && !cache->writing && !sk_catalogue_cache_lost(cache) && is_gone(roll, "spaces", 0)) {
         cache->is_gone = true;
         sk_catalogue_cache_write(cache, roll->engines->env->now);
     }

@@ -3,7 +3,8 @@
 // In turns that happen anyway, the node asks its host whether its folders have changed. Only then does it list them.
 // The host causes such turns after a deletion (host/folder_watch.h).
 // A file is *gone* if the node relied on it both before and after the listing, and the listing lacks it. So files
-// that the node itself makes or removes meanwhile are never missed.
+// that the node itself makes or removes meanwhile are never missed. A segment that has become shorter, or a snapshot that
+// has become empty, is gone too.
 #ifndef SK_NODE_SCRUB_ROLL_CALL_H
 #define SK_NODE_SCRUB_ROLL_CALL_H
 

@@ -114,6 +114,20 @@ static void judge_store(const judgement *self)
     if (!list->no_writes) judge_other_spaces(self);
 }
 
+// Nothing can mend a loss, so its alarm ends after an hour.
+static void judge_loss(const judgement *self)
+{
+    const sk_node *node = self->node;
+    char date[SK_MINUTE_TEXT_SIZE];
+    if (!node->engines.loss || node->env.now >= node->env.started + 3600 * SK_S) return;
+    bool has_begin = node->engines.loss == SK_LOST_END_OF_LOG && node->gap.last_write_ms;
+    add(self, broken_if_new(self), "loss", "Stored data may be lost",
+        PRINT("Node %u started with a damaged file, and no other machine could refill it. Readings, rules and other "
+              "writes %s may be lost: see 'A damaged card' in docs/manual/recovery.md",
+              node->env.identity.node,
+              has_begin ? PRINT("since %s UTC", sk_date_minute_text(node->gap.last_write_ms, date)) : "of any age"));
+}
+
 // ---- time ----
 
 // The alarm lasts for an hour, since the readings may lie years ahead. Answers about them have a note for good.
@@ -348,6 +362,7 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
         else if (!one->leaving) self.present |= troubles_of(&self, one);
     }
     judge_store(&self);
+    judge_loss(&self);
     judge_time(&self);
     uint64_t working = sk_connectors_working(node);
     for (size_t i = 0; i < node->members.count; i++) {
