@@ -3,50 +3,9 @@
 #include "server/command/command.h"
 #include "server/report/promises.h"
 #include "site/broker/node/mqtt.h"
-#include "test/support/timed_node.h"
-
-#define HOUR (60 * MINUTE)
+#include "test/support/cut_node.h"
 
 static const enum sk_clock_source served_pi = SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER;
-
-static enum sk_clock_source source;
-
-static enum sk_clock_source clock_source(sk_node_host *host)
-{
-    return source;
-}
-
-// The clock starts `saved_ms` before the cut.
-static void cut_power(int64_t length_ms, int64_t saved_ms, enum sk_clock_source after)
-{
-    MUST("SET last write");
-    site.error_ms -= length_ms + saved_ms;
-    site.ops.clock_source = clock_source;
-    source = after;
-    site_cut_power((sk_ns)length_ms * SK_MS);
-}
-
-static void set_wrong_clock(enum sk_clock_source by, int64_t error_ms)
-{
-    site.error_ms = error_ms;
-    source = by;
-    wait_ms(2000);
-}
-
-static void set_clock(enum sk_clock_source by)
-{
-    set_wrong_clock(by, 0);
-}
-
-static bool guesses(void)
-{
-    return field_of("NODE CLOCK", "guessed");
-}
-
-static int64_t site_ms(void)
-{
-    return field_of("NODE CLOCK", "site");
-}
 
 static int count_near(const char *key, int64_t time_ms)
 {
@@ -534,18 +493,6 @@ static void clocks_that_step_with_the_sites_lose_no_reading(void **state)
     }
     assert_int_equal(field_of("TS.INFO door", "totalSamples"), 3);
     assert_string_equal(say("XLEN events"), ":2\r\n"); // a late reading would end no alarm
-}
-
-static void add_cut_out(void)
-{
-    MUST("DEVICE ADD heater");
-    MUST("DEVICE ENTITY heater switch TYPE state TOPIC stat/heater COMMAND cmnd/heater SEND on ON SEND off OFF");
-    MUST("MQTT LINK cmnd/heater STREAM sent MAXLEN 100");
-    MUST("TS.CREATE casing LABELS __name__ casing");
-    MUST("RULE CREATE hot WHEN 'max_over_time(casing[20s]) > 50' EVERY 2s SEVERITY critical TO events DESIRE heater "
-         "'{\"switch\":\"off\"}' '{\"switch\":\"on\"}'");
-    site.ops.clock_source = clock_source;
-    source = SK_CLOCK_FROM_SERVER;
 }
 
 // The step is longer than the window. One sensor's own clock makes it too, and the site stamps the other's readings.

@@ -161,6 +161,19 @@ static void add_moments(sk_rule_backlog *self, const sk_look *look, sk_watched_i
     sk_moments_add(self->moments, input, from, more.is_behind ? more.to : input->memory.newest - 1, more.is_behind);
 }
 
+void sk_backlog_follow_guess(sk_rule_backlog *self, sk_watched_input *input, const sk_watched_input *before,
+                             const sk_keyspace *keyspace, const sk_series *series, const sk_look *look)
+{
+    if (!self->moments || input->verdict.reason != SK_IS_AHEAD || !before->wall_ms) return;
+    sk_window deferred = sk_late_runs_of(keyspace, input->key).deferred;
+    sk_series_reader reader;
+    sk_sample first;
+    sk_series_reader_init(&reader, series);
+    if (!sk_series_first_from(&reader, sk_rule_later(before->wall_ms + 1, deferred.from), &first)) return;
+    if (first.time < deferred.end && first.time <= look->wall_ms)
+        add_moments(self, look, input, (sk_late_place){.from = first.time, .to = look->wall_ms, .is_behind = true});
+}
+
 static void resume(sk_rule_backlog *self, const sk_look *look, sk_watched_input *input, sk_late_place place)
 {
     // A series that has only now come to match, by another label or place, does not bring its past along.
@@ -188,6 +201,8 @@ static void hear_run(sk_rule_backlog *self, const sk_condition *condition, const
     input->heard_time = run->to;
     uint64_t seen_ms = sk_rule_later(window_of(&condition->selectors[input->selector]), self->step_ms);
     if (run->to + SK_LATE_MAX_MS < look->wall_ms || (!self->moments && run->late_ms <= seen_ms)) return;
+    // A query that each reading wakes has judged those that seemed too old.
+    if (self->moments && run->was_deferred && run->late_ms > SK_LATE_MAX_MS) return;
     input->owes_place = self->owes = true;
     // Between samples that came behind there may be others, which have been judged.
     self->is_urgent |= run->is_behind || self->switches;
@@ -219,7 +234,7 @@ void sk_backlog_follow_runs(sk_rule_backlog *self, const sk_condition *condition
     if (is_first) resume(self, look, input, sk_late_place_of(own, look->findings->rule, name, look->wall_ms));
     for (const sk_late_run *run = runs.list; run < runs.list + runs.count; run++) {
         if (run->number > input->heard_run || (run->number == input->heard_run && run->to > input->heard_time))
-            hear_run(self, condition, look, input, run, is_first || (!is_own && run->is_behind));
+            hear_run(self, condition, look, input, run, is_first || run->was_deferred || (!is_own && run->is_behind));
     }
 }
 
@@ -265,8 +280,9 @@ void sk_backlog_before_change(sk_rule_backlog *self, const sk_condition *conditi
          sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *)) && input->group == moment.group;) {
         look->work++;
         if (!input->owes_place || (!self->moments && !is_behind_result(condition, input, set))) continue;
-        if (self->moments) pass_moments(input, moment.time);
-        store_place(look, input, moment.is_late && input->is_replayed ? moment.time : 0);
+        uint64_t time = moment.time == SK_MOMENT_PRESENT ? moment.time : sk_input_own_time(input, moment.time);
+        if (self->moments) pass_moments(input, time);
+        store_place(look, input, moment.is_late && input->is_replayed ? time : 0);
     }
 }
 
@@ -331,15 +347,15 @@ bool sk_backlog_take(sk_rule_backlog *self, const sk_rule_inputs *inputs, uint64
     self->waits = false;
     for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
         self->waits |= input->backlog_to != 0;
-        if (input->group == group && is_ready(self, input, wall_ms - input->lag_ms))
-            from = sk_min(from, input->backlog_from + input->lag_ms);
+        if (input->group == group && is_ready(self, input, sk_input_own_time(input, wall_ms)))
+            from = sk_min(from, sk_input_site_time(input, input->backlog_from));
     }
     if (from == UINT64_MAX) return false;
     uint64_t step = from + (self->step_ms - from % self->step_ms) % self->step_ms;
     for (sk_ordered_key at = {0}; (input = sk_inputs_next(&inputs->by_group, &at));) {
-        uint64_t own_step = sk_minus(step, input->lag_ms);
-        input->is_replayed =
-            input->group == group && is_ready(self, input, wall_ms - input->lag_ms) && input->backlog_from <= own_step;
+        uint64_t own_step = sk_input_own_time(input, step);
+        input->is_replayed = input->group == group && is_ready(self, input, sk_input_own_time(input, wall_ms)) &&
+                             input->backlog_from <= own_step;
         if (input->is_replayed) input->backlog_from = own_step + 1;
         if (input->is_replayed && input->backlog_to <= own_step) input->backlog_to = 0;
     }
@@ -356,8 +372,9 @@ void sk_backlog_prolong(sk_rule_backlog *self, const sk_condition *condition, sk
          sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *)) && input->group == step.group;) {
         look->work++;
         if (!input->is_replayed || input->backlog_to || !input->backlog_is_behind) continue;
-        if (step.time + 1 >= input->memory.newest || !is_behind_result(condition, input, set)) continue;
-        input->backlog_to = step.time + self->step_ms;
+        uint64_t time = sk_input_own_time(input, step.time);
+        if (time + 1 >= input->memory.newest || !is_behind_result(condition, input, set)) continue;
+        input->backlog_to = time + self->step_ms;
         self->waits = true;
     }
 }

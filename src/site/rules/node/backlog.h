@@ -40,6 +40,9 @@ void sk_backlog_find(sk_rule_backlog *backlog, const sk_condition *condition, sk
 // Likewise, for what has come behind a newer sample in a mergeable space.
 void sk_backlog_follow_holes(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                              const sk_series *series, sk_look *look);
+// For deferred readings that a guess has reached before anything has shown how late they were.
+void sk_backlog_follow_guess(sk_rule_backlog *backlog, sk_watched_input *input, const sk_watched_input *before,
+                             const sk_keyspace *keyspace, const sk_series *series, const sk_look *look);
 // Whenever the input is judged, and after sk_backlog_find. `keyspace` has its series.
 void sk_backlog_follow_runs(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                             const sk_keyspace *keyspace, sk_look *look);

@@ -38,7 +38,7 @@ typedef struct sk_watched_input {
     uint64_t group;
     uint64_t unjudged_to; // 1 + the time of the last reading that waits to be evaluated (moments.h); 0: none does
 
-    uint64_t lag_ms; // of its time behind the site's (stamping.h)
+    int64_t lag_ms; // of its time behind the site's (stamping.h)
 
     // Of a query's late readings (backlog.h).
     uint64_t backlog_from, backlog_to; // the times that have yet to be replayed; none if the second is 0
@@ -60,6 +60,16 @@ typedef struct sk_watched_input {
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
     sk_evidence evidence;  // if its selector looks back
 } sk_watched_input;
+
+static inline uint64_t sk_input_own_time(const sk_watched_input *input, uint64_t site_ms)
+{
+    return input->lag_ms > 0 && site_ms < (uint64_t)input->lag_ms ? 0 : site_ms - (uint64_t)input->lag_ms;
+}
+
+static inline uint64_t sk_input_site_time(const sk_watched_input *input, uint64_t own_ms)
+{
+    return input->lag_ms < 0 && own_ms <= (uint64_t)-input->lag_ms ? 1 : own_ms + (uint64_t)input->lag_ms;
+}
 
 // Set the first two, and zero the rest.
 typedef struct sk_rule_inputs {

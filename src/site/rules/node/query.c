@@ -205,8 +205,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     bool is_empty = !series || (!series->filled && !(keyspace && sk_series_unread_since(keyspace, input->key, series)));
     input->was_just_retired = retired_ms && retired_ms + 2 * rule->every_ms + RETIRED_LATELY_MS > look->wall_ms;
     sk_finding_name_of(input->labels, &self->name);
-    if (series && !self->is_woken) sk_stamping_follow(look->space, input, keyspace, series);
-    sk_look_shift(look, -(int64_t)input->lag_ms);
+    if (series) sk_stamping_follow(look->space, input, keyspace, series, !self->is_woken);
+    sk_look_shift(look, -input->lag_ms);
     if (retired_ms || is_empty) {
         sk_look_past_input(look, input);
         // The reading that revives it must not make a backlog of its past.
@@ -219,6 +219,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         if (input->space != look->space->id && before.wall_ms)
             sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
         if (!keyspace) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
+        if (keyspace) sk_backlog_follow_guess(&self->replay, input, &before, keyspace, series, look);
         follow_staleness(look, rule, input, &before);
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
@@ -228,7 +229,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 sk_series_online_since(&look->hearing, series), input);
     }
     if (keyspace && series) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
-    sk_look_shift(look, (int64_t)input->lag_ms);
+    sk_look_shift(look, input->lag_ms);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back
         input->renewal =
@@ -448,10 +449,13 @@ static sk_moment take_moment(sk_rule_query *self, sk_look *look, const sk_rule *
             sk_moments_add_present(&self->moments, self->group);
     } while (has_moment(self, &next) && next.time == moment.time);
     self->taken++;
+    uint64_t own_ms = moment.time;
+    if (moment.input) moment.time = sk_input_site_time(moment.input, own_ms);
     // A reading from the future has its turn when its input is due.
     if (moment.time > look->wall_ms + SK_PRESENT_SLACK_MS) return (sk_moment){moment.group, .time = SK_MOMENT_PRESENT};
-    // Behind a stray from the future, each reading only seems late.
-    if (is_own && moment.time >= moment.input->verdict.reading.time) moment.is_late = false;
+    // Behind a stray from the future, each reading only seems late. Behind a clock that is ahead, the present hides it.
+    if (is_own && own_ms >= moment.input->verdict.reading.time && moment.input->verdict.reason != SK_IS_AHEAD)
+        moment.is_late = false;
     return moment;
 }
 
@@ -460,7 +464,7 @@ static bool has_run_out(const sk_rule_query *self, sk_moment moment)
 {
     const sk_watched_input *input = moment.input;
     return input && input->backlog_to && input->is_missing && !self->values.gaps.switches &&
-           sk_minus(input->memory.heard_ms, moment.time) < SK_STALE_AGE_MS;
+           sk_minus(input->memory.heard_ms, sk_input_own_time(input, moment.time)) < SK_STALE_AGE_MS;
 }
 
 static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)

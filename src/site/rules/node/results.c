@@ -285,7 +285,8 @@ static void end_late_row(const sk_result_diff *self, held_result *result, uint64
     uint64_t first = result->late_first.time, for_ms = self->results->for_ms;
     // An earlier moment says nothing of the row's end. So one that is still short begins again when its turn comes.
     if (result->late_last && result->late_last < first + for_ms && self->moment.time < first && self->moment.input) {
-        sk_moments_add(self->results->backlog->moments, self->moment.input, first, first, true);
+        uint64_t own_ms = sk_input_own_time(self->moment.input, first);
+        sk_moments_add(self->results->backlog->moments, self->moment.input, own_ms, own_ms, true);
         result->late_next = 0;
     }
     if (until <= result->late_last) until = sk_rule_later(result->late_next, result->late_last + 1);
@@ -307,8 +308,11 @@ static void follow_late_row(const sk_result_diff *self, held_result *result)
         sk_backlog_prolong(self->results->backlog, self->values->condition, self->look, self->moment,
                            sk_buffer_slice(&result->set));
     if (!input) return;
-    result->late_next = sk_moments_find_next(self->look, input, &next, input->verdict.reading.time + 1) ? next : 0;
-    if (result->late_next && next <= enough) sk_moments_add(self->results->backlog->moments, input, next, next, true);
+    next = sk_input_own_time(input, next);
+    bool has_next = sk_moments_find_next(self->look, input, &next, input->verdict.reading.time + 1);
+    result->late_next = has_next ? sk_input_site_time(input, next) : 0;
+    if (has_next && result->late_next <= enough)
+        sk_moments_add(self->results->backlog->moments, input, next, next, true);
 }
 
 // The moment gives the result.

@@ -2,6 +2,9 @@
 
 #include "base/numbers.h"
 #include "node/members/wall.h"
+#include "redis/keyspace/site_time.h"
+#include "site/rules/state/arrivals.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/stale.h"
 
@@ -10,21 +13,33 @@ static void note(const sk_wall *wall, sk_watched_input *input, uint64_t time, ui
 {
     uint64_t age_ms = sk_minus(wall->now_ms, time);
     if (age_ms > wall->lead_ms + SK_WALL_APART_MS + waited_ms) return;
-    input->lag_ms = age_ms > wall->lead_ms / 2 && age_ms > waited_ms ? sk_min(wall->lead_ms, age_ms) : 0;
+    input->lag_ms = age_ms > wall->lead_ms / 2 && age_ms > waited_ms ? (int64_t)sk_min(wall->lead_ms, age_ms) : 0;
+}
+
+// Runs hear nothing of a reading that is in order and of the site's present, which also ends a lead.
+static int64_t lag_under_guess(const sk_space *space, const sk_keyspace *keyspace, sk_slice key, uint64_t newest)
+{
+    uint64_t now_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
+    if (!keyspace || sk_site_time_is_sure(keyspace)) return 0;
+    sk_late_runs runs = sk_late_runs_of(keyspace, key);
+    return newest > runs.written + SK_RULE_NEAR_MS && newest <= now_ms ? 0 : -(int64_t)runs.lead_ms;
 }
 
 void sk_stamping_hear(const sk_space *space, sk_watched_input *input, uint64_t time)
 {
-    if (!space->members->wall.runs_slow) return;
+    if (!space->members->wall.runs_slow) {
+        input->lag_ms = lag_under_guess(space, sk_keyspace_of(space->machine), input->key, time);
+        return;
+    }
     sk_wall wall = sk_wall_look(space->members);
     note(&wall, input, time, 0);
 }
 
 void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk_keyspace *keyspace,
-                        const sk_series *series)
+                        const sk_series *series, bool is_polled)
 {
-    if (!space->members->wall.runs_slow) {
-        input->lag_ms = 0;
+    if (!space->members->wall.runs_slow || !is_polled) {
+        input->lag_ms = lag_under_guess(space, keyspace, input->key, series->newest.time);
         return;
     }
     sk_wall wall = sk_wall_look(space->members);
@@ -33,5 +48,5 @@ void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk
     if (!input->wall_ms) note(&wall, input, time, SK_STALE_AGE_MS);
     else if (input->space != space->id && time != input->verdict.reading.time)
         note(&wall, input, time, sk_minus(sk_space_clock_now(&space->clock), input->clock_ms));
-    input->lag_ms = sk_min(input->lag_ms, wall.lead_ms);
+    input->lag_ms = input->lag_ms < 0 ? 0 : (int64_t)sk_min((uint64_t)input->lag_ms, wall.lead_ms);
 }

@@ -162,9 +162,11 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
     }
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
-    if (input->backlog_ms && sk_backlog_goes_on(input, wall_ms - input->lag_ms)) doubts.flags |= SK_DOUBT_BACKLOG;
+    if (input->backlog_ms && sk_backlog_goes_on(input, sk_input_own_time(input, wall_ms)))
+        doubts.flags |= SK_DOUBT_BACKLOG;
     // Evidence is of the present. A replay needs none, since it switches nothing.
-    if (!input->is_idle && !self->replays) doubts.evidence = sk_evidence_shifted(input->evidence, input->lag_ms);
+    if (!input->is_idle && !self->replays)
+        doubts.evidence = sk_evidence_shifted(input->evidence, (uint64_t)input->lag_ms);
     if (doubts.flags || doubts.renewed_ms || doubts.evidence.heard_ms || doubts.evidence.whole_ms)
         add_doubts(self, input, doubts);
 }
@@ -186,15 +188,19 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
 {
     sk_sample reading = input->verdict.reading;
     bool is_missing = input->is_missing;
-    if (time != SK_MOMENT_PRESENT && (reading.time + input->lag_ms > time || is_missing))
-        is_missing = !sk_look_back(look, rule, input, sk_minus(time, input->lag_ms), &reading);
+    if (time != SK_MOMENT_PRESENT && (sk_input_site_time(input, reading.time) > time || is_missing)) {
+        sk_look_shift(look, -input->lag_ms);
+        is_missing = !sk_look_back(look, rule, input, sk_input_own_time(input, time), &reading);
+        sk_look_shift(look, input->lag_ms);
+    }
     if (input->lag_ms) sk_ordered_put(&self->lags, lag_key(input->key), &input->lag_ms, sizeof input->lag_ms);
     note_doubts(self, rule, input, is_missing, look->wall_ms);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
         (is_missing && !self->is_lasting))
         return;
-    known_value value = {input, {(int64_t)sk_min(reading.time + input->lag_ms, look->wall_ms), reading.value}};
+    known_value value = {input,
+                         {(int64_t)sk_min(sk_input_site_time(input, reading.time), look->wall_ms), reading.value}};
     if (input->word) value.sample.value = sk_promql_word_value(reading.value, input->word);
     sk_buffer_append(&self->known, &value, sizeof value);
 }

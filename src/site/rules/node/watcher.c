@@ -214,7 +214,7 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
         if (is_polled(rule)) {
             uint64_t wall_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
             if (news->kind != SK_SAMPLES_CHANGED) sk_stamping_hear(space, input, news->to);
-            sk_rule_query_hear_polled(rule->query, input, news, wall_ms - input->lag_ms);
+            sk_rule_query_hear_polled(rule->query, input, news, sk_input_own_time(input, wall_ms));
             sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, now));
             continue;
         }

@@ -14,8 +14,6 @@
 
 // All of these decide outcomes.
 enum {
-    NEAR_MS = 5000,           // times this close are of one clock
-    PACE_MS = 200,            // writes that are closer show no pace
     FIRST_SILENCE_MS = 10000, // see note_presence
     QUEUE_MAX = 10000,
     OWN_PLACES = 4,        // of each series in a full queue, from level 6 on: enough for an alarm's beginning and end
@@ -212,29 +210,37 @@ static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, c
 
 // ---- Clocks ----
 
+bool sk_rule_keeps_pace(uint64_t written, uint64_t time, uint64_t passed_ms)
+{
+    uint64_t moved_ms = time - written;
+    return passed_ms >= SK_RULE_PACE_MS && time > written && moved_ms >= passed_ms / 2 && moved_ms <= 2 * passed_ms;
+}
+
+bool sk_rule_renews_forecast(const sk_series_event *event, uint64_t written)
+{
+    sk_description description = sk_description_of(event->series->description);
+    return sk_description_hold_ms(&description) && event->to > written + SK_RULE_NEAR_MS &&
+           sk_series_count(event->series, written + 1, event->to) > 1;
+}
+
 static bool keeps_pace(const sk_rule_view *view, uint64_t time)
 {
     const sk_rule_track *track = view->track;
-    uint64_t passed = view->clock_ms - track->written_at, moved = time - track->written;
-    return track->written_at && passed >= PACE_MS && time > track->written && moved >= passed / 2 &&
-           moved <= 2 * passed;
+    return track->written_at && sk_rule_keeps_pace(track->written, time, view->clock_ms - track->written_at);
 }
 
-// A forecast that is renewed each day keeps pace too. But it has a hold, and each renewal adds several samples. The
-// lead of a clock that is followed already may still grow.
+// The lead of a clock that is followed already may still grow.
 static bool renews_forecast(const sk_rule_view *view, const sk_series_event *event)
 {
-    const sk_rule_track *track = view->track;
-    sk_description description = sk_description_of(event->series->description);
-    return view->level >= SK_LEVEL_6 && sk_description_hold_ms(&description) && !track->ahead &&
-           event->to > track->written + NEAR_MS && sk_series_count(event->series, track->written + 1, event->to) > 1;
+    return view->level >= SK_LEVEL_6 && !view->track->ahead && sk_rule_renews_forecast(event, view->track->written);
 }
 
 // Samples that only waited for the leader's step, or a moment for their time, would now wait for the wrong time to come again.
 static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
     sk_rule_track *track = view->track;
-    uint64_t until = (track->seen > sk_rule_series_now(view) ? track->seen : sk_rule_series_now(view)) + NEAR_MS;
+    uint64_t until =
+        (track->seen > sk_rule_series_now(view) ? track->seen : sk_rule_series_now(view)) + SK_RULE_NEAR_MS;
     sk_sample last;
     if (view->rule->window_ms || !sk_rule_has_windows(view->rule)) return;
     if (!sk_series_last_until(view->reader, until, &last) || last.time < reached(view)) return;
@@ -253,7 +259,8 @@ static void queue_missed_end(sk_rule_editor *editor, const sk_rule_view *view, c
     sk_sample last;
     if (view->level < SK_LEVEL_6 || view->rule->window_ms || !view->rule->threshold || !event->from) return;
     if (!track->written_at || !sk_series_last_until(view->reader, event->from - 1, &last)) return;
-    if (last.time >= track->written && last.time + NEAR_MS > event->from && sk_rule_crosses(view, true, last.value))
+    if (last.time >= track->written && last.time + SK_RULE_NEAR_MS > event->from &&
+        sk_rule_crosses(view, true, last.value))
         (void)enqueue(editor, view, event->key, (sk_rule_arrival){.sample = last, .after = track->seen});
 }
 
@@ -272,7 +279,7 @@ static void skip_old_windows(const sk_rule_view *view, uint64_t time)
     sk_rule_track *track = view->track;
     sk_sample old;
     uint64_t end = sk_rule_first_end(view->rule, time), passed = view->clock_ms - track->written_at;
-    bool jumps = time > track->seen + 2 * passed + NEAR_MS;
+    bool jumps = time > track->seen + 2 * passed + SK_RULE_NEAR_MS;
     if (jumps && end > track->next && sk_series_first_from(view->reader, track->seen + 1, &old) && old.time < time)
         track->next = end;
 }
@@ -282,12 +289,12 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     sk_rule_track *track = view->track;
     uint64_t time = event->to, wall_ms = sk_present_for(time, view->wall_ms, editor->keyspace->lead_ms);
     bool single = !view->rule->window_ms, paced = keeps_pace(view, time);
-    bool is_present = time <= wall_ms + NEAR_MS && wall_ms <= time + NEAR_MS;
-    bool is_ahead = time > sk_rule_series_now(view) + NEAR_MS;
+    bool is_present = time <= wall_ms + SK_RULE_NEAR_MS && wall_ms <= time + SK_RULE_NEAR_MS;
+    bool is_ahead = time > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
     bool follows = is_ahead && ((paced && !renews_forecast(view, event)) || (single && time > wall_ms + 31 * DAY_MS));
-    if (time < track->seen && (time < reached(view) || track->seen > wall_ms + NEAR_MS)) {
+    if (time < track->seen && (time < reached(view) || track->seen > wall_ms + SK_RULE_NEAR_MS)) {
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
-        follows = is_present ? track->seen > wall_ms : in_1970 || (paced && time + NEAR_MS < track->seen);
+        follows = is_present ? track->seen > wall_ms : in_1970 || (paced && time + SK_RULE_NEAR_MS < track->seen);
         if (follows) queue_unjudged(editor, view, event);
         if (follows) queue_missed_end(editor, view, event);
         if (follows) set_back(view, event->from);
@@ -298,7 +305,7 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
             track->flags &= ~(uint64_t)SK_TRACK_SET_BACK;
     }
     if (follows || is_present) track->ahead = time > wall_ms && !is_present ? time - wall_ms : 0;
-    if (track->written_at && time > track->written && view->clock_ms - track->written_at < PACE_MS) return;
+    if (track->written_at && time > track->written && view->clock_ms - track->written_at < SK_RULE_PACE_MS) return;
     track->written = time;
     track->written_at = view->clock_ms ? view->clock_ms : 1;
 }
@@ -381,7 +388,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after) : 0;
     sk_rule_count_add(editor, view->rule->name, SK_RULE_INPUTS, taken);
     sk_rule_count_add(editor, view->rule->name, SK_RULE_LATE, late > taken ? late - taken : 0);
-    bool is_stray = event->to > sk_rule_series_now(view) + NEAR_MS;
+    bool is_stray = event->to > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
     if ((track->flags & SK_TRACK_SET_BACK) && event->to > track->seen && !is_stray) track->seen = event->to;
 }
 

@@ -20,6 +20,17 @@
 // For SK_SERIES_ADDED and SK_SERIES_LATE. The caller plans and stores the track afterwards.
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event);
 
+// These decide outcomes.
+enum {
+    SK_RULE_NEAR_MS = 5000, // times this close are of one clock
+    SK_RULE_PACE_MS = 200,  // writes that are closer show no pace
+};
+
+// `written` is the time of an earlier write's sample, and `passed_ms` how long ago that came.
+bool sk_rule_keeps_pace(uint64_t written, uint64_t time, uint64_t passed_ms);
+// A forecast that is renewed each day keeps pace too. But it has a hold, and each renewal adds several samples.
+bool sk_rule_renews_forecast(const sk_series_event *event, uint64_t written);
+
 // Samples are about to get their true times. Each rule's place moves with them, so that none counts twice.
 void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event);
 

@@ -2,24 +2,37 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
-#include "site/rules/state/track.h"
+#include "redis/keyspace/site_time.h"
+#include "site/rules/state/arrivals.h"
 #include "wire/codec.h"
 
 // A run grows only for so long. Else that of a backlog would take in all later readings of a clock that is behind.
 enum { RUN_OPEN_MS = 10 * 60 * 1000, RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
+enum { HAS_HEAD = 1, HEAD_SIZE_MAX = 5 * SK_VARINT_SIZE_MAX }; // the row's number, if more than runs is stored
+enum { IS_BEHIND = 1, WAS_DEFERRED = 2 };
 
 sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_late_runs runs = {0};
     sk_value row;
     if (!sk_rule_row_get(keyspace, SK_RULE_ROW(LATE, .name = key), &row)) return runs;
-    for (sk_reader reader = sk_reader_make(row.bytes); runs.count < SK_LATE_RUNS_MAX && sk_reader_left(&reader);) {
+    sk_reader reader = sk_reader_make(row.bytes);
+    if (row.meta == HAS_HEAD) {
+        runs.deferred.from = sk_read_varint(&reader);
+        runs.deferred.end = sk_read_varint(&reader);
+        runs.lead_ms = sk_read_varint(&reader);
+        runs.written = sk_read_varint(&reader);
+        runs.written_at = sk_read_varint(&reader);
+    }
+    while (runs.count < SK_LATE_RUNS_MAX && sk_reader_left(&reader)) {
         sk_late_run *run = &runs.list[runs.count];
         run->number = sk_read_varint(&reader);
         run->from = sk_read_varint(&reader);
         run->to = sk_read_varint(&reader);
         run->late_ms = sk_read_varint(&reader);
-        run->is_behind = sk_read_u8(&reader);
+        uint8_t flags = sk_read_u8(&reader);
+        run->is_behind = flags & IS_BEHIND;
+        run->was_deferred = flags & WAS_DEFERRED;
         if (reader.bad) break;
         runs.count++;
     }
@@ -28,13 +41,21 @@ sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key)
 
 static void put(sk_rule_editor *editor, sk_slice key, const sk_late_runs *runs)
 {
-    uint8_t bytes[SK_LATE_RUNS_MAX * RUN_SIZE_MAX], *end = bytes;
+    uint8_t bytes[HEAD_SIZE_MAX + SK_LATE_RUNS_MAX * RUN_SIZE_MAX], *end = bytes;
+    bool has_head = runs->deferred.end || runs->written_at;
+    if (has_head) {
+        end = sk_put_varint(sk_put_varint(end, runs->deferred.from), runs->deferred.end);
+        end = sk_put_varint(sk_put_varint(sk_put_varint(end, runs->lead_ms), runs->written), runs->written_at);
+    }
     for (const sk_late_run *run = runs->list; run < runs->list + runs->count; run++) {
         end = sk_put_varint(sk_put_varint(end, run->number), run->from);
         end = sk_put_varint(sk_put_varint(end, run->to), run->late_ms);
-        *end++ = run->is_behind;
+        *end++ = (run->is_behind ? IS_BEHIND : 0) | (run->was_deferred ? WAS_DEFERRED : 0);
     }
-    sk_rule_row_put(editor, SK_RULE_ROW(LATE, .name = key), sk_slice_make(bytes, (size_t)(end - bytes)), 0);
+    if (end == bytes) sk_rule_row_discard(editor, SK_RULE_ROW(LATE, .name = key));
+    else
+        sk_rule_row_put(editor, SK_RULE_ROW(LATE, .name = key), sk_slice_make(bytes, (size_t)(end - bytes)),
+                        has_head ? HAS_HEAD : 0);
 }
 
 static void join(sk_late_run *run, const sk_late_run *other)
@@ -43,6 +64,7 @@ static void join(sk_late_run *run, const sk_late_run *other)
     run->to = sk_rule_later(run->to, other->to);
     run->late_ms = sk_rule_later(run->late_ms, other->late_ms);
     run->is_behind |= other->is_behind;
+    run->was_deferred |= other->was_deferred;
 }
 
 // Samples between the two have been judged when they came.
@@ -62,22 +84,112 @@ static void make_room(sk_late_runs *runs)
     memmove(runs->list, runs->list + 1, --runs->count * sizeof *runs->list);
 }
 
+static void add(sk_late_runs *runs, sk_late_run run)
+{
+    if (runs->count) run.number = sk_rule_later(run.number, runs->list[runs->count - 1].number + 1);
+    runs->list[runs->count++] = run;
+    if (runs->count > SK_LATE_RUNS_MAX) make_room(runs);
+}
+
+// ---- While the site's time may be wrong ----
+
+static void defer(sk_late_runs *runs, uint64_t from, uint64_t to)
+{
+    runs->deferred.from = runs->deferred.end ? sk_min(runs->deferred.from, from) : from;
+    runs->deferred.end = sk_rule_later(runs->deferred.end, to + 1);
+}
+
+// The series' present was taken for `wrong_ms`, and is `now_ms`. What the first has reached has had its turn.
+static void release(sk_late_runs *runs, uint64_t number, uint64_t wrong_ms, uint64_t now_ms)
+{
+    uint64_t from = sk_rule_later(runs->deferred.from, sk_minus(now_ms, SK_LATE_MAX_MS));
+    uint64_t end = sk_min(runs->deferred.end, now_ms + 1);
+    bool were_too_old = now_ms + SK_STEP_MIN_MS <= wrong_ms;
+    if (were_too_old) end = sk_min(end, sk_minus(wrong_ms, SK_LATE_MAX_MS));
+    else from = sk_rule_later(from, wrong_ms + 1);
+    if (from < end)
+        add(runs, (sk_late_run){number, from, end - 1, (were_too_old ? wrong_ms : now_ms) - from, true, true});
+    runs->deferred = (sk_window){0};
+}
+
+static bool keeps_pace(const sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
+{
+    if (!runs->written_at || !sk_rule_keeps_pace(runs->written, event->to, clock_ms - runs->written_at)) return false;
+    return runs->lead_ms || !sk_rule_renews_forecast(event, runs->written);
+}
+
+static void follow_lead(sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
+{
+    uint64_t time = event->to, wall_ms = event->wall_ms, now_ms = wall_ms + runs->lead_ms;
+    if (time <= wall_ms + SK_RULE_NEAR_MS && (!runs->lead_ms || wall_ms <= time + SK_RULE_NEAR_MS)) {
+        runs->lead_ms = runs->written_at = 0;
+        return;
+    }
+    if (keeps_pace(runs, event, clock_ms)) {
+        release(runs, wall_ms, now_ms, time);
+        runs->lead_ms = sk_minus(time, wall_ms);
+    } else if (time > now_ms + SK_RULE_NEAR_MS) {
+        defer(runs, event->from, time);
+    }
+    if (runs->written_at && time > runs->written && clock_ms - runs->written_at < SK_RULE_PACE_MS) return;
+    runs->written = time;
+    runs->written_at = sk_rule_later(clock_ms, 1);
+}
+
+// It would not be too old if the site's last leap were undone.
+static bool may_be_young(const sk_keyspace *keyspace, const sk_series_event *event)
+{
+    sk_time_period leap;
+    return sk_time_period_before(sk_time_record(keyspace), SK_PERIOD_LEAPT, event->wall_ms + SK_LEAP_MIN_MS, &leap) &&
+           event->to + SK_LATE_MAX_MS >= leap.from_ms;
+}
+
+void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
+{
+    sk_buffer key = {0};
+    sk_slice name;
+    sk_value row;
+    if (outage->kind != SK_OUTAGE_CONFIRMED) return;
+    const sk_rule_row *all = SK_RULE_ROW(LATE, .id = 0);
+    // Backwards, since a row may go.
+    for (uint64_t i = sk_rule_row_count(keyspace, all); i && sk_rule_row_at(keyspace, all, i - 1, &name, &row); i--) {
+        keyspace->machine.work++;
+        if (row.meta != HAS_HEAD) continue;
+        sk_buffer_set(&key, name);
+        sk_late_runs runs = sk_late_runs_of(keyspace, sk_buffer_slice(&key));
+        release(&runs, outage->now_ms, outage->now_ms - (uint64_t)outage->step_ms + runs.lead_ms, outage->now_ms);
+        runs.lead_ms = runs.written_at = 0;
+        put(&(sk_rule_editor){.keyspace = keyspace}, sk_buffer_slice(&key), &runs);
+    }
+    sk_buffer_deinit(&key);
+}
+
+// ---- A write ----
+
+static void note_run(sk_late_runs *runs, const sk_series_event *event, uint64_t now_ms)
+{
+    sk_late_run *last = runs->count ? &runs->list[runs->count - 1] : NULL;
+    sk_late_run run = {event->wall_ms, event->from, sk_min(event->to, now_ms), now_ms - event->from,
+                       .is_behind = event->kind == SK_SERIES_LATE};
+    if (last && !last->was_deferred && continues(last, event)) join(last, &run);
+    else add(runs, run);
+}
+
 void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    uint64_t wall_ms = event->wall_ms;
-    if (event->level < SK_LEVEL_6 || event->is_history || event->step_ms || event->to + SK_LATE_MAX_MS < wall_ms)
-        return;
+    if (event->level < SK_LEVEL_6 || event->is_history || event->step_ms) return;
     // Samples that are sent a second time only replace themselves.
     if (event->kind == SK_SERIES_LATE && !event->listed) return;
     // Another space does not know whether a query of the default one reads it.
     if (keyspace->is_default && !sk_rule_table(keyspace)->count) return;
+    bool is_guess = !sk_site_time_is_sure(keyspace), is_too_old = event->to + SK_LATE_MAX_MS < event->wall_ms;
+    if (!is_guess && (is_too_old ? !may_be_young(keyspace, event) : event->from + SK_SERIES_OLD_MS >= event->wall_ms))
+        return;
     sk_late_runs runs = sk_late_runs_of(keyspace, event->key);
-    sk_late_run *last = runs.count ? &runs.list[runs.count - 1] : NULL;
-    sk_late_run run = {sk_rule_later(wall_ms, last ? last->number + 1 : 0), event->from, sk_min(event->to, wall_ms),
-                       wall_ms - event->from, event->kind == SK_SERIES_LATE};
-    if (last && continues(last, event)) join(last, &run);
-    else runs.list[runs.count++] = run;
-    if (runs.count > SK_LATE_RUNS_MAX) make_room(&runs);
+    if (is_guess) follow_lead(&runs, event, keyspace->clock_ms);
+    uint64_t now_ms = event->wall_ms + runs.lead_ms;
+    if (is_too_old) defer(&runs, event->from, event->to);
+    else if (event->from + SK_SERIES_OLD_MS < now_ms) note_run(&runs, event, now_ms);
     put(&(sk_rule_editor){.keyspace = keyspace}, event->key, &runs);
     keyspace->machine.work++;
 }

@@ -1,9 +1,14 @@
 // Times do not show when a sample arrived. So from level 6 on a series has a row with its last few *runs*: samples that
 // follow each other, and came between a minute and a day late. A query keeps a *place* among them, up to which it has
 // judged them (node/backlog.h). From the two, any leader finds what is still to be judged.
+//
+// The site's own time may be wrong (redis/keyspace/site_time.h). So samples that lie ahead of a guess, or more than a day
+// behind a guess or a leap, are *deferred*. They become a run when a step of the site's time shows how late they were.
+// Under a guess, two writes that keep pace (arrivals.h) show that too, and give the series a *lead* over the site.
 #ifndef SK_SITE_RULES_STATE_LATE_RUNS_H
 #define SK_SITE_RULES_STATE_LATE_RUNS_H
 
+#include "redis/keyspace/outage.h"
 #include "site/rules/state/table.h"
 #include "site/series/state/events.h"
 
@@ -14,11 +19,15 @@ typedef struct sk_late_run {
     uint64_t from, to; // the times of its samples
     uint64_t late_ms;  // the most by which one was late
     bool is_behind;    // it has come behind a newer sample
+    bool was_deferred; // so no journal tells of it
 } sk_late_run;
 
 typedef struct sk_late_runs {
     size_t count;
     sk_late_run list[SK_LATE_RUNS_MAX + 1]; // oldest first, with room for one that is being added
+    sk_window deferred;
+    uint64_t lead_ms;
+    uint64_t written, written_at; // the time of a recent sample under the guess, and the space's clock at its write
 } sk_late_runs;
 
 typedef struct sk_late_place {
@@ -29,6 +38,7 @@ typedef struct sk_late_place {
 } sk_late_place;
 
 void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event); // the hook hear_old; it decides outcomes
+void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage); // so does this
 sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key);
 
 // What came before a rule's definition, or during its pause, is not for it to judge.

@@ -278,6 +278,7 @@ static void flush(sk_keyspace *keyspace)
 static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_silences_follow_outage(keyspace, outage);
+    sk_late_runs_follow_outage(keyspace, outage);
     // Readings from before the step seem older by it, though their sensors have had no time to send more.
     if (outage->kind == SK_OUTAGE_CONFIRMED && outage->step_ms >= SK_STEP_MIN_MS)
         sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, keyspace->clock_ms);

@@ -164,7 +164,7 @@ static bool begin(sk_rule_step *step, sk_alarm *alarm, const sk_rule_event *even
     if (has(alarm, SK_ALARM_ACTIVE | SK_ALARM_WAITING)) return true;
     uint64_t wait_ms = sk_alarm_wait_ms(step, alarm);
     if (!wait_ms) return fire(step, alarm, *event);
-    if (step->run->setup->context.level >= SK_LEVEL_5) alarm->lag = 1 + sk_minus(step->now_ms, event->time);
+    if (step->run->setup->context.level >= SK_LEVEL_5) alarm->lag = 1 + sk_minus(sk_past_now(step, alarm), event->time);
     alarm->flags |= SK_ALARM_WAITING;
     alarm->began = event->time;
     alarm->value = event->value;

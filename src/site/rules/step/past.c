@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "wire/codec.h"
@@ -9,6 +10,16 @@
 enum { SAMPLES_MAX = 100 * 1000 }; // decides outcomes
 
 #define NOTE_ROW(step, subject) SK_RULE_ROW(BEGUN_LATE, .id = (step)->rule->id, .name = (subject), .count = 1)
+
+uint64_t sk_past_now(const sk_rule_step *step, const sk_alarm *alarm)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    sk_rule_track track;
+    if (step->run->setup->context.level < SK_LEVEL_6 || sk_site_time_is_sure(keyspace) ||
+        !sk_rule_track_get(keyspace, step->rule->id, sk_buffer_slice(&alarm->subject), &track))
+        return step->now_ms;
+    return step->now_ms + track.ahead;
+}
 
 // `until` is the time of the latest sample that was noted.
 static bool get_note(const sk_rule_step *step, sk_slice subject, sk_excursion *out)
@@ -57,9 +68,9 @@ static bool find_in_series(sk_rule_step *step, const sk_alarm *alarm, sk_excursi
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, &series));
     sk_rule_view view = {.rule = rule, .reader = &reader, .level = step->run->setup->context.level};
     bool holds = false, is_found = false;
-    uint64_t count = 0;
+    uint64_t count = 0, now_ms = sk_past_now(step, alarm);
     for (sk_sample at = note.first; !is_found && count < SAMPLES_MAX && sk_series_first_from(&reader, at.time, &at) &&
-                                    (holds || at.time <= note.until) && at.time <= step->now_ms;
+                                    (holds || at.time <= note.until) && at.time <= now_ms;
          at.time++, count++) {
         if (!sk_rule_crosses(&view, holds, at.value)) continue;
         holds = !holds;

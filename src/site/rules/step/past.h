@@ -15,6 +15,8 @@ typedef struct sk_excursion {
     uint64_t until;
 } sk_excursion;
 
+// The present, for the times of the alarm's readings. Under a guess, a plain rule takes it from a clock that it follows.
+uint64_t sk_past_now(const sk_rule_step *step, const sk_alarm *alarm);
 // For a plain rule, `late` is any late sample that meets the condition. For a query it is the first of an excursion
 // that the leader has found to outlast FOR.
 void sk_past_note(sk_rule_step *step, sk_slice subject, sk_sample late);

@@ -10,7 +10,8 @@ void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
         if (hooks->hear) hooks->hear(keyspace, event);
     }
-    if (event->from + SK_SERIES_OLD_MS >= event->wall_ms) return;
+    bool is_present = event->from + SK_SERIES_OLD_MS >= event->wall_ms && event->to <= event->wall_ms;
+    if (is_present && event->kind != SK_SERIES_LATE) return;
     if (event->kind != SK_SERIES_ADDED && event->kind != SK_SERIES_LATE) return;
     SK_EACH_PART (part, NULL, hooks[SK_PART_series]) {
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];

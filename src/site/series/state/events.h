@@ -62,7 +62,7 @@ struct sk_command_call;
 // Any may be NULL.
 typedef struct sk_series_hooks {
     void (*hear)(sk_keyspace *keyspace, const sk_series_event *event);
-    // Also, of ADDED and LATE, if a sample is older than SK_SERIES_OLD_MS. It is called even if the part has no state.
+    // Also, of ADDED and LATE, if a sample is LATE, ahead or older than SK_SERIES_OLD_MS, even for a part without state.
     void (*hear_old)(sk_keyspace *keyspace, const sk_series_event *event);
     // While the key space `is_appending`, a part may put off what all samples do to one row. Now it must write that.
     void (*settle)(sk_keyspace *keyspace);

@@ -1,0 +1,186 @@
+// A logger with a right clock while the site's time is wrong, and every spelling of one rule.
+#include "test/support/cut_node.h"
+
+static const char *const spellings[] = {"'temp > -15' FOR 30m", "'max(temp) > -15' FOR 30m", "'temp + 0 > -15'",
+                                        "'avg_over_time(temp[30m]) > -15'", "'min_over_time(temp[30m]) > -15'"};
+enum { SPELLINGS = sizeof spellings / sizeof *spellings };
+
+static void log_at(int64_t time_ms, int value)
+{
+    MUST("TS.ADD temp %" PRId64 " %d", time_ms, value);
+    wait_ms(1);
+}
+
+static void log_live(int minutes, int value)
+{
+    for (int i = 0; i < minutes; i++) {
+        wait_ms(MINUTE);
+        log_at(true_ms(), value);
+    }
+}
+
+static void watch_freezer(void)
+{
+    MUST("TS.CREATE temp LABELS __name__ temp");
+    log_at(true_ms(), -20);
+    for (int i = 0; i < SPELLINGS; i++) MUST("RULE CREATE r%d WHEN %s SEVERITY critical TO e%d", i, spellings[i], i);
+    wait_ms(12000);
+}
+
+// The last eight hours. It is warm from the second until the one given.
+static void upload(int warm_until, bool is_newest_first)
+{
+    int64_t begin_ms = true_ms() - 8 * HOUR;
+    for (int64_t i = 1; i <= 96; i++) {
+        int64_t at = is_newest_first ? 97 - i : i;
+        log_at(begin_ms + at * 5 * MINUTE, at >= 24 && at < warm_until * 12 ? -5 : -20);
+    }
+    wait_ms(15000);
+}
+
+static void assert_each_has_told(int times)
+{
+    int wrong = 0;
+    for (int i = 0; i < SPELLINGS; i++) {
+        char request[40];
+        int fired = 0, resolved = 0;
+        snprintf(request, sizeof request, "XRANGE e%d - +", i);
+        sk_resp_value all = ask_value(&site.w, &site.client, request);
+        for (size_t k = 0; k < all.count; k++) {
+            sk_slice event = sk_resp_field(sk_resp_item(&all.items[k], 1), "event")->text;
+            fired += sk_slice_equal(event, sk_slice_text("firing"));
+            resolved += sk_slice_equal(event, sk_slice_text("resolved"));
+        }
+        sk_resp_value_deinit(&all);
+        if (fired == times && resolved == times) continue;
+        print_error("%s has fired %d times and resolved %d times\n", spellings[i], fired, resolved);
+        wrong++;
+    }
+    assert_int_equal(wrong, 0);
+}
+
+static void return_with_a_guess(void)
+{
+    watch_freezer();
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    assert_true(guesses());
+}
+
+static void a_backlog_is_judged_when_the_guess_ends(void **state)
+{
+    return_with_a_guess();
+    upload(5, false);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(MINUTE);
+    assert_each_has_told(1);
+}
+
+static void a_backlog_is_judged_once_under_a_guess_that_lasts(void **state)
+{
+    return_with_a_guess();
+    upload(5, false);
+    log_live(3, -20);
+    assert_each_has_told(1);
+    assert_null(strstr(say("ALARM LIST STATE firing"), "clock that is"));
+    log_live(45, -5);
+    log_live(40, -20);
+    assert_each_has_told(2);
+    cut_power(MINUTE, 0, SK_CLOCK_FROM_CARD);
+    log_live(3, -20);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    log_live(3, -20);
+    assert_each_has_told(2);
+}
+
+static void a_backlog_may_come_newest_first_under_a_guess(void **state)
+{
+    return_with_a_guess();
+    upload(5, true);
+    log_live(3, -20);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    log_live(3, -20);
+    assert_each_has_told(1);
+}
+
+static void an_excursion_may_outlast_the_guess(void **state)
+{
+    return_with_a_guess();
+    upload(9, false);
+    log_live(3, -5);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    log_live(1, -5);
+    log_live(40, -20);
+    assert_each_has_told(1);
+}
+
+// Neither a time server nor a live reading ever comes.
+static void a_guess_reaches_a_backlog(void **state)
+{
+    return_with_a_guess();
+    upload(3, false);
+    for (int i = 0; i < 4 * 12; i++) wait_ms(5 * MINUTE);
+    for (int i = 0; i < SPELLINGS; i++) assert_non_null(strstr(say("XRANGE e%d - +", i), "\nevent\r\n$6\r\nfiring"));
+    set_clock(SK_CLOCK_FROM_SERVER);
+    log_live(2, -20);
+    assert_each_has_told(1);
+}
+
+static void a_backlog_is_judged_when_a_year_ahead_ends(void **state)
+{
+    watch_freezer();
+    cut_power(8 * HOUR, -8 * HOUR, SK_CLOCK_FROM_SERVER);
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, YEAR);
+    wait_ms(10000);
+    assert_true(site_ms() > true_ms() + YEAR / 2);
+    upload(5, false);
+    log_live(2, -20);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    log_live(2, -20);
+    assert_true(site_ms() < true_ms() + MINUTE);
+    assert_each_has_told(1);
+}
+
+static void a_stray_raises_nothing_under_a_guess(void **state)
+{
+    return_with_a_guess();
+    log_at(true_ms() + DAY, -5);
+    log_live(3, -20);
+    log_at(true_ms() + 2 * HOUR, -5);
+    log_live(3, -20);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    log_live(3, -20);
+    assert_each_has_told(0);
+}
+
+// Its buffer switches nothing. Later its clock falls to a little behind the guess.
+static void a_cut_out_follows_a_right_clock_under_a_guess(void **state)
+{
+    add_cut_out();
+    MUST("TS.ADD casing * 20");
+    wait_ms(5000);
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    for (int i = 30; i; i--) MUST("TS.ADD casing %" PRId64 " %d", true_ms() - i * 10000, i / 10 == 1 ? 90 : 20);
+    for (int i = 0; i < 200; i++) {
+        wait_ms(2000);
+        MUST("TS.ADD casing %" PRId64 " %d", i < 100 ? true_ms() : site_ms() - 7000, i / 10 % 10 == 4 ? 90 : 20);
+        if (i == 39) assert_null(strstr(say("XRANGE sent - +"), "OFF"));
+        if (i == 43 || i == 147) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "OFF"));
+        if (i == 75) assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "ON"));
+    }
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
+    const struct CMUnitTest tests[] = {
+        TEST(a_backlog_is_judged_when_the_guess_ends),
+        TEST(a_backlog_is_judged_once_under_a_guess_that_lasts),
+        TEST(a_backlog_may_come_newest_first_under_a_guess),
+        TEST(an_excursion_may_outlast_the_guess),
+        TEST(a_guess_reaches_a_backlog),
+        TEST(a_backlog_is_judged_when_a_year_ahead_ends),
+        TEST(a_stray_raises_nothing_under_a_guess),
+        TEST(a_cut_out_follows_a_right_clock_under_a_guess),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
