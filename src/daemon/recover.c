@@ -31,7 +31,6 @@
 #include "site/registry/node/login_list.h"
 #include "site/rules/state/inherited.h"
 #include "site/series/state/absences.h"
-#include "site/series/state/receipts.h"
 #include "server/node.h"
 #include "server/restored_orders.h"
 #include "store/history_format.h"
@@ -73,7 +72,6 @@ static void amend_space(sk_restore *restore, sk_machine *machine)
         sk_keyspace *keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
         sk_login_list_end_devices(keyspace, sk_buffer_slice(&job->endings.set), &job->endings.report);
         sk_absence_append_sites(keyspace, &job->branches);
-        sk_receipts_note_restore(keyspace);
         if (restore->level >= SK_LEVEL_6) sk_alarms_inherit(keyspace);
         else job->untold_alarms += sk_alarms_holding(keyspace);
     }
@@ -476,14 +474,12 @@ static void tell_of_logins(recovery *job)
                      job->endings.report.size ? "Any other revoked" : "Revoked");
 }
 
-static void tell_of_branches(recovery *job)
+static void tell_of_branches(recovery *job, const char *heading)
 {
     if (job->branches.size)
-        sk_buffer_printf(
-            &job->text,
-            "These sites will send their newer readings again:%.*s\nIf one has imported or corrected older "
-            "readings meanwhile, type there: skein call UPLINK REWIND CONNECTOR 0\n",
-            (int)job->branches.size, (const char *)job->branches.data);
+        sk_buffer_printf(&job->text,
+                         "%s:%.*s\nTo get them again, remove the connector to this site there, and add it again.\n",
+                         heading, (int)job->branches.size, (const char *)job->branches.data);
 }
 
 // No backup knows what came after it.
@@ -495,7 +491,7 @@ static void tell_what_is_undone(recovery *job)
             ? "This is a rehearsal, so it has no connectors: no virtual IP, messages, uplinks, Modbus or backups.\n"
             : "What changed after the backup's time is undone. Newer devices, logins, rules and readings are "
               "missing.\n");
-    if (!job->options->rehearse) tell_of_branches(job);
+    if (!job->options->rehearse) tell_of_branches(job, "These sites count their newer readings as sent");
     tell_of_logins(job);
     sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->users));
 }
@@ -582,7 +578,7 @@ static int recover_cluster(recovery *job, const char *path)
     if (job->options->served) sk_ended_logins_ask(&job->endings, STDIN_FILENO, &job->restore);
     int status = found_cluster(job, path, "recover");
     if (status || job->options->rehearse) return status;
-    tell_of_branches(job);
+    tell_of_branches(job, "If this machine has been off, it lacks the readings that these sites sent meanwhile");
     if (job->endings.report.size)
         sk_buffer_append_text(&job->text, "These logins have ended while this machine was away, and stay ended:\n");
     sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->endings.report));

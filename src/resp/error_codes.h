@@ -31,7 +31,6 @@
     X(FULL, "OOM")                                                                \
     X(DAMAGED, "DAMAGED")                                                         \
     X(OTHER_SITE, "OTHERSITE")                                                    \
-    X(REWIND, "REWIND")                                                           \
     X(NO_UPLINK, SK_ERR_NO_UPLINK)                                                \
     X(NOT_SIGNER, SK_ERR_NOT_SIGNER)                                              \
     X(RULE_EXISTS, SK_ERR_RULE_EXISTS)                                            \

@@ -1,6 +1,5 @@
 """At a head office a copy means what its original means, goes no further under that site's name, and comes from one site only."""
 import shlex
-import shutil
 import time
 
 from connectors import Machines
@@ -157,39 +156,12 @@ def absences_cross(office: Nodes) -> None:
         a_connector_tells_of_changes(shop, office)
 
 
-def a_restored_office_is_filled_again() -> None:
-    """Each of a branch's connectors goes back, but no further than it must."""
-    def arrived(key: str) -> list[int]:
-        return [at for at, _ in office.call(1, "TS.RANGE", f"west/{key}", "-", "+")] if office.call(1, "EXISTS", f"west/{key}") else []
-
-    def is_drained() -> bool:
-        return all(fields(shop.call(1, "UPLINK", "INFO", key))["depth"] == 0 for key in "ab")
-
-    def connect(key: str, *flags: str) -> None:
-        shop.skein("connector", "add", key, "uplink", "--series", "all", "--keys", key, "--site", "west", "--to", f"redis://{office.address(1)}", *flags)
-    with Machines(1) as shop, Nodes(1) as office:
-        old = NOW - 100 * HOUR
-        shop.pipeline(1, [("TS.ADD", key, old, 1) for key in "ab"])
-        connect("a")
-        wait_for("the old sample is confirmed", lambda: fields(shop.call(1, "UPLINK", "INFO", "a"))["sent"] == 1, 90)
-        shop.kill_runner(1)  # The next worker claims the name at once, and says how far it has come.
-        shop.call(1, "TS.ADD", "a", NOW, 2)
-        shop.start_runner(1)
-        wait_for("the claim has gone ahead of the next sample", lambda: NOW in arrived("a"), 90)
-        office.call(1, "TS.DEL", "west/a", old, old)
-        skein("backup", office.path("backup"), "-p", office.port(1))
-        connect("b")  # The backup does not know this one.
-        shop.pipeline(1, [("TS.ADD", "a", NOW - HOUR, 3), ("TS.ADD", "a", NOW + 1, 4)])
-        wait_for("all is confirmed", is_drained, 90)
-        office.end(1)
-        shutil.rmtree(office.path(1))
-        said = skein("restore", office.path("backup"), "--dir", office.path(1))
-        check("readings again: west\n" in said, said)
-        office.start(1)
-        office.call(1, "DBSIZE")
-        shop.pipeline(1, [("TS.ADD", key, NOW + 2, 5) for key in "ab"])
-        wait_for("all is confirmed again", is_drained, 90)
-        expect([arrived("a"), arrived("b")], [[NOW - HOUR, NOW, NOW + 1, NOW + 2], [old, NOW + 2]])
+def a_restore_names_the_branches(office: Nodes) -> None:
+    skein("backup", office.path("backup"), "-p", office.port(1))
+    said = skein("restore", office.path("backup"), "--dir", office.path("restored"))
+    check("as sent: east west\n" in said, said)
+    said = skein("recover", "--dir", office.path("restored"), "--force")
+    check("sent meanwhile: east west\n" in said, said)
 
 
 def an_echo_ends(shop: Nodes, office: Nodes) -> None:
@@ -257,10 +229,10 @@ def main() -> None:
         nothing_comes_back(shop, office)
         a_name_has_one_site(office)
         absences_cross(office)
+        a_restore_names_the_branches(office)
         an_echo_ends(shop, office)
         changes_spare_copies(shop, office)
         a_total_tells_of_what_stayed_behind(shop, office)
-    a_restored_office_is_filled_again()
 
 
 run(main)

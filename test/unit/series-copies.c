@@ -101,33 +101,12 @@ static void only_an_uplink_with_descriptions_tells_of_changes(void **state)
     assert_int_equal(uplink_rows(), 0);
 }
 
-static void a_rewound_uplink_sends_again(void **state)
-{
-    int64_t now_ms = true_ms();
-    MUST("UPLINK CREATE up SERIES KEYS m* MAXAGE 3600000");
-    for (int age = 90; age > 0; age -= 20) MUST("TS.ADD m %lld 1", (long long)(now_ms - age * MINUTE));
-    MUST("TS.ADD other * 1");
-    assert_string_equal(say("UPLINK REWIND up 0"), ":0\r\n"); // Nothing has been sent.
-    char cursor[256];
-    assert_int_equal(sscanf(strstr(say("UPLINK NEXT up"), "cursor"), "cursor $%*d %255s", cursor), 1);
-    MUST("UPLINK ACK up %s", cursor);
-    assert_string_equal(say("UPLINK REWIND up %lld", (long long)(now_ms - 10 * MINUTE)), ":1\r\n");
-    assert_int_equal(sscanf(strstr(say("UPLINK NEXT up"), "cursor"), "cursor $%*d %255s", cursor), 1);
-    assert_string_equal(say("UPLINK REWIND up 0"), ":2\r\n"); // The rest is beyond MAXAGE.
-    assert_string_equal(say("UPLINK ACK up %s", cursor), ":0\r\n");
-    assert_non_null(strstr(say("UPLINK INFO up"), "depth\r\n:3\r\n"));
-    assert_non_null(strstr(say("UPLINK REWIND up -1"), "milliseconds"));
-    MUST("UPLINK CREATE entries STREAM s");
-    assert_non_null(strstr(say("UPLINK REWIND entries 0"), "only an uplink of series"));
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(copies_do_not_use_the_devices_share), TEST(a_copy_of_a_state_outlasts_its_retention),
-        TEST(copies_end_while_their_site_is_overdue), TEST(only_an_uplink_with_descriptions_tells_of_changes),
-        TEST(a_rewound_uplink_sends_again)};
+        TEST(copies_end_while_their_site_is_overdue), TEST(only_an_uplink_with_descriptions_tells_of_changes)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

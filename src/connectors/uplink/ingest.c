@@ -1,6 +1,5 @@
 #include "connectors/uplink/ingest.h"
 
-#include "base/hash.h"
 #include "site/series/format/account.h"
 #include "site/series/format/batch.h"
 #include "site/series/format/description.h"
@@ -79,12 +78,8 @@ void sk_ingest_append_claim_key(sk_buffer *key, const char *site)
     sk_buffer_printf(key, CLAIM_METRIC "{site=%s}", site);
 }
 
-void sk_ingest_write_claim(sk_buffer *out, const sk_receiver *receiver)
+void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, const char *login)
 {
-    const char *site = receiver->site, *token = receiver->site_token, *login = receiver->user;
-    sk_batch_stamp receipt = {.time_ms = receiver->receipt.delivered_ms ? receiver->receipt.delivered_ms : 1,
-                              .run = (uint32_t)sk_hash64(0, receiver->name, strlen(receiver->name)),
-                              .forgets = receiver->receipt.has_rewound};
     uint8_t room[SK_ACCOUNT_SIZE_MAX];
     sk_slice writer = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_slice_text(login ? login : ""));
     sk_buffer labels = {0}, stored = {0};
@@ -96,9 +91,7 @@ void sk_ingest_write_claim(sk_buffer *out, const sk_receiver *receiver)
     description.given[SK_FIELD_HOLD][SK_AUTHOR_WRITER] = sk_slice_text("change"); // So no retention ends it.
     sk_description_write(&stored, &description);
     sk_buffer_clear(out);
-    sk_batch_begin(out, &(sk_batch_head){.timing.step_ms = 1, // which a stamp needs
-                                         .stamp = receipt,
-                                         .labels = sk_buffer_slice(&labels),
+    sk_batch_begin(out, &(sk_batch_head){.labels = sk_buffer_slice(&labels),
                                          .description = sk_buffer_slice(&stored),
                                          .writer = writer,
                                          .is_copy = true});

@@ -329,7 +329,6 @@ static bool prepare(sk_connector *connector, sk_server *admin)
     else if (!fits_uplink(connector, admin, name)) return false;
     sk_connector_remember(connector, NAME_SETTING, name);
     sk_connector_allow(connector, "(+uplink|info +uplink|next +uplink|ack ~%s)", name);
-    if (setting(connector, "--site")) sk_connector_allow(connector, "(+uplink|rewind ~%s)", name);
     return true;
 }
 

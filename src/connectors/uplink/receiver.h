@@ -29,14 +29,6 @@ enum { SK_RECEIVER_EXTRAS_MAX = 64, SK_RECEIVER_HOSTS_MAX = 16 };
 
 typedef struct sk_receiver sk_receiver;
 
-// What a claim (ingest.h) says of the uplink, and what another Skein answers (site/series/state/receipts.h).
-typedef struct sk_receipt {
-    uint64_t delivered_ms; // nothing from before this time waits
-    bool must_rewind;      // the receiver has only what is before `kept_ms`
-    uint64_t kept_ms;
-    bool has_rewound; // and the receiver does not know it yet
-} sk_receipt;
-
 typedef struct sk_receiver_kind {
     const char *scheme;
     uint16_t port, tls_port;
@@ -86,7 +78,6 @@ struct sk_receiver {
     void *state;            // the kind's, zeroed at first
     sk_ns claim_at;         // when the kind is to claim the name `site` again
     sk_buffer absences;     // from sk_ingest_append_absences. The kind sends them with its claim, and clears this
-    sk_receipt receipt;
     sk_buffer why, plain, payload;
     sk_arena texts;
 };

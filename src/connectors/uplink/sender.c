@@ -1,6 +1,5 @@
 #include "connectors/uplink/sender.h"
 
-#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 
@@ -12,7 +11,6 @@
 #include "kit/errors.h"
 
 enum { COUNT_MAX = 2000 };
-enum { LATE_MS = 24 * 3600 * 1000 }; // A gateway may deliver its readings so late, and the rules still judge them.
 static const sk_ns pause_min = 100 * SK_MS, pause_max = 30 * SK_S, poll_pause = 500 * SK_MS;
 static const sk_ns held_pause = 200 * SK_MS; // between batches, while some are held
 static const sk_ns block_time = 10 * SK_S, absences_period = 60 * SK_S;
@@ -164,9 +162,6 @@ static void look_at_uplink(uplink_sender *sender)
     const sk_resp_value *info = ask_with_retries(sender, 3, argv);
     if (!info) return;
     fit_kind(sender, sk_slice_equal_nocase(sk_resp_field(info, "type")->text, "series"));
-    // Both are by the site's time, which this machine's clock need not have.
-    sender->receiver->receipt.delivered_ms =
-        sk_minus((uint64_t)sk_resp_field(info, "last-success")->integer, (uint64_t)sk_resp_field(info, "age")->integer);
     sk_connector_waiting(sender->connector,
                          sk_minus((uint64_t)sk_resp_field(info, "depth")->integer, sender->held.count));
 }
@@ -257,29 +252,6 @@ static void hold(uplink_sender *sender)
     sender->batch.count = 0;
 }
 
-// Whatever the receiver has confirmed of this batch or of the held ones may be gone too.
-static void rewind_uplink(uplink_sender *sender)
-{
-    sk_receipt *receipt = &sender->receiver->receipt;
-    char time[24];
-    snprintf(time, sizeof time, "%" PRIu64, sk_minus(receipt->kept_ms, LATE_MS));
-    sk_buffer_deinit(&sender->held.cursor);
-    sender->held = (sk_held_records){0};
-    sender->delivery = (sk_delivery_state){0};
-    sender->batch.count = 0;
-    sender->count = COUNT_MAX;
-    sender->absences_at = sender->absences_hash = 0;
-    const sk_slice argv[] = {sk_slice_text("UPLINK"), sk_slice_text("REWIND"), sk_slice_text(sender->name),
-                             sk_slice_text(time)};
-    const sk_resp_value *count = ask_with_retries(sender, 4, argv);
-    if (!count) return;
-    if (count->integer)
-        sk_connector_log(sender->connector, "the receiver is new or was restored, so %lld samples are sent again",
-                         (long long)count->integer);
-    *receipt = (sk_receipt){.has_rewound = true};
-    look_at_uplink(sender);
-}
-
 static void swap_batches(uplink_sender *sender)
 {
     sk_uplink_batch last = sender->batch;
@@ -292,7 +264,6 @@ static void send_batch(uplink_sender *sender)
     sk_uplink_batch *batch = &sender->batch;
     size_t before = count_confirmed(batch);
     enum sk_delivery delivery = sk_delivery_send(&sender->delivery, sender->receiver, batch);
-    if (sender->receiver->receipt.must_rewind) return;
     size_t settled = sk_uplink_batch_settled(batch);
     if (count_confirmed(batch) > before) {
         sk_connector_succeeded(sender->connector, 0);
@@ -369,7 +340,6 @@ static const sk_resp_value *ask_next(uplink_sender *sender)
 // False: it is drained, or `code` is set.
 static bool step(uplink_sender *sender)
 {
-    if (sender->receiver->receipt.must_rewind) rewind_uplink(sender);
     if (holds(sender)) hold(sender);
     if (sender->code) return false;
     look_for_absences(sender);

@@ -11,7 +11,6 @@
 #include "connectors/uplink/receiver.h"
 #include "client/progress.h"
 #include "kit/errors.h"
-#include "resp/number.h"
 #include "wire/codec.h"
 
 enum { LOOK_PAUSE_MS = 250 };
@@ -249,29 +248,19 @@ static bool send_absences(sk_receiver *receiver)
     return true;
 }
 
-// False: the name is another site's, the uplink must be rewound, or it cannot be told now.
-// A receiver that cannot keep the claim gets the samples.
+// False: the name is another site's, or it cannot be told now. A receiver that cannot keep the claim gets the samples.
 static bool claim_name(sk_receiver *receiver)
 {
     to_redis *to = receiver->state;
     if (!receiver->site_token || sk_client_now() < receiver->claim_at) return true;
     sk_buffer key = {0};
     sk_ingest_append_claim_key(&key, receiver->site);
-    sk_ingest_write_claim(&receiver->payload, receiver);
+    sk_ingest_write_claim(&receiver->payload, receiver->site, receiver->site_token, receiver->user);
     request_ingest(receiver, &(sk_uplink_record){.key = sk_buffer_slice(&key)});
     sk_buffer_deinit(&key);
     const sk_resp_value *reply = next_reply(receiver);
     if (must_wait(receiver, reply)) return false;
-    sk_slice why = sk_resp_item(reply, 3)->text, rest = why, code;
-    int64_t kept_ms;
-    if (sk_error_is(why, SK_ERROR_REWIND) && !receiver->receipt.has_rewound && sk_text_next(&rest, ' ', &code) &&
-        sk_number_parse(rest, &kept_ms) && kept_ms >= 0) {
-        receiver->receipt.must_rewind = true;
-        receiver->receipt.kept_ms = (uint64_t)kept_ms;
-        return fail(receiver, SK_DELIVERY_NOT_NOW, "the receiver lacks earlier samples");
-    }
-    if (reply->count == 1) receiver->receipt.has_rewound = false;
-    if (!sk_error_is(why, SK_ERROR_OTHER_SITE)) {
+    if (!sk_error_is(sk_resp_item(reply, 3)->text, SK_ERROR_OTHER_SITE)) {
         receiver->claim_at = sk_client_now() + claim_period;
         return reply->count != 1 || send_absences(receiver);
     }
@@ -564,7 +553,7 @@ static void idle_redis(sk_receiver *receiver)
     to->bytes = 0;
     if (connect_redis(receiver) && claim_name(receiver)) return;
     disconnect_redis(receiver);
-    if (!receiver->receipt.must_rewind) to->idle_at = sk_client_now() + idle_retry;
+    to->idle_at = sk_client_now() + idle_retry;
 }
 
 const sk_receiver_kind sk_to_redis = {

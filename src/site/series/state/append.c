@@ -1,8 +1,5 @@
 #include "site/series/state/append.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "base/level.h"
 #include "base/list.h"
 #include "base/text.h"
@@ -19,7 +16,6 @@
 #include "site/series/state/free_time.h"
 #include "site/series/state/opening.h"
 #include "site/series/state/original.h"
-#include "site/series/state/receipts.h"
 #include "site/series/state/repeated_hour.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/share.h"
@@ -225,12 +221,6 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         writes->altered = true;
     }
     if (head->is_copy) hear_claim(writes, key, head->labels);
-    char rewind[32];
-    uint64_t kept_ms;
-    if (head->is_copy && head->stamp.time_ms && !sk_receipt_renew(writes->keyspace, key, head->stamp, &kept_ms)) {
-        snprintf(rewind, sizeof rewind, "REWIND %" PRIu64, kept_ms);
-        first = rewind;
-    }
     note(in, index, batch, refused, first);
 }
 

@@ -319,7 +319,7 @@ void sk_run_uplink_next(sk_command_call *call)
     sk_buffer_deinit(&cursor);
 }
 
-// ---- ACK, REWIND ----
+// ---- ACK ----
 
 static sk_slice cut(sk_slice text)
 {
@@ -416,23 +416,6 @@ void sk_run_uplink_ack(sk_command_call *call)
     sk_reply_integer(&call->reply, 1);
 }
 
-// UPLINK REWIND name time
-void sk_run_uplink_rewind(sk_command_call *call)
-{
-    sk_uplink uplink;
-    int64_t time;
-    if (!sk_call_at_least(call, 3, 0, "ERR the time is milliseconds since 1970", &time) || !find(call, &uplink)) return;
-    if (uplink.kind != SK_UPLINK_SERIES && !sk_call_fail(call, "ERR only an uplink of series can be rewound")) return;
-    uint64_t depth = uplink.depth, from = (uint64_t)time;
-    uint64_t oldest_ms = uplink.age_max_ms ? sk_minus(now_ms(call), uplink.age_max_ms) : 0;
-    if (from < oldest_ms) from = oldest_ms; // Older ones would only count as lost.
-    if (uplink.sent) sk_uplink_resend_from(call->keyspace, &uplink, from);
-    uplink.acknowledged_ms = sk_min(uplink.acknowledged_ms, from); // Absences are told from then on.
-    uplink.serial++;
-    sk_uplink_put(call->keyspace, &uplink);
-    sk_reply_integer(&call->reply, (int64_t)sk_minus(uplink.depth, depth));
-}
-
 // ---- REJECTED, RETRY, FORGET ----
 
 void sk_run_uplink_rejected(sk_command_call *call)
@@ -512,8 +495,6 @@ void sk_run_uplink_help(sk_command_call *call)
         "    Returns the oldest records that are not acknowledged, and a cursor.",
         "ACK <name> <cursor> [REJECTED <id> <why> ...]",
         "    Says that the receiver has these records. Returns 0 if the cursor is out of date.",
-        "REWIND <name> <time>",
-        "    Lets the samples from that time on wait again, and returns how many do.",
         "REJECTED <name>",
         "    Lists the records that were set aside, with the reasons.",
         "RETRY <name>",

@@ -85,7 +85,7 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
     return false;
 }
 
-// CREATE, DROP, REWIND, RETRY and FORGET look at every series, and may read a file for each that has some.
+// CREATE, DROP, RETRY and FORGET look at every series, and CREATE and RETRY read a file for each that has some.
 static bool is_long(const sk_keyspace *keyspace, const sk_request *request)
 {
     return keyspace->index.postings.count > SK_COLLECTION_STEPS_MAX / 4 || keyspace->history.paged;

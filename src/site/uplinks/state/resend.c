@@ -1,6 +1,5 @@
 #include "site/uplinks/state/resend.h"
 
-#include "site/series/state/index.h"
 #include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/series.h"
@@ -38,17 +37,4 @@ void sk_uplink_resend_successors(sk_keyspace *keyspace, sk_uplink *uplink)
         if (sk_series_get(&store, key, &series)) send_again(keyspace, uplink, key, &series, 0);
     }
     sk_buffer_deinit(&reused);
-}
-
-void sk_uplink_resend_from(sk_keyspace *keyspace, sk_uplink *uplink, uint64_t from)
-{
-    sk_series_store store = sk_series_store_of(keyspace);
-    sk_filter all = {0};
-    sk_series_search search;
-    for (sk_series_search_begin(&search, &store, &all, NULL); sk_series_search_next(&search);) {
-        uint64_t depth = uplink->depth;
-        if (search.matches && search.series.newest.time >= from)
-            send_again(keyspace, uplink, search.key, &search.series, from);
-        sk_keyspace_pace(keyspace, 8 + (uplink->depth - depth) / SK_CHUNK_SAMPLES_MAX);
-    }
 }

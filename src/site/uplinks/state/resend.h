@@ -1,4 +1,4 @@
-// What an uplink sends again, although no sample has changed. The first two are for one that was made WITH DESCRIPTIONS.
+// What an uplink that was made WITH DESCRIPTIONS sends again, although no sample has changed.
 #ifndef SK_SITE_UPLINKS_STATE_RESEND_H
 #define SK_SITE_UPLINKS_STATE_RESEND_H
 
@@ -10,7 +10,5 @@ void sk_uplinks_redescribed(sk_keyspace *keyspace, sk_slice key, const sk_series
 // After an ACK has passed its batch. What a new series had sent under a former key (former_keys.h) has moved with the old
 // copy, so it waits again. The caller puts the uplink.
 void sk_uplink_resend_successors(sk_keyspace *keyspace, sk_uplink *uplink);
-// The receiver has lost the samples from this time on. The caller puts the uplink.
-void sk_uplink_resend_from(sk_keyspace *keyspace, sk_uplink *uplink, uint64_t from);
 
 #endif

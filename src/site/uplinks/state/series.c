@@ -646,7 +646,8 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     mark.tail = digests.tail;
     sk_row_mark_add(cursor, &mark);
     sk_reply_insert_head(reply, start, sk_reply_array, (size_t)(wanted - cut->left));
-    if (has_meaning) sk_uplink_reply_meaning(call, visit->uplink, visit->key, series, visit->row.queued);
+    if (has_meaning)
+        sk_uplink_reply_meaning(call, visit->uplink, visit->key, series, unread(&visit->row, NULL, FRESH).from);
     sk_collection_charge(call, 1 + wanted - cut->left + reader.work / SK_SERIES_WORK_SAMPLES, 0);
 }
 
