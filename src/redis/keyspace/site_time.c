@@ -238,6 +238,7 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     if (outage->moves_readings) {
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){outage->dark.from_ms, back_ms});
     } else {
+        guess.to_ms++; // a reading may have come in the same millisecond
         sk_time_note_guessed(keyspace, outage, guess);
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){guess.to_ms, outage->now_ms});
     }
@@ -255,6 +256,7 @@ static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
     uint64_t back_ms = sk_minus(outage->now_ms, sk_minus(ahead.to_ms, ahead.from_ms));
     end_periods_at(keyspace, SK_PERIOD_DARK, outage->moves_readings ? back_ms : outage->now_ms);
     end_periods_at(keyspace, SK_PERIOD_LEAPT, step.undoes_leaps ? back_ms : outage->now_ms);
+    if (ahead.from_ms < ahead.to_ms) ahead.to_ms++; // a reading may have come in the same millisecond
     if (!outage->moves_readings) sk_time_note_guessed(keyspace, outage, ahead);
 }
 
