@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/node/holes.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/stale.h"
@@ -82,6 +83,12 @@ static void hear_found(sk_rule_backlog *self, const sk_condition *condition, con
     if (self->moments) sk_moments_add(self->moments, input, news.from, news.to, news.kind == SK_SAMPLES_LATE);
     else sk_backlog_hear(self, condition, input, &news, look->wall_ms);
     input->backlog_look = last_look;
+    // It leaves the stored holes, so the place must have it until it is judged.
+    if (!input->holes || (news.kind != SK_SAMPLES_LATE && input->heard_time == SK_TIME_MAX)) return;
+    input->owes_place = self->owes = true;
+    if (self->moments)
+        extend(input, (sk_late_place){.from = news.from, news.to, news.to, news.kind == SK_SAMPLES_LATE},
+               look->wall_ms);
 }
 
 // Only the present may end a result then. Else these readings would end one only for it to begin again, and wait out its
@@ -123,19 +130,6 @@ void sk_backlog_find(sk_rule_backlog *self, const sk_condition *condition, sk_wa
         news.from = news.to = look->wall_ms;
     }
     hear_found(self, condition, look, input, news);
-}
-
-void sk_backlog_follow_holes(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
-                             const sk_series *series, sk_look *look)
-{
-    sk_hole_span filled[SK_HOLES_MAX];
-    if (!is_followed(self, condition, look, input)) return;
-    if (!input->holes) input->holes = sk_alloc_zeroed(sizeof *input->holes);
-    size_t count = sk_holes_follow(input->holes, series, look->wall_ms, filled, &look->work);
-    for (size_t i = 0; i < count; i++) {
-        sk_series_news news = {.from = filled[i].from, .to = filled[i].to, .kind = SK_SAMPLES_LATE};
-        hear_found(self, condition, look, input, news);
-    }
 }
 
 // ---- What is stored ----
@@ -180,7 +174,7 @@ static void resume(sk_rule_backlog *self, const sk_look *look, sk_watched_input 
     uint64_t matched_ms = sk_minus(look->wall_ms, self->step_ms + SURVEY_DELAY_MS);
     bool has_joined = !self->takes_over && !place.to && place.run < matched_ms;
     input->heard_run = has_joined ? matched_ms : place.run;
-    input->heard_time = place.time;
+    input->heard_time = has_joined ? SK_TIME_MAX : place.time;
     input->stored_place = 0;
     if (has_joined || place.to) input->owes_place = self->owes = self->is_urgent = true;
     if (!place.to || place.to + SK_LATE_MAX_MS < look->wall_ms) return;
@@ -196,8 +190,8 @@ static void resume(sk_rule_backlog *self, const sk_look *look, sk_watched_input 
 static void hear_run(sk_rule_backlog *self, const sk_condition *condition, const sk_look *look, sk_watched_input *input,
                      const sk_late_run *run, bool is_untold)
 {
-    uint64_t from = sk_rule_later(run->from, run->number == input->heard_run ? input->heard_time + 1 : 0);
-    input->heard_run = run->number;
+    uint64_t from = sk_rule_later(run->from, run->number <= input->heard_run ? input->heard_time + 1 : 0);
+    input->heard_run = sk_rule_later(input->heard_run, run->number);
     input->heard_time = run->to;
     uint64_t seen_ms = sk_rule_later(window_of(&condition->selectors[input->selector]), self->step_ms);
     if (run->to + SK_LATE_MAX_MS < look->wall_ms || (!self->moments && run->late_ms <= seen_ms)) return;
@@ -233,9 +227,73 @@ void sk_backlog_follow_runs(sk_rule_backlog *self, const sk_condition *condition
     if (look->is_survey) (void)sk_findings_keep(look->findings, own, SK_FOUND_REPLAYED, name);
     if (is_first) resume(self, look, input, sk_late_place_of(own, look->findings->rule, name, look->wall_ms));
     for (const sk_late_run *run = runs.list; run < runs.list + runs.count; run++) {
-        if (run->number > input->heard_run || (run->number == input->heard_run && run->to > input->heard_time))
+        if (run + 1 < runs.list + runs.count && run[1].number <= input->heard_run) continue;
+        // The rule has begun after this run. But an upload may still be adding to it.
+        if (run->number <= input->heard_run && input->heard_time == SK_TIME_MAX) {
+            input->heard_time = run->to;
+            input->owes_place = self->owes = self->is_urgent = true;
+        }
+        if (run->number > input->heard_run || run->to > input->heard_time)
             hear_run(self, condition, look, input, run, is_first || run->was_deferred || (!is_own && run->is_behind));
     }
+}
+
+// What no leader can have seen lies in the stored holes, in the stored silence, or in an outage of the site, during which
+// a mergeable space goes on taking readings.
+static void resume_holes(sk_rule_backlog *self, sk_look *look, sk_watched_input *input, const sk_series *series,
+                         sk_late_place place)
+{
+    const sk_tree *record = sk_time_record(sk_keyspace_of(look->space->machine));
+    uint64_t now_ms = look->wall_ms + (uint64_t)input->lag_ms;
+    if (!place.run || place.run > now_ms) { // it has none yet, or the clock has been set back
+        place.time = place.run ? place.time : SK_TIME_MAX;
+        place.run = now_ms;
+        input->owes_place = self->owes = true;
+    }
+    resume(self, look, input, place);
+    uint64_t from = input->heard_time, oldest = sk_minus(now_ms, SK_LATE_MAX_MS);
+    for (sk_time_period dark;
+         sk_time_period_after(record, SK_PERIOD_DARK, sk_rule_later(input->heard_run, oldest), &dark);) {
+        from = sk_min(from, sk_rule_later(dark.from_ms, input->heard_run));
+        input->heard_run = dark.to_ms;
+        input->owes_place = self->owes = true;
+    }
+    input->heard_time = from;
+    if (input->holes->count && !place.holes.size) input->owes_place = self->owes = true;
+    sk_holes_resume(input->holes, series, place.holes, sk_rule_later(from, oldest), &look->work);
+}
+
+// A sensor that reports only changes may be cut off at any time without a sign.
+static void follow_silence(sk_rule_backlog *self, sk_watched_input *input, uint64_t wall_ms)
+{
+    uint64_t next = input->holes->seen + SK_LATE_MAX_MS > wall_ms ? input->holes->seen : 0;
+    bool is_overdue = input->is_missing && next + SK_SERIES_OLD_MS < wall_ms;
+    bool goes_on = input->heard_time != SK_TIME_MAX && input->heard_time >= next;
+    uint64_t since = input->is_idle || is_overdue || goes_on || input->verdict.holds_on ? next : SK_TIME_MAX;
+    if (since == input->heard_time) return;
+    input->heard_time = since;
+    input->owes_place = self->owes = true;
+}
+
+void sk_backlog_follow_holes(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
+                             const sk_series *series, sk_look *look)
+{
+    const sk_keyspace *own = sk_keyspace_of(look->space->machine);
+    sk_hole_span filled[SK_HOLES_MAX];
+    uint8_t room[8];
+    if (!is_followed(self, condition, look, input)) return;
+    sk_slice name = name_of(input, room);
+    (void)sk_findings_keep(look->findings, own, SK_FOUND_REPLAYED, name);
+    if (!input->holes) input->holes = sk_alloc_zeroed(sizeof *input->holes);
+    size_t count = sk_holes_follow(input->holes, series, look->wall_ms, filled, &look->work);
+    if (!input->knows_place)
+        resume_holes(self, look, input, series, sk_late_place_of(own, look->findings->rule, name, look->wall_ms));
+    input->knows_place = true;
+    for (size_t i = 0; i < count; i++) {
+        sk_series_news news = {.from = filled[i].from, .to = filled[i].to, .kind = SK_SAMPLES_LATE};
+        hear_found(self, condition, look, input, news);
+    }
+    follow_silence(self, input, look->wall_ms);
 }
 
 // A group's moments are taken in the order of their times. `time` is that of the first which is not over.
@@ -248,9 +306,10 @@ static void pass_moments(sk_watched_input *input, uint64_t time)
 // `step` is the time of one that has been taken for the input, but is not over; 0: there is none.
 static void store_place(sk_look *look, sk_watched_input *input, uint64_t step)
 {
-    uint8_t name[8], room[SK_LATE_PLACE_SIZE];
+    uint8_t name[8], holes[SK_HOLES_SIZE_MAX], room[SK_LATE_PLACE_SIZE + sizeof holes];
     sk_late_place place = {input->heard_run,  input->heard_time,   input->backlog_from,
-                           input->backlog_to, input->backlog_last, input->backlog_is_behind};
+                           input->backlog_to, input->backlog_last, .is_behind = input->backlog_is_behind};
+    if (input->holes) place.holes = sk_holes_encode(input->holes, holes);
     if (step) place.from = sk_min(place.from, step);
     place.to = sk_rule_later(place.to, step);
     sk_slice bytes = sk_late_place_encode(place, room);

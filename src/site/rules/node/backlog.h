@@ -37,7 +37,7 @@ void sk_backlog_hear(sk_rule_backlog *backlog, const sk_condition *condition, sk
 // For an input of another space, of which no journal tells. `before` is the input as the last look has left it.
 void sk_backlog_find(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                      const sk_series *series, const sk_watched_input *before, const sk_look *look);
-// Likewise, for what has come behind a newer sample in a mergeable space.
+// For an input of a mergeable space, in place of sk_backlog_follow_runs.
 void sk_backlog_follow_holes(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                              const sk_series *series, sk_look *look);
 // For deferred readings that a guess has reached before anything has shown how late they were.

@@ -2,18 +2,30 @@
 
 #include "base/numbers.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/track.h"
+#include "wire/codec.h"
 
 enum { RECALLED_MAX = 1024 }; // samples among which a new leader looks for holes
 
-// The shortest makes room, even for a shorter one, since a backlog mostly follows the end of its hole closely.
-static void add(sk_holes *self, uint64_t from, uint64_t end)
+static bool matters_less(sk_hole_span one, sk_hole_span other)
 {
-    if (from + SK_SERIES_OLD_MS >= end) return;
+    if (!one.samples != !other.samples) return !one.samples;
+    return one.to - one.from < other.to - other.from;
+}
+
+// The shortest empty one makes room, even for a shorter one, since a backlog mostly follows the end of its hole closely.
+static void put(sk_holes *self, sk_hole_span hole)
+{
     size_t at = 0;
     for (size_t i = 1; i < self->count; i++) {
-        if (self->list[i].to - self->list[i].from < self->list[at].to - self->list[at].from) at = i;
+        if (matters_less(self->list[i], self->list[at])) at = i;
     }
-    self->list[self->count < SK_HOLES_MAX ? self->count++ : at] = (sk_hole_span){from, .to = end - 1};
+    self->list[self->count < SK_HOLES_MAX ? self->count++ : at] = hole;
+}
+
+static void add(sk_holes *self, uint64_t from, uint64_t end)
+{
+    if (from + SK_SERIES_OLD_MS < end) put(self, (sk_hole_span){from, .to = end - 1});
 }
 
 // Adds the hole before each sample from `from` to `to`. Returns 1 + the time of the last, or `from` if there is none.
@@ -73,4 +85,41 @@ size_t sk_holes_follow(sk_holes *self, const sk_series *series, uint64_t wall_ms
     self->seen = scan(self, &reader, self->seen > oldest ? self->seen : oldest, wall_ms);
     *work += reader.work / SK_SERIES_WORK_SAMPLES;
     return count;
+}
+
+// ---- From one leader to the next ----
+
+sk_slice sk_holes_encode(const sk_holes *self, uint8_t room[SK_HOLES_SIZE_MAX])
+{
+    uint8_t *end = room;
+    for (size_t i = 0; i < self->count; i++) end = sk_put_u64(sk_put_u64(end, self->list[i].from), self->list[i].to);
+    return sk_slice_make(room, (size_t)(end - room));
+}
+
+// It takes in the holes that overlap it.
+static void reopen(sk_holes *self, sk_series_reader *reader, sk_hole_span hole)
+{
+    size_t kept = 0;
+    if (hole.from > hole.to) return;
+    for (size_t i = 0; i < self->count; i++) {
+        sk_hole_span other = self->list[i];
+        if (other.to < hole.from || other.from > hole.to) self->list[kept++] = other;
+        else hole = (sk_hole_span){sk_min(hole.from, other.from), .to = sk_rule_later(hole.to, other.to)};
+    }
+    self->count = kept;
+    hole.samples = samples_in(reader, hole).samples;
+    put(self, hole);
+}
+
+void sk_holes_resume(sk_holes *self, const sk_series *series, sk_slice stored, uint64_t from, uint64_t *work)
+{
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, series);
+    for (sk_reader bytes = sk_reader_make(stored); sk_reader_left(&bytes) >= 2 * sizeof(uint64_t);) {
+        sk_hole_span hole = {.from = sk_read_u64(&bytes)};
+        hole.to = sk_read_u64(&bytes);
+        reopen(self, &reader, hole);
+    }
+    if (from < self->seen) reopen(self, &reader, (sk_hole_span){from, .to = self->seen - 1});
+    *work += reader.work / SK_SERIES_WORK_SAMPLES;
 }

@@ -218,7 +218,6 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         judge_live_input(self, look, rule, input, series);
         if (input->space != look->space->id && before.wall_ms)
             sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
-        if (!keyspace) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
         if (keyspace) sk_backlog_follow_guess(&self->replay, input, &before, keyspace, series, look);
         follow_staleness(look, rule, input, &before);
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
@@ -229,6 +228,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 sk_series_online_since(&look->hearing, series), input);
     }
     if (keyspace && series) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
+    else if (series) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
     sk_look_shift(look, input->lag_ms);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back

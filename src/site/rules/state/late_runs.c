@@ -196,11 +196,14 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
 
 // ---- Places ----
 
-sk_slice sk_late_place_encode(sk_late_place place, uint8_t room[SK_LATE_PLACE_SIZE])
+sk_slice sk_late_place_encode(sk_late_place place, uint8_t *room)
 {
     uint8_t *end = sk_put_u64(sk_put_u64(room, place.run), place.time);
-    if (place.to) end = sk_put_u64(sk_put_u64(sk_put_u64(end, place.from), place.to), place.last);
-    if (place.to) *end++ = place.is_behind;
+    if (place.to || place.holes.size) {
+        end = sk_put_u64(sk_put_u64(sk_put_u64(end, place.from), place.to), place.last);
+        *end++ = place.is_behind;
+        end = sk_slice_put(end, place.holes);
+    }
     return sk_slice_make(room, (size_t)(end - room));
 }
 
@@ -223,6 +226,7 @@ static sk_late_place stored_place(const sk_keyspace *keyspace, uint64_t rule, sk
     place.to = sk_read_u64(&reader);
     place.last = sk_read_u64(&reader);
     place.is_behind = sk_read_u8(&reader);
+    if (!reader.bad) place.holes = sk_slice_make(row.bytes.data + SK_LATE_PLACE_SIZE, sk_reader_left(&reader));
     return place;
 }
 

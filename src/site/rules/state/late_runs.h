@@ -31,10 +31,13 @@ typedef struct sk_late_runs {
 } sk_late_runs;
 
 typedef struct sk_late_place {
-    uint64_t run, time; // all earlier runs have been heard of, and the samples of this one up to `time`
+    // The runs that had begun by `run` have been heard of, but the last of them only up to `time`. A mergeable space has
+    // none. There the site's outages that had ended by `run` have been heard of, and a silence has begun at `time`.
+    uint64_t run, time;
     // Of those, the times that have yet to be judged, and the last sample among them. There are none if `to` is 0.
     uint64_t from, to, last;
     bool is_behind;
+    sk_slice holes; // of a mergeable space (node/holes.h); borrowed
 } sk_late_place;
 
 void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event); // the hook hear_old; it decides outcomes
@@ -46,7 +49,7 @@ void sk_late_places_begin(sk_rule_editor *editor, uint64_t rule, uint64_t wall_m
 // `name` stands for one of the rule's inputs. The finding SK_FOUND_REPLAYED stores its place.
 sk_late_place sk_late_place_of(const sk_keyspace *keyspace, uint64_t rule, sk_slice name, uint64_t wall_ms);
 
-enum { SK_LATE_PLACE_SIZE = 5 * 8 + 1 };
-sk_slice sk_late_place_encode(sk_late_place place, uint8_t room[SK_LATE_PLACE_SIZE]);
+enum { SK_LATE_PLACE_SIZE = 5 * 8 + 1 }; // without its holes, for which `room` has room too
+sk_slice sk_late_place_encode(sk_late_place place, uint8_t *room);
 
 #endif
