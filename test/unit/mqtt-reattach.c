@@ -1,4 +1,5 @@
-// A node that attaches again must not deliver the batches that were sent to its former attachment.
+// A node that attaches again must not deliver the batches that were sent to its former attachment, and the others
+// must deliver what that attachment has sent.
 #include "test/support/mqtt_site.h"
 
 // Node 2 cannot attach, and misses the batch that the next one has to wait for.
@@ -42,8 +43,47 @@ static void an_old_batch_does_not_follow_newer_messages(void **state)
     close_site(s);
 }
 
+static sk_node_id laggard;
+
+static enum post hinder_laggard(group *g, const letter *l)
+{
+    if (l->to != laggard || l->frame.space != SK_SPACE_DEFAULT) return POST_DELIVER;
+    return l->frame.kind == SK_FRAME_MQTT_BATCH ? POST_LOSE : POST_KEEP;
+}
+
+static void attach_again(site *s, sk_node_id node)
+{
+    sk_mqtt_detach(&node_of(s, node)->broker, NULL);
+    UNTIL(s, sk_mqtt_is_ready(&node_of(s, node)->broker));
+}
+
+static void a_node_that_catches_up_delivers_for_an_attachment_that_has_ended(void **state)
+{
+    site *s = open_site(8);
+    device *sensor = &s->devices[0], *reader = &s->devices[1];
+    laggard = group_leader(&s->g) % NODES + 1;
+    sk_node_id origin = laggard % NODES + 1;
+    join(s, reader, laggard, false, 0);
+    subscribe(s, reader, "t", 1, 0);
+    reader->hear = hear_ascending;
+    s->g.post = hinder_laggard;
+    attach_again(s, origin);
+    join(s, sensor, origin, false, 0);
+    publish_number(sensor, "t", 1, 1, false);
+    UNTIL(s, sensor->pubacks == 1);
+    attach_again(s, origin);
+
+    s->g.post = NULL;
+    group_release(&s->g);
+    UNTIL(s, reader->heard[0] == 1);
+    assert_int_equal(node_of(s, laggard)->broker.peers.count, NODES - 1);
+    close_site(s);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(an_old_batch_does_not_follow_newer_messages)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_old_batch_does_not_follow_newer_messages),
+        cmocka_unit_test(a_node_that_catches_up_delivers_for_an_attachment_that_has_ended)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

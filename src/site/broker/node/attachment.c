@@ -95,6 +95,9 @@ void sk_mqtt_on_attached(sk_broker *broker, uint64_t attachment, uint64_t token)
 {
     if (broker->attachment.id) {
         add_listed(broker, attachment, attachment + 1);
+        // The rows are ahead of the events. If it has ended already, it is a peer without a node until the event of its
+        // end, so that the batches that have fallen back in between are delivered.
+        sk_mqtt_peer_add(broker, attachment, 0, true);
         sk_mqtt_overlay_save(broker, true);
     } else if (token && token == broker->attachment.token) {
         broker->attachment.id = attachment;
