@@ -183,6 +183,16 @@ def late_orders(site):
     site.call(1, "DEVICE", "ENTITY", "door", *"cover TYPE state TOPIC stat/door COMMAND cmnd/fan SEND closed CLOSE SEND stop STOP".split())
     expect([order(b"closed", "replayed", name="door", key=b"cover"), is_told(site, "door")], [b"OFF", True])
     expect(order(b"closed", "late", name="door", key=b"cover"), b"CLOSE")
+    # What a person has ordered since, or done at the device, is newer.
+    site.call(1, "DEVICE", "ENTITY", "door", *"cover TYPE state TOPIC stat/door COMMAND cmnd/fan SEND closed CLOSE SEND open OPEN".split())
+    site.call(1, "DEVICE", "DESIRE", "door", '{"cover":"open"}')
+    expect([order(b"closed", "late", waited=waited, name="door", key=b"cover") for waited in ("3600000", "1")], [b"OPEN", b"CLOSE"])
+    expect(order(b"on", "live"), b"ON")
+    for state in "ON", "OFF":
+        site.call(1, "MQTT", "PUBLISH", "stat/fan", state)
+        wait_for("the order is confirmed", lambda: b"confirmed" in str(site.call(1, "DEVICE", "ORDERS", "fan")).encode(), 60)
+    order(b"on", "late", waited="3600000")
+    check(is_told(site, "fan"), "a start that is older than the stop at the button is given")
 
 
 def ages_of_orders(site, far, plain):

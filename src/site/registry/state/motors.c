@@ -6,7 +6,6 @@
 #include "site/registry/format/appliance.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entity_readings.h"
-#include "site/registry/state/output_rows.h"
 #include "site/series/state/series.h"
 
 static sk_appliance appliance_of(const sk_mqtt_change *change, sk_slice id, sk_slice key)
@@ -17,15 +16,26 @@ static sk_appliance appliance_of(const sk_mqtt_change *change, sk_slice id, sk_s
     return sk_appliance_of(key, &entity);
 }
 
-// Moves `other`, which begins empty, on to the appliance's next entity. A thermostat's values are independent.
-static bool next_sibling(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice *other, sk_entity *out)
+bool sk_motor_next_sibling(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice *other)
 {
+    sk_entity entity;
     sk_appliance own = appliance_of(change, id, key);
     if (own.kind != SK_APPLIANCE_MOTOR && own.kind != SK_APPLIANCE_LAMP) return false;
-    while (sk_entity_after(change->keyspace, id, other, out)) {
-        if (!sk_slice_equal(*other, key) && sk_slice_equal(sk_appliance_of(*other, out).key, own.key)) return true;
+    while (sk_entity_after(change->keyspace, id, other, &entity)) {
+        if (!sk_slice_equal(*other, key) && sk_slice_equal(sk_appliance_of(*other, &entity).key, own.key)) return true;
     }
     return false;
+}
+
+bool sk_motor_is_one(const sk_mqtt_change *change, sk_slice id, sk_slice key)
+{
+    return appliance_of(change, id, key).kind == SK_APPLIANCE_MOTOR;
+}
+
+bool sk_motor_is_part(const sk_mqtt_change *change, sk_slice id, sk_slice key)
+{
+    sk_appliance own = appliance_of(change, id, key);
+    return own.role == SK_ROLE_PART && (own.kind == SK_APPLIANCE_MOTOR || own.kind == SK_APPLIANCE_LAMP);
 }
 
 bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
@@ -49,20 +59,6 @@ bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
            is_valve(key, &entity);
 }
 
-bool sk_motor_is_held(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
-{
-    sk_device_output output;
-    if (appliance_of(change, id, key).kind != SK_APPLIANCE_MOTOR ||
-        sk_motor_word_halts(change->keyspace, id, key, word))
-        return false;
-    for (sk_slice other = {0}; next_sibling(change, id, key, &other, &(sk_entity){0});) {
-        if (sk_output_get(change->keyspace, id, other, &output) && output.person_ends_ms > change->keyspace->clock_ms &&
-            sk_word_stops(output.person))
-            return true;
-    }
-    return false;
-}
-
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)
 {
     sk_entity entity;
@@ -73,35 +69,46 @@ bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice k
 
 static bool has_changed(const sk_series *series, uint64_t since_wall_ms)
 {
+    enum { RECENT_MAX = 64 }; // a change that is undone again shows only among so many reports
     sk_series_reader reader;
-    sk_sample before;
-    if (!series->filled || series->newest.time <= since_wall_ms) return false;
+    sk_sample before = series->newest;
+    if (!series->filled) return false;
     sk_series_reader_init(&reader, series);
-    if (!sk_series_last_until(&reader, since_wall_ms, &before)) return true; // its first report
-    return sk_switch_mark(before.value) != sk_switch_mark(series->newest.value);
+    for (size_t i = 0; before.time > since_wall_ms; i++) {
+        if (!sk_series_last_until(&reader, i < RECENT_MAX ? before.time - 1 : since_wall_ms, &before))
+            return true; // its first report
+        if (sk_switch_mark(before.value) != sk_switch_mark(series->newest.value)) return true;
+    }
+    return false;
 }
 
-bool sk_motor_has_moved(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms)
+bool sk_entity_has_changed(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms)
 {
     sk_series_store store = sk_series_store_of(change->keyspace);
     sk_buffer name = {0};
     sk_entity entity;
     sk_series series;
-    bool has_moved = false;
-    for (sk_slice other = {0}; !has_moved && next_sibling(change, id, key, &other, &entity);) {
-        sk_entity_stored_in(change->keyspace, id, other, &entity, &name);
-        has_moved = sk_series_get(&store, sk_buffer_slice(&name), &series) &&
-                    has_changed(&series, since_ms + (uint64_t)change->totals.wall_offset_ms);
-    }
+    if (!sk_entity_get(change->keyspace, id, key, &entity)) return false;
+    sk_entity_stored_in(change->keyspace, id, key, &entity, &name);
+    bool has = sk_series_get(&store, sk_buffer_slice(&name), &series) &&
+               has_changed(&series, since_ms + (uint64_t)change->totals.wall_offset_ms);
     sk_buffer_deinit(&name);
-    return has_moved;
+    return has;
+}
+
+bool sk_motor_has_moved(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms)
+{
+    for (sk_slice other = {0}; sk_motor_next_sibling(change, id, key, &other);) {
+        if (sk_entity_has_changed(change, id, other, since_ms)) return true;
+    }
+    return false;
 }
 
 void sk_motor_end_other_orders(sk_mqtt_change *change, sk_slice id, sk_slice key, bool is_wished)
 {
     sk_buffer copy = {0};
     sk_device_order order;
-    for (sk_slice other = {0}; next_sibling(change, id, key, &other, &(sk_entity){0});) {
+    for (sk_slice other = {0}; sk_motor_next_sibling(change, id, key, &other);) {
         sk_buffer_set(&copy, other);
         other = sk_buffer_slice(&copy);
         // One patch may name several of them.

@@ -6,16 +6,21 @@
 
 #include "site/registry/state/order_rows.h"
 
+// Moves `other`, which begins empty, on to the appliance's next entity. It is borrowed from the table. A thermostat's
+// values are independent.
+bool sk_motor_next_sibling(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice *other);
+bool sk_motor_is_one(const sk_mqtt_change *change, sk_slice id, sk_slice key);
+bool sk_motor_is_part(const sk_mqtt_change *change, sk_slice id, sk_slice key); // such as a position or a brightness
+
 // No state shows that a motor has stopped, and a repetition would stop its next run. So this word is sent once.
 bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
 // As sk_word_stops, but closing a door or a blind moves it. Closing a valve stops something. At any level.
 bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word);
-// Whether this word would move a motor that is stopped for a repair by another of its entities.
-bool sk_motor_is_held(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
 // A motor that was stopped can look like one that never got its command, so that is sent once, and not while the device
 // is away. Only a rule's order to close a valve is repeated, since water may be running.
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order);
-// Whether another entity of the appliance has changed its value since that time of the space's clock.
+// Whether it has changed its value since that time of the space's clock; whether another entity of the appliance has.
+bool sk_entity_has_changed(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms);
 bool sk_motor_has_moved(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms);
 // For a new order: ends those that are under way for the appliance's other entities. A rule's yields only to a person.
 void sk_motor_end_other_orders(sk_mqtt_change *change, sk_slice id, sk_slice key, bool is_wished);

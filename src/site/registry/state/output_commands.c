@@ -145,7 +145,7 @@ static const char *desire_for(sk_mqtt_change *change, sk_slice id, sk_slice patc
     sk_buffer room = {0};
     sk_slice taken = patch;
     sk_giving giving = {.giver = giver, .for_ms = for_ms};
-    const char *error = sk_precedence_sift(change->keyspace, id, &taken, giving, &room);
+    const char *error = sk_precedence_sift(change, id, &taken, giving, &room);
     if (!error) {
         if (for_ms && sk_patch_names(change->keyspace, id, taken, is_no_stop, NULL))
             sk_twin_supersede(change->keyspace, id, taken); // or a backup's stop would end this newer start

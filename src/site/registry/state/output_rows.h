@@ -30,6 +30,7 @@ typedef struct sk_device_output {
     uint64_t owes_stop;               // a start's time is over, and the stop that ends it has yet to arrive
     char missed[SK_ORDER_VALUE_SIZE]; // a program's last word, which somebody's stop has kept from the device
     uint64_t repeats_until_ms;        // a program's next start only repeats its last
+    uint64_t repeats_closing;         // that was to close a door or a blind
     uint64_t is_vetoed;               // a person has stopped what that program keeps starting
     uint64_t missed_is_late;          // a bridge has brought that order, which may be old
 

@@ -290,6 +290,7 @@ static void look_without_rules(sk_mqtt_change *change, sk_slice id, sk_slice key
     }
     if (exists && output->repeats_until_ms > keyspace->clock_ms) {
         rest.repeats_until_ms = output->repeats_until_ms;
+        rest.repeats_closing = output->repeats_closing;
         rest.due_ms = rest.due_ms ? sk_min(rest.due_ms, rest.repeats_until_ms) : rest.repeats_until_ms;
     }
     memcpy(rest.missed, output->missed, sizeof rest.missed);
@@ -385,14 +386,18 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
 }
 
 // What tells a program's repeated start from a new one, and whether a person has answered it.
-static void note_giver(const sk_keyspace *keyspace, sk_device_output *output, const char *word, sk_giving giving)
+static void note_giver(const sk_keyspace *keyspace, sk_device_output *output, const char *word, bool halts,
+                       sk_giving giving)
 {
-    bool starts = !sk_word_stops(word) && !sk_words_agree(word, SK_WORD_NULL);
-    if (giving.giver == SK_GIVER_PROGRAM)
+    bool starts = !halts && !sk_words_agree(word, SK_WORD_NULL), closes = starts && sk_word_stops(word);
+    if (giving.giver == SK_GIVER_PROGRAM) {
         output->repeats_until_ms = starts ? keyspace->clock_ms + SK_ORDER_REPEAT_MS : 0;
+        output->is_vetoed &= output->repeats_closing == closes;
+        output->repeats_closing = closes;
+    }
     if (giving.giver != SK_GIVER_PERSON) return;
-    output->is_vetoed = sk_word_stops(word) && giving.for_ms == SK_OUTPUT_UNTIL_CHANGE &&
-                        output->repeats_until_ms > keyspace->clock_ms &&
+    output->is_vetoed = (output->repeats_closing ? halts : sk_word_stops(word)) &&
+                        giving.for_ms == SK_OUTPUT_UNTIL_CHANGE && output->repeats_until_ms > keyspace->clock_ms &&
                         (output->is_automatic || !sk_output_is_repaired(keyspace, output));
 }
 
@@ -452,7 +457,7 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     bool has_time = giving.for_ms != SK_OUTPUT_UNTIL_CHANGE, is_null = sk_json_type_of(value) == SK_JSON_NULL;
     bool is_known = sk_output_get(keyspace, id, key, &output);
     sk_switch_word(value, word);
-    enum sk_order_verdict verdict = sk_precedence_of(keyspace, id, key, &output, word, giving);
+    enum sk_order_verdict verdict = sk_precedence_of(change, id, key, &output, word, giving);
     // A slip must not clear a latch.
     sk_order_get(keyspace, id, key, &order);
     if (verdict == SK_VERDICT_LEFT_OUT ||
@@ -465,8 +470,9 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     if (!is_known && !has_time && giving.giver != SK_GIVER_PROGRAM && !is_told) return;
     bool is_in_repair = sk_output_is_repaired(keyspace, &output);
     bool keeps_time = !has_time && (is_in_repair || (is_null && sk_output_is_timed(keyspace, &output))); // U7
-    note_giver(keyspace, &output, word, giving);
-    output.is_vetoed |= verdict == SK_VERDICT_MISSED && !is_in_repair && order.stopped_ms;
+    note_giver(keyspace, &output, word, sk_motor_word_halts(keyspace, id, key, word), giving);
+    output.is_vetoed |=
+        verdict == SK_VERDICT_MISSED && !is_in_repair && (order.stopped_ms || sk_motor_is_part(change, id, key));
     if (!has_time || !is_in_repair || verdict == SK_VERDICT_MISSED) *output.missed = 0; // U9
     if (is_told && !is_null) memcpy(output.missed, word, sizeof word);
     output.missed_is_late = is_told && giving.is_late && !is_in_repair;

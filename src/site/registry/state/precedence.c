@@ -1,6 +1,7 @@
 #include "site/registry/state/precedence.h"
 
 #include "base/json_read.h"
+#include "base/numbers.h"
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/motors.h"
 #include "site/registry/state/twin.h"
@@ -30,9 +31,77 @@ static bool is_newer(const sk_keyspace *keyspace, sk_giving giving, uint64_t tha
     return giving.waited_ms && than_ms > SK_STOPPED_LONG_AGO_MS && than_ms + giving.waited_ms < keyspace->clock_ms;
 }
 
-enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
+// ---- The other entities of an appliance ----
+
+typedef struct siblings {
+    bool is_repaired;
+    bool is_cut_out;   // one that holds would be undone by any order for this entity
+    uint64_t severity; // of that
+    uint64_t stopped_ms, ordered_ms;
+} siblings;
+
+// When a person or a rule at the site has given it. 0: neither has.
+static uint64_t ordered_at_site_ms(const sk_device_order *order)
+{
+    return order->is_wished ? order->given_ms : order->started_ms;
+}
+
+// A lamp that is held on can still be dimmed.
+static siblings siblings_of(const sk_mqtt_change *change, sk_slice id, sk_slice key)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    bool is_motor = sk_motor_is_one(change, id, key), is_part = sk_motor_is_part(change, id, key);
+    siblings all = {0};
+    for (sk_slice other = {0}; (is_motor || is_part) && sk_motor_next_sibling(change, id, key, &other);) {
+        sk_device_output output;
+        sk_device_order order;
+        sk_order_get(keyspace, id, other, &order);
+        if (is_part && order.stopped_ms > all.stopped_ms) all.stopped_ms = order.stopped_ms;
+        if (is_motor && ordered_at_site_ms(&order) > all.ordered_ms) all.ordered_ms = ordered_at_site_ms(&order);
+        if (!sk_output_get(keyspace, id, other, &output)) continue;
+        all.is_repaired |= sk_output_is_repaired(keyspace, &output);
+        sk_wanted wanted = sk_output_wanted(keyspace, id, other, &output);
+        if (*output.person || !opposes_cut_out(&wanted.ruled, "") || !(is_motor || sk_word_stops(wanted.word)))
+            continue;
+        all.is_cut_out = true;
+        if (wanted.ruled.severity > all.severity) all.severity = wanted.ruled.severity;
+    }
+    return all;
+}
+
+bool sk_precedence_holds_back(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)
+{
+    sk_device_output output;
+    if (sk_motor_word_halts(change->keyspace, id, key, order->value)) return false;
+    siblings others = siblings_of(change, id, key);
+    if (others.is_repaired || !others.is_cut_out || !order->is_wished) return others.is_repaired;
+    sk_output_get(change->keyspace, id, key, &output);
+    return sk_output_wanted(change->keyspace, id, key, &output).ruled.severity < others.severity;
+}
+
+// ---- Verdicts ----
+
+// Whether a person, a rule or the device's own button may have decided otherwise since a late order was sent. Without an
+// age that is asked only for a motor, since one order at the site would keep every later set-point out.
+static bool is_overtaken(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word, sk_giving giving,
+                         const sk_device_order *order, siblings others)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    if (!giving.waited_ms && !sk_motor_is_one(change, id, key)) return false;
+    if (order->given_ms == keyspace->clock_ms && sk_words_agree(word, order->value)) return false; // it has been taken
+    uint64_t ordered_ms = sk_words_agree(word, order->value) ? 0 : ordered_at_site_ms(order);
+    if (others.ordered_ms > order->given_ms) ordered_ms = others.ordered_ms;
+    if (ordered_ms && !is_newer(keyspace, giving, ordered_ms)) return true;
+    uint64_t sent_ms = sk_minus(keyspace->clock_ms, giving.waited_ms);
+    return giving.waited_ms && !sk_order_is_under_way(order) && sk_entity_has_changed(change, id, key, sent_ms) &&
+           !sk_actuator_report_of(change, id, key, word).shows &&
+           !(*order->value && sk_actuator_report_of(change, id, key, order->value).shows);
+}
+
+enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id, sk_slice key,
                                        const sk_device_output *output, const char *word, sk_giving giving)
 {
+    const sk_keyspace *keyspace = change->keyspace;
     bool stops = sk_word_stops(word), resumes = !giving.for_ms, has_time = giving.for_ms != SK_OUTPUT_UNTIL_CHANGE;
     bool is_timed = sk_output_is_timed(keyspace, output), halts = sk_motor_word_halts(keyspace, id, key, word);
     if (sk_output_is_repaired(keyspace, output) && !halts && !sk_words_agree(word, output->person) && !resumes)
@@ -44,10 +113,18 @@ enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id,
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
     if (opposes_cut_out(&wanted.ruled, word)) // one that holds has its own alarm
         return giving.is_late && !stops && !sk_word_is_active(&wanted.ruled) ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
-    if ((giving.is_late ? halts : stops) || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
+    if (halts || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
+    siblings others = siblings_of(change, id, key);
+    if (others.is_cut_out) return SK_VERDICT_LEFT_OUT;
     sk_device_order order;
     sk_order_get(keyspace, id, key, &order);
-    bool repeats = giving.giver == SK_GIVER_PROGRAM && output->repeats_until_ms > keyspace->clock_ms;
+    bool repeats = giving.giver == SK_GIVER_PROGRAM && output->repeats_until_ms > keyspace->clock_ms &&
+                   output->repeats_closing == stops;
+    bool is_vetoed = output->is_vetoed;
+    if (sk_motor_is_part(change, id, key)) { // only the other entity's order shows whether its stop still stands
+        if (others.stopped_ms > order.given_ms) order.stopped_ms = others.stopped_ms;
+        is_vetoed = order.stopped_ms > SK_STOPPED_LONG_AGO_MS;
+    }
     // A bridge's subscription brings once more what its queue has just brought.
     if (giving.is_replay && order.state <= SK_ORDER_WRITING && *order.value && sk_words_agree(word, order.value))
         return SK_VERDICT_LEFT_OUT;
@@ -55,8 +132,9 @@ enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id,
     bool follows_stop = giving.giver != SK_GIVER_PROGRAM && is_newer(keyspace, giving, order.stopped_ms);
     bool is_stopped =
         (order.stopped_ms && !follows_stop) || (wanted.ruled.is_cut_out && !sk_words_agree(word, wanted.ruled.word));
-    bool may_be_older = giving.is_replay || (giving.is_late && is_stopped);
-    return (repeats && output->is_vetoed) || may_be_older ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
+    bool may_be_older = giving.is_replay ||
+                        (giving.is_late && (is_stopped || is_overtaken(change, id, key, word, giving, &order, others)));
+    return (repeats && is_vetoed) || may_be_older ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
 }
 
 bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
@@ -78,9 +156,10 @@ bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_sli
     return giving.is_replay && report.mark && order.given_ms == keyspace->clock_ms && order.writes <= 1;
 }
 
-const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slice *patch, sk_giving giving,
+const char *sk_precedence_sift(const sk_mqtt_change *change, sk_slice id, sk_slice *patch, sk_giving giving,
                                sk_buffer *room)
 {
+    const sk_keyspace *keyspace = change->keyspace;
     sk_slice rest;
     if (!sk_device_is_word(id) || (!giving.is_late && !sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id))) ||
         patch->size > SK_TWIN_SIZE_MAX || !sk_json_read(*patch, &rest) || sk_json_type_of(rest) != SK_JSON_OBJECT)
@@ -94,8 +173,8 @@ const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slic
         char word[SK_ORDER_VALUE_SIZE];
         enum sk_order_verdict verdict = SK_VERDICT_TAKEN;
         sk_switch_word(value, word);
-        if (sk_actuator_exists(keyspace, id, key) && (sk_output_get(keyspace, id, key, &output) || giving.is_late))
-            verdict = sk_precedence_of(keyspace, id, key, &output, word, giving);
+        sk_output_get(keyspace, id, key, &output);
+        if (sk_actuator_exists(keyspace, id, key)) verdict = sk_precedence_of(change, id, key, &output, word, giving);
         is_refused |= verdict == SK_VERDICT_REFUSED;
         is_cut |= verdict != SK_VERDICT_TAKEN;
         if (verdict != SK_VERDICT_TAKEN) continue;

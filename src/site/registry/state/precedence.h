@@ -9,8 +9,10 @@
 // A late order, which a bridge has brought after a break, is a machine's. It overrides only what it is known to be newer
 // than. Where it may be older, the device stands still and the owner is told: a start is left out, and a stop is given.
 // A queued order is newer than the line's last sign of life, if the bridge knows that. A replay may be of any age, so it
-// is newer than nothing. No late order ends a latch. Closing a door or a blind moves it, so here that is a start, as it
-// is in a repair.
+// is newer than nothing. No late order ends a latch.
+//
+// Closing a door or a blind moves it, so that is a start. So is a position or a brightness, which yields to what stands
+// for the other entities of its appliance.
 //
 // A machine's repair and a person's stop without a time, also one at the device, both stand, each until its own end.
 // What a person may not do is refused whole. Of a machine's patch the other members count, since one of them may stop
@@ -52,14 +54,16 @@ enum sk_order_verdict {
 bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands
 bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output);
 
-enum sk_order_verdict sk_precedence_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
+enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id, sk_slice key,
                                        const sk_device_output *output, const char *word, sk_giving giving);
+// Of an order that is about to be sent: another entity of its appliance has a repair, or a cut-out above its rule.
+bool sk_precedence_holds_back(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order);
 // Of a late order that has just been given, with the output as it was: it has stopped what it may be older than.
 bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
                                const char *word, sk_giving giving);
 // Narrows `patch` to the members that are taken, and keeps it in `room` if that changes it. Returns NULL, or an error
 // reply's text.
-const char *sk_precedence_sift(const sk_keyspace *keyspace, sk_slice id, sk_slice *patch, sk_giving giving,
+const char *sk_precedence_sift(const sk_mqtt_change *change, sk_slice id, sk_slice *patch, sk_giving giving,
                                sk_buffer *room);
 
 #endif

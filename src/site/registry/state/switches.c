@@ -9,6 +9,7 @@
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/motors.h"
+#include "site/registry/state/precedence.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "site/registry/state/zigbee_groups.h"
 #include "site/series/format/description.h"
@@ -423,9 +424,9 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     } else if (!order->is_spent && sk_zigbee_group_forbids(change, id, key, order->value)) {
         order->state = order->is_wished ? SK_ORDER_GIVEN : SK_ORDER_FAILED;
         SAY(order->why, "a repair or a critical rule holds its Zigbee group off; switch or resume the group");
-    } else if (!is_out && sk_motor_is_held(change, id, key, order->value)) {
+    } else if (!is_out && sk_precedence_holds_back(change, id, key, order)) {
         order->state = order->is_wished ? SK_ORDER_GIVEN : SK_ORDER_FAILED;
-        SAY(order->why, "its motor is stopped for a repair: see skein device switch --resume");
+        SAY(order->why, "it is stopped for a repair, or a rule holds it: see skein device switch --resume");
     } else if (!is_out && !order->is_wished && now_ms >= order->expires_ms) {
         order->state = SK_ORDER_EXPIRED;
         SAY(order->why, "it was not switched to %s, since the device has stayed away", order->value);

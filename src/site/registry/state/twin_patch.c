@@ -36,7 +36,7 @@ const char *sk_twin_desire(sk_mqtt_change *change, sk_slice id, sk_slice patch, 
 {
     sk_buffer room = {0};
     sk_slice taken = patch;
-    const char *error = sk_precedence_sift(change->keyspace, id, &taken, giving, &room);
+    const char *error = sk_precedence_sift(change, id, &taken, giving, &room);
     if (!error) error = apply(change, id, SK_TWIN_DESIRED, taken, true);
     if (!error) sk_outputs_follow_orders(change, id, patch, giving);
     sk_buffer_deinit(&room);
