@@ -26,6 +26,7 @@ typedef struct sk_command_context {
     int64_t wall_offset_ms;       // wall time = clock_ms + wall_offset_ms
     uint64_t seed;                // for commands that choose at random; same on all replicas (queries: the node's own)
     uint32_t lead_ms;             // so far that wall time is ahead of the clocks, by which programs name dates
+    uint64_t later_ms;            // of a mergeable space: as in sk_wall
     uint8_t resp;                 // 2 or 3: the form of the reply
     uint8_t level;                // the cluster's when this was ordered: a lower one keeps a command's old meaning
     bool may_be_long;             // the larger bounds hold (redis/keyspace/long_run.h)

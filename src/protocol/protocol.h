@@ -171,6 +171,7 @@ typedef struct sk_event {
     // Only leaderless replicas look at these.
     uint64_t wall_ms;   // the time of day, since 1970, as this node takes it to be
     uint32_t lead_ms;   // of a mergeable space: as in sk_command_context
+    uint64_t later_ms;  // likewise
     uint64_t sure_ms;   // a lower bound on the time, by a majority of the members' clocks; 0: unknown
     uint64_t agreed_ms; // an upper bound, if a majority's clocks agree; else 0
     bool disk_behind;   // the disk has a backlog: avoid optional records

@@ -411,6 +411,7 @@ static void step_once(sk_engine *engine, sk_event *event)
         if (!space->protocol->mergeable) event->wall_ms -= wall.lead_ms; // it stamps no readings
         if (space->protocol->mergeable) {
             event->lead_ms = (uint32_t)wall.lead_ms;
+            event->later_ms = wall.later_ms;
             sk_due due = space->machine->mergeable->next_due(space->machine);
             event->sure_ms =
                 sk_wall_erases_until(engine->members, wall, due.own_ms < due.others_ms ? due.own_ms : due.others_ms);

@@ -226,6 +226,8 @@ static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
     bool fit = wall->agreed && wall->most_ms <= now_ms + SK_WALL_SET_MS && now_ms <= wall->most_ms + SK_WALL_SET_MS;
     if (fit && !wall->is_guess && !wall->runs_slow) return;
     wall->now_ms = wall->earliest_ms = now_ms;
+    if (own_ms > now_ms && is_possible(own_ms) && own->watch.trust != SK_TRUST_DOUBTFUL && wall->is_guess)
+        wall->later_ms = own_ms;
     wall->most_ms = wall->sure_ms = sk_min(wall->sure_ms, now_ms);
     wall->agreed = wall->own_wrong = false;
     wall->is_counted = own->is_back;

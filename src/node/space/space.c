@@ -112,6 +112,7 @@ void sk_space_context(const sk_space *space, uint8_t resp, sk_command_context *o
                                 .seed = sk_prng_next(&space->env->prng),
                                 .level = (uint8_t)space->env->level,
                                 .resp = resp};
+    if (space->protocol->mergeable) out->later_ms = sk_wall_look(space->members).later_ms;
     if (!space->members->wall.runs_slow) return;
     uint32_t lead_ms = (uint32_t)sk_wall_look(space->members).lead_ms;
     if (space->protocol->leaderless && !space->protocol->mergeable) out->clock_ms -= lead_ms;

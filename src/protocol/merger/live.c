@@ -69,6 +69,7 @@ void sk_merger_run(sk_merger *merger, const sk_event *event)
 {
     sk_command_context context = {.clock_ms = merger->wall_ms,
                                   .lead_ms = event->lead_ms,
+                                  .later_ms = event->later_ms,
                                   .seed = event->submit.seed,
                                   .level = event->submit.level,
                                   .resp = event->submit.resp == 3 ? 3 : 2};

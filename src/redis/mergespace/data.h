@@ -37,6 +37,13 @@ static inline sk_mergespace *sk_mergespace_of(sk_machine *machine)
 }
 
 // Wall time of the command that runs, in milliseconds.
+// A deadline is a date here, so a time to live counts from the latest that it may be.
+static inline uint64_t sk_merge_ttl_from_ms(const sk_command_call *call)
+{
+    uint64_t wall_ms = call->mergespace->writer.wall_ms;
+    return call->context->later_ms > wall_ms ? call->context->later_ms : wall_ms;
+}
+
 static inline uint64_t sk_merge_wall_ms(const sk_command_call *call)
 {
     return call->mergespace->writer.wall_ms;

@@ -31,7 +31,7 @@ static void expire(sk_command_call *call, int64_t unit_ms, bool relative)
         sk_reply_error(&call->reply, SK_ERR_NOT_INTEGER);
         return;
     }
-    int64_t now = (int64_t)sk_merge_wall_ms(call);
+    int64_t now = (int64_t)(relative ? sk_merge_ttl_from_ms(call) : sk_merge_wall_ms(call));
     bool overflow = __builtin_mul_overflow(time, unit_ms, &time);
     if (!overflow) overflow = __builtin_add_overflow(time, relative ? now : call->context->lead_ms, &time);
     if (overflow) {
@@ -86,6 +86,7 @@ static void reply_time(sk_command_call *call, int64_t unit_ms, bool left)
     }
     uint64_t ms = value.meta; // at most INT64_MAX
     uint64_t from_ms = left ? sk_merge_wall_ms(call) : call->context->lead_ms;
+    if (left && ms > sk_merge_ttl_from_ms(call)) from_ms = sk_merge_ttl_from_ms(call);
     ms -= ms > from_ms ? from_ms : ms;
     sk_reply_integer(&call->reply, (int64_t)((ms + (uint64_t)unit_ms / 2) / (uint64_t)unit_ms));
 }

@@ -83,8 +83,8 @@ static bool take_deadline(sk_command_call *call, size_t index, bool seconds, boo
     bool valid = time > 0 && !(seconds && time > INT64_MAX / 1000);
     if (valid && seconds) time *= 1000;
     if (valid)
-        valid =
-            !__builtin_add_overflow(time, relative ? (int64_t)sk_merge_wall_ms(call) : call->context->lead_ms, &time);
+        valid = !__builtin_add_overflow(time, relative ? (int64_t)sk_merge_ttl_from_ms(call) : call->context->lead_ms,
+                                        &time);
     if (!valid) sk_reply_errorf(&call->reply, "ERR invalid expire time in '%s' command", call->command->name);
     else *deadline = (uint64_t)time;
     return valid;
