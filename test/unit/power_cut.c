@@ -3,6 +3,7 @@
 #include "server/command/command.h"
 #include "server/report/promises.h"
 #include "site/broker/node/mqtt.h"
+#include "site/registry/state/order_rows.h"
 #include "test/support/cut_node.h"
 
 static const enum sk_clock_source served_pi = SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER;
@@ -303,6 +304,26 @@ static void a_second_step_belongs_to_the_outage(void **state)
     }
 }
 
+static uint64_t order_expires_ms(void)
+{
+    sk_device_order order;
+    assert_true(sk_order_get(site.w.node->broker.keyspace, sk_slice_text("plug"), sk_slice_text("switch"), &order));
+    return order.expires_ms;
+}
+
+static bool loses_order_by_step(void)
+{
+    (void)say("DEVICE ADD plug");
+    MUST("DEVICE ENTITY plug switch TYPE state TOPIC stat/plug COMMAND cmnd/plug SEND on ON SEND off OFF");
+    MUST("DEVICE DESIRE plug '{\"switch\":null}'");
+    MUST("DEVICE DESIRE plug '{\"switch\":\"on\"}'");
+    uint64_t expires_ms = order_expires_ms();
+    wait_ms(500);
+    set_wrong_clock(source | SK_CLOCK_FROM_SERVER, site.error_ms + 5 * HOUR);
+    wait_ms(10000);
+    return order_expires_ms() < expires_ms;
+}
+
 // A PC's first time server only corrects its clock. The second step ends a pause of its virtual machine.
 static void a_clock_that_has_stood_still_makes_an_outage(void **state)
 {
@@ -310,16 +331,24 @@ static void a_clock_that_has_stood_still_makes_an_outage(void **state)
     source = SK_CLOCK_FROM_BATTERY;
     for (int is_paused = 0; is_paused < 2; is_paused++) {
         MUST("MQTT RESTORE \"\" SESSION visitor%d 3600", is_paused);
-        MUST("MQTT RESTORE \"\" SESSION resident%d 36000", is_paused);
+        MUST("MQTT PUBLISH command%d on RETAIN EX 600", is_paused);
         MUST("LOCK job%d 60000", is_paused);
         int64_t before_ms = report(1) + site.error_ms;
-        set_wrong_clock(SK_CLOCK_FROM_SERVER, site.error_ms + 5 * HOUR);
-        wait_ms(10000);
+        assert_int_equal(loses_order_by_step(), is_paused);
         assert_int_equal(is_recorded(SK_PERIOD_DARK, before_ms + HOUR), is_paused);
-        assert_int_equal(!strstr(say("MQTT CLIENTS *"), "visitor"), is_paused);
-        assert_non_null(strstr(say("MQTT CLIENTS *"), "resident"));
+        assert_int_equal(!strstr(say("MQTT GET #"), "command"), is_paused);
+        assert_non_null(strstr(say("MQTT CLIENTS *"), "visitor0"));
         assert_string_equal(say("EXISTS job%d", is_paused), ":1\r\n");
     }
+}
+
+static void a_pause_soon_after_an_outage_ends_orders_too(void **state)
+{
+    report(1);
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    set_clock(served_pi);
+    wait_ms(MINUTE);
+    assert_true(loses_order_by_step());
 }
 
 static bool is_behind(void)
@@ -742,6 +771,7 @@ int main(void)
         TEST(an_old_date_confirms_nothing),
         TEST(a_second_step_belongs_to_the_outage),
         TEST(a_clock_that_has_stood_still_makes_an_outage),
+        TEST(a_pause_soon_after_an_outage_ends_orders_too),
         TEST(the_owners_word_outlasts_an_old_date),
         TEST(a_site_that_was_ahead_finds_its_time),
         TEST(clocks_that_step_back_are_not_followed),

@@ -158,8 +158,8 @@ void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_rec
 static void note_skipped(sk_space_clock *clock, uint64_t step_ms)
 {
     uint64_t from_ms = clock->applied_ms + (uint64_t)clock->offset.ms, to_ms = from_ms + step_ms;
-    clock->keeper.skipped =
-        (sk_outage){SK_OUTAGE_MEASURED, {from_ms, to_ms}, clock->applied_ms, step_ms, .now_ms = to_ms};
+    clock->keeper.skipped = (sk_outage){SK_OUTAGE_MEASURED, {from_ms, to_ms},    clock->applied_ms, step_ms,
+                                        .now_ms = to_ms,    .may_be_pause = true};
     clock->keeper.look_at = 0;
 }
 

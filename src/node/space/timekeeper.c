@@ -46,6 +46,7 @@ static sk_outage confirmation_of(sk_outage guess, uint64_t guessed_ms, uint64_t 
     guess.step_ms = (int64_t)true_ms - (int64_t)guessed_ms;
     guess.lost_ms = plus(guess.leap_ms, guess.step_ms);
     guess.leap_ms = 0;
+    guess.may_be_pause = false;
     return guess;
 }
 
@@ -210,6 +211,7 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
     if (said_ms) return way_back(space, now_ms, said_ms);
     sk_outage outage = find_refutation(space, wall);
     if (!outage.kind) outage = find_second_step(space, wall, *latest);
+    outage.may_be_pause = outage.kind && (keeper->is_served || keeper->skipped.kind);
     if (!outage.kind) outage = find_step_back(space, wall);
     if (!outage.kind) outage = find_standstill(space);
     if (!outage.kind && keeper->found.kind == SK_OUTAGE_MEASURED) {

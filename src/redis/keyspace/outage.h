@@ -26,6 +26,7 @@ typedef struct sk_outage {
     uint64_t now_ms;        // the time of this entry, after the step
     int64_t step_ms;        // of CONFIRMED: the true time minus the guess
     bool moves_readings;    // of CONFIRMED: it came early
+    bool may_be_pause;      // a time server had borne out the clocks before their step, so they may have stood still
     uint64_t leap_ms;       // not of CONFIRMED: how far unsure clocks have put the time ahead of the log's count
     uint64_t number;        // the default space counts them, so that other spaces know which they have copied
 } sk_outage;

@@ -179,7 +179,7 @@ void sk_time_note_slow(sk_keyspace *keyspace, uint64_t until_ms)
 void sk_outage_write(sk_buffer *out, const sk_outage *outage)
 {
     sk_write_u8(out, (uint8_t)outage->kind);
-    sk_write_u8(out, outage->moves_readings);
+    sk_write_u8(out, (uint8_t)(outage->moves_readings | outage->may_be_pause << 1));
     sk_write_varint(out, outage->dark.from_ms);
     sk_write_varint(out, outage->dark.to_ms);
     sk_write_varint(out, outage->back_clock_ms);
@@ -200,9 +200,9 @@ static uint64_t read_time(sk_reader *reader)
 bool sk_outage_read(sk_slice bytes, sk_outage *out)
 {
     sk_reader reader = sk_reader_make(bytes);
-    uint8_t kind = sk_read_u8(&reader);
+    uint8_t kind = sk_read_u8(&reader), flags = sk_read_u8(&reader);
     if (kind == SK_OUTAGE_NONE || kind > SK_OUTAGE_CONFIRMED) return false;
-    *out = (sk_outage){.kind = (enum sk_outage_kind)kind, .moves_readings = sk_read_u8(&reader)};
+    *out = (sk_outage){.kind = (enum sk_outage_kind)kind, .moves_readings = flags & 1, .may_be_pause = flags & 2};
     out->dark.from_ms = read_time(&reader);
     out->dark.to_ms = read_time(&reader);
     out->back_clock_ms = read_time(&reader);

@@ -31,6 +31,8 @@ void sk_mqtt_session_follow_outage(sk_mqtt_change *change, sk_slice id, enum sk_
 {
     sk_mqtt_loaded loaded = {0};
     sk_mqtt_session *session = &loaded.session;
+    // A time server's slip looks the same, and must not cost a session its messages.
+    if (outage->kind == SK_OUTAGE_MEASURED && outage->may_be_pause) return;
     if (sk_mqtt_session_load(change->keyspace, id, &loaded)) {
         uint64_t *deadline_ms = task == SK_MQTT_TASK_WILL ? &session->will_ms : &session->ends_ms,
                  old_ms = *deadline_ms;

@@ -132,8 +132,11 @@ void sk_orders_run_task(sk_mqtt_change *change, sk_slice task)
 }
 
 // False: it stays as it is.
-static bool shorten(sk_device_order *order, const sk_outage *outage, uint64_t now_ms)
+static bool shorten(sk_device_order *order, const sk_outage *told, uint64_t now_ms)
 {
+    // A step that is put down to the last outage may instead have ended a pause just now.
+    sk_outage own = *told, *outage = &own;
+    if (own.kind == SK_OUTAGE_CONFIRMED && own.may_be_pause) own.back_clock_ms = now_ms;
     if (!order->expires_ms || order->state > SK_ORDER_WRITING || (order->is_wished && order->look_ms) ||
         order->given_ms >= outage->back_clock_ms)
         return false;
