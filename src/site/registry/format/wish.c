@@ -112,3 +112,15 @@ bool sk_word_stops(const char *word)
     }
     return false;
 }
+
+void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE])
+{
+    enum sk_json_type type = sk_json_type_of(json);
+    sk_buffer text = {0};
+    if (type == SK_JSON_TRUE || type == SK_JSON_FALSE)
+        sk_buffer_append_text(&text, type == SK_JSON_TRUE ? "on" : "off");
+    else if (type <= SK_JSON_STRING) sk_json_append_unquoted(&text, json);
+    bool fits = text.size && text.size < SK_ORDER_VALUE_SIZE && !memchr(text.data, 0, text.size);
+    *sk_slice_put((uint8_t *)out, fits ? sk_buffer_slice(&text) : sk_slice_text("?")) = 0;
+    sk_buffer_deinit(&text);
+}

@@ -4,6 +4,7 @@
 #define SK_SITE_REGISTRY_FORMAT_WISH_H
 
 #include "base/bytes.h"
+#include "site/registry/format/order.h"
 
 // These decide outcomes. A rule's name also says which space it is in.
 enum { SK_WISH_CRITICAL = 3, SK_WISH_RULE_SIZE = 96, SK_WISH_SIZE_MAX = 8192, SK_WISH_REFRESH_MIN_MS = 1000 };
@@ -29,6 +30,7 @@ sk_wish sk_wish_read(sk_slice json); // takes any value of base/json_read.h, and
 bool sk_word_number(const char *word, double *out);         // on is 1, and off is 0. False: it stands for no number
 void sk_word_append_json(sk_buffer *out, const char *word); // as a set-point takes it
 bool sk_words_agree(const char *one, const char *other);    // as do on and 1, or 40 and 40.0
-bool sk_word_stops(const char *word);                       // off, or what a valve, a motor or a dimmer has for that
+void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE]); // of a value in a patch
+bool sk_word_stops(const char *word); // off, or what a valve, a motor or a dimmer has for that
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/json_write.h"
 #include "resp/pairs.h"
 #include "site/registry/state/actuators.h"
+#include "site/registry/state/output_steering.h"
 #include "site/registry/state/wanted.h"
 
 static const char *const reasons[] = {[SK_WISH_NONE] = "none",

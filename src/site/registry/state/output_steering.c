@@ -1,6 +1,8 @@
 #include "site/registry/state/output_steering.h"
 
+#include <stdio.h>
 #include "base/assert.h"
+#include "base/json_read.h"
 #include "base/words.h"
 #include "site/registry/format/entity.h"
 #include "site/registry/state/actuators.h"
@@ -347,4 +349,33 @@ void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
     output->lacks_member = lacks_member(&look);
     output->troubles = troubles_of(&look);
     SK_ASSERT(!output->due_ms || output->due_ms > look.now_ms);
+}
+
+bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE])
+{
+    sk_wish wish;
+    sk_device_order order;
+    char word[SK_ORDER_VALUE_SIZE];
+    if (!sk_actuator_exists(keyspace, id, key)) {
+        bool has_device = sk_device_get(keyspace, id, &(sk_device){0});
+        snprintf(why, SK_ORDER_TEXT_SIZE, "%s",
+                 has_device ? "the device has no such switch" : "there is no such device");
+        return false;
+    }
+    bool can_refresh = !sk_actuator_is_set_point(keyspace, id, key) ||
+                       (sk_order_get(keyspace, id, key, &order) && order.terms.mode == SK_ORDER_REFRESH);
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL);) {
+        sk_slice first = sk_json_member(wish.first, key);
+        if (wish.refresh_ms && first.size && !can_refresh) {
+            snprintf(why, SK_ORDER_TEXT_SIZE, "a set-point is refreshed only if its map says so");
+            return false;
+        }
+        const sk_slice words[] = {first, sk_json_member(wish.second, key), first.size ? wish.safe : first};
+        for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+            if (!words[i].size) continue;
+            sk_switch_word(words[i], word);
+            if (!sk_actuator_takes(keyspace, id, key, word, why)) return false;
+        }
+    }
+    return true;
 }

@@ -6,5 +6,7 @@
 
 // Gives what orders are due, and sets the output's troubles and the time of its next look. The caller stores it.
 void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output);
+// False: it cannot take some word of its rules, and `why` says so.
+bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE]);
 
 #endif

@@ -4,26 +4,9 @@
 #include "base/numbers.h"
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/motors.h"
+#include "site/registry/state/siblings.h"
 #include "site/registry/state/twin.h"
 #include "site/registry/state/wanted.h"
-
-bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output)
-{
-    return output->person_ends_ms > keyspace->clock_ms;
-}
-
-bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output)
-{
-    return sk_output_is_timed(keyspace, output) && sk_word_stops(output->person);
-}
-
-// A latch that is not critical yields, as it does to a rule: a function that fills a tank may be the other half of a
-// rule that stops the pump when it is full.
-static bool opposes_cut_out(const sk_wished_word *ruled, const char *word)
-{
-    return ruled->is_cut_out && (sk_word_is_active(ruled) || ruled->severity == SK_WISH_CRITICAL) &&
-           !sk_words_agree(word, ruled->word);
-}
 
 // The time of a latch or of a repair is not known.
 static bool is_newer(const sk_keyspace *keyspace, sk_giving giving, uint64_t than_ms)
@@ -31,65 +14,15 @@ static bool is_newer(const sk_keyspace *keyspace, sk_giving giving, uint64_t tha
     return giving.waited_ms && than_ms > SK_STOPPED_LONG_AGO_MS && than_ms + giving.waited_ms < keyspace->clock_ms;
 }
 
-// ---- The other entities of an appliance ----
-
-typedef struct siblings {
-    bool is_repaired;
-    bool is_cut_out;   // one that holds would be undone by any order for this entity
-    uint64_t severity; // of that
-    uint64_t stopped_ms, ordered_ms;
-} siblings;
-
-// When a person or a rule at the site has given it. 0: neither has.
-static uint64_t ordered_at_site_ms(const sk_device_order *order)
-{
-    return order->is_wished ? order->given_ms : order->started_ms;
-}
-
-// A lamp that is held on can still be dimmed.
-static siblings siblings_of(const sk_mqtt_change *change, sk_slice id, sk_slice key)
-{
-    const sk_keyspace *keyspace = change->keyspace;
-    bool is_motor = sk_motor_is_one(change, id, key), is_part = sk_motor_is_part(change, id, key);
-    siblings all = {0};
-    for (sk_slice other = {0}; (is_motor || is_part) && sk_motor_next_sibling(change, id, key, &other);) {
-        sk_device_output output;
-        sk_device_order order;
-        sk_order_get(keyspace, id, other, &order);
-        if (is_part && order.stopped_ms > all.stopped_ms) all.stopped_ms = order.stopped_ms;
-        if (is_motor && ordered_at_site_ms(&order) > all.ordered_ms) all.ordered_ms = ordered_at_site_ms(&order);
-        if (!sk_output_get(keyspace, id, other, &output)) continue;
-        all.is_repaired |= sk_output_is_repaired(keyspace, &output);
-        sk_wanted wanted = sk_output_wanted(keyspace, id, other, &output);
-        if (*output.person || !opposes_cut_out(&wanted.ruled, "") || !(is_motor || sk_word_stops(wanted.word)))
-            continue;
-        all.is_cut_out = true;
-        if (wanted.ruled.severity > all.severity) all.severity = wanted.ruled.severity;
-    }
-    return all;
-}
-
-bool sk_precedence_holds_back(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)
-{
-    sk_device_output output;
-    if (sk_motor_word_halts(change->keyspace, id, key, order->value)) return false;
-    siblings others = siblings_of(change, id, key);
-    if (others.is_repaired || !others.is_cut_out || !order->is_wished) return others.is_repaired;
-    sk_output_get(change->keyspace, id, key, &output);
-    return sk_output_wanted(change->keyspace, id, key, &output).ruled.severity < others.severity;
-}
-
-// ---- Verdicts ----
-
 // Whether a person, a rule or the device's own button may have decided otherwise since a late order was sent. Without an
 // age that is asked only for a motor, since one order at the site would keep every later set-point out.
 static bool is_overtaken(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word, sk_giving giving,
-                         const sk_device_order *order, siblings others)
+                         const sk_device_order *order, sk_siblings others)
 {
     const sk_keyspace *keyspace = change->keyspace;
     if (!giving.waited_ms && !sk_motor_is_one(change, id, key)) return false;
     if (order->given_ms == keyspace->clock_ms && sk_words_agree(word, order->value)) return false; // it has been taken
-    uint64_t ordered_ms = sk_words_agree(word, order->value) ? 0 : ordered_at_site_ms(order);
+    uint64_t ordered_ms = sk_words_agree(word, order->value) ? 0 : sk_order_given_at_site_ms(order);
     if (others.ordered_ms > order->given_ms) ordered_ms = others.ordered_ms;
     if (ordered_ms && !is_newer(keyspace, giving, ordered_ms)) return true;
     uint64_t sent_ms = sk_minus(keyspace->clock_ms, giving.waited_ms);
@@ -111,10 +44,10 @@ enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id
     bool outlasts = is_timed && giving.for_ms > output->person_ends_ms - keyspace->clock_ms;
     if ((resumes || (is_timed && !stops)) && !changes_own) return outlasts ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
-    if (opposes_cut_out(&wanted.ruled, word)) // one that holds has its own alarm
+    if (sk_word_opposes_cut_out(&wanted.ruled, word)) // one that holds has its own alarm
         return giving.is_late && !stops && !sk_word_is_active(&wanted.ruled) ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
     if (halts || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
-    siblings others = siblings_of(change, id, key);
+    sk_siblings others = sk_siblings_of(change, id, key);
     if (others.is_cut_out) return SK_VERDICT_LEFT_OUT;
     sk_device_order order;
     sk_order_get(keyspace, id, key, &order);

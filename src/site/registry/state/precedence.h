@@ -20,7 +20,7 @@
 #ifndef SK_SITE_REGISTRY_STATE_PRECEDENCE_H
 #define SK_SITE_REGISTRY_STATE_PRECEDENCE_H
 
-#include "site/registry/state/output_rows.h"
+#include "site/registry/state/wanted.h"
 
 enum sk_order_giver {
     SK_GIVER_PERSON,  // or a program that does not say what it is
@@ -51,13 +51,8 @@ enum sk_order_verdict {
     SK_VERDICT_MISSED, // it is left out, and somebody's stop or the end of a start's time is the reason (U9)
 };
 
-bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands
-bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output);
-
 enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id, sk_slice key,
                                        const sk_device_output *output, const char *word, sk_giving giving);
-// Of an order that is about to be sent: another entity of its appliance has a repair, or a cut-out above its rule.
-bool sk_precedence_holds_back(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order);
 // Of a late order that has just been given, with the output as it was: it has stopped what it may be older than.
 bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
                                const char *word, sk_giving giving);

@@ -9,7 +9,7 @@
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/motors.h"
-#include "site/registry/state/precedence.h"
+#include "site/registry/state/siblings.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "site/registry/state/zigbee_groups.h"
 #include "site/series/format/description.h"
@@ -94,18 +94,6 @@ bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice pa
     return sk_device_is_word(id) &&
            (sk_device_row_count(keyspace, SK_DEVICE_GROUP(ENTITY, id)) || sk_orders_are_of_switches(keyspace, id)) &&
            sk_patch_names(keyspace, id, patch, names_switch, others);
-}
-
-void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE])
-{
-    enum sk_json_type type = sk_json_type_of(json);
-    sk_buffer text = {0};
-    if (type == SK_JSON_TRUE || type == SK_JSON_FALSE)
-        sk_buffer_append_text(&text, type == SK_JSON_TRUE ? "on" : "off");
-    else if (type <= SK_JSON_STRING) sk_json_append_unquoted(&text, json);
-    bool fits = text.size && text.size < SK_ORDER_VALUE_SIZE && !memchr(text.data, 0, text.size);
-    *sk_slice_put((uint8_t *)out, fits ? sk_buffer_slice(&text) : sk_slice_text("?")) = 0;
-    sk_buffer_deinit(&text);
 }
 
 static void append_limit(sk_buffer *text, const char *words, sk_slice limit)
@@ -424,7 +412,7 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     } else if (!order->is_spent && sk_zigbee_group_forbids(change, id, key, order->value)) {
         order->state = order->is_wished ? SK_ORDER_GIVEN : SK_ORDER_FAILED;
         SAY(order->why, "a repair or a critical rule holds its Zigbee group off; switch or resume the group");
-    } else if (!is_out && sk_precedence_holds_back(change, id, key, order)) {
+    } else if (!is_out && sk_siblings_hold_back(change, id, key, order)) {
         order->state = order->is_wished ? SK_ORDER_GIVEN : SK_ORDER_FAILED;
         SAY(order->why, "it is stopped for a repair, or a rule holds it: see skein device switch --resume");
     } else if (!is_out && !order->is_wished && now_ms >= order->expires_ms) {

@@ -16,7 +16,6 @@
 #include "site/registry/state/order_rows.h"
 
 sk_slice sk_switch_key(sk_slice name); // of a member of a patch; a key has nothing that needs an escape
-void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE]); // of such a member's value
 
 // Whether a member of the patch is meant. If so, appends the patch without such members to `others`, unless that is NULL.
 typedef bool sk_member_filter(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value); // both as JSON

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include "base/json_read.h"
 #include "base/words.h"
-#include "site/registry/state/actuators.h"
 
 bool sk_word_is_active(const sk_wished_word *said)
 {
@@ -133,31 +132,20 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
     return wanted;
 }
 
-bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE])
+bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output)
 {
-    sk_wish wish;
-    sk_device_order order;
-    char word[SK_ORDER_VALUE_SIZE];
-    if (!sk_actuator_exists(keyspace, id, key)) {
-        bool has_device = sk_device_get(keyspace, id, &(sk_device){0});
-        snprintf(why, SK_ORDER_TEXT_SIZE, "%s",
-                 has_device ? "the device has no such switch" : "there is no such device");
-        return false;
-    }
-    bool can_refresh = !sk_actuator_is_set_point(keyspace, id, key) ||
-                       (sk_order_get(keyspace, id, key, &order) && order.terms.mode == SK_ORDER_REFRESH);
-    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL);) {
-        sk_slice first = sk_json_member(wish.first, key);
-        if (wish.refresh_ms && is_word(first) && !can_refresh) {
-            snprintf(why, SK_ORDER_TEXT_SIZE, "a set-point is refreshed only if its map says so");
-            return false;
-        }
-        const sk_slice words[] = {first, sk_json_member(wish.second, key), is_word(first) ? wish.safe : first};
-        for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-            if (!is_word(words[i])) continue;
-            sk_switch_word(words[i], word);
-            if (!sk_actuator_takes(keyspace, id, key, word, why)) return false;
-        }
-    }
-    return true;
+    return output->person_ends_ms > keyspace->clock_ms;
+}
+
+bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output)
+{
+    return sk_output_is_timed(keyspace, output) && sk_word_stops(output->person);
+}
+
+// A latch that is not critical yields, as it does to a rule: a function that fills a tank may be the other half of a
+// rule that stops the pump when it is full.
+bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word)
+{
+    return ruled->is_cut_out && (sk_word_is_active(ruled) || ruled->severity == SK_WISH_CRITICAL) &&
+           !sk_words_agree(word, ruled->word);
 }

@@ -44,11 +44,12 @@ typedef struct sk_wanted {
 } sk_wanted;
 
 sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output);
-// False: it cannot take some word of its rules, and `why` says so.
-bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE]);
 
 bool sk_word_is_active(const sk_wished_word *said); // its rule holds or is blind, so it has a cause at present
 bool sk_word_protects(const sk_wished_word *said);  // it stops something, or is a cut-out
 bool sk_latch_is_cut_out(const sk_device_output *output);
+bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word);          // so that no machine may order it
+bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands
+bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output);
 
 #endif
