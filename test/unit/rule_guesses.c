@@ -169,9 +169,70 @@ static void a_cut_out_follows_a_right_clock_under_a_guess(void **state)
     }
 }
 
+static void casing_at(int readings, int value)
+{
+    for (int i = 0; i < readings; i++) {
+        MUST("TS.ADD casing %" PRId64 " %d", true_ms(), value);
+        wait_ms(2500);
+    }
+}
+
+static void cool_stray(int64_t ahead_ms)
+{
+    MUST("TS.ADD casing %" PRId64 " 20", true_ms() + ahead_ms);
+    wait_ms(2000);
+}
+
+static void watch_casing(bool switches)
+{
+    add_cut_out();
+    MUST("RULE CREATE plain WHEN 'casing > 80' SEVERITY critical TO plain");
+    MUST("RULE CREATE query WHEN 'max(casing) > 80' SEVERITY critical TO query %s",
+         switches ? "DESIRE heater '{\"switch\":\"off\"}' '{\"switch\":\"on\"}'" : "");
+    casing_at(4, 95);
+}
+
+static void assert_events(const char *count)
+{
+    assert_string_equal(say("XLEN plain"), count);
+    assert_string_equal(say("XLEN query"), count);
+}
+
+// Only the second in a row is a clock's. If the query switches, the last ones lie before another stray.
+static void strays_among_present_readings_end_nothing(void **state)
+{
+    const int64_t leads[] = {3 * HOUR, 3 * HOUR, 3 * HOUR, *state ? 20 * HOUR : 3 * HOUR, 3 * HOUR};
+    watch_casing(*state);
+    for (size_t i = 0; i < sizeof leads / sizeof *leads; i++) {
+        casing_at(4, 95);
+        cool_stray(leads[i]);
+        assert_events(":1\r\n");
+    }
+    cool_stray(3 * HOUR);
+    assert_events(":2\r\n");
+}
+
+static void the_end_of_a_guess_brings_no_stray_nearer(void **state)
+{
+    watch_casing(true);
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    casing_at(4, 95);
+    cool_stray(3 * HOUR);
+    casing_at(*state ? 0 : 4, 95);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_false(guesses());
+    casing_at(4, 95);
+    cool_stray(3 * HOUR);
+    casing_at(4, 95);
+    assert_events(":1\r\n");
+    casing_at(4, 20);
+    assert_events(":2\r\n");
+}
+
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
+#define TEST(name)         cmocka_unit_test_setup_teardown(name, site_open, site_close)
+#define VARIANT(name, how) {#name " " how, name, site_open, site_close, (void *)(uintptr_t)(how)}
     const struct CMUnitTest tests[] = {
         TEST(a_backlog_is_judged_when_the_guess_ends),
         TEST(a_backlog_is_judged_once_under_a_guess_that_lasts),
@@ -181,6 +242,10 @@ int main(void)
         TEST(a_backlog_is_judged_when_a_year_ahead_ends),
         TEST(a_stray_raises_nothing_under_a_guess),
         TEST(a_cut_out_follows_a_right_clock_under_a_guess),
+        TEST(strays_among_present_readings_end_nothing),
+        VARIANT(strays_among_present_readings_end_nothing, "for a switch"),
+        TEST(the_end_of_a_guess_brings_no_stray_nearer),
+        VARIANT(the_end_of_a_guess_brings_no_stray_nearer, "that has come last"),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

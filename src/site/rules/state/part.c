@@ -275,13 +275,34 @@ static void flush(sk_keyspace *keyspace)
     }
 }
 
+// A device's clock has not stepped with the site's. With its old lead, a rule would reach samples before their time.
+static void shorten_leads(sk_keyspace *keyspace, uint64_t id, uint64_t step_ms)
+{
+    sk_rule_editor editor = {.keyspace = keyspace};
+    sk_buffer key = {0};
+    sk_slice name;
+    for (uint64_t i = 0; sk_rule_row_at(keyspace, SK_RULE_ROW(TRACK, .id = id), i, &name, &(sk_value){0}); i++) {
+        sk_rule_track track;
+        keyspace->machine.work++;
+        if (!sk_rule_track_get(keyspace, id, name, &track) || !track.ahead) continue;
+        track.ahead = sk_rule_later(sk_minus(track.ahead, step_ms), 1); // 0 would let sk_rules_follow_move move it
+        track.due = 0;
+        sk_buffer_set(&key, name);
+        sk_rule_track_put(&editor, id, sk_buffer_slice(&key), &track);
+        sk_rule_stamp_change(&editor);
+    }
+    sk_buffer_deinit(&key);
+}
+
 static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_silences_follow_outage(keyspace, outage);
     sk_late_runs_follow_outage(keyspace, outage);
+    if (outage->kind != SK_OUTAGE_CONFIRMED || outage->step_ms < SK_STEP_MIN_MS) return;
     // Readings from before the step seem older by it, though their sensors have had no time to send more.
-    if (outage->kind == SK_OUTAGE_CONFIRMED && outage->step_ms >= SK_STEP_MIN_MS)
-        sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, keyspace->clock_ms);
+    sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, keyspace->clock_ms);
+    sk_rule rule;
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) shorten_leads(keyspace, rule.id, (uint64_t)outage->step_ms);
 }
 
 static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)

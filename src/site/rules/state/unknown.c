@@ -120,7 +120,8 @@ typedef struct input_facts {
     bool is_by_arrival; // that sample is the present value, though it or others lie in the future
 } input_facts;
 
-// A forecast goes on from the present. A clock that is ahead has left a gap, and then keeps its lead.
+// A forecast goes on from the present. A clock that is ahead has left a gap, and then keeps its lead. A present
+// reading ends that lead, so the sample that next lies far ahead is a stray, and the present value stays.
 static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, sk_sample before, sk_sample after)
 {
     sk_series_future *future = &input->memory->future;
@@ -128,7 +129,9 @@ static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, s
     uint64_t slack_ms = NEAR_MS + sk_minus(newest, future->newest) / 2;
     bool keeps_lead = future->lead_ms && lead_ms <= future->lead_ms + slack_ms && future->lead_ms <= lead_ms + slack_ms;
     bool has_gap = after.time < newest && after.time - before.time > 2 * (newest - after.time);
-    *future = (sk_series_future){newest + 1, lead_ms, .is_clocks = keeps_lead && (future->is_clocks || has_gap)};
+    bool is_stray = future->present && !future->lead_ms && lead_ms > input->lookback_ms;
+    *future = (sk_series_future){newest + 1, lead_ms, .present = is_stray ? before.time : 0,
+                                 .is_clocks = keeps_lead && (future->is_clocks || has_gap)};
 }
 
 // The newest sample is the same as at the last look. Others may have come since, which lie before it.
@@ -144,6 +147,22 @@ static void note_others(const sk_hearing *hearing, const sk_rule_input *input, s
     future->present = time >= from && time + input->lookback_ms >= now_ms ? time : 0;
     future->is_clocks = !future->count && !future->present;
     if (future->is_clocks) future->lead_ms = sk_minus(newest, input->memory->heard_ms);
+    if (future->present) future->lead_ms = 0;
+}
+
+// The newest sample is outranked. A stray may also lie before it, and `from` then notes its time.
+static uint64_t note_outranking(const sk_hearing *hearing, const sk_rule_input *input)
+{
+    sk_series_future *future = &input->memory->future;
+    uint64_t time = input->present_time, now_ms = hearing->now_ms;
+    bool is_ahead = time > now_ms + NEAR_MS;
+    bool is_stray = future->from ? future->from == time : time > now_ms + input->lookback_ms;
+    if (future->present && is_ahead && is_stray) {
+        future->from = time;
+        return future->present;
+    }
+    *future = (sk_series_future){input->series->newest.time + 1, .present = is_ahead ? 0 : time};
+    return time;
 }
 
 // The last sample to have arrived counts, however far others lie in the future. But a forecast is read by its times, one
@@ -154,8 +173,8 @@ static uint64_t newest_that_counts(const sk_hearing *hearing, const sk_rule_inpu
     uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms, near_ms = now_ms + NEAR_MS;
     bool is_same = future->newest == newest + 1;
     facts->is_by_arrival = input->present_time;
-    if (input->present_time) return input->present_time;
-    if (newest <= near_ms && !(is_same && future->present)) {
+    if (input->present_time) return input->present_time == newest ? newest : note_outranking(hearing, input);
+    if (newest <= near_ms && !(is_same && future->present && !future->lead_ms)) {
         // What has been the present value stays so, though the site's time has gone back.
         bool is_due = newest <= now_ms + SK_PRESENT_SLACK_MS;
         *future = (sk_series_future){.newest = newest + 1, .is_clocks = is_due || (is_same && future->is_clocks)};
