@@ -229,6 +229,23 @@ static void the_end_of_a_guess_brings_no_stray_nearer(void **state)
     assert_events(":2\r\n");
 }
 
+static void a_stray_behind_a_corrected_clock_holds_no_alarm(void **state)
+{
+    watch_casing(true);
+    for (int i = 0; i < 4; i++) {
+        MUST("TS.ADD casing %" PRId64 " 95", true_ms() + HOUR);
+        wait_ms(2500);
+    }
+    casing_at(4, 95);
+    cool_stray(3 * HOUR);
+    casing_at(4, 95);
+    assert_events(":1\r\n");
+    casing_at(8, 20);
+    assert_events(":2\r\n");
+    casing_at(8, 95);
+    assert_events(":3\r\n");
+}
+
 int main(void)
 {
 #define TEST(name)         cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -244,6 +261,7 @@ int main(void)
         TEST(a_cut_out_follows_a_right_clock_under_a_guess),
         TEST(strays_among_present_readings_end_nothing),
         VARIANT(strays_among_present_readings_end_nothing, "for a switch"),
+        TEST(a_stray_behind_a_corrected_clock_holds_no_alarm),
         TEST(the_end_of_a_guess_brings_no_stray_nearer),
         VARIANT(the_end_of_a_guess_brings_no_stray_nearer, "that has come last"),
     };

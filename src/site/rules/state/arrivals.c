@@ -303,6 +303,8 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
         // Beyond all that was there, the series is in order again.
         if (time >= reached(view) && (single || event->kind == SK_SERIES_ADDED))
             track->flags &= ~(uint64_t)SK_TRACK_SET_BACK;
+    } else if (view->level >= SK_LEVEL_6 && single && is_present && reached(view) > wall_ms + SK_RULE_NEAR_MS) {
+        if (view->rule->threshold) track->flags |= SK_TRACK_SET_BACK; // only a stray had gone beyond
     }
     if (follows || is_present) track->ahead = time > wall_ms && !is_present ? time - wall_ms : 0;
     if (track->written_at && time > track->written && view->clock_ms - track->written_at < SK_RULE_PACE_MS) return;
