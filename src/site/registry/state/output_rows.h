@@ -38,11 +38,12 @@ typedef struct sk_device_output {
     uint64_t latch_severity;
     uint64_t latch_has_yielded; // to a rule of at least its severity; it still blocks lower ones
 
-    uint64_t is_owed;     // the rules' result has yet to become an order
-    uint64_t is_passive;  // that result has come without a cause for switching, so it is not enforced
-    uint64_t is_stopped;  // by a person, at the device or for all that is known, since the last edge
-    uint64_t is_restored; // that result is a backup's and starts something, so it waits for a reading
-    uint64_t is_ungiven;  // and it has begun since the restore, so it is none of the backup's orders
+    uint64_t is_owed;       // the rules' result has yet to become an order
+    uint64_t is_passive;    // that result has come without a cause for switching, so it is not enforced
+    uint64_t is_stopped;    // by a person, at the device or for all that is known, since the last edge
+    uint64_t is_overridden; // by a person's order for another entity of its appliance, since the rules' last cause
+    uint64_t is_restored;   // that result is a backup's and starts something, so it waits for a reading
+    uint64_t is_ungiven;    // and it has begun since the restore, so it is none of the backup's orders
     uint64_t was_switch;
 
     uint64_t series;           // a hash of its key; 0: it has none

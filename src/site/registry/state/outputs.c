@@ -10,6 +10,7 @@
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/motors.h"
 #include "site/registry/state/output_steering.h"
+#include "site/registry/state/siblings.h"
 
 enum { WISH_WORK = 8 }; // it decides outcomes
 
@@ -85,7 +86,7 @@ static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool e
         end_person(output);
     output->is_owed =
         !*output->person || (wanted->ruled.is_cut_out && !is_shown && sk_words_agree(output->person, output->ruled));
-    output->is_passive = output->is_restored = false;
+    output->is_passive = output->is_restored = output->is_overridden = false;
 }
 
 // An older release knew no difference between orders. The last one is a rule's if it agrees with the rules.
@@ -467,6 +468,8 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     bool is_doubted = verdict == SK_VERDICT_TAKEN && sk_precedence_doubts_stop(change, id, key, &output, word, giving);
     bool is_told = verdict == SK_VERDICT_MISSED || is_doubted;
     if (verdict == SK_VERDICT_TAKEN) note_stop(change, id, key, word, giving);
+    if (verdict == SK_VERDICT_TAKEN && giving.giver == SK_GIVER_PERSON && !is_null)
+        sk_siblings_override(change, id, key, word);
     if (!is_known && !has_time && giving.giver != SK_GIVER_PROGRAM && !is_told) return;
     bool is_in_repair = sk_output_is_repaired(keyspace, &output);
     bool keeps_time = !has_time && (is_in_repair || (is_null && sk_output_is_timed(keyspace, &output))); // U7

@@ -47,7 +47,7 @@ enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id
     if (sk_word_opposes_cut_out(&wanted.ruled, word)) // one that holds has its own alarm
         return giving.is_late && !stops && !sk_word_is_active(&wanted.ruled) ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
     if (halts || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
-    sk_siblings others = sk_siblings_of(change, id, key);
+    sk_siblings others = sk_siblings_of(change, id, key, word);
     if (others.is_cut_out) return SK_VERDICT_LEFT_OUT;
     sk_device_order order;
     sk_order_get(keyspace, id, key, &order);
@@ -55,7 +55,8 @@ enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id
                    output->repeats_closing == stops;
     bool is_vetoed = output->is_vetoed;
     if (sk_motor_is_part(change, id, key)) { // only the other entity's order shows whether its stop still stands
-        if (others.stopped_ms > order.given_ms) order.stopped_ms = others.stopped_ms;
+        bool is_lit = others.stopped_lamp.size && sk_actuator_report_of(change, id, others.stopped_lamp, "on").shows;
+        if (others.stopped_ms > order.given_ms && !is_lit) order.stopped_ms = others.stopped_ms;
         is_vetoed = order.stopped_ms > SK_STOPPED_LONG_AGO_MS;
     }
     // A bridge's subscription brings once more what its queue has just brought.
