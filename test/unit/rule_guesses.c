@@ -144,6 +144,11 @@ static void a_stray_raises_nothing_under_a_guess(void **state)
 {
     return_with_a_guess();
     log_at(true_ms() + DAY, -5);
+    // If nothing kept pace before it has settled, it would be a sensor's only reading.
+    for (int i = 0; i < 2; i++) {
+        wait_ms(10000);
+        log_at(true_ms(), -20);
+    }
     log_live(3, -20);
     log_at(true_ms() + 2 * HOUR, -5);
     log_live(3, -20);
@@ -246,6 +251,143 @@ static void a_stray_behind_a_corrected_clock_holds_no_alarm(void **state)
     assert_events(":3\r\n");
 }
 
+static const char *const switches[] = {"'t %s'", "'max(t) %s'", "'max_over_time(t[1m]) %s' EVERY 2s"};
+enum { SWITCHES = sizeof switches / sizeof *switches };
+
+// Each spelling works a plug of its own. Then the power is cut for eight hours.
+static void switch_by(const char *test, const char *first, const char *second, int value)
+{
+    MUST("TS.CREATE t LABELS __name__ t");
+    for (int i = 0; i < SWITCHES; i++) {
+        char when[80];
+        snprintf(when, sizeof when, "%s", switches[i]);
+        char *gap = strchr(when, '%');
+        *gap = 0;
+        MUST("DEVICE ADD p%d", i);
+        MUST("DEVICE ENTITY p%d switch TYPE state TOPIC stat/p%d COMMAND cmnd/p%d SEND on ON SEND off OFF", i, i, i);
+        MUST("MQTT LINK cmnd/p%d STREAM sent%d MAXLEN 100", i, i);
+        MUST("RULE CREATE s%d WHEN %s%s%s SEVERITY warning TO e%d DESIRE p%d '{\"switch\":\"%s\"}' "
+             "'{\"switch\":\"%s\"}'",
+             i, when, test, gap + 2, i, i, first, second);
+    }
+    for (int i = 0; i < 20; i++) {
+        wait_ms(5000);
+        MUST("TS.ADD t %" PRId64 " %d", true_ms(), value);
+    }
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    for (int i = 0; i < SWITCHES; i++) MUST("DEL sent%d", i);
+}
+
+static void assert_each_was_sent(const char *word, bool was)
+{
+    int wrong = 0;
+    for (int i = 0; i < SWITCHES; i++) {
+        if (was == (strstr(say("XRANGE sent%d - +", i), word) != NULL)) continue;
+        print_error("%s has %s %s\n", switches[i], was ? "not sent" : "sent", word);
+        wrong++;
+    }
+    assert_int_equal(wrong, 0);
+}
+
+static void report(int64_t time_ms, int value, int64_t then_ms)
+{
+    MUST("TS.ADD t %" PRId64 " %d", time_ms, value);
+    wait_ms(then_ms);
+}
+
+// It begins at the guess. The last two hours have the second value.
+static void upload_night(int early, int late, bool is_newest_first)
+{
+    int64_t begin_ms = site_ms(), step_ms = (true_ms() - begin_ms - 1000) / 96;
+    for (int i = 0; i <= 96; i++) {
+        int at = is_newest_first ? 96 - i : i;
+        report(begin_ms + at * step_ms, at < 72 ? early : late, at ? 1 : 3000);
+    }
+}
+
+static void assert_only_new_frost_heats(bool is_newest_first)
+{
+    upload_night(0, 15, is_newest_first);
+    for (int i = 0; i < 3; i++) {
+        wait_ms(4 * MINUTE);
+        report(true_ms(), 15, 0);
+    }
+    assert_each_was_sent("ON", false);
+    for (int i = 0; i < 20; i++) {
+        wait_ms(5000);
+        report(true_ms(), 0, 0);
+    }
+    assert_each_was_sent("ON", true);
+}
+
+static void a_buffer_starts_no_heater_under_a_guess(void **state)
+{
+    switch_by("< 4", "on", "off", 10);
+    assert_only_new_frost_heats(false);
+}
+
+static void nor_does_one_that_comes_newest_first(void **state)
+{
+    switch_by("< 4", "on", "off", 10);
+    assert_only_new_frost_heats(true);
+}
+
+static void nor_does_one_that_follows_live_readings(void **state)
+{
+    switch_by("< 4", "on", "off", 10);
+    for (int i = 0; i < 3; i++) report(true_ms(), 15, 3000);
+    assert_only_new_frost_heats(false);
+}
+
+static void a_buffer_ends_no_cut_out_under_a_guess(void **state)
+{
+    switch_by("> 80", "off", "on", 20);
+    for (int i = 0; i < 7; i++) report(true_ms(), 95, 3000);
+    assert_each_was_sent("OFF", true);
+    for (int i = 0; i < SWITCHES; i++) MUST("DEL sent%d", i);
+    upload_night(20, 95, false);
+    for (int i = 0; i < 4; i++) report(true_ms(), 95, 30000);
+    assert_each_was_sent("ON", false);
+}
+
+static void an_only_reading_switches_under_a_guess(void **state)
+{
+    switch_by("> 0.5", "off", "on", 0);
+    MUST("RULE CREATE plain WHEN 't > 0.5' SEVERITY critical TO plain");
+    MUST("RULE CREATE query WHEN 'max(t) > 0.5' SEVERITY critical TO query");
+    report(true_ms(), 1, 40000);
+    assert_each_was_sent("OFF", true);
+    assert_non_null(strstr(say("XRANGE plain - +"), "firing"));
+    assert_non_null(strstr(say("XRANGE query - +"), "firing"));
+}
+
+static void a_clock_that_shares_the_guess_cuts_out_at_once(void **state)
+{
+    switch_by("> 80", "off", "on", 20);
+    report(site_ms(), 95, 4000);
+    assert_each_was_sent("OFF", true);
+}
+
+static void a_clock_that_shares_the_guess_starts_a_heater(void **state)
+{
+    switch_by("< 4", "on", "off", 10);
+    wait_ms(MINUTE);
+    for (int i = 0; i < 14; i++) report(site_ms(), 0, 5000);
+    assert_each_was_sent("ON", true);
+}
+
+static void a_backlog_is_judged_when_a_router_corrects_its_date(void **state)
+{
+    return_with_a_guess();
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, site.error_ms + MINUTE);
+    wait_ms(10000);
+    assert_false(guesses());
+    upload(5, false);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    log_live(3, -20);
+    assert_each_has_told(1);
+}
+
 int main(void)
 {
 #define TEST(name)         cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -264,6 +406,14 @@ int main(void)
         TEST(a_stray_behind_a_corrected_clock_holds_no_alarm),
         TEST(the_end_of_a_guess_brings_no_stray_nearer),
         VARIANT(the_end_of_a_guess_brings_no_stray_nearer, "that has come last"),
+        TEST(a_buffer_starts_no_heater_under_a_guess),
+        TEST(nor_does_one_that_comes_newest_first),
+        TEST(nor_does_one_that_follows_live_readings),
+        TEST(a_buffer_ends_no_cut_out_under_a_guess),
+        TEST(an_only_reading_switches_under_a_guess),
+        TEST(a_clock_that_shares_the_guess_cuts_out_at_once),
+        TEST(a_clock_that_shares_the_guess_starts_a_heater),
+        TEST(a_backlog_is_judged_when_a_router_corrects_its_date),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,8 @@
 #include "site/rules/node/holes.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/node/stamping.h"
+#include "redis/keyspace/site_time.h"
 #include "wire/codec.h"
 
 enum { STEPS_OF_WINDOW = 10, SURVEY_DELAY_MS = 2 * 60 * 1000 };
@@ -158,8 +160,9 @@ static void add_moments(sk_rule_backlog *self, const sk_look *look, sk_watched_i
 void sk_backlog_follow_guess(sk_rule_backlog *self, sk_watched_input *input, const sk_watched_input *before,
                              const sk_keyspace *keyspace, const sk_series *series, const sk_look *look)
 {
-    if (!self->moments || input->verdict.reason != SK_IS_AHEAD || !before->wall_ms) return;
-    sk_window deferred = sk_late_runs_of(keyspace, input->key).deferred;
+    if (!self->moments || input->verdict.reason != SK_IS_AHEAD || !before->wall_ms || sk_site_time_is_sure(keyspace))
+        return;
+    sk_window deferred = sk_stamping_runs(look->space, input, keyspace).deferred;
     sk_series_reader reader;
     sk_sample first;
     sk_series_reader_init(&reader, series);
@@ -218,7 +221,7 @@ void sk_backlog_follow_runs(sk_rule_backlog *self, const sk_condition *condition
     const sk_keyspace *own = sk_keyspace_of(look->space->machine);
     bool is_own = input->space == look->space->id;
     if (!is_followed(self, condition, look, input)) return;
-    sk_late_runs runs = sk_late_runs_of(keyspace, input->key);
+    sk_late_runs runs = sk_stamping_runs(look->space, input, keyspace);
     bool is_first = !input->knows_place;
     input->knows_place = true;
     if (!runs.count) return;

@@ -3,8 +3,6 @@
 #include "base/numbers.h"
 #include "node/members/wall.h"
 #include "redis/keyspace/site_time.h"
-#include "site/rules/state/arrivals.h"
-#include "site/rules/state/late_runs.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/stale.h"
 
@@ -16,19 +14,39 @@ static void note(const sk_wall *wall, sk_watched_input *input, uint64_t time, ui
     input->lag_ms = age_ms > wall->lead_ms / 2 && age_ms > waited_ms ? (int64_t)sk_min(wall->lead_ms, age_ms) : 0;
 }
 
-// Runs hear nothing of a reading that is in order and of the site's present, which also ends a lead.
-static int64_t lag_under_guess(const sk_space *space, const sk_keyspace *keyspace, sk_slice key, uint64_t newest)
+static uint64_t clock_of(const sk_space *space, const sk_watched_input *input)
+{
+    return sk_space_clock_now(&sk_spaces_find(space->all, input->space)->clock);
+}
+
+sk_late_runs sk_stamping_runs(const sk_space *space, const sk_watched_input *input, const sk_keyspace *keyspace)
+{
+    return sk_late_runs_of(keyspace, input->key, clock_of(space, input));
+}
+
+uint64_t sk_stamping_settles_in(const sk_space *space, const sk_watched_input *input, const sk_keyspace *keyspace)
+{
+    if (!keyspace || sk_site_time_is_sure(keyspace)) return 0;
+    return sk_minus(sk_stamping_runs(space, input, keyspace).settles_at, clock_of(space, input));
+}
+
+// Runs hear nothing of a reading that is in order and that the site has stamped, which also ends a lead.
+static void follow_guess(const sk_space *space, sk_watched_input *input, const sk_keyspace *keyspace, uint64_t newest)
 {
     uint64_t now_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
-    if (!keyspace || sk_site_time_is_sure(keyspace)) return 0;
-    sk_late_runs runs = sk_late_runs_of(keyspace, key);
-    return newest > runs.written + SK_RULE_NEAR_MS && newest <= now_ms ? 0 : -(int64_t)runs.lead_ms;
+    int64_t before_ms = input->lag_ms;
+    input->lag_ms = 0;
+    if (!keyspace || sk_site_time_is_sure(keyspace)) return;
+    sk_late_runs runs = sk_stamping_runs(space, input, keyspace);
+    if (newest <= runs.written + SK_RULE_NEAR_MS || newest > now_ms) input->lag_ms = -(int64_t)runs.lead_ms;
+    // What has passed for the present by the earlier lead is an old reading.
+    if (input->lag_ms + SK_RULE_NEAR_MS < before_ms) input->memory.future = (sk_series_future){0};
 }
 
 void sk_stamping_hear(const sk_space *space, sk_watched_input *input, uint64_t time)
 {
     if (!space->members->wall.runs_slow) {
-        input->lag_ms = lag_under_guess(space, sk_keyspace_of(space->machine), input->key, time);
+        follow_guess(space, input, sk_keyspace_of(space->machine), time);
         return;
     }
     sk_wall wall = sk_wall_look(space->members);
@@ -39,7 +57,7 @@ void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk
                         const sk_series *series, bool is_polled)
 {
     if (!space->members->wall.runs_slow || !is_polled) {
-        input->lag_ms = lag_under_guess(space, keyspace, input->key, series->newest.time);
+        follow_guess(space, input, keyspace, series->newest.time);
         return;
     }
     sk_wall wall = sk_wall_look(space->members);

@@ -9,9 +9,14 @@
 
 #include "node/space/space.h"
 #include "site/rules/node/inputs.h"
+#include "site/rules/state/late_runs.h"
 
 // The input has just got a sample with this time.
 void sk_stamping_hear(const sk_space *space, sk_watched_input *input, uint64_t time);
+// Those of the input's series, now. `keyspace` has it.
+sk_late_runs sk_stamping_runs(const sk_space *space, const sk_watched_input *input, const sk_keyspace *keyspace);
+// For how long the input is still settling (state/late_runs.h). `keyspace` has its series, or is NULL.
+uint64_t sk_stamping_settles_in(const sk_space *space, const sk_watched_input *input, const sk_keyspace *keyspace);
 // Before the input is judged, for the readings of which no journal has told. `keyspace` has its series, or is NULL.
 void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk_keyspace *keyspace,
                         const sk_series *series, bool is_polled);

@@ -3,8 +3,10 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/state/inherited.h"
 #include "site/rules/state/index.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/stale.h"
@@ -210,19 +212,6 @@ static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, c
 
 // ---- Clocks ----
 
-bool sk_rule_keeps_pace(uint64_t written, uint64_t time, uint64_t passed_ms)
-{
-    uint64_t moved_ms = time - written;
-    return passed_ms >= SK_RULE_PACE_MS && time > written && moved_ms >= passed_ms / 2 && moved_ms <= 2 * passed_ms;
-}
-
-bool sk_rule_renews_forecast(const sk_series_event *event, uint64_t written)
-{
-    sk_description description = sk_description_of(event->series->description);
-    return sk_description_hold_ms(&description) && event->to > written + SK_RULE_NEAR_MS &&
-           sk_series_count(event->series, written + 1, event->to) > 1;
-}
-
 static bool keeps_pace(const sk_rule_view *view, uint64_t time)
 {
     const sk_rule_track *track = view->track;
@@ -289,7 +278,8 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     sk_rule_track *track = view->track;
     uint64_t time = event->to, wall_ms = sk_present_for(time, view->wall_ms, editor->keyspace->lead_ms);
     bool single = !view->rule->window_ms, paced = keeps_pace(view, time);
-    bool is_present = time <= wall_ms + SK_RULE_NEAR_MS && wall_ms <= time + SK_RULE_NEAR_MS;
+    bool is_present = time <= wall_ms + SK_RULE_NEAR_MS && wall_ms <= time + SK_RULE_NEAR_MS &&
+                      !(track->ahead && sk_late_runs_lead(editor->keyspace, event->key));
     bool is_ahead = time > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
     bool follows = is_ahead && ((paced && !renews_forecast(view, event)) || (single && time > wall_ms + 31 * DAY_MS));
     if (time < track->seen && (time < reached(view) || track->seen > wall_ms + SK_RULE_NEAR_MS)) {
@@ -310,6 +300,26 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     if (track->written_at && time > track->written && view->clock_ms - track->written_at < SK_RULE_PACE_MS) return;
     track->written = time;
     track->written_at = view->clock_ms ? view->clock_ms : 1;
+}
+
+bool sk_rule_take_lead(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view)
+{
+    if (view->level < SK_LEVEL_6 || sk_site_time_is_sure(keyspace)) return false;
+    sk_late_runs runs = sk_late_runs_of(keyspace, key, view->clock_ms);
+    bool is_ahead = view->reader->series->newest.time > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
+    if (runs.has_kept_pace || !is_ahead || runs.lead_ms <= view->track->ahead) return false;
+    view->track->ahead = runs.lead_ms;
+    return true;
+}
+
+void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view)
+{
+    sk_rule_track *track = view->track;
+    if (view->level < SK_LEVEL_6 || sk_site_time_is_sure(keyspace)) return;
+    uint64_t settles_at = sk_late_runs_of(keyspace, key, view->clock_ms).settles_at;
+    if (!settles_at) return;
+    if (sk_rule_keeps_truth(view->rule, view->level)) track->flags |= SK_TRACK_STALE;
+    if (!track->timer || settles_at < track->timer) track->timer = settles_at;
 }
 
 // A series that begins with old samples is a dead sensor's, unless more follow soon.
@@ -383,6 +393,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     uint64_t after = track->seen;
     note_presence(view, event);
     const sk_rule_track before = *track;
+    if (!event->has_arrival_times) (void)sk_rule_take_lead(editor->keyspace, event->key, view);
     follow_clock(editor, view, event);
     note_staleness(view, event, &before, editor->keyspace->lead_ms);
     queue_renewal(editor, view, event, after);

@@ -20,16 +20,11 @@
 // For SK_SERIES_ADDED and SK_SERIES_LATE. The caller plans and stores the track afterwards.
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event);
 
-// These decide outcomes.
-enum {
-    SK_RULE_NEAR_MS = 5000, // times this close are of one clock
-    SK_RULE_PACE_MS = 200,  // writes that are closer show no pace
-};
-
-// `written` is the time of an earlier write's sample, and `passed_ms` how long ago that came.
-bool sk_rule_keeps_pace(uint64_t written, uint64_t time, uint64_t passed_ms);
-// A forecast that is renewed each day keeps pace too. But it has a hold, and each renewal adds several samples.
-bool sk_rule_renews_forecast(const sk_series_event *event, uint64_t written);
+// Under a guess (late_runs.h). Before the rule looks at the series, it takes the lead that the series has got by settling.
+// True: the track has changed.
+bool sk_rule_take_lead(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view);
+// After it has planned: while the series is settling, the track is stale, and has a timer for the end of that.
+void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view);
 
 // Samples are about to get their true times. Each rule's place moves with them, so that none counts twice.
 void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event);

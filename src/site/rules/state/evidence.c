@@ -2,11 +2,8 @@
 
 #include <stdlib.h>
 #include "base/assert.h"
-#include "base/json_read.h"
 #include "base/numbers.h"
 #include "promql/pace.h"
-#include "site/registry/format/wish.h"
-#include "site/registry/state/switches.h"
 #include "site/rules/state/readings.h"
 #include "site/series/format/description.h"
 #include "site/series/state/value.h"
@@ -236,25 +233,6 @@ void sk_evidence_merge(sk_evidence *all, const sk_evidence *more)
 }
 
 // ---- Verdicts ----
-
-static bool stops_something(sk_slice text)
-{
-    sk_slice patch;
-    char word[SK_ORDER_VALUE_SIZE];
-    if (!sk_json_read(text, &patch)) return false;
-    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        sk_switch_word(value, word);
-        if (sk_word_stops(word)) return true;
-    }
-    return false;
-}
-
-bool sk_rule_protects(const sk_rule *rule)
-{
-    sk_slice second = rule->texts[SK_RULE_PATCH_RESOLVED];
-    return stops_something(rule->texts[SK_RULE_PATCH_FIRING]) ||
-           (rule->severity == SK_SEVERITY_CRITICAL && second.size && !stops_something(second));
-}
 
 static bool is_whole(const sk_evidence *evidence, uint64_t now_ms)
 {

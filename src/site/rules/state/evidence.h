@@ -58,8 +58,6 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
 sk_evidence sk_evidence_shifted(sk_evidence evidence, uint64_t by_ms); // as a clock that is so far ahead has it
 void sk_evidence_merge(sk_evidence *all, const sk_evidence *more);
 
-bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical and its second does not
-
 enum sk_truth_cause sk_evidence_cause_of_beginning(const sk_evidence *evidence, uint64_t now_ms);
 // The condition was last seen to hold at `held_ms`.
 bool sk_evidence_witnesses_end(const sk_evidence *evidence, uint64_t held_ms, uint64_t now_ms);

@@ -3,15 +3,17 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
-#include "site/rules/state/arrivals.h"
+#include "site/rules/state/stale.h"
+#include "site/rules/state/track.h"
+#include "site/series/format/description.h"
 #include "wire/codec.h"
 
 // A run grows only for so long. Else that of a backlog would take in all later readings of a clock that is behind.
 enum { RUN_OPEN_MS = 10 * 60 * 1000, RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
-enum { HAS_HEAD = 1, HEAD_SIZE_MAX = 5 * SK_VARINT_SIZE_MAX }; // the row's number, if more than runs is stored
+enum { HAS_HEAD = 1, HEAD_SIZE_MAX = 8 * SK_VARINT_SIZE_MAX + 1 }; // the row's number, if more than runs is stored
 enum { IS_BEHIND = 1, WAS_DEFERRED = 2 };
 
-sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key)
+static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_late_runs runs = {0};
     sk_value row;
@@ -23,6 +25,10 @@ sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key)
         runs.lead_ms = sk_read_varint(&reader);
         runs.written = sk_read_varint(&reader);
         runs.written_at = sk_read_varint(&reader);
+        runs.settles_at = sk_read_varint(&reader);
+        runs.settles_ms = sk_read_varint(&reader);
+        runs.next_lead_ms = sk_read_varint(&reader);
+        runs.has_kept_pace = sk_read_u8(&reader);
     }
     while (runs.count < SK_LATE_RUNS_MAX && sk_reader_left(&reader)) {
         sk_late_run *run = &runs.list[runs.count];
@@ -42,10 +48,12 @@ sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key)
 static void put(sk_rule_editor *editor, sk_slice key, const sk_late_runs *runs)
 {
     uint8_t bytes[HEAD_SIZE_MAX + SK_LATE_RUNS_MAX * RUN_SIZE_MAX], *end = bytes;
-    bool has_head = runs->deferred.end || runs->written_at;
+    bool has_head = runs->deferred.end || runs->written_at || runs->lead_ms || runs->settles_at;
     if (has_head) {
         end = sk_put_varint(sk_put_varint(end, runs->deferred.from), runs->deferred.end);
         end = sk_put_varint(sk_put_varint(sk_put_varint(end, runs->lead_ms), runs->written), runs->written_at);
+        end = sk_put_varint(sk_put_varint(sk_put_varint(end, runs->settles_at), runs->settles_ms), runs->next_lead_ms);
+        *end++ = runs->has_kept_pace;
     }
     for (const sk_late_run *run = runs->list; run < runs->list + runs->count; run++) {
         end = sk_put_varint(sk_put_varint(end, run->number), run->from);
@@ -93,6 +101,19 @@ static void add(sk_late_runs *runs, sk_late_run run)
 
 // ---- While the site's time may be wrong ----
 
+bool sk_rule_keeps_pace(uint64_t written, uint64_t time, uint64_t passed_ms)
+{
+    uint64_t moved_ms = time - written;
+    return passed_ms >= SK_RULE_PACE_MS && time > written && moved_ms >= passed_ms / 2 && moved_ms <= 2 * passed_ms;
+}
+
+bool sk_rule_renews_forecast(const sk_series_event *event, uint64_t written)
+{
+    sk_description description = sk_description_of(event->series->description);
+    return sk_description_hold_ms(&description) && event->to > written + SK_RULE_NEAR_MS &&
+           sk_series_count(event->series, written + 1, event->to) > 1;
+}
+
 static void defer(sk_late_runs *runs, uint64_t from, uint64_t to)
 {
     runs->deferred.from = runs->deferred.end ? sk_min(runs->deferred.from, from) : from;
@@ -118,18 +139,63 @@ static bool keeps_pace(const sk_late_runs *runs, const sk_series_event *event, u
     return runs->lead_ms || !sk_rule_renews_forecast(event, runs->written);
 }
 
+static void set_lead(sk_late_runs *runs, uint64_t lead_ms)
+{
+    runs->lead_ms = lead_ms;
+    runs->settles_at = runs->settles_ms = runs->next_lead_ms = 0;
+}
+
+static void forget_clock(sk_late_runs *runs)
+{
+    runs->written_at = 0;
+    runs->has_kept_pace = false;
+}
+
+sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key, uint64_t clock_ms)
+{
+    sk_late_runs runs = stored_runs(keyspace, key);
+    uint64_t wall_ms = runs.settles_ms;
+    if (!runs.settles_at || runs.settles_at > clock_ms) return runs;
+    if (runs.next_lead_ms) release(&runs, wall_ms, wall_ms + runs.lead_ms, wall_ms + runs.next_lead_ms);
+    set_lead(&runs, sk_rule_later(runs.lead_ms, runs.next_lead_ms));
+    return runs;
+}
+
+bool sk_late_runs_lead(const sk_keyspace *keyspace, sk_slice key)
+{
+    if (sk_site_time_is_sure(keyspace)) return false;
+    sk_late_runs runs = stored_runs(keyspace, key);
+    return runs.lead_ms || runs.next_lead_ms;
+}
+
+// A write that does not keep pace.
+static void put_off_settling(sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
+{
+    uint64_t now_ms = event->wall_ms + runs->lead_ms;
+    bool is_ahead = event->to > now_ms + SK_RULE_NEAR_MS;
+    if (is_ahead) defer(runs, event->from, event->to);
+    if (runs->written_at && !runs->settles_at && (!is_ahead || runs->has_kept_pace)) return;
+    runs->settles_at = clock_ms + SK_STALE_SETTLES_MS;
+    runs->settles_ms = event->wall_ms + SK_STALE_SETTLES_MS;
+    if (is_ahead && sk_rule_renews_forecast(event, now_ms)) runs->next_lead_ms = 0;
+    else if (is_ahead) runs->next_lead_ms = sk_rule_later(runs->next_lead_ms, event->to - event->wall_ms);
+}
+
 static void follow_lead(sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
 {
-    uint64_t time = event->to, wall_ms = event->wall_ms, now_ms = wall_ms + runs->lead_ms;
-    if (time <= wall_ms + SK_RULE_NEAR_MS && (!runs->lead_ms || wall_ms <= time + SK_RULE_NEAR_MS)) {
-        runs->lead_ms = runs->written_at = 0;
+    uint64_t time = event->to, wall_ms = event->wall_ms;
+    if (event->has_arrival_times) {
+        set_lead(runs, 0);
+        forget_clock(runs);
         return;
     }
     if (keeps_pace(runs, event, clock_ms)) {
-        release(runs, wall_ms, now_ms, time);
-        runs->lead_ms = sk_minus(time, wall_ms);
-    } else if (time > now_ms + SK_RULE_NEAR_MS) {
-        defer(runs, event->from, time);
+        bool leads = time > wall_ms + SK_RULE_NEAR_MS;
+        if (leads) release(runs, wall_ms, wall_ms + runs->lead_ms, time);
+        set_lead(runs, leads ? time - wall_ms : 0);
+        runs->has_kept_pace = true;
+    } else {
+        put_off_settling(runs, event, clock_ms);
     }
     if (runs->written_at && time > runs->written && clock_ms - runs->written_at < SK_RULE_PACE_MS) return;
     runs->written = time;
@@ -149,16 +215,17 @@ void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
     sk_buffer key = {0};
     sk_slice name;
     sk_value row;
-    if (outage->kind != SK_OUTAGE_CONFIRMED) return;
     const sk_rule_row *all = SK_RULE_ROW(LATE, .id = 0);
     // Backwards, since a row may go.
     for (uint64_t i = sk_rule_row_count(keyspace, all); i && sk_rule_row_at(keyspace, all, i - 1, &name, &row); i--) {
         keyspace->machine.work++;
         if (row.meta != HAS_HEAD) continue;
         sk_buffer_set(&key, name);
-        sk_late_runs runs = sk_late_runs_of(keyspace, sk_buffer_slice(&key));
-        release(&runs, outage->now_ms, outage->now_ms - (uint64_t)outage->step_ms + runs.lead_ms, outage->now_ms);
-        runs.lead_ms = runs.written_at = 0;
+        sk_late_runs runs = sk_late_runs_of(keyspace, sk_buffer_slice(&key), keyspace->clock_ms);
+        if (outage->kind == SK_OUTAGE_CONFIRMED)
+            release(&runs, outage->now_ms, outage->now_ms - (uint64_t)outage->step_ms + runs.lead_ms, outage->now_ms);
+        if (outage->kind != SK_OUTAGE_GUESSED) set_lead(&runs, 0);
+        forget_clock(&runs);
         put(&(sk_rule_editor){.keyspace = keyspace}, sk_buffer_slice(&key), &runs);
     }
     sk_buffer_deinit(&key);
@@ -183,10 +250,12 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
     // Another space does not know whether a query of the default one reads it.
     if (keyspace->is_default && !sk_rule_table(keyspace)->count) return;
     bool is_guess = !sk_site_time_is_sure(keyspace), is_too_old = event->to + SK_LATE_MAX_MS < event->wall_ms;
-    if (!is_guess && (is_too_old ? !may_be_young(keyspace, event) : event->from + SK_SERIES_OLD_MS >= event->wall_ms))
-        return;
-    sk_late_runs runs = sk_late_runs_of(keyspace, event->key);
+    bool is_ahead = event->to > event->wall_ms + SK_RULE_NEAR_MS;
+    bool is_late = is_too_old ? may_be_young(keyspace, event) : event->from + SK_SERIES_OLD_MS < event->wall_ms;
+    if (!is_guess && !is_ahead && !is_late) return;
+    sk_late_runs runs = sk_late_runs_of(keyspace, event->key, keyspace->clock_ms);
     if (is_guess) follow_lead(&runs, event, keyspace->clock_ms);
+    else if (is_ahead) defer(&runs, event->from, event->to);
     uint64_t now_ms = event->wall_ms + runs.lead_ms;
     if (is_too_old) defer(&runs, event->from, event->to);
     else if (event->from + SK_SERIES_OLD_MS < now_ms) note_run(&runs, event, now_ms);

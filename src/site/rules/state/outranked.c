@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/stale.h"
 #include "site/series/state/stamps.h"
 #include "wire/codec.h"
@@ -39,7 +40,8 @@ void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late)
              near_ms = now_ms + SK_STAMP_AHEAD_MS;
     if (late->level < SK_LEVEL_6) return;
     sk_outranked marks = sk_outranked_of(editor->keyspace, late->key);
-    bool outranks = late->listed && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= now_ms;
+    bool outranks = late->listed && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= now_ms &&
+                    !sk_late_runs_lead(editor->keyspace, late->key);
     if (!outranks && !sk_is_outranked(&marks, time)) return;
     uint64_t before = time_before(late), passed = sk_is_outranked(&marks, before) ? before : marks.passed;
     put(editor, late->key, (sk_outranked){time, outranks ? newest : marks.newest, passed});

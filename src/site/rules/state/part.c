@@ -59,6 +59,7 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
     sk_rule_arrive(editor, &view, event);
     (void)sk_rule_look(&view);
     uint64_t passed = sk_rule_plan(&view, !rule->paused && !track->depth, &work);
+    if (!event->has_arrival_times) sk_rule_await_settling(editor->keyspace, event->key, &view);
     sk_rule_count_inputs(editor->keyspace, rule, passed);
     editor->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
     sk_keyspace_pace(editor->keyspace, 1 + work / SK_SERIES_WORK_SAMPLES);
@@ -153,6 +154,10 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
     if (event->kind == SK_SERIES_DROPPING) sk_series_forget_marks(&editor, event->key);
     if (event->kind == SK_SERIES_LATE) sk_series_note_late(&editor, event->key, event->series, event->to);
     if (event->kind == SK_SERIES_LATE) sk_outranked_note(&editor, event);
+    // The hook hear_old has had the others.
+    if (event->kind == SK_SERIES_ADDED && !event->has_arrival_times && event->to <= event->wall_ms &&
+        event->from + SK_SERIES_OLD_MS >= event->wall_ms)
+        sk_late_runs_note(keyspace, event);
     bool takes_all = event->kind == SK_SERIES_APPEARED;
     if (event->handle && !takes_all) sk_rule_search_begin_by_handle(&search, keyspace, event->key, event->handle);
     else sk_rule_search_begin(&search, keyspace, event->key, takes_all);

@@ -1,5 +1,9 @@
 #include "site/rules/state/truth.h"
 
+#include "base/json_read.h"
+#include "redis/keyspace/site_time.h"
+#include "site/registry/format/wish.h"
+#include "site/registry/state/switches.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/unknown.h"
@@ -33,6 +37,25 @@ static bool is_silenced(const sk_keyspace *keyspace, const sk_rule *rule, enum s
     return found && (alarm.flags & SK_ALARM_ACKNOWLEDGED);
 }
 
+static bool stops_something(sk_slice text)
+{
+    sk_slice patch;
+    char word[SK_ORDER_VALUE_SIZE];
+    if (!sk_json_read(text, &patch)) return false;
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        sk_switch_word(value, word);
+        if (sk_word_stops(word)) return true;
+    }
+    return false;
+}
+
+bool sk_rule_protects(const sk_rule *rule)
+{
+    sk_slice second = rule->texts[SK_RULE_PATCH_RESOLVED];
+    return stops_something(rule->texts[SK_RULE_PATCH_FIRING]) ||
+           (rule->severity == SK_SEVERITY_CRITICAL && second.size && !stops_something(second));
+}
+
 // Silence is the very condition of a rule that compares nothing.
 static bool is_about_silence(const sk_rule *rule)
 {
@@ -61,6 +84,9 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     bool is_late = (track.flags & SK_TRACK_RAISED_LATE) || stale.bytes.size; // a later reading has said otherwise
     unsigned truth = is_late ? 0 : truth_of_value(keyspace, rule, subject);
     if (is_absent) return truth | SK_TRUTH_UNKNOWN;
+    // Under a guess a live reading may be stale too (late_runs.h), and a cut-out does not wait to learn which it is.
+    if (is_stale && truth == SK_TRUTH_HELD && sk_rule_protects(rule) && !sk_site_time_is_sure(keyspace))
+        is_stale = false;
     if (is_stale && !stale.bytes.size) truth |= SK_TRUTH_PENDING;
     if (has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject) || (track.flags & SK_TRACK_WITHHELD))
         return truth | SK_TRUTH_UNKNOWN;

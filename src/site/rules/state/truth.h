@@ -20,6 +20,8 @@ enum {
     SK_TRUTH_ACKED = 64     // UNTILACK has ended it. This alone is as good as the empty set
 };
 
+bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical and its second does not
+
 unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
 unsigned sk_rule_truth_of_whole(const sk_keyspace *keyspace, const sk_rule *rule); // what it adds to each subject's
 bool sk_rule_is_judged(const sk_keyspace *keyspace, const sk_rule *rule); // else its subjects may be of the past

@@ -285,8 +285,10 @@ static void plan(series_visit *visit, bool dequeued)
     track->queued = stored.queued - (dequeued && stored.queued);
     sk_series_store_release(&visit->store);
     track->due = track->timer = 0;
-    if (visit_begin(visit, step, visit->key) && !(track->flags & SK_TRACK_GONE))
+    if (visit_begin(visit, step, visit->key) && !(track->flags & SK_TRACK_GONE)) {
         step->tally.counts[SK_RULE_INPUTS] += sk_rule_plan(&visit->view, true, &work);
+        sk_rule_await_settling(step->run->keyspace, visit->key, &visit->view);
+    }
     step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
     sk_rule_track_put(&step->editor, visit->rule->id, visit->key, track);
 }
@@ -304,6 +306,9 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
         // Its series has been deleted, or hidden from the user.
     } else if (exists && !(track->flags & SK_TRACK_GONE) && !is_retired && sk_rule_step_may_read(step, key)) {
         step->takes_late_sample = arrival && arrival->is_late;
+        // Alarms and wishes read the lead from the stored track.
+        if (sk_rule_take_lead(step->run->keyspace, key, &visit.view))
+            sk_rule_track_put(&step->editor, step->rule->id, key, track);
         if (arrival) dequeued = take_arrival(&visit, arrival);
         else advance(&visit);
         step->takes_late_sample = false;

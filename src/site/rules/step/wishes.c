@@ -1,3 +1,4 @@
+#include "redis/keyspace/site_time.h"
 #include "site/rules/step/wishes.h"
 
 #include <inttypes.h>
@@ -381,8 +382,9 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
     if (!event->renews && sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key)))
         return false;
     (void)sk_rule_track_get(keyspace, rule->id, event->key, &track);
+    uint64_t now_ms = step->now_ms + (sk_site_time_is_sure(keyspace) ? 0 : track.ahead);
     return !step->takes_late_sample && !(track.flags & SK_TRACK_RAISED_LATE) &&
-           event->time + SK_STALE_AGE_MS + step->run->setup->context.lead_ms >= step->now_ms;
+           event->time + SK_STALE_AGE_MS + step->run->setup->context.lead_ms >= now_ms;
 }
 
 // Unless a live reading has begun it, the subject only raises a doubt. A cut-out goes out for that too.

@@ -6,16 +6,17 @@ void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
 {
     bool removes = event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_DROPPING;
     if (sk_series_is_hidden(event->series) && !removes) return;
+    bool is_present = event->from + SK_SERIES_OLD_MS >= event->wall_ms && event->to <= event->wall_ms;
+    // This comes first, so that `hear` finds what it has noted.
+    if ((event->kind == SK_SERIES_ADDED && !is_present) || event->kind == SK_SERIES_LATE) {
+        SK_EACH_PART (part, NULL, hooks[SK_PART_series]) {
+            const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+            if (hooks->hear_old) hooks->hear_old(keyspace, event);
+        }
+    }
     SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
         if (hooks->hear) hooks->hear(keyspace, event);
-    }
-    bool is_present = event->from + SK_SERIES_OLD_MS >= event->wall_ms && event->to <= event->wall_ms;
-    if (is_present && event->kind != SK_SERIES_LATE) return;
-    if (event->kind != SK_SERIES_ADDED && event->kind != SK_SERIES_LATE) return;
-    SK_EACH_PART (part, NULL, hooks[SK_PART_series]) {
-        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
-        if (hooks->hear_old) hooks->hear_old(keyspace, event);
     }
 }
 
