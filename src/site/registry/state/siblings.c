@@ -20,7 +20,7 @@ static bool have_same_end(const char *word, const char *other)
 // A lamp that is held on can still be dimmed.
 static bool opposes(const sk_device_output *output, const sk_wished_word *ruled, const char *word, bool is_motor)
 {
-    if (*output->person || output->is_overridden || !sk_word_opposes_cut_out(ruled, "")) return false;
+    if ((output->is_overridden && !sk_word_is_active(ruled)) || !sk_word_opposes_cut_out(ruled, "")) return false;
     return is_motor ? !have_same_end(word, ruled->word) : sk_word_stops(ruled->word);
 }
 

@@ -17,7 +17,7 @@ typedef struct sk_siblings {
 sk_siblings sk_siblings_of(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
 // Whether an order that is about to be sent meets their repair, or a cut-out that outranks its own rule.
 bool sk_siblings_hold_back(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order);
-// A person has ordered this word, which overrides their rules until those have a new cause.
+// A person has ordered this word, so their latches no longer count. A rule that holds still does.
 void sk_siblings_override(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
 uint64_t sk_order_given_at_site_ms(const sk_device_order *order); // 0: neither a person nor a rule there has given it
 
