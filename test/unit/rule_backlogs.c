@@ -43,7 +43,7 @@ static int draw(sk_prng *random, int count)
 
 static void invent(logger *self, sk_prng *random)
 {
-    *self = (logger){draw(random, ORDERS), draw(random, 2), draw(random, 2), .unsent = SAMPLES};
+    *self = (logger){(enum order)draw(random, ORDERS), draw(random, 2), draw(random, 2), .unsent = SAMPLES};
     self->warm_ticks = draw(random, 2) ? 1 + draw(random, 12) : 0;
     int length = self->is_healthy ? 1 + draw(random, FOR_SAMPLES - 3) : FOR_SAMPLES + 2 + draw(random, 6);
     int first = 1 + draw(random, SAMPLES - length - 2);
