@@ -1,7 +1,7 @@
 // While the site's time runs slow (node/members/wall.h), right clocks are behind it, perhaps by more than a query's window.
 // So an input of a polled query has a lag if it brings right times. It is judged at its own time, and its windows end there.
 // While the site's time is a guess, right clocks are ahead of it. An input of any query then has its series' lead
-// (state/late_runs.h) as a negative lag.
+// (state/late_runs.h) as a negative lag, or the lag of a clock that has started with a saved date.
 //
 // Invariant: the times that an input keeps are its own. Those of a look, an evaluation and a result are the site's.
 #ifndef SK_SITE_RULES_NODE_STAMPING_H

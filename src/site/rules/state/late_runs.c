@@ -10,7 +10,7 @@
 
 // A run grows only for so long. Else that of a backlog would take in all later readings of a clock that is behind.
 enum { RUN_OPEN_MS = 10 * 60 * 1000, RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
-enum { HAS_HEAD = 1, HEAD_SIZE_MAX = 8 * SK_VARINT_SIZE_MAX + 1 }; // the row's number, if more than runs is stored
+enum { HAS_HEAD = 1, HEAD_SIZE_MAX = 9 * SK_VARINT_SIZE_MAX + 1 }; // the row's number, if more than runs is stored
 enum { IS_BEHIND = 1, WAS_DEFERRED = 2 };
 
 static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
@@ -28,6 +28,7 @@ static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
         runs.settles_at = sk_read_varint(&reader);
         runs.settles_ms = sk_read_varint(&reader);
         runs.next_lead_ms = sk_read_varint(&reader);
+        runs.lag_ms = sk_read_varint(&reader);
         runs.has_kept_pace = sk_read_u8(&reader);
     }
     while (runs.count < SK_LATE_RUNS_MAX && sk_reader_left(&reader)) {
@@ -53,6 +54,7 @@ static void put(sk_rule_editor *editor, sk_slice key, const sk_late_runs *runs)
         end = sk_put_varint(sk_put_varint(end, runs->deferred.from), runs->deferred.end);
         end = sk_put_varint(sk_put_varint(sk_put_varint(end, runs->lead_ms), runs->written), runs->written_at);
         end = sk_put_varint(sk_put_varint(sk_put_varint(end, runs->settles_at), runs->settles_ms), runs->next_lead_ms);
+        end = sk_put_varint(end, runs->lag_ms);
         *end++ = runs->has_kept_pace;
     }
     for (const sk_late_run *run = runs->list; run < runs->list + runs->count; run++) {
@@ -147,7 +149,7 @@ static void set_lead(sk_late_runs *runs, uint64_t lead_ms)
 
 static void forget_clock(sk_late_runs *runs)
 {
-    runs->written_at = 0;
+    runs->written_at = runs->lag_ms = 0;
     runs->has_kept_pace = false;
 }
 
@@ -168,16 +170,26 @@ bool sk_late_runs_lead(const sk_keyspace *keyspace, sk_slice key)
     return runs.lead_ms || runs.next_lead_ms;
 }
 
+// A state that has waited in its device's queue looks alike, and may be a leak.
+static bool has_forecast(const sk_series *series, uint64_t now_ms)
+{
+    sk_description description = sk_description_of(series->description);
+    sk_sample newest = series->newest;
+    return sk_description_hold_ms(&description) && newest.value != 1 &&
+           sk_series_count(series, now_ms + 1, newest.time) > 1;
+}
+
 // A write that does not keep pace.
 static void put_off_settling(sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
 {
+    if (event->to + runs->lag_ms > event->wall_ms + SK_STALE_AGE_MS) runs->lag_ms = 0; // its clock has been set
     uint64_t now_ms = event->wall_ms + runs->lead_ms;
     bool is_ahead = event->to > now_ms + SK_RULE_NEAR_MS;
     if (is_ahead) defer(runs, event->from, event->to);
     if (runs->written_at && !runs->settles_at && (!is_ahead || runs->has_kept_pace)) return;
     runs->settles_at = clock_ms + SK_STALE_SETTLES_MS;
     runs->settles_ms = event->wall_ms + SK_STALE_SETTLES_MS;
-    if (is_ahead && sk_rule_renews_forecast(event, now_ms)) runs->next_lead_ms = 0;
+    if (is_ahead && has_forecast(event->series, now_ms)) runs->next_lead_ms = 0;
     else if (is_ahead) runs->next_lead_ms = sk_rule_later(runs->next_lead_ms, event->to - event->wall_ms);
 }
 
@@ -193,6 +205,7 @@ static void follow_lead(sk_late_runs *runs, const sk_series_event *event, uint64
         bool leads = time > wall_ms + SK_RULE_NEAR_MS;
         if (leads) release(runs, wall_ms, wall_ms + runs->lead_ms, time);
         set_lead(runs, leads ? time - wall_ms : 0);
+        runs->lag_ms = time + SK_RULE_NEAR_MS < wall_ms ? wall_ms - time : 0;
         runs->has_kept_pace = true;
     } else {
         put_off_settling(runs, event, clock_ms);

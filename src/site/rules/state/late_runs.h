@@ -42,6 +42,7 @@ typedef struct sk_late_runs {
     sk_late_run list[SK_LATE_RUNS_MAX + 1]; // oldest first, with room for one that is being added
     sk_window deferred;
     uint64_t lead_ms;
+    uint64_t lag_ms; // of a clock that keeps pace behind the guess, as one does that starts with a saved date
     uint64_t written, written_at; // the time of a recent sample under the guess, and the space's clock at its write
     bool has_kept_pace;           // under this guess, so a sample beyond its lead is a stray
     uint64_t settles_at;          // by the space's clock; 0: it is not settling

@@ -36,9 +36,10 @@ static uint64_t time_before(const sk_series_event *event)
 void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late)
 {
     uint64_t time = late->to, newest = late->series->newest.time;
-    uint64_t now_ms = sk_present_for(time, late->wall_ms, editor->keyspace->lead_ms),
-             near_ms = now_ms + SK_STAMP_AHEAD_MS;
     if (late->level < SK_LEVEL_6) return;
+    uint64_t now_ms = sk_present_for(time, late->wall_ms, editor->keyspace->lead_ms);
+    now_ms -= sk_min(now_ms, sk_late_runs_of(editor->keyspace, late->key, editor->keyspace->clock_ms).lag_ms);
+    uint64_t near_ms = now_ms + SK_STAMP_AHEAD_MS;
     sk_outranked marks = sk_outranked_of(editor->keyspace, late->key);
     bool outranks = late->listed && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= now_ms &&
                     !sk_late_runs_lead(editor->keyspace, late->key);
