@@ -388,20 +388,21 @@ static void a_clock_behind_the_guess_cuts_out(void **state)
     assert_each_was_sent("ON", false);
 }
 
-static void a_queued_leak_is_no_forecast(void **state)
+static void a_lagging_clock_that_strays_or_is_set_ends_no_cut_out(void **state)
 {
-    switch_by("> 0.5", "off", "on", 0);
-    MUST("TS.ALTER t HOLD 10d");
-    report(true_ms() - HOUR, 0, 1);
-    report(true_ms(), 1, 40000);
+    switch_by("> 80", "off", "on", 20);
+    for (int i = 0; i < 12; i++) report(site_ms() - 20 * MINUTE + (i == 8 ? DAY : 0), i < 4 ? 20 : 95, 5000);
     assert_each_was_sent("OFF", true);
+    assert_each_was_sent("ON", false);
+    for (int i = 0; i < 4; i++) report(true_ms(), 95, 15000);
+    assert_each_was_sent("ON", false);
 }
 
 static void a_forecast_may_come_newest_first_under_a_guess(void **state)
 {
     switch_by("< 4", "on", "off", 10);
     MUST("TS.ALTER t HOLD 10d");
-    for (int64_t hours = 3; hours >= 0; hours--) report(site_ms() + hours * HOUR, hours == 3 ? 0 : 10, 1);
+    for (int64_t hours = 3; hours >= 0; hours--) report(site_ms() + hours * HOUR, hours == 3 ? 1 : 10, 1);
     wait_ms(MINUTE);
     assert_each_was_sent("ON", false);
 }
@@ -444,7 +445,7 @@ int main(void)
         TEST(a_clock_that_shares_the_guess_cuts_out_at_once),
         TEST(a_clock_that_shares_the_guess_starts_a_heater),
         TEST(a_clock_behind_the_guess_cuts_out),
-        TEST(a_queued_leak_is_no_forecast),
+        TEST(a_lagging_clock_that_strays_or_is_set_ends_no_cut_out),
         TEST(a_forecast_may_come_newest_first_under_a_guess),
         TEST(a_backlog_is_judged_when_a_router_corrects_its_date),
     };

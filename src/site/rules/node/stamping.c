@@ -39,7 +39,9 @@ static void follow_guess(const sk_space *space, sk_watched_input *input, const s
     if (!keyspace || sk_site_time_is_sure(keyspace)) return;
     sk_late_runs runs = sk_stamping_runs(space, input, keyspace);
     if (newest <= runs.written + SK_RULE_NEAR_MS || newest > now_ms) input->lag_ms = -(int64_t)runs.lead_ms;
-    if (runs.lag_ms && newest <= runs.written + runs.lag_ms + SK_RULE_NEAR_MS) input->lag_ms = (int64_t)runs.lag_ms;
+    // A sample ahead ends no lag, since the reading from before the outage would then be the present again.
+    if (runs.lag_ms && (newest <= runs.written + runs.lag_ms + SK_RULE_NEAR_MS || newest > now_ms + SK_RULE_NEAR_MS))
+        input->lag_ms = (int64_t)runs.lag_ms;
     // What has passed for the present by the earlier lead is an old reading.
     if (input->lag_ms + SK_RULE_NEAR_MS < before_ms) input->memory.future = (sk_series_future){0};
 }

@@ -170,19 +170,16 @@ bool sk_late_runs_lead(const sk_keyspace *keyspace, sk_slice key)
     return runs.lead_ms || runs.next_lead_ms;
 }
 
-// A state that has waited in its device's queue looks alike, and may be a leak.
+// Its samples may come in any order.
 static bool has_forecast(const sk_series *series, uint64_t now_ms)
 {
     sk_description description = sk_description_of(series->description);
-    sk_sample newest = series->newest;
-    return sk_description_hold_ms(&description) && newest.value != 1 &&
-           sk_series_count(series, now_ms + 1, newest.time) > 1;
+    return sk_description_hold_ms(&description) && sk_series_count(series, now_ms + 1, series->newest.time) > 1;
 }
 
 // A write that does not keep pace.
 static void put_off_settling(sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
 {
-    if (event->to + runs->lag_ms > event->wall_ms + SK_STALE_AGE_MS) runs->lag_ms = 0; // its clock has been set
     uint64_t now_ms = event->wall_ms + runs->lead_ms;
     bool is_ahead = event->to > now_ms + SK_RULE_NEAR_MS;
     if (is_ahead) defer(runs, event->from, event->to);
