@@ -337,6 +337,17 @@ static void note_presence(const sk_rule_view *view, const sk_series_event *event
     view->track->silent_at = view->clock_ms + (begins_old && patience > FIRST_SILENCE_MS ? FIRST_SILENCE_MS : patience);
 }
 
+// An empty series counts as seen when the rule finds it, so that its silence has a beginning. If that time outlasted
+// the first readings of a clock that is behind, they would never be stale, and a late one would look like a step back.
+static void forget_empty_start(const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_rule_track *track = view->track;
+    uint64_t newest = event->series->newest.time;
+    bool counts_silence = view->rule->idle_ms && !track->silent_at;
+    if (view->level >= SK_LEVEL_6 && !counts_silence && reached(view) <= newest)
+        track->seen = sk_min(track->seen, newest);
+}
+
 // The rule moves past it, unless earlier samples still wait for their event.
 static void skip_history(const sk_rule_view *view, const sk_series_event *event)
 {
@@ -392,6 +403,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     }
     uint64_t after = track->seen;
     note_presence(view, event);
+    forget_empty_start(view, event);
     const sk_rule_track before = *track;
     if (!event->has_arrival_times) (void)sk_rule_take_lead(editor->keyspace, event->key, view);
     follow_clock(editor, view, event);
