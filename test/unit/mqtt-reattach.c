@@ -1,5 +1,6 @@
 // A node that attaches again must not deliver the batches that were sent to its former attachment, and the others
-// must deliver what that attachment has sent.
+// must deliver what that attachment has sent. One that stays behind must not keep a new client waiting.
+#include "protocol/raft/message.h"
 #include "test/support/mqtt_site.h"
 
 // Node 2 cannot attach, and misses the batch that the next one has to wait for.
@@ -80,10 +81,32 @@ static void a_node_that_catches_up_delivers_for_an_attachment_that_has_ended(voi
     close_site(s);
 }
 
+static enum post fail_reads(group *g, const letter *l)
+{
+    bool is_protocol = l->frame.space == SK_SPACE_DEFAULT && l->frame.kind == SK_FRAME_PROTOCOL;
+    return is_protocol && l->frame.payload.data[0] == SK_RAFT_READ_ANSWER ? POST_LOSE : POST_DELIVER;
+}
+
+static void a_node_whose_reads_keep_failing_refuses_a_client(void **state)
+{
+    site *s = open_site(8);
+    device *sensor = &s->devices[0];
+    sk_node_id follower = group_leader(&s->g) % NODES + 1;
+    s->g.post = fail_reads;
+    dial(s, sensor, follower, (sk_mqtt_connect){.clean_start = true});
+    UNTIL(s, node_of(s, follower)->broker.counts.refused);
+    assert_false(sensor->accepted);
+
+    s->g.post = NULL;
+    join(s, sensor, follower, false, 0);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_old_batch_does_not_follow_newer_messages),
-        cmocka_unit_test(a_node_that_catches_up_delivers_for_an_attachment_that_has_ended)};
+        cmocka_unit_test(a_node_that_catches_up_delivers_for_an_attachment_that_has_ended),
+        cmocka_unit_test(a_node_whose_reads_keep_failing_refuses_a_client)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

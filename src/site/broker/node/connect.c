@@ -518,6 +518,9 @@ static sk_ns look_at(sk_mqtt_connection *connection, sk_ns now)
         sk_ns connect_timeout = sk_mqtt_connect_timeout(connection);
         if (now < client->opened + connect_timeout) return client->opened + connect_timeout;
         if (connection->phase == SK_MQTT_NEW) sk_mqtt_close(connection, SK_MQTT_SUCCESS, NULL);
+        // A claim's read is asked again for ever, and never ends on a node that stays far behind its leader.
+        if (connection->phase == SK_MQTT_CLAIMING && now >= connection->since + 2 * client->env->config.request_timeout)
+            sk_mqtt_close(connection, SK_MQTT_SERVER_UNAVAILABLE, "this node is too far behind its leader");
         return now + connect_timeout;
     }
     if (sk_mqtt_cut_off_is_ending(connection)) {
