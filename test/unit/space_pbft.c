@@ -8,6 +8,8 @@
 #include "sim/base/stub_signer.h"
 #include "sim/config/shapes.h"
 
+enum { SEGMENT_SIZE = 64 * 1024 };
+
 static sk_engine *engine_at(group *g, sk_node_id id)
 {
     sk_space *space = sk_spaces_find(&g->nodes[id].w.node->spaces, SK_SPACE_FIRST_ID);
@@ -30,6 +32,8 @@ static void create_space(group *g)
     for (sk_node_id id = 1; id <= 4; id++) {
         g->nodes[id].config.signer = sim_stub_signer(id);
         g->nodes[id].config.limits.window_bytes_max = 600;
+        g->nodes[id].config.wal.segment_size = SEGMENT_SIZE;
+        g->nodes[id].config.wal.size_max = 4 * SEGMENT_SIZE;
     }
     group_open(g);
     answers(g, 1, "SET x 1", "+OK");
@@ -219,6 +223,54 @@ static void B15_no_snapshot_is_taken_before_the_first_record(void **state)
     group_close(&g);
 }
 
+// Returns once node 3 has applied it, which needs no disk of its own.
+static void order_large_request(group *g)
+{
+    char line[SEGMENT_SIZE / 4];
+    snprintf(line, sizeof line, "DEL d%0*d", (int)sizeof line - 8, 0);
+    answers(g, 1, line, ":0");
+    GROUP_UNTIL(g, engine_at(g, 3)->space.applied == engine_at(g, 1)->space.applied);
+}
+
+// If a power cut left the snapshot without those COMMITs, node 3 could bring no other member to its position.
+static void B06_a_snapshot_waits_for_its_commits_while_the_log_is_slow(void **state)
+{
+    group g;
+    open_owners(&g);
+    group_run(&g, SK_S);
+    sk_engine *engine = engine_at(&g, 3);
+    g.nodes[3].disk_stopped = true;
+    while (!sk_wal_is_behind(engine->all->wal)) order_large_request(&g);
+    engine->snapshot_wanted = true;
+    sk_space_touch(&engine->space);
+    group_run(&g, 20 * SK_MS);
+    assert_non_null(engine->job.image);
+    g.nodes[3].disk_stopped = false;
+    GROUP_UNTIL(&g, engine->snapshot.position == engine->space.applied);
+    group_close(&g);
+}
+
+// The log has no room for the COMMITs, and may need the snapshot to make some.
+static void B06_a_full_log_does_not_hold_up_its_snapshot(void **state)
+{
+    group g;
+    open_owners(&g);
+    sk_engine *engine = engine_at(&g, 3);
+    sk_wal *wal = engine->all->wal;
+    sim_disk *disk = g.nodes[3].w.disk;
+    group_run(&g, SK_S);
+    sim_disk_rule(disk, SIM_DISK_FAIL, 1u << SK_DISK_CREATE, 1, SIM_DISK_FOREVER, SK_ENOSPC);
+    while (sk_wal_bytes_left(wal)) order_large_request(&g);
+    group_run(&g, SK_S);
+    sim_disk_rules_clear(disk);
+    sim_disk_knobs(disk)->capacity = sim_disk_used(disk) + SEGMENT_SIZE / 2;
+    engine->snapshot_wanted = true;
+    sk_space_touch(&engine->space);
+    GROUP_UNTIL(&g, engine->snapshot.position == engine->space.applied);
+    assert_true(engine->durable_number < engine->job.after);
+    group_close(&g);
+}
+
 static void B11_a_call_runs_once_whoever_orders_it(void **state)
 {
     group g;
@@ -290,6 +342,8 @@ int main(void)
         cmocka_unit_test(B22_a_peers_answer_is_ignored),
         cmocka_unit_test(B08_a_false_snapshot_replaces_nothing),
         cmocka_unit_test(B15_no_snapshot_is_taken_before_the_first_record),
+        cmocka_unit_test(B06_a_snapshot_waits_for_its_commits_while_the_log_is_slow),
+        cmocka_unit_test(B06_a_full_log_does_not_hold_up_its_snapshot),
         cmocka_unit_test(B11_a_call_runs_once_whoever_orders_it),
         cmocka_unit_test(a_call_is_refused_while_the_users_are_unknown),
         cmocka_unit_test(B21_one_wrong_clock_expires_nothing),

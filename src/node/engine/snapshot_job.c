@@ -241,6 +241,13 @@ static void start(sk_engine *engine)
     add_chunk(engine, sk_buffer_slice(&engine->env->scratch));
 }
 
+// A pbft snapshot waits for the COMMITs that prove its position: after a power cut, only they can bring other members
+// there. So a log that is merely slow does not count as stuck.
+static bool is_stuck(const sk_wal *wal)
+{
+    return sk_wal_is_failing(wal) || sk_wal_stats_of(wal).full;
+}
+
 // A peer's snapshot that overtakes ours says nothing about our entries: they may be lost ones.
 static bool waits_for_disks(sk_engine *engine)
 {
@@ -259,7 +266,7 @@ bool sk_snapshot_job_work(sk_engine *engine, bool may_start)
     if (may_start && wanted(engine)) start(engine);
     if (!engine->job.image || (engine->job.at_risk && waits_for_disks(engine))) return false;
     // A log that is stuck may need this snapshot to make room.
-    if (engine->job.after > engine->durable_number && !sk_wal_is_behind(engine->all->wal)) return false;
+    if (engine->job.after > engine->durable_number && !is_stuck(engine->all->wal)) return false;
     sk_buffer *chunk = &engine->env->scratch;
     for (int i = 0; i < SLICES_A_TURN; i++) {
         if (sk_snapshot_writer_is_full(engine->job.writer)) return false; // the disk's turn
