@@ -214,6 +214,7 @@ static bool names_heater(const sk_resp_value *alarms)
 static void judge(const sim_role_call *call, bool is_told)
 {
     room_state *room = call->state;
+    if (room->need != state_of(room)) room->wrong_at = call->world->now; // its alarm takes a moment to end
     if (!has_lasted(call, room->steady_since, PATIENCE_S)) return;
     room->is_done |= call->world->healed;
     if (room->ordered != state_of(room)) room->ordered = EITHER;
@@ -221,7 +222,6 @@ static void judge(const sim_role_call *call, bool is_told)
     if (!room->is_on && room->air < FROST && !room->is_hot && !room->ordered && !is_told &&
         has_lasted(call, room->thawed_at, PATIENCE_S))
         fail(call, "the heater is off in the frost, and nobody is told");
-    if (room->need != state_of(room)) room->wrong_at = call->world->now; // its alarm takes a moment to end
     if (!room->need || (room->ordered && !room->is_hot)) return;
     bool may_differ =
         !has_recipe(call) || room->ordered || (room->upsets > BUDGET && !room->is_hot && !room->is_probe_dead);
