@@ -1,4 +1,4 @@
-// A node that moves another's spool does so at the pace of the connected subscribers.
+// A node that moves a spool does so at the pace of the connected subscribers, and of those that its attaching has closed.
 #include "test/support/mqtt_site.h"
 
 enum { READING = 4 * KB, BACKLOG = 2 * QUOTA / READING };
@@ -25,8 +25,8 @@ static site *open_with_edge(void)
     return s;
 }
 
-// Node 3 dies with twice as much in its spool as the queues hold.
-static void leave_backlog(site *s, device *sensor)
+// Node 3 gets twice as much in its spool as the queues hold.
+static void spool_backlog(site *s, device *sensor)
 {
     join(s, sensor, 3, false, 0);
     s->g.post = keep_3_from_the_log;
@@ -38,7 +38,6 @@ static void leave_backlog(site *s, device *sensor)
     UNTIL(s, node_of(s, 1)->broker.spool.messages.count == BACKLOG);
     drop(s, sensor);
     sensor->node = 0;
-    group_stop(&s->g, 3);
 }
 
 static void move_backlog(bool among_own)
@@ -53,7 +52,8 @@ static void move_backlog(bool among_own)
     subscribe(s, near, "edge/near", 1, 0);
     publish_number(near, "edge/near", 0, 1, false);
     UNTIL(s, !mover->spool.backlog);
-    leave_backlog(s, &s->devices[2]);
+    spool_backlog(s, &s->devices[2]);
+    group_stop(&s->g, 3);
     UNTIL(s, mover->spool.moving.size);
 
     // The subscriber reads nothing for a while, which is less than the mover's patience.
@@ -77,11 +77,31 @@ static void own_messages_do_not_end_the_pace(void **state)
     move_backlog(true);
 }
 
+static void a_subscriber_has_time_to_return_after_a_cut(void **state)
+{
+    site *s = open_with_edge();
+    device *reader = &s->devices[0];
+    sk_broker *mover = &node_of(s, 3)->broker;
+    join(s, reader, 2, true, 0);
+    subscribe(s, reader, "edge/far", 1, 0);
+    reader->hear = hear_in_order;
+    drop(s, reader);
+    spool_backlog(s, &s->devices[1]);
+    sk_mqtt_detach(mover, NULL);
+    s->g.post = NULL;
+    UNTIL(s, mover->attachment.id);
+    group_run(&s->g, 600 * SK_MS); // less than the mover's patience
+    join(s, reader, 2, true, 0);
+    UNTIL(s, reader->messages == BACKLOG);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_round_is_paced),
         cmocka_unit_test(own_messages_do_not_end_the_pace),
+        cmocka_unit_test(a_subscriber_has_time_to_return_after_a_cut),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -61,7 +61,8 @@ static bool all_have_caught_up(sk_broker *broker)
         sk_buffer_set(&pace->next, scan.name);
         return false;
     }
-    bool waits = pace->waits;
+    // The end of a cut closes the connections that were made during it, and their clients need a moment to return.
+    bool waits = pace->waits || (pace->began && broker->env->now < broker->attachment.since + patience(broker));
     sk_buffer_clear(&pace->next);
     pace->waits = false;
     if (waits) pace->again_at = broker->env->now + broker->env->config.request_timeout / 16;

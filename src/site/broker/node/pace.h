@@ -3,7 +3,7 @@
 // eighth of their bound, and a round begins when every connected session has finished with the last but one.
 //
 // Sessions that are away, or that have acknowledged nothing for a while, are not waited for: the queues' bound is their
-// limit as for any other message.
+// limit as for any other message. But those that are away get a moment to return after this node has attached.
 #ifndef SK_SITE_BROKER_NODE_PACE_H
 #define SK_SITE_BROKER_NODE_PACE_H
 
