@@ -11,6 +11,7 @@
 #include "site/rules/node/meters.h"
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
+#include "site/rules/node/unjudged.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
@@ -37,6 +38,7 @@ struct sk_rule_query {
     bool knows_results; // they are those of the rule's rows
     sk_ordered moments;
     sk_rule_backlog replay;
+    sk_unjudged unjudged;
     sk_ordered troubled; // groups that each survey evaluates again
     uint64_t backlog;    // moments since a look last left none behind
     bool has_skipped;    // readings, and has yet to say so
@@ -315,6 +317,9 @@ static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rul
     recover_readings(self, look, input, &found.series);
     if (judge_input(self, look, rule, input, &found.series) || !self->knows_results)
         sk_moments_add_present(&self->moments, input->group);
+    bool has_result =
+        self->unjudged.to && (!self->knows_results || sk_ordered_count(&self->results.held, input->group));
+    if (self->is_woken) sk_unjudged_follow(self->unjudged, look, input, has_result, &self->moments);
     return true;
 }
 
@@ -549,6 +554,7 @@ static void end_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
                                             : NULL;
     if (fault) sk_buffer_set(why, sk_slice_text(fault));
     self->has_skipped = false;
+    if (self->is_woken) self->unjudged = sk_unjudged_after(look, self->replay.takes_over);
     sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_STALE);
 }
 

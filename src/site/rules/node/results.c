@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "promql/clashes.h"
+#include "site/rules/node/unjudged.h"
 #include "site/rules/state/inherited.h"
 
 enum { RESULT_WORK = 64, BACKLOG_WAIT_MS = 5 * 60 * 1000 };
@@ -480,6 +481,7 @@ void sk_result_diff_end(sk_result_diff *self)
                           .is_dropped = doubts.flags & SK_DOUBT_RETIRED,
                           .cause = cause_of_end(self, result, doubts),
                           .time = time_of(self)};
+        if (results->backlog->moments) sk_unjudged_note_end(self->look, self->moment);
         add_change(self, sk_buffer_slice(&result->set), &end);
         release(results, at);
     }

@@ -1,0 +1,23 @@
+// A leader may die before it has judged the last readings: a survey finds those of another space only every ten seconds.
+// So the next leader of a query that each reading wakes judges the last ones again, as late moments (moments.h).
+//
+// That repeats no alarm, since each group stores when a result has last ended, and only what follows is judged. It
+// delays no switching, since it waits for the second survey and passes by the groups that have a result by then.
+#ifndef SK_SITE_RULES_NODE_UNJUDGED_H
+#define SK_SITE_RULES_NODE_UNJUDGED_H
+
+#include "site/rules/node/moments.h"
+
+// The times of the readings that may be unjudged. There are none if `to` is 0.
+typedef struct sk_unjudged {
+    uint64_t from, to;
+} sk_unjudged;
+
+// At the end of each survey. Returns what the next one has to judge.
+sk_unjudged sk_unjudged_after(sk_look *look, bool was_first);
+// For each input that a survey finds. `has_result` is of its group.
+void sk_unjudged_follow(sk_unjudged unjudged, sk_look *look, sk_watched_input *input, bool has_result,
+                        sk_ordered *moments);
+void sk_unjudged_note_end(sk_look *look, sk_moment moment); // before the finding that ends a result
+
+#endif
