@@ -104,13 +104,14 @@ bool sk_words_agree(const char *one, const char *other)
            (sk_word_number(one, &first) && sk_word_number(other, &second) && first == second);
 }
 
+bool sk_word_closes(const char *word)
+{
+    return sk_words_agree(word, "off") || sk_words_agree(word, "close") || sk_words_agree(word, "closed");
+}
+
 bool sk_word_stops(const char *word)
 {
-    static const char *const words[] = {"off", "close", "closed", "stop", "stopped"};
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (sk_words_agree(word, words[i])) return true;
-    }
-    return false;
+    return sk_word_closes(word) || sk_words_agree(word, "stop") || sk_words_agree(word, "stopped");
 }
 
 void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE])

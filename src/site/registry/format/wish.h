@@ -31,6 +31,7 @@ bool sk_word_number(const char *word, double *out);         // on is 1, and off 
 void sk_word_append_json(sk_buffer *out, const char *word); // as a set-point takes it
 bool sk_words_agree(const char *one, const char *other);    // as do on and 1, or 40 and 40.0
 void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE]); // of a value in a patch
-bool sk_word_stops(const char *word); // off, or what a valve, a motor or a dimmer has for that
+bool sk_word_stops(const char *word);  // off, or what a valve, a motor or a dimmer has for that
+bool sk_word_closes(const char *word); // likewise, but not one that leaves a motor where it is
 
 #endif

@@ -54,9 +54,8 @@ bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
 {
     sk_entity entity;
     if (!sk_word_stops(word)) return false;
-    return sk_words_agree(word, "stop") || sk_words_agree(word, "stopped") ||
-           !sk_entity_get(keyspace, id, key, &entity) || sk_appliance_of(key, &entity).kind != SK_APPLIANCE_MOTOR ||
-           is_valve(key, &entity);
+    return !sk_word_closes(word) || !sk_entity_get(keyspace, id, key, &entity) ||
+           sk_appliance_of(key, &entity).kind != SK_APPLIANCE_MOTOR || is_valve(key, &entity);
 }
 
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)

@@ -8,13 +8,15 @@ uint64_t sk_order_given_at_site_ms(const sk_device_order *order)
     return order->is_wished ? order->given_ms : order->started_ms;
 }
 
+static bool opens(const char *word)
+{
+    return sk_words_agree(word, "open") || sk_words_agree(word, "100");
+}
+
 // A motor's word and a position can name the same end.
 static bool have_same_end(const char *word, const char *other)
 {
-    bool closes = sk_word_stops(word) && !sk_words_agree(word, "stop") && !sk_words_agree(word, "stopped");
-    if (closes) return sk_word_stops(other) && !sk_words_agree(other, "stop") && !sk_words_agree(other, "stopped");
-    return (sk_words_agree(word, "open") || sk_words_agree(word, "100")) &&
-           (sk_words_agree(other, "open") || sk_words_agree(other, "100"));
+    return (sk_word_closes(word) && sk_word_closes(other)) || (opens(word) && opens(other));
 }
 
 // A lamp that is held on can still be dimmed.
