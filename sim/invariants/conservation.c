@@ -32,8 +32,8 @@ struct sim_conservation {
     bool set_up, begun;
     sk_ns subscribed_at;
     const char *waits[SIM_ROGUE_CLIENT + 1];
-    uint32_t cool[SIM_SENSORS + 1][2]; // acknowledged since the last hot one, by sensor and zone
-    uint32_t raised_by[SIM_SENSORS];   // the edge reading whose alarm stands, in the events that are being read
+    uint32_t cool[SIM_SENSORS + 1][2];           // acknowledged since the last hot one, by sensor and zone
+    uint32_t raised_by[SIM_PLACES][SIM_SENSORS]; // the edge reading whose alarm stands, by the events read so far
     uint64_t stamp_ms;
     uint32_t online[SIM_PLACES]; // a bit for each sensor, as last heard there
     uint32_t overflowed;         // a bit for each place
@@ -154,9 +154,22 @@ static bool lies_in_gap(const sim_conservation *books, const sim_reading *readin
            (far && sim_risk_lost_between(risk, SK_SPACE_FIRST_ID, reading->sent_ms, reading->acknowledged_ms));
 }
 
+// As in sim_conservation_event, but the first hot reading's alarm has not ended, since the second is the sensor's last.
+static bool has_standing_alarm(const sim_conservation *books, const sim_reading *reading, enum sim_place place)
+{
+    uint32_t raised_by = reading->kind == SIM_READING_EDGE ? books->raised_by[place][reading->sensor] : 0;
+    if (!raised_by || raised_by > reading->number) return false;
+    enum sim_place series = place == SIM_PLACE_ALARMS ? SIM_PLACE_SERIES : SIM_PLACE_FAR_SERIES;
+    for (const sim_reading *later = reading + 1; later <= books->list + books->count; later++) {
+        if (later->kind == reading->kind && later->sensor == reading->sensor && later->copies[series]) return false;
+    }
+    return true;
+}
+
 static bool is_owed(const sim_conservation *books, const sim_reading *reading, enum sim_place place)
 {
     if (!((bound_for(books, reading) & ~reading->excused) >> place & 1)) return false;
+    if (has_standing_alarm(books, reading, place)) return false;
     if (place == SIM_PLACE_ALARMS) return reading->crosses & PLACE(SERIES);
     if (place == SIM_PLACE_FAR_ALARMS) return reading->crosses & PLACE(FAR_SERIES);
     if (place == SIM_PLACE_PAGER) return reading->copies[SIM_PLACE_ALARMS];
@@ -299,7 +312,7 @@ bool sim_text_has(sk_slice text, const char *word)
 
 void sim_conservation_recount(sim_conservation *books, enum sim_place place)
 {
-    memset(books->raised_by, 0, sizeof books->raised_by);
+    memset(books->raised_by[place], 0, sizeof books->raised_by[place]);
     for (uint32_t i = 1; i <= books->count; i++) {
         books->list[i].copies[place] = 0;
         books->list[i].crosses &= ~(1u << place);
@@ -346,7 +359,7 @@ void sim_conservation_event(sim_conservation *books, enum sim_place place, uint6
     sim_world_reach(books->world, SIM_SOMETIMES_SITE_ALARM);
     if (firing) count_copy(books, place, reading);
     if (reading->kind != SIM_READING_EDGE) return;
-    uint32_t *raised_by = &books->raised_by[reading->sensor];
+    uint32_t *raised_by = &books->raised_by[place][reading->sensor];
     for (uint32_t i = *raised_by + 1; *raised_by && !firing && i < reading->number; i++) {
         sim_reading *within = &books->list[i];
         if (!within->hot || within->kind != reading->kind || within->sensor != reading->sensor) continue;

@@ -68,12 +68,39 @@ static void a_payload_has_the_time_of_its_reading_after_a_blackout(void **state)
     close_world(world);
 }
 
+static void find_edge_sample(sim_world *world, bool hot, uint64_t before)
+{
+    sim_reading *reading = sim_conservation_add(world->conservation, SIM_READING_EDGE, 0, 1);
+    reading->hot = hot;
+    sim_conservation_sent(world->conservation, reading, 1);
+    sim_conservation_sample(world->conservation, SIM_PLACE_SERIES, reading->number + (hot ? SIM_HOT : 0),
+                            reading->sent_ms, before);
+}
+
+// The cool reading comes late, so the rule sees one excursion.
+static void an_alarm_that_stands_serves_only_for_a_last_hot_reading(void **state)
+{
+    sim_world *world = open_healed();
+    world->swarm.site.places = 1u << SIM_PLACE_SERIES | 1u << SIM_PLACE_ALARMS;
+    find_edge_sample(world, true, 0);
+    find_edge_sample(world, false, SIM_HOT + 1);
+    find_edge_sample(world, true, 2);
+    assert_non_null(strstr(sim_conservation_missing(world->conservation), "missing 2 in the alarms"));
+    sim_conservation_event(world->conservation, SIM_PLACE_ALARMS, SIM_HOT + 1, true);
+    assert_null(sim_conservation_missing(world->conservation));
+    find_edge_sample(world, false, SIM_HOT + 3);
+    assert_non_null(strstr(sim_conservation_missing(world->conservation), "missing 1 in the alarms"));
+    assert_string_equal(world->problem, "");
+    close_world(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(refused_sensors_have_readings_left_for_the_leader),
         cmocka_unit_test(a_reading_is_missing_25_s_after_the_election),
         cmocka_unit_test(a_payload_has_the_time_of_its_reading_after_a_blackout),
+        cmocka_unit_test(an_alarm_that_stands_serves_only_for_a_last_hot_reading),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
