@@ -218,6 +218,34 @@ static void a_disk_is_told_of_at_nine_tenths(void **state)
     }
 }
 
+static sk_capacity inodes;
+
+static sk_capacity capacity_with_inodes(sk_node_host *host)
+{
+    inodes.disk_free = inodes.disk_total = 20000 * KIB;
+    return inodes;
+}
+
+static void a_lack_of_inodes_is_told_though_bytes_are_free(void **state)
+{
+    static const struct {
+        uint64_t free, total;
+        bool is_told;
+    } steps[] = {{0, 0, false}, // btrfs has no such bound
+                 {110, 1000, false},      {90, 1000, true},      {110, 1000, true}, {130, 1000, false},
+                 {11000, 2000000, false}, {9000, 2000000, true}, {0, 2000000, true}};
+    static sk_node_host_ops ops;
+    open_site((uint64_t[]){20000, 0});
+    ops = *site.gateways[1].host.ops;
+    ops.capacity = capacity_with_inodes;
+    site.gateways[1].host.ops = &ops;
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        inodes = (sk_capacity){.inodes_free = steps[i].free, .inodes_total = steps[i].total};
+        pass(12);
+        assert_int_equal(is_told("node/1/disk_filling", "inodes"), steps[i].is_told);
+    }
+}
+
 static void disk_full_ends_when_room_is_made(void **state)
 {
     open_site((uint64_t[]){20000, 0});
@@ -477,6 +505,7 @@ int main(void)
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(one_small_disk_fills_alone_and_catches_up),
         TEST(a_disk_is_told_of_at_nine_tenths),
+        TEST(a_lack_of_inodes_is_told_though_bytes_are_free),
         TEST(disk_full_ends_when_room_is_made),
         TEST(a_lone_node_tells_since_when_it_has_lost_writes),
         TEST(a_torn_last_write_is_no_loss),

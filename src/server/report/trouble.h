@@ -87,8 +87,8 @@
     X(two_sites, "it runs twice since a recovery or a restore, and devices may reach either. Choose one, and switch "  \
                  "the other's machines off: see 'Two sites' in docs/manual/recovery.md")                               \
     X(disk_filling,                                                                                                    \
-      "its disk is at least 90 % full: remove other programs' files, but none in Skein's directory; see "              \
-      "docs/manual/full-disk.md")                                                                                      \
+      "its disk is at least 90 % full, in bytes or in inodes: remove other programs' files, but none in Skein's "      \
+      "directory; see docs/manual/full-disk.md")                                                                       \
     X(signing_key_missing,                                                                                             \
       "it lacks its signing key, so a pbft or chain space counts it as faulty, and may not survive "                   \
       "another loss: see 'A lost key' in docs/programming/pbft.md")                                                    \
