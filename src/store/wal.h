@@ -56,6 +56,7 @@ typedef struct sk_wal_config {
 
 typedef struct sk_wal_found {
     bool damaged;        // interior damage, now or before and not yet healed: every space starts without a vote
+    bool was_marked;     // some of it was found before, so the log may have gone on behind it
     uint64_t torn_bytes; // cut from the tail
     uint64_t records;
     uint64_t boot_max; // greatest boot number seen in the log

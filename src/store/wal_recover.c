@@ -288,7 +288,7 @@ static int list_files(sk_wal_scan *scan)
         const char *name = (const char *)listing.data + at;
         at += strlen(name) + 1;
         uint64_t number = sk_wal_segment_number(name);
-        if (strcmp(name, "damaged") == 0) scan->marked = true;
+        if (strcmp(name, "damaged") == 0) scan->marked = scan->found->was_marked = true;
         if (strcmp(name, "reserve") == 0) wal->reserve_there = true;
         if (sk_wal_next_number(name) > scan->named) scan->named = sk_wal_next_number(name);
         if (number == 0) continue;

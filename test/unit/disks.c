@@ -294,6 +294,27 @@ static void a_lone_node_tells_since_when_it_has_lost_writes(void **state)
     assert_false(is_told("loss", "may be lost"));
 }
 
+static void cut_power_after(int seconds)
+{
+    pass(seconds);
+    sim_gateway_power_off(&site.gateways[1]);
+    sim_gateway_start(&site.gateways[1]);
+    pass(2);
+}
+
+static void a_second_power_cut_hides_no_loss(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    write_twice();
+    spoil_log_at("the-first");
+    MUST(say("SET k later"));
+    cut_power_after(0);
+    assert_true(is_told("loss", "of any age may be lost")); // the log's end no longer shows where the loss began
+    assert_string_equal(say("GET k"), "$5\r\nlater\r\n");
+    cut_power_after(70);
+    assert_false(is_told("loss", "may be lost"));
+}
+
 static void a_torn_last_write_is_no_loss(void **state)
 {
     open_site((uint64_t[]){20000, 0});
@@ -508,6 +529,7 @@ int main(void)
         TEST(a_lack_of_inodes_is_told_though_bytes_are_free),
         TEST(disk_full_ends_when_room_is_made),
         TEST(a_lone_node_tells_since_when_it_has_lost_writes),
+        TEST(a_second_power_cut_hides_no_loss),
         TEST(a_torn_last_write_is_no_loss),
         TEST(what_peers_refill_is_no_loss),
         TEST(history_stops_growing_before_memory_is_full),

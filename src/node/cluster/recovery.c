@@ -53,7 +53,7 @@ static bool misses_snapshot(sk_cluster *cluster, const sk_space *space)
     if (sk_wal_snapshot_noted(cluster->engines->wal, space->id) <= sk_engine_of(space)->snapshot.position) return false;
     sk_log(cluster->env->sink, SK_LOG_ERROR, "msg=\"a snapshot is gone: refilling from peers\" space=%s", space->name);
     sk_wal_note_snapshot(cluster->engines->wal, space->id, sk_engine_of(space)->snapshot.position);
-    cluster->engines->loss = SK_LOST_SNAPSHOT;
+    cluster->engines->loss = SK_LOST_OF_ANY_AGE;
     return true;
 }
 
@@ -91,7 +91,7 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
         sk_log(cluster->env->sink, SK_LOG_WARN, "msg=\"log recovered\" found=\"%s\"", cluster->engines->found.what);
     cluster->engines->healing = cluster->engines->found.damaged;
     cluster->engines->loss = cluster->engines->found.damaged ? SK_LOST_END_OF_LOG : SK_LOST_NOTHING;
-    if (lost) cluster->engines->loss = SK_LOST_SNAPSHOT;
+    if (lost || cluster->engines->found.was_marked) cluster->engines->loss = SK_LOST_OF_ANY_AGE;
     sk_unlisted_forget_dropped(cluster);
     sk_unlisted_in_snapshots(cluster, true);
     for (size_t i = 0; i < cluster->spaces->count; i++) {

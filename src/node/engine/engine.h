@@ -24,7 +24,7 @@
 #include "store/snapshot.h"
 
 // What the only voter found damaged at its start. Nobody can refill it, so it serves what is left.
-enum sk_start_loss { SK_LOST_NOTHING, SK_LOST_END_OF_LOG, SK_LOST_SNAPSHOT };
+enum sk_start_loss { SK_LOST_NOTHING, SK_LOST_END_OF_LOG, SK_LOST_OF_ANY_AGE };
 
 // What all engines of a node share.
 typedef struct sk_engines {

@@ -76,11 +76,17 @@ void sk_engines_log_flush(sk_engines *engines)
 }
 
 static const sk_ns unmark_pause = 10 * SK_S;
+static const sk_ns telling_time = 60 * SK_S; // by then the alarm of a loss is in the log
 
-// Retries until the mark is gone. Left behind, it would keep this node from voting after its next start.
+// Retries until the mark is gone. Left behind, it would keep this node from voting after its next start. A node without
+// peers votes anyway, and only the mark tells its next start of a loss.
 static void take_mark_away(sk_engines *engines)
 {
     if (engines->env->now < engines->unmark_at) return;
+    if (!engines->members->peer_count && engines->env->now < engines->env->started + telling_time) {
+        engines->unmark_at = engines->env->now + SK_S;
+        return;
+    }
     bool marked = sk_wal_healed(engines->wal);
     engines->unmark_at = marked ? engines->env->now + unmark_pause : SK_NEVER;
 }
