@@ -145,7 +145,8 @@ static void get_stuck(void)
 static void publish_at_the_edge(void)
 {
     static const char packets[] = "\x10\15\0\4MQTT\4\2\0\0\0\1s"
-                                  "\x32\13\0\6edge/t\0\1x";
+                                  "\x32\14\0\6edge/t\0\1"
+                                  "70";
     sim_gateway *edge = &site.gateways[3];
     sk_slice rest = sk_slice_make(packets, sizeof packets - 1);
     edge->client = sk_node_client_open_as(edge->node, &sk_mqtt_dialect, edge, "10.0.0.9:50000");
@@ -460,6 +461,31 @@ static void Y41_full_disks_take_a_command_that_frees_room(void **state)
     expect_writes_again();
 }
 
+static void a_reading_in_the_last_room_still_cuts_out(void **state)
+{
+    char cursor[200];
+    open_site((uint64_t[]){1500, 1500, 1500, 0});
+    for (sk_node_id id = 1; id <= 3; id++) site.gateways[id].node->broker.on = true;
+    MUST(say("DEVICE ADD heater"));
+    MUST(say("DEVICE ENTITY heater switch TYPE state TOPIC stat/heater COMMAND cmnd/heater SEND on ON SEND off OFF"));
+    MUST(say("MQTT LINK cmnd/heater STREAM sent MAXLEN 10"));
+    MUST(say("MQTT LINK edge/t SERIES casing"));
+    MUST(say(
+        "RULE CREATE hot WHEN 'casing > 50' SEVERITY critical TO events DESIRE heater '{\"switch\":\"off\"}' '{}'"));
+    MUST(say("UPLINK CREATE hook STREAM events"));
+    fill_with_keys();
+    publish_at_the_edge();
+    pass(5);
+    assert_non_null(strstr(say("XRANGE sent - +"), "OFF"));
+    assert_string_equal(say("XLEN events"), ":1\r\n");
+    assert_int_equal(sscanf(strstr(say("UPLINK NEXT hook"), "cursor\r\n"), "cursor %*s %199s", cursor), 1);
+    assert_string_equal(say("UPLINK ACK hook %s", cursor), ":1\r\n");
+    assert_null(strstr(say("RECEIVER NOTE staff TO ann ALARMS 1"), "-OOM"));
+    assert_non_null(strstr(say("RULE PAUSE hot"), "-OOM the disk is full"));
+    assert_int_equal(*say("RULE \" \" s hot"), '-'); // no client can give a rule's order
+    MUST(say("DEL k0"));
+}
+
 static void Y41_a_full_node_answers_reads_after_restarts(void **state)
 {
     open_site((uint64_t[]){1500, 0});
@@ -540,6 +566,7 @@ int main(void)
         cmocka_unit_test(growing_snapshots_are_not_taken_for_another_program),
         cmocka_unit_test(spaces_share_a_disk),
         TEST(Y41_full_disks_take_a_command_that_frees_room),
+        TEST(a_reading_in_the_last_room_still_cuts_out),
         TEST(Y41_a_full_node_answers_reads_after_restarts),
         TEST(a_lower_history_max_frees_a_full_disk),
         TEST(asking_for_costs_ends_a_clients_turn),

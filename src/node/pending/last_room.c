@@ -19,10 +19,13 @@ bool sk_last_room_takes(const sk_command *command)
     return false;
 }
 
+// Only a rule's order has no row. The broker's entries have no commands, and pass too. So a reading that is still stored
+// can still cut out.
 static bool takes_one(sk_slice command)
 {
     sk_request_read read;
-    bool takes = sk_request_read_begin(&read, command) && sk_last_room_takes(read.request.command);
+    bool takes =
+        sk_request_read_begin(&read, command) && (!read.request.command || sk_last_room_takes(read.request.command));
     sk_request_read_end(&read);
     return takes;
 }

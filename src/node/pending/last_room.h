@@ -9,6 +9,6 @@
     "history-max\r\n"
 
 bool sk_last_room_takes(const sk_command *command); // takes NULL
-bool sk_last_room_takes_encoded(sk_slice command);  // also a transaction of such commands
+bool sk_last_room_takes_encoded(sk_slice command);  // also a transaction of such, and what rules and the broker order
 
 #endif

@@ -316,6 +316,9 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
            sk_rule_row_at(keyspace, SK_RULE_ROW(RECEIVER, .name = prefix), 0, &(sk_slice){0}, &(sk_value){0});
 }
 
+// An alarm that is raised in the last room must reach its people.
+static const char *const telling[] = {"receiver|note", "receiver|confirm", "receiver|defer", NULL};
+
 const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
                                                                                  .hear_old = sk_late_runs_note,
                                                                                  .correct = correct,
@@ -328,6 +331,7 @@ const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks)
                                                               .labels_change = device_labels_change,
                                                               .retires = device_retires,
                                                               .returns = device_returns},
+                               .deleting = telling,
                                .has_prefix = has_prefix,
                                .flush = flush,
                                .outage = follow_outage,

@@ -114,7 +114,8 @@ static void outage_ends(sk_keyspace *keyspace, const sk_outage *outage)
     for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) sk_uplink_announce(keyspace, &uplink);
 }
 
-static const char *const deleting[] = {"uplink|drop", NULL};
+// Without ACK a connector would send its first record again and again, and no later alarm.
+static const char *const deleting[] = {"uplink|ack", "uplink|drop", NULL};
 
 const sk_part sk_part_uplinks = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = series_event,
                                                                                    .settle = sk_uplinks_settle,
