@@ -351,6 +351,27 @@ static void a_pause_soon_after_an_outage_ends_orders_too(void **state)
     assert_true(loses_order_by_step());
 }
 
+static void a_pause_is_no_sensors_silence(void **state)
+{
+    site.ops.clock_source = clock_source;
+    source = SK_CLOCK_FROM_SERVER;
+    MUST("RULE CREATE hot SERIES FILTER kind=temp ABOVE 50 SEVERITY critical TO events");
+    MUST("RULE CREATE idle SERIES FILTER kind=temp ABOVE 50 IDLE 180000 SEVERITY critical TO events");
+    MUST("RULE CREATE hotter WHEN 'avg({kind=\"temp\"}) > 60' SEVERITY critical TO events");
+    for (int i = 0; i < 60; i++) { // the start counts as an outage too, and must lie far back
+        wait_ms(MINUTE);
+        report(1);
+    }
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, 5 * HOUR);
+    MUST("SET first write");
+    wait_ms(MINUTE);
+    assert_true(is_recorded(SK_PERIOD_DARK, true_ms() + HOUR));
+    assert_string_equal(say("XRANGE events - +"), "*0\r\n");
+    wait_ms(HOUR);
+    assert_non_null(strstr(say("ALARM LIST hot"), "silent"));
+    assert_non_null(strstr(say("ALARM LIST hotter"), "silent"));
+}
+
 static bool is_behind(void)
 {
     return strstr(say("INFO everything"), "clock_behind");
@@ -772,6 +793,7 @@ int main(void)
         TEST(a_second_step_belongs_to_the_outage),
         TEST(a_clock_that_has_stood_still_makes_an_outage),
         TEST(a_pause_soon_after_an_outage_ends_orders_too),
+        TEST(a_pause_is_no_sensors_silence),
         TEST(the_owners_word_outlasts_an_old_date),
         TEST(a_site_that_was_ahead_finds_its_time),
         TEST(clocks_that_step_back_are_not_followed),

@@ -303,6 +303,8 @@ static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_silences_follow_outage(keyspace, outage);
     sk_late_runs_follow_outage(keyspace, outage);
+    if (outage->kind == SK_OUTAGE_MEASURED) // no leader has told of one in which the clocks stood still
+        sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, sk_min(outage->back_clock_ms, keyspace->clock_ms));
     if (outage->kind != SK_OUTAGE_CONFIRMED || outage->step_ms < SK_STEP_MIN_MS) return;
     // Readings from before the step seem older by it, though their sensors have had no time to send more.
     sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, keyspace->clock_ms);
