@@ -10,6 +10,13 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/unknown.h"
 
+// What state/device_clock.h says of a query's input. Zeroed while the site's time is sure.
+typedef struct sk_input_guess {
+    uint64_t settles_in_ms;
+    uint64_t present_time; // of a reading that outranks the newest sample
+    bool has_offset, is_stale, ends_nothing;
+} sk_input_guess;
+
 typedef struct sk_watched_input {
     uint64_t identity; // tells it from the rule's others
     sk_slice key;
@@ -39,6 +46,7 @@ typedef struct sk_watched_input {
     uint64_t unjudged_to; // 1 + the time of the last reading that waits to be evaluated (moments.h); 0: none does
 
     int64_t lag_ms; // of its time behind the site's (stamping.h)
+    sk_input_guess guess;
 
     // Of a query's late readings (backlog.h).
     uint64_t backlog_from, backlog_to; // the times that have yet to be replayed; none if the second is 0

@@ -6,6 +6,7 @@
 #include "promql/request.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/node/stamping.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
@@ -285,7 +286,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     how.memory = &input->memory;
     how.lookback_ms = sk_look_lookback(look, input->space);
     how.unread_ms = keyspace ? sk_series_unread_since(keyspace, input->key, how.series) : 0;
-    if (keyspace && sk_rule_keeps_truth(rule, look->space->env->level)) {
+    if (keyspace && (input->guess.has_offset || sk_rule_keeps_truth(rule, look->space->env->level))) {
         sk_outranked outranked = sk_outranked_of(keyspace, input->key);
         uint64_t newest = how.series->newest.time;
         if (sk_is_outranked(&outranked, newest)) how.present_time = outranked.present;
@@ -293,6 +294,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
         else if (newest > look->wall_ms && sk_stamp_of_newest(keyspace, input->key, how.series))
             how.present_time = newest;
     }
+    if (input->guess.present_time) how.present_time = input->guess.present_time;
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;
 
@@ -382,11 +384,14 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     if (track.written < track.seen && !rule->idle_ms && sk_rule_keeps_truth(rule, look->space->env->level) &&
         sk_rule_row_exists(keyspace, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = key)))
         arrived = 0;
+    sk_stamping_follow(look->space, input, keyspace, &series, false);
+    sk_look_shift(look, -input->lag_ms);
     uint64_t heard_ms = arrived ? sk_minus(look->wall_ms, sk_minus(look->clock_ms, arrived)) : 0;
     sk_look_at_input(look, rule, input, key, heard_ms, (sk_rule_input){.series = &series});
     input->is_stale = track.flags & SK_TRACK_STALE;
     sk_look_at_staleness(look, rule, input, key);
     input->safe_until = safe_until(look, rule, input);
+    sk_look_shift(look, input->lag_ms);
     if (!look->is_survey || !(track.flags & SK_TRACK_FIRING)) return;
     sk_finding unseen = {true, key, .value = (double)input->verdict.since_ms, .kind = SK_FOUND_UNSEEN};
     if (input->is_unknown) (void)sk_findings_add(look->findings, keyspace, &unseen);

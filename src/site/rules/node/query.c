@@ -157,7 +157,7 @@ void sk_rule_query_hear_polled(sk_rule_query *self, sk_watched_input *input, con
 // ---- Inputs ----
 
 static void follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input,
-                             const sk_watched_input *before, bool is_settling)
+                             const sk_watched_input *before)
 {
     sk_sample reading = input->verdict.reading;
     uint64_t heard_ms = input->memory.heard_ms;
@@ -168,7 +168,7 @@ static void follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_inpu
                                 before->memory.newest ? sk_minus(heard_ms, before->memory.heard_ms) : 0);
     if (heard_ms + SK_STALE_SETTLES_MS <= look->wall_ms && sk_stale_reading_settles(reading, look->wall_ms))
         input->is_stale = false;
-    input->is_stale |= is_settling;
+    input->is_stale |= input->guess.is_stale;
     if (before->is_stale && !input->is_stale && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 
@@ -208,7 +208,6 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     bool is_empty = !series || (!series->filled && !(keyspace && sk_series_unread_since(keyspace, input->key, series)));
     input->was_just_retired = retired_ms && retired_ms + 2 * rule->every_ms + RETIRED_LATELY_MS > look->wall_ms;
     sk_finding_name_of(input->labels, &self->name);
-    uint64_t settles_in_ms = sk_stamping_settles_in(look->space, input, keyspace);
     if (series) sk_stamping_follow(look->space, input, keyspace, series, !self->is_woken);
     sk_look_shift(look, -input->lag_ms);
     if (retired_ms || is_empty) {
@@ -223,9 +222,9 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         if (input->space != look->space->id && before.wall_ms)
             sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
         if (keyspace) sk_backlog_follow_guess(&self->replay, input, &before, keyspace, series, look);
-        follow_staleness(look, rule, input, &before, settles_in_ms);
-        if (settles_in_ms)
-            sk_inputs_plan(self->inputs, input, sk_earlier(input->due, look->space->env->now + settles_in_ms * SK_MS));
+        follow_staleness(look, rule, input, &before);
+        sk_ns settles = look->space->env->now + input->guess.settles_in_ms * SK_MS;
+        if (input->guess.settles_in_ms) sk_inputs_plan(self->inputs, input, sk_earlier(input->due, settles));
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
         if (self->values.gaps.switches && selector->is_evidence && selector->look_back_ms)

@@ -384,6 +384,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->is_fresh = is_among(self, &results->fresh, result);
     bool was_old = result->is_old; // for a device, it begins only when that ends
     mark_doubts(self, result, doubts, false);
+    // The present has taken it over, though by a stale reading.
+    if (was_late && !result->is_late && result->is_old)
+        sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
     if (begins) unmark_doubts(self, result, doubts);
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
@@ -429,6 +432,7 @@ static bool awaits_present(const sk_result_diff *self, held_result *result, sk_r
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
 static bool may_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
+    if ((doubts.flags & SK_DOUBT_CLOCK) && !result->is_late) return false;
     if (is_hidden(self, result, doubts) || has_clash(self, sk_buffer_slice(&result->set))) return false;
     bool awaits_reading = self->results->backlog->moments && self->values->known.size;
     return !result->is_late || time_of(self) || (doubts.flags & SK_DOUBT_RETIRED) ||

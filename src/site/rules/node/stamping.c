@@ -24,26 +24,19 @@ sk_late_runs sk_stamping_runs(const sk_space *space, const sk_watched_input *inp
     return sk_late_runs_of(keyspace, input->key, clock_of(space, input));
 }
 
-uint64_t sk_stamping_settles_in(const sk_space *space, const sk_watched_input *input, const sk_keyspace *keyspace)
-{
-    if (!keyspace || sk_site_time_is_sure(keyspace)) return 0;
-    return sk_minus(sk_stamping_runs(space, input, keyspace).settles_at, clock_of(space, input));
-}
-
-// Runs hear nothing of a reading that is in order and that the site has stamped, which also ends a lead.
 static void follow_guess(const sk_space *space, sk_watched_input *input, const sk_keyspace *keyspace, uint64_t newest)
 {
-    uint64_t now_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
-    int64_t before_ms = input->lag_ms;
-    input->lag_ms = 0;
-    if (!keyspace || sk_site_time_is_sure(keyspace)) return;
-    sk_late_runs runs = sk_stamping_runs(space, input, keyspace);
-    if (newest <= runs.written + SK_RULE_NEAR_MS || newest > now_ms) input->lag_ms = -(int64_t)runs.lead_ms;
-    // A sample ahead ends no lag, since the reading from before the outage would then be the present again.
-    if (runs.lag_ms && (newest <= runs.written + runs.lag_ms + SK_RULE_NEAR_MS || newest > now_ms + SK_RULE_NEAR_MS))
-        input->lag_ms = (int64_t)runs.lag_ms;
-    // What has passed for the present by the earlier lead is an old reading.
-    if (input->lag_ms + SK_RULE_NEAR_MS < before_ms) input->memory.future = (sk_series_future){0};
+    sk_device_clock clock = {0};
+    uint64_t clock_ms = keyspace ? clock_of(space, input) : 0;
+    if (keyspace) clock = sk_device_clock_of(keyspace, input->key, newest, clock_ms);
+    // What has passed for the present by the earlier offset is an old reading.
+    if (SK_RULE_NEAR_MS - clock.offset_ms < input->lag_ms) input->memory.future = (sk_series_future){0};
+    input->lag_ms = -clock.offset_ms;
+    input->guess = (sk_input_guess){.settles_in_ms = sk_minus(clock.settles_at, clock_ms),
+                                    .present_time = sk_device_clock_outranking(&clock),
+                                    .has_offset = clock.offset_ms != 0,
+                                    .is_stale = sk_device_clock_is_stale(&clock),
+                                    .ends_nothing = sk_device_clock_ends_nothing(&clock)};
 }
 
 void sk_stamping_hear(const sk_space *space, sk_watched_input *input, uint64_t time)
@@ -63,6 +56,7 @@ void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk
         follow_guess(space, input, keyspace, series->newest.time);
         return;
     }
+    input->guess = (sk_input_guess){0};
     sk_wall wall = sk_wall_look(space->members);
     sk_outranked outranked = keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0};
     uint64_t time = sk_is_outranked(&outranked, series->newest.time) ? outranked.present : series->newest.time;

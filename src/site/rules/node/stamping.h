@@ -1,7 +1,7 @@
 // While the site's time runs slow (node/members/wall.h), right clocks are behind it, perhaps by more than a query's window.
 // So an input of a polled query has a lag if it brings right times. It is judged at its own time, and its windows end there.
-// While the site's time is a guess, right clocks are ahead of it. An input of any query then has its series' lead
-// (state/late_runs.h) as a negative lag, or the lag of a clock that has started with a saved date.
+// While the site's time is a guess, an input of any query goes by its device's clock (state/device_clock.h). A clock that
+// is right is then ahead, which is a negative lag.
 //
 // Invariant: the times that an input keeps are its own. Those of a look, an evaluation and a result are the site's.
 #ifndef SK_SITE_RULES_NODE_STAMPING_H
@@ -15,8 +15,6 @@
 void sk_stamping_hear(const sk_space *space, sk_watched_input *input, uint64_t time);
 // Those of the input's series, now. `keyspace` has it.
 sk_late_runs sk_stamping_runs(const sk_space *space, const sk_watched_input *input, const sk_keyspace *keyspace);
-// For how long the input is still settling (state/late_runs.h). `keyspace` has its series, or is NULL.
-uint64_t sk_stamping_settles_in(const sk_space *space, const sk_watched_input *input, const sk_keyspace *keyspace);
 // Before the input is judged, for the readings of which no journal has told. `keyspace` has its series, or is NULL.
 void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk_keyspace *keyspace,
                         const sk_series *series, bool is_polled);

@@ -161,6 +161,7 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
     }
+    if (input->guess.ends_nothing && !input->is_idle) doubts.flags |= SK_DOUBT_CLOCK;
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
     if (input->backlog_ms && sk_backlog_goes_on(input, sk_input_own_time(input, wall_ms)))
         doubts.flags |= SK_DOUBT_BACKLOG;

@@ -61,7 +61,8 @@ typedef struct sk_result_doubts {
         SK_DOUBT_CORRECTED = 256, // or has got another offset or scale
         SK_DOUBT_FRESH = 512,     // some input is present, and not stale
         SK_DOUBT_REPLAYED = 1024, // for any rule: the step of a backlog is for some input
-        SK_DOUBT_BACKLOG = 2048   // likewise: the backlog of one goes on
+        SK_DOUBT_BACKLOG = 2048,  // likewise: the backlog of one goes on
+        SK_DOUBT_CLOCK = 4096,    // likewise: the reading of one may be a stray (state/device_clock.h)
     } flags;
 } sk_result_doubts;
 

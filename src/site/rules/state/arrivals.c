@@ -218,10 +218,14 @@ static bool keeps_pace(const sk_rule_view *view, uint64_t time)
     return track->written_at && sk_rule_keeps_pace(track->written, time, view->clock_ms - track->written_at);
 }
 
-// The lead of a clock that is followed already may still grow.
+// A forecast that is renewed each day keeps pace too. But it has a hold, and each renewal adds several samples. The lead of
+// a clock that is followed already may still grow.
 static bool renews_forecast(const sk_rule_view *view, const sk_series_event *event)
 {
-    return view->level >= SK_LEVEL_6 && !view->track->ahead && sk_rule_renews_forecast(event, view->track->written);
+    uint64_t written = view->track->written;
+    sk_description description = sk_description_of(event->series->description);
+    return view->level >= SK_LEVEL_6 && !view->track->ahead && sk_description_hold_ms(&description) &&
+           event->to > written + SK_RULE_NEAR_MS && sk_series_count(event->series, written + 1, event->to) > 1;
 }
 
 // Samples that only waited for the leader's step, or a moment for their time, would now wait for the wrong time to come again.
@@ -273,13 +277,16 @@ static void skip_old_windows(const sk_rule_view *view, uint64_t time)
         track->next = end;
 }
 
-static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+// `device` is NULL unless the site's time is a guess, and the write brings its own times.
+static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
+                         const sk_device_clock *device)
 {
     sk_rule_track *track = view->track;
     uint64_t time = event->to, wall_ms = sk_present_for(time, view->wall_ms, editor->keyspace->lead_ms);
+    if (device) wall_ms = sk_device_clock_now(device, wall_ms);
     bool single = !view->rule->window_ms, paced = keeps_pace(view, time);
     bool is_present = time <= wall_ms + SK_RULE_NEAR_MS && wall_ms <= time + SK_RULE_NEAR_MS &&
-                      !(track->ahead && sk_late_runs_lead(editor->keyspace, event->key));
+                      !(device && sk_device_clock_awaits_later(device, time));
     bool is_ahead = time > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
     bool follows = is_ahead && ((paced && !renews_forecast(view, event)) || (single && time > wall_ms + 31 * DAY_MS));
     if (time < track->seen && (time < reached(view) || track->seen > wall_ms + SK_RULE_NEAR_MS)) {
@@ -296,30 +303,43 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     } else if (view->level >= SK_LEVEL_6 && single && is_present && reached(view) > wall_ms + SK_RULE_NEAR_MS) {
         if (view->rule->threshold) track->flags |= SK_TRACK_SET_BACK; // only a stray had gone beyond
     }
-    if (follows || is_present) track->ahead = time > wall_ms && !is_present ? time - wall_ms : 0;
+    if (device) track->ahead = sk_device_clock_lead(device);
+    else if (follows || is_present) track->ahead = time > wall_ms && !is_present ? time - wall_ms : 0;
     if (track->written_at && time > track->written && view->clock_ms - track->written_at < SK_RULE_PACE_MS) return;
     track->written = time;
     track->written_at = view->clock_ms ? view->clock_ms : 1;
 }
 
-bool sk_rule_take_lead(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view)
+static sk_device_clock device_clock(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view)
 {
-    if (view->level < SK_LEVEL_6 || sk_site_time_is_sure(keyspace)) return false;
-    sk_late_runs runs = sk_late_runs_of(keyspace, key, view->clock_ms);
-    bool is_ahead = view->reader->series->newest.time > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
-    if (runs.has_kept_pace || !is_ahead || runs.lead_ms <= view->track->ahead) return false;
-    view->track->ahead = runs.lead_ms;
-    return true;
+    return sk_device_clock_of(keyspace, key, view->reader->series->newest.time, view->clock_ms);
+}
+
+bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule_view *view)
+{
+    sk_rule_track *track = view->track;
+    const sk_rule_track before = *track;
+    sk_device_clock device = device_clock(editor->keyspace, key, view);
+    bool holds = (track->flags & SK_TRACK_FIRING) && !(track->flags & SK_TRACK_RAISED_LATE);
+    if (!(device.flags & SK_DEVICE_CLOCK_SETTLED) || (holds && sk_device_clock_ends_nothing(&device))) return false;
+    track->ahead = sk_device_clock_lead(&device);
+    sk_sample present;
+    if (device.present < track->seen && sk_series_last_until(view->reader, device.present, &present)) {
+        set_back(view, device.present);
+        track->seen = device.present;
+        if (!view->rule->window_ms && view->rule->threshold)
+            (void)enqueue(editor, view, key, (sk_rule_arrival){.sample = present, .after = before.seen});
+    }
+    return track->ahead != before.ahead || track->seen != before.seen;
 }
 
 void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
-    if (view->level < SK_LEVEL_6 || sk_site_time_is_sure(keyspace)) return;
-    uint64_t settles_at = sk_late_runs_of(keyspace, key, view->clock_ms).settles_at;
-    if (!settles_at) return;
-    if (sk_rule_keeps_truth(view->rule, view->level)) track->flags |= SK_TRACK_STALE;
-    if (!track->timer || settles_at < track->timer) track->timer = settles_at;
+    sk_device_clock device = device_clock(keyspace, key, view);
+    if (sk_device_clock_is_stale(&device) && sk_rule_keeps_truth(view->rule, view->level))
+        track->flags |= SK_TRACK_STALE;
+    if (device.settles_at && (!track->timer || device.settles_at < track->timer)) track->timer = device.settles_at;
 }
 
 // A series that begins with old samples is a dead sensor's, unless more follow soon.
@@ -362,10 +382,10 @@ static void skip_history(const sk_rule_view *view, const sk_series_event *event)
 
 // `before` is the track as the write has found it.
 static void note_staleness(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before,
-                           uint64_t lead_ms)
+                           uint64_t now_ms)
 {
     if (event->to < view->track->seen) return;
-    uint64_t age_ms = event->has_arrival_times ? 0 : sk_minus(view->wall_ms, event->to + lead_ms);
+    uint64_t age_ms = event->has_arrival_times ? 0 : sk_minus(now_ms, event->to);
     view->track->flags &= ~(uint64_t)SK_TRACK_STALE;
     if (sk_rule_keeps_truth(view->rule, view->level) &&
         sk_reading_is_stale(age_ms, sk_minus(event->to, before->written),
@@ -405,9 +425,10 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     note_presence(view, event);
     forget_empty_start(view, event);
     const sk_rule_track before = *track;
-    if (!event->has_arrival_times) (void)sk_rule_take_lead(editor->keyspace, event->key, view);
-    follow_clock(editor, view, event);
-    note_staleness(view, event, &before, editor->keyspace->lead_ms);
+    const sk_keyspace *keyspace = editor->keyspace;
+    sk_device_clock device = event->has_arrival_times ? (sk_device_clock){0} : device_clock(keyspace, event->key, view);
+    follow_clock(editor, view, event, device.newest ? &device : NULL);
+    note_staleness(view, event, &before, sk_minus(sk_device_clock_now(&device, view->wall_ms), keyspace->lead_ms));
     queue_renewal(editor, view, event, after);
     uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;
     uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after) : 0;

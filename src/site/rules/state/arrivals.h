@@ -20,10 +20,10 @@
 // For SK_SERIES_ADDED and SK_SERIES_LATE. The caller plans and stores the track afterwards.
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event);
 
-// Under a guess (late_runs.h). Before the rule looks at the series, it takes the lead that the series has got by settling.
+// Under a guess (device_clock.h). Before a step looks at the series, it takes the present that a settled burst has given.
 // True: the track has changed.
-bool sk_rule_take_lead(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view);
-// After it has planned: while the series is settling, the track is stale, and has a timer for the end of that.
+bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule_view *view);
+// After it has planned: the track is stale if the device's clock is, and has a timer for the end of a burst.
 void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view);
 
 // Samples are about to get their true times. Each rule's place moves with them, so that none counts twice.

@@ -3,14 +3,14 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
-#include "site/rules/state/stale.h"
+#include "site/rules/state/outranked.h"
 #include "site/rules/state/track.h"
-#include "site/series/format/description.h"
 #include "wire/codec.h"
 
 // A run grows only for so long. Else that of a backlog would take in all later readings of a clock that is behind.
 enum { RUN_OPEN_MS = 10 * 60 * 1000, RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
-enum { HAS_HEAD = 1, HEAD_SIZE_MAX = 9 * SK_VARINT_SIZE_MAX + 1 }; // the row's number, if more than runs is stored
+enum { HAS_DEFERRED = 1, HAS_CLOCK = 2 }; // the row's number: what is stored before the runs
+enum { HEAD_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + SK_DEVICE_CLOCK_SIZE_MAX };
 enum { IS_BEHIND = 1, WAS_DEFERRED = 2 };
 
 static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
@@ -19,18 +19,11 @@ static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
     sk_value row;
     if (!sk_rule_row_get(keyspace, SK_RULE_ROW(LATE, .name = key), &row)) return runs;
     sk_reader reader = sk_reader_make(row.bytes);
-    if (row.meta == HAS_HEAD) {
+    if (row.meta & HAS_DEFERRED) {
         runs.deferred.from = sk_read_varint(&reader);
         runs.deferred.end = sk_read_varint(&reader);
-        runs.lead_ms = sk_read_varint(&reader);
-        runs.written = sk_read_varint(&reader);
-        runs.written_at = sk_read_varint(&reader);
-        runs.settles_at = sk_read_varint(&reader);
-        runs.settles_ms = sk_read_varint(&reader);
-        runs.next_lead_ms = sk_read_varint(&reader);
-        runs.lag_ms = sk_read_varint(&reader);
-        runs.has_kept_pace = sk_read_u8(&reader);
     }
+    if (row.meta & HAS_CLOCK) runs.clock = sk_device_clock_read(&reader);
     while (runs.count < SK_LATE_RUNS_MAX && sk_reader_left(&reader)) {
         sk_late_run *run = &runs.list[runs.count];
         run->number = sk_read_varint(&reader);
@@ -49,23 +42,16 @@ static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
 static void put(sk_rule_editor *editor, sk_slice key, const sk_late_runs *runs)
 {
     uint8_t bytes[HEAD_SIZE_MAX + SK_LATE_RUNS_MAX * RUN_SIZE_MAX], *end = bytes;
-    bool has_head = runs->deferred.end || runs->written_at || runs->lead_ms || runs->settles_at;
-    if (has_head) {
-        end = sk_put_varint(sk_put_varint(end, runs->deferred.from), runs->deferred.end);
-        end = sk_put_varint(sk_put_varint(sk_put_varint(end, runs->lead_ms), runs->written), runs->written_at);
-        end = sk_put_varint(sk_put_varint(sk_put_varint(end, runs->settles_at), runs->settles_ms), runs->next_lead_ms);
-        end = sk_put_varint(end, runs->lag_ms);
-        *end++ = runs->has_kept_pace;
-    }
+    uint64_t head = (runs->deferred.end ? HAS_DEFERRED : 0) | (runs->clock.newest ? HAS_CLOCK : 0);
+    if (head & HAS_DEFERRED) end = sk_put_varint(sk_put_varint(end, runs->deferred.from), runs->deferred.end);
+    if (head & HAS_CLOCK) end = sk_device_clock_put(end, &runs->clock);
     for (const sk_late_run *run = runs->list; run < runs->list + runs->count; run++) {
         end = sk_put_varint(sk_put_varint(end, run->number), run->from);
         end = sk_put_varint(sk_put_varint(end, run->to), run->late_ms);
         *end++ = (run->is_behind ? IS_BEHIND : 0) | (run->was_deferred ? WAS_DEFERRED : 0);
     }
     if (end == bytes) sk_rule_row_discard(editor, SK_RULE_ROW(LATE, .name = key));
-    else
-        sk_rule_row_put(editor, SK_RULE_ROW(LATE, .name = key), sk_slice_make(bytes, (size_t)(end - bytes)),
-                        has_head ? HAS_HEAD : 0);
+    else sk_rule_row_put(editor, SK_RULE_ROW(LATE, .name = key), sk_slice_make(bytes, (size_t)(end - bytes)), head);
 }
 
 static void join(sk_late_run *run, const sk_late_run *other)
@@ -103,19 +89,6 @@ static void add(sk_late_runs *runs, sk_late_run run)
 
 // ---- While the site's time may be wrong ----
 
-bool sk_rule_keeps_pace(uint64_t written, uint64_t time, uint64_t passed_ms)
-{
-    uint64_t moved_ms = time - written;
-    return passed_ms >= SK_RULE_PACE_MS && time > written && moved_ms >= passed_ms / 2 && moved_ms <= 2 * passed_ms;
-}
-
-bool sk_rule_renews_forecast(const sk_series_event *event, uint64_t written)
-{
-    sk_description description = sk_description_of(event->series->description);
-    return sk_description_hold_ms(&description) && event->to > written + SK_RULE_NEAR_MS &&
-           sk_series_count(event->series, written + 1, event->to) > 1;
-}
-
 static void defer(sk_late_runs *runs, uint64_t from, uint64_t to)
 {
     runs->deferred.from = runs->deferred.end ? sk_min(runs->deferred.from, from) : from;
@@ -135,81 +108,43 @@ static void release(sk_late_runs *runs, uint64_t number, uint64_t wrong_ms, uint
     runs->deferred = (sk_window){0};
 }
 
-static bool keeps_pace(const sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
-{
-    if (!runs->written_at || !sk_rule_keeps_pace(runs->written, event->to, clock_ms - runs->written_at)) return false;
-    return runs->lead_ms || !sk_rule_renews_forecast(event, runs->written);
-}
-
-static void set_lead(sk_late_runs *runs, uint64_t lead_ms)
-{
-    runs->lead_ms = lead_ms;
-    runs->settles_at = runs->settles_ms = runs->next_lead_ms = 0;
-}
-
-static void forget_clock(sk_late_runs *runs)
-{
-    runs->written_at = runs->lag_ms = 0;
-    runs->has_kept_pace = false;
-}
-
 sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key, uint64_t clock_ms)
 {
     sk_late_runs runs = stored_runs(keyspace, key);
-    uint64_t wall_ms = runs.settles_ms;
-    if (!runs.settles_at || runs.settles_at > clock_ms) return runs;
-    if (runs.next_lead_ms) release(&runs, wall_ms, wall_ms + runs.lead_ms, wall_ms + runs.next_lead_ms);
-    set_lead(&runs, sk_rule_later(runs.lead_ms, runs.next_lead_ms));
+    const sk_device_clock before = runs.clock;
+    sk_device_clock_advance(&runs.clock, clock_ms);
+    uint64_t lead_ms = sk_device_clock_lead(&runs.clock);
+    if (lead_ms <= sk_device_clock_lead(&before)) return runs;
+    uint64_t wall_ms = before.latest.time - lead_ms + (before.settles_at - before.latest.came_at);
+    release(&runs, wall_ms, wall_ms + sk_device_clock_lead(&before), wall_ms + lead_ms);
     return runs;
 }
 
-bool sk_late_runs_lead(const sk_keyspace *keyspace, sk_slice key)
+sk_device_clock sk_device_clock_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest, uint64_t clock_ms)
 {
-    if (sk_site_time_is_sure(keyspace)) return false;
-    sk_late_runs runs = stored_runs(keyspace, key);
-    return runs.lead_ms || runs.next_lead_ms;
+    if (sk_site_time_is_sure(keyspace)) return (sk_device_clock){0};
+    sk_device_clock clock = sk_late_runs_of(keyspace, key, clock_ms).clock;
+    return newest > clock.newest ? (sk_device_clock){0} : clock;
 }
 
-// Its samples may come in any order.
-static bool has_forecast(const sk_series *series, uint64_t now_ms)
+// A burst has settled without an entry, and the next one must keep what that has shown.
+static void keep_present(sk_rule_editor *editor, sk_slice key, const sk_device_clock *clock)
 {
-    sk_description description = sk_description_of(series->description);
-    return sk_description_hold_ms(&description) && sk_series_count(series, now_ms + 1, series->newest.time) > 1;
+    if ((clock->flags & SK_DEVICE_CLOCK_SETTLED) && clock->present < clock->newest)
+        sk_outranked_put(editor, key, (sk_outranked){clock->present, .newest = clock->newest});
 }
 
-// A write that does not keep pace.
-static void put_off_settling(sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
+static void follow_clock(sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
 {
-    uint64_t now_ms = event->wall_ms + runs->lead_ms;
-    bool is_ahead = event->to > now_ms + SK_RULE_NEAR_MS;
-    if (is_ahead) defer(runs, event->from, event->to);
-    if (runs->written_at && !runs->settles_at && (!is_ahead || runs->has_kept_pace)) return;
-    runs->settles_at = clock_ms + SK_STALE_SETTLES_MS;
-    runs->settles_ms = event->wall_ms + SK_STALE_SETTLES_MS;
-    if (is_ahead && has_forecast(event->series, now_ms)) runs->next_lead_ms = 0;
-    else if (is_ahead) runs->next_lead_ms = sk_rule_later(runs->next_lead_ms, event->to - event->wall_ms);
-}
-
-static void follow_lead(sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)
-{
-    uint64_t time = event->to, wall_ms = event->wall_ms;
+    sk_device_clock *clock = &runs->clock;
+    uint64_t wall_ms = event->wall_ms, now_ms = wall_ms + sk_device_clock_lead(clock);
     if (event->has_arrival_times) {
-        set_lead(runs, 0);
-        forget_clock(runs);
+        *clock = (sk_device_clock){0};
         return;
     }
-    if (keeps_pace(runs, event, clock_ms)) {
-        bool leads = time > wall_ms + SK_RULE_NEAR_MS;
-        if (leads) release(runs, wall_ms, wall_ms + runs->lead_ms, time);
-        set_lead(runs, leads ? time - wall_ms : 0);
-        runs->lag_ms = time + SK_RULE_NEAR_MS < wall_ms ? wall_ms - time : 0;
-        runs->has_kept_pace = true;
-    } else {
-        put_off_settling(runs, event, clock_ms);
-    }
-    if (runs->written_at && time > runs->written && clock_ms - runs->written_at < SK_RULE_PACE_MS) return;
-    runs->written = time;
-    runs->written_at = sk_rule_later(clock_ms, 1);
+    sk_device_clock_hear(clock, event, clock_ms);
+    if (!clock->settles_at && clock->offset_ms > 0) release(runs, wall_ms, now_ms, event->to);
+    if (clock->settles_at && event->to > now_ms + SK_RULE_NEAR_MS) defer(runs, event->from, event->to);
 }
 
 // It would not be too old if the site's last leap were undone.
@@ -222,6 +157,7 @@ static bool may_be_young(const sk_keyspace *keyspace, const sk_series_event *eve
 
 void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
+    sk_rule_editor editor = {.keyspace = keyspace};
     sk_buffer key = {0};
     sk_slice name;
     sk_value row;
@@ -229,14 +165,15 @@ void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
     // Backwards, since a row may go.
     for (uint64_t i = sk_rule_row_count(keyspace, all); i && sk_rule_row_at(keyspace, all, i - 1, &name, &row); i--) {
         keyspace->machine.work++;
-        if (row.meta != HAS_HEAD) continue;
+        if (!row.meta) continue;
         sk_buffer_set(&key, name);
         sk_late_runs runs = sk_late_runs_of(keyspace, sk_buffer_slice(&key), keyspace->clock_ms);
-        if (outage->kind == SK_OUTAGE_CONFIRMED)
-            release(&runs, outage->now_ms, outage->now_ms - (uint64_t)outage->step_ms + runs.lead_ms, outage->now_ms);
-        if (outage->kind != SK_OUTAGE_GUESSED) set_lead(&runs, 0);
-        forget_clock(&runs);
-        put(&(sk_rule_editor){.keyspace = keyspace}, sk_buffer_slice(&key), &runs);
+        uint64_t wrong_ms = outage->now_ms - (uint64_t)outage->step_ms + sk_device_clock_lead(&runs.clock);
+        if (outage->kind == SK_OUTAGE_CONFIRMED) release(&runs, outage->now_ms, wrong_ms, outage->now_ms);
+        keep_present(&editor, sk_buffer_slice(&key), &runs.clock);
+        if (outage->kind == SK_OUTAGE_GUESSED) sk_device_clock_restart(&runs.clock);
+        else runs.clock = (sk_device_clock){0};
+        put(&editor, sk_buffer_slice(&key), &runs);
     }
     sk_buffer_deinit(&key);
 }
@@ -264,12 +201,14 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
     bool is_late = is_too_old ? may_be_young(keyspace, event) : event->from + SK_SERIES_OLD_MS < event->wall_ms;
     if (!is_guess && !is_ahead && !is_late) return;
     sk_late_runs runs = sk_late_runs_of(keyspace, event->key, keyspace->clock_ms);
-    if (is_guess) follow_lead(&runs, event, keyspace->clock_ms);
+    sk_rule_editor editor = {.keyspace = keyspace};
+    keep_present(&editor, event->key, &runs.clock);
+    if (is_guess) follow_clock(&runs, event, keyspace->clock_ms);
     else if (is_ahead) defer(&runs, event->from, event->to);
-    uint64_t now_ms = event->wall_ms + runs.lead_ms;
+    uint64_t now_ms = event->wall_ms + sk_device_clock_lead(&runs.clock);
     if (is_too_old) defer(&runs, event->from, event->to);
     else if (event->from + SK_SERIES_OLD_MS < now_ms) note_run(&runs, event, now_ms);
-    put(&(sk_rule_editor){.keyspace = keyspace}, event->key, &runs);
+    put(&editor, event->key, &runs);
     keyspace->machine.work++;
 }
 

@@ -2,7 +2,6 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
-#include "site/rules/state/late_runs.h"
 #include "site/rules/state/stale.h"
 #include "site/series/state/stamps.h"
 #include "wire/codec.h"
@@ -16,7 +15,7 @@ sk_outranked sk_outranked_of(const sk_keyspace *keyspace, sk_slice key)
     return (sk_outranked){present, row.meta, sk_read_u64(&reader)};
 }
 
-static void put(sk_rule_editor *editor, sk_slice key, sk_outranked marks)
+void sk_outranked_put(sk_rule_editor *editor, sk_slice key, sk_outranked marks)
 {
     uint8_t bytes[16];
     sk_put_u64(sk_put_u64(bytes, marks.present), marks.passed);
@@ -33,19 +32,19 @@ static uint64_t time_before(const sk_series_event *event)
 }
 
 // A forecast that is renewed replaces its samples, or adds some in the future. Neither is a present reading.
-void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late)
+void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, const sk_device_clock *clock)
 {
     uint64_t time = late->to, newest = late->series->newest.time;
     if (late->level < SK_LEVEL_6) return;
-    uint64_t now_ms = sk_present_for(time, late->wall_ms, editor->keyspace->lead_ms);
-    now_ms -= sk_min(now_ms, sk_late_runs_of(editor->keyspace, late->key, editor->keyspace->clock_ms).lag_ms);
+    const sk_keyspace *keyspace = editor->keyspace;
+    uint64_t now_ms = sk_device_clock_now(clock, sk_present_for(time, late->wall_ms, keyspace->lead_ms));
     uint64_t near_ms = now_ms + SK_STAMP_AHEAD_MS;
-    sk_outranked marks = sk_outranked_of(editor->keyspace, late->key);
+    sk_outranked marks = sk_outranked_of(keyspace, late->key);
     bool outranks = late->listed && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= now_ms &&
-                    !sk_late_runs_lead(editor->keyspace, late->key);
+                    !sk_device_clock_awaits_later(clock, time);
     if (!outranks && !sk_is_outranked(&marks, time)) return;
     uint64_t before = time_before(late), passed = sk_is_outranked(&marks, before) ? before : marks.passed;
-    put(editor, late->key, (sk_outranked){time, outranks ? newest : marks.newest, passed});
+    sk_outranked_put(editor, late->key, (sk_outranked){time, outranks ? newest : marks.newest, passed});
 }
 
 // Or the readings that take the place of the removed samples would seem to be outranked.
@@ -55,6 +54,6 @@ void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *
     sk_outranked marks = sk_outranked_of(editor->keyspace, removing->key);
     if (!marks.newest) return;
     marks.newest = sk_min(marks.newest, time_before(removing));
-    if (marks.newest > marks.present) put(editor, removing->key, marks);
+    if (marks.newest > marks.present) sk_outranked_put(editor, removing->key, marks);
     else sk_rule_row_remove(editor, SK_RULE_ROW(OUTRANKED, .name = removing->key));
 }

@@ -6,8 +6,8 @@
 #ifndef SK_SITE_RULES_STATE_OUTRANKED_H
 #define SK_SITE_RULES_STATE_OUTRANKED_H
 
+#include "site/rules/state/device_clock.h"
 #include "site/rules/state/table.h"
-#include "site/series/state/events.h"
 
 // Times of samples. Zeroed: none is outranked.
 typedef struct sk_outranked {
@@ -16,8 +16,9 @@ typedef struct sk_outranked {
     uint64_t passed; // the last outranked one before `present`; 0: none
 } sk_outranked;
 
-// These two decide outcomes.
-void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late);
+// These three decide outcomes.
+void sk_outranked_put(sk_rule_editor *editor, sk_slice key, sk_outranked marks);
+void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, const sk_device_clock *clock);
 void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *removing);
 sk_outranked sk_outranked_of(const sk_keyspace *keyspace, sk_slice key);
 

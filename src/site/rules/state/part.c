@@ -152,8 +152,12 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
         return;
     }
     if (event->kind == SK_SERIES_DROPPING) sk_series_forget_marks(&editor, event->key);
-    if (event->kind == SK_SERIES_LATE) sk_series_note_late(&editor, event->key, event->series, event->to);
-    if (event->kind == SK_SERIES_LATE) sk_outranked_note(&editor, event);
+    if (event->kind == SK_SERIES_LATE) {
+        sk_device_clock clock =
+            sk_device_clock_of(keyspace, event->key, event->series->newest.time, keyspace->clock_ms);
+        sk_series_note_late(&editor, event->key, event->series, event->to);
+        sk_outranked_note(&editor, event, &clock);
+    }
     // The hook hear_old has had the others.
     if (event->kind == SK_SERIES_ADDED && !event->has_arrival_times && event->to <= event->wall_ms &&
         event->from + SK_SERIES_OLD_MS >= event->wall_ms)

@@ -84,12 +84,12 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     bool is_late = (track.flags & SK_TRACK_RAISED_LATE) || stale.bytes.size; // a later reading has said otherwise
     unsigned truth = is_late ? 0 : truth_of_value(keyspace, rule, subject);
     if (is_absent) return truth | SK_TRUTH_UNKNOWN;
-    // Under a guess a live reading may be stale too (late_runs.h), and a cut-out does not wait to learn which it is.
-    if (is_stale && truth == SK_TRUTH_HELD && sk_rule_protects(rule) && !sk_site_time_is_sure(keyspace))
-        is_stale = false;
-    if (is_stale && !stale.bytes.size) truth |= SK_TRUTH_PENDING;
-    if (has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject) || (track.flags & SK_TRACK_WITHHELD))
-        return truth | SK_TRUTH_UNKNOWN;
+    // Under a guess a live reading may be stale too (device_clock.h), and a cut-out does not wait to learn which it is.
+    bool cuts_out = is_stale && truth == SK_TRUTH_HELD && sk_rule_protects(rule) && !sk_site_time_is_sure(keyspace);
+    if (is_stale && !stale.bytes.size && !cuts_out) truth |= SK_TRUTH_PENDING;
+    bool is_unseen = cuts_out ? sk_rule_subject_is_dead(keyspace, rule, subject)
+                              : has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject);
+    if (is_unseen || (track.flags & SK_TRACK_WITHHELD)) return truth | SK_TRUTH_UNKNOWN;
     if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject)) truth |= SK_TRUTH_PENDING;
     return truth == SK_TRUTH_HELD ? SK_TRUTH_HOLDS : truth;
 }

@@ -307,7 +307,7 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
     } else if (exists && !(track->flags & SK_TRACK_GONE) && !is_retired && sk_rule_step_may_read(step, key)) {
         step->takes_late_sample = arrival && arrival->is_late;
         // Alarms and wishes read the lead from the stored track.
-        if (sk_rule_take_lead(step->run->keyspace, key, &visit.view))
+        if (sk_rule_follow_settling(&step->editor, key, &visit.view))
             sk_rule_track_put(&step->editor, step->rule->id, key, track);
         if (arrival) dequeued = take_arrival(&visit, arrival);
         else advance(&visit);
