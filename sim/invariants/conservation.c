@@ -154,7 +154,19 @@ static bool lies_in_gap(const sim_conservation *books, const sim_reading *readin
            (far && sim_risk_lost_between(risk, SK_SPACE_FIRST_ID, reading->sent_ms, reading->acknowledged_ms));
 }
 
-// As in sim_conservation_event, but the first hot reading's alarm has not ended, since the second is the sensor's last.
+// The cool readings between two hot ones may wait on a node that is cut off. The rule then sees one excursion, and the
+// second hot reading has its alarm if the first one's lasts beyond it. One alarm stands for one such reading.
+static bool shares_alarm(const sim_conservation *books, const sim_reading *reading, enum sim_place place)
+{
+    for (const sim_reading *at = reading - 1; reading->kind == SIM_READING_EDGE && at > books->list; at--) {
+        if (!at->hot || at->kind != reading->kind || at->sensor != reading->sensor) continue;
+        if (at->ended_by[place == SIM_PLACE_FAR_ALARMS] > reading->number) return true;
+        if (!at->copies[place]) return false;
+    }
+    return false;
+}
+
+// Likewise, but the first hot reading's alarm has not ended, since the second is the sensor's last.
 static bool has_standing_alarm(const sim_conservation *books, const sim_reading *reading, enum sim_place place)
 {
     uint32_t raised_by = reading->kind == SIM_READING_EDGE ? books->raised_by[place][reading->sensor] : 0;
@@ -170,8 +182,9 @@ static bool is_owed(const sim_conservation *books, const sim_reading *reading, e
 {
     if (!((bound_for(books, reading) & ~reading->excused) >> place & 1)) return false;
     if (has_standing_alarm(books, reading, place)) return false;
-    if (place == SIM_PLACE_ALARMS) return reading->crosses & PLACE(SERIES);
-    if (place == SIM_PLACE_FAR_ALARMS) return reading->crosses & PLACE(FAR_SERIES);
+    if (place == SIM_PLACE_ALARMS) return (reading->crosses & PLACE(SERIES)) && !shares_alarm(books, reading, place);
+    if (place == SIM_PLACE_FAR_ALARMS)
+        return (reading->crosses & PLACE(FAR_SERIES)) && !shares_alarm(books, reading, place);
     if (place == SIM_PLACE_PAGER) return reading->copies[SIM_PLACE_ALARMS];
     if (place == SIM_PLACE_FAR_PAGER) return reading->copies[SIM_PLACE_FAR_ALARMS];
     bool half = reading->copies[SIM_PLACE_LIST] || reading->copies[SIM_PLACE_FAR_LIST];
@@ -316,6 +329,8 @@ void sim_conservation_recount(sim_conservation *books, enum sim_place place)
     for (uint32_t i = 1; i <= books->count; i++) {
         books->list[i].copies[place] = 0;
         books->list[i].crosses &= ~(1u << place);
+        if (place == SIM_PLACE_ALARMS || place == SIM_PLACE_FAR_ALARMS)
+            books->list[i].ended_by[place == SIM_PLACE_FAR_ALARMS] = 0;
     }
 }
 
@@ -349,8 +364,6 @@ void sim_conservation_found(sim_conservation *books, enum sim_place place, uint6
     if (reading) count_copy(books, place, reading);
 }
 
-// The cool readings between two hot ones may wait on a node that is cut off. The rule then sees one excursion, and the
-// second hot reading has its alarm if the first one's lasts beyond it.
 void sim_conservation_event(sim_conservation *books, enum sim_place place, uint64_t value, bool firing)
 {
     enum sim_place series = place == SIM_PLACE_ALARMS ? SIM_PLACE_SERIES : SIM_PLACE_FAR_SERIES;
@@ -360,13 +373,9 @@ void sim_conservation_event(sim_conservation *books, enum sim_place place, uint6
     if (firing) count_copy(books, place, reading);
     if (reading->kind != SIM_READING_EDGE) return;
     uint32_t *raised_by = &books->raised_by[place][reading->sensor];
-    for (uint32_t i = *raised_by + 1; *raised_by && !firing && i < reading->number; i++) {
-        sim_reading *within = &books->list[i];
-        if (!within->hot || within->kind != reading->kind || within->sensor != reading->sensor) continue;
-        within->crosses &= ~(1u << series);
-        break;
-    }
     if (firing && *raised_by) return; // a late peak, beside the alarm that stands
+    uint32_t *ended_by = &books->list[*raised_by].ended_by[place == SIM_PLACE_FAR_ALARMS];
+    if (*raised_by && reading->number > *ended_by) *ended_by = reading->number;
     *raised_by = firing ? reading->number : 0;
 }
 

@@ -46,6 +46,7 @@ typedef struct sim_reading {
     uint64_t stamp_ms;                 // in its payload
     uint64_t sent_ms, acknowledged_ms; // by the true time; 0: not yet
     uint32_t crosses, excused;         // a bit for each place
+    uint32_t ended_by[2];              // the reading that has ended its alarm, and far's; 0: none has
     uint16_t copies[SIM_PLACES];       // found there
     uint32_t connections[SIM_PLACES];  // of subscribers: on which it came last
 } sim_reading;
