@@ -302,6 +302,13 @@ static uint64_t earliest(const act *one)
                                                                             : one->before->wall_min_ms;
 }
 
+static uint64_t expired_until(const act *read)
+{
+    uint64_t ms = earliest(read);
+    if (read->before && read->before->guess_ms < ms) ms = read->before->guess_ms;
+    return read->after && read->after->guess_ms < ms ? read->after->guess_ms : ms;
+}
+
 static uint64_t latest(const act *one)
 {
     if (!one->before || !one->after) return UINT64_MAX / 2;
@@ -358,7 +365,7 @@ static bool check_lease(const book *book, size_t reader)
     if (!read->op->result && written < book->count && !may_have_expired(&span, read))
         return wrong(book, reader, "cell %" PRIu32 ": what #%zu lent is gone before its time", 0, written);
     if (!read->op->result) return true;
-    if (simple && earliest(read) > span.last_ms + apart_ms)
+    if (simple && expired_until(read) > span.last_ms + apart_ms)
         return wrong(book, reader, "cell %" PRIu32 ": what was lent is there after its time (asked by #%zu)", 0,
                      reader);
     for (size_t i = 0; i < book->count; i++) {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "base/alloc.h"
+#include "node/members/wall.h"
 #include "server/command/command.h"
 #include "sim/invariants/changes.h"
 #include "sim/invariants/loss.h"
@@ -157,6 +158,21 @@ static bool equal(const sk_vector *a, const sk_vector *b)
     return a->count == b->count && (!a->count || !memcmp(a->list, b->list, a->count * sizeof *a->list));
 }
 
+// Beside a doubtful clock, a node that has started guesses the time. It leaves its own clock out of that guess if it
+// is too far ahead of its log (node/members/wall.h). Returns the earliest time that it may go by.
+static uint64_t least_guess_ms(const sim_computer *computer, uint64_t own_ms)
+{
+    const sk_members *members = &computer->node->members;
+    uint64_t logged_ms = (uint64_t)(members->wall.logged_ms + (int64_t)(members->env->now / SK_MS));
+    if (!members->wall.is_logged || members->wall.is_back || own_ms <= logged_ms + SK_WALL_LEAP_MAX_MS) return own_ms;
+    for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        bool is_doubtful = (peer->wall.trust & (SK_TRUST_DOUBTFUL | SK_TRUST_FALLEN)) ||
+                           (int64_t)own_ms + peer->wall.ahead_ms >= (int64_t)SK_WALL_END_MS;
+        if (peer->linked && peer->wall.known && is_doubtful) return logged_ms;
+    }
+    return own_ms;
+}
+
 uint32_t sim_merging_view(sim_merging *merging, const sim_computer *computer)
 {
     sk_space_progress facts;
@@ -165,13 +181,14 @@ uint32_t sim_merging_view(sim_merging *merging, const sim_computer *computer)
     sim_merging_look(merging, computer);
     sk_actor self = sk_actor_make(computer->id, facts.protocol->status(facts.replica).epoch);
     uint64_t true_ms = sim_world_wall_ms(merging->world), own_ms = sim_computer_wall_ms(computer);
-    uint64_t wall_min_ms = own_ms < true_ms ? own_ms : true_ms;
+    uint64_t wall_min_ms = own_ms < true_ms ? own_ms : true_ms, guess_ms = least_guess_ms(computer, own_ms);
     uint64_t wall_max_ms = (own_ms > true_ms ? own_ms : true_ms) + (uint64_t)computer->wall_strobe_ms;
     uint32_t last = merging->last[computer->id];
     if (last) {
         const sim_view *before = &merging->views[last - 1];
         if (before->self == self && before->wall_min_ms == wall_min_ms && before->wall_max_ms == wall_max_ms &&
-            equal(&before->seen, seen_of(&now)) && equal(&before->wide, &merging->wide[computer->id]))
+            before->guess_ms == guess_ms && equal(&before->seen, seen_of(&now)) &&
+            equal(&before->wide, &merging->wide[computer->id]))
             return last;
     }
     if (merging->count == merging->capacity) {
@@ -179,7 +196,7 @@ uint32_t sim_merging_view(sim_merging *merging, const sim_computer *computer)
         merging->views = sk_realloc(merging->views, merging->capacity * sizeof *merging->views);
     }
     sim_view *made = &merging->views[merging->count++];
-    *made = (sim_view){.self = self, .wall_min_ms = wall_min_ms, .wall_max_ms = wall_max_ms};
+    *made = (sim_view){.self = self, .wall_min_ms = wall_min_ms, .wall_max_ms = wall_max_ms, .guess_ms = guess_ms};
     sk_vector_copy(&made->seen, seen_of(&now));
     sk_vector_copy(&made->wide, &merging->wide[computer->id]);
     return merging->last[computer->id] = merging->count;

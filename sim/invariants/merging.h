@@ -16,6 +16,7 @@ typedef struct sim_view {
     sk_vector seen, wide;
     // The range between the true time and the node's wall clock.
     uint64_t wall_min_ms, wall_max_ms;
+    uint64_t guess_ms; // keys may expire by this time instead; a time to live never counts from it
 } sim_view;
 
 typedef struct sim_merging sim_merging;
