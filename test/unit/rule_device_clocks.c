@@ -300,6 +300,40 @@ static void batches_switch_both_ways(void **state)
     assert_int_equal(all_faults, 0);
 }
 
+// Telegraf stamps on whole intervals, so by a saved date it meets its own earlier samples.
+static void readings_count_that_replace_old_samples(void **state)
+{
+    all_faults = 0;
+    for (int holds = 0; holds < 2; holds++) {
+        begin(holds, true);
+        for (int i = 0; i < 8; i++) {
+            int64_t time_ms =
+                strtoll(strchr(say("TS.RANGE t %" PRId64 " + COUNT 1", time_by(SAVED)), ':') + 1, NULL, 10);
+            pass(time_ms - time_by(SAVED) + 100);
+            store(time_ms, device.value = i < 3 ? COOL + 1 : HOT);
+        }
+        pass(5000);
+        expect_protection();
+        end(SAVED);
+    }
+    assert_int_equal(all_faults, 0);
+}
+
+// Its clock was ahead before the second cut.
+static void a_sensor_may_look_like_a_forecast(void **state)
+{
+    all_faults = 0;
+    begin(true, false);
+    measure_for(RIGHT, COOL, 3, 7000);
+    measure_for(GUESS, COOL, 3, 7000);
+    cut_power(HOUR, 0, SK_CLOCK_FROM_CARD);
+    device.dark_ms = true_ms() - site_ms();
+    measure_for(RIGHT, HOT, 1, SETTLED_MS);
+    expect_protection();
+    end(RIGHT);
+    assert_int_equal(all_faults, 0);
+}
+
 static uint64_t dice;
 
 static int draw(unsigned sides)
@@ -358,6 +392,8 @@ int main(void)
         TEST(only_the_end_of_a_queue_counts),
         TEST(a_stray_ends_no_alarm),
         TEST(batches_switch_both_ways),
+        TEST(readings_count_that_replace_old_samples),
+        TEST(a_sensor_may_look_like_a_forecast),
         TEST(random_stories_end_well),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -191,6 +191,16 @@ static void take_replacement(sk_rule_editor *editor, const sk_rule_view *view, s
             enqueue(editor, view, event->key, (sk_rule_arrival){.sample = present, .after = intake->after});
 }
 
+// A clock that was set back may stamp on the same grid as before. Its readings then replace old samples, and are not listed.
+static void take_set_back_replacement(sk_rule_editor *editor, const sk_rule_view *view, sample_intake *intake)
+{
+    const sk_series_event *event = intake->event;
+    sk_sample last;
+    if (view->level < SK_LEVEL_6 || !(view->track->flags & SK_TRACK_SET_BACK) || event->kind != SK_SERIES_LATE) return;
+    if (event->to > view->track->seen && sk_series_last_until(view->reader, event->to, &last) && last.time == event->to)
+        take_sample(editor, view, intake, last);
+}
+
 // Returns how many are not late.
 static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
                              uint64_t after)
@@ -207,6 +217,7 @@ static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, c
             take_sample(editor, view, &intake, sample);
     }
     take_replacement(editor, view, &intake);
+    take_set_back_replacement(editor, view, &intake);
     return intake.taken;
 }
 

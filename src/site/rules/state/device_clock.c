@@ -82,6 +82,7 @@ void sk_device_clock_hear(sk_device_clock *clock, const sk_series_event *event, 
     if (sk_description_hold_ms(&description)) clock->flags |= SK_DEVICE_CLOCK_HOLDS;
     if (!clock->recent.came_at && had_forecast(clock, event)) clock->flags |= SK_DEVICE_CLOCK_FORECAST;
     clock->newest = event->series->newest.time;
+    if (time > SK_TIME_MAX / 2) return; // no clock says that, and sums would overflow
 
     bool is_paced = keeps_pace(clock, event, clock_ms);
     if (is_paced) {
@@ -118,6 +119,7 @@ static bool may_have_machines_date(const sk_device_clock *clock)
 static uint64_t doubts_about_lead(const sk_device_clock *clock)
 {
     bool is_lone = clock->burst_size == 1;
+    if (has(clock, SK_DEVICE_CLOCK_FORECAST)) return SK_DEVICE_CLOCK_DOUBTED | SK_DEVICE_CLOCK_LONE;
     bool may_be_forecast = has(clock, SK_DEVICE_CLOCK_HOLDS) && (!is_lone || has(clock, SK_DEVICE_CLOCK_DOUBTED));
     if (!has(clock, SK_DEVICE_CLOCK_PACED)) return may_be_forecast ? SK_DEVICE_CLOCK_DOUBTED : 0;
     return is_lone && is_burst_ahead(clock, SK_STALE_AGE_MS) ? SK_DEVICE_CLOCK_DOUBTED | SK_DEVICE_CLOCK_LONE : 0;
@@ -130,8 +132,9 @@ void sk_device_clock_advance(sk_device_clock *clock, uint64_t clock_ms)
     clock->settles_at = 0;
     // Or each batch would keep pace by its oldest sample.
     clock->recent = clock->latest;
-    if (has(clock, SK_DEVICE_CLOCK_FORECAST)) return;
     bool is_in_order = clock->latest.time == clock->newest;
+    // What looks like a forecast may be a sensor's earlier readings, so a lone sample beyond them is only doubted.
+    if (has(clock, SK_DEVICE_CLOCK_FORECAST) && (clock->burst_size > 1 || !is_in_order)) return;
     if (is_burst_ahead(clock, SK_RULE_NEAR_MS) && clock->latest.time > clock->present)
         doubts = doubts_about_lead(clock);
     else if (is_in_order && is_near(clock->latest_ms, clock->undoubted_ms)) doubts = 0;

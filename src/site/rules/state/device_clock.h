@@ -9,7 +9,7 @@
 //   C3  A burst of old samples changes nothing, unless a clock may have been set to the date of the site's machines.
 //   C4  What may as well be a stray, an old sample or a forecast is *doubted* until the next present reading. It raises
 //       alarms and trips cut-outs, but the series is stale, so it starts nothing. A lone one ends no alarm either.
-//   C5  A series that has begun the guess with a forecast is read by the guess.
+//   C5  A series that has begun the guess with a forecast is read by the guess, also after a renewal of several samples.
 #ifndef SK_SITE_RULES_STATE_DEVICE_CLOCK_H
 #define SK_SITE_RULES_STATE_DEVICE_CLOCK_H
 

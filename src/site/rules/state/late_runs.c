@@ -192,8 +192,9 @@ static void note_run(sk_late_runs *runs, const sk_series_event *event, uint64_t 
 void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
 {
     if (event->level < SK_LEVEL_6 || event->is_history || event->step_ms) return;
-    // Samples that are sent a second time only replace themselves.
-    if (event->kind == SK_SERIES_LATE && !event->listed) return;
+    // Samples that only replace others make no run. But a clock that has gone back may stamp on the same grid as before.
+    bool only_replaces = event->kind == SK_SERIES_LATE && !event->listed;
+    if (only_replaces && (sk_site_time_is_sure(keyspace) || event->from == event->series->newest.time)) return;
     // Another space does not know whether a query of the default one reads it.
     if (keyspace->is_default && !sk_rule_table(keyspace)->count) return;
     bool is_guess = !sk_site_time_is_sure(keyspace), is_too_old = event->to + SK_LATE_MAX_MS < event->wall_ms;
@@ -206,8 +207,8 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
     if (is_guess) follow_clock(&runs, event, keyspace->clock_ms);
     else if (is_ahead) defer(&runs, event->from, event->to);
     uint64_t now_ms = event->wall_ms + sk_device_clock_lead(&runs.clock);
-    if (is_too_old) defer(&runs, event->from, event->to);
-    else if (event->from + SK_SERIES_OLD_MS < now_ms) note_run(&runs, event, now_ms);
+    if (!only_replaces && is_too_old) defer(&runs, event->from, event->to);
+    else if (!only_replaces && event->from + SK_SERIES_OLD_MS < now_ms) note_run(&runs, event, now_ms);
     put(&editor, event->key, &runs);
     keyspace->machine.work++;
 }

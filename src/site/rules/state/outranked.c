@@ -40,7 +40,8 @@ void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, cons
     uint64_t now_ms = sk_device_clock_now(clock, sk_present_for(time, late->wall_ms, keyspace->lead_ms));
     uint64_t near_ms = now_ms + SK_STAMP_AHEAD_MS;
     sk_outranked marks = sk_outranked_of(keyspace, late->key);
-    bool outranks = late->listed && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= now_ms &&
+    bool is_reading = late->listed || (clock->newest && clock->present == time);
+    bool outranks = is_reading && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= now_ms &&
                     !sk_device_clock_awaits_later(clock, time);
     if (!outranks && !sk_is_outranked(&marks, time)) return;
     uint64_t before = time_before(late), passed = sk_is_outranked(&marks, before) ? before : marks.passed;
