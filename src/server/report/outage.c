@@ -161,7 +161,6 @@ bool sk_outage_turn(sk_node *node)
     if (stored && !is_due) return false;
     // A node with peers has a turn at each heartbeat, unless its machine was frozen.
     bool has_slept = node->members.peer_count && now >= gap->looked_at + gap_min + 2 * node->health.detector.period;
-    if (has_slept) sk_outages_note_sleep(&node->rules.outages, &node->spaces);
     gap->stores = !(stored && has_slept) && sk_space_stores(node, SK_SPACE_DEFAULT, NULL);
     if (stored && !gap->stores) gap->began = last_stored_at(node);
     if (!stored && gap->stores) end_gap(node);

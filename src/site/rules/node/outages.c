@@ -45,15 +45,6 @@ void sk_outages_follow(sk_outages *outages, const sk_engines *engines)
     }
 }
 
-// The leader may have slept too, and may not outlast the waking. So a follower also remembers it.
-void sk_outages_note_sleep(sk_outages *outages, const sk_spaces *spaces)
-{
-    for (size_t i = 0; i < spaces->count; i++) {
-        space_outage *outage = find(outages, spaces->list[i]->id);
-        if (outage) outage->untold_ms = sk_space_clock_now(&spaces->list[i]->clock) + 1;
-    }
-}
-
 uint64_t sk_outage_untold(const sk_outages *outages, uint32_t space)
 {
     const space_outage *outage = find(outages, space);

@@ -2,7 +2,6 @@
 // ends such an outage by taking the lead tells the space's rules before any of them runs (site/rules/state/unknown.h).
 //
 // A node cannot know for how long it was off. So one that leads before it has seen another leader assumes an outage.
-// So does one that was frozen, if it has peers, by whose heartbeats it can tell.
 #ifndef SK_SITE_RULES_NODE_OUTAGES_H
 #define SK_SITE_RULES_NODE_OUTAGES_H
 
@@ -14,8 +13,7 @@ typedef struct sk_outages {
 } sk_outages;
 
 void sk_outages_deinit(sk_outages *outages);
-void sk_outages_follow(sk_outages *outages, const sk_engines *engines);   // in each turn
-void sk_outages_note_sleep(sk_outages *outages, const sk_spaces *spaces); // this node was frozen until now
+void sk_outages_follow(sk_outages *outages, const sk_engines *engines); // in each turn
 // The space's clock at the end of an outage of which its rules have not been told. 0: there is none.
 uint64_t sk_outage_untold(const sk_outages *outages, uint32_t space);
 void sk_outage_told(sk_outages *outages, uint32_t space, uint64_t end_ms);
