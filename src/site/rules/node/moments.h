@@ -12,6 +12,7 @@ typedef struct sk_moment {
     uint64_t time;           // of the reading, or SK_MOMENT_PRESENT
     sk_watched_input *input; // whose reading it is; NULL: it is none, or the input has gone
     bool is_late;            // it has come behind a newer one
+    bool is_early;           // of the present: a reading has come whose time has not
 } sk_moment;
 
 // Its group is too large to be evaluated for each reading.

@@ -460,9 +460,12 @@ static sk_moment take_moment(sk_rule_query *self, sk_look *look, const sk_rule *
     uint64_t own_ms = moment.time;
     if (moment.input) moment.time = sk_input_site_time(moment.input, own_ms);
     // A reading from the future has its turn when its input is due.
-    if (moment.time > look->wall_ms + SK_PRESENT_SLACK_MS) return (sk_moment){moment.group, .time = SK_MOMENT_PRESENT};
-    // Behind a stray from the future, each reading only seems late. Behind a clock that is ahead, the present hides it.
-    if (is_own && own_ms >= moment.input->verdict.reading.time && moment.input->verdict.reason != SK_IS_AHEAD)
+    if (moment.time > look->wall_ms + SK_PRESENT_SLACK_MS)
+        return (sk_moment){moment.group, .time = SK_MOMENT_PRESENT, .is_early = own_ms != SK_MOMENT_PRESENT};
+    // Behind a stray from the future, each reading only seems late. Behind a clock that is ahead, the present hides it,
+    // and so it does one that has run out.
+    if (is_own && own_ms >= moment.input->verdict.reading.time && moment.input->verdict.reason != SK_IS_AHEAD &&
+        !moment.input->is_missing)
         moment.is_late = false;
     return moment;
 }

@@ -435,7 +435,7 @@ static bool may_end(const sk_result_diff *self, const held_result *result, sk_re
     if ((doubts.flags & SK_DOUBT_CLOCK) && !result->is_late) return false;
     if (is_hidden(self, result, doubts) || has_clash(self, sk_buffer_slice(&result->set))) return false;
     bool awaits_reading = self->results->backlog->moments && self->values->known.size;
-    return !result->is_late || time_of(self) || (doubts.flags & SK_DOUBT_RETIRED) ||
+    return !result->is_late || time_of(self) || self->moment.is_early || (doubts.flags & SK_DOUBT_RETIRED) ||
            !(awaits_reading || (doubts.flags & SK_DOUBT_BACKLOG));
 }
 
