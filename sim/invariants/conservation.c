@@ -285,11 +285,21 @@ static uint32_t unchecked_clocks(const sim_world *world, const sim_reading *read
     return nodes;
 }
 
+// Its clock has started before its last write, so it counts on from that until a leader tells it the time.
+static bool guesses_ahead(const sim_world *world, const sk_node *node)
+{
+    if (!node || !node->members.wall.is_logged || node->members.wall.is_back) return false;
+    int64_t logged_ms = node->members.wall.logged_ms + (int64_t)(node->members.env->now / SK_MS);
+    return logged_ms > (int64_t)sim_world_wall_ms(world) + MISLED_SLACK_MS;
+}
+
 void sim_conservation_sent(sim_conservation *books, sim_reading *reading, sk_node_id node)
 {
     if (!reading->sends++) reading->sent_ms = sim_world_wall_ms(books->world);
     else if (reading->qos == 2) sim_world_reach(books->world, SIM_SOMETIMES_SITE_REPEATED);
     reading->unchecked |= unchecked_clocks(books->world, reading, node);
+    if (reading->kind == SIM_READING_EDGE)
+        reading->guessed |= guesses_ahead(books->world, books->world->computers[node].node);
     SIM_TRACE(&books->world->trace, "%s is sent to node %" PRIu32, name_of(books, reading), node);
 }
 
@@ -399,7 +409,7 @@ static bool is_plausible(const sim_conservation *books, const sim_reading *readi
     for (const sim_wrong_clock *clock = books->clocks; clock < books->clocks + books->clock_count; clock++) {
         uint64_t true_ms = time_ms - (uint64_t)clock->error_ms;
         bool believed = time_ms >= SK_WALL_BEGIN_MS && (clock->all || clock->nodes & reading->unchecked);
-        bool during = last_ms >= clock->from_ms && first_ms <= clock->until_ms + TIME_SLACK_MS;
+        bool during = last_ms >= clock->from_ms && (first_ms <= clock->until_ms + TIME_SLACK_MS || reading->guessed);
         plausible |= believed && during && true_ms + slack_ms >= first_ms && true_ms <= last_ms + slack_ms;
     }
     return plausible;
