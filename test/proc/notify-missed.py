@@ -160,6 +160,12 @@ def maker_is_gone(site):
         site.skein("rule", "add", "health", "--health", "--for", "100ms")
         told("the rule health runs again")
         site.skein("alarm", "shelve", "health", "node/1", 8, code=64)
+        # A damaged card has taken the rule that would tell of it.
+        site.skein("rule", "remove", "health")
+        site.kill(1)
+        open(site.path(1, "wal", "damaged"), "w").close()
+        site.boot(1)
+        told("may be lost")
 
 
 def main():

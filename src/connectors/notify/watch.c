@@ -21,7 +21,7 @@ enum { REASON_SIZE = 200, NAMED_SIZE_MAX = 120 };
 static const sk_ns node_patience = 5 * SK_S;
 static const sk_ns attempt_max = 180 * SK_S; // the longest that a silent receiver keeps a look from being made
 
-enum trouble { NO_TROUBLE, NO_WRITES, NO_ANSWER, HEALTH_FAILS };
+enum trouble { NO_TROUBLE, NO_WRITES, NO_ANSWER, HEALTH_FAILS, DATA_LOST };
 
 typedef struct site_watch {
     sk_notify_receiver *receiver;
@@ -29,7 +29,7 @@ typedef struct site_watch {
 
     // Of the last look.
     enum trouble trouble, last_trouble; // the second is never NO_TROUBLE
-    char no_writes[REASON_SIZE], no_heartbeat[REASON_SIZE];
+    char no_writes[REASON_SIZE], no_heartbeat[REASON_SIZE], loss[2 * REASON_SIZE];
     bool speaks;         // no other machine on this side will tell of it
     bool is_alone;       // it reaches no other
     sk_ns shelved_until; // this node's own alarm, as last known
@@ -75,7 +75,9 @@ static enum trouble ask_verdict(site_watch *watch)
     watch->shelved_until = sk_client_now() + (sk_ns)sk_resp_field(node->reply, "shelved_ms")->integer * SK_MS;
     sk_buffer_set(&watch->other_senders, sk_resp_field(node->reply, "other_senders")->text);
     watch->majority = sk_resp_field(node->reply, "majority")->integer;
+    sk_terminal_copy(watch->loss, sizeof watch->loss, sk_resp_field(node->reply, "untold_loss")->text);
     if (*watch->no_writes) return NO_WRITES;
+    if (*watch->loss) return DATA_LOST;
     return sk_resp_field(node->reply, "health_fails")->integer ? HEALTH_FAILS : NO_TROUBLE;
 }
 
@@ -187,11 +189,12 @@ static void append_news(site_watch *watch, sk_buffer *text)
 {
     char since[SK_MINUTE_TEXT_SIZE];
     sk_date_minute_text(watch->outage_ms, since);
-    sk_buffer_printf(text, "Node %" PRIu32 " ", watch->receiver->connector->node_id);
+    if (watch->trouble != DATA_LOST) sk_buffer_printf(text, "Node %" PRIu32 " ", watch->receiver->connector->node_id);
     switch (watch->trouble) {
     case NO_TROUBLE:
-        sk_buffer_append_text(text, watch->last_trouble == HEALTH_FAILS
-                                        ? "finds that the rule health runs again"
+        sk_buffer_append_text(text, watch->last_trouble == HEALTH_FAILS ? "finds that the rule health runs again"
+                                    : watch->last_trouble == DATA_LOST
+                                        ? "ends its warning of lost data, which has not come back by itself"
                                         : "is with a majority again, and readings are stored");
         break;
     case NO_WRITES:
@@ -205,6 +208,7 @@ static void append_news(site_watch *watch, sk_buffer *text)
         if (watch->receiver->failures < 2) append_critical_alarms(watch, text);
         break;
     case NO_ANSWER: sk_buffer_append_text(text, "does not answer its own machine, so alarms may not be raised"); break;
+    case DATA_LOST: sk_buffer_append_text(text, watch->loss); break;
     case HEALTH_FAILS:
         sk_buffer_append_text(text,
                               "finds that the rule health fails, so alarms may not be raised: see skein rule list");

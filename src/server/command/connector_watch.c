@@ -94,7 +94,7 @@ void sk_node_run_connector_watch(sk_node_call *call)
     sk_promises_judge(node, bit, &list);
     const char *no_beat = list.no_writes ? list.no_writes : list.no_room ? list.no_room : list.no_health;
     sk_reply *reply = &call->reply;
-    sk_reply_map(reply, 8);
+    sk_reply_map(reply, 9);
     sk_pair_text(reply, "no_writes", list.no_writes ? list.no_writes : "");
     sk_pair_integer(reply, "health_fails", list.health_fails);
     sk_pair_text(reply, "no_heartbeat", no_beat ? no_beat : "");
@@ -103,5 +103,7 @@ void sk_node_run_connector_watch(sk_node_call *call)
     sk_pair_integer(reply, "shelved_ms", shelved_ms(node));
     sk_pair_text(reply, "other_senders", other_senders(node, bit, &list));
     sk_pair_integer(reply, "majority", sk_members_majority(&node->members));
+    // The rule health or the receiver's queue may be among what is lost.
+    sk_pair_text(reply, "untold_loss", list.loss && !list.health_is_heard ? list.loss : "");
     sk_promises_deinit(&list);
 }

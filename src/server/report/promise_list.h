@@ -26,6 +26,7 @@ typedef struct sk_promises {
     sk_arena texts;
     // What the heartbeat vouches for. NULL: it is so. Else the reason why it is not.
     const char *no_writes, *no_room, *no_health;
+    const char *loss;     // the text of the promise of that name; NULL: it is kept
     bool health_fails;    // which is then the reason in `no_health`
     bool health_is_heard; // by a receiver that works, whatever is waived
 } sk_promises;
