@@ -32,6 +32,7 @@ typedef struct sk_part {
     const char *const *deleting;  // the names of those that a full disk still takes, and then NULL
     const sk_event_alias *events; // of keyspace notifications
     bool (*is_long)(const sk_keyspace *keyspace, const sk_request *request); // in place of sk_keyspace_walks_far
+    bool (*is_urgent)(const sk_request *request);                            // a full disk takes it too, if it is small
 
     // ---- Asked in any space ----
     bool (*uses_type)(const sk_request *request); // then it too `needs` that, with or without keys

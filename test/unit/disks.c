@@ -461,6 +461,11 @@ static void Y41_full_disks_take_a_command_that_frees_room(void **state)
     expect_writes_again();
 }
 
+static bool lacks_room(const char *reply)
+{
+    return strstr(reply, "-OOM the disk is full");
+}
+
 static void a_reading_in_the_last_room_still_cuts_out(void **state)
 {
     char cursor[200];
@@ -484,6 +489,21 @@ static void a_reading_in_the_last_room_still_cuts_out(void **state)
     assert_non_null(strstr(say("RULE PAUSE hot"), "-OOM the disk is full"));
     assert_int_equal(*say("RULE \" \" s hot"), '-'); // no client can give a rule's order
     MUST(say("DEL k0"));
+
+    assert_string_equal(say("ALARM ACK hot 1 seen"), ":1\r\n");
+    MUST(say("DEVICE DESIRE heater '{\"switch\":\"on\"}'"));
+    pass(2);
+    assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "\r\nON\r\n"));
+    MUST(say("DEVICE DESIRE heater '{\"switch\":\"off\"}' FOR 2h"));
+    assert_true(lacks_room(say("DEVICE DESIRE heater '{\"switch\":\"off\"}' AUTOMATIC")));
+    assert_true(lacks_room(say("DEVICE DESIRE heater '{\"note\":\"%02000d\"}'", 0)));
+
+    assert_string_equal(say("SET connector:lan pi:1:7:0123456789abcdef NX"), "+OK\r\n");
+    assert_string_equal(say("SET connector:lan nobody IFEQ pi:1:7:0123456789abcdef"), "+OK\r\n");
+    assert_true(lacks_room(say("SET connector:lan nobody IFEQ %02000d", 0)));
+    assert_true(lacks_room(say("SET connector:lan nobody")));
+    assert_true(lacks_room(say("SET connector:1 charging NX")));
+    assert_true(lacks_room(say("SET lock pi:1:7:0123456789abcdef NX")));
 }
 
 static void Y41_a_full_node_answers_reads_after_restarts(void **state)

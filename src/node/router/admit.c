@@ -247,7 +247,7 @@ bool sk_router_admit_once(sk_router *router, sk_client *client, const sk_request
     bool heavy = write && (busy || modifies) && is_heavy(space, &routed, client->ahead);
     if (busy && heavy) return false;
     bool ordered = write || placed;
-    bool passes = !busy && sk_engine_of(space)->pending.proposals.only_frees && sk_last_room_takes(command);
+    bool passes = !busy && sk_engine_of(space)->pending.proposals.only_frees && sk_last_room_takes(&routed);
     if (!passes && is_full(space, ordered)) return no_room(space, client, command);
     client->blocked_since = 0;
     client->ordered = ordered;

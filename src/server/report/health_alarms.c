@@ -80,7 +80,7 @@ static void find_darkness(sk_node *node, const sk_keyspace *keyspace, sk_finding
     char from[SK_MINUTE_TEXT_SIZE], until[SK_MINUTE_TEXT_SIZE];
     const char *name = sk_promises_print(texts, SK_ALARM_DARK "%" PRIu64, dark.to_ms / 1000);
     const char *text = sk_promises_print(
-        texts, "The site was dark for up to %s, between %s and %s UTC: it stored no readings and raised no alarms",
+        texts, "The site was dark for up to %s, between %s and %s UTC: readings and alarms may be missing",
         length_text(texts, (dark.to_ms - dark.from_ms) * SK_MS), sk_date_minute_text(dark.from_ms, from),
         sk_date_minute_text(dark.to_ms, until));
     (void)sk_findings_add(findings, keyspace,

@@ -279,8 +279,15 @@ static const sk_mqtt_extension extension = {is_reserved,
 
 static const char *const deleting[] = {"device|del", NULL};
 
+// A person must be able to stop what a rule has started. A program's order has one word more, such as AUTOMATIC.
+static bool is_urgent(const sk_request *request)
+{
+    return !strcmp(request->command->name, "device|desire") && (request->argc == 4 || request->argc == 6);
+}
+
 const sk_part sk_part_registry = {.hooks[SK_PART_series] = &series_hooks,
                                   .deleting = deleting,
+                                  .is_urgent = is_urgent,
                                   .hooks[SK_PART_broker] = &extension,
                                   .outage = follow_outage,
                                   .unfenced = true,

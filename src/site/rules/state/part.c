@@ -325,6 +325,12 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
 // An alarm that is raised in the last room must reach its people.
 static const char *const telling[] = {"receiver|note", "receiver|confirm", "receiver|defer", NULL};
 
+// An acknowledgement ends the reminders, and may stop a siren.
+static bool is_urgent(const sk_request *request)
+{
+    return !strcmp(request->command->name, "alarm|ack");
+}
+
 const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
                                                                                  .hear_old = sk_late_runs_note,
                                                                                  .correct = correct,
@@ -338,6 +344,7 @@ const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks)
                                                               .retires = device_retires,
                                                               .returns = device_returns},
                                .deleting = telling,
+                               .is_urgent = is_urgent,
                                .has_prefix = has_prefix,
                                .flush = flush,
                                .outage = follow_outage,
