@@ -2,9 +2,11 @@
 import json
 import re
 import signal
+import socket
 import subprocess
 
 from harness import ROOT, SKEIN, check, expect, run, wait_for
+from mqtt import CONNACK, CONNECT, packet, SUBACK, SUBSCRIBE
 from nodes import Nodes, skein
 
 
@@ -111,9 +113,31 @@ def failover(nodes):
             plain.kill()
 
 
+def subscribes_again() -> None:
+    """A session that is present may lack what a cut-off node has granted. Retained messages must not come twice."""
+    with socket.create_server(("127.0.0.1", 0)) as broker:
+        broker.settimeout(60)
+        words = [SKEIN, "sub", "door", "--id", "kept", "--addr", f"127.0.0.1:{broker.getsockname()[1]}"]
+        with subprocess.Popen(words, stderr=subprocess.DEVNULL) as sub:
+            try:
+                for present in 0, 1, 0:
+                    connection = broker.accept()[0]
+                    connection.settimeout(60)
+                    with connection, connection.makefile("rb") as sent:
+                        kind, size = sent.read(2)
+                        expect((kind >> 4, sent.read(size)[-4:]), (CONNECT, b"kept"))
+                        connection.sendall(packet(CONNACK, bytes([present, 0, 0])))
+                        kind, size = sent.read(2)
+                        expect((kind >> 4, sent.read(size)[-5:]), (SUBSCRIBE, b"door" + bytes([present << 4 | 1])))
+                        connection.sendall(packet(SUBACK, b"\0\1\0\1"))
+            finally:
+                sub.kill()
+
+
 def main():
     suggestions()
     completion()
+    subscribes_again()
     with Nodes(0, ("--password-rounds", 1000)) as nodes:
         for number in 1, 2, 3:
             nodes.start(number, "--node", number, "--peers", ",".join(f"{n}@127.0.0.1:{nodes.peer_port(n)}" for n in (1, 2, 3)),

@@ -229,7 +229,9 @@ static int reconnect(listening *job, sk_ns deadline)
     }
     (void)fprintf(stderr, "skein: connected again%s\n",
                   remote->session_present ? "" : "; messages in between were missed, which --id prevents");
-    if (remote->session_present && job->is_subscribed) return 0;
+    // A session that is present may lack what a cut-off node has granted. Only such a filter gets retained messages again.
+    for (size_t i = 0; i < job->filter_count; i++)
+        job->filters[i].retain_handling = remote->session_present && job->is_subscribed;
     if (!remote->session_present) memset(job->unreleased, 0, sizeof job->unreleased);
     subscribe(job);
     return 0;
