@@ -8,6 +8,7 @@
 #include "sim/clients/rogue.h"
 #include "sim/invariants/conservation.h"
 #include "sim/world/computer.h"
+#include "site/broker/node/connection.h"
 
 enum { CLIENTS = SIM_SENSORS + SIM_SUBSCRIBERS, FLIGHTS = 8, SUBSCRIBE_ID = 1 };
 
@@ -405,6 +406,16 @@ static void on_publish(sim_sensors *sensors, sensor *one, const sk_mqtt_publish 
     if (publish->qos) put_ack(sensors, one, publish->qos == 1 ? SK_MQTT_PUBACK : SK_MQTT_PUBREC, publish->id);
 }
 
+// A cut-off node cannot tell the others what it has granted, so a subscriber has begun only when an attached one has
+// answered. Output is read after the turn, in which the node may have attached.
+static bool is_served_cut_off(const sim_sensors *sensors, const sensor *one)
+{
+    char id[] = {'s', (char)('0' + one->number), 0};
+    const sk_mqtt_connection *connection =
+        sk_mqtt_find(&sensors->world->computers[one->node].node->broker, sk_slice_text(id));
+    return !connection || connection->cut_off;
+}
+
 // False: the packet must not come now.
 static bool on_packet(sim_sensors *sensors, sensor *one, const sk_mqtt_packet *packet)
 {
@@ -425,8 +436,7 @@ static bool on_packet(sim_sensors *sensors, sensor *one, const sk_mqtt_packet *p
     case SK_MQTT_PUBREC:
     case SK_MQTT_PUBCOMP: return on_answer(sensors, one, packet);
     case SK_MQTT_SUBACK:
-        one->present |= !one->subscribed; // its first connection has made the session
-        one->subscribed = true;
+        if (!one->subscribed && !is_served_cut_off(sensors, one)) one->subscribed = one->present = true;
         return subscribes(one);
     case SK_MQTT_DISCONNECT:
         return packet->reason != SK_MQTT_PROTOCOL_ERROR && packet->reason != SK_MQTT_MALFORMED_PACKET &&
