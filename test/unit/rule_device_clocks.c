@@ -319,6 +319,28 @@ static void readings_count_that_replace_old_samples(void **state)
     assert_int_equal(all_faults, 0);
 }
 
+// Each time, a program revises its last three samples before it adds one.
+static void revisions_are_no_clock(void **state)
+{
+    all_faults = 0;
+    for (int is_sure = 0; is_sure < 2; is_sure++) {
+        begin(false, false);
+        if (is_sure) set_clock(SK_CLOCK_FROM_SERVER);
+        int64_t first_ms = true_ms();
+        for (int round = 0; round < 12; round++) {
+            device.value = round < 6 ? COOL : HOT;
+            for (int at = round < 3 ? 0 : round - 3; at <= round; at++) {
+                store(first_ms + at * 6000, (at < 6 ? COOL : HOT) + round - at);
+                check_starts();
+            }
+            pass(first_ms + (round + 1) * 6000 - true_ms());
+        }
+        expect_protection();
+        end(RIGHT);
+    }
+    assert_int_equal(all_faults, 0);
+}
+
 // Its clock was ahead before the second cut.
 static void a_sensor_may_look_like_a_forecast(void **state)
 {
@@ -393,6 +415,7 @@ int main(void)
         TEST(a_stray_ends_no_alarm),
         TEST(batches_switch_both_ways),
         TEST(readings_count_that_replace_old_samples),
+        TEST(revisions_are_no_clock),
         TEST(a_sensor_may_look_like_a_forecast),
         TEST(random_stories_end_well),
     };

@@ -316,7 +316,13 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     }
     if (device) track->ahead = sk_device_clock_lead(device);
     else if (follows || is_present) track->ahead = time > wall_ms && !is_present ? time - wall_ms : 0;
-    if (track->written_at && time > track->written && view->clock_ms - track->written_at < SK_RULE_PACE_MS) return;
+    // A batch that revises its last samples and then adds one shows the clock by the new one.
+    bool ends_revision = (track->flags & SK_TRACK_REPLACED) && event->kind == SK_SERIES_ADDED;
+    if (track->written_at && time > track->written && view->clock_ms - track->written_at < SK_RULE_PACE_MS &&
+        !ends_revision)
+        return;
+    track->flags &= ~(uint64_t)SK_TRACK_REPLACED;
+    if (view->level >= SK_LEVEL_6 && event->kind == SK_SERIES_LATE && !event->listed) track->flags |= SK_TRACK_REPLACED;
     track->written = time;
     track->written_at = view->clock_ms ? view->clock_ms : 1;
 }

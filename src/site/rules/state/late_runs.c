@@ -202,6 +202,9 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
     bool is_late = is_too_old ? may_be_young(keyspace, event) : event->from + SK_SERIES_OLD_MS < event->wall_ms;
     if (!is_guess && !is_ahead && !is_late) return;
     sk_late_runs runs = sk_late_runs_of(keyspace, event->key, keyspace->clock_ms);
+    // A clock that has given the newest sample in this guess has not gone back: these are corrections.
+    if (only_replaces && (runs.clock.flags & SK_DEVICE_CLOCK_KNOWN) && runs.clock.present == event->series->newest.time)
+        return;
     sk_rule_editor editor = {.keyspace = keyspace};
     keep_present(&editor, event->key, &runs.clock);
     if (is_guess) follow_clock(&runs, event, keyspace->clock_ms);

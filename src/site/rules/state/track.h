@@ -44,8 +44,9 @@ enum {
     SK_TRACK_RAISED_LATE = 32, // a late sample has begun the alarm, and no other has come since
     SK_TRACK_STALE = 64,       // its newest reading is (stale.h)
     SK_TRACK_REDEFINED = 128,  // of a rule that switches: no window has been judged by its present definition
-    SK_TRACK_WITHHELD = 256, // its windows no longer meet the condition, but for long that has no witness (evidence.h)
-    SK_TRACK_LAPSED = 512,   // likewise, for however long
+    SK_TRACK_WITHHELD = 256,  // its windows no longer meet the condition, but for long that has no witness (evidence.h)
+    SK_TRACK_LAPSED = 512,    // likewise, for however long
+    SK_TRACK_REPLACED = 1024, // the write of `written` has only replaced samples
 };
 
 // See labels.h.
