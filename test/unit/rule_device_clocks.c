@@ -341,6 +341,42 @@ static void revisions_are_no_clock(void **state)
     assert_int_equal(all_faults, 0);
 }
 
+// Somebody corrects neighbouring samples, or a gateway fills the gaps between them, at about the sensor's own pace.
+static void old_samples_say_nothing_of_the_present(void **state)
+{
+    enum { EVERY_MS = 20000, SAMPLES = 12 };
+    all_faults = 0;
+    for (int story = 0; story < 64; story++) {
+        bool is_sure = story & 1, replaces = story & 2, is_live = story & 4, is_hot = story & 8;
+        enum device_clock clock = story & 16 ? NONE : RIGHT;
+        int64_t pause_ms = story & 32 ? EVERY_MS : EVERY_MS * 3 / 5;
+        begin(story % 3 == 0, false);
+        tell("(story %d) ", story);
+        if (is_sure) set_clock(SK_CLOCK_FROM_SERVER);
+        int64_t times[SAMPLES];
+        for (int i = 0; i < SAMPLES; i++) {
+            measure(clock, is_hot && i == SAMPLES - 1 ? HOT : COOL);
+            times[i] = strtoll(strchr(say("TS.GET t"), ':') + 1, NULL, 10);
+            pass(i == SAMPLES - 1 ? 3000 : EVERY_MS);
+        }
+        // More gaps than that cannot be told from a silent sensor's clock. Nor can as many corrections start a fan.
+        int count = is_live || (replaces && is_hot) ? 6 : 3;
+        for (int64_t i = 0, quiet_ms = 3000; i < count; i++, quiet_ms += pause_ms) {
+            store(times[i] + !replaces, is_hot ? COOL + 1 : HOT);
+            int64_t wait = is_live && EVERY_MS - quiet_ms < pause_ms ? EVERY_MS - quiet_ms : pause_ms;
+            pass(wait);
+            if (is_hot) expect_protection();
+            if (!is_live || quiet_ms + wait < EVERY_MS) continue;
+            measure(clock, device.value);
+            quiet_ms -= EVERY_MS;
+            pass(pause_ms - wait);
+        }
+        // Hot ones may have tripped a cut-out, which the next reading releases.
+        end(clock);
+    }
+    assert_int_equal(all_faults, 0);
+}
+
 // Its clock was ahead before the second cut.
 static void a_sensor_may_look_like_a_forecast(void **state)
 {
@@ -416,6 +452,7 @@ int main(void)
         TEST(batches_switch_both_ways),
         TEST(readings_count_that_replace_old_samples),
         TEST(revisions_are_no_clock),
+        TEST(old_samples_say_nothing_of_the_present),
         TEST(a_sensor_may_look_like_a_forecast),
         TEST(random_stories_end_well),
     };

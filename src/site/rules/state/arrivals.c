@@ -10,6 +10,7 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 #include "site/series/state/stamps.h"
 #include "wire/codec.h"
@@ -191,13 +192,20 @@ static void take_replacement(sk_rule_editor *editor, const sk_rule_view *view, s
             enqueue(editor, view, event->key, (sk_rule_arrival){.sample = present, .after = intake->after});
 }
 
+// It replaces old samples, and not in pace with the write before. So it says nothing of the series' clock.
+static bool is_correction(const sk_rule_view *view, const sk_series_event *event)
+{
+    return sk_series_only_replaces(event) && view->track->old_writes == 1;
+}
+
 // A clock that was set back may stamp on the same grid as before. Its readings then replace old samples, and are not listed.
 static void take_set_back_replacement(sk_rule_editor *editor, const sk_rule_view *view, sample_intake *intake)
 {
     const sk_series_event *event = intake->event;
     sk_sample last;
     if (view->level < SK_LEVEL_6 || !(view->track->flags & SK_TRACK_SET_BACK) || event->kind != SK_SERIES_LATE) return;
-    if (event->to > view->track->seen && sk_series_last_until(view->reader, event->to, &last) && last.time == event->to)
+    if (is_correction(view, event) || event->to <= view->track->seen) return;
+    if (sk_series_last_until(view->reader, event->to, &last) && last.time == event->to)
         take_sample(editor, view, intake, last);
 }
 
@@ -227,6 +235,25 @@ static bool keeps_pace(const sk_rule_view *view, uint64_t time)
 {
     const sk_rule_track *track = view->track;
     return track->written_at && sk_rule_keeps_pace(track->written, time, view->clock_ms - track->written_at);
+}
+
+static bool holds_alarm(const sk_rule_track *track)
+{
+    return (track->flags & SK_TRACK_FIRING) && !(track->flags & SK_TRACK_RAISED_LATE);
+}
+
+// Whether a write that has kept pace behind the rule is a present reading. A mistake must fall on the safe side: no
+// correction ends an alarm, but a value beyond the threshold need not wait, unless the rule might then switch something on.
+static bool shows_set_back(const sk_rule_view *view, const sk_series_event *event)
+{
+    const sk_rule *rule = view->rule;
+    const sk_rule_track *track = view->track;
+    sk_sample last;
+    if (!track->old_writes || !rule->threshold) return true;
+    if (holds_alarm(track) && sk_series_only_replaces(event)) return false;
+    if (track->old_writes == SK_RULE_SET_BACK_WRITES) return true;
+    if (sk_rule_keeps_truth(rule, view->level) && (holds_alarm(track) || !sk_rule_protects(rule))) return false;
+    return sk_series_last_until(view->reader, event->to, &last) && sk_rule_crosses(view, false, last.value);
 }
 
 // A forecast that is renewed each day keeps pace too. But it has a hold, and each renewal adds several samples. The lead of
@@ -296,13 +323,19 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     uint64_t time = event->to, wall_ms = sk_present_for(time, view->wall_ms, editor->keyspace->lead_ms);
     if (device) wall_ms = sk_device_clock_now(device, wall_ms);
     bool single = !view->rule->window_ms, paced = keeps_pace(view, time);
-    bool is_present = time <= wall_ms + SK_RULE_NEAR_MS && wall_ms <= time + SK_RULE_NEAR_MS &&
-                      !(device && sk_device_clock_awaits_later(device, time));
+    uint64_t passed_ms = view->clock_ms - track->written_at;
+    bool is_old = view->level >= SK_LEVEL_6 && time < event->series->newest.time;
+    track->old_writes = is_old ? sk_rule_count_old_write(track->old_writes, track->written, time, passed_ms) : 0;
+    bool is_present =
+        time <= wall_ms + SK_RULE_NEAR_MS && wall_ms <= time + SK_RULE_NEAR_MS &&
+        !(device && (sk_device_clock_awaits_later(device, time) || (is_old && sk_device_clock_ends_nothing(device))));
     bool is_ahead = time > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
     bool follows = is_ahead && ((paced && !renews_forecast(view, event)) || (single && time > wall_ms + 31 * DAY_MS));
     if (time < track->seen && (time < reached(view) || track->seen > wall_ms + SK_RULE_NEAR_MS)) {
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
-        follows = is_present ? track->seen > wall_ms : in_1970 || (paced && time + SK_RULE_NEAR_MS < track->seen);
+        follows = is_present
+                      ? track->seen > wall_ms
+                      : in_1970 || (paced && time + SK_RULE_NEAR_MS < track->seen && shows_set_back(view, event));
         if (follows) queue_unjudged(editor, view, event);
         if (follows) queue_missed_end(editor, view, event);
         if (follows) set_back(view, event->from);
@@ -316,13 +349,7 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     }
     if (device) track->ahead = sk_device_clock_lead(device);
     else if (follows || is_present) track->ahead = time > wall_ms && !is_present ? time - wall_ms : 0;
-    // A batch that revises its last samples and then adds one shows the clock by the new one.
-    bool ends_revision = (track->flags & SK_TRACK_REPLACED) && event->kind == SK_SERIES_ADDED;
-    if (track->written_at && time > track->written && view->clock_ms - track->written_at < SK_RULE_PACE_MS &&
-        !ends_revision)
-        return;
-    track->flags &= ~(uint64_t)SK_TRACK_REPLACED;
-    if (view->level >= SK_LEVEL_6 && event->kind == SK_SERIES_LATE && !event->listed) track->flags |= SK_TRACK_REPLACED;
+    if (track->written_at && sk_rule_joins_batch(track->written, time, passed_ms)) return;
     track->written = time;
     track->written_at = view->clock_ms ? view->clock_ms : 1;
 }
@@ -337,8 +364,8 @@ bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule
     sk_rule_track *track = view->track;
     const sk_rule_track before = *track;
     sk_device_clock device = device_clock(editor->keyspace, key, view);
-    bool holds = (track->flags & SK_TRACK_FIRING) && !(track->flags & SK_TRACK_RAISED_LATE);
-    if (!(device.flags & SK_DEVICE_CLOCK_SETTLED) || (holds && sk_device_clock_ends_nothing(&device))) return false;
+    if (!(device.flags & SK_DEVICE_CLOCK_SETTLED)) return false;
+    if (holds_alarm(track) && sk_device_clock_ends_nothing(&device)) return false;
     track->ahead = sk_device_clock_lead(&device);
     sk_sample present;
     if (device.present < track->seen && sk_series_last_until(view->reader, device.present, &present)) {
@@ -452,7 +479,8 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     sk_rule_count_add(editor, view->rule->name, SK_RULE_INPUTS, taken);
     sk_rule_count_add(editor, view->rule->name, SK_RULE_LATE, late > taken ? late - taken : 0);
     bool is_stray = event->to > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
-    if ((track->flags & SK_TRACK_SET_BACK) && event->to > track->seen && !is_stray) track->seen = event->to;
+    if ((track->flags & SK_TRACK_SET_BACK) && event->to > track->seen && !is_stray && !is_correction(view, event))
+        track->seen = event->to;
 }
 
 static uint64_t moved(const sk_series_event *event, uint64_t time)

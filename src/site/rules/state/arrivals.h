@@ -4,7 +4,8 @@
 // A sample that is far from where the series should be is a *stray*. The rule follows the stray's clock if
 //
 //   - it is the present, and the rule has come further than that: a wrong clock has been corrected, or ours set back;
-//   - it keeps pace with the write before it, which an upload of stored samples does not; or
+//   - it keeps pace with the write before it, which an upload of stored samples does not. Behind the newest sample that
+//     may be chance, so it takes several (device_clock.h); or
 //   - the rule has no WINDOW, and the time is absurd: 1970, or more than a month ahead.
 //
 // Ahead of ours, the track notes by how much. After a step back, windows begin again at the stray. A rule without

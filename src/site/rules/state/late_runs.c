@@ -189,11 +189,20 @@ static void note_run(sk_late_runs *runs, const sk_series_event *event, uint64_t 
     else add(runs, run);
 }
 
+// The site has stamped the newest sample in this guess, which has left no row.
+static void know_sites_clock(const sk_keyspace *keyspace, const sk_series_event *event, sk_device_clock *clock)
+{
+    uint64_t newest = event->series->newest.time;
+    if (event->to < newest && newest > clock->newest && newest <= event->wall_ms &&
+        newest >= sk_outage_latest(keyspace).dark.to_ms)
+        *clock = (sk_device_clock){SK_DEVICE_CLOCK_KNOWN, .present = newest, .newest = newest};
+}
+
 void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
 {
     if (event->level < SK_LEVEL_6 || event->is_history || event->step_ms) return;
     // Samples that only replace others make no run. But a clock that has gone back may stamp on the same grid as before.
-    bool only_replaces = event->kind == SK_SERIES_LATE && !event->listed;
+    bool only_replaces = sk_series_only_replaces(event);
     if (only_replaces && (sk_site_time_is_sure(keyspace) || event->from == event->series->newest.time)) return;
     // Another space does not know whether a query of the default one reads it.
     if (keyspace->is_default && !sk_rule_table(keyspace)->count) return;
@@ -202,6 +211,7 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
     bool is_late = is_too_old ? may_be_young(keyspace, event) : event->from + SK_SERIES_OLD_MS < event->wall_ms;
     if (!is_guess && !is_ahead && !is_late) return;
     sk_late_runs runs = sk_late_runs_of(keyspace, event->key, keyspace->clock_ms);
+    if (is_guess) know_sites_clock(keyspace, event, &runs.clock);
     // A clock that has given the newest sample in this guess has not gone back: these are corrections.
     if (only_replaces && (runs.clock.flags & SK_DEVICE_CLOCK_KNOWN) && runs.clock.present == event->series->newest.time)
         return;

@@ -55,6 +55,7 @@ bool sk_rule_track_get_again(const sk_keyspace *keyspace, uint64_t id, sk_slice 
     TRACK_FIELDS(X)
     LEVEL_4_FIELDS(X)
     CLAIM_FIELDS(X)
+    X(old_writes)
 #undef X
     return true;
 }
@@ -117,16 +118,17 @@ void sk_rule_track_replace_again(sk_rule_editor *editor, uint64_t id, sk_slice k
     bool had = stored;
     if (had && track && !memcmp(old, &new, sizeof new)) return;
     if (!lists_alike(old, &new)) move_listings(editor, id, key, *old, new);
-    uint8_t bytes[16 * SK_VARINT_SIZE_MAX], *at = bytes;
+    uint8_t bytes[17 * SK_VARINT_SIZE_MAX], *at = bytes;
 #define X(field) at = sk_put_varint(at, new.field);
     TRACK_FIELDS(X)
-    bool claims = new.claims[0].hash || new.claims[1].hash;
-    if (claims | new.silent_at | new.timer | new.written | new.written_at | new.ahead | new.queued) {
+    bool has_tail = new.claims[0].hash || new.claims[1].hash || new.old_writes;
+    if (has_tail | new.silent_at | new.timer | new.written | new.written_at | new.ahead | new.queued) {
         LEVEL_4_FIELDS(X)
     }
-    if (claims) {
+    if (has_tail) {
         CLAIM_FIELDS(X)
     }
+    if (new.old_writes) X(old_writes)
 #undef X
     const sk_rule_row *row = SK_RULE_ROW(TRACK, .id = id, .name = key);
     if (track) sk_rule_row_put_again(editor, row, guess, sk_slice_make(bytes, (size_t)(at - bytes)));

@@ -44,9 +44,8 @@ enum {
     SK_TRACK_RAISED_LATE = 32, // a late sample has begun the alarm, and no other has come since
     SK_TRACK_STALE = 64,       // its newest reading is (stale.h)
     SK_TRACK_REDEFINED = 128,  // of a rule that switches: no window has been judged by its present definition
-    SK_TRACK_WITHHELD = 256,  // its windows no longer meet the condition, but for long that has no witness (evidence.h)
-    SK_TRACK_LAPSED = 512,    // likewise, for however long
-    SK_TRACK_REPLACED = 1024, // the write of `written` has only replaced samples
+    SK_TRACK_WITHHELD = 256, // its windows no longer meet the condition, but for long that has no witness (evidence.h)
+    SK_TRACK_LAPSED = 512,   // likewise, for however long
 };
 
 // See labels.h.
@@ -71,6 +70,7 @@ typedef struct sk_rule_track {
     uint64_t ahead;               // its clock of ours
     uint64_t queued;              // its samples in the rule's queue
     sk_rule_claimed claims[SK_RULE_CLAIMS];
+    uint64_t old_writes; // from level 6 on: see sk_rule_count_old_write
 } sk_rule_track;
 
 static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)
