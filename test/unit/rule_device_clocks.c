@@ -319,6 +319,21 @@ static void readings_count_that_replace_old_samples(void **state)
     assert_int_equal(all_faults, 0);
 }
 
+// The site's time is sure, so only their number tells these readings from corrections.
+static void replacing_readings_stop_a_fan_but_release_no_cut_out(void **state)
+{
+    begin(false, false);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    int64_t first_ms = true_ms();
+    for (int i = 0; i < 40; i++) {
+        store(first_ms + i % 20 * 3000, i < 20 ? HOT : COOL);
+        wait_ms(3000);
+        if (i == 19) expect_protection();
+        if (i == 38) assert_true(was_last_sent(0, "OFF") && was_last_sent(3, "OFF") && fires(0) && !fires(5));
+    }
+    assert_int_equal(device.faults, 0);
+}
+
 // Each time, a program revises its last three samples before it adds one.
 static void revisions_are_no_clock(void **state)
 {
@@ -451,6 +466,7 @@ int main(void)
         TEST(a_stray_ends_no_alarm),
         TEST(batches_switch_both_ways),
         TEST(readings_count_that_replace_old_samples),
+        TEST(replacing_readings_stop_a_fan_but_release_no_cut_out),
         TEST(revisions_are_no_clock),
         TEST(old_samples_say_nothing_of_the_present),
         TEST(a_sensor_may_look_like_a_forecast),

@@ -22,6 +22,7 @@ enum {
     OWN_PLACES = 4,        // of each series in a full queue, from level 6 on: enough for an alarm's beginning and end
     LOOK_BACK_MAX = 64,    // samples between CLEAR and the threshold
     LOOK_AHEAD_MAX = 1024, // samples within FOR
+    ENDING_REPLACEMENTS = 12, // nobody corrects so many in a row at a sensor's own pace
 };
 #define DAY_MS ((uint64_t)24 * 60 * 60 * 1000)
 
@@ -243,15 +244,16 @@ static bool holds_alarm(const sk_rule_track *track)
 }
 
 // Whether a write that has kept pace behind the rule is a present reading. A mistake must fall on the safe side: no
-// correction ends an alarm, but a value beyond the threshold need not wait, unless the rule might then switch something on.
+// correction releases a cut-out, but a value beyond the threshold need not wait, unless the rule might then switch something on.
 static bool shows_set_back(const sk_rule_view *view, const sk_series_event *event)
 {
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
     sk_sample last;
     if (!track->old_writes || !rule->threshold) return true;
-    if (holds_alarm(track) && sk_series_only_replaces(event)) return false;
-    if (track->old_writes == SK_RULE_SET_BACK_WRITES) return true;
+    if (holds_alarm(track) && sk_series_only_replaces(event))
+        return track->old_writes >= ENDING_REPLACEMENTS && !sk_rule_protects(rule);
+    if (track->old_writes >= SK_RULE_SET_BACK_WRITES) return true;
     if (sk_rule_keeps_truth(rule, view->level) && (holds_alarm(track) || !sk_rule_protects(rule))) return false;
     return sk_series_last_until(view->reader, event->to, &last) && sk_rule_crosses(view, false, last.value);
 }

@@ -32,7 +32,7 @@ bool sk_rule_joins_batch(uint64_t written, uint64_t time, uint64_t passed_ms)
 
 uint64_t sk_rule_count_old_write(uint64_t count, uint64_t written, uint64_t time, uint64_t passed_ms)
 {
-    if (sk_rule_keeps_pace(written, time, passed_ms)) return sk_min(count + 1, SK_RULE_SET_BACK_WRITES);
+    if (sk_rule_keeps_pace(written, time, passed_ms)) return count + 1;
     return count && sk_rule_joins_batch(written, time, passed_ms) ? count : 1;
 }
 
@@ -98,7 +98,7 @@ void sk_device_clock_hear(sk_device_clock *clock, const sk_series_event *event, 
     uint64_t passed_ms = clock_ms - clock->recent.came_at;
     bool is_old = time < clock->newest, goes_back = is_old && offset_ms + SK_RULE_NEAR_MS < clock->undoubted_ms;
     clock->old_writes = is_old ? sk_rule_count_old_write(clock->old_writes, clock->recent.time, time, passed_ms) : 0;
-    bool is_paced = keeps_pace(clock, event, clock_ms) && (!goes_back || clock->old_writes == SK_RULE_SET_BACK_WRITES);
+    bool is_paced = keeps_pace(clock, event, clock_ms) && (!goes_back || clock->old_writes >= SK_RULE_SET_BACK_WRITES);
     if (is_paced) {
         clock->flags |= SK_DEVICE_CLOCK_PACED;
         clock->interval_ms = passed_ms;
