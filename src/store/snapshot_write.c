@@ -378,6 +378,11 @@ void sk_snapshot_writer_outdate(sk_snapshot_writer *writer)
     writer->file.is_outdated = true;
 }
 
+bool sk_snapshot_writer_is_replacing(const sk_snapshot_writer *writer)
+{
+    return writer->file.step >= RENAME && writer->file.step <= UNLINK_OUTDATED;
+}
+
 void sk_snapshot_writer_drop(sk_snapshot_writer *writer)
 {
     if (writer) file_free(&writer->file);

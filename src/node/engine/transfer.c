@@ -98,7 +98,7 @@ static void repeat_offer(sk_outgoing *out)
     const sk_engine *engine = out->engine;
     if (waits_for_snapshot(out) || engine->env->now - out->checked_at < SK_TRANSFER_REPEAT) return;
     out->checked_at = engine->env->now;
-    bool under_way = out->source && sk_peer_arrived(engine->members, out->peer) <= out->sent_at;
+    bool under_way = out->answered && sk_peer_arrived(engine->members, out->peer) <= out->sent_at;
     if (!under_way) sk_outgoing_offer(out);
 }
 
@@ -150,7 +150,7 @@ static void on_piece(void *context, const sk_snapshot_piece *piece)
 // One read fills the window, because each waits for a write of our next snapshot (O27).
 static void pump(sk_outgoing *out)
 {
-    if (out->reading || !out->source || out->next >= out->info.size) return;
+    if (out->reading || out->next >= out->info.size) return;
     const sk_node_config *config = &out->engine->env->config;
     size_t of_link = config->peer_output_max / 8; // a link that overflows is cut, and that ends the transfer
     uint64_t end = out->accepted + (config->snapshot_inflight_max < of_link ? config->snapshot_inflight_max : of_link);
@@ -179,10 +179,7 @@ static void on_accept(sk_engine *engine, sk_node_id from, sk_slice payload)
         return;
     }
     if (verdict != ACCEPT_GO || offset > out->info.size) return;
-    if (!out->source) {
-        out->source = sk_snapshot_source_open(engine->env->disk, &out->info);
-        out->next = offset;
-    }
+    out->answered = true;
     if (offset > out->accepted || offset > out->next) out->progress_at = engine->env->now;
     if (out->asked || offset < out->accepted || offset > out->next) out->next = offset; // resume where the receiver is
     out->asked = false;
@@ -604,10 +601,7 @@ bool sk_transfer_work(sk_engine *engine)
     while (at != &engine->transfers.outgoing) {
         sk_outgoing *out = SK_CONTAINER(at, sk_outgoing, link);
         at = at->next;
-        if (waits_for_snapshot(out) && engine->snapshot.position && engine->snapshot.position >= out->at_least) {
-            out->progress_at = engine->env->now;
-            sk_outgoing_offer(out);
-        }
+        if (waits_for_snapshot(out)) sk_outgoing_begin(out);
         repeat_offer(out);
         if (engine->env->now - out->progress_at > SK_TRANSFER_SILENCE) {
             end_outgoing(out, false);
