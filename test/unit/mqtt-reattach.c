@@ -102,11 +102,72 @@ static void a_node_whose_reads_keep_failing_refuses_a_client(void **state)
     close_site(s);
 }
 
+static sk_node_id laggard;
+
+static enum post delay_the_log(group *g, const letter *l)
+{
+    bool is_protocol = l->frame.space == SK_SPACE_DEFAULT && l->frame.kind == SK_FRAME_PROTOCOL;
+    return is_protocol && l->to == laggard ? POST_KEEP : POST_DELIVER;
+}
+
+// The laggard gets one frame of the log every 100 ms, while the others write faster.
+static void lag(site *s, connection *writer, sk_ns time)
+{
+    sk_node_id leader = laggard % NODES + 1;
+    for (sk_ns ms = 0; ms < time / SK_MS; ms++) {
+        if (ms % 10 == 0) group_send(&s->g, leader, writer, "INCR n");
+        if (ms % 100 == 0 && s->g.kept.count) {
+            letter *first = sk_ring_at(&s->g.kept, 0);
+            group_receive(&s->g, first);
+            sk_buffer_deinit(&first->bytes);
+            sk_ring_pop_front(&s->g.kept, 1);
+        }
+        step(s);
+    }
+}
+
+static void a_node_that_stays_behind_refuses_every_client(void **state)
+{
+    site *s = open_site(8);
+    connection writer = {0};
+    sk_node_id leader = group_leader(&s->g);
+    laggard = (leader + 1) % NODES + 1;
+    const sk_broker *broker = &node_of(s, laggard)->broker;
+    group_connect(&s->g, leader, &writer);
+    s->g.post = delay_the_log;
+    lag(s, &writer, 3 * SK_S);
+    dial(s, &s->devices[0], laggard, (sk_mqtt_connect){.session_expiry_s = 3600});
+    dial(s, &s->devices[1], laggard,
+         (sk_mqtt_connect){.clean_start = true, .has_will = true, .will.topic = sk_slice_text("will")});
+    // The login of an unknown device waits for a read.
+    dial(s, &s->devices[2], laggard,
+         (sk_mqtt_connect){.clean_start = true,
+                           .has_user = true,
+                           .has_password = true,
+                           .user = sk_slice_text("newcomer"),
+                           .password = sk_slice_text("0123456789abcdef0123456789abcdef")});
+    lag(s, &writer, 9 * SK_S);
+    assert_int_equal(broker->counts.refused, 0);
+    lag(s, &writer, 3 * SK_S);
+    assert_int_equal(broker->counts.detachments, 0);
+    assert_int_equal(broker->counts.connections, 0);
+    assert_int_equal(broker->counts.refused, 3);
+
+    join(s, &s->devices[0], leader, true, 0);
+    s->g.post = NULL;
+    group_release(&s->g);
+    join(s, &s->devices[1], laggard, true, 0);
+    assert_int_equal(s->devices[0].closed, 0);
+    group_disconnect(&s->g, leader, &writer);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_old_batch_does_not_follow_newer_messages),
         cmocka_unit_test(a_node_that_catches_up_delivers_for_an_attachment_that_has_ended),
-        cmocka_unit_test(a_node_whose_reads_keep_failing_refuses_a_client)};
+        cmocka_unit_test(a_node_whose_reads_keep_failing_refuses_a_client),
+        cmocka_unit_test(a_node_that_stays_behind_refuses_every_client)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

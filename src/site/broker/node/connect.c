@@ -22,6 +22,7 @@
 #include "site/broker/node/subscriptions.h"
 
 static const sk_ns sweep_pause = 250 * SK_MS;
+static const sk_ns lag_max = 10 * SK_S; // for which a CONNECT waits for the log: long enough for a slow card
 
 sk_mqtt_connection *sk_mqtt_connection_open(sk_broker *broker, sk_client *client)
 {
@@ -510,18 +511,37 @@ void sk_mqtt_close_all(sk_broker *broker, sk_mqtt_reason reason, bool waiting_to
     }
 }
 
+static sk_ns oldest_sent_at(const sk_mqtt_lane *lane)
+{
+    const sk_mqtt_batch *first = sk_list_empty(&lane->batches) ? NULL : sk_mqtt_batch_of(lane->batches.next);
+    return first && first->sealed ? first->sent_at : SK_NEVER;
+}
+
+// Entries and reads have no time limit, and take any time on a node that keeps applying but stays far behind its
+// leader. A CONNECT that is not admitted yet may wait for a read too, or for room in the log lane.
+static bool waits_in_vain(const sk_mqtt_connection *connection, sk_ns now)
+{
+    const sk_broker *broker = connection->broker;
+    sk_ns since = connection->phase == SK_MQTT_ADMITTING
+                      ? sk_earlier(oldest_sent_at(&broker->log), oldest_sent_at(&broker->direct))
+                      : connection->since;
+    return since < now && now - since >= lag_max && now - since >= 2 * broker->env->config.request_timeout;
+}
+
 // Returns when to look at it again.
 static sk_ns look_at(sk_mqtt_connection *connection, sk_ns now)
 {
     sk_client *client = connection->client;
+    if (connection->phase == SK_MQTT_NEW) {
+        sk_ns close_at = client->opened + sk_mqtt_connect_timeout(connection);
+        if (now < close_at) return sk_earlier(close_at, now + lag_max); // its CONNECT may come meanwhile
+        sk_mqtt_close(connection, SK_MQTT_SUCCESS, NULL);
+        return SK_NEVER;
+    }
     if (connection->phase != SK_MQTT_OPEN) {
-        sk_ns connect_timeout = sk_mqtt_connect_timeout(connection);
-        if (now < client->opened + connect_timeout) return client->opened + connect_timeout;
-        if (connection->phase == SK_MQTT_NEW) sk_mqtt_close(connection, SK_MQTT_SUCCESS, NULL);
-        // A claim's read is asked again for ever, and never ends on a node that stays far behind its leader.
-        if (connection->phase == SK_MQTT_CLAIMING && now >= connection->since + 2 * client->env->config.request_timeout)
+        if (waits_in_vain(connection, now))
             sk_mqtt_close(connection, SK_MQTT_SERVER_UNAVAILABLE, "this node is too far behind its leader");
-        return now + connect_timeout;
+        return now + SK_S;
     }
     if (sk_mqtt_cut_off_is_ending(connection)) {
         sk_mqtt_cut_off_close_if_answered(connection);

@@ -148,6 +148,7 @@ void sk_mqtt_log_submit(sk_broker *broker)
     for (; at != head && !sk_proposals_full(&engine->pending.proposals); at = at->next) {
         sk_mqtt_batch *batch = sk_mqtt_batch_of(at);
         batch->sealed = batch->awaited = true;
+        batch->sent_at = broker->env->now;
         if (broker->log.send_at) broker->log.bytes += sk_mqtt_entry_mark_gathered(&batch->bytes);
         broker->log.send_at = 0;
         sk_engine_submit_future(engine, &batch->future, 2, sk_buffer_slice(&batch->bytes));

@@ -189,6 +189,7 @@ typedef struct sk_mqtt_batch {
     bool sealed;      // it takes no more records
     bool awaited;     // the engine has the future
     bool resolved;
+    sk_ns sent_at; // when it was sealed
     // In the log.
     uint64_t actor; // the generation in its last AS step; UINT64_MAX: it needs one
     sk_mqtt_cost cost;
@@ -201,7 +202,6 @@ typedef struct sk_mqtt_batch {
     bool unconfirmed;        // it is not reliable, and did not wait for all nodes
     uint64_t routes_version; // the routes by which its first message needed no entry
     uint64_t fallback;       // the entry that carries it through the log; 0: none
-    sk_ns sent_at;
 } sk_mqtt_batch;
 
 typedef struct sk_mqtt_lane {
