@@ -1,0 +1,16 @@
+// The rows that an uplink keeps beside its queue (former_keys.h, deletions.h, resend.h). Their names are a letter, the
+// uplink's epoch, and a key, which may be empty.
+#ifndef SK_SITE_UPLINKS_STATE_SIDE_ROWS_H
+#define SK_SITE_UPLINKS_STATE_SIDE_ROWS_H
+
+#include "site/uplinks/state/table.h"
+
+sk_slice sk_side_row_get(const sk_keyspace *keyspace, uint8_t letter, const sk_uplink *uplink,
+                         sk_slice key); // borrowed
+// Without bytes, there is no row.
+void sk_side_row_set(sk_keyspace *keyspace, uint8_t letter, const sk_uplink *uplink, sk_slice key, sk_slice bytes);
+// Removes the row, and appends its bytes to `out`.
+void sk_side_row_take(sk_keyspace *keyspace, uint8_t letter, const sk_uplink *uplink, sk_slice key, sk_buffer *out);
+void sk_side_rows_clear(sk_keyspace *keyspace, uint8_t letter, const sk_uplink *uplink); // of all keys
+
+#endif
