@@ -31,6 +31,7 @@
 #include "site/registry/node/login_list.h"
 #include "site/rules/state/inherited.h"
 #include "site/series/state/absences.h"
+#include "site/series/state/receipts.h"
 #include "server/node.h"
 #include "server/restored_orders.h"
 #include "store/history_format.h"
@@ -72,6 +73,7 @@ static void amend_space(sk_restore *restore, sk_machine *machine)
         sk_keyspace *keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
         sk_login_list_end_devices(keyspace, sk_buffer_slice(&job->endings.set), &job->endings.report);
         sk_absence_append_sites(keyspace, &job->branches);
+        if (restore->level >= SK_LEVEL_6) sk_receipts_note_restore(keyspace);
         if (restore->level >= SK_LEVEL_6) sk_alarms_inherit(keyspace);
         else job->untold_alarms += sk_alarms_holding(keyspace);
     }
@@ -477,9 +479,10 @@ static void tell_of_logins(recovery *job)
 static void tell_of_branches(recovery *job, const char *heading)
 {
     if (job->branches.size)
-        sk_buffer_printf(&job->text,
-                         "%s:%.*s\nTo get them again, remove the connector to this site there, and add it again.\n",
-                         heading, (int)job->branches.size, (const char *)job->branches.data);
+        sk_buffer_printf(
+            &job->text,
+            "%s:%.*s\nOnce such a site has connected, skein status has the command that brings them again.\n", heading,
+            (int)job->branches.size, (const char *)job->branches.data);
 }
 
 // No backup knows what came after it.

@@ -108,6 +108,10 @@ static void explain_guess(unsigned fields, sk_buffer *out)
         {SK_GUESS_TWO_WAY, "this device also counts what is fed in as energy (subtract its energy_export)"},
         {SK_GUESS_LEFT_OVER, "its site has renamed this series over another, so both count the same (remove this one "
                              "with skein series remove)"},
+        {SK_GUESS_DELETED, "its site has deleted readings that still count here (delete them with skein series delete, "
+                           "or keep them with skein series set --deleted 0)"},
+        {SK_GUESS_RESTORED, "this site was restored, and may lack readings that the other site had sent (skein status "
+                            "has the command that brings them again)"},
     };
     const char *separator = "";
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {

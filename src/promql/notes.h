@@ -26,6 +26,8 @@ enum { SK_GUESS_CHANGED = 1 << 12 };  // likewise: the value at a period's start
 enum { SK_GUESS_RELABELLED = 1 << 16, SK_GUESS_UNITS = 1 << 17, SK_GUESS_JUMP = 1 << 18 };
 // Likewise: a meter also counts what is fed in; a copy could not follow its original to another key.
 enum { SK_GUESS_TWO_WAY = 1 << 19, SK_GUESS_LEFT_OVER = 1 << 20 };
+// Likewise: a copy has readings that its original has lost; it lacks some since its site was restored.
+enum { SK_GUESS_DELETED = 1 << 21, SK_GUESS_RESTORED = 1 << 22 };
 enum { SK_DOUBLE_METERS = 1 }; // the `fields` of a DOUBLE: a sum has unlike meters of one device
 
 typedef struct sk_note {

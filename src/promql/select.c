@@ -254,6 +254,20 @@ static void note_jumps(selector_state *self)
         sk_evaluation_note_guess(evaluation, SK_GUESS_JUMP, time - 1, time + self->base.steps.step_ms);
 }
 
+static void note_flaws(selector_state *self)
+{
+    sk_evaluation *evaluation = self->base.evaluation;
+    const sk_promql_source *source = evaluation->source;
+    if (!source->flaw_count) return;
+    int64_t from = self->base.expr->range_ms ? start_of(self, 0) : end_of(self, 0) - self->range_ms;
+    int64_t end = end_of(self, self->base.steps.count - 1) + 1;
+    for (const sk_promql_flaw *one = source->flaws; one < source->flaws + source->flaw_count; one++) {
+        if (one->from < end && one->end > from)
+            sk_evaluation_note_guess(evaluation, one->why, one->from > from ? one->from : from,
+                                     one->end < end ? one->end : end);
+    }
+}
+
 static void open_series(selector_state *self, const sk_promql_stored *series)
 {
     sk_evaluation *evaluation = self->base.evaluation;
@@ -268,6 +282,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     self->has_range = series->has_range;
     self->has_presence = evaluation->source->open(evaluation->source, &opened);
     if (self->is_counted && !opened.counts_steps && is_for_sensors(evaluation, series)) note_jumps(self);
+    note_flaws(self);
     sk_sample_cursor_open(&self->cursor, evaluation, SK_TRACK_VALUES);
     self->cursor.shows_ends = self->holds;
     self->has_lost_start = evaluation->source->began && !self->holds && self->function <= SK_FN_QUANTILE_OVER_TIME;

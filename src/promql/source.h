@@ -53,6 +53,12 @@ typedef struct sk_promql_block {
 
 enum sk_promql_read { SK_PROMQL_READ, SK_PROMQL_READ_LATER, SK_PROMQL_READ_FAILED };
 
+// A period in which a series is known to be wrong, without `end`. `why` is among the fields of a GUESS (notes.h).
+typedef struct sk_promql_flaw {
+    unsigned why;
+    int64_t from, end;
+} sk_promql_flaw;
+
 // `work` is counted in samples: what else takes as long as decoding one counts as one.
 typedef struct sk_promql_source sk_promql_source;
 struct sk_promql_source {
@@ -80,9 +86,10 @@ struct sk_promql_source {
     int64_t began;               // its samples from then until its first have been lost; 0: none have
     int64_t relabelled;          // its samples before this time were written in another unit; 0: none were
     int64_t two_way_until;       // before this time it has also counted what was fed in; 0: it has not
-    bool is_left_over;           // it is a copy whose original has taken the place of another series
-    int64_t now_ms;              // no total covers a later time; 0: not known
-    bool for_sensors;            // some of its series are. This decides for subqueries, which belong to no space
+    const sk_promql_flaw *flaws;
+    size_t flaw_count;
+    int64_t now_ms;   // no total covers a later time; 0: not known
+    bool for_sensors; // some of its series are. This decides for subqueries, which belong to no space
 };
 
 #endif

@@ -805,7 +805,6 @@ bool sk_sample_walk_to(sk_sample_walk *walk, int64_t end, sk_window_summary *pan
     const sk_promql_source *source = cursor->evaluation->source;
     note_before(walk, SK_GUESS_RELABELLED, source->relabelled, end);
     note_before(walk, SK_GUESS_TWO_WAY, source->two_way_until, end);
-    note_before(walk, SK_GUESS_LEFT_OVER, source->is_left_over ? INT64_MAX : 0, end);
     while (walk->reached < end) {
         if (!sk_evaluation_may_go_on(cursor->evaluation) || (walk->task && !finish_task(walk)) ||
             !sk_sample_hold_follow_presence(hold, walk->reached) || !sk_sample_cursor_seek(cursor, walk->reached + 1))

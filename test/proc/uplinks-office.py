@@ -88,6 +88,7 @@ def copies_follow_labels_and_keys(shop: Nodes, office: Nodes) -> None:
     check("north/m:d" in left_over(), "the office is not told")
     notes = office.call(1, "TS.QUERY", 'sum(increase({site="north"}[1s]))', "AT", 1000, "NOTES")[1]
     check("renamed this series over another" in str(notes), notes)
+    check("renamed this series" in str(office.call(1, "TS.QUERY", 'sum({site="north"})', "AT", 1000, "NOTES")), "a present value has no note")
     skein("series", "remove", "north/m:d", "--yes", "-p", office.port(1))
     expect(left_over(), "")
     shop.call(1, "RENAME", "m:f", "m:g")

@@ -1,8 +1,12 @@
 // A branch's copy of a series has nothing to do with this site's device of the same name.
+#include "base/hash.h"
 #include "server/command/command.h"
+#include "site/series/format/description.h"
 #include "site/series/format/origin.h"
+#include "site/series/state/deleted.h"
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
+#include "site/series/state/table.h"
 #include "test/support/timed_node.h"
 
 static const sk_keyspace *keyspace(void)
@@ -101,12 +105,152 @@ static void only_an_uplink_with_descriptions_tells_of_changes(void **state)
     assert_int_equal(uplink_rows(), 0);
 }
 
+static void acknowledge(const char *reply)
+{
+    char cursor[256];
+    assert_int_equal(sscanf(strstr(reply, "cursor"), "cursor $%*d %255s", cursor), 1);
+    assert_string_equal(say("UPLINK ACK up %s", cursor), ":1\r\n");
+}
+
+static const char *next_batch(void)
+{
+    return say("UPLINK NEXT up WITH DESCRIPTIONS");
+}
+
+static void a_deletion_is_told_until_it_is_confirmed(void **state)
+{
+    char held[1000];
+    for (int i = 1; i <= 9; i++) MUST("TS.ADD a %d0 1", i);
+    MUST("UPLINK CREATE up SERIES WITH DESCRIPTIONS");
+    acknowledge(next_batch());
+    MUST("TS.DEL a 11 19");
+    assert_int_equal(field_of("UPLINK INFO up", "depth"), 0);
+    MUST("TS.DEL a 15 35");
+    snprintf(held, sizeof held, "%s", next_batch());
+    assert_non_null(strstr(held, "\n20-30\r"));
+    MUST("TS.DEL a 50 50");
+    MUST("TS.DEL a 60 60");
+    MUST("TS.ADD a 60 2");
+    acknowledge(held); // which has not told these
+    MUST("RENAME a b");
+    assert_non_null(strstr(next_batch(), "\n20-30,50-50\r"));
+    acknowledge(next_batch());
+    MUST("TS.DEL b - +");
+    MUST("TS.ADD b 100 1");
+    assert_non_null(strstr(next_batch(), "\n10-90\r"));
+    MUST("UPLINK RESEND up 0 1");
+    MUST("UPLINK DROP up");
+    assert_int_equal(uplink_rows(), 0);
+}
+
+static void tell_deleted(const char *key, const char *periods)
+{
+    sk_buffer stored = {0};
+    sk_description description = {0};
+    description.given[SK_FIELD_DELETED][SK_AUTHOR_WRITER] = sk_slice_text(periods);
+    sk_description_write(&stored, &description);
+    sk_batch_head head = {.description = sk_buffer_slice(&stored), .is_copy = true};
+    assert_string_equal(ingest(key, head, 0, 0, 0, 0, 0), "*1\r\n:0\r\n");
+    sk_buffer_deinit(&stored);
+}
+
+// NULL: it has none, and the status finds none.
+static void expect_deleted(const char *key, const char *periods)
+{
+    sk_series_store store = sk_series_store_of(keyspace());
+    sk_series series;
+    sk_deleted_periods found;
+    sk_buffer text = {0};
+    assert_true(sk_series_get(&store, sk_slice_text(key), &series));
+    sk_deleted_of(series.description, &found);
+    sk_deleted_periods_write(&text, &found);
+    sk_buffer_append_byte(&text, 0);
+    assert_string_equal((const char *)text.data, periods ? periods : "");
+    sk_buffer_deinit(&text);
+    sk_slice name;
+    assert_int_equal(sk_series_row_at(keyspace(), SK_SERIES_ROW_DELETED, 0, &name, &(sk_value){0}), periods != NULL);
+    assert_true(!periods || sk_slice_equal(name, sk_slice_text(key)));
+}
+
+static void a_copy_keeps_the_periods_that_it_has_readings_of(void **state)
+{
+    for (int i = 1; i <= 9; i++) MUST("TS.ADD a %d0 1", i);
+    tell_deleted("a", "11-19");
+    expect_deleted("a", NULL);
+    tell_deleted("a", "15-55");
+    tell_deleted("a", "70-70");
+    tell_deleted("a", "");
+    MUST("TS.DEL a 30 30");
+    MUST("RENAME a b");
+    expect_deleted("b", "20-20,40-50,70-70");
+    MUST("TS.ADD b 70 2 ON_DUPLICATE LAST");
+    MUST("TS.ADD b 40 2 ON_DUPLICATE LAST");
+    expect_deleted("b", "20-20,40-50");
+    MUST("UPLINK CREATE up SERIES WITH DESCRIPTIONS");
+    assert_null(strstr(next_batch(), "deleted")); // A third site has them until this one deletes them.
+    MUST("TS.ALTER b DELETED 0");
+    expect_deleted("b", NULL);
+    tell_deleted("b", "80-80");
+    expect_deleted("b", "80-80");
+    MUST("TS.ALTER b DELETED ignore");
+    tell_deleted("b", "90-90");
+    expect_deleted("b", NULL);
+    static const char *const wrong[] = {"5", "5-4", "-1-4", "1-2,2-3", "1-2,,4-5", "never"};
+    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
+        assert_int_equal(*say("TS.ALTER b DELETED %s", wrong[i]), '-');
+}
+
+static void deleted_periods_never_cover_too_little(void **state)
+{
+    enum { TIMES = 300 };
+    bool is_deleted[TIMES] = {0};
+    sk_deleted_periods periods = {0};
+    for (uint64_t step = 0; step < 5000; step++) {
+        uint64_t random = sk_hash_mix(1, step), from = random % (TIMES - 8);
+        sk_deleted_period one = {from, from + (random >> 20) % 8};
+        bool adds = random >> 40 & 1;
+        (adds ? sk_deleted_periods_add : sk_deleted_periods_remove)(&periods, one);
+        for (uint64_t time = one.from; time <= one.to; time++) is_deleted[time] = adds;
+        sk_buffer text = {0};
+        sk_deleted_periods_write(&text, &periods);
+        assert_true(sk_deleted_periods_read(sk_buffer_slice(&text), &periods));
+        sk_buffer_deinit(&text);
+        for (size_t time = 0, at = 0; time < TIMES; time++) {
+            while (at < periods.count && periods.list[at].to < time) at++;
+            assert_true(!is_deleted[time] || (at < periods.count && periods.list[at].from <= time));
+        }
+    }
+}
+
+static void a_period_is_sent_again(void **state)
+{
+    int64_t now_ms = true_ms();
+    MUST("UPLINK CREATE up SERIES KEYS m* MAXAGE 3600000 WITH DESCRIPTIONS");
+    for (int age = 90; age > 0; age -= 20) MUST("TS.ADD m %lld 1", (long long)(now_ms - age * MINUTE));
+    MUST("TS.ADD other * 1");
+    assert_int_equal(field_of("UPLINK INFO up", "complete"), 0);
+    acknowledge(next_batch());
+    assert_true(field_of("UPLINK INFO up", "complete") >= now_ms);
+    int64_t to = now_ms - 20 * MINUTE;
+    assert_string_equal(say("UPLINK RESEND up 0 %lld", (long long)to), ":2\r\n"); // Two are beyond MAXAGE.
+    assert_int_equal(field_of("UPLINK INFO up", "complete"), now_ms - 50 * MINUTE);
+    acknowledge(say("UPLINK NEXT up COUNT 1"));
+    assert_int_equal(field_of("UPLINK INFO up", "resent-to"), 0);
+    acknowledge(next_batch());
+    assert_int_equal(field_of("UPLINK INFO up", "resent-to"), to);
+    assert_non_null(strstr(say("UPLINK RESEND up 2 1"), "the earlier first"));
+    MUST("UPLINK CREATE entries STREAM s");
+    assert_non_null(strstr(say("UPLINK RESEND entries 0 1"), "only an uplink of series"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(copies_do_not_use_the_devices_share), TEST(a_copy_of_a_state_outlasts_its_retention),
-        TEST(copies_end_while_their_site_is_overdue), TEST(only_an_uplink_with_descriptions_tells_of_changes)};
+        TEST(copies_do_not_use_the_devices_share),      TEST(a_copy_of_a_state_outlasts_its_retention),
+        TEST(copies_end_while_their_site_is_overdue),   TEST(only_an_uplink_with_descriptions_tells_of_changes),
+        TEST(a_deletion_is_told_until_it_is_confirmed), TEST(a_copy_keeps_the_periods_that_it_has_readings_of),
+        TEST(deleted_periods_never_cover_too_little),   TEST(a_period_is_sent_again)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -65,6 +65,7 @@ static const sk_flag flags[] = {
     {"--exchanges", NULL, "LIST", "set: all of a meter's exchanges at once, as MILLISECONDS[:OLD[:NEW]],..."},
     {"--began", NULL, "MS", "set: the time from then to the first sample is a gap; damage --give-up sets it"},
     {"--relabelled", NULL, "MS", "set: earlier readings were written in another unit; 0 ends the note about that"},
+    {"--deleted", NULL, "WHAT", "set: 0 keeps what another site has deleted so far, and ends the note; ignore: always"},
     {"--at", NULL, "TIME", "exchange: readings from then on are the new meter's. With --drop, takes that back"},
     {"--old", NULL, "READING", "exchange: the old meter's last"},
     {"--new", NULL, "READING", "exchange: the new meter's first"},

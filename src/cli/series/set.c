@@ -11,9 +11,9 @@
 #include "site/series/format/calibration_text.h"
 #include "site/series/format/description_pattern.h"
 
-static const char *const flag_names[SK_DESCRIPTION_FIELDS] = {"--type",  "--unit",      "--title", "--hold",
-                                                              "--valid", "--offset",    "--scale", "--falls",
-                                                              "--most",  "--exchanges", "--began", "--relabelled"};
+static const char *const flag_names[SK_DESCRIPTION_FIELDS] = {
+    "--type",  "--unit", "--title",     "--hold",  "--valid",      "--offset", "--scale",
+    "--falls", "--most", "--exchanges", "--began", "--relabelled", "--deleted"};
 
 static sk_description fields_of(const sk_resp_value *row)
 {

@@ -78,8 +78,11 @@ void sk_ingest_append_claim_key(sk_buffer *key, const char *site)
     sk_buffer_printf(key, CLAIM_METRIC "{site=%s}", site);
 }
 
-void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, const char *login)
+void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, const char *login,
+                           const sk_uplink_progress *progress)
 {
+    sk_buffer told = {0};
+    if (sk_uplink_progress_takes_name(progress->name)) sk_uplink_progress_write(&told, progress);
     uint8_t room[SK_ACCOUNT_SIZE_MAX];
     sk_slice writer = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_slice_text(login ? login : ""));
     sk_buffer labels = {0}, stored = {0};
@@ -94,7 +97,9 @@ void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, 
     sk_batch_begin(out, &(sk_batch_head){.labels = sk_buffer_slice(&labels),
                                          .description = sk_buffer_slice(&stored),
                                          .writer = writer,
-                                         .is_copy = true});
+                                         .is_copy = true,
+                                         .progress = sk_buffer_slice(&told)});
+    sk_buffer_deinit(&told);
     sk_buffer_deinit(&labels);
     sk_buffer_deinit(&stored);
 }

@@ -4,6 +4,7 @@
 #define SK_CONNECTORS_UPLINK_INGEST_H
 
 #include "connectors/uplink/batch.h"
+#include "site/series/format/progress.h"
 
 // How much a batch says. A receiver that refuses one form gets the next.
 enum sk_ingest_form {
@@ -23,9 +24,11 @@ void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const 
 void sk_ingest_append_rename(sk_buffer *out, const char *login);
 
 // A site *claims* its name by an empty series, whose mark of a copy is the site's random token. The receiver refuses that
-// batch with SK_ERROR_OTHER_SITE if the series has another token. Repeated, it shows that the site is still there.
+// batch with SK_ERROR_OTHER_SITE if the series has another token. Repeated, it shows that the site is still there,
+// and how far its uplink has come (site/series/state/receipts.h).
 void sk_ingest_append_claim_key(sk_buffer *key, const char *site);
-void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, const char *login);
+void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, const char *login,
+                           const sk_uplink_progress *progress);
 
 // Appends a sized key and a sized batch for each device in a list of UPLINK NEXT ABSENCES. The batch adds them to the
 // copy of the device's presence (site/series/state/presence.h), which ends its values at the receiver.

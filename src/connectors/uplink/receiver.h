@@ -6,6 +6,7 @@
 #include "base/loader.h"
 #include "connectors/uplink/batch.h"
 #include "client/remote.h"
+#include "site/series/format/progress.h"
 #include "wire/packing.h"
 
 enum sk_delivery {
@@ -72,12 +73,13 @@ struct sk_receiver {
     bool sends_place;       // another Skein gets a device's kind and place as labels
     bool numbers_only;      // and not even descriptions
     sk_ns timeout;
-    uint64_t retention_ms;  // for the series that redis:// makes; 0: as the receiver likes
-    unsigned silences;      // time-outs since the last confirmation
-    sk_uplink_batch *batch; // that is being sent; NULL in a probe
-    void *state;            // the kind's, zeroed at first
-    sk_ns claim_at;         // when the kind is to claim the name `site` again
-    sk_buffer absences;     // from sk_ingest_append_absences. The kind sends them with its claim, and clears this
+    uint64_t retention_ms;       // for the series that redis:// makes; 0: as the receiver likes
+    unsigned silences;           // time-outs since the last confirmation
+    sk_uplink_batch *batch;      // that is being sent; NULL in a probe
+    void *state;                 // the kind's, zeroed at first
+    sk_ns claim_at;              // when the kind is to claim the name `site` again
+    sk_buffer absences;          // from sk_ingest_append_absences. The kind sends them with its claim, and clears this
+    sk_uplink_progress progress; // for the claim; without a name, there is none
     sk_buffer why, plain, payload;
     sk_arena texts;
 };

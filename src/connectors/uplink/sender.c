@@ -155,6 +155,20 @@ static void fit_kind(uplink_sender *sender, bool series)
     give_up(sender, SK_EXIT_USAGE, why);
 }
 
+// When a period has been sent again, the receiver hears that at once, and gets the absences again too.
+static void note_progress(uplink_sender *sender, const sk_resp_value *info)
+{
+    sk_receiver *receiver = sender->receiver;
+    if (sk_resp_field(info, "complete")->type != SK_RESP_INTEGER) return;
+    sk_uplink_progress now = {sk_slice_text(sender->name), (uint64_t)sk_resp_field(info, "complete")->integer,
+                              (uint64_t)sk_resp_field(info, "resent-from")->integer,
+                              (uint64_t)sk_resp_field(info, "resent-to")->integer};
+    if (now.resent_to &&
+        (now.resent_from != receiver->progress.resent_from || now.resent_to != receiver->progress.resent_to))
+        receiver->claim_at = sender->absences_at = sender->absences_hash = 0;
+    receiver->progress = now;
+}
+
 // Ends the last reply.
 static void look_at_uplink(uplink_sender *sender)
 {
@@ -162,6 +176,7 @@ static void look_at_uplink(uplink_sender *sender)
     const sk_resp_value *info = ask_with_retries(sender, 3, argv);
     if (!info) return;
     fit_kind(sender, sk_slice_equal_nocase(sk_resp_field(info, "type")->text, "series"));
+    note_progress(sender, info);
     sk_connector_waiting(sender->connector,
                          sk_minus((uint64_t)sk_resp_field(info, "depth")->integer, sender->held.count));
 }
@@ -303,6 +318,7 @@ static void rest(uplink_sender *sender)
     sender->count = COUNT_MAX;
     receiver->batch = NULL;
     sk_connector_waiting(sender->connector, 0);
+    if (receiver->site_token) look_at_uplink(sender);
     if (is_untried(sender) || (sender->there.logged[0] && !sender->drains)) probe_receiver(sender);
     if (receiver->kind->idle) receiver->kind->idle(receiver);
     if (sender->polls) sk_client_sleep(sender->there.logged[0] ? 10 * poll_pause : poll_pause);

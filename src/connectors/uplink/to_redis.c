@@ -255,7 +255,8 @@ static bool claim_name(sk_receiver *receiver)
     if (!receiver->site_token || sk_client_now() < receiver->claim_at) return true;
     sk_buffer key = {0};
     sk_ingest_append_claim_key(&key, receiver->site);
-    sk_ingest_write_claim(&receiver->payload, receiver->site, receiver->site_token, receiver->user);
+    sk_ingest_write_claim(&receiver->payload, receiver->site, receiver->site_token, receiver->user,
+                          &receiver->progress);
     request_ingest(receiver, &(sk_uplink_record){.key = sk_buffer_slice(&key)});
     sk_buffer_deinit(&key);
     const sk_resp_value *reply = next_reply(receiver);

@@ -1,9 +1,12 @@
 // skein uplink: runs a sender (sender.h) by hand, and deals with records that the receiver does not take.
 #include <stdio.h>
 
+#include "base/calendar.h"
+#include "kit/series_session.h"
 #include "kit/terminal.h"
 #include "connectors/uplink/options.h"
 #include "connectors/uplink/sender.h"
+#include "resp/number.h"
 
 static int run_sender(const sk_arguments *arguments, sk_server *node)
 {
@@ -79,16 +82,44 @@ static void skip_record(sk_server *node, const char *name)
     sk_uplink_batch_deinit(&batch);
 }
 
+// ---- A receiver that has lost samples ----
+
+static bool read_time(const char *text, int64_t *ms)
+{
+    sk_date date;
+    if (!text) return false;
+    if (sk_number_parse(sk_slice_text(text), ms)) return *ms >= 0;
+    return sk_date_read(sk_slice_text(text), &date) && sk_date_to_ms(&date, ms) && *ms >= 0;
+}
+
+static int resend(const sk_arguments *arguments)
+{
+    int64_t from, to;
+    if (!read_time(sk_cli_value(arguments, "--from"), &from) || !read_time(sk_cli_value(arguments, "--to"), &to) ||
+        from > to)
+        return sk_cli_usage(arguments->verb, "resend takes --from and a later --to, such as 2031-05-17T08:00:00Z");
+    char texts[2][SK_TIME_TEXT_MAX];
+    sk_server node;
+    sk_server_init_cluster(&node, arguments, SK_SENDER_NODE_PATIENCE);
+    if (sk_server_open(&node)) return sk_server_finish(&node);
+    sk_server_send(&node, "UPLINK RESEND %s %s %s", sk_slice_text(arguments->list[1]),
+                   sk_series_number(texts[0], (uint64_t)from), sk_series_number(texts[1], (uint64_t)to));
+    int64_t count = sk_server_needed_reply(&node)->integer;
+    if (!node.code) printf("%lld samples wait again, ahead of newer ones\n", (long long)count);
+    return sk_server_finish(&node);
+}
+
 static int run_uplink(const sk_arguments *arguments)
 {
     const char *action = arguments->count == 2 ? arguments->list[0] : "";
+    if (!strcmp(action, "resend")) return resend(arguments);
     void (*act)(sk_server *node, const char *name) = !strcmp(action, "rejected") ? list_rejected
                                                      : !strcmp(action, "retry")  ? retry_rejected
                                                      : !strcmp(action, "forget") ? forget_rejected
                                                      : !strcmp(action, "skip")   ? skip_record
                                                                                  : NULL;
     if (!act && strcmp(action, "run") != 0)
-        return sk_cli_usage(arguments->verb, "say run, rejected, retry, forget or skip, and the uplink's name");
+        return sk_cli_usage(arguments->verb, "say run, rejected, retry, forget, skip or resend, and the uplink's name");
     sk_server node;
     sk_server_init_cluster(&node, arguments, SK_SENDER_NODE_PATIENCE);
     if (act && !sk_server_open(&node)) act(&node, arguments->list[1]);
@@ -100,6 +131,7 @@ static int run_uplink(const sk_arguments *arguments)
 
 static const sk_flag flags[] = {
     SK_SENDER_FLAGS,
+    {"--from", NULL, "TIME", "resend: from this date, which is in UTC unless it has a zone; --to is then the last"},
     {"--drain", NULL, NULL, "end when nothing is waiting"},
     {"--login", NULL, "FILE",
      "for the node, where a service has no environment: lines such as SKEIN_USER=, SKEIN_PASS="},
@@ -108,7 +140,8 @@ static const sk_flag flags[] = {
 
 const sk_verb sk_verb_uplink = {
     .name = "uplink",
-    .usage = "run NAME --to URL [flags] | rejected NAME | retry NAME | forget NAME | skip NAME",
+    .usage = "run NAME --to URL [flags] | rejected NAME | retry NAME | forget NAME | skip NAME | resend NAME --from "
+             "TIME --to TIME",
     .summary = "lists, retries or gives up the records that an uplink could not deliver",
     .help =
         "`run` sends the records of an uplink (UPLINK CREATE) in order and at least once, and keeps trying while the\n"
@@ -117,7 +150,9 @@ const sk_verb sk_verb_uplink = {
         "  prometheus://HOST      influx://HOST/DATABASE  redis://HOST?prefix=TEXT\n"
         "To have the cluster run it on whichever machine lives, see `skein connector add NAME uplink`.\n"
         "`rejected` lists the records that were set aside. `retry` lets them wait again, and `forget` gives them up;\n"
-        "either ends the alert. `skip` sets the oldest waiting record aside.\n",
+        "either ends the alert. `skip` sets the oldest waiting record aside.\n"
+        "`resend` sends the samples of a period again, for a receiver that was restored from a backup. They overwrite\n"
+        "what it has for their times, and newer samples wait behind them.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run_uplink,

@@ -1,5 +1,8 @@
-// When another site renames a series over an existing one, this site keeps both copies (site/series/state/original.h),
-// and its totals count twice. copies/SPACE has a row until the owner has removed the one that is left over.
+// Where this site's copies differ from the series of other sites. Each row lasts until the owner has mended that.
+//
+//     copies/SPACE          a series was renamed over another, and both copies count (site/series/state/original.h)
+//     deleted/SPACE         readings were deleted there, and still count here (site/series/state/deleted.h)
+//     restored/SITE/UPLINK  this site was restored, and lacks what that uplink had sent (site/series/state/receipts.h)
 #ifndef SK_SERVER_REPORT_PROMISE_COPIES_H
 #define SK_SERVER_REPORT_PROMISE_COPIES_H
 

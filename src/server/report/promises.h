@@ -3,7 +3,7 @@
 //
 //   promises.c            store, node/N, certificates, and the troubles that all members share
 //   promise_connectors.h  connector/NAME, address/NAME, backup, delivery
-//   promise_copies.h      copies/SPACE
+//   promise_copies.h      copies/SPACE, deleted/SPACE, restored/SITE/UPLINK
 //   promise_gateways.h    gateways/SETTING, in reports only
 //   promise_orders.h      orders
 //   promise_programs.h    service/NAME, programs/SPACE

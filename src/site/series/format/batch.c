@@ -2,6 +2,7 @@
 
 #include "site/series/format/account.h"
 #include "site/series/format/description.h"
+#include "site/series/format/progress.h"
 
 enum {
     FLAG_LABELS_IN_KEY = 1,
@@ -12,7 +13,8 @@ enum {
     FLAG_UNREADABLE = 0x20,
     FLAG_HISTORY = 0x40,
     FLAG_COPY = 0x80,
-    FLAG_RENAME = FLAG_LABELS_IN_KEY // in a copy, whose labels are never in its key
+    FLAG_RENAME = FLAG_LABELS_IN_KEY, // in a copy, whose labels are never in its key
+    FLAG_PROGRESS = FLAG_HISTORY      // in a copy, which has no samples
 };
 enum { TIMING_STAMPED = 0, TIMING_TWIN = 0x80, TIMING_REPEATABLE = 0x80 }; // the first two have no step
 #define STAMP_DANGER ((uint64_t)1 << 63)
@@ -110,6 +112,7 @@ void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
 {
     uint8_t flags = (head->labels_in_key ? FLAG_LABELS_IN_KEY : 0) | (head->is_history ? FLAG_HISTORY : 0);
     if (head->is_copy) flags |= FLAG_COPY | (head->is_rename ? FLAG_RENAME : 0);
+    if (head->progress.size) flags |= FLAG_PROGRESS;
     if (head->is_unreadable) flags |= FLAG_UNREADABLE;
     if (head->description.size) flags |= FLAG_DESCRIBED;
     if (head->writer.size) flags |= FLAG_WRITER;
@@ -120,6 +123,7 @@ void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
     if (head->changed_ms) sk_write_varint(out, head->former_retention_ms);
     if (head->description.size) sk_write_sized(out, head->description);
     if (head->writer.size) sk_write_sized(out, head->writer);
+    if (head->progress.size) sk_write_sized(out, head->progress);
 }
 
 void sk_batch_add(sk_buffer *out, uint64_t before, sk_sample sample)
@@ -159,6 +163,11 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
         batch->head.writer = sk_read_sized(&batch->rest);
         if (!sk_account_is_valid(batch->head.writer)) return false;
         flags ^= FLAG_WRITER;
+    }
+    if ((flags & FLAG_COPY) && batch->head.is_history) {
+        batch->head.is_history = false;
+        batch->head.progress = sk_read_sized(&batch->rest);
+        if (!sk_uplink_progress_read(batch->head.progress, &(sk_uplink_progress){0})) return false;
     }
     batch->head.is_copy = (flags & ~FLAG_RENAME) == FLAG_COPY && !sk_reader_left(&batch->rest);
     if (batch->head.is_copy) {

@@ -3,8 +3,8 @@
 // unless Skein has chosen its time (free_time.h).
 //
 //     flags; its timing in a byte, if it has one; retention in a varint; the labels with their size; a change of
-//     retention in two varints, a description and a writer with their sizes, if it has them; then for each sample:
-//     its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
+//     retention in two varints, a description, a writer and a progress with their sizes, if it has them;
+//     then for each sample: its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
 //     A value that is no such decimal has 7 there, and then its eight bytes. A stamp comes before the timing: a zero
 //     byte, its time in a varint, and a varint of 2 * its run, + 1 if it forgets, + 2^63 for a danger. In its
 //     place may be the byte 0x80 and a varint of 4 * `other_ms`, zigzagged, + 2 if it is live, + 1 if a timing follows
@@ -70,6 +70,7 @@ typedef struct sk_batch_head {
     // Only with that: the batch writes nothing. A command of two such batches says that the original has left the first
     // key for the second.
     bool is_rename;
+    sk_slice progress; // likewise only with that: what a claim says of its uplink (progress.h)
 } sk_batch_head;
 
 // Whether a series that exists takes the batch's retention. It does so once, and not if it was given one of its own.

@@ -6,6 +6,7 @@
 #include "base/words.h"
 #include "resp/number.h"
 #include "site/series/format/calibration_text.h"
+#include "site/series/format/deleted_periods.h"
 #include "site/series/format/duration.h"
 #include "site/series/format/meter_fields.h"
 #include "wire/codec.h"
@@ -100,6 +101,8 @@ static const struct {
          "ERR TSDB: exchanges are up to 32 of MILLISECONDS[:OLD[:NEW]] with commas, the earliest first"},
     [SK_FIELD_BEGAN] = {"began", is_time, "ERR TSDB: a series' beginning is milliseconds since 1970"},
     [SK_FIELD_RELABELLED] = {"relabelled", is_time, "ERR TSDB: a change of unit is milliseconds since 1970, or 0"},
+    [SK_FIELD_DELETED] = {"deleted", sk_deleted_periods_are_valid,
+                          "ERR TSDB: deleted is 0, ignore, or up to 16 of FROM-TO with commas, the earliest first"},
 };
 
 const char *sk_description_field_name(enum sk_description_field field)

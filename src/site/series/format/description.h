@@ -28,6 +28,7 @@ enum sk_description_field {
     SK_FIELD_EXCHANGES,
     SK_FIELD_BEGAN,      // it has had samples since this time, so a later first one follows a gap
     SK_FIELD_RELABELLED, // its readings before this time were written in another unit
+    SK_FIELD_DELETED,    // see deleted_periods.h
     SK_DESCRIPTION_FIELDS
 };
 // Those of level 5. Links, entities and Modbus maps give them, uplinks pass them on, and replies always have them.

@@ -8,6 +8,7 @@
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "site/series/format/origin.h"
+#include "site/series/state/flaws.h"
 #include "site/series/state/index.h"
 #include "site/series/format/remote_query.h"
 #include "site/series/format/text.h"
@@ -431,13 +432,27 @@ static void note_guessed_times(sk_series_answer *answer)
 {
     sk_rows *rows = &answer->rows;
     if (!answer->walked || rows->walker || !rows->series.filled) return;
-    const sk_tree *record = sk_series_source_time_record(answer->walked, rows->store_index);
+    const sk_tree *record = &sk_series_source_records(answer->walked, rows->store_index)->time;
     uint64_t from = rows->noted.from, end = sk_min(rows->noted.end, rows->series.newest.time + 1);
     for (sk_time_period one; sk_time_period_after(record, SK_PERIOD_GUESSED, from, &one) && one.from_ms < end;
          from = one.to_ms, rows->work += SK_SERIES_WORK_SAMPLES) {
         if (one.from_ms > from) from = one.from_ms;
         sk_notes_add(rows->notes,
                      (sk_note){.kind = SK_NOTE_GUESS, SK_GUESS_CLOCK, (int64_t)from, (int64_t)sk_min(one.to_ms, end)});
+    }
+}
+
+static void note_flaws(sk_series_answer *answer)
+{
+    sk_rows *rows = &answer->rows;
+    if (!answer->walked || !rows->notes) return;
+    sk_promql_flaw flaws[SK_FLAWS_MAX];
+    size_t count = sk_series_flaws(sk_series_source_records(answer->walked, rows->store_index), &rows->series, flaws);
+    for (const sk_promql_flaw *one = flaws; one < flaws + count; one++) {
+        uint64_t from = (uint64_t)one->from > rows->noted.from ? (uint64_t)one->from : rows->noted.from;
+        uint64_t end = sk_min((uint64_t)one->end, rows->noted.end);
+        if (from < end)
+            sk_notes_add(rows->notes, (sk_note){.kind = SK_NOTE_GUESS, one->why, (int64_t)from, (int64_t)end});
     }
 }
 
@@ -456,6 +471,7 @@ static uint64_t take_rows(sk_series_answer *answer, uint64_t budget)
     }
     if (result == SK_ROWS_END) {
         note_guessed_times(answer);
+        note_flaws(answer);
         end_series(answer);
     }
     return 1 + (rows->work - before) / SK_SERIES_WORK_SAMPLES;

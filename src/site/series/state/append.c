@@ -10,12 +10,14 @@
 #include "site/series/state/absences.h"
 #include "site/series/state/balance.h"
 #include "site/series/state/copies.h"
+#include "site/series/state/deleted.h"
 #include "site/series/state/describe.h"
 #include "site/series/state/downsample.h"
 #include "site/series/state/ending.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/opening.h"
 #include "site/series/state/original.h"
+#include "site/series/state/receipts.h"
 #include "site/series/state/repeated_hour.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/share.h"
@@ -89,7 +91,9 @@ static sk_slice describe_by_batch(sk_series_writes *writes, const sk_batch_head 
     sk_description_change change = sk_description_change_to(&given);
     change.has[SK_FIELD_BEGAN] = change.texts[SK_FIELD_BEGAN].size; // an uplink tells it once
     change.has[SK_FIELD_RELABELLED] = head->is_copy || change.texts[SK_FIELD_RELABELLED].size;
+    change.has[SK_FIELD_DELETED] = false; // likewise told once, and added to what is known
     sk_series_describe_as(writes, SK_AUTHOR_WRITER, &change);
+    sk_deleted_hear(writes, change.texts[SK_FIELD_DELETED]);
     return given.words;
 }
 
@@ -126,11 +130,14 @@ static void tell(sk_series_writes *writes, sk_slice key, enum sk_series_event_ki
 }
 
 // A claim also shows that its site is there. After an absence the claim appears anew, so that the rules look again.
-static void hear_claim(sk_series_writes *writes, sk_slice key, sk_slice labels)
+static void hear_claim(sk_series_writes *writes, sk_slice key, const sk_batch_head *head)
 {
     sk_slice site;
-    if (!sk_labels_are_of_copy(labels) || !sk_labels_get(labels, sk_slice_text("site"), &site)) return;
+    sk_uplink_progress progress;
+    if (!sk_labels_are_of_copy(head->labels) || !sk_labels_get(head->labels, sk_slice_text("site"), &site)) return;
     sk_series_close(writes);
+    if (sk_uplink_progress_read(head->progress, &progress))
+        sk_receipt_renew(writes->keyspace, key, site, &progress, writes->wall_ms);
     if (sk_absence_hear_site(writes->keyspace, site, (int64_t)writes->wall_ms)) tell(writes, key, SK_SERIES_APPEARED);
 }
 
@@ -164,7 +171,9 @@ static const char *append_sample(appending *in, const sk_batch_head *head, sk_sl
     sample.time = sk_free_time(&in->times, writer, sample.time);
     const char *refusal = words.size ? renumber(&in->writes, words, &sample) : NULL;
     if (refusal || (head->stamp.time_ms && !sk_stamp_admit(writer, head->stamp, sample))) return refusal;
+    bool may_replace = sample.time <= writer->series.newest.time;
     refusal = sk_series_writer_put(writer, sample, SK_DUPLICATES_LAST);
+    if (may_replace && words.size && !refusal) sk_deleted_replace(&in->writes, sample.time); // as a sender's TS.ADD
     if (sample.time >= in->movable_ms && !refusal) sk_restamp_note(writer, sample.time, head->timing.step_ms);
     return refusal;
 }
@@ -220,7 +229,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         first = first ? first : reason;
         writes->altered = true;
     }
-    if (head->is_copy) hear_claim(writes, key, head->labels);
+    if (head->is_copy) hear_claim(writes, key, head);
     note(in, index, batch, refused, first);
 }
 

@@ -7,6 +7,7 @@
 #include "redis/part.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
+#include "site/series/state/deleted.h"
 #include "site/series/state/describe.h"
 #include "site/series/state/downsample.h"
 #include "site/series/state/ending.h"
@@ -166,7 +167,9 @@ void sk_run_ts_add(sk_command_call *call)
     if (!error) error = wrong_option;
     if (!error) error = sk_series_open_or_create(call, &writes, call->argv[1], &options);
     if (!error && !options.has_on_duplicate) options.on_duplicate = writes.writer.series.settings.duplicates;
+    bool may_replace = !error && sample.time <= writes.writer.series.newest.time;
     if (!error) error = put_word(&writes, word, &sample, options.on_duplicate);
+    if (!error && may_replace) sk_deleted_replace(&writes, sample.time);
     if (!error) note_time(&writes, call->argv[2], sample.time);
     if (!error) sk_series_describe_as(&writes, SK_AUTHOR_WRITER, &options.description);
     sk_series_close(&writes);
@@ -274,6 +277,16 @@ static void give_up(sk_command_call *call, const sk_series *series, uint64_t fro
     sk_reply_integer(&call->reply, (int64_t)count);
 }
 
+// A copy has now followed its original in the period that was asked for, and this series' own copies are to be told.
+static void note_deletion(sk_series_writes *writes, sk_slice key, sk_deleted_period asked,
+                          const sk_deleted_period *taken)
+{
+    sk_series_open(writes, key);
+    sk_deleted_follow(writes, asked);
+    if (taken) sk_series_tell_deletion(writes->keyspace, key, &writes->writer.series, *taken, writes->wall_ms);
+    sk_series_close(writes);
+}
+
 void sk_run_ts_del(sk_command_call *call)
 {
     sk_series series;
@@ -301,7 +314,10 @@ void sk_run_ts_del(sk_command_call *call)
     sk_series_writes writes;
     sk_series_begin(&writes, call->keyspace, call->context);
     sk_series_open(&writes, call->argv[1]);
+    sk_deleted_period asked = {from, to}, taken = asked;
+    bool has_readings = writes.level >= SK_LEVEL_6 && sk_deleted_narrow(&writes.writer.series, &taken);
     uint64_t count = sk_series_delete(&writes, from, to);
+    if (writes.level >= SK_LEVEL_6) note_deletion(&writes, call->argv[1], asked, has_readings && count ? &taken : NULL);
     // A repeated command must not hide the deletion that counts. What tiers have lost is not counted.
     if (id && !count && !series.rules.size) sk_trash_remove(call->keyspace, id, SK_ITEM_SERIES, call->argv[1], false);
     sk_reply_integer(&call->reply, (int64_t)count);

@@ -5,12 +5,24 @@
 
 #include "base/level.h"
 #include "base/words.h"
+#include "site/series/format/deleted_periods.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/patterns.h"
+#include "site/series/state/table.h"
 
 static bool keeps(const sk_description *old, const sk_description *now, enum sk_description_field field)
 {
     return sk_slice_equal(sk_description_get(old, field), sk_description_get(now, field));
+}
+
+void sk_series_index_deleted(sk_keyspace *keyspace, sk_slice key, sk_slice description)
+{
+    sk_deleted_periods periods;
+    sk_description fields = sk_description_of(description);
+    (void)sk_deleted_periods_read(sk_description_get(&fields, SK_FIELD_DELETED), &periods);
+    if (periods.count) sk_series_row_put(keyspace, SK_SERIES_ROW_DELETED, key, (sk_slice){0}, 0);
+    else if (sk_series_row_at(keyspace, SK_SERIES_ROW_DELETED, 0, &(sk_slice){0}, &(sk_value){0}))
+        sk_series_row_remove(keyspace, SK_SERIES_ROW_DELETED, key);
 }
 
 void sk_series_describe(sk_series_writes *writes, sk_slice description)
@@ -19,6 +31,8 @@ void sk_series_describe(sk_series_writes *writes, sk_slice description)
     sk_description old = sk_description_of(writes->writer.series.description), now = sk_description_of(description);
     bool keeps_range = keeps(&old, &now, SK_FIELD_VALID);
     bool keeps_values = keeps(&old, &now, SK_FIELD_OFFSET) && keeps(&old, &now, SK_FIELD_SCALE);
+    if (!keeps(&old, &now, SK_FIELD_DELETED))
+        sk_series_index_deleted(writes->keyspace, writes->writer.key, description);
     sk_series_writer_set_description(&writes->writer, description);
     if (!keeps_values && writes->writer.series.filled)
         sk_series_tell_correction(writes->writer.keyspace, writes->writer.key);

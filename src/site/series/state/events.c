@@ -44,6 +44,16 @@ void sk_series_tell_description(sk_keyspace *keyspace, sk_slice key, const sk_se
     }
 }
 
+void sk_series_tell_deletion(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
+                             uint64_t wall_ms)
+{
+    if (sk_series_is_hidden(series)) return;
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->deleted) hooks->deleted(keyspace, key, series, period, wall_ms);
+    }
+}
+
 void sk_series_tell_rename(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series)
 {
     SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {

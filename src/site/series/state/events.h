@@ -4,6 +4,7 @@
 #define SK_SITE_SERIES_STATE_EVENTS_H
 
 #include "promql/reception.h"
+#include "site/series/format/deleted_periods.h"
 #include "site/series/state/series.h"
 
 enum sk_series_event_kind {
@@ -47,6 +48,8 @@ void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event);
 void sk_series_settle(sk_keyspace *keyspace);                        // calls that hook
 void sk_series_tell_correction(sk_keyspace *keyspace, sk_slice key); // likewise
 void sk_series_tell_description(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
+void sk_series_tell_deletion(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
+                             uint64_t wall_ms);
 void sk_series_tell_rename(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series);
 
 // What the registry's table says of a device (device_labels.h). False: it has no such device.
@@ -72,6 +75,9 @@ typedef struct sk_series_hooks {
     void (*reselect)(sk_keyspace *keyspace, sk_slice key, const sk_series *series);
     void (*correct)(sk_keyspace *keyspace, sk_slice key); // it has got another offset or scale
     void (*redescribe)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms); // in any field
+    // TS.DEL has taken readings of this period, which was told as REMOVING before. From level 6 on.
+    void (*deleted)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
+                    uint64_t wall_ms);
     // It has APPEARED at `to`, and the last event was its DROPPING at `from`.
     void (*rename)(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series);
     // TS.UNDO: brings back what the part has put into this deletion. Replies [key, why] for each that stays, and returns

@@ -5,6 +5,7 @@
 #include "site/series/format/batch.h"
 #include "site/series/format/description.h"
 #include "site/series/state/copies.h"
+#include "site/series/state/describe.h"
 #include "site/series/state/downsample.h"
 #include "site/series/state/ending.h"
 #include "site/series/state/events.h"
@@ -12,6 +13,7 @@
 #include "site/series/state/paging.h"
 #include "site/series/state/patterns.h"
 #include "site/series/state/payload.h"
+#include "site/series/state/receipts.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/room.h"
 #include "site/series/state/drop_oldest.h"
@@ -35,6 +37,7 @@ static void enter(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
     sk_series_index_add(&keyspace->index, key, value);
     sk_copies_note_entering(keyspace, key, sk_value_branch(value));
     sk_ending_plan(keyspace, sk_value_branch(value));
+    sk_series_index_deleted(keyspace, key, sk_series_part(sk_value_branch(value), SK_PART_DESCRIPTION));
     tell_whole(keyspace, SK_SERIES_APPEARED, key, value);
 }
 
@@ -42,6 +45,8 @@ static void leave(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
     tell_whole(keyspace, SK_SERIES_DROPPING, key, value);
     sk_stamp_forget(keyspace, key);
+    sk_series_index_deleted(keyspace, key, (sk_slice){0});
+    sk_receipts_give_up(keyspace, key, sk_series_part(sk_value_branch(value), SK_PART_LABELS));
     sk_copies_note_leaving(keyspace, key, sk_value_branch(value));
     sk_series_index_remove(&keyspace->index, key, value);
 }

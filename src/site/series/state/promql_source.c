@@ -10,11 +10,11 @@
 #include "redis/keyspace/site_time.h"
 #include "site/series/format/description.h"
 #include "site/series/format/meter_fields.h"
-#include "site/series/format/origin.h"
 #include "site/series/format/shown.h"
 #include "site/series/format/value_unit.h"
 #include "site/series/state/calibrated.h"
 #include "site/series/state/candidates.h"
+#include "site/series/state/flaws.h"
 #include "site/series/state/presence.h"
 #include "site/series/state/promql_labels.h"
 #include "site/series/state/timeline.h"
@@ -51,6 +51,7 @@ struct sk_series_source {
     sk_calibration calibration;
     sk_buffer calibrated;
     sk_meter_terms meter;
+    sk_promql_flaw flaws[SK_FLAWS_MAX];
     const sk_series *pinned;
     const sk_series_query *filter; // of the pinned series' samples, or NULL
     sk_buffer filtered;
@@ -237,7 +238,8 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     sk_slice labels = timeline->series.labels;
     base->two_way_until =
         series->counts_steps ? two_way_until(&self->spaces[series->store]->store, series->key, labels) : 0;
-    base->is_left_over = sk_labels_get(labels, sk_slice_text(SK_LEFT_LABEL), &(sk_slice){0});
+    base->flaws = self->flaws;
+    base->flaw_count = sk_series_flaws(&self->spaces[series->store]->absences, &timeline->series, self->flaws);
     base->now_ms = self->spaces[series->store]->absences.now_ms;
     return series->hold_ms == SK_HOLD_CHANGE && open_track(self, SK_TRACK_PRESENCE);
 }
@@ -426,9 +428,9 @@ sk_slice sk_series_source_prefix(const sk_series_source *source, size_t store)
     return sk_buffer_slice(&source->spaces[store]->prefix);
 }
 
-const sk_tree *sk_series_source_time_record(const sk_series_source *source, size_t store)
+const sk_absence_records *sk_series_source_records(const sk_series_source *source, size_t store)
 {
-    return &source->spaces[store]->absences.time;
+    return &source->spaces[store]->absences;
 }
 
 size_t sk_series_source_memory(const sk_series_source *source)

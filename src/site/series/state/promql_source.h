@@ -46,7 +46,7 @@ sk_promql_stored sk_series_source_pin(sk_series_source *source, size_t store, sk
                                       const sk_series_query *query);
 sk_flash_failures sk_series_source_failures(const sk_series_source *source); // of the last read that failed
 sk_slice sk_series_source_prefix(const sk_series_source *source, size_t store);
-const sk_tree *sk_series_source_time_record(const sk_series_source *source, size_t store); // see site_time.h
+const sk_absence_records *sk_series_source_records(const sk_series_source *source, size_t store);
 size_t sk_series_source_memory(const sk_series_source *source);
 void sk_series_source_close(sk_series_source *source); // after its query, and before the stores' spaces close
 

@@ -8,6 +8,8 @@
 //     RELEASE   the space's clock, a series' key -> nothing; wall time then           the end of a HOLD
 //     ABSENCES  a device's id                    -> see absences.h; from level 6 on
 //     REMOVED   a device's id                    -> see removed_devices.h; from level 6 on
+//     RECEIPT   another site's uplink            -> see receipts.h; from level 6 on
+//     DELETED   a series' key                    -> nothing                           see deleted.h (level 6)
 //     BUCKETS   nothing                          -> nothing                           policies make buckets (level 5)
 //     KNOWN_TIME  nothing                        -> nothing                           see known_time.h (level 6)
 //     ENDING    nothing                          -> see ending.c; from level 5 on
@@ -38,6 +40,8 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_ABSENCES = 'A',
     SK_SERIES_ROW_DOUBTED = 'D',
     SK_SERIES_ROW_REMOVED = 'R',
+    SK_SERIES_ROW_RECEIPT = 'U',
+    SK_SERIES_ROW_DELETED = 'X',
     SK_SERIES_ROW_DESCRIPTION = 'd',
     SK_SERIES_ROW_BUCKETS = 'b',
     SK_SERIES_ROW_ENDING = 'e',

@@ -10,10 +10,12 @@
 #include "site/series/state/index.h"
 #include "site/series/state/presence.h"
 #include "site/uplinks/state/members.h"
+#include "site/uplinks/state/resend.h"
 
 // A sender asks every minute, so older absences have gone out before its last ACK. The rest is for a guessed time.
 enum { OVERLAP_MS = 60 * 60 * 1000 };
-enum { DEVICES_MAX = 128 }; // that one call looks at
+enum { DEVICES_MAX = 128 };            // that one call looks at
+enum { RESENT_MS = 24 * 3600 * 1000 }; // For so long after UPLINK RESEND, those of its period are told again.
 
 typedef struct absence_walk {
     sk_command_call *call;
@@ -103,6 +105,9 @@ void sk_uplink_reply_absences(sk_command_call *call, const sk_uplink *uplink, ui
     const sk_keyspace *site = home ? sk_keyspace_of(home) : call->keyspace;
     int64_t now_ms = sk_call_wall_ms(call);
     uint64_t told_ms = sk_minus(sk_min(uplink->acknowledged_ms, (uint64_t)now_ms), OVERLAP_MS);
+    sk_resend resend;
+    if (sk_uplink_last_resend(call->keyspace, uplink, &resend) && (uint64_t)now_ms < resend.said_ms + RESENT_MS)
+        told_ms = sk_min(told_ms, resend.period.from);
     if (since_ms < told_ms) since_ms = told_ms;
     absence_walk walk = {call, uplink, sk_absence_records_of(site, NULL, now_ms), (int64_t)since_ms, 0};
     // While readings may still move, the end of the power cut may too.

@@ -13,6 +13,7 @@
 #include "site/series/state/stored_selector.h"
 #include "site/uplinks/state/absent.h"
 #include "site/uplinks/state/aside.h"
+#include "site/uplinks/state/deletions.h"
 #include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/maker.h"
 #include "site/uplinks/state/members.h"
@@ -188,6 +189,8 @@ void sk_run_uplink_drop(sk_command_call *call)
     if (sk_uplink_source_of(&uplink)->end) sk_uplink_source_of(&uplink)->end(call, &uplink);
     sk_aside_forget(call->keyspace, &uplink, true);
     sk_uplink_forget_former_keys(call->keyspace, &uplink);
+    sk_uplink_forget_deletions(call->keyspace, &uplink);
+    sk_uplink_forget_resend(call->keyspace, &uplink);
     sk_uplink_remove(call->keyspace, &uplink);
     sk_uplink_announce(call->keyspace, &uplink);
     sk_reply_integer(&call->reply, (int64_t)depth);
@@ -416,6 +419,24 @@ void sk_run_uplink_ack(sk_command_call *call)
     sk_reply_integer(&call->reply, 1);
 }
 
+// ---- RESEND ----
+
+// UPLINK RESEND name from to
+void sk_run_uplink_resend(sk_command_call *call)
+{
+    static const char wrong[] = "ERR a period is two times in milliseconds since 1970, the earlier first";
+    sk_uplink uplink;
+    int64_t from, to;
+    if (!sk_call_at_least(call, 3, 0, wrong, &from) || !sk_call_at_least(call, 4, from, wrong, &to)) return;
+    if (!find(call, &uplink)) return;
+    if (uplink.kind != SK_UPLINK_SERIES && !sk_call_fail(call, "ERR only an uplink of series can send again")) return;
+    uint64_t depth = uplink.depth;
+    sk_uplink_resend(call->keyspace, &uplink, (sk_resend){{(uint64_t)from, (uint64_t)to}, now_ms(call)});
+    uplink.serial++; // The receiver may have lost what a sender holds, too.
+    sk_uplink_put(call->keyspace, &uplink);
+    sk_reply_integer(&call->reply, (int64_t)sk_minus(uplink.depth, depth));
+}
+
 // ---- REJECTED, RETRY, FORGET ----
 
 void sk_run_uplink_rejected(sk_command_call *call)
@@ -446,11 +467,23 @@ void sk_run_uplink_forget(sk_command_call *call)
 
 // ---- INFO, LIST ----
 
+// Three pairs, which a claim passes on (site/series/format/progress.h).
+static void reply_progress(sk_command_call *call, const sk_uplink *uplink, const sk_uplink_backlog *backlog)
+{
+    uint64_t oldest_ms = backlog->depth ? backlog->oldest_ms : UINT64_MAX;
+    uint64_t complete_ms = sk_min(oldest_ms, now_ms(call));
+    sk_resend resend;
+    bool has_arrived = sk_uplink_last_resend(call->keyspace, uplink, &resend) && oldest_ms > resend.period.to;
+    sk_pair_integer(&call->reply, "complete", !uplink->sent ? 0 : complete_ms ? complete_ms : 1);
+    sk_pair_integer(&call->reply, "resent-from", has_arrived ? resend.period.from : 0);
+    sk_pair_integer(&call->reply, "resent-to", has_arrived ? resend.period.to : 0);
+}
+
 static void reply_info(sk_command_call *call, const sk_uplink *uplink)
 {
     sk_reply *reply = &call->reply;
     sk_uplink_backlog backlog = sk_uplink_source_of(uplink)->backlog(call->keyspace, uplink);
-    sk_reply_map(reply, uplink->keys_size ? 12 : 11);
+    sk_reply_map(reply, (uplink->keys_size ? 12u : 11u) + (uplink->tells_changes ? 3u : 0u));
     reply_head(reply, uplink);
     if (uplink->keys_size) sk_pair_bytes(reply, "keys", sk_uplink_keys(uplink));
     sk_pair_integer(reply, "trim", uplink->trim);
@@ -461,6 +494,7 @@ static void reply_info(sk_command_call *call, const sk_uplink *uplink)
     sk_pair_integer(reply, "rejected", uplink->rejected);
     sk_pair_integer(reply, "lost", uplink->lost);
     sk_pair_integer(reply, "last-success", uplink->acknowledged_ms);
+    if (uplink->tells_changes) reply_progress(call, uplink, &backlog);
 }
 
 void sk_run_uplink_info(sk_command_call *call)
@@ -495,6 +529,8 @@ void sk_run_uplink_help(sk_command_call *call)
         "    Returns the oldest records that are not acknowledged, and a cursor.",
         "ACK <name> <cursor> [REJECTED <id> <why> ...]",
         "    Says that the receiver has these records. Returns 0 if the cursor is out of date.",
+        "RESEND <name> <from> <to>",
+        "    Lets the samples of that period wait again, and returns how many do.",
         "REJECTED <name>",
         "    Lists the records that were set aside, with the reasons.",
         "RETRY <name>",

@@ -10,6 +10,7 @@
 #include "site/series/format/description.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/timeline.h"
+#include "site/uplinks/state/deletions.h"
 #include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/members.h"
 #include "wire/codec.h"
@@ -38,7 +39,7 @@ static int64_t buckets_began(const sk_series *series, uint64_t from)
 }
 
 // These return how many pairs they have replied.
-static size_t reply_description(sk_reply *reply, sk_slice stored, int64_t began)
+static size_t reply_description(sk_reply *reply, sk_slice stored, int64_t began, sk_slice deleted)
 {
     sk_description description = sk_description_of(stored);
     char time[24];
@@ -49,6 +50,7 @@ static size_t reply_description(sk_reply *reply, sk_slice stored, int64_t began)
         if (field == SK_FIELD_TYPE && (stored.size || began < INT64_MAX))
             text = sk_slice_text(sk_quantity_name(sk_description_type(&description)));
         if (field == SK_FIELD_BEGAN && began < sk_description_began(&description)) text = sk_slice_text(time);
+        if (field == SK_FIELD_DELETED) text = deleted; // what a copy has stored there is not its own deletion
         if (text.size) sk_pair_bytes(reply, sk_description_field_name(field), text);
         pairs += text.size > 0;
     }
@@ -91,7 +93,12 @@ void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, sk_
                              uint64_t from)
 {
     sk_reply *reply = &call->reply;
-    size_t begin = reply->out->size, pairs = reply_description(reply, series->description, buckets_began(series, from));
+    sk_buffer deleted = {0};
+    sk_uplink_append_deletions(call->keyspace, uplink, key, series, &deleted);
+    size_t begin = reply->out->size;
+    size_t pairs =
+        reply_description(reply, series->description, buckets_began(series, from), sk_buffer_slice(&deleted));
+    sk_buffer_deinit(&deleted);
     // The right to all keys of another space is no right to know the devices.
     sk_machine *home = uplink->maker ? NULL : call->context->site;
     if (sk_uplink_may_know_devices(uplink))

@@ -5,6 +5,7 @@
 #include "redis/part.h"
 #include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/claim.h"
+#include "site/uplinks/state/deletions.h"
 #include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/resend.h"
@@ -26,6 +27,7 @@ static void series_event(sk_keyspace *keyspace, const sk_series_event *event)
         sk_uplinks_settle(keyspace);
         sk_aside_series_goes(keyspace, event->key);
         sk_uplinks_series_leaves(keyspace, event->key);
+        sk_uplinks_deletions_leave(keyspace, event->key);
     }
     sk_uplinks_series_event(keyspace, event);
 }
@@ -40,6 +42,20 @@ static void redescribe(sk_keyspace *keyspace, sk_slice key, const sk_series *ser
 {
     sk_uplinks_settle(keyspace);
     sk_uplinks_redescribed(keyspace, key, series, wall_ms);
+}
+
+// It travels as a field of the description.
+static void deleted(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
+                    uint64_t wall_ms)
+{
+    redescribe(keyspace, key, series, wall_ms);
+    sk_uplinks_keep_deletion(keyspace, key, series, period);
+}
+
+static void renamed(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series)
+{
+    sk_uplinks_renamed(keyspace, from, to, series);
+    sk_uplinks_deletions_arrive(keyspace, to, series);
 }
 
 static bool forwards(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
@@ -85,7 +101,7 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
     return false;
 }
 
-// CREATE, DROP, RETRY and FORGET look at every series, and CREATE and RETRY read a file for each that has some.
+// CREATE, DROP, RESEND, RETRY and FORGET look at every series, and may read a file for each that has some.
 static bool is_long(const sk_keyspace *keyspace, const sk_request *request)
 {
     return keyspace->index.postings.count > SK_COLLECTION_STEPS_MAX / 4 || keyspace->history.paged;
@@ -121,7 +137,8 @@ const sk_part sk_part_uplinks = {.hooks[SK_PART_series] = &(const sk_series_hook
                                                                                    .settle = sk_uplinks_settle,
                                                                                    .reselect = reselect,
                                                                                    .redescribe = redescribe,
-                                                                                   .rename = sk_uplinks_renamed,
+                                                                                   .deleted = deleted,
+                                                                                   .rename = renamed,
                                                                                    .forwards = forwards},
                                  .deleting = deleting,
                                  .needs = "one order of all keys",

@@ -26,7 +26,7 @@
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
-#include "site/uplinks/state/former_keys.h"
+#include "site/uplinks/state/deletions.h"
 #include "site/uplinks/state/marks.h"
 #include "site/uplinks/state/meaning.h"
 #include "site/uplinks/state/members.h"
@@ -832,7 +832,7 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     for (const sk_held_row *row = held.rows; same && row < held.rows + held.count; row++) {
         if (!visit_number(&visit, row->mark.number) || !sk_series_get(&store, visit.key, &series)) continue;
         uint64_t arrived = pass_row(uplink, &visit.row, &series, &row->mark, since_ms, call->context->level);
-        if (arrived) sk_uplink_pass_former_keys(call->keyspace, uplink, visit.key);
+        if (arrived) sk_uplink_pass_news(call->keyspace, uplink, visit.key, visit.row.version == row->mark.version);
         present += arrived;
         if (has_met_damage(call, failures)) present += recount_row(&visit.row, &series);
         visit.stays = call->context->level >= SK_LEVEL_6 && sk_uplink_rows_may_stay(call->keyspace, space_bytes);

@@ -1,0 +1,15 @@
+// The periods in which a copy (site/series/format/origin.h) is known to differ from its original. Each answer that
+// reaches into one has it as a note.
+#ifndef SK_SITE_SERIES_STATE_FLAWS_H
+#define SK_SITE_SERIES_STATE_FLAWS_H
+
+#include "promql/source.h"
+#include "site/series/format/deleted_periods.h"
+#include "site/series/state/absences.h"
+
+enum { SK_FLAWS_MAX = SK_DELETED_PERIODS_MAX + 2 }; // with a rename and a restore
+
+// Returns their number.
+size_t sk_series_flaws(const sk_absence_records *records, const sk_series *series, sk_promql_flaw out[SK_FLAWS_MAX]);
+
+#endif

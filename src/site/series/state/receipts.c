@@ -1,0 +1,122 @@
+#include "site/series/state/receipts.h"
+
+#include "base/numbers.h"
+#include "site/series/format/origin.h"
+#include "site/series/state/table.h"
+
+// These decide outcomes. Further uplinks get no row. A reading may come so late, as when it bears the start of its hour.
+enum { RECEIPTS_MAX = 4096, LATE_MS = 2 * 3600 * 1000, SECOND_MS = 1000 };
+
+// False: it is no uplink's row, or has been given up. `to` is 0 if the uplink is whole.
+static bool read_row(sk_slice name, const sk_value *row, sk_shortfall *out)
+{
+    sk_reader reader = sk_reader_make(name), bytes = sk_reader_make(row->bytes);
+    out->site = sk_read_sized(&reader);
+    out->uplink = sk_read_sized(&reader);
+    out->claim = sk_read_bytes(&reader, sk_reader_left(&reader));
+    out->from = row->meta;
+    out->to = sk_read_u64(&bytes);
+    return !reader.bad && !bytes.bad;
+}
+
+static void put_row(sk_keyspace *keyspace, sk_slice name, const sk_shortfall *shortfall)
+{
+    uint8_t end[8];
+    sk_put_u64(end, shortfall->to);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_RECEIPT, name, sk_slice_make(end, sizeof end), shortfall->from);
+}
+
+static void follow_progress(sk_shortfall *shortfall, const sk_uplink_progress *progress, uint64_t now_ms)
+{
+    // A clock that is still behind the backup cannot tell where the shortfall ends.
+    if (shortfall->to == SK_SHORTFALL_OPEN && now_ms > shortfall->from)
+        shortfall->to = (now_ms / SECOND_MS + 1) * SECOND_MS;
+    bool is_filled = shortfall->to != SK_SHORTFALL_OPEN && progress->resent_from <= shortfall->from &&
+                     progress->resent_to >= shortfall->to;
+    if (is_filled || !progress->complete_ms) shortfall->to = 0; // A new uplink sends all that its site has.
+    if (!shortfall->to)
+        shortfall->from = sk_minus(sk_min(progress->complete_ms, now_ms), LATE_MS) / SECOND_MS * SECOND_MS;
+}
+
+void sk_receipt_renew(sk_keyspace *keyspace, sk_slice claim, sk_slice site, const sk_uplink_progress *progress,
+                      uint64_t now_ms)
+{
+    sk_buffer whole = {0};
+    sk_write_sized(&whole, site);
+    sk_write_sized(&whole, progress->name);
+    sk_buffer_append_slice(&whole, claim);
+    sk_slice name = sk_buffer_slice(&whole);
+    sk_value row;
+    sk_shortfall shortfall = {0};
+    bool is_known = sk_series_row_get(keyspace, SK_SERIES_ROW_RECEIPT, name, &row);
+    if (is_known) (void)read_row(name, &row, &shortfall);
+    // It has sent to this site, and began after the backup.
+    else if (sk_series_row_get(keyspace, SK_SERIES_ROW_RECEIPT, sk_slice_text(""), &row))
+        shortfall.to = SK_SHORTFALL_OPEN;
+    follow_progress(&shortfall, progress, now_ms);
+    if (is_known || !sk_series_row_at(keyspace, SK_SERIES_ROW_RECEIPT, RECEIPTS_MAX - 1, &(sk_slice){0}, &row))
+        put_row(keyspace, name, &shortfall);
+    sk_buffer_deinit(&whole);
+}
+
+void sk_receipts_note_restore(sk_keyspace *keyspace)
+{
+    sk_slice name;
+    sk_value row;
+    sk_shortfall shortfall;
+    for (uint64_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_RECEIPT, i, &name, &row); i++) {
+        if (!read_row(name, &row, &shortfall)) continue;
+        shortfall.to = SK_SHORTFALL_OPEN;
+        put_row(keyspace, name, &shortfall);
+    }
+    sk_series_row_put(keyspace, SK_SERIES_ROW_RECEIPT, sk_slice_text(""), (sk_slice){0}, 0);
+}
+
+// The rows of one site, from index 0 on. `name` lacks the byte of their kind.
+static bool row_of_site_at(const sk_tree *table, sk_slice site, uint64_t index, sk_slice *name, sk_value *row)
+{
+    if (!table->count) return false;
+    sk_buffer head = {0};
+    sk_buffer_append_byte(&head, SK_SERIES_ROW_RECEIPT);
+    sk_write_sized(&head, site);
+    bool found = sk_tree_at(table, sk_tree_rank(table, sk_buffer_slice(&head)) + index, name, row) &&
+                 sk_text_begins(*name, sk_buffer_slice(&head));
+    sk_buffer_deinit(&head);
+    if (found) *name = sk_text_after(*name, 1);
+    return found;
+}
+
+void sk_receipts_give_up(sk_keyspace *keyspace, sk_slice key, sk_slice labels)
+{
+    sk_slice site, name;
+    sk_value row;
+    sk_shortfall shortfall;
+    if (!sk_labels_are_of_copy(labels) || !sk_labels_get(labels, sk_slice_text("site"), &site)) return;
+    for (uint64_t i = 0; row_of_site_at(sk_series_table(keyspace), site, i, &name, &row); i++) {
+        if (read_row(name, &row, &shortfall) && sk_slice_equal(shortfall.claim, key))
+            sk_series_row_put(keyspace, SK_SERIES_ROW_RECEIPT, name, (sk_slice){0}, 0);
+    }
+}
+
+bool sk_shortfall_next(const sk_keyspace *keyspace, uint64_t *index, sk_shortfall *out)
+{
+    sk_slice name;
+    for (sk_value row; sk_series_row_at(keyspace, SK_SERIES_ROW_RECEIPT, (*index)++, &name, &row);) {
+        if (read_row(name, &row, out) && out->to) return true;
+    }
+    return false;
+}
+
+bool sk_shortfall_of_site(const sk_tree *table, sk_slice site, sk_shortfall *out)
+{
+    sk_slice name;
+    sk_value row;
+    sk_shortfall one;
+    *out = (sk_shortfall){.site = site, .from = UINT64_MAX};
+    for (uint64_t i = 0; row_of_site_at(table, site, i, &name, &row); i++) {
+        if (!read_row(name, &row, &one) || !one.to) continue;
+        out->from = sk_min(out->from, one.from);
+        out->to = one.to > out->to ? one.to : out->to;
+    }
+    return out->to;
+}
