@@ -41,6 +41,32 @@ static void B15_a_power_cut_while_catching_up_costs_no_vote(void **state)
     finish(c);
 }
 
+static bool says_recovering(cluster *c, unsigned i)
+{
+    return c->protocol->status(c->processes[i].replica).recovering;
+}
+
+// The owner replaces the next disk as soon as member 2 says that it is back. If a power cut could undo that, two of
+// four would be recovering, and no bundle would ever be committed.
+static void B15_a_member_is_back_only_once_its_disk_says_so(void **state)
+{
+    cluster *c = cluster_open(4, 0, NO_SNAPSHOTS, 1);
+    write_at(c, 0);
+    replace_disk(c, 2);
+    sync_disk(c, 2);
+    c->processes[2].disk_stalled = true;
+    run_for(c, SK_S);
+    assert_false(replica_at(c, 2)->recovering); // its bundle is committed
+    assert_true(says_recovering(c, 2));
+    c->processes[2].disk_stalled = false;
+    sync_disk(c, 2);
+    assert_false(says_recovering(c, 2));
+    replace_disk(c, 3);
+    restart(c, 2);
+    assert_false(says_recovering(c, 2));
+    finish(c);
+}
+
 // Member 3 has left alone, and member 2 can sign no TIMEOUT. The timers of the other two are at their longest.
 static void B10_nobody_waits_in_a_view_that_lacks_a_quorum(void **state)
 {
@@ -77,6 +103,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(B15_a_power_cut_while_catching_up_costs_no_vote),
+        cmocka_unit_test(B15_a_member_is_back_only_once_its_disk_says_so),
         cmocka_unit_test(B10_nobody_waits_in_a_view_that_lacks_a_quorum),
         cmocka_unit_test(B10_two_of_six_who_abstain_end_no_view),
     };

@@ -9,7 +9,7 @@ static void rejoin(sk_pbft_replica *r, uint64_t view)
 {
     r->recovering = false;
     if (r->view == view) r->left = true;
-    r->view_record = sk_pbft_save(r);
+    r->rejoin_record = r->view_record = sk_pbft_save(r);
 }
 
 // A liar can complain too, so each view has a tenure. It runs by the ordered clock: all leave at the same batch.

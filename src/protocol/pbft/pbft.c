@@ -68,6 +68,12 @@ static enum sk_role role_of(const sk_pbft_replica *r)
     return r->has_base && r->durable >= r->view_record ? SK_ROLE_LEADER : SK_ROLE_CANDIDATE;
 }
 
+// Until the end of rule 9 is on disk, no vote leaves and a power cut undoes it. So we still count among the f.
+static bool counts_as_recovering(const sk_pbft_replica *r)
+{
+    return r->recovering || r->durable < r->rejoin_record;
+}
+
 static sk_status status(const sk_replica *replica)
 {
     const sk_pbft_replica *r = pbft_of(replica);
@@ -77,12 +83,12 @@ static sk_status status(const sk_replica *replica)
                      .last = sk_pbft_log_tip(&r->log)->position,
                      .committed = sk_pbft_committed(r),
                      .applied = sk_pbft_committed(r),
-                     .recovering = r->recovering && role_of(r) != SK_ROLE_HALTED,
+                     .recovering = counts_as_recovering(r) && role_of(r) != SK_ROLE_HALTED,
                      .seated = true};
     if (r->running) out.leader = r->trust->nodes[sk_pbft_primary_of(r, r->view)];
     if (!r->running) out.why = r->halted ? r->halted : r->trust->problem;
     else if (!sk_pbft_reaches_quorum(r)) out.why = "too few members of the space are reachable";
-    else if (r->recovering)
+    else if (counts_as_recovering(r))
         out.why = "this node's directory is new, damaged or a copy: it votes again once a quorum commits without it";
     return out;
 }

@@ -128,6 +128,7 @@ typedef struct sk_pbft_replica {
     sk_pbft_log log;
     bool restarted;                                       // a STATE record was found
     uint64_t records, durable, view_record, state_record; // record numbers
+    uint64_t rejoin_record;                               // the first that no longer says `recovering`
 
     // Of this view.
     bool mute;                             // rule 2
