@@ -663,7 +663,7 @@ static void heal_done(sk_disk_request *request)
 
 bool sk_wal_healed(sk_wal *wal)
 {
-    if (!wal->damage_marked || wal->heal_busy || wal->folder_busy) return wal->damage_marked;
+    if (!wal->damage_marked || wal->heal_busy || wal->unmark_synced) return wal->damage_marked;
     wal->heal_busy = true;
     wal->heal_request = (sk_disk_request){.op = SK_DISK_UNLINK, .name = "wal/damaged"};
     sk_wal_submit(wal, &wal->heal_request, heal_done, wal);

@@ -223,6 +223,83 @@ static void B15_no_snapshot_is_taken_before_the_first_record(void **state)
     group_close(&g);
 }
 
+// Node 3 votes for a write, and is stopped. Returns its disk.
+static sim_disk *stop_a_voter(group *g)
+{
+    open_owners(g);
+    group_run(g, SK_S);
+    group_stop(g, 3);
+    return g->nodes[3].w.disk;
+}
+
+// Node 3's disk fails one kind of request for a while. It must say that it is healing for as long as its next start
+// would cost it the vote, because the owner takes the next node away on its word.
+static void heal_despite(group *g, unsigned ops)
+{
+    sim_disk *disk = g->nodes[3].w.disk;
+    group_start(g, 3);
+    sim_disk_rule(disk, SIM_DISK_FAIL, ops, 1, SIM_DISK_FOREVER, SK_EIO);
+    GROUP_UNTIL(g, engine_at(g, 3) && !engine_at(g, 3)->space.status.recovering);
+    group_run(g, 5 * SK_S);
+    assert_true(g->nodes[3].w.node->engines.healing);
+    sim_disk_rules_clear(disk);
+    GROUP_UNTIL(g, !g->nodes[3].w.node->engines.healing);
+    group_stop(g, 3);
+    group_stop(g, 2);
+    group_start(g, 3);
+    assert_false(engine_at(g, 3)->space.status.recovering);
+    answers(g, 1, "INCR da", ":2");
+    group_close(g);
+}
+
+static void B15_a_node_is_healing_until_the_mark_of_damage_is_gone(void **state)
+{
+    group g;
+    assert_true(sim_disk_flip(stop_a_voter(&g), "wal/0000000000000001.wal", 1000, 1));
+    heal_despite(&g, 1u << SK_DISK_UNLINK);
+}
+
+static void B15_a_node_is_healing_until_its_list_of_spaces_is_written(void **state)
+{
+    group g;
+    assert_true(sim_disk_flip(stop_a_voter(&g), "spaces", 20, 1));
+    heal_despite(&g, 1u << SK_DISK_RENAME);
+}
+
+// Nothing of the space is left on node 3, so only the mark of damage tells that it has ever voted. The power fails
+// again when the list of spaces is back, but the space has no record yet.
+static void forget_the_space(bool list_is_gone, bool has_key)
+{
+    group g;
+    sim_disk *disk = stop_a_voter(&g);
+    assert_true(list_is_gone ? sim_disk_lose(disk, "spaces") : sim_disk_flip(disk, "spaces", 20, 1));
+    for (size_t i = sim_disk_file_count(disk); i-- > 0;) {
+        if (strstr(sim_disk_file_name(disk, i), ".wal")) sim_disk_lose(disk, sim_disk_file_name(disk, i));
+    }
+    if (!has_key) g.nodes[3].config.signer = sim_stub_signer(5);
+    group_start(&g, 3);
+    assert_null(engine_at(&g, 3));
+    GROUP_UNTIL(&g, engine_at(&g, 3));
+    sim_disk_rule(disk, SIM_DISK_FAIL, 1u << SK_DISK_WRITE, 1, SIM_DISK_FOREVER, SK_EIO);
+    group_run(&g, SK_S);
+    assert_int_equal(engine_at(&g, 3)->durable_number, 0);
+    group_stop(&g, 3);
+    sim_disk_rules_clear(disk);
+    g.nodes[3].config.signer = sim_stub_signer(3);
+    group_start(&g, 3);
+    assert_true(engine_at(&g, 3)->space.status.recovering);
+    GROUP_UNTIL(&g, !g.nodes[3].w.node->engines.healing);
+    answers(&g, 3, "INCR da", ":2");
+    group_close(&g);
+}
+
+static void B15_a_space_that_is_lost_with_the_list_does_not_vote_as_new(void **state)
+{
+    forget_the_space(false, true);
+    forget_the_space(true, true);
+    forget_the_space(false, false); // a halted replica does not call itself recovering
+}
+
 // Returns once node 3 has applied it, which needs no disk of its own.
 static void order_large_request(group *g)
 {
@@ -342,6 +419,9 @@ int main(void)
         cmocka_unit_test(B22_a_peers_answer_is_ignored),
         cmocka_unit_test(B08_a_false_snapshot_replaces_nothing),
         cmocka_unit_test(B15_no_snapshot_is_taken_before_the_first_record),
+        cmocka_unit_test(B15_a_node_is_healing_until_the_mark_of_damage_is_gone),
+        cmocka_unit_test(B15_a_node_is_healing_until_its_list_of_spaces_is_written),
+        cmocka_unit_test(B15_a_space_that_is_lost_with_the_list_does_not_vote_as_new),
         cmocka_unit_test(B06_a_snapshot_waits_for_its_commits_while_the_log_is_slow),
         cmocka_unit_test(B06_a_full_log_does_not_hold_up_its_snapshot),
         cmocka_unit_test(B11_a_call_runs_once_whoever_orders_it),

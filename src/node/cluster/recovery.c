@@ -89,9 +89,10 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
     }
     if (cluster->engines->found.what[0])
         sk_log(cluster->env->sink, SK_LOG_WARN, "msg=\"log recovered\" found=\"%s\"", cluster->engines->found.what);
-    cluster->engines->healing = cluster->engines->found.damaged;
     cluster->engines->loss = cluster->engines->found.damaged ? SK_LOST_END_OF_LOG : SK_LOST_NOTHING;
     if (lost || cluster->engines->found.was_marked) cluster->engines->loss = SK_LOST_OF_ANY_AGE;
+    // A missing list proves that no space was ever opened here only if the log is whole.
+    cluster->spaces->cache.damaged |= cluster->spaces->cache.absent && cluster->engines->found.damaged;
     sk_unlisted_forget_dropped(cluster);
     sk_unlisted_in_snapshots(cluster, true);
     for (size_t i = 0; i < cluster->spaces->count; i++) {
@@ -103,6 +104,7 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
         sk_engine_tell_seats(sk_engine_of(cluster->spaces->list[i]));
     }
     if (cluster->engines->loss && can_be_refilled(cluster)) cluster->engines->loss = SK_LOST_NOTHING;
+    cluster->engines->healing = cluster->engines->found.damaged || cluster->spaces->cache.damaged;
     return 0;
 }
 

@@ -105,17 +105,31 @@ static void try_log_again(sk_engines *engines)
     }
 }
 
+// Spaces that were lost with the list are opened in the turn that finds it written again. Until their first record is
+// on disk, only the mark of damage keeps them from voting as new ones.
+static bool is_refilled(const sk_engines *engines)
+{
+    const sk_catalogue_cache *cache = &engines->spaces->cache;
+    if (cache->damaged && (sk_catalogue_cache_lost(cache) || !sk_catalogue_cache_current(cache))) return false;
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        const sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
+        if (engine->space.status.recovering) return false;
+        // These can be halted, or level with their peers, before they have written anything.
+        if (engine->byzantine && engine->marks.count && !engine->durable_number) return false;
+    }
+    return true;
+}
+
+// An owner takes the next node away when this one has healed. So it has healed only once its next start would vote.
 static void watch_healing(sk_engines *engines)
 {
-    if (!engines->healing) return;
-    for (size_t i = 0; i < engines->spaces->count; i++) {
-        if (engines->spaces->list[i]->status.recovering) return;
-    }
+    if (!engines->healing || !is_refilled(engines)) return;
+    if (engines->unmark_at == SK_NEVER) engines->unmark_at = engines->env->now;
+    if (engines->members->peer_count && sk_wal_is_marked(engines->wal)) return;
     engines->healing = false;
-    engines->unmark_at = engines->env->now;
     if (engines->members->peer_count)
         sk_log(engines->env->sink, SK_LOG_INFO, "msg=\"refilled from peers: this node votes again\"");
-    else
+    else if (engines->found.damaged)
         sk_log(engines->env->sink, SK_LOG_ERROR,
                "msg=\"the log was damaged and there is no peer to refill it from: serving what is left\"");
 }
