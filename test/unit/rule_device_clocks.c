@@ -319,15 +319,36 @@ static void readings_count_that_replace_old_samples(void **state)
     assert_int_equal(all_faults, 0);
 }
 
-// The site's time is sure, so only their number tells these readings from corrections.
+// The same, but the agent sends six readings a minute, one request after the other.
+static void batches_count_that_replace_old_samples(void **state)
+{
+    all_faults = 0;
+    for (int is_sure = 0; is_sure < 2; is_sure++) {
+        begin(false, false);
+        if (is_sure) set_clock(SK_CLOCK_FROM_SERVER);
+        int64_t first_ms = time_by(is_sure ? RIGHT : SAVED) - (is_sure ? 20 * MINUTE : 0), began_ms = true_ms();
+        for (int i = 0; i < 30; i++) store(first_ms + i * 10000, COOL);
+        for (int i = 0; i < 24; i++) {
+            if (i % 6 == 0) pass(began_ms + (i / 6 + 1) * MINUTE - true_ms());
+            store(first_ms + i * 10000, device.value = i < 14 ? COOL + 1 : HOT);
+            wait_ms(300);
+        }
+        pass(SETTLED_MS);
+        assert_true(fires(0) && fires(5) && was_last_sent(0, "OFF"));
+        end(RIGHT);
+    }
+    assert_int_equal(all_faults, 0);
+}
+
+// The site's time is sure, so only their steadiness tells these readings from corrections.
 static void replacing_readings_stop_a_fan_but_release_no_cut_out(void **state)
 {
     begin(false, false);
     set_clock(SK_CLOCK_FROM_SERVER);
     int64_t first_ms = true_ms();
     for (int i = 0; i < 40; i++) {
-        store(first_ms + i % 20 * 3000, i < 20 ? HOT : COOL);
-        wait_ms(3000);
+        store(first_ms + i % 20 * 5000, device.value = i < 20 ? HOT : COOL);
+        pass(first_ms + (i + 1) * 5000 - true_ms());
         if (i == 19) expect_protection();
         if (i == 38) assert_true(was_last_sent(0, "OFF") && was_last_sent(3, "OFF") && fires(0) && !fires(5));
     }
@@ -356,7 +377,8 @@ static void revisions_are_no_clock(void **state)
     assert_int_equal(all_faults, 0);
 }
 
-// Somebody corrects neighbouring samples, or a gateway fills the gaps between them, at about the sensor's own pace.
+// Somebody corrects neighbouring samples, or a gateway fills the gaps between them, at about the sensor's own pace. Only
+// a live sensor tells its very pace from a clock.
 static void old_samples_say_nothing_of_the_present(void **state)
 {
     enum { EVERY_MS = 20000, SAMPLES = 12 };
@@ -364,7 +386,7 @@ static void old_samples_say_nothing_of_the_present(void **state)
     for (int story = 0; story < 64; story++) {
         bool is_sure = story & 1, replaces = story & 2, is_live = story & 4, is_hot = story & 8;
         enum device_clock clock = story & 16 ? NONE : RIGHT;
-        int64_t pause_ms = story & 32 ? EVERY_MS : EVERY_MS * 3 / 5;
+        int64_t pause_ms = story & 32 ? EVERY_MS * (is_live ? 5 : 6) / 5 : EVERY_MS * 3 / 5;
         begin(story % 3 == 0, false);
         tell("(story %d) ", story);
         if (is_sure) set_clock(SK_CLOCK_FROM_SERVER);
@@ -374,9 +396,7 @@ static void old_samples_say_nothing_of_the_present(void **state)
             times[i] = strtoll(strchr(say("TS.GET t"), ':') + 1, NULL, 10);
             pass(i == SAMPLES - 1 ? 3000 : EVERY_MS);
         }
-        // More gaps than that cannot be told from a silent sensor's clock. Nor can as many corrections start a fan.
-        int count = is_live || (replaces && is_hot) ? 6 : 3;
-        for (int64_t i = 0, quiet_ms = 3000; i < count; i++, quiet_ms += pause_ms) {
+        for (int64_t i = 0, quiet_ms = 3000; i < 8; i++, quiet_ms += pause_ms) {
             store(times[i] + !replaces, is_hot ? COOL + 1 : HOT);
             int64_t wait = is_live && EVERY_MS - quiet_ms < pause_ms ? EVERY_MS - quiet_ms : pause_ms;
             pass(wait);
@@ -466,6 +486,7 @@ int main(void)
         TEST(a_stray_ends_no_alarm),
         TEST(batches_switch_both_ways),
         TEST(readings_count_that_replace_old_samples),
+        TEST(batches_count_that_replace_old_samples),
         TEST(replacing_readings_stop_a_fan_but_release_no_cut_out),
         TEST(revisions_are_no_clock),
         TEST(old_samples_say_nothing_of_the_present),

@@ -22,7 +22,6 @@ enum {
     OWN_PLACES = 4,        // of each series in a full queue, from level 6 on: enough for an alarm's beginning and end
     LOOK_BACK_MAX = 64,    // samples between CLEAR and the threshold
     LOOK_AHEAD_MAX = 1024, // samples within FOR
-    ENDING_REPLACEMENTS = 12, // nobody corrects so many in a row at a sensor's own pace
 };
 #define DAY_MS ((uint64_t)24 * 60 * 60 * 1000)
 
@@ -193,26 +192,19 @@ static void take_replacement(sk_rule_editor *editor, const sk_rule_view *view, s
             enqueue(editor, view, event->key, (sk_rule_arrival){.sample = present, .after = intake->after});
 }
 
-// It replaces old samples, and not in pace with the write before. So it says nothing of the series' clock.
-static bool is_correction(const sk_rule_view *view, const sk_series_event *event)
-{
-    return sk_series_only_replaces(event) && view->track->old_writes == 1;
-}
-
 // A clock that was set back may stamp on the same grid as before. Its readings then replace old samples, and are not listed.
 static void take_set_back_replacement(sk_rule_editor *editor, const sk_rule_view *view, sample_intake *intake)
 {
     const sk_series_event *event = intake->event;
     sk_sample last;
     if (view->level < SK_LEVEL_6 || !(view->track->flags & SK_TRACK_SET_BACK) || event->kind != SK_SERIES_LATE) return;
-    if (is_correction(view, event) || event->to <= view->track->seen) return;
-    if (sk_series_last_until(view->reader, event->to, &last) && last.time == event->to)
+    if (event->to > view->track->seen && sk_series_last_until(view->reader, event->to, &last) && last.time == event->to)
         take_sample(editor, view, intake, last);
 }
 
 // Returns how many are not late.
 static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
-                             uint64_t after)
+                             uint64_t after, bool is_correction)
 {
     sample_intake intake = {.event = event, .after = after};
     bool are_few = event->kind == SK_SERIES_LATE && event->listed < SK_SERIES_LISTED_MAX;
@@ -226,7 +218,7 @@ static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, c
             take_sample(editor, view, &intake, sample);
     }
     take_replacement(editor, view, &intake);
-    take_set_back_replacement(editor, view, &intake);
+    if (!is_correction) take_set_back_replacement(editor, view, &intake);
     return intake.taken;
 }
 
@@ -243,19 +235,43 @@ static bool holds_alarm(const sk_rule_track *track)
     return (track->flags & SK_TRACK_FIRING) && !(track->flags & SK_TRACK_RAISED_LATE);
 }
 
-// Whether a write that has kept pace behind the rule is a present reading. A mistake must fall on the safe side: no
-// correction releases a cut-out, but a value beyond the threshold need not wait, unless the rule might then switch something on.
-static bool shows_set_back(const sk_rule_view *view, const sk_series_event *event)
+static bool starts(const sk_rule_view *view)
+{
+    return sk_rule_keeps_truth(view->rule, view->level) && !sk_rule_protects(view->rule);
+}
+
+static enum sk_steadiness note_steadiness(const sk_rule_view *view, const sk_series_event *event, bool is_old)
+{
+    sk_rule_track *track = view->track;
+    sk_device_write recent = {track->written, track->written_at}, write = {event->to, sk_rule_later(view->clock_ms, 1)};
+    if (is_old) return sk_steadiness_of(&track->first_old, recent, write);
+    track->first_old = (sk_device_write){0};
+    return SK_UNSTEADY;
+}
+
+// No stored sample lies between the rule's place and the write, as in a batch that is written one reading at a time.
+static bool is_next(const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_sample next;
+    return sk_series_first_from(view->reader, view->track->seen + 1, &next) && next.time == event->from;
+}
+
+// Whether an old write is taken for a present reading. The more harm a mistake would do, the more evidence it takes. One
+// that lists no sample has only replaced some, and may be a person's correction.
+static bool believes_old(const sk_rule_view *view, const sk_series_event *event, enum sk_steadiness steadiness)
 {
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
     sk_sample last;
-    if (!track->old_writes || !rule->threshold) return true;
-    if (holds_alarm(track) && sk_series_only_replaces(event))
-        return track->old_writes >= ENDING_REPLACEMENTS && !sk_rule_protects(rule);
-    if (track->old_writes >= SK_RULE_SET_BACK_WRITES) return true;
-    if (sk_rule_keeps_truth(rule, view->level) && (holds_alarm(track) || !sk_rule_protects(rule))) return false;
-    return sk_series_last_until(view->reader, event->to, &last) && sk_rule_crosses(view, false, last.value);
+    bool holds = holds_alarm(track), is_followed = track->flags & SK_TRACK_SET_BACK;
+    bool is_paced = track->written_at >= track->first_old.came_at && keeps_pace(view, event->to);
+    if (is_followed && is_next(view, event)) return true;
+    if (!rule->threshold) return is_paced || steadiness != SK_UNSTEADY;
+    if (holds && sk_rule_protects(rule)) return steadiness == SK_LONG_STEADY && (event->listed || is_followed);
+    if (holds && !event->listed) return steadiness == SK_LONG_STEADY;
+    if (steadiness != SK_UNSTEADY) return true;
+    return !holds && !rule->window_ms && (is_paced || is_followed) &&
+           sk_series_last_until(view->reader, event->to, &last) && sk_rule_crosses(view, false, last.value);
 }
 
 // A forecast that is renewed each day keeps pace too. But it has a hold, and each renewal adds several samples. The lead of
@@ -312,22 +328,26 @@ static void skip_old_windows(const sk_rule_view *view, uint64_t time)
     sk_rule_track *track = view->track;
     sk_sample old;
     uint64_t end = sk_rule_first_end(view->rule, time), passed = view->clock_ms - track->written_at;
-    bool jumps = time > track->seen + 2 * passed + SK_RULE_NEAR_MS;
+    // The readings of a batch are further apart than their arrivals.
+    bool may_be_batch = view->level >= SK_LEVEL_6 && time < view->reader->series->newest.time;
+    uint64_t slack_ms = may_be_batch ? sk_rule_later(view->rule->window_ms, SK_STALE_AGE_MS) : SK_RULE_NEAR_MS;
+    bool jumps = time > track->seen + 2 * passed + slack_ms;
     if (jumps && end > track->next && sk_series_first_from(view->reader, track->seen + 1, &old) && old.time < time)
         track->next = end;
 }
 
-// `device` is NULL unless the site's time is a guess, and the write brings its own times.
-static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
+// `device` is NULL unless the site's time is a guess, and the write brings its own times. False: the write is old, and
+// is not believed.
+static bool follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
                          const sk_device_clock *device)
 {
     sk_rule_track *track = view->track;
     uint64_t time = event->to, wall_ms = sk_present_for(time, view->wall_ms, editor->keyspace->lead_ms);
     if (device) wall_ms = sk_device_clock_now(device, wall_ms);
     bool single = !view->rule->window_ms, paced = keeps_pace(view, time);
-    uint64_t passed_ms = view->clock_ms - track->written_at;
-    bool is_old = view->level >= SK_LEVEL_6 && time < event->series->newest.time;
-    track->old_writes = is_old ? sk_rule_count_old_write(track->old_writes, track->written, time, passed_ms) : 0;
+    bool is_old = view->level >= SK_LEVEL_6 && time < event->series->newest.time && time >= 365 * DAY_MS;
+    enum sk_steadiness steadiness = note_steadiness(view, event, is_old);
+    bool is_believed = is_old ? believes_old(view, event, steadiness) : paced;
     bool is_present =
         time <= wall_ms + SK_RULE_NEAR_MS && wall_ms <= time + SK_RULE_NEAR_MS &&
         !(device && (sk_device_clock_awaits_later(device, time) || (is_old && sk_device_clock_ends_nothing(device))));
@@ -335,12 +355,11 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     bool follows = is_ahead && ((paced && !renews_forecast(view, event)) || (single && time > wall_ms + 31 * DAY_MS));
     if (time < track->seen && (time < reached(view) || track->seen > wall_ms + SK_RULE_NEAR_MS)) {
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
-        follows = is_present
-                      ? track->seen > wall_ms
-                      : in_1970 || (paced && time + SK_RULE_NEAR_MS < track->seen && shows_set_back(view, event));
+        follows = is_present ? track->seen > wall_ms : in_1970 || (is_believed && time + SK_RULE_NEAR_MS < track->seen);
         if (follows) queue_unjudged(editor, view, event);
         if (follows) queue_missed_end(editor, view, event);
         if (follows) set_back(view, event->from);
+        if (follows && !holds_alarm(track) && starts(view)) track->flags |= SK_TRACK_DOUBTED;
     } else if (track->flags & SK_TRACK_SET_BACK) {
         if (!single) skip_old_windows(view, event->from);
         // Beyond all that was there, the series is in order again.
@@ -349,11 +368,14 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     } else if (view->level >= SK_LEVEL_6 && single && is_present && reached(view) > wall_ms + SK_RULE_NEAR_MS) {
         if (view->rule->threshold) track->flags |= SK_TRACK_SET_BACK; // only a stray had gone beyond
     }
+    if (!is_old || is_present || steadiness == SK_LONG_STEADY) track->flags &= ~(uint64_t)SK_TRACK_DOUBTED;
     if (device) track->ahead = sk_device_clock_lead(device);
     else if (follows || is_present) track->ahead = time > wall_ms && !is_present ? time - wall_ms : 0;
-    if (track->written_at && sk_rule_joins_batch(track->written, time, passed_ms)) return;
-    track->written = time;
-    track->written_at = view->clock_ms ? view->clock_ms : 1;
+    if (!track->written_at || time <= track->written || view->clock_ms - track->written_at >= SK_RULE_PACE_MS) {
+        track->written = time;
+        track->written_at = view->clock_ms ? view->clock_ms : 1;
+    }
+    return !is_old || is_believed || is_present || follows;
 }
 
 static sk_device_clock device_clock(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view)
@@ -383,8 +405,8 @@ void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_
 {
     sk_rule_track *track = view->track;
     sk_device_clock device = device_clock(keyspace, key, view);
-    if (sk_device_clock_is_stale(&device) && sk_rule_keeps_truth(view->rule, view->level))
-        track->flags |= SK_TRACK_STALE;
+    bool is_stale = sk_device_clock_is_stale(&device) || (track->flags & SK_TRACK_DOUBTED);
+    if (is_stale && sk_rule_keeps_truth(view->rule, view->level)) track->flags |= SK_TRACK_STALE;
     if (device.settles_at && (!track->timer || device.settles_at < track->timer)) track->timer = device.settles_at;
 }
 
@@ -473,15 +495,16 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     const sk_rule_track before = *track;
     const sk_keyspace *keyspace = editor->keyspace;
     sk_device_clock device = event->has_arrival_times ? (sk_device_clock){0} : device_clock(keyspace, event->key, view);
-    follow_clock(editor, view, event, device.newest ? &device : NULL);
+    bool is_believed = follow_clock(editor, view, event, device.newest ? &device : NULL);
+    bool is_correction = !is_believed && !event->listed;
     note_staleness(view, event, &before, sk_minus(sk_device_clock_now(&device, view->wall_ms), keyspace->lead_ms));
     queue_renewal(editor, view, event, after);
     uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;
-    uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after) : 0;
+    uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after, is_correction) : 0;
     sk_rule_count_add(editor, view->rule->name, SK_RULE_INPUTS, taken);
     sk_rule_count_add(editor, view->rule->name, SK_RULE_LATE, late > taken ? late - taken : 0);
     bool is_stray = event->to > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
-    if ((track->flags & SK_TRACK_SET_BACK) && event->to > track->seen && !is_stray && !is_correction(view, event))
+    if ((track->flags & SK_TRACK_SET_BACK) && event->to > track->seen && !is_stray && !is_correction)
         track->seen = event->to;
 }
 

@@ -5,7 +5,7 @@
 //
 //   - it is the present, and the rule has come further than that: a wrong clock has been corrected, or ours set back;
 //   - it keeps pace with the write before it, which an upload of stored samples does not. Behind the newest sample that
-//     may be chance, so it takes several (device_clock.h); or
+//     may be chance, so there it has to be steady (steadiness.h); or
 //   - the rule has no WINDOW, and the time is absurd: 1970, or more than a month ahead.
 //
 // Ahead of ours, the track notes by how much. After a step back, windows begin again at the stray. A rule without
@@ -24,7 +24,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
 // Under a guess (device_clock.h). Before a step looks at the series, it takes the present that a settled burst has given.
 // True: the track has changed.
 bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule_view *view);
-// After it has planned: the track is stale if the device's clock is, and has a timer for the end of a burst.
+// After it has planned: the track is stale if it is doubted or the device's clock is stale, and has a timer for the end of a burst.
 void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view);
 
 // Samples are about to get their true times. Each rule's place moves with them, so that none counts twice.

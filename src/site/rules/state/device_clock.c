@@ -25,17 +25,6 @@ bool sk_rule_keeps_pace(uint64_t written, uint64_t time, uint64_t passed_ms)
     return passed_ms >= SK_RULE_PACE_MS && time > written && moved_ms >= passed_ms / 2 && moved_ms <= 2 * passed_ms;
 }
 
-bool sk_rule_joins_batch(uint64_t written, uint64_t time, uint64_t passed_ms)
-{
-    return passed_ms < SK_RULE_PACE_MS && time > written;
-}
-
-uint64_t sk_rule_count_old_write(uint64_t count, uint64_t written, uint64_t time, uint64_t passed_ms)
-{
-    if (sk_rule_keeps_pace(written, time, passed_ms)) return count + 1;
-    return count && sk_rule_joins_batch(written, time, passed_ms) ? count : 1;
-}
-
 static void take_present(sk_device_clock *clock, uint64_t time, int64_t offset_ms, uint64_t doubts)
 {
     clock->flags &= ~(uint64_t)(SK_DEVICE_CLOCK_DOUBTED | SK_DEVICE_CLOCK_LONE | SK_DEVICE_CLOCK_FORECAST);
@@ -95,23 +84,28 @@ void sk_device_clock_hear(sk_device_clock *clock, const sk_series_event *event, 
     clock->newest = event->series->newest.time;
     if (time > SK_TIME_MAX / 2) return; // no clock says that, and sums would overflow
 
-    uint64_t passed_ms = clock_ms - clock->recent.came_at;
+    const sk_device_write write = {time, clock_ms ? clock_ms : 1};
     bool is_old = time < clock->newest, goes_back = is_old && offset_ms + SK_RULE_NEAR_MS < clock->undoubted_ms;
-    clock->old_writes = is_old ? sk_rule_count_old_write(clock->old_writes, clock->recent.time, time, passed_ms) : 0;
-    bool is_paced = keeps_pace(clock, event, clock_ms) && (!goes_back || clock->old_writes >= SK_RULE_SET_BACK_WRITES);
+    if (!goes_back) clock->first_old = (sk_device_write){0};
+    enum sk_steadiness steadiness = goes_back ? sk_steadiness_of(&clock->first_old, clock->recent, write) : SK_UNSTEADY;
+    bool is_paced = goes_back ? steadiness != SK_UNSTEADY : keeps_pace(clock, event, clock_ms);
     if (is_paced) {
         clock->flags |= SK_DEVICE_CLOCK_PACED;
-        clock->interval_ms = passed_ms;
+        clock->interval_ms = clock_ms - clock->recent.came_at;
     }
     bool sets_offset = is_paced || continues_batch(clock, time, clock_ms);
     if (sets_offset || (has(clock, SK_DEVICE_CLOCK_KNOWN) && is_near(offset_ms, clock->undoubted_ms))) {
-        take_present(clock, time, sets_offset ? offset_ms : clock->undoubted_ms, 0);
+        uint64_t doubts = goes_back && steadiness != SK_LONG_STEADY && (is_paced || has(clock, SK_DEVICE_CLOCK_DOUBTED))
+                              ? SK_DEVICE_CLOCK_DOUBTED | SK_DEVICE_CLOCK_LONE
+                              : 0;
+        take_present(clock, time, sets_offset ? offset_ms : clock->undoubted_ms, doubts);
         clock->settles_at = 0;
     } else {
         join_burst(clock, event, offset_ms, clock_ms);
     }
-    if (clock->recent.came_at && sk_rule_joins_batch(clock->recent.time, time, passed_ms)) return;
-    clock->recent = (sk_device_write){time, clock_ms ? clock_ms : 1};
+    if (clock->recent.came_at && time > clock->recent.time && clock_ms - clock->recent.came_at < SK_RULE_PACE_MS)
+        return;
+    clock->recent = write;
 }
 
 // ---- Settling ----
@@ -160,8 +154,8 @@ void sk_device_clock_advance(sk_device_clock *clock, uint64_t clock_ms)
 void sk_device_clock_restart(sk_device_clock *clock)
 {
     clock->flags &= ~(uint64_t)(SK_DEVICE_CLOCK_KNOWN | SK_DEVICE_CLOCK_PACED);
-    clock->recent = (sk_device_write){0};
-    clock->interval_ms = clock->old_writes = 0;
+    clock->recent = clock->first_old = (sk_device_write){0};
+    clock->interval_ms = 0;
     if (clock->offset_ms < 0) clock->offset_ms = 0;
     if (clock->undoubted_ms < 0) clock->undoubted_ms = 0;
 }
@@ -197,7 +191,8 @@ uint8_t *sk_device_clock_put(uint8_t *at, const sk_device_clock *clock)
                                 clock->latest.time,
                                 clock->latest.came_at,
                                 (uint64_t)clock->latest_ms,
-                                clock->old_writes};
+                                clock->first_old.time,
+                                clock->first_old.came_at};
     _Static_assert(sizeof numbers / sizeof *numbers * SK_VARINT_SIZE_MAX == SK_DEVICE_CLOCK_SIZE_MAX, "all have room");
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) at = sk_put_varint(at, numbers[i]);
     return at;
@@ -218,6 +213,7 @@ sk_device_clock sk_device_clock_read(sk_reader *reader)
     clock.latest.time = sk_read_varint(reader);
     clock.latest.came_at = sk_read_varint(reader);
     clock.latest_ms = (int64_t)sk_read_varint(reader);
-    clock.old_writes = sk_read_varint(reader);
+    clock.first_old.time = sk_read_varint(reader);
+    clock.first_old.came_at = sk_read_varint(reader);
     return clock;
 }

@@ -3,7 +3,8 @@
 // moments at which writes arrive do. All of this decides outcomes, from level 6 on.
 //
 //   C1  A write that keeps pace with the one before is a present reading, and sets the clock's *offset* from the guess.
-//       So is one that agrees with a known offset. To set the clock back among stored samples, it takes several in a row.
+//       So is one that agrees with a known offset. Old writes set the clock back only if they are steady (steadiness.h),
+//       and are doubted until they have long been so.
 //   C2  Other writes form a *burst*. When no more follow, the burst *settles*, which needs no entry: its latest sample is
 //       taken for the present. Meanwhile, unless its samples are behind a known clock, the series is stale (stale.h).
 //   C3  A burst of old samples changes nothing, unless a clock may have been set to the date of the site's machines.
@@ -13,28 +14,17 @@
 #ifndef SK_SITE_RULES_STATE_DEVICE_CLOCK_H
 #define SK_SITE_RULES_STATE_DEVICE_CLOCK_H
 
+#include "site/rules/state/steadiness.h"
 #include "site/series/state/events.h"
 #include "wire/codec.h"
 
 enum {
     SK_RULE_NEAR_MS = 5000, // times this close are of one clock
     SK_RULE_PACE_MS = 200,  // writes that are closer show no pace
-    SK_RULE_SET_BACK_WRITES = 4,
 };
 
 // `written` is the time of an earlier write's sample, and `passed_ms` how long ago that came.
 bool sk_rule_keeps_pace(uint64_t written, uint64_t time, uint64_t passed_ms);
-bool sk_rule_joins_batch(uint64_t written, uint64_t time, uint64_t passed_ms); // a batch keeps pace by its first write
-
-// An *old* write lies behind the series' newest sample. Corrections and slow uploads are old, and may keep pace by chance.
-// But a live sensor's next reading comes before SK_RULE_SET_BACK_WRITES of them have kept pace in a row. This returns
-// how many have, with this one. A batch counts once.
-uint64_t sk_rule_count_old_write(uint64_t count, uint64_t written, uint64_t time, uint64_t passed_ms);
-
-static inline bool sk_series_only_replaces(const sk_series_event *event)
-{
-    return event->kind == SK_SERIES_LATE && !event->listed;
-}
 
 // The numbers are stored.
 enum {
@@ -47,12 +37,7 @@ enum {
     SK_DEVICE_CLOCK_HOLDS = 64, // the series has a hold, as a forecast must
 };
 
-// A write. Times that end in `_at` are by the space's clock.
-typedef struct sk_device_write {
-    uint64_t time, came_at;
-} sk_device_write;
-
-// Zeroed: no write has been heard, and the series goes by the site's time.
+// Zeroed: no write has been heard, and the series goes by the site's time. Times that end in `_at` are by the space's clock.
 typedef struct sk_device_clock {
     uint64_t flags;
     int64_t offset_ms;
@@ -60,8 +45,7 @@ typedef struct sk_device_clock {
     uint64_t present;     // the time of the last present reading
     uint64_t newest;      // that of the series' newest sample, at the last write
     uint64_t interval_ms; // between the last two writes that kept pace
-    sk_device_write recent;
-    uint64_t old_writes;
+    sk_device_write recent, first_old;
 
     uint64_t settles_at; // 0: there is no burst
     uint64_t burst_size;
@@ -98,7 +82,7 @@ static inline bool sk_device_clock_ends_nothing(const sk_device_clock *clock)
     return clock->flags & SK_DEVICE_CLOCK_LONE;
 }
 
-enum { SK_DEVICE_CLOCK_SIZE_MAX = 14 * SK_VARINT_SIZE_MAX };
+enum { SK_DEVICE_CLOCK_SIZE_MAX = 15 * SK_VARINT_SIZE_MAX };
 uint8_t *sk_device_clock_put(uint8_t *at, const sk_device_clock *clock);
 sk_device_clock sk_device_clock_read(sk_reader *reader);
 

@@ -202,7 +202,7 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
 {
     if (event->level < SK_LEVEL_6 || event->is_history || event->step_ms) return;
     // Samples that only replace others make no run. But a clock that has gone back may stamp on the same grid as before.
-    bool only_replaces = sk_series_only_replaces(event);
+    bool only_replaces = event->kind == SK_SERIES_LATE && !event->listed;
     if (only_replaces && (sk_site_time_is_sure(keyspace) || event->from == event->series->newest.time)) return;
     // Another space does not know whether a query of the default one reads it.
     if (keyspace->is_default && !sk_rule_table(keyspace)->count) return;

@@ -7,6 +7,7 @@
 
 #include "redis/keyspace/stream.h"
 #include "site/rules/state/definition.h"
+#include "site/rules/state/steadiness.h"
 
 #define SK_RULE_NEVER UINT64_MAX
 
@@ -46,6 +47,8 @@ enum {
     SK_TRACK_REDEFINED = 128,  // of a rule that switches: no window has been judged by its present definition
     SK_TRACK_WITHHELD = 256, // its windows no longer meet the condition, but for long that has no witness (evidence.h)
     SK_TRACK_LAPSED = 512,   // likewise, for however long
+    SK_TRACK_DOUBTED =
+        1024, // it is SET_BACK by writes that are not yet long steady (steadiness.h), so it starts nothing
 };
 
 // See labels.h.
@@ -70,7 +73,7 @@ typedef struct sk_rule_track {
     uint64_t ahead;               // its clock of ours
     uint64_t queued;              // its samples in the rule's queue
     sk_rule_claimed claims[SK_RULE_CLAIMS];
-    uint64_t old_writes; // from level 6 on: see sk_rule_count_old_write
+    sk_device_write first_old; // from level 6 on (steadiness.h)
 } sk_rule_track;
 
 static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)
