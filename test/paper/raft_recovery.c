@@ -196,6 +196,79 @@ static void R24_a_late_read_is_not_sent(void **state)
     cluster_close(c);
 }
 
+// Starts node 1 on a snapshot at 5 of term 2, and these records after a state of term 2.
+static cluster *started_on(const sk_record *records, size_t count)
+{
+    static const uint8_t vote_none[2] = {0, 0};
+    cluster *c = cluster_new_idle(3, 1);
+    member *m = &c->nodes[1];
+    m->snapshot = (image){.position = 5, .epoch = 2};
+    m->disk_auto = false;
+    m->disk_capacity = 16;
+    m->disk = sk_alloc(16 * sizeof *m->disk);
+    for (size_t i = 0; i <= count; i++) {
+        sk_record record = i ? records[i - 1] : (sk_record){.kind = SK_RECORD_STATE, .epoch = 2};
+        record.number = i + 1;
+        record.payload = slice_keep(i ? record.payload : sk_slice_make(vote_none, 2));
+        m->disk[m->disk_count++] = (stored){.record = record};
+    }
+    cluster_start(c, 1, false);
+    return c;
+}
+
+// C6: entries 7 and 8 were replaced, and so was entry 6, whose segment has been freed.
+static void N05_a_gap_among_replaced_entries_is_no_loss(void **state)
+{
+    (void)state;
+    const struct {
+        sk_record last;
+        bool lost;
+    } cases[] = {
+        {{.kind = SK_RECORD_TRUNCATE, .position = 6, .epoch = 2}, false}, // the snapshot is a peer's
+        {{.kind = SK_RECORD_TRUNCATE, .position = 4, .epoch = 2}, false}, // an earlier one was
+        {{.kind = SK_RECORD_ENTRY, .position = 5, .epoch = 2}, false},    // it covers what replaced them
+        {{.kind = SK_RECORD_TRUNCATE, .position = 7, .epoch = 2}, true},  // a snapshot at 6 is gone
+        {{.kind = SK_RECORD_ENTRY, .position = 7, .epoch = 2}, true},     // entry 6 still counts
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const sk_record records[] = {{.kind = SK_RECORD_ENTRY, .position = 7, .epoch = 1},
+                                     {.kind = SK_RECORD_ENTRY, .position = 8, .epoch = 1},
+                                     cases[i].last};
+        cluster *c = started_on(records, 3);
+        assert_int_equal(status_of(c, 1).last, 5);
+        assert_int_equal(status_of(c, 1).recovering, cases[i].lost);
+        cluster_close(c);
+    }
+}
+
+static void N05_a_gap_after_a_truncation_is_a_loss(void **state)
+{
+    (void)state;
+    const sk_record records[] = {{.kind = SK_RECORD_TRUNCATE, .position = 6, .epoch = 2},
+                                 {.kind = SK_RECORD_ENTRY, .position = 7, .epoch = 2}};
+    cluster *c = started_on(records, 2);
+    assert_true(status_of(c, 1).recovering);
+    cluster_close(c);
+}
+
+// C5 with C6: the truncation that a start writes voids the evidence of the loss. Power fails after each of its records.
+static void N05_a_loss_outlasts_the_truncation_of_a_void_tail(void **state)
+{
+    (void)state;
+    const sk_record records[] = {{.kind = SK_RECORD_ENTRY, .position = 5, .epoch = 1},      // overruled
+                                 {.kind = SK_RECORD_TRUNCATE, .position = 10, .epoch = 2}}; // a snapshot at 9 is gone
+    for (size_t kept = 0; kept <= 2; kept++) {
+        cluster *c = started_on(records, 2);
+        assert_true(status_of(c, 1).recovering);
+        assert_int_equal(c->nodes[1].disk_count, 3 + 2);
+        cluster_kill_keeping(c, 1, kept);
+        assert_int_equal(c->nodes[1].disk_count, 3 + kept);
+        cluster_start(c, 1, false);
+        assert_true(status_of(c, 1).recovering);
+        cluster_close(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +277,9 @@ int main(void)
         cmocka_unit_test(D06_a_late_refill_changes_nothing),
         cmocka_unit_test(D12_a_log_newer_than_its_state_has_no_vote),
         cmocka_unit_test(N05_a_gap_ends_the_log),
+        cmocka_unit_test(N05_a_gap_among_replaced_entries_is_no_loss),
+        cmocka_unit_test(N05_a_gap_after_a_truncation_is_a_loss),
+        cmocka_unit_test(N05_a_loss_outlasts_the_truncation_of_a_void_tail),
         cmocka_unit_test(R24_a_late_read_is_not_sent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -58,6 +58,7 @@ static void truncate_above_base(sk_raft_replica *raft, uint64_t index)
 static void recover_entry(sk_raft_replica *raft, const sk_record *record)
 {
     sk_raft_log *log = &raft->log;
+    if (record->position <= log->base.index) raft->hole = false; // all beyond a gap is replaced (C6)
     // Whatever was written at this position or above before is replaced.
     truncate_above_base(raft, record->position);
     if (record->position == log->base.index) raft->void_tail = record->epoch != log->base.term;
@@ -96,7 +97,7 @@ void sk_raft_recover(sk_raft_replica *raft, const sk_record *record)
             break;
         }
         truncate_above_base(raft, record->position);
-        if (record->position <= raft->log.base.index + 1) raft->void_tail = false;
+        raft->void_tail = raft->hole = false; // nothing above the snapshot is left, so nothing is missing
         break;
     }
 }
@@ -117,6 +118,12 @@ void sk_raft_start(sk_raft_replica *raft, bool damaged)
         raft->term = last_term;
         raft->vote = 0;
     }
+    // A single node has no peer to refill from or to contradict, so it continues with what is left.
+    bool alone = sk_raft_alone(raft) && sk_raft_may_stand(raft);
+    bool newly = (damaged || behind || raft->hole) && !raft->recovering && !alone;
+    if (newly) raft->recovering = true;
+    if (newly || behind) sk_raft_state_changed(raft);
+    // The changed state goes to disk first: after this truncation, no later start would see the hole (C6).
     if (raft->void_tail) { // log the truncation before any new entry (docs/internals/raft.md, C5)
         uint64_t above = raft->log.base.index + 1;
         sk_raft_persist(raft, SK_RECORD_TRUNCATE, above, raft->log.base.term, sk_slice_make(NULL, 0));
@@ -124,11 +131,6 @@ void sk_raft_start(sk_raft_replica *raft, bool damaged)
         raft->base_record = raft->record_last;
         raft->base_shown = 0;
     }
-    // A single node has no peer to refill from or to contradict, so it continues with what is left.
-    bool alone = sk_raft_alone(raft) && sk_raft_may_stand(raft);
-    bool newly = (damaged || behind || raft->hole) && !raft->recovering && !alone;
-    if (newly) raft->recovering = true;
-    if (newly || behind) sk_raft_state_changed(raft);
     if (raft->recovering) {
         if (sk_raft_founding(raft)) raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
         raft->why = damaged      ? "its log was damaged"
