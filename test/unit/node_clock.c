@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "node/members/wall.h"
+#include "redis/keyspace/site_time.h"
 #include "test/support/group.h"
 
 static const int64_t year_ms = 31557600000;
@@ -577,6 +578,60 @@ static void a_node_that_starts_first_keeps_no_lead_over_the_guess(void **state)
     group_close(&g);
 }
 
+// A time server puts all clocks forward, and deadlines must lose that time.
+static void expect_step_to_count(group *g, const sk_node_host_ops *served)
+{
+    const int64_t step_ms = 8 * 3600 * 1000;
+    for (sk_node_id id = 1; id <= 3; id++) {
+        g->nodes[id].w.host.ops = served;
+        g->nodes[id].wall_error_ms += step_ms;
+    }
+    GROUP_UNTIL(g, group_leader(g));
+    group_run(g, 15 * SK_S);
+    sk_outage latest = sk_outage_latest(sk_keyspace_of(group_space(g, group_leader(g))->machine));
+    near((int64_t)latest.lost_ms, step_ms, 1000);
+}
+
+static void a_new_leader_knows_that_the_clocks_have_stood_still(void **state)
+{
+    group g;
+    open_site_of_three(&g);
+    sk_node_host_ops served = *g.nodes[1].w.host.ops;
+    served.clock_source = from_server;
+    for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].w.host.ops = &served;
+    ask_node(&g, 1, "SET lock me EX 600"); // without any deadline, an idle site logs no step
+    group_run(&g, 2 * SK_S);
+    group_stop(&g, group_leader(&g));
+    expect_step_to_count(&g, &served);
+    group_close(&g);
+}
+
+// By the clocks, the outage is too short to be entered, or lasts for a minute. Then the followers restart, or not.
+static void a_new_leader_knows_that_the_return_was_presumed(void **state)
+{
+    for (int i = 0; i < 4; i++) {
+        group g;
+        open_site_of_three(&g);
+        sk_node_host_ops served = *g.nodes[1].w.host.ops;
+        served.clock_source = from_server;
+        stop_all(&g);
+        for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].wall_error_ms = i % 2 ? 60 * 1000 : 0;
+        start_all(&g);
+        group_run(&g, 3 * SK_S);
+        for (sk_node_id id = 1; id <= 3 && i >= 2; id++) {
+            if (id == group_leader(&g)) continue;
+            group_stop(&g, id);
+            group_start(&g, id);
+            group_run(&g, 3 * SK_S);
+        }
+        group_stop(&g, group_leader(&g));
+        GROUP_UNTIL(&g, group_leader(&g));
+        group_run(&g, 3 * SK_S);
+        expect_step_to_count(&g, &served);
+        group_close(&g);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -597,6 +652,8 @@ int main(void)
         cmocka_unit_test(a_dead_machines_clock_holds_nobody_up),
         cmocka_unit_test(one_wrong_clock_of_two_stamps_nothing),
         cmocka_unit_test(a_node_that_starts_first_keeps_no_lead_over_the_guess),
+        cmocka_unit_test(a_new_leader_knows_that_the_clocks_have_stood_still),
+        cmocka_unit_test(a_new_leader_knows_that_the_return_was_presumed),
         cmocka_unit_test(O08_one_wrong_clock_clears_nothing),
         cmocka_unit_test(O08_a_clock_that_is_behind_keeps_nothing),
         cmocka_unit_test(O08_a_node_alone_clears_its_own),

@@ -17,9 +17,14 @@ static const sk_keyspace *keyspace_of(const sk_space *space)
     return sk_keyspace_of(space->machine);
 }
 
+static bool may_keep_time(const sk_space *space)
+{
+    return space->env->level >= SK_LEVEL_6 && keyspace_of(space);
+}
+
 static bool keeps_time(const sk_space *space)
 {
-    return space->clock.leading && space->env->level >= SK_LEVEL_6 && keyspace_of(space);
+    return space->clock.leading && may_keep_time(space);
 }
 
 static bool has_site(const sk_space *space)
@@ -105,6 +110,11 @@ bool sk_timekeeper_refuses_clocks(const sk_space *home)
     return wall.is_counted && wall.fallen_ms && !wall.runs_slow && keyspace_of(home) && !excused_ms(home, &wall);
 }
 
+static bool is_long(sk_time_period dark)
+{
+    return dark.to_ms >= dark.from_ms + DARK_MIN_MS;
+}
+
 static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     sk_space_clock *clock = &space->clock;
@@ -124,7 +134,7 @@ static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outa
         outage.leap_ms = sk_minus(now_ms, cut_ms);
         clock->keeper.presumed = outage;
     }
-    return now_ms >= cut_ms + DARK_MIN_MS ? outage : (sk_outage){0};
+    return is_long(outage.dark) ? outage : (sk_outage){0};
 }
 
 // Nothing spoke against the clocks at the return, but now a time server has put them forward.
@@ -264,8 +274,7 @@ void sk_timekeeper_office(sk_space *space)
     bool may_have_site = keeps_time(space) && (has_site(space) || space->applied < space->recovered);
     keeper->returns = may_have_site && space->id == SK_SPACE_DEFAULT && !space->clock.whole;
     keeper->pauses = keeper->returns || (may_have_site && space->clock.offsets.count);
-    keeper->found.kind = keeper->skipped.kind = SK_OUTAGE_NONE;
-    keeper->is_served = false;
+    keeper->found.kind = SK_OUTAGE_NONE;
     keeper->look_at = 0;
 }
 
@@ -282,12 +291,13 @@ void sk_timekeeper_watch_clock(sk_space *space)
     space->members->wall.is_bare = !may_have_site || !sk_protocol_trusts_leader(space->protocol);
     sk_outage *presumed = &space->clock.keeper.presumed;
     if (presumed->leap_ms && !space->clock.keeper.returns && is_vouched_for(space)) presumed->leap_ms = 0;
-    if (!keeps_time(space)) return;
+    if (!may_keep_time(space)) return;
     bool is_served = sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER);
-    sk_wall wall = sk_wall_look(space->members);
-    // It must tell of the time before a step until an entry has taken that.
+    // It must tell of the time before a step until an entry has taken that. A follower may lead by then.
     if (!has_just_stepped(space) && sk_wall_own_ms(space->members) < logged_now_ms(space) + SK_LEAP_MIN_MS)
         space->clock.keeper.is_served = is_served && !space->clock.is_guess;
+    if (!keeps_time(space)) return;
+    sk_wall wall = sk_wall_look(space->members);
     if (has_just_stepped(space) || wall.fallen_ms || wall.runs_slow) sk_space_touch(space);
 }
 
@@ -310,13 +320,18 @@ bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope
 {
     sk_space_clock *clock = &space->clock;
     sk_outage outage = find_due(space);
+    // Whoever leads when a time server speaks must know of a presumption, even if it makes the outage seem too short to count.
+    const sk_outage *presumed = &clock->keeper.presumed;
+    bool presumes = clock->keeper.returns && presumed->kind && presumed->back_clock_ms == sk_space_clock_now(clock) &&
+                    outage.kind != SK_OUTAGE_GUESSED;
+    if (presumes && !outage.kind && space->members->peer_count) outage = *presumed;
     if (!outage.kind) {
         // Only an entry shows the followers that the site is back.
         clock->entry_wanted |= clock->keeper.returns && has_site(space) && space->members->peer_count;
         clock->keeper.pauses = clock->keeper.returns = clock->keeper.has_owners_step = false;
         return false;
     }
-    sk_write_u8(order, SK_CONTROL_OUTAGE);
+    sk_write_u8(order, presumes ? SK_CONTROL_PRESUMED : SK_CONTROL_OUTAGE);
     sk_outage_write(order, &outage);
     *envelope = (sk_envelope){.flags = SK_ENVELOPE_CONTROL, .number = 1, .command = sk_buffer_slice(order)};
     if (outage.kind == SK_OUTAGE_MEASURED) return true;
@@ -353,8 +368,8 @@ sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *e
     sk_time_period leap = {plus(clock->applied_ms, clock->offset.ms), plus(clock_ms, offset_ms)};
     if (leap.from_ms < SK_WALL_BEGIN_MS) return (sk_time_period){0};
     if (leap.to_ms > leap.from_ms + SK_WALL_LEAP_MAX_MS) return leap;
-    bool is_outage = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size &&
-                     envelope->command.data[0] == SK_CONTROL_OUTAGE; // which says itself what is unproven
+    uint8_t control = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size ? envelope->command.data[0] : 0;
+    bool is_outage = control == SK_CONTROL_OUTAGE || control == SK_CONTROL_PRESUMED; // it says itself what is unproven
     leap.from_ms = plus(clock_ms, clock->offset.ms);
     return !is_outage && leap.to_ms > leap.from_ms ? leap : (sk_time_period){0};
 }
@@ -397,12 +412,19 @@ static void on_outage(sk_space *space, const sk_outage *outage)
     sk_space_clock_follow_guess(&space->clock);
     keeper->has_owners_step = false;
     keeper->found.kind = keeper->skipped.kind = SK_OUTAGE_NONE;
-    if (outage->kind != SK_OUTAGE_MEASURED) keeper->presumed.kind = SK_OUTAGE_NONE;
+    if (outage->kind != SK_OUTAGE_MEASURED || outage->lost_ms) keeper->presumed.kind = SK_OUTAGE_NONE;
     if (space->clock.whole) keeper->returns = false; // else the entry is an earlier leader's
     for (size_t i = SK_SPACE_DEFAULT + 1; space->id == SK_SPACE_DEFAULT && i < space->all->count; i++) {
         space->all->list[i]->clock.keeper.look_at = 0;
         sk_space_touch(space->all->list[i]);
     }
+}
+
+static void on_presumed(sk_space *space, const sk_outage *outage)
+{
+    if (is_long(outage->dark)) on_outage(space, outage);
+    space->clock.keeper.presumed = *outage;
+    if (space->clock.whole) space->clock.keeper.returns = false;
 }
 
 void sk_timekeeper_apply(sk_space *space, sk_slice order)
@@ -412,6 +434,8 @@ void sk_timekeeper_apply(sk_space *space, sk_slice order)
     uint8_t kind = sk_read_u8(&reader);
     if (!keyspace_of(space)) return;
     if (kind == SK_CONTROL_OWNERS_TIME) on_owners_time(&space->clock, &reader);
-    if (kind == SK_CONTROL_OUTAGE && sk_outage_read(sk_read_bytes(&reader, sk_reader_left(&reader)), &outage))
-        on_outage(space, &outage);
+    if (kind != SK_CONTROL_OUTAGE && kind != SK_CONTROL_PRESUMED) return;
+    if (!sk_outage_read(sk_read_bytes(&reader, sk_reader_left(&reader)), &outage)) return;
+    if (kind == SK_CONTROL_OUTAGE) on_outage(space, &outage);
+    else on_presumed(space, &outage);
 }

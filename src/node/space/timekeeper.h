@@ -35,7 +35,7 @@ void sk_timekeeper_note_lead(sk_space *space, uint32_t lead_ms);
 
 // The order by which the owner says what time it is.
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms);
-// Applies the command of a control entry, if it is one of these two orders.
+// Applies the command of a control entry, if it is one of the timekeeper's.
 void sk_timekeeper_apply(sk_space *space, sk_slice order);
 
 #endif
