@@ -181,6 +181,28 @@ static void a_stuck_node_is_named_and_holds_no_reading_back(void **state)
     assert_string_equal(say("XLEN heard"), ":1\r\n");
 }
 
+// Only the leader's smaller snapshot can give node 3 the room for its log, and so for the new term.
+static void a_full_log_that_misses_an_election_still_gets_a_snapshot(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    pass(2);
+    for (int i = 0; i < 400; i++) MUST(say("SET k%d %03000d", i % 200, i));
+    fill_up(3);
+    for (int i = 0; i < 300; i++) MUST(say("SET k%d %03000d", i % 200, i));
+    for (sk_node_id peer = 1; peer <= 2; peer++) sim_site_link(&site, 3, peer, false);
+    MUST(say("FLUSHALL"));
+    for (int i = 0; i < 600; i++) MUST(say("SET k %03000d", i));
+    sim_site_link(&site, 1, 2, false);
+    pass(10);
+    sim_site_link(&site, 1, 2, true);
+    pass(20);
+    assert_true(engine_of(1)->space.status.epoch > engine_of(3)->space.status.epoch);
+    leave_room(3, sim_disk_used(site.gateways[3].disk) + 50 * KIB);
+    for (sk_node_id peer = 1; peer <= 2; peer++) sim_site_link(&site, 3, peer, true);
+    expect_caught_up();
+}
+
 static void another_program_on_one_machine_erases_nothing(void **state)
 {
     open_site((uint64_t[]){20000, 20000, 20000, 0});
@@ -569,6 +591,7 @@ int main(void)
         TEST(Y42_also_if_the_sender_dies_meanwhile),
         TEST(a_disk_without_its_margin_still_catches_up),
         TEST(a_stuck_node_is_named_and_holds_no_reading_back),
+        TEST(a_full_log_that_misses_an_election_still_gets_a_snapshot),
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(one_small_disk_fills_alone_and_catches_up),
         TEST(a_disk_is_told_of_at_nine_tenths),

@@ -137,6 +137,7 @@ static uint64_t mix_peer(uint64_t hash, const sk_raft_replica *raft, const sk_ra
                               peer->granted,
                               peer->boot,
                               raft->now - peer->answered,
+                              raft->now - sk_raft_later(peer->answered, peer->unsaved_at),
                               raft->lease.length ? raft->now - peer->lease_from : 0,
                               peer->recovering,
                               peer->lost,

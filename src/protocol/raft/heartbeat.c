@@ -138,6 +138,15 @@ void sk_raft_heartbeat_tick(sk_raft_replica *raft)
 
 // ---- Followers ----
 
+// While our term cannot be written, no answer to a heartbeat leaves (I1). But the leader sends no snapshot to a silent
+// follower, and on a full disk only that may make room for the term. This answer acknowledges nothing.
+static void show_life(sk_raft_replica *raft, const sk_raft_peer *leader)
+{
+    if (raft->witness || raft->record_durable >= raft->state_record || !sk_raft_disk_hangs(raft)) return;
+    sk_raft_message answer = {.kind = SK_RAFT_APPEND_ANSWER, .term = raft->term, .boot = raft->boot};
+    sk_raft_send_unsaved(raft, leader->id, &answer);
+}
+
 void sk_raft_on_heartbeat(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     SK_ASSERT(raft->leader == from->id);
@@ -160,6 +169,7 @@ void sk_raft_on_heartbeat(sk_raft_replica *raft, sk_raft_peer *from, const sk_ra
                               .received = raft->verified};
     if (raft->witness) sk_raft_witness_store(raft, message, &answer);
     sk_raft_send(raft, from->id, &answer, 0, SK_SEND_URGENT);
+    show_life(raft, from);
 }
 
 // ---- Answers ----

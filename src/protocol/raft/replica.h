@@ -69,6 +69,7 @@ typedef struct sk_raft_peer {
     bool linked;       // per the last link event
     bool down;         // the link was reported down: nothing is sent
     sk_ns heard;
+    sk_ns unsaved_at; // of its last UNSAVED answer, which shows only that it lives and hears us
     sk_ns round_trip; // smoothed
 
     // The remaining fields are used only by a leader.

@@ -170,7 +170,8 @@ static void fetch_for(sk_raft_replica *raft, sk_raft_peer *peer)
 
 static bool answers(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
-    return raft->now - peer->answered < raft->timing.heartbeat_idle + raft->timing.election_max;
+    sk_ns last = sk_raft_later(peer->answered, peer->unsaved_at);
+    return raft->now - last < raft->timing.heartbeat_idle + raft->timing.election_max;
 }
 
 static void replicate_to(sk_raft_replica *raft, sk_raft_peer *peer, built *shared)
@@ -564,6 +565,7 @@ void sk_raft_on_append_answer(sk_raft_replica *raft, sk_raft_peer *from, const s
         return;
     }
     if (message->flags & SK_RAFT_UNSAVED) {
+        from->unsaved_at = raft->now;
         on_unsaved(raft, from, message);
         return;
     }

@@ -36,7 +36,7 @@ void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark ma
     SK_ASSERT(!sk_raft_is_self(raft, peer));
     peer->mark = mark;
     peer->linked = false; // the link was to the old directory
-    peer->heard = peer->round_trip = peer->answered = peer->lease_from = 0;
+    peer->heard = peer->round_trip = peer->answered = peer->unsaved_at = peer->lease_from = 0;
     peer->matched = peer->received = peer->round = peer->boot = peer->acknowledged = peer->heal_index = 0;
     peer->recovering = peer->lost = false;
     peer->granted = peer->witness = false;
