@@ -33,6 +33,7 @@
 #include "host/http/port.h"
 #include "host/http/page.h"
 #include "host/memory.h"
+#include "host/sensors.h"
 #include "host/stderr_sink.h"
 #include "server/command/runner.h"
 #include "server/node.h"
@@ -447,7 +448,9 @@ static int listen_ports(daemon_state *daemon)
                              .witness = daemon->identity.witness,
                              .directory = settings->dir,
                              .power_supply = settings->power_supply,
-                             .lacks_clock_battery = !settings->clock_battery,
+                             .lacks_clock_battery = sk_settings_is_given(settings, "clock-battery")
+                                                        ? !settings->clock_battery
+                                                        : sk_sensors_lack_clock_battery("/sys"),
                              .security = sk_settings_security_config(settings),
                              .clients_max = (uint32_t)settings->clients_max,
                              .peer_output_max = sk_setting_size(settings->peer_output_max),

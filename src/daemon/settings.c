@@ -123,7 +123,8 @@ static const sk_setting rows[] = {
     {"clock-drift-max", SK_SETTING_NUMBER, FIELD(clock_drift_max), "1000", 0, 500000, NULL,
      "with reads = lease: the greatest rate error of any node's clock, in parts per million"},
     {"clock-battery", SK_SETTING_FLAG, FIELD(clock_battery), "yes", 0, 0, NULL,
-     "no: this machine's clock stops without power, so it is believed only once it has been set"},
+     "no: this machine's clock stops without power, so it is believed only once it has been set; by default no on a "
+     "board without such a battery"},
 
     {"http-port", SK_SETTING_TEXT, FIELD(http_port), "auto", 0, 0, "Monitoring",
      "the port for the dashboard, /metrics, /live and /ready: a number, 0 for any free one, or off; auto: 7381 if port "

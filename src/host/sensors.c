@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -167,4 +168,19 @@ sk_capacity sk_sensors_capacity(const char *directory)
         found.memory_free = strtoull(strchr(available, ':') + 1, NULL, 10) * 1024;
     }
     return found;
+}
+
+// A board has a device tree, which a PC lacks and a container hides. A Raspberry Pi 5 has a clock with or without a
+// battery, and tells its voltage. Other boards keep their time only with a module on the I2C bus.
+bool sk_sensors_lack_clock_battery(const char *sys)
+{
+    const double flat_microvolts = 1000 * 1000;
+    char path[PATH_MAX], device[PATH_MAX];
+    snprintf(path, sizeof path, "%s/firmware/devicetree/base/model", sys);
+    if (access(path, F_OK)) return false;
+    snprintf(path, sizeof path, "%s/class/rtc/rtc0", sys);
+    if (!realpath(path, device)) return true;
+    snprintf(path, sizeof path, "%s/class/rtc/rtc0/battery_voltage", sys);
+    bool is_charged = read_number(AT_FDCWD, path) >= flat_microvolts;
+    return !is_charged && !strstr(device, "/i2c-");
 }

@@ -14,5 +14,6 @@ typedef struct sk_sensors {
 // mean since the last call.
 sk_profile sk_sensors_read(sk_sensors *sensors, const char *power_supply);
 sk_capacity sk_sensors_capacity(const char *directory); // by statvfs and /proc/meminfo. `directory` may be NULL
+bool sk_sensors_lack_clock_battery(const char *sys);    // `sys` is a folder like /sys. False if it does not tell
 
 #endif

@@ -63,6 +63,23 @@ static void batteries_that_say_little(void **state)
     assert_false(power().charging);
 }
 
+static void only_a_board_lacks_a_clock_battery(void **state)
+{
+    assert_false(sk_sensors_lack_clock_battery("sys")); // a PC, or a container
+    put("sys/firmware/devicetree/base/model", "Raspberry Pi");
+    assert_true(sk_sensors_lack_clock_battery("sys"));
+    put("sys/class/rtc/rtc0/name", "rpi-rtc");
+    assert_true(sk_sensors_lack_clock_battery("sys"));
+    put("sys/class/rtc/rtc0/battery_voltage", "4000");
+    assert_true(sk_sensors_lack_clock_battery("sys"));
+    put("sys/class/rtc/rtc0/battery_voltage", "2900000");
+    assert_false(sk_sensors_lack_clock_battery("sys"));
+    put("sys/devices/i2c-1/rtc0/name", "rtc-ds1307");
+    assert_false(rename("sys/class/rtc/rtc0", "sys/class/rtc/rtc1"));
+    assert_false(symlink("../../devices/i2c-1/rtc0", "sys/class/rtc/rtc0"));
+    assert_false(sk_sensors_lack_clock_battery("sys"));
+}
+
 static int release_slow[2];
 
 // Stands in for the resolver: "slow" answers only when it is told to.
@@ -118,6 +135,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(cgroup_limits),
         cmocka_unit_test(batteries_that_say_little),
+        cmocka_unit_test(only_a_board_lacks_a_clock_battery),
         cmocka_unit_test(slow_names_hold_up_nothing),
         cmocka_unit_test(a_loop_has_no_ring),
     };

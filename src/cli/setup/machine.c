@@ -1,10 +1,7 @@
 // What a set-up finds out about its machine: addresses, ports in use, and the kind of disk.
 #include <ifaddrs.h>
-#include <limits.h>
 #include <net/if.h>
 #include <netdb.h>
-#include <stdlib.h>
-#include <unistd.h>
 
 #include "base/text.h"
 #include "cli/setup/settings.h"
@@ -98,16 +95,4 @@ bool sk_setup_is_on_card(sk_setup_job *job)
     const char *source = sk_setup_run(job, SK_SETUP_TAKE_ALL, find_source).output;
     sk_word_list list_below = sk_setup_words(job, SK_WORDS("lsblk", "-nso", "NAME", source));
     return strstr(source, "mmcblk") || strstr(sk_setup_run(job, SK_SETUP_TAKE_ALL, list_below).output, "mmcblk");
-}
-
-// A board has a device tree, which a PC lacks and a container hides. A Raspberry Pi 5 has a clock with or without a
-// battery, and tells its voltage. Other boards keep their time only with a module on the I2C bus.
-bool sk_setup_lacks_clock_battery(sk_setup_job *job)
-{
-    const long flat_microvolts = 1000 * 1000;
-    char path[PATH_MAX];
-    if (access("/sys/firmware/devicetree/base/model", F_OK)) return false;
-    if (!realpath("/sys/class/rtc/rtc0", path)) return true;
-    return !strstr(path, "/i2c-") &&
-           strtol(sk_setup_read(job, "/sys/class/rtc/rtc0/battery_voltage"), NULL, 10) < flat_microvolts;
 }

@@ -139,7 +139,6 @@ void sk_setup_configure_node(sk_setup_job *job)
     sk_setup_note_address(job);
     const char *mqtt_port = sk_setup_new_mqtt_port(job);
     if (strcmp(mqtt_port, sk_setup_setting(job, "mqtt-port")) != 0) sk_setup_configure(job, "mqtt-port", mqtt_port);
-    if (sk_setup_lacks_clock_battery(job)) sk_setup_configure(job, "clock-battery", "no");
     sk_setup_configure_options(job);
     if (!job->asked.task) sk_setup_configure_plain_port(job);
     sk_setup_save_settings(job);

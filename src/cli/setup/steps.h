@@ -9,7 +9,6 @@ void sk_setup_check(sk_setup_job *job); // the request against this machine; it 
 void sk_setup_check_ports(sk_setup_job *job);
 bool sk_setup_has_address(const sk_setup_job *job, const char *address);
 void sk_setup_note_address(sk_setup_job *job); // tells the node whether to follow its machine to a new one
-bool sk_setup_lacks_clock_battery(sk_setup_job *job);
 bool sk_setup_is_on_card(sk_setup_job *job);
 
 // node.c

@@ -4,7 +4,6 @@
 
 #include "base/level.h"
 #include "cli/setup/admin.h"
-#include "cli/setup/settings.h"
 #include "cli/setup/steps.h"
 
 void sk_setup_after_restart(sk_setup_job *job)
@@ -55,8 +54,5 @@ void sk_setup_upgrade(sk_setup_job *job)
     if (space->type != SK_RESP_FAILURE && !sk_resp_field(options, "protect-site")->text.size)
         sk_setup_say(job, "A program's flush can still erase readings. To prevent that: sudo skein space alter default "
                           "option protect-site yes");
-    if (sk_setup_lacks_clock_battery(job) && strcmp(sk_setup_setting(job, "clock-battery"), "no") != 0)
-        sk_setup_say(job, "This machine has no clock battery. On each such machine, add to " SK_SETUP_CONFIG
-                          ": clock-battery = no");
     sk_setup_say(job, "sudo skein status says whether anything else needs you.");
 }
