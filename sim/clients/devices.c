@@ -328,8 +328,9 @@ static void publish_some(sim_devices *devices, device *one)
 static void change(sim_devices *devices, device *one, enum sim_filter filter)
 {
     bool lasting = filter == SIM_FILTER_SHARED || filter == SIM_FILTER_WILL;
-    if (one->kind == SIM_DEVICE_STORED && !one->link->attachment) return; // it would not last
     bool has = sim_mqtt_is_subscribed(devices->mqtt, one->number, filter);
+    // A node that is cut off only adds to a session, and takes no group.
+    if (one->kind == SIM_DEVICE_STORED && !one->link->attachment && (has || filter == SIM_FILTER_SHARED)) return;
     if (one->changing || (has && lasting) || (filter <= SIM_FILTER_PLAIN_A && one->kind != SIM_DEVICE_CLEAN)) return;
     sk_mqtt_subscription wanted = {.text = sk_slice_text(sim_filter_names[filter]),
                                    .qos = (uint8_t)(1 + draw(devices, 2))};

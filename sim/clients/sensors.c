@@ -8,9 +8,9 @@
 #include "sim/clients/rogue.h"
 #include "sim/invariants/conservation.h"
 #include "sim/world/computer.h"
-#include "site/broker/node/connection.h"
+#include "site/broker/state/table.h"
 
-enum { CLIENTS = SIM_SENSORS + SIM_SUBSCRIBERS, FLIGHTS = 8, SUBSCRIBE_ID = 1 };
+enum { CLIENTS = SIM_SENSORS + SIM_SUBSCRIBERS, FLIGHTS = 8, SUBSCRIBE_ID = 1, FILTERS_MAX = 3 };
 
 typedef struct unanswered {
     sim_reading *reading;
@@ -32,6 +32,7 @@ typedef struct sensor {
     sk_ns accepted_at; // 0: not yet
     sk_ns waits_since; // for an answer
     bool present;      // its session
+    bool in_effect;    // its session has had its filters
     bool subscribed, announced, finished, has_been_away;
     uint32_t failures; // connections since it was last served
     uint16_t last_id;
@@ -210,15 +211,34 @@ static void put_flights_again(sim_sensors *sensors, sensor *one)
     }
 }
 
-static void subscribe(sim_sensors *sensors, const sensor *one)
+static size_t filters_of(const sensor *one, sk_mqtt_subscription wanted[FILTERS_MAX])
 {
     bool shared = one->place == SIM_PLACE_GROUP;
-    sk_mqtt_subscription wanted[3] = {{.text = sk_slice_text(shared ? "$share/g/+/r/+" : "+/r/#"), .qos = 2}};
+    wanted[0] = (sk_mqtt_subscription){.text = sk_slice_text(shared ? "$share/g/+/r/+" : "+/r/#"), .qos = 2};
     size_t count = 1;
     if (!shared) wanted[count++] = (sk_mqtt_subscription){.text = sk_slice_text("edge/on/+"), .qos = 1};
     if (one->place == SIM_PLACE_SUBSCRIBER_A)
         wanted[count++] = (sk_mqtt_subscription){.text = sk_slice_text("alarm/+"), .qos = 1};
+    return count;
+}
+
+static void subscribe(sim_sensors *sensors, const sensor *one)
+{
+    sk_mqtt_subscription wanted[FILTERS_MAX];
+    size_t count = filters_of(one, wanted);
     sk_mqtt_put_subscribe(&sensors->bytes, one->version, SK_MQTT_SUBSCRIBE, SUBSCRIBE_ID, (sk_slice){0}, wanted, count);
+}
+
+// A subscriber trusts the SUBACK of a node that is cut off. That node must then get the filters into the session.
+static bool session_has_filters(const sim_sensors *sensors, const sensor *one)
+{
+    const sk_node *node = one->subscribed ? sensors->world->computers[one->node].node : NULL;
+    char id[] = {'s', (char)('0' + one->number), 0};
+    sk_mqtt_session session;
+    if (!node || !node->broker.keyspace || !sk_mqtt_session_get(node->broker.keyspace, sk_slice_text(id), &session))
+        return false;
+    sk_mqtt_subscription wanted[FILTERS_MAX];
+    return sk_mqtt_count(node->broker.keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number)) == filters_of(one, wanted);
 }
 
 // ---- Coming and going ----
@@ -256,12 +276,14 @@ static void come(sim_sensors *sensors, sensor *one)
 static const char *what_it_waits_for(const sensor *one)
 {
     if (!one->accepted_at) return "gets no connection";
-    if (subscribes(one)) return one->subscribed ? NULL : "gets no SUBACK";
+    if (subscribes(one) && !one->subscribed) return "gets no SUBACK";
+    if (subscribes(one)) return one->in_effect ? NULL : "has a session that lacks its filters";
     return one->flight_count || !one->announced || !one->finished ? "gets no reading through" : NULL;
 }
 
-static void report(sim_sensors *sensors, const sensor *one)
+static void report(sim_sensors *sensors, sensor *one)
 {
+    one->in_effect = one->in_effect || session_has_filters(sensors, one);
     sim_conservation_waits(sensors->books, one->number, what_it_waits_for(one));
     if (subscribes(one)) sim_conservation_subscriber(sensors->books, one->place, one->accepted_at, one->present);
 }
@@ -406,16 +428,6 @@ static void on_publish(sim_sensors *sensors, sensor *one, const sk_mqtt_publish 
     if (publish->qos) put_ack(sensors, one, publish->qos == 1 ? SK_MQTT_PUBACK : SK_MQTT_PUBREC, publish->id);
 }
 
-// A cut-off node cannot tell the others what it has granted, so a subscriber has begun only when an attached one has
-// answered. Output is read after the turn, in which the node may have attached.
-static bool is_served_cut_off(const sim_sensors *sensors, const sensor *one)
-{
-    char id[] = {'s', (char)('0' + one->number), 0};
-    const sk_mqtt_connection *connection =
-        sk_mqtt_find(&sensors->world->computers[one->node].node->broker, sk_slice_text(id));
-    return !connection || connection->cut_off;
-}
-
 // False: the packet must not come now.
 static bool on_packet(sim_sensors *sensors, sensor *one, const sk_mqtt_packet *packet)
 {
@@ -436,7 +448,9 @@ static bool on_packet(sim_sensors *sensors, sensor *one, const sk_mqtt_packet *p
     case SK_MQTT_PUBREC:
     case SK_MQTT_PUBCOMP: return on_answer(sensors, one, packet);
     case SK_MQTT_SUBACK:
-        if (!one->subscribed && !is_served_cut_off(sensors, one)) one->subscribed = one->present = true;
+        if (sk_mqtt_failed(packet->codes.data[0])) return subscribes(one); // a cut-off node takes no group
+        one->present |= !one->subscribed;                                  // its first connection has made the session
+        one->subscribed = true;
         return subscribes(one);
     case SK_MQTT_DISCONNECT:
         return packet->reason != SK_MQTT_PROTOCOL_ERROR && packet->reason != SK_MQTT_MALFORMED_PACKET &&

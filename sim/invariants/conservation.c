@@ -105,7 +105,8 @@ bool sim_conservation_begins(sim_conservation *books, char *why, size_t size)
 {
     bool ready = books->set_up;
     for (size_t i = 0; i < SIM_SUBSCRIBERS; i++) ready &= !books->waits[SIM_SENSORS + i];
-    snprintf(why, size, "setting up: %.200s", books->set_up ? "a subscriber gets no answer" : books->text);
+    snprintf(why, size, "setting up: %.200s",
+             books->set_up ? "a subscriber gets no answer, or its session lacks its filters" : books->text);
     if (!ready) books->subscribed_at = books->world->now;
     return books->begun = ready && books->world->now >= books->subscribed_at + 300 * SK_MS;
 }

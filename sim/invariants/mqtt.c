@@ -45,9 +45,11 @@ typedef struct device_view {
     enum sim_device_kind kind;
     unsigned sure, maybe; // filters that it has; that it may have
     uint8_t qos[SIM_FILTERS];
-    sim_moment granted[SIM_FILTERS]; // when that QoS was; 0: it is not known to be
-    sim_moment changed[SIM_FILTERS]; // the last SUBSCRIBE or UNSUBSCRIBE, or its answer
-    unsigned changing;               // filters whose answer it has not had
+    sim_moment granted[SIM_FILTERS];  // when that QoS was; 0: it is not known to be
+    sim_moment changed[SIM_FILTERS];  // the last SUBSCRIBE or UNSUBSCRIBE, or its answer
+    unsigned changing;                // filters whose answer it has not had
+    sk_node_id added_at[SIM_FILTERS]; // the cut-off node that has granted it, until it is in effect
+    unsigned ever_added;              // filters that such a node may hand over after an UNSUBSCRIBE
     bool has_session;
     bool awaits_retained;
     const sim_link *link;             // its last that was accepted
@@ -217,6 +219,7 @@ static void note_change(sim_mqtt *mqtt, const sim_link *link, enum sim_filter fi
 {
     device_view *own = &mqtt->subscribers[link->device];
     own->changed[filter] = ++mqtt->now;
+    own->added_at[filter] = 0;
     own->changing = begins ? own->changing | 1u << filter : own->changing & ~(1u << filter);
 }
 
@@ -237,6 +240,7 @@ void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, 
     own->granted[filter] = 0;
     note_change(mqtt, link, filter, true);
     own->maybe |= 1u << filter;
+    if (link->stored && !link->attachment) own->ever_added |= 1u << filter;
     for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
         one->receipts[link->device].allowed |= (uint8_t)(1u << filter & sim_filters_of(one->topic));
     if (filter != SIM_FILTER_RETAINED || link->asked_retained) return;
@@ -304,9 +308,13 @@ void sim_mqtt_on_suback(sim_mqtt *mqtt, const sim_link *link, enum sim_filter fi
 {
     if (!link->left) note_change(mqtt, link, filter, false);
     device_view *own = &mqtt->subscribers[link->device];
+    if (own->kind == SIM_DEVICE_STORED && !link->attachment) {
+        own->added_at[filter] = link->node;
+        return;
+    }
     own->granted[filter] = ++mqtt->now;
     if (subscribed) own->sure |= 1u << filter;
-    else if (own->kind != SIM_DEVICE_FICKLE) own->maybe &= ~(1u << filter);
+    else if (own->kind != SIM_DEVICE_FICKLE) own->maybe &= ~(1u << filter) | own->ever_added;
 }
 
 static void note_visible(sim_mqtt *mqtt, sim_message *message)
@@ -492,11 +500,13 @@ static void check_repeat(const sim_mqtt *mqtt, const sim_link *link, const sim_m
         fail(mqtt, link, message, "repeats without DUP or its id", NULL);
 }
 
-// A node that is cut off has a session's subscriptions as far as its present process has applied the log.
+// A node that is cut off has a session's subscriptions as far as its present process has applied the log. Another may
+// hand one over while the link lasts.
 static bool may_not_know(const sim_mqtt *mqtt, const sim_link *link, sim_moment granted)
 {
     bool has_restarted = mqtt->knows_in[link->node] != mqtt->world->computers[link->node].boots;
-    return !link->attachment && granted < link->opened && (has_restarted || granted > mqtt->knows[link->node]);
+    return !link->attachment && (granted < link->opened || link->stored) &&
+           (has_restarted || granted > mqtt->knows[link->node]);
 }
 
 // False: it came by an outdated subscription, and is still owed at the QoS of the present one.
@@ -572,9 +582,32 @@ static void note_forced(sim_mqtt *mqtt, const sk_mqtt_batch *entry)
     }
 }
 
+// From then on the filter is owed what any other is.
+static void note_handed_over(sim_mqtt *mqtt, const sk_broker *broker, uint32_t device, enum sim_filter filter)
+{
+    device_view *own = &mqtt->subscribers[device];
+    char id[] = {'d', (char)('0' + device), 0};
+    sk_mqtt_session session;
+    sk_value row;
+    if (!sk_mqtt_session_get(broker->keyspace, sk_slice_text(id), &session) ||
+        !sk_mqtt_get(broker->keyspace,
+                     SK_MQTT_NAME1(SUBSCRIPTION, session.number, sk_slice_text(sim_filter_names[filter])), &row) ||
+        (sk_mqtt_value_number(&row) & SK_MQTT_OPTION_QOS) < own->qos[filter])
+        return;
+    own->added_at[filter] = 0;
+    own->granted[filter] = ++mqtt->now;
+    own->sure |= 1u << filter;
+}
+
 void sim_mqtt_turned(sim_mqtt *mqtt, const sim_computer *computer)
 {
     const sk_broker *broker = &computer->node->broker;
+    for (uint32_t device = 0; broker->attachment.id && device < SIM_DEVICES; device++) {
+        for (enum sim_filter filter = 0; filter < SIM_FILTERS; filter++) {
+            if (mqtt->subscribers[device].added_at[filter] == computer->id)
+                note_handed_over(mqtt, broker, device, filter);
+        }
+    }
     for (const sk_list *at = broker->log.batches.next; at != &broker->log.batches; at = at->next)
         note_forced(mqtt, sk_mqtt_batch_of(at));
     if (broker->counts.logged && mqtt->world->swarm.mqtt.plain)
@@ -669,6 +702,8 @@ bool sim_mqtt_is_settled(const sim_mqtt *mqtt, char *why, size_t size)
         if (sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(MESSAGE))) return false;
         snprintf(why, size, "node %" PRIu32 " keeps messages in its spool", id);
         if (broker->spool.messages.count) return false;
+        snprintf(why, size, "node %" PRIu32 " has not handed over its subscriptions", id);
+        if (broker->added.all.count) return false;
         for (enum sim_mqtt_topic topic = SIM_MQTT_TOPIC_RETAINED; topic <= SIM_MQTT_TOPIC_REMOVED; topic++) {
             int64_t number = retained_at(broker, topic, false);
             snprintf(why, size, "node %" PRIu32 " retains message %" PRId64 " for %s", id, number,
@@ -687,6 +722,11 @@ bool sim_mqtt_is_settled(const sim_mqtt *mqtt, char *why, size_t size)
     }
     for (uint32_t i = 0; i < SIM_DEVICES; i++) {
         const device_view *one = &mqtt->subscribers[i];
+        for (enum sim_filter filter = 0; filter < SIM_FILTERS; filter++) {
+            snprintf(why, size, "device %" PRIu32 " lacks %s, which a cut-off node has granted", i,
+                     sim_filter_names[filter]);
+            if (one->added_at[filter]) return false;
+        }
         snprintf(why, size, "device %" PRIu32 " has not heard last of message %" PRId64 ", which is retained", i,
                  number);
         if (one->kind == SIM_DEVICE_CLEAN && (one->sure & BIT(RETAINED)) &&

@@ -141,6 +141,23 @@ def a_subscription_from_the_cut_lasts(site):
     expect(site.connect(1, "hub", **STORED).payloads(1), ["new"])
 
 
+def a_subscription_from_the_cut_counts_on_every_node(site):
+    """For a session that the gateway knows, and for one that begins there."""
+    site.subscriber(1, "pager", "site/pager").goodbye()
+    yield
+    yield
+    for name in "pager", "newcomer":
+        site.subscriber(3, name, "alarm/#").goodbye()
+    yield
+    wait_for("the gateway has handed them over", lambda: all(
+        [fields(one)["subscriptions"] for one in site.call(1, "MQTT", "CLIENTS", name)] == [count]
+        for name, count in (("pager", 2), ("newcomer", 1))), 60)
+    site.publish(1, "alarm/fire", "fire")
+    for name in "pager", "newcomer":
+        client = site.connect(2, name, **STORED)
+        expect((client.present, client.payloads(1)), (1, ["fire"]))
+
+
 def the_last_retained_message_is_the_winner(site):
     site.subscriber(1, "dashboard", "site/lamp").goodbye()
     site.call(1, "MQTT", "LINK", "site/lamp", "STREAM", "lamps", "MAXLEN", 10)
@@ -238,7 +255,8 @@ def one_cut():
             wait_for("it attaches", lambda: site.attached(number), 60)
         stories = [story(site) for story in (
             a_local_session_gets_each_message_once, a_session_that_moves_gets_all_again,
-            a_subscription_counts_that_the_gateway_has_not_heard_of, a_subscription_from_the_cut_lasts, the_last_retained_message_is_the_winner,
+            a_subscription_counts_that_the_gateway_has_not_heard_of, a_subscription_from_the_cut_lasts,
+            a_subscription_from_the_cut_counts_on_every_node, the_last_retained_message_is_the_winner,
             a_will_loses_against_its_successor, a_forgotten_id_begins_a_new_message, readings_keep_their_time,
             a_backlog_waits_for_a_connected_subscriber)]
 

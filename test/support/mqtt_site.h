@@ -14,9 +14,10 @@ typedef struct device {
     connection c;
     sk_node_id node;
     char id[16];
-    bool accepted, mute;
+    bool accepted, present, mute;
+    uint8_t granted; // by its last SUBACK
     uint16_t last_id;
-    uint32_t subacks, pubacks, closed;
+    uint32_t subacks, unsubacks, pubacks, closed;
     uint8_t open[(UINT16_MAX + 1) / 8]; // ids of QoS 2 that it has received and that are not released
     void (*hear)(struct device *self, const sk_mqtt_publish *message);
     uint32_t heard[IDENTIFIERS]; // the last number, by identifier
@@ -39,13 +40,15 @@ static inline uint64_t below(site *s, uint64_t bound)
     return sk_prng_below(&s->prng, bound);
 }
 
-static inline site *open_site(uint64_t seed)
+// `level` 0: the program's.
+static inline site *open_site_at(uint64_t seed, uint16_t level)
 {
     static const uint32_t steps[] = {2, 600, 256 * KB};
     static const uint16_t ranges[] = {8, 64, 32768};
     site *s = sk_alloc_zeroed(sizeof *s);
     sk_prng_init(&s->prng, seed);
     group_prepare(&s->g, NODES);
+    s->g.level = level;
     for (sk_node_id id = 1; id <= NODES; id++) {
         sk_node_config *config = &s->g.nodes[id].config;
         config->clients_max = 2 * DEVICES;
@@ -66,6 +69,11 @@ static inline site *open_site(uint64_t seed)
                     node_of(s, id)->broker.peers.count == NODES - 1 && sk_mqtt_is_ready(&node_of(s, id)->broker));
     for (size_t i = 0; i < DEVICES; i++) snprintf(s->devices[i].id, sizeof s->devices[i].id, "device%zu", i);
     return s;
+}
+
+static inline site *open_site(uint64_t seed)
+{
+    return open_site_at(seed, 0);
 }
 
 // ---- A device ----
@@ -134,6 +142,9 @@ static inline void on_packet(device *one, const sk_mqtt_packet *packet)
     sk_mqtt_type answer = 0;
     uint8_t *open = &one->open[packet->id / 8], bit = (uint8_t)(1 << packet->id % 8);
     one->accepted |= packet->type == SK_MQTT_CONNACK && !packet->reason;
+    if (packet->type == SK_MQTT_CONNACK) one->present = packet->session_present;
+    if (packet->type == SK_MQTT_SUBACK) one->granted = packet->codes.data[0];
+    one->unsubacks += packet->type == SK_MQTT_UNSUBACK;
     one->subacks += packet->type == SK_MQTT_SUBACK;
     one->pubacks += packet->type == SK_MQTT_PUBACK || packet->type == SK_MQTT_PUBCOMP;
     one->closed += packet->type == SK_MQTT_DISCONNECT;

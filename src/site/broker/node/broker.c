@@ -20,6 +20,7 @@
 #include "site/broker/node/stall.h"
 #include "site/broker/node/status.h"
 #include "site/broker/node/subscribe.h"
+#include "site/broker/node/subscriptions.h"
 #include "site/broker/node/waiting.h"
 #include "site/broker/node/writes.h"
 #include "site/broker/state/apply.h"
@@ -32,11 +33,11 @@ static const sk_ns eager_time = 10 * SK_S, dropping_shown = 600 * SK_S;
 // NULL behind the last.
 static sk_tree *tree_at(sk_broker *broker, size_t index)
 {
-    sk_tree *trees[] = {
-        &broker->local.recent,   &broker->local.ids,          &broker->local.overlay,     &broker->local.merged,
-        &broker->spool.messages, &broker->spool.reused,       &broker->spool.passed,      &broker->pace.floors,
-        &broker->restate.told,   &broker->restate.mismatches, &broker->received.sessions, &broker->received.messages,
-        &broker->added};
+    sk_tree *trees[] = {&broker->local.recent,       &broker->local.ids,         &broker->local.overlay,
+                        &broker->local.merged,       &broker->spool.messages,    &broker->spool.reused,
+                        &broker->spool.passed,       &broker->pace.floors,       &broker->restate.told,
+                        &broker->restate.mismatches, &broker->received.sessions, &broker->received.messages,
+                        &broker->added.all};
     return index < sizeof trees / sizeof *trees ? trees[index] : NULL;
 }
 
@@ -71,8 +72,9 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
     sk_mqtt_lane_init(&broker->log);
     sk_mqtt_lane_init(&broker->direct);
     for (size_t i = 0; tree_at(broker, i); i++) sk_tree_init(tree_at(broker, i), &broker->garbage);
-    sk_mqtt_trie_init(&broker->subscriptions.trie,
-                      (sk_hash_key){sk_hash_mix(env->config.seed, 'm'), sk_hash_mix(env->config.seed, 'q')});
+    sk_hash_key key = {sk_hash_mix(env->config.seed, 'm'), sk_hash_mix(env->config.seed, 'q')};
+    sk_mqtt_trie_init(&broker->subscriptions.trie, key);
+    sk_mqtt_trie_init(&broker->added.filters, key);
 }
 
 void sk_broker_start(sk_broker *broker)
@@ -99,6 +101,7 @@ static void take_writes(sk_broker *broker)
 {
     for (sk_mqtt_connection *from; (from = sk_mqtt_writes_next(broker));) {
         sk_mqtt_cut_off_close_if_answered(from);
+        if (from->cut_off && !from->last_write) sk_mqtt_subscribe_finish(from, broker->totals.sequence);
         sk_mqtt_connection_release(from);
     }
 }
@@ -117,6 +120,7 @@ void sk_broker_deinit(sk_broker *broker)
     if (broker->keyspace) broker->keyspace->part_events = NULL;
     sk_mqtt_deferred_deinit(broker);
     sk_mqtt_trie_deinit(&broker->subscriptions.trie, NULL, NULL);
+    sk_mqtt_trie_deinit(&broker->added.filters, NULL, NULL);
     for (size_t i = 0; tree_at(broker, i); i++) sk_tree_drop(tree_at(broker, i));
     sk_tree_garbage_deinit(&broker->garbage);
     sk_buffer *buffers[] = {&broker->attachment.control.reply,
@@ -130,6 +134,7 @@ void sk_broker_deinit(sk_broker *broker)
                             &broker->spool.moving,
                             &broker->spool.free_keys,
                             &broker->pace.next,
+                            &broker->added.handed,
                             &broker->unrouted.held,
                             &broker->unrouted.read.reply};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
@@ -186,6 +191,10 @@ static void on_session(sk_broker *broker, const sk_mqtt_record *event)
         break;
     case SK_MQTT_EVENT_CHANGED:
         if (named) sk_mqtt_subscribe_finish(ours, event->sequence);
+        break;
+    case SK_MQTT_EVENT_ADDED:
+        if (named) sk_mqtt_subscriber_put(ours, event->bytes, event->flags);
+        if (named) sk_client_memory_count(ours->client);
         break;
     default: sk_mqtt_close(ours, SK_MQTT_ADMINISTRATIVE_ACTION, "MQTT KICK");
     }

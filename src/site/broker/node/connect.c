@@ -197,6 +197,7 @@ static void log_connect(sk_mqtt_connection *connection, uint64_t generation, boo
     sk_buffer_deinit(&will);
     uint64_t flags = (connect->clean_start ? SK_MQTT_CONNECT_CLEAN : 0u) | (force ? SK_MQTT_CONNECT_FORCE : 0u);
     if (succession == SK_MQTT_INHERITS && session.has_name) flags |= SK_MQTT_CONNECT_INHERIT;
+    flags |= sk_mqtt_added_dating(connection);
     sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_CONNECT, .generation = generation, .flags = flags,
                                            .name = connection->id, .bytes = sk_buffer_slice(&broker->encoded)));
     sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .then = SK_MQTT_THEN_CONNECTED});
@@ -465,6 +466,7 @@ void sk_mqtt_on_disconnect(sk_mqtt_connection *connection, const sk_mqtt_packet 
         return;
     }
     connection->expiry_s = sk_mqtt_expiry_granted(connection, expiry_s);
+    if (connection->cut_off && !connection->expiry_s) sk_mqtt_added_remove_all(connection);
     connection->clean_disconnect = packet->reason == SK_MQTT_SUCCESS;
     sk_mqtt_close(connection, SK_MQTT_SUCCESS, NULL);
 }

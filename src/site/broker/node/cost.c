@@ -71,6 +71,9 @@ sk_mqtt_cost sk_mqtt_cost_of(sk_broker *broker, const sk_mqtt_connection *connec
         return (sk_mqtt_cost){.work = session_work(broker, connection->id, !step->expiry_s, &old_size)};
     case SK_MQTT_STEP_SUBSCRIBE:
         return (sk_mqtt_cost){.work = filter_work(step->name), .sessions = sk_mqtt_stored_filter_bytes(step->name)};
+    case SK_MQTT_STEP_ADDITION:
+        return (sk_mqtt_cost){.work = OF_SESSION + filter_work(step->bytes),
+                              .sessions = sk_mqtt_stored_filter_bytes(step->bytes)};
     case SK_MQTT_STEP_UNSUBSCRIBE:
         return (sk_mqtt_cost){.work = filter_work(step->name) + connection->sender.inflight.count};
     case SK_MQTT_STEP_PROGRESS:

@@ -32,7 +32,6 @@ static void recall_subscriptions(sk_mqtt_connection *connection)
         if (!sk_text_begins(scan.name, sk_slice_text("$share/")))
             sk_mqtt_subscriber_put(connection, scan.name, sk_mqtt_value_number(&scan.value));
     }
-    sk_mqtt_added_resume(connection, &session);
     sk_mqtt_reader_open(connection, &session);
     sk_mqtt_replay_begin(connection->reader);
 }
@@ -43,7 +42,12 @@ void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect
     connection->stored = false;
     connection->claim.sequence = connection->broker->totals.sequence;
     sk_mqtt_spool_recall_time(connection->broker);
-    if (!connect->clean_start) recall_subscriptions(connection);
+    if (connect->clean_start) {
+        sk_mqtt_added_remove_all(connection);
+    } else {
+        recall_subscriptions(connection);
+        sk_mqtt_added_resume(connection, NULL);
+    }
     if (!connect->has_will || !sk_mqtt_merged_space(connection->broker, connect->will.topic)) return;
     sk_mqtt_message will = sk_mqtt_message_of(connection, &connect->will);
     if (connect->will.expires) will.expires_ms = (uint64_t)connect->will.expiry_s * 1000 + 1;

@@ -5,6 +5,7 @@
 #include "mqtt/topic.h"
 #include "redis/mergespace/mergespace.h"
 #include "resp/number.h"
+#include "site/broker/node/added.h"
 #include "site/broker/node/deliver.h"
 #include "site/broker/node/expiry.h"
 #include "site/broker/node/links.h"
@@ -94,6 +95,7 @@ static void take(sk_broker *broker, const sk_space *space, const sk_register_new
 {
     if (sk_text_begins(news->key, sk_slice_text(RETAINED))) take_retained(broker, space, news, delivers);
     else sk_mqtt_spool_note(broker, space, news->key, news->value);
+    sk_mqtt_added_note(broker, news->key, news->value);
 }
 
 static void load(sk_broker *broker)
@@ -207,6 +209,7 @@ void sk_mqtt_merged_turn(sk_broker *broker)
     sk_mqtt_unrouted_turn(broker);
     sk_mqtt_replay_turn(broker);
     sk_mqtt_received_turn(broker);
+    sk_mqtt_added_turn(broker);
     sk_mqtt_restate_turn(broker);
     if (!space_count(broker)) return;
     copy_links(broker);
@@ -217,7 +220,7 @@ sk_ns sk_mqtt_merged_deadline(const sk_broker *broker)
 {
     sk_ns at = sk_earlier(sk_mqtt_spool_deadline(broker), sk_mqtt_unrouted_deadline(broker));
     at = sk_earlier(at, sk_earlier(sk_mqtt_replay_deadline(broker), sk_mqtt_received_deadline(broker)));
-    return sk_earlier(at, sk_mqtt_restate_deadline(broker));
+    return sk_earlier(at, sk_earlier(sk_mqtt_restate_deadline(broker), sk_mqtt_added_deadline(broker)));
 }
 
 void sk_mqtt_merged_deliver(sk_broker *broker)

@@ -3,6 +3,7 @@
 //
 //   #retained/TOPIC           a message. Writing it is what publishes it: each node delivers what its replica shows
 //   #spool/NODE/BOOT/COUNT    a step for the default space's log, for stored sessions, groups and links (spool.h)
+//   #spool/NODE/added/HASHES  a subscription that this node has granted while it was cut off (added.h)
 //   #links                    the links to streams, for a node that has restarted and cannot apply that log
 //
 // What is stored takes one way, through the spool. These deal with its being later than the space:

@@ -85,8 +85,7 @@ void sk_mqtt_received_note_progress(sk_broker *broker)
 
 sk_ns sk_mqtt_received_deadline(const sk_broker *broker)
 {
-    return broker->attachment.id &&
-                   (broker->received.sessions.count || broker->received.messages.count || broker->added.count)
+    return broker->attachment.id && (broker->received.sessions.count || broker->received.messages.count)
                ? broker->attachment.since + kept_time
                : SK_NEVER;
 }
@@ -96,7 +95,6 @@ void sk_mqtt_received_turn(sk_broker *broker)
     if (broker->env->now < sk_mqtt_received_deadline(broker)) return;
     sk_tree_drop(&broker->received.sessions);
     sk_tree_drop(&broker->received.messages);
-    sk_tree_drop(&broker->added);
 }
 
 // ---- While it is cut off ----

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "mqtt/topic.h"
+#include "site/broker/node/added.h"
 #include "site/broker/node/expiry.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/pace.h"
@@ -218,6 +219,7 @@ bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message)
         wanted |=
             route->kind == SK_MQTT_ROUTE_GROUP || (foreign && message->arrived_ms && route->number > message->heard);
     }
+    wanted |= message->qos && sk_mqtt_added_wants(broker, message->topic);
     return wanted || sk_mqtt_extension_wants(broker->keyspace, message->topic) ||
            (message->retain && sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0}));
 }
@@ -404,7 +406,7 @@ static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
 {
     return broker->spool.messages.count && broker->attachment.id && !broker->attachment.leaving &&
            !sk_mqtt_waiting_is_full(broker->keyspace, &broker->totals) && !sk_mqtt_lane_is_full(broker, &broker->log) &&
-           seek_ours(broker, cursor);
+           !sk_mqtt_added_is_due(broker) && seek_ours(broker, cursor);
 }
 
 // A key that stayed would be moved again after a restart, however much later.

@@ -70,7 +70,7 @@ typedef struct sk_mqtt_write_state {
     struct sk_mqtt_write_state *before, *after; // that connection's neighbouring writes
     sk_buffer answers;                          // acknowledgements that wait for this write and the earlier ones
     size_t size;
-    bool needs_ack, retains, removes, linked, unawaited; // the flags of its sk_mqtt_write_spec
+    bool needs_ack, retains, removes, linked, unawaited, subscribes; // the flags of its sk_mqtt_write_spec
 } sk_mqtt_write_state;
 
 // What a connection's messages have under way to links (links.h).
@@ -341,6 +341,13 @@ typedef struct sk_mqtt_unrouted {
     sk_list answered; // holds `read` once it is resolved
 } sk_mqtt_unrouted;
 
+typedef struct sk_mqtt_added {
+    sk_tree all;                // its key in a mergeable space -> an addition
+    sk_mqtt_trie filters;       // how many additions of QoS 1 or 2 have each
+    sk_buffer handed;           // the keys of those that are in the log lane
+    uint64_t attachment, batch; // of that attachment, up to this batch
+} sk_mqtt_added;
+
 typedef struct sk_mqtt_restate {
     sk_tree told;       // topic -> the retained message that this node moved into the log
     sk_tree mismatches; // topics that retain another one
@@ -448,7 +455,7 @@ struct sk_broker {
     sk_mqtt_pace pace;                   // pace.c
     sk_mqtt_unrouted unrouted;           // unrouted.c
     sk_mqtt_restate restate;             // restate.c
-    sk_tree added;                       // added.c: subscriptions made while cut off; received.c ends them
+    sk_mqtt_added added;                 // added.c
     sk_list replaying;                   // replay.c: readers that are behind the spool
     sk_mqtt_status status;               // status.c
     struct {                             // broker.c, and attachment.c gives the key space its address

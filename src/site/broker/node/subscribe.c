@@ -81,11 +81,14 @@ static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_
     bool existed = old || (one->group.size &&
                            sk_mqtt_get(broker->keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session, one->text), &row));
     bool replicated = connection->stored || one->group.size;
-    if (packet->type == SK_MQTT_UNSUBSCRIBE) return existed ? (replicated ? EXISTED | LOGGED : EXISTED) : 0;
+    // A node that is cut off may have granted a filter that the session still lacks.
+    if (packet->type == SK_MQTT_UNSUBSCRIBE && !existed) return sk_mqtt_added_dating(connection) ? LOGGED : 0;
+    if (packet->type == SK_MQTT_UNSUBSCRIBE) return replicated ? EXISTED | LOGGED : EXISTED;
     uint8_t answer = answer_question(connection, packet, one->filter);
     if (answer) return answer;
     if (!may_subscribe(connection, one)) return SK_MQTT_NOT_AUTHORIZED;
-    if (!existed && (--*room < 0 || !sk_mqtt_subscription_takes_room(connection, one->text, one->group.size, taken))) {
+    if (!existed && (--*room < 0 || !sk_mqtt_added_takes_room(connection, one->text, taken) ||
+                     !sk_mqtt_subscription_takes_room(connection, one->text, one->group.size, taken))) {
         sk_mqtt_refused(connection, SK_MQTT_ACT_FILTER, one->text,
                         *room < 0 ? "it has as many subscriptions as a session may"
                                   : "there is no room for more subscriptions");
@@ -128,7 +131,7 @@ void sk_mqtt_subscribe_log(sk_mqtt_connection *connection)
         sk_mqtt_log_as(broker, connection,
                        &(sk_mqtt_record){adds ? SK_MQTT_STEP_SUBSCRIBE : SK_MQTT_STEP_UNSUBSCRIBE,
                                          .options = adds ? options_of(connection, &packet, &one) : 0,
-                                         .name = one.text});
+                                         .flags = adds ? 0 : sk_mqtt_added_dating(connection), .name = one.text});
     }
     sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){.kind = SK_MQTT_STEP_CHANGED});
 }
@@ -145,6 +148,18 @@ static void promote(sk_mqtt_connection *connection)
     sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .then = SK_MQTT_THEN_CONNECTED});
 }
 
+// It is answered when the writes are done.
+static void change_cut_off(sk_mqtt_connection *connection)
+{
+    sk_mqtt_packet packet;
+    const uint8_t *verdict = sk_mqtt_request(connection, &packet).data;
+    for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
+        if (sk_mqtt_failed(*verdict) || one.group.size) continue;
+        if (packet.type == SK_MQTT_UNSUBSCRIBE) sk_mqtt_added_remove(connection, one.filter);
+        else sk_mqtt_added_put(connection, one.filter, options_of(connection, &packet, &one));
+    }
+}
+
 bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *packet, sk_slice whole)
 {
     sk_broker *broker = connection->broker;
@@ -159,8 +174,11 @@ bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *
     if (judge_all(connection, packet)) {
         if (connection->generation) sk_mqtt_subscribe_log(connection);
         else promote(connection);
-    } else if (packet->type == SK_MQTT_UNSUBSCRIBE || connection->cut_off ||
-               (sk_broker_is_alone(broker) && !broker->events.records.size)) {
+    } else if (connection->cut_off) {
+        const sk_mqtt_write_state *last = connection->last_write;
+        change_cut_off(connection);
+        if (connection->last_write == last) sk_mqtt_subscribe_finish(connection, broker->totals.sequence);
+    } else if (packet->type == SK_MQTT_UNSUBSCRIBE || (sk_broker_is_alone(broker) && !broker->events.records.size)) {
         sk_mqtt_subscribe_finish(connection, broker->totals.sequence);
     } else {
         sk_mqtt_batch *batch = sk_mqtt_direct_batch(broker);
@@ -232,13 +250,11 @@ void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
         if (sk_mqtt_failed(*verdict) || one.group.size) continue;
         if (packet.type == SK_MQTT_UNSUBSCRIBE) {
             sk_mqtt_subscriber_remove(connection, one.filter);
-            if (connection->reader) sk_mqtt_added_remove(connection->reader, one.filter);
             connection->sender.removals++; // so each walk looks for its subscription before it goes on
             continue;
         }
         sk_mqtt_options options = options_of(connection, &packet, &one);
         sk_mqtt_subscriber_put(connection, one.filter, options);
-        if (connection->reader) sk_mqtt_added_put(connection->reader, one.filter, options);
         if (one.retain_handling == 2 || (one.retain_handling == 1 && (*verdict & EXISTED))) continue;
         if (sk_mqtt_is_status(one.filter)) sk_mqtt_status_offer(connection, one.filter, options);
         sk_mqtt_offer_retained(connection, one.filter, options, sequence);

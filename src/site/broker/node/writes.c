@@ -27,7 +27,8 @@ void *sk_mqtt_write_begin(sk_broker *broker, sk_mqtt_write_spec spec, size_t siz
                                    .retains = spec.retains,
                                    .removes = spec.removes,
                                    .linked = spec.linked,
-                                   .unawaited = spec.unawaited};
+                                   .unawaited = spec.unawaited,
+                                   .subscribes = spec.subscribes};
     broker->spool.removing += spec.removes;
     sk_list_push_back(&broker->writes.all, &write->link);
     broker->writes.bytes += size;
@@ -83,6 +84,11 @@ static void judge(sk_broker *broker, const sk_mqtt_write_state *write)
 {
     enum sk_link_outcome outcome = sk_link_outcome_of(sk_buffer_slice(&write->future.reply));
     if (outcome == SK_LINK_WRITTEN) return;
+    if (write->subscribes) {
+        if (write->needs_ack && outcome != SK_LINK_FULL)
+            sk_mqtt_close(write->from, SK_MQTT_SERVER_BUSY, "its subscription cannot be stored");
+        return;
+    }
     bool hopeless = outcome == SK_LINK_REFUSED || (outcome == SK_LINK_WRONG_TYPE && !write->linked);
     if (write->removes) broker->spool.remove_at = broker->env->now + broker->env->config.request_timeout;
     else if (write->needs_ack && write->from && !hopeless)

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "redis/keyspace/gap.h"
+#include "site/broker/state/addition.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/link_entry.h"
 #include "site/broker/state/revoke.h"
@@ -258,7 +259,10 @@ static void step_of_session(run *in, const sk_mqtt_record *step)
         sk_mqtt_remove(change, SK_MQTT_KEY2(UNRELEASED, session->number, step->packet_id));
         break;
     case SK_MQTT_STEP_SUBSCRIBE: sk_mqtt_session_subscribe(change, &in->actor, step->name, step->options); break;
-    case SK_MQTT_STEP_UNSUBSCRIBE: sk_mqtt_session_unsubscribe(change, &in->actor, step->name); break;
+    case SK_MQTT_STEP_UNSUBSCRIBE:
+        sk_mqtt_session_unsubscribe(change, &in->actor, step->name);
+        if (step->flags & SK_MQTT_DATED) sk_mqtt_addition_on_unsubscribe(change, session, step->name);
+        break;
     case SK_MQTT_STEP_PROGRESS: sk_mqtt_session_progress(change, session->number, step->bytes, step->trim); break;
     case SK_MQTT_STEP_CHANGED:
         sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_CHANGED, .generation = session->generation,
@@ -285,9 +289,11 @@ static void take_step(run *in, const sk_mqtt_record *step)
     if (step->kind == SK_MQTT_STEP_WRITTEN) sk_mqtt_waiting_written(change, step->queue, step->sequence);
     if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_link_take_step(change, step);
     if (!in->attachment) return;
+    uint64_t sequence = change->totals.sequence;
     switch (step->kind) {
     case SK_MQTT_STEP_CONNECT:
         sk_mqtt_session_connect(change, in->attachment, step);
+        if (step->flags & SK_MQTT_DATED) sk_mqtt_addition_on_connect(change, step, sequence);
         in->outdated = true; // it may have displaced the actor, so an AS must follow
         break;
     case SK_MQTT_STEP_AS:
@@ -301,6 +307,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
     case SK_MQTT_STEP_FALLBACK: take_fallback(in, step); break;
     case SK_MQTT_STEP_MERGED:
     case SK_MQTT_STEP_RESTATE: sk_mqtt_take_moved(change, in->attachment, step); break;
+    case SK_MQTT_STEP_ADDITION: sk_mqtt_addition_take(change, step->bytes); break;
     case SK_MQTT_STEP_SAVE: sk_mqtt_retained_save(change, step->stamp, step->bytes); break;
     case SK_MQTT_STEP_SAVED: sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_SAVED, .attachment = in->attachment)); break;
     case SK_MQTT_STEP_EXCESS:

@@ -47,7 +47,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_PUBLISH = 6,     // packet_id                             message    an id at QoS 2 of a stored session
     SK_MQTT_STEP_RELEASE = 7,     // packet_id
     SK_MQTT_STEP_SUBSCRIBE = 8,   // options                      filter
-    SK_MQTT_STEP_UNSUBSCRIBE = 9, //                              filter
+    SK_MQTT_STEP_UNSUBSCRIBE = 9, //                   flags      filter
     SK_MQTT_STEP_CHANGED = 10,    //                                                  ends a run of those two
     SK_MQTT_STEP_PROGRESS = 11,   // trim                                  progress
     SK_MQTT_STEP_FALLBACK = 12,   // batch                                 its records
@@ -59,6 +59,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_RESTATE = 21,    //                                       message    that such a topic retains
     SK_MQTT_STEP_EXCESS = 22,     // resource                     account  topic      site/series/state/excess.h; level 5
     SK_MQTT_STEP_UNRETAIN = 23,   //                              topic               its successor has no room; level 5
+    SK_MQTT_STEP_ADDITION = 24,   //                                       addition   addition.h; level 6
     SK_MQTT_STEP_WRITTEN = 26,    // queue             sequence                       waiting.h
     SK_MQTT_STEP_LINK_NEWS = 28,  // link              news_kind  topic    count, reason: link_health.h
     SK_MQTT_STEP_RIGHTS = 30,     // version           base                users      revoke.h
@@ -85,6 +86,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_EVENT_SAVED,          // attachment
     SK_MQTT_EVENT_DEVICE,         //                              device              it or its presence has changed
     SK_MQTT_EVENT_MOVED,          // attachment        sequence            message    retained, by MERGED or RESTATE
+    SK_MQTT_EVENT_ADDED,          // generation        flags      id       filter     the flags are its options
 };
 // clang-format on
 
@@ -92,6 +94,7 @@ enum {
     SK_MQTT_CONNECT_CLEAN = 1,
     SK_MQTT_CONNECT_FORCE = 2,
     SK_MQTT_CONNECT_INHERIT = 4, // it resumes the session even if that has another login. Level 4
+    SK_MQTT_DATED = 8,           // of CONNECT and UNSUBSCRIBE: its time is kept (addition.h). Level 6
 };
 enum { SK_MQTT_RESTATED = 2 }; // `receivers` is 0 for all, 1 for those that store it, or this: those, at any QoS
 

@@ -277,6 +277,8 @@ void sk_mqtt_session_remove(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
     }
     for (sk_mqtt_scan id; sk_mqtt_first(&id, change->keyspace, SK_MQTT_KEY1(UNRELEASED, number), 1);)
         sk_mqtt_remove(change, SK_MQTT_KEY2(UNRELEASED, number, id.number));
+    for (sk_mqtt_scan row; sk_mqtt_first(&row, change->keyspace, SK_MQTT_KEY1(WITHDRAWN, number), 1);)
+        sk_mqtt_remove(change, SK_MQTT_KEY2(WITHDRAWN, number, row.number));
     sk_mqtt_remove(change, SK_MQTT_KEY1(PROGRESS, number));
     plan_trim(change, number, UINT64_MAX);
     sk_mqtt_plan(change, SK_MQTT_TASK_SESSION, loaded->id, loaded->session.ends_ms, 0);

@@ -32,7 +32,7 @@ void sk_mqtt_session_follow_outage(sk_mqtt_change *change, sk_slice id, enum sk_
                                    const sk_outage *outage);
 
 void sk_mqtt_session_connect(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step);
-// Makes a session that is away, from an id and an expiry. It has user 0, so it goes to whoever resumes it first.
+// Makes a session that is away, from an id and an expiry. If it has user 0, it goes to whoever resumes it first.
 void sk_mqtt_session_add(sk_mqtt_change *change, sk_mqtt_loaded *loaded);
 
 enum sk_mqtt_ending {

@@ -10,6 +10,7 @@
 //   publish.h   what a logged message does; retained messages
 //   waiting.h   the links that it follows; with link_write.h and link_entry.h
 //   session.h   connections, wills, subscriptions, progress
+//   addition.h  subscriptions that a cut-off node has granted
 //   revoke.h    what a change of the users does here
 //   apply.h     an entry's steps, and what falls due
 //
@@ -38,6 +39,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_PROGRESS = 'P',     // session              floor                 sk_mqtt_progress
     SK_MQTT_ROW_UNRELEASED = 'U',   // session, packet id   the message's hash    the generation; both from level 4 on
     SK_MQTT_ROW_SUBSCRIPTION = 'B', // session, filter      queue, or 0           options
+    SK_MQTT_ROW_WITHDRAWN = 'D',    // session, what        wall time             the generation; addition.h; level 6
     SK_MQTT_ROW_ROUTE = 'F',        // see route.h          queue or link
     SK_MQTT_ROW_HOLDER = 'H',       // queue, session       sequence at its start id, from level 4 on
     SK_MQTT_ROW_MEMBER = 'G',       // queue, session       options               id: connected members of a group
