@@ -13,6 +13,7 @@
 #define BIT(filter) (1u << SIM_FILTER_##filter)
 
 enum { HELD_MAX = 64 };
+enum { FOLLOWED_MS = 500 }; // a mergeable space's stamps keep their order while clocks are no further apart
 
 // A mergeable space has the prefix "m".
 const char *const sim_topic_names[] = {"mp/a", "mp/b", "mq/a", "mq/b", "mr/a", "mr/b", "job", "will"};
@@ -64,6 +65,7 @@ struct sim_mqtt {
     sim_moment now;
     bool sessions_end;
     bool merged;
+    int64_t error_min_ms, error_max_ms;  // of all wall clocks so far
     sim_moment knows[SK_NODES_MAX + 1];  // the node has applied what was acknowledged before
     uint64_t knows_in[SK_NODES_MAX + 1]; // the process of that node which had
     device_view subscribers[SIM_DEVICES];
@@ -396,13 +398,22 @@ static bool may_have_lost(const sim_mqtt *mqtt, const sim_link *link)
     return mqtt->subscribers[link->device].kind != SIM_DEVICE_CLEAN && broker_of(mqtt, link->node)->totals.dropped;
 }
 
+// A wrong clock lets a concurrent write win, and then be replaced by one that loses. The earlier winner is retained again,
+// and a subscriber that has heard another since must hear it once more.
+static bool may_win_again(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message)
+{
+    return mqtt->merged && is_retained(message) && mqtt->error_max_ms - mqtt->error_min_ms > FOLLOWED_MS &&
+           link->heard_last[message->topic] != message->number;
+}
+
 static void check_order(sim_mqtt *mqtt, sim_link *link, const sim_message *message, uint8_t qos)
 {
     if (mqtt->merged && mqtt->subscribers[link->device].kind == SIM_DEVICE_STORED) return; // a move may be repeated
     const arrival *list = (const arrival *)(const void *)link->deliveries.data;
     for (size_t i = 0; i < link->deliveries.size / sizeof *list; i++) {
         if (!travel_together(mqtt, link, qos, list[i].qos)) continue;
-        if (list[i].message == message && !may_repeat(mqtt, message) && message->topic != SIM_MQTT_TOPIC_SHARED)
+        if (list[i].message == message && !may_repeat(mqtt, message) && message->topic != SIM_MQTT_TOPIC_SHARED &&
+            !may_win_again(mqtt, link, message))
             fail(mqtt, link, message, "comes twice on one connection", NULL);
         if (precedes(mqtt, message, list[i].message)) fail(mqtt, link, message, "comes after message", list[i].message);
     }
@@ -542,7 +553,10 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
     link->holds |= publish->qos == 2;
     link->buffers |= publish->qos && publish->retain && link->stored;
     bool fresh = !link->left && (!publish->qos || take_id(mqtt, link, message, publish));
-    if (!message) return;
+    if (!message) {
+        link->heard_last[SIM_MQTT_TOPIC_REMOVED] = 0;
+        return;
+    }
     if (replaces(message->link, link) && message->link->accepted && !mqtt->merged)
         fail(mqtt, link, message, "is from the connection that has replaced this one", NULL);
     if (message->topic == SIM_MQTT_TOPIC_WILL) check_will(mqtt, link, message);
@@ -554,6 +568,7 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
         fail(mqtt, link, message, "comes as retained after UNSUBACK", NULL);
     if (publish->retain) check_retained(mqtt, link, message);
     else check_order(mqtt, link, message, publish->qos);
+    link->heard_last[message->topic] = message->number;
     note_visible(mqtt, message);
     if (!fresh) return;
     if (message->topic == SIM_MQTT_TOPIC_RETAINED) {
@@ -602,6 +617,9 @@ static void note_handed_over(sim_mqtt *mqtt, const sk_broker *broker, uint32_t d
 void sim_mqtt_turned(sim_mqtt *mqtt, const sim_computer *computer)
 {
     const sk_broker *broker = &computer->node->broker;
+    int64_t ahead_ms = computer->wall_error_ms + computer->wall_strobe_ms;
+    if (computer->wall_error_ms < mqtt->error_min_ms) mqtt->error_min_ms = computer->wall_error_ms;
+    if (ahead_ms > mqtt->error_max_ms) mqtt->error_max_ms = ahead_ms;
     for (uint32_t device = 0; broker->attachment.id && device < SIM_DEVICES; device++) {
         for (enum sim_filter filter = 0; filter < SIM_FILTERS; filter++) {
             if (mqtt->subscribers[device].added_at[filter] == computer->id)

@@ -15,7 +15,8 @@
 // The topics of a mergeable space are promised less: 1 for subscriptions that the publisher's node knew, while no disk
 // loses anything; 2 on that node; 4 within a connection, for what is not retained. A node that is cut off refuses
 // nobody, and the filters that it grants to a stored session come into effect after it has attached. In the end all nodes
-// retain the same, and a clean subscriber has heard that last.
+// retain the same, and a clean subscriber has heard that last. For that, a retained message may repeat behind another of its
+// topic once clocks have been wrong.
 //
 // It looks into the nodes only for their clocks, attachments, forced takeovers, those filters and the final state.
 #ifndef SIM_INVARIANTS_MQTT_H
@@ -82,6 +83,7 @@ typedef struct sim_link {
     uint32_t will_delay_s;
     uint16_t open_ids[SIM_MQTT_WINDOW_MAX], open_count;
     sk_buffer deliveries;
+    uint32_t heard_last[SIM_MQTT_TOPICS]; // a message's number; 0: none, or an empty one
 } sim_link;
 
 // What one device has to do with one message.
