@@ -516,7 +516,8 @@ static void check_repeat(const sim_mqtt *mqtt, const sim_link *link, const sim_m
 static bool may_not_know(const sim_mqtt *mqtt, const sim_link *link, sim_moment granted)
 {
     bool has_restarted = mqtt->knows_in[link->node] != mqtt->world->computers[link->node].boots;
-    return !link->attachment && (granted < link->opened || link->stored) &&
+    bool takes_additions = mqtt->subscribers[link->device].kind == SIM_DEVICE_STORED;
+    return !link->attachment && (granted < link->opened || takes_additions) &&
            (has_restarted || granted > mqtt->knows[link->node]);
 }
 
