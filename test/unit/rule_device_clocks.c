@@ -334,7 +334,7 @@ static void batches_count_that_replace_old_samples(void **state)
             wait_ms(300);
         }
         pass(SETTLED_MS);
-        assert_true(fires(0) && fires(5) && was_last_sent(0, "OFF"));
+        assert_true(fires(0) && fires(5) && was_last_sent(0, "OFF") && was_last_sent(3, "\nON\r"));
         end(RIGHT);
     }
     assert_int_equal(all_faults, 0);
@@ -410,6 +410,20 @@ static void old_samples_say_nothing_of_the_present(void **state)
         end(clock);
     }
     assert_int_equal(all_faults, 0);
+}
+
+// Among thirty, some agree with each other by chance.
+static void gaps_that_are_filled_by_hand_release_no_cut_out(void **state)
+{
+    begin(true, false);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    measure(RIGHT, HOT);
+    int64_t first_ms = true_ms() - 10 * HOUR;
+    for (int i = 0; i < 30; i++) {
+        store(first_ms + i * MINUTE, COOL);
+        pass((int64_t[]){60, 60, 60, 85, 35}[i % 5] * 1000);
+        assert_true(fires(0) && was_last_sent(0, "OFF"));
+    }
 }
 
 // Its clock was ahead before the second cut.
@@ -490,6 +504,7 @@ int main(void)
         TEST(replacing_readings_stop_a_fan_but_release_no_cut_out),
         TEST(revisions_are_no_clock),
         TEST(old_samples_say_nothing_of_the_present),
+        TEST(gaps_that_are_filled_by_hand_release_no_cut_out),
         TEST(a_sensor_may_look_like_a_forecast),
         TEST(random_stories_end_well),
     };

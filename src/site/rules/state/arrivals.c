@@ -22,6 +22,7 @@ enum {
     OWN_PLACES = 4,        // of each series in a full queue, from level 6 on: enough for an alarm's beginning and end
     LOOK_BACK_MAX = 64,    // samples between CLEAR and the threshold
     LOOK_AHEAD_MAX = 1024, // samples within FOR
+    RELEASE_SPAN_MS = 10 * 60 * 1000, // see believes_old
 };
 #define DAY_MS ((uint64_t)24 * 60 * 60 * 1000)
 
@@ -244,8 +245,8 @@ static enum sk_steadiness note_steadiness(const sk_rule_view *view, const sk_ser
 {
     sk_rule_track *track = view->track;
     sk_device_write recent = {track->written, track->written_at}, write = {event->to, sk_rule_later(view->clock_ms, 1)};
-    if (is_old) return sk_steadiness_of(&track->first_old, recent, write);
-    track->first_old = (sk_device_write){0};
+    if (is_old) return sk_steadiness_of(&track->old, recent, write);
+    track->old = (sk_old_writes){0};
     return SK_UNSTEADY;
 }
 
@@ -264,14 +265,18 @@ static bool believes_old(const sk_rule_view *view, const sk_series_event *event,
     const sk_rule_track *track = view->track;
     sk_sample last;
     bool holds = holds_alarm(track), is_followed = track->flags & SK_TRACK_SET_BACK;
-    bool is_paced = track->written_at >= track->first_old.came_at && keeps_pace(view, event->to);
+    bool is_paced = track->written_at >= track->old.first.came_at && keeps_pace(view, event->to);
     if (is_followed && is_next(view, event)) return true;
     if (!rule->threshold) return is_paced || steadiness != SK_UNSTEADY;
-    if (holds && sk_rule_protects(rule)) return steadiness == SK_LONG_STEADY && (event->listed || is_followed);
-    if (holds && !event->listed) return steadiness == SK_LONG_STEADY;
-    if (steadiness != SK_UNSTEADY) return true;
-    return !holds && !rule->window_ms && (is_paced || is_followed) &&
-           sk_series_last_until(view->reader, event->to, &last) && sk_rule_crosses(view, false, last.value);
+    if (holds && sk_rule_protects(rule) && !is_followed)
+        return steadiness == SK_LONG_STEADY && event->listed &&
+               view->clock_ms >= track->old.first.came_at + RELEASE_SPAN_MS;
+    if (steadiness == SK_LONG_STEADY) return true;
+    // Windows that have begun again would still start it when a sample in order has ended the doubt.
+    if (rule->window_ms) return steadiness == SK_STEADY && !holds && !starts(view);
+    bool is_beyond = sk_series_last_until(view->reader, event->to, &last) && sk_rule_crosses(view, false, last.value);
+    if (holds) return steadiness == SK_STEADY && is_beyond && event->listed && !sk_rule_keeps_truth(rule, view->level);
+    return steadiness == SK_STEADY || (is_beyond && (is_paced || is_followed));
 }
 
 // A forecast that is renewed each day keeps pace too. But it has a hold, and each renewal adds several samples. The lead of
@@ -457,7 +462,7 @@ static void note_staleness(const sk_rule_view *view, const sk_series_event *even
     uint64_t moved_ms = sk_minus(event->to, before->written);
     uint64_t passed_ms = before->written_at ? view->clock_ms - before->written_at : 0;
     // A batch keeps pace by its first write, unless that was a late one.
-    bool was_late = before->first_old.came_at && !(before->flags & SK_TRACK_SET_BACK);
+    bool was_late = before->old.first.came_at && !(before->flags & SK_TRACK_SET_BACK);
     bool is_in_batch = before->written_at && passed_ms < SK_RULE_PACE_MS && moved_ms <= SK_STALE_AGE_MS;
     if (is_in_batch && !was_late && !(before->flags & SK_TRACK_STALE)) return;
     view->track->flags &= ~(uint64_t)SK_TRACK_STALE;

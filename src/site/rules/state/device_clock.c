@@ -86,8 +86,8 @@ void sk_device_clock_hear(sk_device_clock *clock, const sk_series_event *event, 
 
     const sk_device_write write = {time, clock_ms ? clock_ms : 1};
     bool is_old = time < clock->newest, goes_back = is_old && offset_ms + SK_RULE_NEAR_MS < clock->undoubted_ms;
-    if (!goes_back) clock->first_old = (sk_device_write){0};
-    enum sk_steadiness steadiness = goes_back ? sk_steadiness_of(&clock->first_old, clock->recent, write) : SK_UNSTEADY;
+    if (!goes_back) clock->old = (sk_old_writes){0};
+    enum sk_steadiness steadiness = goes_back ? sk_steadiness_of(&clock->old, clock->recent, write) : SK_UNSTEADY;
     bool is_paced = goes_back ? steadiness != SK_UNSTEADY : keeps_pace(clock, event, clock_ms);
     if (is_paced) {
         clock->flags |= SK_DEVICE_CLOCK_PACED;
@@ -140,11 +140,12 @@ void sk_device_clock_advance(sk_device_clock *clock, uint64_t clock_ms)
     // Or each batch would keep pace by its oldest sample.
     clock->recent = clock->latest;
     bool is_in_order = clock->latest.time == clock->newest;
+    bool refutes_lag = has(clock, SK_DEVICE_CLOCK_DOUBTED) && clock->offset_ms < clock->latest_ms;
     // What looks like a forecast may be a sensor's earlier readings, so a lone sample beyond them is only doubted.
     if (has(clock, SK_DEVICE_CLOCK_FORECAST) && (clock->burst_size > 1 || !is_in_order)) return;
     if (is_burst_ahead(clock, SK_RULE_NEAR_MS) && clock->latest.time > clock->present)
         doubts = doubts_about_lead(clock);
-    else if (is_in_order && is_near(clock->latest_ms, clock->undoubted_ms)) doubts = 0;
+    else if (is_in_order && (is_near(clock->latest_ms, clock->undoubted_ms) || refutes_lag)) doubts = 0;
     else if (!is_in_order && may_have_machines_date(clock)) doubts = SK_DEVICE_CLOCK_DOUBTED | SK_DEVICE_CLOCK_LONE;
     else return;
     take_present(clock, clock->latest.time, clock->latest_ms, doubts);
@@ -154,7 +155,8 @@ void sk_device_clock_advance(sk_device_clock *clock, uint64_t clock_ms)
 void sk_device_clock_restart(sk_device_clock *clock)
 {
     clock->flags &= ~(uint64_t)(SK_DEVICE_CLOCK_KNOWN | SK_DEVICE_CLOCK_PACED);
-    clock->recent = clock->first_old = (sk_device_write){0};
+    clock->recent = (sk_device_write){0};
+    clock->old = (sk_old_writes){0};
     clock->interval_ms = 0;
     if (clock->offset_ms < 0) clock->offset_ms = 0;
     if (clock->undoubted_ms < 0) clock->undoubted_ms = 0;
@@ -191,8 +193,9 @@ uint8_t *sk_device_clock_put(uint8_t *at, const sk_device_clock *clock)
                                 clock->latest.time,
                                 clock->latest.came_at,
                                 (uint64_t)clock->latest_ms,
-                                clock->first_old.time,
-                                clock->first_old.came_at};
+                                clock->old.first.time,
+                                clock->old.first.came_at,
+                                clock->old.agreed_at};
     _Static_assert(sizeof numbers / sizeof *numbers * SK_VARINT_SIZE_MAX == SK_DEVICE_CLOCK_SIZE_MAX, "all have room");
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) at = sk_put_varint(at, numbers[i]);
     return at;
@@ -213,7 +216,8 @@ sk_device_clock sk_device_clock_read(sk_reader *reader)
     clock.latest.time = sk_read_varint(reader);
     clock.latest.came_at = sk_read_varint(reader);
     clock.latest_ms = (int64_t)sk_read_varint(reader);
-    clock.first_old.time = sk_read_varint(reader);
-    clock.first_old.came_at = sk_read_varint(reader);
+    clock.old.first.time = sk_read_varint(reader);
+    clock.old.first.came_at = sk_read_varint(reader);
+    clock.old.agreed_at = sk_read_varint(reader);
     return clock;
 }

@@ -45,7 +45,8 @@ typedef struct sk_device_clock {
     uint64_t present;     // the time of the last present reading
     uint64_t newest;      // that of the series' newest sample, at the last write
     uint64_t interval_ms; // between the last two writes that kept pace
-    sk_device_write recent, first_old;
+    sk_device_write recent;
+    sk_old_writes old;
 
     uint64_t settles_at; // 0: there is no burst
     uint64_t burst_size;
@@ -82,7 +83,7 @@ static inline bool sk_device_clock_ends_nothing(const sk_device_clock *clock)
     return clock->flags & SK_DEVICE_CLOCK_LONE;
 }
 
-enum { SK_DEVICE_CLOCK_SIZE_MAX = 15 * SK_VARINT_SIZE_MAX };
+enum { SK_DEVICE_CLOCK_SIZE_MAX = 16 * SK_VARINT_SIZE_MAX };
 uint8_t *sk_device_clock_put(uint8_t *at, const sk_device_clock *clock);
 sk_device_clock sk_device_clock_read(sk_reader *reader);
 

@@ -1,29 +1,53 @@
 #include "site/rules/state/steadiness.h"
 
+#include <stdbool.h>
+#include "base/numbers.h"
+
 enum {
     SPAN_MIN_MS = 200,
+    BATCH_GAP_MS = 3000, // between the requests of one batch
     LONG_SPAN_MS = 60 * 1000,
-    DRIFT_MAX_MS = 30 * 1000, // or after days any two writes would agree
+    DRIFT_MAX_MS = 15 * 1000, // or after hours any two writes would agree
 };
 
-static enum sk_steadiness compare(sk_device_write earlier, sk_device_write write)
+// By how much their times are further apart than their arrivals, or less far.
+static uint64_t drift_ms(sk_device_write earlier, sk_device_write later)
 {
-    if (write.time <= earlier.time || write.came_at < earlier.came_at + SPAN_MIN_MS) return SK_UNSTEADY;
-    uint64_t span_ms = write.came_at - earlier.came_at, moved_ms = write.time - earlier.time;
-    uint64_t drift_ms = moved_ms > span_ms ? moved_ms - span_ms : span_ms - moved_ms;
-    if (drift_ms > DRIFT_MAX_MS || drift_ms > span_ms / 10) return SK_UNSTEADY;
-    return span_ms >= LONG_SPAN_MS && drift_ms <= span_ms / 60 ? SK_LONG_STEADY : SK_STEADY;
+    uint64_t span_ms = later.came_at - earlier.came_at, moved_ms = later.time - earlier.time;
+    return moved_ms > span_ms ? moved_ms - span_ms : span_ms - moved_ms;
 }
 
-enum sk_steadiness sk_steadiness_of(sk_device_write *first, sk_device_write recent, sk_device_write write)
+// To one part in so many.
+static bool agree(sk_device_write earlier, sk_device_write later, uint64_t parts)
 {
-    if (!first->came_at || write.time < first->time) {
-        *first = write;
+    if (later.time <= earlier.time || later.came_at < earlier.came_at + SPAN_MIN_MS) return false;
+    return drift_ms(earlier, later) <= sk_min(DRIFT_MAX_MS, (later.came_at - earlier.came_at) / parts);
+}
+
+// Among many corrections, some two agree closely by chance. So the write or batch before must have agreed too.
+static bool is_long_steady(const sk_old_writes *old, sk_device_write recent, sk_device_write write)
+{
+    if (write.came_at < old->first.came_at + LONG_SPAN_MS) return false;
+    if (recent.came_at == old->first.came_at) return agree(old->first, write, 300);
+    return old->agreed_at && recent.came_at < old->agreed_at + BATCH_GAP_MS && agree(old->first, write, 60);
+}
+
+enum sk_steadiness sk_steadiness_of(sk_old_writes *old, sk_device_write recent, sk_device_write write)
+{
+    if (!old->first.came_at || write.time < old->first.time) {
+        *old = (sk_old_writes){write, 0};
         return SK_UNSTEADY;
     }
-    enum sk_steadiness by_first = compare(*first, write);
-    enum sk_steadiness by_recent = recent.came_at >= first->came_at ? compare(recent, write) : SK_UNSTEADY;
-    // The first may have been a correction, or have waited in a queue.
-    if (by_first == SK_UNSTEADY && by_recent != SK_UNSTEADY) *first = recent;
-    return by_first > by_recent ? by_first : by_recent;
+    enum sk_steadiness steadiness = SK_STEADY;
+    if (agree(old->first, write, 10)) {
+        if (is_long_steady(old, recent, write)) steadiness = SK_LONG_STEADY;
+    } else if (recent.came_at >= old->first.came_at && agree(recent, write, 10)) {
+        *old = (sk_old_writes){recent, 0}; // the first was a correction, or had waited in a queue
+    } else {
+        steadiness = SK_UNSTEADY;
+        if (write.came_at >= recent.came_at + BATCH_GAP_MS && drift_ms(old->first, write) > DRIFT_MAX_MS)
+            *old = (sk_old_writes){write, 0};
+    }
+    if (agree(old->first, write, 60)) old->agreed_at = write.came_at;
+    return steadiness;
 }

@@ -1,6 +1,7 @@
 // An *old* write lies behind its series' newest sample. It is a correction, part of an upload, or a present reading by a
 // clock that was set back. The first two may keep pace by chance, but only a clock stays behind by the same time, and
-// only then does no write come in order. So the old writes since the last such write are compared with their first.
+// only then does no write come in order. So old writes are compared with the first of them, until one comes in
+// order or is far off.
 // All of this decides outcomes, from level 6 on.
 #ifndef SK_SITE_RULES_STATE_STEADINESS_H
 #define SK_SITE_RULES_STATE_STEADINESS_H
@@ -12,13 +13,19 @@ typedef struct sk_device_write {
     uint64_t time, came_at;
 } sk_device_write;
 
+// The caller zeroes it at each write in order.
+typedef struct sk_old_writes {
+    sk_device_write first;
+    uint64_t agreed_at; // when one has last agreed with the first to a sixtieth; 0: none has
+} sk_old_writes;
+
 enum sk_steadiness {
     SK_UNSTEADY,
     SK_STEADY,      // its time has advanced as ours has, to a tenth
-    SK_LONG_STEADY, // to a sixtieth, and for at least a minute
+    SK_LONG_STEADY, // for at least a minute: three writes to a sixtieth, or the only two to a three-hundredth
 };
 
-// Of an old write. `recent` is the write before it. It keeps `first`, which the caller zeroes at each write in order.
-enum sk_steadiness sk_steadiness_of(sk_device_write *first, sk_device_write recent, sk_device_write write);
+// Of an old write. `recent` is the write before it.
+enum sk_steadiness sk_steadiness_of(sk_old_writes *old, sk_device_write recent, sk_device_write write);
 
 #endif

@@ -35,7 +35,7 @@ uint64_t sk_rule_window_due(const sk_rule *rule, uint64_t end, uint64_t newest)
 // Stored only if one is not 0, so that a row of level 3 stays as it is.
 #define LEVEL_4_FIELDS(X) X(silent_at) X(timer) X(written) X(written_at) X(ahead) X(queued)
 #define CLAIM_FIELDS(X)   X(claims[0].hash) X(claims[0].number) X(claims[1].hash) X(claims[1].number)
-#define LEVEL_6_FIELDS(X) X(first_old.time) X(first_old.came_at)
+#define LEVEL_6_FIELDS(X) X(old.first.time) X(old.first.came_at) X(old.agreed_at)
 
 bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_rule_track *out)
 {
@@ -119,17 +119,17 @@ void sk_rule_track_replace_again(sk_rule_editor *editor, uint64_t id, sk_slice k
     bool had = stored;
     if (had && track && !memcmp(old, &new, sizeof new)) return;
     if (!lists_alike(old, &new)) move_listings(editor, id, key, *old, new);
-    uint8_t bytes[18 * SK_VARINT_SIZE_MAX], *at = bytes;
+    uint8_t bytes[19 * SK_VARINT_SIZE_MAX], *at = bytes;
 #define X(field) at = sk_put_varint(at, new.field);
     TRACK_FIELDS(X)
-    bool has_tail = new.claims[0].hash || new.claims[1].hash || new.first_old.came_at;
+    bool has_tail = new.claims[0].hash || new.claims[1].hash || new.old.first.came_at;
     if (has_tail | new.silent_at | new.timer | new.written | new.written_at | new.ahead | new.queued) {
         LEVEL_4_FIELDS(X)
     }
     if (has_tail) {
         CLAIM_FIELDS(X)
     }
-    if (new.first_old.came_at) {
+    if (new.old.first.came_at) {
         LEVEL_6_FIELDS(X)
     }
 #undef X

@@ -73,7 +73,7 @@ typedef struct sk_rule_track {
     uint64_t ahead;               // its clock of ours
     uint64_t queued;              // its samples in the rule's queue
     sk_rule_claimed claims[SK_RULE_CLAIMS];
-    sk_device_write first_old; // from level 6 on (steadiness.h)
+    sk_old_writes old; // from level 6 on (steadiness.h)
 } sk_rule_track;
 
 static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)
