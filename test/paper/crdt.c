@@ -175,7 +175,7 @@ static void C02_clock_went_back(void **state)
         assert_int_equal(c.links[0][1].count, 0);
         restart(&c, 0);
         crdt_sync_disk(&c, &c.nodes[0]);
-        if (i == 2) crdt_snapshot(&c, &c.nodes[0]); // which does not tell the life
+        if (i == 2) crdt_snapshot(&c, &c.nodes[0]); // which is then all that tells the life
         submit(&c, 0, "sadd s a%d b%d", i, i);
         while (c.links[0][1].count) { // the other has it all, and is not heard
             flight f = *(flight *)sk_ring_at(&c.links[0][1], 0);
@@ -294,7 +294,7 @@ static void C07_records_without_their_snapshot(void **state)
     uint64_t life = merger_of(&c, 2)->life;
     crdt_crash(&c, &c.nodes[2]);
     sk_buffer_clear(&c.nodes[2].snapshot);
-    c.nodes[2].snapshot_position = 0;
+    c.nodes[2].snapshot_position = c.nodes[2].snapshot_epoch = 0;
     c.nodes[2].wall_offset_ms = -3600 * 1000; // and the clock is no help, either
     crdt_cut(&c, 0, 2, true);
     crdt_cut(&c, 1, 2, true);

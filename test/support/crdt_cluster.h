@@ -49,8 +49,8 @@ typedef struct computer {
     sk_ring records;    // disk_record: all written, in order
     uint64_t durable;   // those up to this number would survive a power cut
     sk_buffer snapshot; // image; empty: none
-    uint64_t snapshot_position;
-    uint64_t applied;
+    uint64_t snapshot_position, snapshot_epoch;
+    uint64_t applied, applied_epoch;
     bool snapshot_wanted;
     sk_ring held;
     uint64_t answered, refused;
@@ -148,6 +148,7 @@ static inline void crdt_carry_out(crdt_cluster *c, computer *n)
         case SK_EFFECT_APPLY:
             SK_ASSERT(e->apply.position > n->applied && e->apply.payload.size == 0);
             n->applied = e->apply.position;
+            n->applied_epoch = e->apply.epoch;
             break;
         case SK_EFFECT_ANSWER:
             SK_ASSERT(e->answer.reply.size && e->answer.request == n->last_request + 1);
@@ -212,6 +213,7 @@ static inline void crdt_snapshot(crdt_cluster *c, computer *n)
     }
     n->machine->ops->image_close(image);
     n->snapshot_position = n->applied;
+    n->snapshot_epoch = n->applied_epoch;
     n->snapshot_wanted = false;
     while (n->records.count) { // the log is freed up to there
         disk_record *first = sk_ring_at(&n->records, 0);
@@ -271,12 +273,13 @@ static inline void crdt_start(crdt_cluster *c, computer *n)
                       .wanted = n->wanted,
                       .boot = ++n->boot,
                       .limits = c->limits,
-                      .recovery = {.snapshot_position = n->snapshot_position},
+                      .recovery = {.snapshot_position = n->snapshot_position, .snapshot_epoch = n->snapshot_epoch},
                       .now = c->now,
                       .wall_ms = crdt_wall(c, n),
                       .machine = n->machine};
     n->replica = c->protocol->open(&setup);
     n->applied = n->snapshot_position;
+    n->applied_epoch = n->snapshot_epoch;
     for (size_t i = 0; i < n->records.count; i++)
         c->protocol->recover(n->replica, &((disk_record *)sk_ring_at(&n->records, i))->record);
     n->durable = n->records.count ? ((disk_record *)sk_ring_at(&n->records, n->records.count - 1))->record.number
@@ -312,7 +315,7 @@ static inline void crdt_wipe(computer *n)
 {
     drop_records(n, 0);
     sk_buffer_clear(&n->snapshot);
-    n->snapshot_position = 0;
+    n->snapshot_position = n->snapshot_epoch = 0;
     n->durable = 0;
 }
 

@@ -203,6 +203,33 @@ static void a_full_log_that_misses_an_election_still_gets_a_snapshot(void **stat
     expect_caught_up();
 }
 
+// The write fits no more into the segment, so whatever is appended behind it waits until old segments have gone.
+static void a_crdt_space_lets_go_of_a_log_that_takes_nothing_more(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    MUST(say("SPACE CREATE edge PREFIX edge/ PROTOCOL crdt"));
+    pass(3);
+    MUST(say("SET edge/k kept"));
+    const sk_wal *wal = engine_of(1)->all->wal;
+    while (sk_wal_stats_of(wal).segments < 3 || sk_wal_bytes_left(wal) > 90 * KIB) MUST(say("SET k %03000d", 0));
+    leave_room(1, sim_disk_used(site.gateways[1].disk) + 20 * KIB);
+    sk_buffer large = {0};
+    sk_buffer_printf(&large, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$100000\r\n%0100000d\r\n", 0);
+    const char *reply = request(sk_buffer_slice(&large));
+    sk_buffer_deinit(&large);
+    assert_string_equal(reply, "+OK\r\n");
+
+    const sk_space *edge = site.gateways[1].node->spaces.list[2];
+    uint64_t life = edge->status.epoch;
+    assert_int_equal(sk_wal_last_position(wal, edge->id), 0);
+    assert_int_equal(sk_engine_of(edge)->snapshot.epoch, life); // so the next start begins a later one
+    sim_gateway_power_off(&site.gateways[1]);
+    sim_gateway_start(&site.gateways[1]);
+    pass(2);
+    assert_string_equal(say("GET edge/k"), "$4\r\nkept\r\n");
+}
+
 static void another_program_on_one_machine_erases_nothing(void **state)
 {
     open_site((uint64_t[]){20000, 20000, 20000, 0});
@@ -592,6 +619,7 @@ int main(void)
         TEST(a_disk_without_its_margin_still_catches_up),
         TEST(a_stuck_node_is_named_and_holds_no_reading_back),
         TEST(a_full_log_that_misses_an_election_still_gets_a_snapshot),
+        TEST(a_crdt_space_lets_go_of_a_log_that_takes_nothing_more),
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(one_small_disk_fills_alone_and_catches_up),
         TEST(a_disk_is_told_of_at_nine_tenths),

@@ -2,7 +2,6 @@
 
 #include "base/numbers.h"
 #include "node/engine/log_room.h"
-#include "node/engine/snapshot_job.h"
 #include "node/history/disk_bound.h"
 #include "node/history/history.h"
 #include "redis/keyspace/eviction.h"
@@ -254,7 +253,6 @@ static bool needs_short_disk(const sk_space *space, const sk_health *health)
 static bool snapshot_would_free(const sk_engine *engine)
 {
     const sk_space *space = &engine->space;
-    if (sk_snapshot_awaits_release(engine)) return false;
     uint64_t worth = engine->env->config.wal.segment_size / 64; // an empty space's is not empty either
     return sk_next_snapshot_size(space) + worth < engine->snapshot.size / 4 * 3 ||
            (engine->history && engine->history->snapshot_at != SK_NEVER); // its files have garbage

@@ -173,11 +173,6 @@ static bool is_room(const sk_engines *engines)
     return under_way < SK_SNAPSHOTS_AT_A_TIME;
 }
 
-bool sk_snapshot_awaits_release(const sk_engine *engine)
-{
-    return engine->space.protocol->mergeable && engine->space.status.first <= engine->snapshot.position;
-}
-
 // Chunks that found no room in a file went into the snapshot, and now take the disk twice. A node that lacks room
 // for its log or for a peer's snapshot applies nothing, so no later position would free that.
 static bool is_swollen(const sk_engine *engine)
@@ -202,7 +197,6 @@ static bool wanted(const sk_engine *engine)
     bool again = engine->snapshot_damaged || (engine->snapshot_unused && sk_list_empty(&engine->transfers.incoming));
     if (engine->space.applied == engine->snapshot.position && !again) return false;
     bool pressed = sk_wal_pressed(engine->all->wal, engine->space.id) && !sk_engine_keeps_log(engine);
-    if (sk_snapshot_awaits_release(engine)) pressed = false;
     return (engine->snapshot_wanted || pressed) && is_room(engine->all);
 }
 

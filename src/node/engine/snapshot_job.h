@@ -36,8 +36,6 @@ bool sk_snapshot_job_is_failing(const sk_engine *engine); // the last one failed
 bool sk_snapshot_is_foreign(const sk_space *space, sk_node_id author);
 // Restores the newest intact snapshot, if any. 0 or the store's error.
 int sk_snapshot_job_restore(sk_engine *engine);
-// A crdt replica releases its log one sync after a snapshot. Another snapshot before then would postpone that.
-bool sk_snapshot_awaits_release(const sk_engine *engine);
 // There is a snapshot, which is not known to be damaged, and no newer one is taking its place.
 bool sk_snapshot_is_relied_on(const sk_engine *engine);
 void sk_snapshot_condemn(sk_engine *engine); // has it written again

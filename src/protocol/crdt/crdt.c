@@ -18,7 +18,6 @@ static sk_replica *open_replica(const sk_setup *setup)
 {
     sk_crdt_replica *crdt = sk_alloc_zeroed(sizeof *crdt);
     sk_merger_init(&crdt->core, setup, &sk_crdt_form);
-    crdt->kept = crdt->core.first;
     crdt->repeat_at = SK_NEVER;
     crdt->peers = sk_merger_first_peers(&crdt->core, setup, sizeof *crdt->peers);
     return (sk_replica *)(void *)crdt;
@@ -94,14 +93,13 @@ static void persist_life(sk_crdt_replica *crdt)
     sk_buffer_clear(&crdt->core.scratch);
     sk_write_varint(&crdt->core.scratch, crdt->core.life);
     sk_merger_persist(&crdt->core, SK_CRDT_RECORD_LIFE, sk_buffer_slice(&crdt->core.scratch), 0);
-    crdt->life_again = crdt->core.number;
+    crdt->core.send_after = crdt->core.number;
 }
 
 void sk_crdt_begin_life(sk_crdt_replica *crdt, uint64_t beyond)
 {
     sk_merger_begin_life(&crdt->core, beyond);
     persist_life(crdt);
-    crdt->core.send_after = crdt->core.number;
 }
 
 static void start(sk_replica *replica, sk_ns now, bool damaged, sk_effects *out)
@@ -109,7 +107,6 @@ static void start(sk_replica *replica, sk_ns now, bool damaged, sk_effects *out)
     sk_crdt_replica *crdt = sk_crdt_of(replica);
     sk_merger_start(&crdt->core, now, damaged || crdt->gap ? sk_life_beyond_time(crdt->core.boot) : 0, out);
     persist_life(crdt);
-    crdt->core.send_after = crdt->core.number;
     sk_merger_changed(&crdt->core);
     sk_effects_add(out, SK_EFFECT_STATUS);
     crdt->core.out = NULL;
@@ -147,20 +144,6 @@ static void on_receive(sk_crdt_replica *crdt, const sk_event *event)
     sk_merger_peer *peer = sk_merger_on_receive(&crdt->core, event, &message);
     if (peer) on_message(crdt, own_peer(peer), &message);
     sk_merger_message_deinit(&message);
-}
-
-// Releases the records that the snapshot covers, once our life is durable again after it.
-static void give_back(sk_crdt_replica *crdt)
-{
-    if (crdt->core.durable >= crdt->life_again) crdt->kept = crdt->core.first;
-}
-
-static void on_snapshot(sk_crdt_replica *crdt, const sk_event *event)
-{
-    sk_merger_on_snapshot(&crdt->core, event);
-    // Snapshots do not store our life.
-    if (event->snapshot.ok && crdt->life_again <= event->snapshot.position) persist_life(crdt);
-    give_back(crdt);
 }
 
 static void on_seat(sk_crdt_replica *crdt, const sk_event *event)
@@ -206,9 +189,8 @@ static void on_event(sk_crdt_replica *crdt, const sk_event *event)
     case SK_EVENT_READ: sk_merger_on_read(&crdt->core, event); break;
     case SK_EVENT_DURABLE:
         if (sk_merger_on_durable(&crdt->core, event)) sk_crdt_catch_up(crdt);
-        give_back(crdt);
         break;
-    case SK_EVENT_SNAPSHOT_TAKEN: on_snapshot(crdt, event); break;
+    case SK_EVENT_SNAPSHOT_TAKEN: sk_merger_on_snapshot(&crdt->core, event); break;
     case SK_EVENT_SEAT: on_seat(crdt, event); break;
     case SK_EVENT_MEMBERS: on_members(crdt, &event->members); break;
     case SK_EVENT_TRANSFER:
@@ -254,10 +236,7 @@ static uint64_t fingerprint(const sk_replica *replica)
 
 static sk_status status(const sk_replica *replica)
 {
-    const sk_crdt_replica *crdt = own_const(replica);
-    sk_status status = sk_merger_status(&crdt->core);
-    status.first = crdt->kept;
-    return status;
+    return sk_merger_status(&own_const(replica)->core);
 }
 
 static sk_peer_status peer_status(const sk_replica *replica, sk_node_id id)
@@ -268,7 +247,6 @@ static sk_peer_status peer_status(const sk_replica *replica, sk_node_id id)
 void sk_crdt_check(const sk_crdt_replica *crdt)
 {
     sk_merger_check(&crdt->core);
-    SK_ASSERT(crdt->kept <= crdt->core.first);
     for (size_t i = 0; i < crdt->core.peer_count; i++) {
         const sk_crdt_peer *peer = &crdt->peers[i];
         SK_ASSERT(peer->core.linked || peer->held.size == 0);

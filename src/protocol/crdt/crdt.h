@@ -8,8 +8,8 @@
 // Rules:
 //   1. A submit runs on the machine inside step. A turn's operations are logged as one record and sent to all linked
 //      peers; replies leave once the record is durable. Operations may leave earlier, because a restart begins a new
-//      life and so never reuses a dot (C02). For that, a life is durable before any peer hears of it, and is logged
-//      again after a snapshot. (live.c: flush; crdt.c: begin_life)
+//      life and so never reuses a dot (C02). For that, a life is durable before any peer hears of it, and is the
+//      epoch of every later record and snapshot. (live.c: flush; crdt.c: begin_life)
 //   2. An actor's operations are applied once each, in counter order. Those after a gap are held, up to a bound, while
 //      the gap is fetched (C07). (live.c: on_operations)
 //   3. A peer may send only its own operations (C11). (live.c: on_operations)
@@ -66,9 +66,7 @@ typedef struct sk_crdt_replica {
     sk_merger core; // send_after: the record of our life
     sk_crdt_peer *peers;
 
-    bool gap;            // records before those recovered are missing
-    uint64_t kept;       // first record to keep until our life is logged again after the snapshot
-    uint64_t life_again; // the latest record of our life
+    bool gap; // records before those recovered are missing
 
     sk_vector closed; // what we had of our earlier lives when we closed them, strays included
     // The reported vectors of peers whose walk broke off. Until V covers this, the state holds more than V says.
