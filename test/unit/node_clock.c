@@ -632,6 +632,40 @@ static void a_new_leader_knows_that_the_return_was_presumed(void **state)
     }
 }
 
+// Without a leader a node counts slowly, by the drift that it allows for. That is great here, to keep the test short.
+static void a_survivors_slow_count_is_no_step_of_the_clocks(void **state)
+{
+    for (int was_presumed = 0; was_presumed < 2; was_presumed++) {
+        group g;
+        open_site_of_three(&g);
+        sk_node_host_ops served = *g.nodes[1].w.host.ops;
+        served.clock_source = from_server;
+        if (was_presumed) {
+            stop_all(&g);
+            start_all(&g);
+        }
+        for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].w.host.ops = &served;
+        group_run(&g, 3 * SK_S);
+        sk_node_id leader = group_leader(&g), survivor = leader % 3 + 1, other = survivor % 3 + 1;
+        group_stop(&g, other);
+        ask_node(&g, leader, "SET lock me EX 6000"); // so only the survivor can lead next
+        group_run(&g, SK_S);
+        group_stop(&g, leader);
+        group_space(&g, survivor)->env->config.lease.drift_ppm = 100 * 1000;
+        group_run(&g, 400 * SK_S);
+        group_start(&g, other);
+        g.nodes[other].w.host.ops = &served;
+        g.nodes[other].w.node->members.wall.watch.trust = SK_TRUST_SET;
+        GROUP_UNTIL(&g, group_leader(&g));
+        group_run(&g, 15 * SK_S);
+        sk_outage latest = sk_outage_latest(sk_keyspace_of(group_space(&g, survivor)->machine));
+        assert_int_equal(latest.kind, SK_OUTAGE_MEASURED);
+        assert_in_range(latest.dark.to_ms - latest.dark.from_ms, 390 * 1000, 420 * 1000);
+        assert_int_equal(latest.lost_ms, 0);
+        group_close(&g);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -654,6 +688,7 @@ int main(void)
         cmocka_unit_test(a_node_that_starts_first_keeps_no_lead_over_the_guess),
         cmocka_unit_test(a_new_leader_knows_that_the_clocks_have_stood_still),
         cmocka_unit_test(a_new_leader_knows_that_the_return_was_presumed),
+        cmocka_unit_test(a_survivors_slow_count_is_no_step_of_the_clocks),
         cmocka_unit_test(O08_one_wrong_clock_clears_nothing),
         cmocka_unit_test(O08_a_clock_that_is_behind_keeps_nothing),
         cmocka_unit_test(O08_a_node_alone_clears_its_own),

@@ -143,7 +143,8 @@ static sk_outage find_refutation(const sk_space *space, const sk_wall *wall)
     const sk_outage *presumed = &space->clock.keeper.presumed;
     uint64_t age_ms = sk_space_clock_now(&space->clock) - presumed->back_clock_ms;
     if (!presumed->kind || !wall->is_set || age_ms > PRESUMPTION_MS) return (sk_outage){0};
-    if (wall->true_ms < presumed->now_ms + age_ms + DARK_MIN_MS) return (sk_outage){0};
+    uint64_t lag_ms = age_ms * 2 * space->env->config.lease.drift_ppm / 1000000; // of a count without a leader
+    if (wall->true_ms < presumed->now_ms + age_ms + lag_ms + DARK_MIN_MS) return (sk_outage){0};
     sk_outage guess = *presumed;
     guess.leap_ms = 0; // the deadlines have lost it already
     return confirmation_of(guess, presumed->now_ms + age_ms, wall->true_ms);
@@ -294,8 +295,10 @@ void sk_timekeeper_watch_clock(sk_space *space)
     if (!may_keep_time(space)) return;
     bool is_served = sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER);
     // It must tell of the time before a step until an entry has taken that. A follower may lead by then.
-    if (!has_just_stepped(space) && sk_wall_own_ms(space->members) < logged_now_ms(space) + SK_LEAP_MIN_MS)
-        space->clock.keeper.is_served = is_served && !space->clock.is_guess;
+    // Without a leader the count lags little by little. That clears it before the lag is as long as a leap.
+    uint64_t ahead_ms = sk_minus(sk_wall_own_ms(space->members), logged_now_ms(space));
+    if (!has_just_stepped(space) && ahead_ms < SK_LEAP_MIN_MS)
+        space->clock.keeper.is_served = is_served && !space->clock.is_guess && ahead_ms < SK_LEAP_MIN_MS / 2;
     if (!keeps_time(space)) return;
     sk_wall wall = sk_wall_look(space->members);
     if (has_just_stepped(space) || wall.fallen_ms || wall.runs_slow) sk_space_touch(space);
