@@ -412,6 +412,23 @@ static void old_samples_say_nothing_of_the_present(void **state)
     assert_int_equal(all_faults, 0);
 }
 
+// The resent reading puts the clock in doubt, but what follows it is still minutes old.
+static void a_resent_buffer_releases_no_cut_out(void **state)
+{
+    begin(true, false);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    int64_t before_ms = true_ms();
+    measure_for(RIGHT, HOT, 2, 50000);
+    pass(7 * MINUTE);
+    cut_power(HOUR, 0, SK_CLOCK_FROM_CARD);
+    pass(5000);
+    store(before_ms, HOT + 1);
+    pass(SETTLED_MS);
+    for (int i = 2; i < 5; i++) store(before_ms + i * 50000, COOL);
+    pass(SETTLED_MS);
+    assert_true(was_last_sent(0, "OFF") && was_last_sent(1, "OFF"));
+}
+
 // Among thirty, some agree with each other by chance.
 static void gaps_that_are_filled_by_hand_release_no_cut_out(void **state)
 {
@@ -504,6 +521,7 @@ int main(void)
         TEST(replacing_readings_stop_a_fan_but_release_no_cut_out),
         TEST(revisions_are_no_clock),
         TEST(old_samples_say_nothing_of_the_present),
+        TEST(a_resent_buffer_releases_no_cut_out),
         TEST(gaps_that_are_filled_by_hand_release_no_cut_out),
         TEST(a_sensor_may_look_like_a_forecast),
         TEST(random_stories_end_well),

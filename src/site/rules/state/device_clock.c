@@ -140,7 +140,8 @@ void sk_device_clock_advance(sk_device_clock *clock, uint64_t clock_ms)
     // Or each batch would keep pace by its oldest sample.
     clock->recent = clock->latest;
     bool is_in_order = clock->latest.time == clock->newest;
-    bool refutes_lag = has(clock, SK_DEVICE_CLOCK_DOUBTED) && clock->offset_ms < clock->latest_ms;
+    bool refutes_lag = has(clock, SK_DEVICE_CLOCK_DOUBTED) && clock->offset_ms < clock->latest_ms &&
+                       clock->latest_ms + SK_STALE_AGE_MS >= clock->undoubted_ms;
     // What looks like a forecast may be a sensor's earlier readings, so a lone sample beyond them is only doubted.
     if (has(clock, SK_DEVICE_CLOCK_FORECAST) && (clock->burst_size > 1 || !is_in_order)) return;
     if (is_burst_ahead(clock, SK_RULE_NEAR_MS) && clock->latest.time > clock->present)
