@@ -12,6 +12,7 @@ from pathlib import Path
 
 from harness import SKEIN, check, expect, run, wait_for
 from nodes import Nodes
+from terminal import Terminal
 
 # In an order in which each finds what it needs. Each must succeed, unless `->` gives its exit code.
 EXAMPLES = """
@@ -209,9 +210,9 @@ def advice(shell):
 
 
 def one_way(shell):
-    screen, terminal = os.openpty()
-    done = subprocess.run(shell.words("backup list --addr {dead}"), cwd=shell.nodes.folder, stdin=terminal, stdout=terminal, stderr=terminal, timeout=120)
-    check(done.returncode == 64 and os.read(screen, 4096), done)
+    with Terminal() as tty:
+        done = subprocess.run(shell.words("backup list --addr {dead}"), cwd=shell.nodes.folder, stdin=tty.fd, stdout=tty.fd, stderr=tty.fd, timeout=120)
+    check(done.returncode == 64 and tty.shown, done)
     for name in "list", "./list":
         done = shell.run(f"backup {name}")
         expect((done.returncode, "lists none" in done.stderr), (0, name == "list"))

@@ -1,14 +1,13 @@
 """Entities on three nodes: what announcements and DEVICE ENTITY make of messages, with links, narrow users, undo and a restart."""
 import hashlib
 import json
-import os
-import pty
 import subprocess
 
 from bought import AIR, BATTERY, DOOR, LEAK, LIGHT, LOCK, THERMOSTAT, Zigbee, say
 from harness import SKEIN, RespError, check, expect, run, wait_for
 from mqtt import Brokers
 from nodes import fields, skein
+from terminal import Terminal
 
 SECRET = "a secret of twenty bytes"
 LINK = "$skein/device/+/readings"
@@ -135,20 +134,15 @@ def by_name(site, client):
 
 
 def id_that_is_a_name(site, _):
-    def at_terminal(*words):
-        ours, theirs = pty.openpty()
-        os.write(ours, b"n\n")
-        done = subprocess.run([SKEIN, "device", *words, "--addr", site.address(1)], stdin=theirs, stdout=theirs, stderr=theirs, timeout=120)
-        text = os.read(ours, 4096).decode()
-        os.close(theirs)
-        os.close(ours)
-        expect(done.returncode, 1)
-        return text
+    def asks(said, *words):
+        with Terminal(b"n\n") as tty:
+            done = subprocess.run([SKEIN, "device", *words, "--addr", site.address(1)], stdin=tty.fd, stdout=tty.fd, stderr=tty.fd, timeout=120)
+        check(done.returncode == 1 and said in tty.shown, f"{words}: exit {done.returncode}: {tty.shown}")
     site.skein("device", "add", "b1", "name", "boiler")
-    check("boiler is the name of the device b1" in at_terminal("add", "boiler"), "an id has hidden a name")
+    asks("boiler is the name of the device b1", "add", "boiler")
     site.skein("device", "add", "boiler")
-    check("b1 is the id of another device" in at_terminal("add", "b2", "name", "b1"), "a name is hidden by an id")
-    check("For the one that is named boiler, say b1" in at_terminal("remove", "boiler"), "it does not say which is meant")
+    asks("b1 is the id of another device", "add", "b2", "name", "b1")
+    asks("For the one that is named boiler, say b1", "remove", "boiler")
     site.skein("device", "remove", "boiler")
     expect([bool(site.do("DEVICE", "GET", one)) for one in ("boiler", "b1")], [False, True])
     site.skein("device", "remove", "b1")

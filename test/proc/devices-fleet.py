@@ -3,8 +3,6 @@
 certificates."""
 import csv
 import json
-import os
-import pty
 import select
 import shlex
 import socket
@@ -15,6 +13,7 @@ import threading
 from harness import SKEIN, RespError, bytes_written, check, expect, run, wait_for
 from mqtt import Brokers, Client
 from nodes import fields, skein
+from terminal import Terminal
 
 NOT_AUTHORIZED = 0x87
 SECRET = "a secret that its firmware has"
@@ -145,13 +144,9 @@ def adding(site):
     skein(*shlex.split(facts["try"])[1:])
     expect(listener.receive().topic, "devices/boiler/state")
     expect(len(site.device("add", "piped")), 33)
-    ours, terminal = pty.openpty()
-    secret = subprocess.run([SKEIN, "device", "add", "typed", "--addr", site.address(1)], stdout=subprocess.PIPE, stderr=terminal, text=True).stdout
-    os.close(terminal)
-    told = b""
-    while b"--pass " + secret.strip().encode() not in told:
-        told += os.read(ours, 4096)
-    check(len(secret) == 33 and f"{site.mqtt_port(1)} (without TLS)".encode() in told, told)
+    with Terminal() as tty:
+        secret = subprocess.run([SKEIN, "device", "add", "typed", "--addr", site.address(1)], stdout=subprocess.PIPE, stderr=tty.fd, text=True).stdout
+    check(len(secret) == 33 and f"--pass {secret.strip()}" in tty.shown and f"{site.mqtt_port(1)} (without TLS)" in tty.shown, tty.shown)
 
 
 def connections(site):

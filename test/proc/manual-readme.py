@@ -3,10 +3,8 @@
 a warm reading calls the web hook, and a query shows both readings.
 
 The machines are namespaces. `script/package-test SUITE --readme` gives it a Debian root and a folder, and they are containers with the real package."""
-import contextlib
 import http.server
 import json
-import os
 import re
 import sys
 import threading
@@ -14,6 +12,7 @@ from pathlib import Path
 
 from bare import OWN_ADDRESS, Containers, Namespaces, enter_namespace
 from harness import ROOT, check, expect, figure, run, wait_for
+from terminal import Terminal
 
 PLACES = {"each": (1, 2, 3), "the first": (1,), "the second": (2,), "the third": (3,), "any": ()}
 
@@ -47,13 +46,9 @@ class Reader:
         self.site, self.notes, self.printed = site, {}, ""
 
     def at_terminal(self, number, line):
-        screen, terminal = os.openpty()
-        done = self.site.attempt(number, line, terminal)
-        os.close(terminal)
-        with contextlib.suppress(OSError):
-            while more := os.read(screen, 4096):
-                done.stdout += more.decode()
-        os.close(screen)
+        with Terminal() as tty:
+            done = self.site.attempt(number, line, tty.fd)
+        done.stdout += tty.shown
         check(done.returncode == 0, f"{line}: {done.stdout}")
         return done.stdout
 

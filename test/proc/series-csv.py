@@ -1,11 +1,10 @@
 """CSV as loggers and other stores write it: what a file says is used, what it leaves open gets a question, and an option wins."""
-import os
-import pty
 import subprocess
 import time
 
 from harness import SKEIN, check, expect, run
 from nodes import Nodes, skein
+from terminal import Terminal
 
 T0, HOUR = 1710408600000, 3600000  # 14 March 2024, 09:30 UTC
 BOTH = [(T0, 1.5), (T0 + 4 * HOUR, 2.5)]
@@ -118,9 +117,9 @@ def the_repeated_hour(tool):
 def patterns_and_terminals(tool):
     tool.site.pipeline(1, [("FLUSHALL",), ("TS.ADD", "a{x=1}", 1, 1), ("TS.ADD", "a{x=\x1b[2J\x9b}", 1, 2), ("SET", "a{text}", 1), ("TS.ADD", "b", 1, 3)])
     expect(sorted(tool.exported("a{*").splitlines()[1].split(",")[1:]), ["1", "2"])
-    screen, terminal = pty.openpty()
-    subprocess.run(tool.command("export", "a{*"), stdout=terminal, check=True, timeout=120)
-    check("a{x=?[2J?}" in os.read(screen, 4096).decode(), "a key steers the terminal")
+    with Terminal() as tty:
+        subprocess.run(tool.command("export", "a{*"), stdout=tty.fd, check=True, timeout=120)
+    check("a{x=?[2J?}" in tty.shown, "a key steers the terminal")
     tool.site.pipeline(1, [("DEVICE", "ADD", "d"), ("DEVICE", "REPORT", "d", '{"a":"\x9b2J"}')])
     check('{"a":"\\u009b2J"}' in skein("device", "get", "d", "--addr", tool.site.address(1)), "a twin steers the terminal")
     tool.site.call(1, "SPACE", "CREATE", "meters", "PREFIX", "zähler\x9b/", "PROTOCOL", "raft")

@@ -1,14 +1,13 @@
 """Slips with `skein`, and taking them back: on three nodes, with history in files, and across a restart of all."""
 import glob
 import json
-import os
-import pty
 import random
 import subprocess
 
 from harness import SKEIN, check, expect, run, wait_for
 from mqtt import Brokers, Client
 from nodes import fields, skein
+from terminal import Terminal
 
 SAMPLES = 30000
 
@@ -18,12 +17,8 @@ def say(site, *words, code=0):
 
 
 def at_terminal(site, answer, *words):
-    ours, theirs = pty.openpty()
-    os.write(ours, answer)
-    code = subprocess.run([SKEIN, *words, "--addr", site.address(1)], stdin=theirs, stdout=theirs, stderr=theirs, timeout=120).returncode
-    os.close(theirs)
-    os.close(ours)
-    return code
+    with Terminal(answer) as tty:
+        return subprocess.run([SKEIN, *words, "--addr", site.address(1)], stdin=tty.fd, stdout=tty.fd, stderr=tty.fd, timeout=120).returncode
 
 
 def count(site, key):
