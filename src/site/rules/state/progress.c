@@ -166,6 +166,26 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
                                                                                          : SK_RULE_QUIET;
 }
 
+// A maximum never falls as its window fills, and a minimum never rises.
+static bool crosses_for_good(const sk_rule *rule, bool firing)
+{
+    if (rule->of_change || (rule->threshold != SK_RULE_ABOVE && rule->threshold != SK_RULE_BELOW)) return false;
+    bool rises = (rule->threshold == SK_RULE_ABOVE) != firing;
+    return rule->aggregator == (rises ? SK_AGGREGATE_MAX : SK_AGGREGATE_MIN);
+}
+
+bool sk_rule_is_overtaken(const sk_rule_view *view, uint64_t end, bool firing, uint64_t *work)
+{
+    const sk_rule *rule = view->rule;
+    uint64_t seen = view->track->seen;
+    if (!rule->window_ms || seen < end) return false;
+    bool is_last = sk_rule_window_closes(rule, end + sk_rule_every(rule)) > seen;
+    if (is_last && !crosses_for_good(rule, firing)) return false;
+    double value = NAN;
+    (void)sk_rule_judge(view, sk_rule_first_end(rule, seen), QUIET_WORK_MAX, &value, work);
+    return sk_rule_crosses(view, firing, value);
+}
+
 // ---- Planning ----
 
 // Returns when the first window closes that is not known to be quiet. Quiet ones that only wait for the clock need no
@@ -203,7 +223,8 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     uint64_t passed = 0;
     track->pending = sk_rule_pending(view, track->next);
     passes &= view->level >= SK_LEVEL_4 && view->rule->threshold && !track->queued;
-    passes &= !has(view, SK_TRACK_LAPSED); // only a step can tell that it holds again
+    passes &= !has(view, SK_TRACK_LAPSED);                                // only a step can tell that it holds again
+    passes &= !view->rule->window_ms || !has(view, SK_TRACK_RAISED_LATE); // or that it is no longer overtaken
     uint64_t of_window = passes ? pass_quiet(view, &passed, work) : sk_rule_closes(view, track->pending);
     uint64_t of_presence = presence_due(view);
     track->due = of_window < of_presence ? of_window : of_presence;

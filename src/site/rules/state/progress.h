@@ -46,6 +46,9 @@ enum sk_rule_verdict { SK_RULE_QUIET, SK_RULE_EVENT, SK_RULE_TOO_LARGE };
 // Adds its cost to `work`, in samples.
 enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint64_t samples_max, double *value,
                                    uint64_t *work);
+// Whether the verdict `firing` of a closed window is of the past: the newest sample's window says otherwise so far, and
+// either that cannot change, or a further window has closed between the two.
+bool sk_rule_is_overtaken(const sk_rule_view *view, uint64_t end, bool firing, uint64_t *work);
 
 // Sets the track's `pending`, `due` and `timer`. With `passes` it first moves over a bounded number of quiet windows,
 // and returns how many.

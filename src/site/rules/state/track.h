@@ -42,7 +42,7 @@ enum {
     SK_TRACK_FIRING = 4,
     SK_TRACK_ABSENT = 8,
     SK_TRACK_SET_BACK = 16,    // its clock was: `seen` is where it is, though there are later samples
-    SK_TRACK_RAISED_LATE = 32, // a late sample has begun the alarm, and no other has come since
+    SK_TRACK_RAISED_LATE = 32, // a late sample or an overtaken window has begun the alarm, and no other has come since
     SK_TRACK_STALE = 64,       // its newest reading is (stale.h)
     SK_TRACK_REDEFINED = 128,  // of a rule that switches: no window has been judged by its present definition
     SK_TRACK_WITHHELD = 256, // its windows no longer meet the condition, but for long that has no witness (evidence.h)

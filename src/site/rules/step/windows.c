@@ -140,13 +140,45 @@ static void withhold_end(series_visit *visit, const sk_evidence *evidence, uint6
     visit->step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
 }
 
+static bool is_overtaken(series_visit *visit, uint64_t end, bool firing)
+{
+    uint64_t work = 0;
+    bool is = sk_rule_is_overtaken(&visit->view, end, firing, &work);
+    visit->step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
+    return is;
+}
+
+// Whether a rule that switches may raise an alarm for what holds at `time`, but must not switch.
+static bool is_of_past(series_visit *visit, uint64_t time)
+{
+    if (!sk_rule_keeps_truth(visit->rule, visit->view.level)) return false;
+    if (visit->rule->window_ms) return !sk_rule_protects(visit->rule) && is_overtaken(visit, time, true);
+    sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
+    return sk_is_outranked(&outranked, time);
+}
+
+// As for a late sample. False: the step is held.
+static bool announce_late(series_visit *visit, uint64_t time, double value)
+{
+    visit->step->takes_late_sample = true;
+    bool is_done = announce(visit, time, value);
+    visit->step->takes_late_sample = false;
+    if (is_done) visit->track.flags |= SK_TRACK_RAISED_LATE;
+    return is_done;
+}
+
 // A window of a rule that switches has crossed its limit (evidence.h). False: the step is held.
 static bool announce_window(series_visit *visit, uint64_t end, double value)
 {
     sk_rule_step *step = visit->step;
     sk_evidence evidence = evidence_of(visit, end);
     enum sk_truth_cause cause = sk_evidence_cause_of_beginning(&evidence, end);
-    if (visit->track.flags & SK_TRACK_FIRING) {
+    bool ends = visit->track.flags & SK_TRACK_FIRING;
+    if (ends && sk_rule_protects(visit->rule) && is_overtaken(visit, end, false)) {
+        visit->track.flags |= SK_TRACK_LAPSED;
+        return true;
+    }
+    if (ends) {
         uint64_t held_ms = sk_minus(end, sk_rule_every(visit->rule) + 1),
                  began_ms = sk_rule_holds_since(step->run->keyspace, visit->rule->id, visit->key);
         if (sk_rule_protects(visit->rule) && !sk_evidence_witnesses_end(&evidence, held_ms, end)) {
@@ -157,7 +189,7 @@ static bool announce_window(series_visit *visit, uint64_t end, double value)
     }
     if (visit->track.flags & SK_TRACK_REDEFINED) cause = SK_BY_DEFINITION;
     if (cause) (void)sk_rule_unsettle(&step->editor, visit->rule->id, cause);
-    if (!announce(visit, end, value)) return false;
+    if (!(!ends && is_of_past(visit, end) ? announce_late : announce)(visit, end, value)) return false;
     visit->track.flags &= ~(uint64_t)SK_TRACK_REDEFINED;
     return true;
 }
@@ -177,14 +209,8 @@ static bool renew_window(series_visit *visit, uint64_t end, double value)
 // Like a late sample, an outranked one raises an alarm, but ends none and switches nothing. False: the step is held.
 static bool announce_sample(series_visit *visit, uint64_t time, double value)
 {
-    sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
-    if (!sk_is_outranked(&outranked, time)) return announce(visit, time, value);
-    if (visit->track.flags & SK_TRACK_FIRING) return true;
-    visit->step->takes_late_sample = true;
-    bool is_done = announce(visit, time, value);
-    visit->step->takes_late_sample = false;
-    if (is_done) visit->track.flags |= SK_TRACK_RAISED_LATE;
-    return is_done;
+    if (!is_of_past(visit, time)) return announce(visit, time, value);
+    return (visit->track.flags & SK_TRACK_FIRING) || announce_late(visit, time, value);
 }
 
 // False: the step is held.
@@ -214,10 +240,8 @@ static bool fire_due(series_visit *visit, uint64_t last)
         if (end > last || sk_rule_closes(&visit->view, end) > step->now_ms) return true;
         if (!sk_rule_step_goes_on(step) || !fire(visit, end)) return false;
         visit->track.next = end + sk_rule_every(visit->rule);
-        sk_outranked outranked = visit->track.flags & SK_TRACK_RAISED_LATE
-                                     ? sk_outranked_of(step->run->keyspace, visit->key)
-                                     : (sk_outranked){0};
-        if (!sk_is_outranked(&outranked, end - 1) || !sk_rule_keeps_truth(visit->rule, visit->view.level))
+        const uint64_t late = SK_TRACK_FIRING | SK_TRACK_RAISED_LATE;
+        if ((visit->track.flags & late) != late || !is_of_past(visit, end - !visit->rule->window_ms))
             visit->track.flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
     }
 }
