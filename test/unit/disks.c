@@ -230,6 +230,177 @@ static void a_crdt_space_lets_go_of_a_log_that_takes_nothing_more(void **state)
     assert_string_equal(say("GET edge/k"), "$4\r\nkept\r\n");
 }
 
+static void link_all(sk_node_id id, bool up)
+{
+    for (sk_node_id peer = 1; peer <= site.count; peer++) {
+        if (peer != id) sim_site_link(&site, id, peer, up);
+    }
+}
+
+// Node 3 is off, and node 1 leads. Each snapshot takes 600 KiB.
+static void open_site_of_two(void)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    sim_gateway_power_off(&site.gateways[3]);
+    sim_site_link(&site, 1, 2, false);
+    say("SET k 0"); // node 1 has the longer log, and so leads again
+    for (sk_node_id id = 1; id <= 2; id++) {
+        sim_gateway_power_off(&site.gateways[id]);
+        site.gateways[id].config.limits.window_bytes_max = 1024 * KIB;
+        sim_gateway_start(&site.gateways[id]);
+    }
+    pass(10);
+    assert_ptr_equal(sim_site_leader(&site), &site.gateways[1]);
+    for (int i = 0; i < 400; i++) MUST(say("SET k%d %03000d", i % 200, i));
+}
+
+static void send_burst(int count)
+{
+    sk_buffer writes = {0};
+    for (int i = 0; i < count; i++) sk_buffer_printf(&writes, "SET k%d %03000d\n", i, i);
+    request(sk_buffer_slice(&writes));
+    sk_buffer_deinit(&writes);
+}
+
+// Node 1 leads without an answer, and gets more writes than the log of node `low` may take.
+static void lose_the_majority_in_a_burst(sk_node_id low)
+{
+    open_site_of_two();
+    leave_room(low, sim_disk_used(site.gateways[low].disk) + 570 * KIB);
+    pass(12);
+    site.gateways[1].deaf_to[2] = site.gateways[2].deaf_to[1] = true;
+    send_burst(180);
+    sim_site_link(&site, 1, 2, false);
+    site.gateways[1].deaf_to[2] = site.gateways[2].deaf_to[1] = false;
+    sim_site_run(&site, 30 * SK_S);
+    sim_site_link(&site, 1, 2, true);
+    sim_site_run(&site, 30 * SK_S);
+    for (int i = 0; i < 200; i++) {
+        MUST(say("SET k%d %03000d", i, i));
+        sim_site_run(&site, 100 * SK_MS); // the log gives way to each snapshot
+    }
+}
+
+static void uncommitted_entries_leave_a_leader_room_for_its_vote(void **state)
+{
+    lose_the_majority_in_a_burst(1);
+}
+
+static void and_a_follower_for_the_first_entry_of_a_term(void **state)
+{
+    lose_the_majority_in_a_burst(2);
+}
+
+static void a_low_disk_refuses_no_burst_and_no_large_entry(void **state)
+{
+    open_site_of_two();
+    leave_room(2, sim_disk_used(site.gateways[2].disk) + 1200 * KIB);
+    pass(12);
+    assert_true(engine_of(1)->all->is_any_disk_low);
+    send_burst(180);
+    sim_site_run(&site, 3 * SK_S);
+    assert_int_equal(site.gateways[1].replies.size, 180 * strlen("+OK\r\n"));
+    sk_buffer large = {0};
+    sk_buffer_printf(&large, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$150000\r\n%0150000d\r\n", 0);
+    assert_string_equal(request(sk_buffer_slice(&large)), "+OK\r\n");
+    sk_buffer_deinit(&large);
+    leave_room(2, 20000 * KIB);
+    pass(25);
+    assert_false(engine_of(1)->all->is_any_disk_low);
+}
+
+static void nor_does_it_in_a_primary_space(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE CREATE bulk PREFIX k PROTOCOL primary OPTION nodes 1,2,3"));
+    pass(3);
+    MUST(say("SPACE ALTER bulk OPTION memory-max 100mb"));
+    site.gateways[1].node->env.config.limits.window_bytes_max = 30000 * KIB; // so its disk is low
+    pass(12);
+    for (sk_node_id off = 2; off <= 3; off++) {
+        assert_true(engine_of(1)->all->is_any_disk_low);
+        send_burst(180);
+        sim_site_run(&site, 3 * SK_S);
+        assert_int_equal(site.gateways[1].replies.size, 180 * strlen("+OK\r\n"));
+        sim_gateway_power_off(&site.gateways[off]);
+        pass(10);
+        MUST(say("SET k 1"));
+        sim_gateway_start(&site.gateways[off]);
+        pass(10);
+    }
+}
+
+// The disk is too small for log-size-max, so the log is full before it is over its size.
+static void an_uncommitted_entry_does_not_pin_a_small_log(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE CREATE edge PREFIX edge/ PROTOCOL crdt"));
+    pass(3);
+    assert_ptr_equal(sim_site_leader(&site), &site.gateways[1]);
+    leave_room(1, 600 * KIB);
+    pass(12);
+    MUST(say("SET k 0"));
+    for (sk_node_id id = 2; id <= 3; id++) site.gateways[1].deaf_to[id] = site.gateways[id].deaf_to[1] = true;
+    say("SET k open");
+    link_all(1, false);
+    pass(10);
+    assert_true(engine_of(1)->space.status.last > engine_of(1)->space.applied);
+    for (int i = 0; i < 500; i++) MUST(say("SET edge/k %03000d", i));
+}
+
+static void a_failed_snapshot_is_tried_again_as_soon_as_there_is_room(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    for (int i = 0; i < 400; i++) MUST(say("SET k%d %03000d", i % 200, i));
+    fill_up(3);
+    const sk_snapshot_job *job = &engine_of(3)->job;
+    for (int i = 0; i < 1000 && job->failures < 5; i++) {
+        MUST(say("SET k%d %03000d", i % 200, i));
+        sim_site_run(&site, 200 * SK_MS);
+    }
+    assert_true(job->retry_at > engine_of(3)->env->now + 8 * SK_S);
+    pass(2);
+    leave_room(3, 20000 * KIB);
+    pass(3);
+    assert_int_equal(job->failures, 0);
+}
+
+// The leader has every entry that node 3 lacks, and so would offer it no snapshot.
+static void a_full_log_without_room_for_its_own_snapshot_asks_for_the_leaders(void **state)
+{
+    open_site_of_two();
+    sim_gateway_start(&site.gateways[3]);
+    pass(10);
+    for (int i = 0; i < 200; i++) MUST(say("SET k%d %03000d", i, i));
+    leave_room(3, sim_disk_used(site.gateways[3].disk) - 300 * KIB);
+    for (int i = 0; i < 1000 && engine_of(3)->space.applied + 20 > engine_of(1)->space.applied; i++)
+        MUST(say("SET k%d %03000d", i % 200, i));
+    MUST(say("FLUSHALL"));
+    leave_room(3, sim_disk_used(site.gateways[3].disk) + 50 * KIB);
+    expect_caught_up();
+}
+
+// Node 3 has room for its log, but commits nothing. So the site needs the last room of node 2.
+static void a_node_that_cannot_store_a_snapshot_is_no_part_of_the_majority(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    link_all(3, false);
+    pass(20);
+    get_stuck();
+    fill_up(2);
+    const char *reply = "";
+    for (int i = 0; i < 400 && *reply != '-'; i++) {
+        reply = say("SET k%d %03000d", i % 200, i);
+        sim_site_run(&site, 200 * SK_MS);
+    }
+    assert_memory_equal(reply, "-OOM the disk is full", 21);
+    MUST(say("FLUSHALL"));
+    expect_caught_up();
+    MUST(say("SET k 1"));
+}
+
 static void another_program_on_one_machine_erases_nothing(void **state)
 {
     open_site((uint64_t[]){20000, 20000, 20000, 0});
@@ -620,6 +791,14 @@ int main(void)
         TEST(a_stuck_node_is_named_and_holds_no_reading_back),
         TEST(a_full_log_that_misses_an_election_still_gets_a_snapshot),
         TEST(a_crdt_space_lets_go_of_a_log_that_takes_nothing_more),
+        TEST(uncommitted_entries_leave_a_leader_room_for_its_vote),
+        TEST(and_a_follower_for_the_first_entry_of_a_term),
+        TEST(a_low_disk_refuses_no_burst_and_no_large_entry),
+        TEST(nor_does_it_in_a_primary_space),
+        TEST(an_uncommitted_entry_does_not_pin_a_small_log),
+        TEST(a_failed_snapshot_is_tried_again_as_soon_as_there_is_room),
+        TEST(a_full_log_without_room_for_its_own_snapshot_asks_for_the_leaders),
+        TEST(a_node_that_cannot_store_a_snapshot_is_no_part_of_the_majority),
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(one_small_disk_fills_alone_and_catches_up),
         TEST(a_disk_is_told_of_at_nine_tenths),

@@ -2,6 +2,8 @@
 
 #include "base/numbers.h"
 #include "node/engine/log_room.h"
+#include "node/engine/snapshot_job.h"
+#include "node/engine/transfer.h"
 #include "node/history/disk_bound.h"
 #include "node/history/history.h"
 #include "redis/keyspace/eviction.h"
@@ -104,6 +106,14 @@ static bool has_gained_room(const sk_disks *disks, const sk_engines *engines, sk
     return disks->free < needed && has.disk_free >= needed;
 }
 
+// Whether the log lacks room for its planned size, and for as many uncommitted entries as a leader's memory holds.
+static bool is_low(const sk_engines *engines, sk_capacity has)
+{
+    const sk_node_config *config = &engines->env->config;
+    uint64_t wanted = config->wal.size_max + config->limits.window_bytes_max + sk_log_room_needed(engines);
+    return has.disk_free + sk_wal_disk_bytes(engines->wal) < wanted;
+}
+
 static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
 {
     enum { KEPT = sizeof disks->rooms / sizeof *disks->rooms };
@@ -116,6 +126,9 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
     disks->measurements++;
     disks->is_filling = is_filling(disks, has);
     if (!has.disk_total || env->identity.witness) return;
+    bool was_low = sk_health_own(health)->disk.is_low;
+    sk_health_own(health)->disk.is_low = is_low(engines, has);
+    health->news |= !was_low && sk_health_own(health)->disk.is_low;
     disk_use use = use_of(engines);
     uint64_t usable = has.disk_free + sk_wal_disk_bytes(engines->wal) + use.snapshots + use.files, room = 0;
     disks->rooms[disks->measurements % KEPT] = sk_disk_room(usable, &env->config.wal, use.snapshots);
@@ -130,7 +143,9 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
     disks->is_too_small = to_hold - to_hold / 8 > room;
     for (size_t i = 0; i < engines->spaces->count; i++) {
         sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
-        if (!engine->history || engine->space.closing) continue;
+        if (engine->space.closing) continue;
+        sk_snapshot_job_note_room(engine, has.disk_free >= sk_next_snapshot_size(&engine->space));
+        if (!engine->history) continue;
         sk_history_set_room(engine->history, share, reserved_by(engine, use));
         engine->history->fits =
             !disks->is_too_small || has.disk_free + use.files >= needed_to_catch_up(engine, to_hold);
@@ -232,6 +247,17 @@ static bool is_short(const sk_disks *disks, const sk_engines *engines)
            disks->free < sk_log_room_needed(engines);
 }
 
+// Its log may have room, but it acknowledges nothing before it has stored a peer's snapshot.
+static bool is_stranded(const sk_engines *engines)
+{
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        const sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
+        if (engine->space.closing) continue;
+        if (sk_transfer_is_failing(engine) || (engine->history && engine->history->cannot_fit)) return true;
+    }
+    return false;
+}
+
 static bool needs_short_disk(const sk_space *space, const sk_health *health)
 {
     if (space->id == SK_SPACE_SYSTEM) return false; // it has the options that make room
@@ -241,7 +267,7 @@ static bool needs_short_disk(const sk_space *space, const sk_health *health)
         if (!one->votes) continue;
         voters++;
         are_short += lacks;
-        sound += is_here && !lacks && !one->vitals.disk_fails;
+        sound += is_here && !lacks && !one->vitals.disk_fails && !one->vitals.disk.is_stranded;
     }
     if (space->protocol->needs_no_majority) {
         const sk_vitals *writer = sk_health_vitals(health, space->status.leader);
@@ -250,28 +276,33 @@ static bool needs_short_disk(const sk_space *space, const sk_health *health)
     return are_short && 2 * sound <= voters && !space->kind->transient;
 }
 
-static bool snapshot_would_free(const sk_engine *engine)
+// On this node's disk, or on that of a follower which cannot store the present one.
+static bool snapshot_would_free(const sk_engine *engine, const sk_health *health)
 {
     const sk_space *space = &engine->space;
+    bool is_wanted = health->list[0].vitals.disk.is_short;
+    if (is_wanted && engine->history && engine->history->snapshot_at != SK_NEVER) return true; // its files have garbage
+    for (size_t i = 1; i < health->count && sk_space_leads(space); i++)
+        is_wanted |= health->list[i].on_our_side && health->list[i].vitals.disk.is_stranded;
     uint64_t worth = engine->env->config.wal.segment_size / 64; // an empty space's is not empty either
-    return sk_next_snapshot_size(space) + worth < engine->snapshot.size / 4 * 3 ||
-           (engine->history && engine->history->snapshot_at != SK_NEVER); // its files have garbage
+    return is_wanted && sk_next_snapshot_size(space) + worth < engine->snapshot.size / 4 * 3;
 }
 
 static void keep_last_room(sk_disks *disks, sk_engines *engines, sk_health *health)
 {
     sk_disk_vitals *own = &sk_health_own(health)->disk;
-    bool was_short = own->is_short;
+    sk_disk_vitals before = *own;
     own->is_short = is_short(disks, engines);
-    health->news |= own->is_short != was_short;
+    own->is_stranded = is_stranded(engines);
+    health->news |= own->is_short != before.is_short || own->is_stranded != before.is_stranded;
     disks->stops_writes = false;
     for (size_t i = 0; i < engines->spaces->count; i++) {
         sk_space *space = engines->spaces->list[i];
         sk_engine *engine = sk_engine_of(space);
         if (space->closing) continue;
         bool only_frees = needs_short_disk(space, health);
-        bool has_shrunk = own->is_short && space->applied > engine->snapshot.position && !engine->snapshot_wanted &&
-                          !engine->job.writer && snapshot_would_free(engine);
+        bool has_shrunk = space->applied > engine->snapshot.position && !engine->snapshot_wanted &&
+                          !engine->job.writer && snapshot_would_free(engine, health);
         if (has_shrunk || only_frees != engine->pending.proposals.only_frees) sk_space_touch(space);
         engine->snapshot_wanted |= has_shrunk;
         engine->pending.proposals.only_frees = only_frees;
@@ -289,6 +320,15 @@ static bool is_any_tight(const sk_disks *disks, const sk_engines *engines, const
     return any || (history && sk_history_is_failing(history));
 }
 
+// One that is away counts as it last was, since the site may need it next.
+static bool is_any_low(const sk_health *health)
+{
+    for (size_t i = 0; i < health->count; i++) {
+        if (health->list[i].vitals.disk.is_low) return true;
+    }
+    return false;
+}
+
 void sk_disks_turn(sk_disks *disks, sk_engines *engines, sk_health *health)
 {
     sk_ns now = engines->env->now;
@@ -299,6 +339,7 @@ void sk_disks_turn(sk_disks *disks, sk_engines *engines, sk_health *health)
     disks->was_full = is_full;
     if (!disks->measurements || has_changed || now >= disks->measured_at + (is_busy ? busy_pause : idle_pause))
         measure(disks, engines, health);
+    engines->is_any_disk_low = is_any_low(health);
     if (is_due || is_tight) keep_last_room(disks, engines, health);
     if (!is_due && !lacks_first_bound(engines->spaces->list[SK_SPACE_DEFAULT], health)) return;
     if (is_due) disks->looked_at = now;

@@ -3,9 +3,13 @@
 // Each node measures its room for history (node/history/disk_bound.h), and tells its peers with its vitals. A space's
 // leader orders the bound that follows, so all replicas drop the same samples. That needs level 5.
 //
-// A disk may fill all the same. It is *short* once the log is near the end of its last segment. If no majority is
-// left without the short disks, every node proposes only what frees room (node/pending/last_room.h). The rest of the
-// segment is for that, and for the elections after a restart, without which no read is answered.
+// A disk may fill all the same. It is *low* if the log cannot have log-size-max and log-memory-max together. Leaders
+// then keep few entries uncommitted (node/engine/log_room.h).
+//
+// A disk is *short* once the log is near the end of its last segment. If no majority is left without the short disks
+// and the nodes that cannot store a peer's snapshot, every node proposes only what frees room
+// (node/pending/last_room.h). The rest of the segment is for that, and for the elections after a restart, without which
+// no read is answered.
 #ifndef SK_NODE_CLUSTER_DISKS_H
 #define SK_NODE_CLUSTER_DISKS_H
 

@@ -17,7 +17,6 @@ typedef struct durability_mark {
 // sync.
 // At 10 MB/s this takes 26 ms.
 enum { UNHURRIED_MAX = 256 * 1024 };
-enum { RECORD_COST = 64 }; // roughly the headers of a record that has a batch to itself
 
 void sk_engine_durability_init(sk_engine *engine)
 {
@@ -82,7 +81,7 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     record.protocol = space->protocol->number;
     record.number += engine->relogged;
     engine->logged_large |= record.payload.size >= SK_UNCACHED_MIN;
-    engine->all->logged += record.payload.size + RECORD_COST;
+    engine->all->logged += record.payload.size + SK_RECORD_COST;
     uint64_t sequence = sk_wal_append(engine->all->wal, space->id, &record);
     if (engine->all->tracer) sk_tracer_append(engine->all->tracer, space->id, sequence);
     durability_mark *last = engine->marks.count ? sk_ring_at(&engine->marks, engine->marks.count - 1) : NULL;

@@ -12,6 +12,8 @@
 
 #include "node/engine/engine.h"
 
+enum { SK_RECORD_COST = 64 }; // roughly the headers of a record that has a batch to itself
+
 void sk_engine_durability_init(sk_engine *engine);
 void sk_engine_set_durability(sk_engine *engine, enum sk_durability durability, uint32_t group_ms);
 void sk_engine_persist(sk_engine *engine, const sk_effect *effect);

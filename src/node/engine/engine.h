@@ -62,6 +62,7 @@ typedef struct sk_engines {
     sk_ns log_again_at, log_pause; // backoff after a failed write
     bool healing;                  // the log was damaged and some space is still being refilled
     sk_ns unmark_at;               // when to remove the log's damage mark
+    bool is_any_disk_low;          // of any member (cluster/disks.h)
     bool damage_suspected;         // a file for a peer could not be read, or arrived damaged: the scrub shall look
 } sk_engines;
 
@@ -76,6 +77,8 @@ typedef struct sk_snapshot_job {
     uint64_t wasted;     // bytes written for snapshots that failed
     uint32_t failures;   // in a row
     sk_ns retry_at;      // after a failure
+    uint64_t failed;     // the position of the last one that failed
+    bool lacked_room;    // for the next one, when the disk was last measured
 } sk_snapshot_job;
 
 typedef struct sk_mend {
@@ -138,6 +141,7 @@ typedef struct sk_engine {
     sk_buffer envelope; // scratch
     uint64_t refused;   // the last submit that the replica refused
     sk_ns hold_until;   // hold.h
+    uint64_t ordered;   // log_room.h: bytes submitted since all entries were last found applied
 
     // confirm.h
     sk_future confirmation;
@@ -165,9 +169,10 @@ typedef struct sk_engine {
     uint64_t exported_risk; // the position of `exported`, if that was at risk; else 0
 
     // relog.h
-    sk_relog *relog;      // NULL: no copy is being read
-    uint64_t relogged;    // records copied since the start
-    uint64_t relog_after; // no copy until all->logged reaches this
+    sk_relog *relog;        // NULL: no copy is being read
+    uint64_t relogged;      // records copied since the start
+    uint64_t relog_after;   // no copy until all->logged reaches this
+    uint64_t relog_segment; // or, in a full log, while this is the current segment
 
     sk_snapshot_info snapshot; // the newest on disk; position 0: none
     sk_buffer seats;           // the protocol's part of the last snapshot restored or installed

@@ -211,15 +211,20 @@ static void let_stand(sk_engine *engine)
 
 // ---- Turns and frames ----
 
+void sk_mend_ask(sk_engine *engine, sk_node_id peer, uint64_t position)
+{
+    uint8_t frame[1 + SK_VARINT_SIZE_MAX] = {SK_HISTORY_SNAPSHOT};
+    size_t size = (size_t)(sk_put_varint(frame + 1, position) - frame);
+    sk_peer_queue(engine->members, peer, SK_FRAME_HISTORY, engine->space.id, sk_slice_make(frame, size), true);
+}
+
 static void ask_for_snapshot(sk_engine *engine)
 {
     const sk_members *members = engine->members;
     for (size_t i = 0; i < members->peer_count; i++) {
         const sk_peer *peer = &members->peers[engine->mend.asked++ % members->peer_count];
         if (!peer->linked || !sk_history_is_holder(&engine->space, peer->id)) continue;
-        uint8_t frame[1 + SK_VARINT_SIZE_MAX] = {SK_HISTORY_SNAPSHOT};
-        size_t size = (size_t)(sk_put_varint(frame + 1, engine->space.applied) - frame);
-        sk_peer_queue(engine->members, peer->id, SK_FRAME_HISTORY, engine->space.id, sk_slice_make(frame, size), true);
+        sk_mend_ask(engine, peer->id, engine->space.applied);
         break;
     }
 }

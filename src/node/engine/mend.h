@@ -21,6 +21,7 @@
 void sk_mend_entry_failed(sk_engine *engine, const sk_envelope *envelope); // just applied; NULL: it has none
 void sk_mend_control_applied(sk_engine *engine, const sk_envelope *envelope);
 bool sk_mend_take_order(sk_engine *engine, sk_buffer *order); // true: the leader is to submit this control order
+void sk_mend_ask(sk_engine *engine, sk_node_id peer, uint64_t position); // for a snapshot of that one, or a later
 void sk_mend_work(sk_engine *engine);
 sk_ns sk_mend_deadline(const sk_engine *engine);
 void sk_mend_receive(sk_engine *engine, sk_node_id from, sk_slice payload); // any SK_FRAME_HISTORY

@@ -7,6 +7,7 @@
 #include "eval/eval.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/engine/answers.h"
+#include "node/engine/durability.h"
 #include "node/engine/hold.h"
 #include "node/engine/risk.h"
 #include "node/engine/step.h"
@@ -197,7 +198,9 @@ static bool hand_over(sk_engine *engine, const sk_envelope *envelope)
                                                  .command = entry,
                                                  .weight = sk_risk_weigh(engine, envelope),
                                                  .origin = origin}});
-    return engine->refused != request;
+    if (engine->refused == request) return false;
+    engine->ordered += entry.size + SK_RECORD_COST;
+    return true;
 }
 
 // False: the replica refused it. With a batch it is the first that waits, and is taken unless it turns out long.
@@ -222,6 +225,19 @@ bool sk_engine_is_settled(const sk_engine *engine)
     sk_status status = engine->space.protocol->status(engine->space.replica);
     return status.role == SK_ROLE_LEADER && status.last == engine->space.applied && !engine->backlog.waiting.count &&
            !engine->space.diverged;
+}
+
+// On low disks, uncommitted entries must leave the log room for an election (log_room.h).
+static bool awaits_commits(sk_engine *engine)
+{
+    const sk_space *space = &engine->space;
+    if (!engine->all->is_any_disk_low || space->id == SK_SPACE_SYSTEM || !sk_space_leads(space)) return false;
+    if (sk_engine_is_settled(engine)) {
+        engine->ordered = 0;
+        return false;
+    }
+    // A new leader does not know how much the earlier ones have left open.
+    return space->applied_epoch != space->status.epoch || engine->ordered >= engine->env->config.wal.segment_size / 8;
 }
 
 // Orders the error in space->reply in place of the request. If an earlier leader has ordered the request, that counts.
@@ -331,7 +347,7 @@ void sk_engine_order_waiting(sk_engine *engine)
     sk_script_batch batch = {0};
     sk_envelope next;
     bool good = true;
-    while (good && space->scripts.waiting.count && !space->scripts.first_is_long) {
+    while (good && space->scripts.waiting.count && !space->scripts.first_is_long && !awaits_commits(engine)) {
         if (sk_script_batch_is_full(&batch)) sk_script_batch_end(&batch);
         const sk_envelope *first = sk_ring_at(&space->scripts.waiting, 0);
         bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
@@ -377,8 +393,10 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
         else run_here(engine, envelope);
     } else if (engine->byzantine) {
         order_untried(engine, envelope);
+    } else if (space->scripts.waiting.count >= engine->env->config.limits.pending_max && awaits_commits(engine)) {
+        sk_engine_refuse(engine, envelope, SK_EBUSY); // as the replica would
     } else if (space->scripts.waiting.count || is_script(space, envelope) || must_announce_users(engine) ||
-               space->clock.keeper.pauses || must_catch_up(space, envelope) ||
+               space->clock.keeper.pauses || must_catch_up(space, envelope) || awaits_commits(engine) ||
                sk_engine_begins_hold(engine, envelope)) {
         envelope->has_room = false; // what waits is a copy
         sk_scripts_wait(&space->scripts, envelope);

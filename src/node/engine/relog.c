@@ -5,10 +5,11 @@
 
 enum { COPY_BYTES_MAX = 256 << 20, RECORD_OVERHEAD = 16 };
 
-// Copying more than half of the log would free too little.
+// Copying more than half of the log would free too little. A full log keeps half of what it has left for votes.
 static size_t bytes_max(const sk_engine *engine)
 {
-    uint64_t half = engine->env->config.wal.size_max / 2;
+    const sk_wal *wal = engine->all->wal;
+    uint64_t half = (sk_wal_stats_of(wal).full ? sk_wal_bytes_left(wal) : engine->env->config.wal.size_max) / 2;
     return half < COPY_BYTES_MAX ? (size_t)half : COPY_BYTES_MAX;
 }
 
@@ -23,7 +24,7 @@ static bool may_copy(const sk_engine *engine)
     if (engine->released != base || engine->snapshot_damaged) return false;
     if (engine->marks.count || space->status.last <= base) return false;
     if (space->status.last != sk_wal_last_position(wal, space->id)) return false;
-    return !sk_wal_is_behind(wal) && !sk_wal_stats_of(wal).full;
+    return !sk_wal_is_behind(wal);
 }
 
 void sk_relog_free(sk_engine *engine)
@@ -76,16 +77,25 @@ static void on_read(sk_wal_read *read)
         sk_wal_read_start(engine->all->wal, read);
         return;
     }
-    if (good) append_copy(engine);
+    if (good && relog->bytes <= bytes_max(engine)) append_copy(engine);
     // Only new records allow another attempt, so copies never cause more copies.
     engine->relog_after = engine->all->logged + engine->env->config.wal.size_max / 2;
+    engine->relog_segment = sk_wal_current_segment(engine->all->wal);
     sk_relog_free(engine);
+}
+
+// On a small disk the log is full before it has taken half of its size. A copy there begins no segment.
+static bool is_due(const sk_engine *engine)
+{
+    const sk_wal *wal = engine->all->wal;
+    if (sk_wal_stats_of(wal).full) return sk_wal_current_segment(wal) > engine->relog_segment;
+    return engine->all->logged >= engine->relog_after;
 }
 
 void sk_relog_turn(sk_engine *engine)
 {
     if (!sk_wal_pressed(engine->all->wal, engine->space.id)) return;
-    if (engine->relog || engine->all->logged < engine->relog_after || !may_copy(engine)) return;
+    if (engine->relog || !is_due(engine) || !may_copy(engine)) return;
     uint64_t base = engine->snapshot.position, last = engine->space.status.last;
     if (last - base > bytes_max(engine) / RECORD_OVERHEAD) return;
     sk_relog *relog = engine->relog = sk_alloc_zeroed(sizeof *relog);

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
+#include "node/engine/mend.h"
 #include "node/engine/risk.h"
 #include "node/history/history.h"
 #include "redis/keyspace/history.h"
@@ -110,6 +111,17 @@ sk_ns sk_snapshot_pause(uint32_t failures, sk_ns took, uint64_t wasted)
     return pause < most ? pause : most;
 }
 
+// For a follower that stands still without room for its own snapshot. The leader's may be smaller, and outdated history
+// makes way for it. But the leader offers none as long as it has the entries that our full log cannot take.
+static void ask_leader_instead(sk_engine *engine)
+{
+    const sk_space *space = &engine->space;
+    if (!engine->history || engine->env->level < SK_LEVEL_5 || space->protocol->failover_may_lose) return;
+    if (!sk_wal_stats_of(engine->all->wal).full || !sk_list_empty(&engine->transfers.incoming)) return;
+    if (sk_peer_linked(engine->members, space->status.leader))
+        sk_mend_ask(engine, space->status.leader, space->applied + 1);
+}
+
 static void on_failed(sk_engine *engine, int error, const sk_snapshot_info *info)
 {
     sk_ns now = engine->env->now, pause = sk_snapshot_pause(engine->job.failures, now - engine->job.began, info->size);
@@ -118,6 +130,8 @@ static void on_failed(sk_engine *engine, int error, const sk_snapshot_info *info
            "msg=\"snapshot failed\" space=%s position=%llu error=\"%s\" bytes=%llu again_after_ms=%llu",
            engine->space.name, (unsigned long long)info->position, sk_error_text(error), (unsigned long long)info->size,
            (unsigned long long)(pause / SK_MS));
+    if (error == SK_ENOSPC && engine->job.failed == engine->space.applied) ask_leader_instead(engine);
+    engine->job.failed = engine->job.position;
     engine->job.retry_at = now + pause;
     engine->job.failures++;
     engine->job.wasted += info->size;
@@ -281,6 +295,18 @@ sk_ns sk_snapshot_job_deadline(const sk_engine *engine)
     return engine->snapshot_wanted && !engine->job.writer && engine->job.retry_at > engine->env->now
                ? engine->job.retry_at
                : SK_NEVER;
+}
+
+// The log would take that room during the pause, and only a snapshot gives it back. The change alone counts, since a
+// disk with free bytes may still refuse a file.
+void sk_snapshot_job_note_room(sk_engine *engine, bool has_room)
+{
+    if (engine->job.writer) return; // its own file takes the room
+    if (has_room && engine->job.lacked_room && engine->job.retry_at > engine->env->now) {
+        engine->job.retry_at = 0;
+        sk_space_touch(&engine->space);
+    }
+    engine->job.lacked_room = !has_room;
 }
 
 bool sk_snapshot_job_is_failing(const sk_engine *engine)

@@ -54,7 +54,8 @@ typedef struct sk_address_vitals {
 typedef struct sk_disk_vitals {
     uint64_t room;    // for the history of one space; 0: unknown
     uint64_t history; // that it holds, of the spaces which every member has
-    bool is_short;
+    bool is_low, is_short;
+    bool is_stranded; // it needs a peer's snapshot, and cannot store it
 } sk_disk_vitals;
 
 typedef struct sk_vitals {
