@@ -39,6 +39,7 @@ typedef struct site_state {
     char missing[240];
     enum filler_step fill;
     bool fills_far, made_room, read_long;
+    bool adds; // to make room, so that retention drops the old samples
     sim_fleet fleet;
     uint32_t entry_count;
     uint64_t entries[ENTRIES_MAX]; // hashes of the IDs that the stream's receiver has
@@ -320,9 +321,8 @@ static void ask_filler(const sim_role_call *call, sk_buffer *out)
         sk_buffer_printf(out, "APPEND %sballast %0*d\r\n", prefix, size, 0);
     } else if (state->fill == FILL_MAKE_ROOM && !state->made_room) {
         state->made_room = true;
-        sk_buffer_printf(
-            out, sk_prng_chance(call->prng, 1, 2) ? "TS.ALTER %sold RETENTION 1\r\n" : "TS.ADD %sold 9000 1\r\n",
-            prefix);
+        state->adds = !sk_prng_chance(call->prng, 1, 2);
+        sk_buffer_printf(out, state->adds ? "TS.ADD %sold 9000 1\r\n" : "TS.ALTER %sold RETENTION 1\r\n", prefix);
     } else {
         state->fill = FILL_EMPTY;
         sk_buffer_printf(out, "DEL %sballast %sold\r\n", prefix, prefix);
@@ -333,6 +333,7 @@ static void hear_filler(const sim_role_call *call, const sk_resp_value *value)
 {
     site_state *state = call->state;
     bool full = sim_is_error(value, "OOM"), failed = value->type == SK_RESP_FAILURE;
+    bool by_disks = state->adds && sim_is_error(value, "OOM the disk is full"); // they still take TS.ALTER
     if (state->fill == FILL_SAMPLES) {
         bool stored = !failed && sk_resp_item(value, OLD_SAMPLES - 1)->type == SK_RESP_INTEGER;
         state->fill = stored ? FILL_BALLAST : FILL_EMPTY;
@@ -342,7 +343,7 @@ static void hear_filler(const sim_role_call *call, const sk_resp_value *value)
         rest(call, 3 * SK_S);
     } else if (state->fill == FILL_MAKE_ROOM) {
         // Retention counts from the present if that is earlier, as it is in 1970.
-        if (full && sim_conservation_clocks_were_right(call->world->conservation, 10 * SK_S))
+        if (full && !by_disks && sim_conservation_clocks_were_right(call->world->conservation, 10 * SK_S))
             sim_world_fail(call->world, SIM_VERDICT_STUCK, "a full space refuses a write that would make room");
         rest(call, SK_S);
     } else if (state->fill == FILL_EMPTY && !failed) {
