@@ -25,6 +25,7 @@
 #include "daemon/security_config.h"
 #include "daemon/recover.h"
 #include "daemon/reload.h"
+#include "daemon/units.h"
 #include "host/audit_log.h"
 #include "net/address.h"
 #include "host/clock.h"
@@ -434,6 +435,13 @@ static void check_certificate_host(const daemon_state *daemon)
            daemon->identity.node, host);
 }
 
+static bool lacks_clock_battery(const sk_settings *settings)
+{
+    bool has;
+    bool is_auto = sk_units_flag(settings->clock_battery, &has) != NULL;
+    return is_auto ? sk_sensors_lack_clock_battery("/sys") : !has;
+}
+
 static int listen_ports(daemon_state *daemon)
 {
     const sk_settings *settings = &daemon->options.settings;
@@ -448,9 +456,7 @@ static int listen_ports(daemon_state *daemon)
                              .witness = daemon->identity.witness,
                              .directory = settings->dir,
                              .power_supply = settings->power_supply,
-                             .lacks_clock_battery = sk_settings_is_given(settings, "clock-battery")
-                                                        ? !settings->clock_battery
-                                                        : sk_sensors_lack_clock_battery("/sys"),
+                             .lacks_clock_battery = lacks_clock_battery(settings),
                              .security = sk_settings_security_config(settings),
                              .clients_max = (uint32_t)settings->clients_max,
                              .peer_output_max = sk_setting_size(settings->peer_output_max),

@@ -122,9 +122,9 @@ static const sk_setting rows[] = {
      "but relies on clock-drift-max and delays failover by election-min)"},
     {"clock-drift-max", SK_SETTING_NUMBER, FIELD(clock_drift_max), "1000", 0, 500000, NULL,
      "with reads = lease: the greatest rate error of any node's clock, in parts per million"},
-    {"clock-battery", SK_SETTING_FLAG, FIELD(clock_battery), "yes", 0, 0, NULL,
-     "no: this machine's clock stops without power, so it is believed only once it has been set; by default no on a "
-     "board without such a battery"},
+    {"clock-battery", SK_SETTING_TEXT, FIELD(clock_battery), "auto", 0, 0, NULL,
+     "yes: this machine's clock runs without power; no: it stops, so it is believed only once it has been set; auto: "
+     "no on a board that shows no such battery, else yes, as on a PC or in a container"},
 
     {"http-port", SK_SETTING_TEXT, FIELD(http_port), "auto", 0, 0, "Monitoring",
      "the port for the dashboard, /metrics, /live and /ready: a number, 0 for any free one, or off; auto: 7381 if port "
@@ -413,6 +413,7 @@ static void clean(const sk_settings *settings, const sk_setting *row, sk_slice t
     const char *field = (const char *)settings + row->offset;
     bool keyword = field == settings->reads || field == settings->http_port || field == settings->seccomp ||
                    field == settings->detector || field == settings->peer_compression ||
+                   field == settings->clock_battery ||
                    (field == settings->peer_advertise && sk_slice_equal_nocase(text, "none"));
     while (text.size && (text.data[text.size - 1] == '\r' || text.data[text.size - 1] == '\n')) text.size--;
     if (field == settings->token || field == settings->join || field == settings->cluster_id)

@@ -64,7 +64,7 @@ typedef struct sk_settings {
     sk_ns heartbeat_active, heartbeat_idle, election_min, election_max;
     char reads[16];
     uint64_t clock_drift_max;
-    bool clock_battery;
+    char clock_battery[8];
 
     char http_port[8], http_bind[64], http_hosts[240];
     uint64_t flash_endurance;

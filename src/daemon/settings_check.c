@@ -275,6 +275,8 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
         return refuse(problem, size, "detector: '%s' is none of swim, phi, timeout", settings->detector);
     if (settings->battery_critical > settings->battery_low)
         return refuse(problem, size, "battery-critical: is greater than battery-low");
+    if (strcmp(settings->clock_battery, "auto") != 0 && sk_units_flag(settings->clock_battery, &(bool){false}))
+        return refuse(problem, size, "clock-battery: '%s' is none of yes, no, auto", settings->clock_battery);
     bool leases = strcmp(settings->reads, "lease") == 0;
     if (!leases && strcmp(settings->reads, "quorum") != 0)
         return refuse(problem, size, "reads: '%s' is neither quorum nor lease", settings->reads);

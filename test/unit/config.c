@@ -244,6 +244,7 @@ static void every_bad_line_is_one_clear_error(void **state)
     file_fails("request-timeout = 1us\n", "is out of range: 10ms to 1h");
     file_fails("log-size-max = 1x\n", "is not a size");
     file_fails("allow-open = maybe\n", "'maybe' is neither yes nor no");
+    file_fails("clock-battery = maybe\n", "'maybe' is none of yes, no, auto");
     file_fails("log-level = loud\n", "is none of debug, info, warn, error");
     file_fails("peers = 1@a:1,1@b:1\n", "peers: names node 1 twice");
     file_fails("peers = 1@a:1,2@a:1\n", "the same address");
