@@ -635,16 +635,23 @@ static void a_new_leader_knows_that_the_return_was_presumed(void **state)
 // Without a leader a node counts slowly, by the drift that it allows for. That is great here, to keep the test short.
 static void a_survivors_slow_count_is_no_step_of_the_clocks(void **state)
 {
-    for (int was_presumed = 0; was_presumed < 2; was_presumed++) {
+    enum { NO_RETURN, PRESUMED, CONFIRMED };
+    for (int before = NO_RETURN; before <= CONFIRMED; before++) {
         group g;
         open_site_of_three(&g);
         sk_node_host_ops served = *g.nodes[1].w.host.ops;
         served.clock_source = from_server;
-        if (was_presumed) {
+        if (before != NO_RETURN) {
             stop_all(&g);
+            for (sk_node_id id = 1; id <= 3 && before == CONFIRMED; id++) g.nodes[id].wall_error_ms = -1800 * 1000;
             start_all(&g);
+            group_run(&g, SK_S);
+            assert_int_equal(group_space(&g, 1)->clock.is_guess, before == CONFIRMED);
         }
-        for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].w.host.ops = &served;
+        for (sk_node_id id = 1; id <= 3; id++) {
+            g.nodes[id].w.host.ops = &served;
+            g.nodes[id].wall_error_ms = before == CONFIRMED ? 3600 * 1000 : 0;
+        }
         group_run(&g, 3 * SK_S);
         sk_node_id leader = group_leader(&g), survivor = leader % 3 + 1, other = survivor % 3 + 1;
         group_stop(&g, other);

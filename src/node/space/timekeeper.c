@@ -137,14 +137,19 @@ static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outa
     return is_long(outage.dark) ? outage : (sk_outage){0};
 }
 
+// How far the space's clock may have fallen behind in so long, if it was counted without a leader.
+static uint64_t lag_max_ms(const sk_space *space, uint64_t age_ms)
+{
+    return age_ms * 2 * space->env->config.lease.drift_ppm / 1000000;
+}
+
 // Nothing spoke against the clocks at the return, but now a time server has put them forward.
 static sk_outage find_refutation(const sk_space *space, const sk_wall *wall)
 {
     const sk_outage *presumed = &space->clock.keeper.presumed;
     uint64_t age_ms = sk_space_clock_now(&space->clock) - presumed->back_clock_ms;
     if (!presumed->kind || !wall->is_set || age_ms > PRESUMPTION_MS) return (sk_outage){0};
-    uint64_t lag_ms = age_ms * 2 * space->env->config.lease.drift_ppm / 1000000; // of a count without a leader
-    if (wall->true_ms < presumed->now_ms + age_ms + lag_ms + DARK_MIN_MS) return (sk_outage){0};
+    if (wall->true_ms < presumed->now_ms + age_ms + lag_max_ms(space, age_ms) + DARK_MIN_MS) return (sk_outage){0};
     sk_outage guess = *presumed;
     guess.leap_ms = 0; // the deadlines have lost it already
     return confirmation_of(guess, presumed->now_ms + age_ms, wall->true_ms);
@@ -160,7 +165,8 @@ static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk
     latest.dark.to_ms = plus(latest.dark.to_ms, latest.step_ms);
     latest.leap_ms = 0; // the deadlines have lost it already
     uint64_t believed_ms = latest.dark.to_ms + age_ms, step_ms = sk_minus(wall->true_ms, believed_ms);
-    if (!wall->is_set || step_ms < SECOND_STEP_MIN_MS || step_ms > SK_WALL_LEAP_MAX_MS) return (sk_outage){0};
+    uint64_t least_ms = SECOND_STEP_MIN_MS + lag_max_ms(space, age_ms);
+    if (!wall->is_set || step_ms < least_ms || step_ms > SK_WALL_LEAP_MAX_MS) return (sk_outage){0};
     // A clock that has never been in doubt more likely leaps because its machine has slept.
     if (latest.kind != SK_OUTAGE_CONFIRMED && !sk_wall_is_from(space->members, SK_CLOCK_FROM_CARD))
         return (sk_outage){0};
