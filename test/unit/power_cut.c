@@ -243,6 +243,20 @@ static void no_message_of_a_mergeable_space_comes_late(void **state)
     assert_string_equal(visit("newest", "barn/#"), "barn/c-fresh ");
 }
 
+// Their deadlines are dates. Nothing that needs a whole time to live can be built on them.
+static void keys_of_a_mergeable_space_expire_by_the_sites_date(void **state)
+{
+    make_mergeable_space();
+    MUST("SET barn/old v EX 600");
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    MUST("SET barn/brief v EX 3600");
+    assert_int_equal(say("LOCK barn/job 60000")[0], '-');
+    assert_int_equal(say("SET barn/job me NX EX 60")[0], '-');
+    assert_string_equal(say("EXISTS barn/old barn/brief"), ":2\r\n");
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_string_equal(say("EXISTS barn/old barn/brief"), ":0\r\n");
+}
+
 static void any_login_of_a_person_can_ask_the_time(void **state)
 {
     MUST("ACL SETUSER flat on nopass +ts.query +@connection");
@@ -787,8 +801,10 @@ int main(void)
         TEST(no_message_comes_late_under_a_guess),
         TEST(no_spooled_message_comes_late),
         TEST(no_message_of_a_mergeable_space_comes_late),
+        TEST(keys_of_a_mergeable_space_expire_by_the_sites_date),
         TEST(any_login_of_a_person_can_ask_the_time),
         TEST(a_sound_clock_is_believed_until_a_server_refutes_it),
+        TEST(messages_expire_in_an_outage_that_seemed_short),
         TEST(an_old_date_confirms_nothing),
         TEST(a_second_step_belongs_to_the_outage),
         TEST(a_clock_that_has_stood_still_makes_an_outage),
