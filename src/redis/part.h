@@ -58,6 +58,7 @@ typedef struct sk_part {
     void (*gap)(sk_keyspace *keyspace); // readings may be lost: the numbers that they used must not come again
     // The site is back from an outage, or has learnt its length (keyspace/site_time.h). It comes before `advance`.
     void (*outage)(sk_keyspace *keyspace, const sk_outage *outage);
+    void (*returns)(sk_keyspace *keyspace); // by clocks that may be wrong, so `outage` may tell of this moment later
     // `gone`, unless NULL, is about to leave the key. `stays`: a new or changed stream is there afterwards.
     void (*stream_changes)(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays);
     void (*entries_leave)(sk_keyspace *keyspace, sk_slice key, const sk_branch *stream, sk_stream_span span);

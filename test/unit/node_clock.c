@@ -554,6 +554,11 @@ static enum sk_clock_source from_card(sk_node_host *host)
     return SK_CLOCK_FROM_CARD;
 }
 
+static enum sk_clock_source from_card_and_server(sk_node_host *host)
+{
+    return SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER;
+}
+
 // Its readings would lie ahead of later ones once the time is confirmed.
 static void a_node_that_starts_first_keeps_no_lead_over_the_guess(void **state)
 {
@@ -606,20 +611,26 @@ static void a_new_leader_knows_that_the_clocks_have_stood_still(void **state)
     group_close(&g);
 }
 
-// By the clocks, the outage is too short to be entered, or lasts for a minute. Then the followers restart, or not.
+// By the clocks, the outage is too short to be entered, or lasts for a minute. Then the followers go on, or restart from
+// their logs, or from snapshots.
 static void a_new_leader_knows_that_the_return_was_presumed(void **state)
 {
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < 6; i++) {
         group g;
         open_site_of_three(&g);
         sk_node_host_ops served = *g.nodes[1].w.host.ops;
         served.clock_source = from_server;
+        ask_node(&g, 1, "MQTT PUBLISH heat on RETAIN EX 600");
         stop_all(&g);
         for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].wall_error_ms = i % 2 ? 60 * 1000 : 0;
         start_all(&g);
         group_run(&g, 3 * SK_S);
         for (sk_node_id id = 1; id <= 3 && i >= 2; id++) {
             if (id == group_leader(&g)) continue;
+            if (i >= 4) {
+                ask_node(&g, id, "BGSAVE");
+                GROUP_UNTIL(&g, group_facts(&g, id).snapshot_position == group_facts(&g, id).applied);
+            }
             group_stop(&g, id);
             group_start(&g, id);
             group_run(&g, 3 * SK_S);
@@ -627,7 +638,41 @@ static void a_new_leader_knows_that_the_return_was_presumed(void **state)
         group_stop(&g, group_leader(&g));
         GROUP_UNTIL(&g, group_leader(&g));
         group_run(&g, 3 * SK_S);
+        assert_non_null(strstr(ask_node(&g, group_leader(&g), "MQTT GET #"), "heat"));
         expect_step_to_count(&g, &served);
+        assert_null(strstr(ask_node(&g, group_leader(&g), "MQTT GET #"), "heat"));
+        group_close(&g);
+    }
+}
+
+// The machines start with a router's old date. Before it is corrected, the site may be without a majority for a while.
+static void messages_expire_by_a_second_step(void **state)
+{
+    for (int loses_majority = 0; loses_majority < 2; loses_majority++) {
+        group g;
+        open_site_of_three(&g);
+        sk_node_host_ops pi = *g.nodes[1].w.host.ops;
+        pi.clock_source = from_card_and_server;
+        ask_node(&g, 1, "MQTT PUBLISH heat on RETAIN EX 3600");
+        stop_all(&g);
+        for (sk_node_id id = 1; id <= 3; id++) {
+            g.nodes[id].w.host.ops = &pi;
+            g.nodes[id].wall_error_ms = 60 * 1000;
+        }
+        start_all(&g);
+        group_run(&g, 15 * SK_S);
+        ask_node(&g, 1, "MQTT PUBLISH fresh on RETAIN EX 3600");
+        if (loses_majority) {
+            for (sk_node_id id = 2; id <= 3; id++) group_stop(&g, id);
+            group_run(&g, 30 * SK_S);
+            for (sk_node_id id = 2; id <= 3; id++) group_start(&g, id);
+            group_run(&g, 15 * SK_S);
+        }
+        assert_int_equal(sk_outage_latest(sk_keyspace_of(group_space(&g, 1)->machine)).number, 1 + loses_majority);
+        assert_non_null(strstr(ask_node(&g, 1, "MQTT GET #"), "heat"));
+        expect_step_to_count(&g, &pi);
+        const char *reply = ask_node(&g, 1, "MQTT GET #");
+        assert_true(!strstr(reply, "heat") && strstr(reply, "fresh"));
         group_close(&g);
     }
 }
@@ -695,6 +740,7 @@ int main(void)
         cmocka_unit_test(a_node_that_starts_first_keeps_no_lead_over_the_guess),
         cmocka_unit_test(a_new_leader_knows_that_the_clocks_have_stood_still),
         cmocka_unit_test(a_new_leader_knows_that_the_return_was_presumed),
+        cmocka_unit_test(messages_expire_by_a_second_step),
         cmocka_unit_test(a_survivors_slow_count_is_no_step_of_the_clocks),
         cmocka_unit_test(O08_one_wrong_clock_clears_nothing),
         cmocka_unit_test(O08_a_clock_that_is_behind_keeps_nothing),

@@ -278,6 +278,18 @@ static void a_sound_clock_is_believed_until_a_server_refutes_it(void **state)
     assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms) && !strstr(say("MQTT CLIENTS *"), "visitor"));
 }
 
+// The clock starts with the time of the cut, as a Pi's does in a container.
+static void messages_expire_in_an_outage_that_seemed_short(void **state)
+{
+    MUST("MQTT PUBLISH short on RETAIN EX 600");
+    MUST("MQTT PUBLISH long on RETAIN EX 36000");
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_BATTERY);
+    MUST("MQTT PUBLISH fresh on RETAIN EX 600");
+    set_clock(SK_CLOCK_FROM_SERVER);
+    const char *reply = say("MQTT GET #");
+    assert_true(!strstr(reply, "short") && strstr(reply, "long") && strstr(reply, "fresh"));
+}
+
 // The router has no clock battery either. It answers after the start, or before it. Its second date soon passes the cut.
 // The third machine has not been told that it lacks a battery.
 static void an_old_date_confirms_nothing(void **state)

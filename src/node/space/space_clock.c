@@ -127,7 +127,8 @@ void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t 
     if (clock->offset.source == SK_OFFSET_ALONE && clock->agreed.source == SK_OFFSET_NONE)
         clock->agreed = (sk_wall_offset){clock->offset.ms, SK_OFFSET_AGREED};
     hear(clock, epoch, clock->applied_ms);
-    clock->keeper = (sk_timekeeper){0};
+    const sk_keyspace *keyspace = sk_keyspace_of(clock->machine);
+    clock->keeper = (sk_timekeeper){.presumed = keyspace ? sk_outage_presumed(keyspace) : (sk_outage){0}};
     sk_space_clock_follow_guess(clock);
     forget_offsets_to(clock, position);
     tell_members(clock);

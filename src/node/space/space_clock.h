@@ -32,7 +32,7 @@ typedef struct sk_wall_offset {
     enum sk_offset_source source;
 } sk_wall_offset;
 
-// See timekeeper.h. No snapshot has any of it. Followers keep `presumed`, `is_served` and `skipped` too, for they may lead next.
+// See timekeeper.h. Only `presumed` is in snapshots. Followers keep it, `is_served` and `skipped` too, for they may lead next.
 typedef struct sk_timekeeper {
     bool pauses;
     bool returns; // this leader ends an outage of all nodes

@@ -129,7 +129,8 @@ static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outa
         outage.leap_ms = sk_minus(outage.now_ms, counted_ms) + (clock->is_guess ? latest->leap_ms : 0);
         return outage;
     }
-    if (wall->true_ms) outage.lost_ms = sk_minus(now_ms, counted_ms);
+    // At least 1, by which replicas tell a return from the end of a time without a majority.
+    if (wall->true_ms) outage.lost_ms = now_ms > counted_ms ? now_ms - counted_ms : 1;
     if (!wall->is_set) {
         outage.leap_ms = sk_minus(now_ms, cut_ms);
         clock->keeper.presumed = outage;
@@ -333,7 +334,7 @@ bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope
     const sk_outage *presumed = &clock->keeper.presumed;
     bool presumes = clock->keeper.returns && presumed->kind && presumed->back_clock_ms == sk_space_clock_now(clock) &&
                     outage.kind != SK_OUTAGE_GUESSED;
-    if (presumes && !outage.kind && space->members->peer_count) outage = *presumed;
+    if (presumes && !outage.kind) outage = *presumed;
     if (!outage.kind) {
         // Only an entry shows the followers that the site is back.
         clock->entry_wanted |= clock->keeper.returns && has_site(space) && space->members->peer_count;
@@ -409,6 +410,12 @@ static void on_owners_time(sk_space_clock *clock, sk_reader *reader)
     clock->keeper.look_at = 0;
 }
 
+static void presume(sk_space *space, sk_outage outage)
+{
+    sk_outage_presume(SK_CONTAINER(space->machine, sk_keyspace, machine), &outage);
+    space->clock.keeper.presumed = outage;
+}
+
 static void on_outage(sk_space *space, const sk_outage *outage)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
@@ -421,7 +428,7 @@ static void on_outage(sk_space *space, const sk_outage *outage)
     sk_space_clock_follow_guess(&space->clock);
     keeper->has_owners_step = false;
     keeper->found.kind = keeper->skipped.kind = SK_OUTAGE_NONE;
-    if (outage->kind != SK_OUTAGE_MEASURED || outage->lost_ms) keeper->presumed.kind = SK_OUTAGE_NONE;
+    if (outage->kind != SK_OUTAGE_MEASURED || outage->lost_ms) presume(space, (sk_outage){0});
     if (space->clock.whole) keeper->returns = false; // else the entry is an earlier leader's
     for (size_t i = SK_SPACE_DEFAULT + 1; space->id == SK_SPACE_DEFAULT && i < space->all->count; i++) {
         space->all->list[i]->clock.keeper.look_at = 0;
@@ -432,7 +439,7 @@ static void on_outage(sk_space *space, const sk_outage *outage)
 static void on_presumed(sk_space *space, const sk_outage *outage)
 {
     if (is_long(outage->dark)) on_outage(space, outage);
-    space->clock.keeper.presumed = *outage;
+    presume(space, *outage);
     if (space->clock.whole) space->clock.keeper.returns = false;
 }
 

@@ -1,6 +1,7 @@
 // The rows, in SK_TABLE_COUNTERS:
 //
 //     "outage"                                            -> the latest, as sk_outage_write makes it; its kind
+//     "presumed"                                          -> the return that a time server may yet refute, likewise
 //     "leapt"                                             -> since when series note their stamps, 8 bytes; until when
 //     "slow"                                              -> nothing; until when the time runs slow
 //     "time", a period's kind, its end in 8 sorting bytes -> nothing; its beginning
@@ -11,7 +12,7 @@
 #include "redis/part.h"
 #include "wire/codec.h"
 
-static const char latest_row[] = "outage", watch_row[] = "leapt", slow_row[] = "slow";
+static const char latest_row[] = "outage", presumed_row[] = "presumed", watch_row[] = "leapt", slow_row[] = "slow";
 
 enum { PREFIX_SIZE = 5, NAME_SIZE = PREFIX_SIZE + 8 };
 enum { UNDER_WAY_MS = 5000 }; // readings are stamped before the entry that shows a leap; it decides outcomes
@@ -214,11 +215,38 @@ bool sk_outage_read(sk_slice bytes, sk_outage *out)
     return sk_reader_done(&reader);
 }
 
-sk_outage sk_outage_latest(const sk_keyspace *keyspace)
+static sk_outage get_outage(const sk_keyspace *keyspace, const char *row)
 {
     sk_outage outage;
-    return sk_outage_read(sk_metadata_counter(&keyspace->metadata, latest_row).bytes, &outage) ? outage
-                                                                                               : (sk_outage){0};
+    return sk_outage_read(sk_metadata_counter(&keyspace->metadata, row).bytes, &outage) ? outage : (sk_outage){0};
+}
+
+static void put_outage(sk_keyspace *keyspace, const char *row, const sk_outage *outage)
+{
+    sk_buffer bytes = {0};
+    sk_outage_write(&bytes, outage);
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(row), sk_buffer_slice(&bytes), outage->kind);
+    sk_buffer_deinit(&bytes);
+}
+
+sk_outage sk_outage_latest(const sk_keyspace *keyspace)
+{
+    return get_outage(keyspace, latest_row);
+}
+
+sk_outage sk_outage_presumed(const sk_keyspace *keyspace)
+{
+    return get_outage(keyspace, presumed_row);
+}
+
+void sk_outage_presume(sk_keyspace *keyspace, const sk_outage *outage)
+{
+    if (!outage->kind) {
+        (void)sk_metadata_remove(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(presumed_row));
+        return;
+    }
+    put_outage(keyspace, presumed_row, outage);
+    SK_EACH_PART (part, keyspace, returns) part->returns(keyspace);
 }
 
 static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
@@ -273,12 +301,6 @@ void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage)
     if (!sk_outage_keeps_notes(&outage))
         (void)sk_metadata_remove(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(watch_row));
     // A majority that is lost for a while ends no guess.
-    if (outage.kind != SK_OUTAGE_MEASURED || sk_site_time_is_sure(keyspace)) {
-        sk_buffer bytes = {0};
-        sk_outage_write(&bytes, &outage);
-        sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(latest_row), sk_buffer_slice(&bytes),
-                        outage.kind);
-        sk_buffer_deinit(&bytes);
-    }
+    if (outage.kind != SK_OUTAGE_MEASURED || sk_site_time_is_sure(keyspace)) put_outage(keyspace, latest_row, &outage);
     SK_EACH_PART (part, keyspace, outage) part->outage(keyspace, &outage);
 }

@@ -99,6 +99,9 @@ static inline bool sk_outage_keeps_notes(const sk_outage *outage)
 sk_outage sk_outage_latest(const sk_keyspace *keyspace); // all zero if there was none
 // Records it, and tells the parts. It works out `moves_readings` itself.
 void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage);
+// The last return, if it went by clocks that no time server had set. It may seem too short to be an outage. All zero: none.
+sk_outage sk_outage_presumed(const sk_keyspace *keyspace);
+void sk_outage_presume(sk_keyspace *keyspace, const sk_outage *outage);
 void sk_outage_write(sk_buffer *out, const sk_outage *outage);
 bool sk_outage_read(sk_slice bytes, sk_outage *out); // false: they are malformed
 

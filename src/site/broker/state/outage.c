@@ -3,16 +3,18 @@
 #include "site/broker/state/session.h"
 #include "site/broker/state/unknown_age.h"
 
+void sk_mqtt_note_return(sk_keyspace *keyspace)
+{
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(SK_MQTT_RETURN_ROW), (sk_slice){0},
+                    sk_mqtt_totals_of(keyspace).sequence);
+}
+
+// The last return counts even if `outage` is a later loss of the majority, to which a step has been put down.
 static uint64_t sequence_at_return(sk_mqtt_change *change, const sk_outage *outage)
 {
-    sk_metadata *metadata = &change->keyspace->metadata;
-    uint8_t bytes[8];
-    (void)sk_put_u64(bytes, outage->back_clock_ms);
-    sk_slice clock = sk_slice_make(bytes, sizeof bytes);
     if (outage->kind == SK_OUTAGE_GUESSED || (outage->kind == SK_OUTAGE_MEASURED && outage->lost_ms))
-        sk_metadata_put(metadata, SK_TABLE_COUNTERS, sk_slice_text(SK_MQTT_RETURN_ROW), clock, change->totals.sequence);
-    sk_value row = sk_metadata_counter(metadata, SK_MQTT_RETURN_ROW);
-    return sk_slice_equal(row.bytes, clock) ? row.meta : 0;
+        sk_mqtt_note_return(change->keyspace);
+    return sk_metadata_counter(&change->keyspace->metadata, SK_MQTT_RETURN_ROW).meta;
 }
 
 // False: it never expires.

@@ -6,8 +6,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/broker/state/record.h"
 
-// A message does not say when it was published. So this counter has the broker's sequence at the last return, and that
-// return's clock in its bytes.
+// A message does not say when it was published. So this counter has the broker's sequence at the last return.
 #define SK_MQTT_RETURN_ROW "mqtt-return"
 
 // `sequence` is that of its row or stamp; 0: it has none.
