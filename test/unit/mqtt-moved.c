@@ -77,7 +77,7 @@ static void a_message_counts_once_in_any_order(void **state)
         bool had[NODES][RUNS][NUMBERS + 1] = {0};
         for (int i = 0; i < 300; i++) {
             uint64_t number = 1 + sk_prng_next(&prng) % NUMBERS;
-            sk_mqtt_origin origin = {sk_prng_next(&prng) % NODES, sk_prng_next(&prng) % RUNS, 0};
+            sk_mqtt_origin origin = {.node = sk_prng_next(&prng) % NODES, .run = sk_prng_next(&prng) % RUNS};
             if (sk_prng_next(&prng) % 8 == 0) origin.skipped = sk_prng_next(&prng) % number;
             bool *of_run = had[origin.node][origin.run], is_new = !of_run[number];
             assert_int_equal(counts(&one, origin, number), is_new);
@@ -91,14 +91,14 @@ static void a_message_counts_once_in_any_order(void **state)
 static void the_row_is_bounded_and_loses_no_message(void **state)
 {
     site one = open_site(SK_LEVEL_4);
-    sk_mqtt_origin origin = {1, 7, 0};
+    sk_mqtt_origin origin = {.node = 1, .run = 7};
     for (uint64_t number = 2; number <= 400; number += 2) assert_true(counts(&one, origin, number));
     sk_value row;
     assert_true(sk_mqtt_get(one.keyspace, SK_MQTT_KEY1(MOVED, 1), &row));
     assert_int_equal(row.bytes.size, SK_MQTT_MOVED_RANGES * 3 * 8);
     assert_false(counts(&one, origin, 400));
     for (uint64_t number = 1; number < 400; number += 2) assert_true(counts(&one, origin, number));
-    assert_true(counts(&one, (sk_mqtt_origin){1, 7, UINT64_MAX}, UINT64_MAX));
+    assert_true(counts(&one, (sk_mqtt_origin){.node = 1, .run = 7, .skipped = UINT64_MAX}, UINT64_MAX));
     assert_true(counts(&one, origin, 500));
     one.machine->ops->close(one.machine);
 }
@@ -159,7 +159,7 @@ static void what_was_spooled_at_level_3_is_not_linked_again(void **state)
 static void level_3_knows_neither(void **state)
 {
     site one = open_site(SK_LEVEL_3);
-    for (int i = 0; i < 2; i++) assert_true(counts(&one, (sk_mqtt_origin){1, 7, 0}, 1));
+    for (int i = 0; i < 2; i++) assert_true(counts(&one, (sk_mqtt_origin){.node = 1, .run = 7}, 1));
     assert_int_equal(sk_mqtt_count(one.keyspace, SK_MQTT_KEY(MOVED)), 0);
     assert_int_equal(take(&one, SK_MQTT_STEP_RESTATE, (sk_mqtt_origin){0}, 0), 0);
     one.machine->ops->close(one.machine);

@@ -12,6 +12,7 @@
 #include "site/broker/node/replay.h"
 #include "site/broker/node/spool.h"
 #include "site/broker/node/subscriptions.h"
+#include "site/broker/state/late_will.h"
 
 bool sk_mqtt_serves_cut_off(const sk_broker *broker)
 {
@@ -56,31 +57,24 @@ void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect
     sk_mqtt_message_write(&connection->will->message, &will);
 }
 
-// Whether the client id has another connection with a will of its own. Until this node is attached, its table may show
-// a connection that has long ended.
-static bool is_connected_elsewhere(const sk_mqtt_connection *connection)
-{
-    const sk_broker *broker = connection->broker;
-    sk_mqtt_session session;
-    sk_value attachment;
-    return sk_mqtt_session_get(broker->keyspace, connection->id, &session) && session.will.size &&
-           (broker->attachment.id || session.generation > connection->claim.sequence) &&
-           sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, session.attachment), &attachment) &&
-           sk_mqtt_value_number(&attachment) != broker->env->identity.node;
-}
-
 static void publish_will(const sk_mqtt_connection *connection, sk_mqtt_message will)
 {
     sk_broker *broker = connection->broker;
     sk_space *space = sk_mqtt_merged_space(broker, will.topic);
     sk_mqtt_message shown;
-    if (!space || is_connected_elsewhere(connection)) return;
+    if (!space) return;
     if (will.retain && sk_mqtt_merged_retained(space, will.topic, &shown) && shown.publisher == connection->publisher &&
         shown.arrived_ms > connection->will->last_packet_ms)
         return;
     if (will.expires_ms) will.expires_ms += sk_broker_now_ms(broker);
-    will.arrived_ms = connection->will->last_packet_ms;
-    sk_mqtt_merged_publish(broker, NULL, space, will);
+    // Until this node is attached, its table may show a connection that has long ended.
+    uint64_t heard = broker->attachment.id ? 0 : connection->claim.sequence;
+    sk_buffer source = {0};
+    sk_mqtt_will_source_write(&source, &(sk_mqtt_will_source){connection->id, broker->env->identity.node, heard,
+                                                              connection->will->last_packet_ms});
+    if (!sk_mqtt_will_is_superseded(broker->keyspace, sk_buffer_slice(&source)))
+        sk_mqtt_merged_publish(broker, (sk_mqtt_write_spec){.space = space, .will = sk_buffer_slice(&source)}, will);
+    sk_buffer_deinit(&source);
 }
 
 void sk_mqtt_cut_off_end(sk_mqtt_connection *connection)

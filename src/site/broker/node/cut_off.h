@@ -8,6 +8,7 @@
 // The client may have moved to another node long before this one notices that it is gone. So its will counts from its
 // connection's last packet, and loses against whatever the same client id has retained on the topic since: here if this
 // node knows of that, and otherwise when the writes merge (redis/mergespace/news.c). Both need level 4.
+// Retained or not, it is dropped wherever the client is known to be back (site/broker/state/late_will.h).
 #ifndef SK_SITE_BROKER_NODE_CUT_OFF_H
 #define SK_SITE_BROKER_NODE_CUT_OFF_H
 

@@ -13,7 +13,7 @@
 #include "site/broker/node/restate.h"
 #include "site/broker/node/spool.h"
 #include "site/broker/node/unrouted.h"
-#include "site/broker/node/writes.h"
+#include "site/broker/state/late_will.h"
 #include "site/broker/state/link_maker.h"
 
 #define RETAINED "#retained/"
@@ -236,6 +236,7 @@ void sk_mqtt_merged_deliver(sk_broker *broker)
                 take(broker, space, &news, true);
             } else if (notice.kind == SK_NOTICE_TOPIC && sk_mqtt_message_read(notice.text, &message) &&
                        sk_mqtt_topic_valid(message.topic) && message.qos < 2) {
+                if (broker->attachment.id && sk_mqtt_will_is_superseded(broker->keyspace, notice.name)) continue;
                 message.expires_ms = sk_mqtt_expiry_on_arrival(broker, message.expires_ms);
                 sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
             }
@@ -307,12 +308,12 @@ static void retain(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice bytes, s
     sk_buffer_deinit(&key);
 }
 
-void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_space *space, sk_mqtt_message message)
+void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_message message)
 {
-    sk_mqtt_write_spec spec = {from, space, .needs_ack = message.qos > 0};
+    sk_mqtt_connection *from = spec.from;
+    sk_space *space = spec.space;
+    spec.needs_ack = message.qos > 0;
     if (message.qos > 1) message.qos = 1;
-    uint64_t last_packet_ms = from ? 0 : message.arrived_ms;
-    if (!from) message.arrived_ms = 0;
     sk_mqtt_note_arrival(broker, &message);
     if (message.arrived_ms) message.heard = knows_routes(broker) ? broker->totals.sequence : heard_by_copy(space);
     if (from && from->will && message.arrived_ms > from->will->last_packet_ms)
@@ -332,8 +333,9 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
     if (wanted) sk_mqtt_spool_add(broker, spec, sk_buffer_slice(&bytes));
     else if (message.qos) sk_mqtt_unrouted_add(broker, spec, sk_buffer_slice(&bytes));
     if (message.retain) {
-        if (last_packet_ms && sent.arrived_ms) {
-            sent.arrived_ms = last_packet_ms;
+        sk_mqtt_will_source source;
+        if (sent.arrived_ms && sk_mqtt_will_source_read(spec.will, &source) && source.last_packet_ms) {
+            sent.arrived_ms = source.last_packet_ms;
             sk_buffer_clear(&bytes);
             sk_mqtt_message_write(&bytes, &sent);
         }
@@ -341,7 +343,7 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
                message.payload.size ? sk_mqtt_expiry_to_key(sent.expires_ms) : wall_ms + REMOVAL_KEPT_MS);
     } else {
         sk_broadcast_tell(&sk_engine_of(space)->pending.broadcast,
-                          &(sk_notice){SK_NOTICE_TOPIC, .text = sk_buffer_slice(&bytes)});
+                          &(sk_notice){SK_NOTICE_TOPIC, .name = spec.will, .text = sk_buffer_slice(&bytes)});
         sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
     }
     sk_buffer_deinit(&bytes);

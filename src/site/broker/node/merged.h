@@ -21,7 +21,7 @@
 #ifndef SK_SITE_BROKER_NODE_MERGED_H
 #define SK_SITE_BROKER_NODE_MERGED_H
 
-#include "site/broker/node/state.h"
+#include "site/broker/node/writes.h"
 
 void sk_mqtt_merged_turn(sk_broker *broker); // follows the catalogue
 sk_ns sk_mqtt_merged_deadline(const sk_broker *broker);
@@ -43,8 +43,8 @@ static inline bool sk_mqtt_is_outdated(const sk_broker *broker)
 // What the replica shows now, which this node's subscribers may not have heard yet. `out` borrows from the space.
 bool sk_mqtt_merged_retained(sk_space *space, sk_slice topic, sk_mqtt_message *out);
 
-// `from` may be NULL. Its answers wait for what this writes. A will comes with the time of its connection's last packet
-// as `arrived_ms`, and is retained with that: see cut_off.h.
-void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_space *space, sk_mqtt_message message);
+// `spec` has the space, and either the connection whose answers wait for what this writes, or the source of a will.
+// A will is retained with the time of its connection's last packet: see cut_off.h.
+void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_message message);
 
 #endif

@@ -289,7 +289,7 @@ static bool publish_merged(sk_mqtt_connection *connection, const sk_mqtt_publish
     connection->broker->counts.payload_received += message->payload.size;
     sk_mqtt_reason reason = obstacle == SK_LINK_REFUSED ? refuse_part(connection, message, false) : SK_MQTT_SUCCESS;
     if (publish->qos == 2 && !reason) sk_mqtt_unreleased_add(connection, publish->id);
-    sk_mqtt_merged_publish(connection->broker, connection, space, *message);
+    sk_mqtt_merged_publish(connection->broker, (sk_mqtt_write_spec){.from = connection, .space = space}, *message);
     return answer(connection, publish, reason);
 }
 

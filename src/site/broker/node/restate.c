@@ -3,8 +3,10 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "site/broker/node/lanes.h"
+#include "site/broker/node/peers.h"
 #include "site/broker/node/spool.h"
 #include "site/broker/state/extension.h"
+#include "site/broker/state/late_will.h"
 #include "redis/mergespace/mergespace.h"
 
 enum { LOOKS_A_TURN = 256 };
@@ -14,6 +16,9 @@ typedef struct told {
     uint64_t payload;  // its hash
     uint64_t sequence; // of the log then
     uint64_t expires;
+    uint64_t mover;     // the attachment that has logged it; 0: one of this node's
+    uint64_t said_ms;   // when its publisher said it
+    uint64_t latest_ms; // the latest such time of all that this node has seen logged for the topic
 } told;
 
 // In `mismatches`, by topic: what was told is not what is retained.
@@ -38,19 +43,35 @@ static void forget(sk_broker *broker, sk_slice topic)
     sk_tree_remove(&broker->restate.mismatches, topic);
 }
 
+// All 0 if nothing is known.
+static told told_of(const sk_broker *broker, sk_slice topic)
+{
+    sk_value value;
+    told last = {0};
+    if (sk_tree_get(&broker->restate.told, topic, &value)) memcpy(&last, value.bytes.data, sizeof last);
+    return last;
+}
+
+// This node's replica may lack what another node has moved, and must not bring back what that has replaced. A message
+// that the log has yet to get needs no restating either.
+static bool was_overtaken(const told *last, const sk_mqtt_retained *found)
+{
+    uint64_t said_ms = found->message.arrived_ms;
+    return found->stamp.sequence || (said_ms > last->said_ms && said_ms <= last->latest_ms);
+}
+
 // True: stored sessions have been told something else than `out`. That has no payload if nothing is retained.
 static bool differs(const sk_broker *broker, sk_slice topic, sk_mqtt_message *out)
 {
-    sk_value value;
-    told last;
-    if (!sk_tree_get(&broker->restate.told, topic, &value)) return false;
-    memcpy(&last, value.bytes.data, sizeof last);
+    told last = told_of(broker, topic);
+    if (!last.sequence) return false;
     sk_mqtt_retained found;
     if (!sk_mqtt_retained_get(broker->keyspace, &broker->local, topic, &found)) {
         *out = (sk_mqtt_message){.topic = topic, .qos = 1, .retain = true};
-        return last.payload && !last.expires;
+        return last.payload && !last.expires && !last.mover;
     }
     *out = found.message;
+    if (last.mover && !was_overtaken(&last, &found)) return false;
     // A later will or MQTT PUBLISH has come through the log.
     return found.stamp.sequence <= last.sequence && hash_of(out->payload) != last.payload;
 }
@@ -73,11 +94,19 @@ void sk_mqtt_restate_on_moved(sk_broker *broker, const sk_mqtt_record *event)
 {
     sk_mqtt_message message;
     if (broker->env->level < SK_LEVEL_4 || !sk_mqtt_message_read(event->bytes, &message)) return;
-    if (event->attachment != broker->attachment.id && event->attachment != broker->attachment.given_up) {
+    bool is_ours = event->attachment == broker->attachment.id || event->attachment == broker->attachment.given_up;
+    if (!is_ours && !message.payload.size) {
         forget(broker, message.topic);
         return;
     }
-    told last = {hash_of(message.payload), event->sequence, message.expires_ms};
+    sk_mqtt_will_source will;
+    told last = {.payload = hash_of(message.payload),
+                 .sequence = event->sequence,
+                 .expires = message.expires_ms,
+                 .mover = is_ours ? 0 : event->attachment,
+                 .said_ms = sk_mqtt_will_source_read(event->name, &will) ? will.last_packet_ms : message.arrived_ms,
+                 .latest_ms = told_of(broker, message.topic).latest_ms};
+    if (last.said_ms > last.latest_ms) last.latest_ms = last.said_ms;
     sk_tree_put(&broker->restate.told, message.topic, (sk_value){.bytes = sk_slice_make(&last, sizeof last)});
     // The write that beats a removal may be yet to arrive.
     if (message.payload.size || differs(broker, message.topic, &(sk_mqtt_message){0})) compare(broker, message.topic);
@@ -108,6 +137,7 @@ static void settle(sk_broker *broker, sk_slice topic)
     if (space && sk_space_is_loading(space)) return;
     sk_mqtt_message message;
     if (space && differs(broker, topic, &message) && is_kept(broker, topic)) {
+        if (sk_mqtt_peer_find(broker, told_of(broker, topic).mover)) return;
         if (message.qos > 1) message.qos = 1;
         sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_RESTATE, .bytes = sk_broker_encode(broker, &message)));
         // Its event ends the mismatch. If the entry is lost, so is this attachment, and the next one looks again.

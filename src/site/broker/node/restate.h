@@ -4,6 +4,9 @@
 // So the node that has moved a topic's last retained message into the log answers for that topic. If the topic retains
 // something else, and goes on doing so while no newer message of it is logged, that node *restates* it by a step of its
 // own (level 4). A node has all its own writes, so what it restates has won against the message that it moved.
+//
+// That node may die first, or miss the event of its own move. So the others remember each move too. When the mover's
+// attachment has ended, they restate a message that the log has had already and that is later than the one logged last.
 #ifndef SK_SITE_BROKER_NODE_RESTATE_H
 #define SK_SITE_BROKER_NODE_RESTATE_H
 

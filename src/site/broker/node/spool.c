@@ -82,7 +82,7 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
     sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
     sk_buffer origin = {0}, step = {0};
     if (broker->env->level >= SK_LEVEL_4) {
-        sk_mqtt_origin_write(&origin, &(sk_mqtt_origin){identity->node, spool->run, 0});
+        sk_mqtt_origin_write(&origin, &(sk_mqtt_origin){identity->node, spool->run, 0, spec.will});
         record.name = sk_buffer_slice(&origin);
         record.number = spool->last;
     }

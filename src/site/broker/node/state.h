@@ -349,7 +349,7 @@ typedef struct sk_mqtt_added {
 } sk_mqtt_added;
 
 typedef struct sk_mqtt_restate {
-    sk_tree told;       // topic -> the retained message that this node moved into the log
+    sk_tree told;       // topic -> the retained message that was last moved into the log
     sk_tree mismatches; // topics that retain another one
     sk_ns due_at;
     uint64_t next;              // an index in `mismatches`

@@ -20,7 +20,9 @@ void sk_mqtt_unrouted_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice m
 {
     sk_mqtt_unrouted *unrouted = &broker->unrouted;
     if (sk_broker_is_alone(broker) && broker->attachment.id) return;
-    if (!broker->attachment.id || unrouted->held.size + message.size > broker->env->config.origin_bytes_max) {
+    // A will that was held would lose its source.
+    if (!broker->attachment.id || spec.will.size ||
+        unrouted->held.size + message.size > broker->env->config.origin_bytes_max) {
         spool_if_room(broker, spec, message);
         return;
     }

@@ -15,6 +15,7 @@ typedef struct sk_mqtt_write_spec {
     bool linked;              // to a link's key, whose wrong type is a failure too
     bool unawaited;           // no answer waits for it
     bool subscribes;          // it carries an addition, and no message (added.h)
+    sk_slice will;            // the source of its message, if that is a will (site/broker/state/late_will.h)
 } sk_mqtt_write_spec;
 
 // Notes in a message when it has come, and which links this node knows. Nothing below level 4, or if that has been

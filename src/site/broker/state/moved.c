@@ -1,6 +1,7 @@
 #include "site/broker/state/moved.h"
 
 #include "base/level.h"
+#include "site/broker/state/late_will.h"
 #include "site/broker/state/publish.h"
 
 typedef struct moved_range {
@@ -12,6 +13,7 @@ void sk_mqtt_origin_write(sk_buffer *out, const sk_mqtt_origin *origin)
     sk_write_varint(out, origin->node);
     sk_write_u64(out, origin->run);
     sk_write_varint(out, origin->skipped);
+    sk_buffer_append_slice(out, origin->will);
 }
 
 bool sk_mqtt_origin_read(sk_slice bytes, sk_mqtt_origin *out)
@@ -20,6 +22,7 @@ bool sk_mqtt_origin_read(sk_slice bytes, sk_mqtt_origin *out)
     out->node = sk_read_varint(&reader);
     out->run = sk_read_u64(&reader);
     out->skipped = sk_read_varint(&reader);
+    out->will = sk_read_bytes(&reader, sk_reader_left(&reader));
     return !reader.bad;
 }
 
@@ -79,18 +82,19 @@ static void restate(sk_mqtt_change *change, const sk_mqtt_message *message, sk_s
 void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
 {
     bool at_level_4 = change->totals.level >= SK_LEVEL_4;
-    sk_mqtt_origin origin;
+    sk_mqtt_origin origin = {0};
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(step->bytes, &message)) return;
     if (step->kind == SK_MQTT_STEP_RESTATE) {
         if (at_level_4) restate(change, &message, step->bytes);
     } else if (!at_level_4 || !step->number || !sk_mqtt_origin_read(step->name, &origin) ||
                note_number(change, &origin, step->number)) {
+        if (change->totals.level >= SK_LEVEL_6 && sk_mqtt_will_is_superseded(change->keyspace, origin.will)) return;
         sk_mqtt_publish_merged(change, step->bytes, step->heard);
     } else {
         return;
     }
     if (message.retain)
         sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_MOVED, .attachment = attachment, .sequence = change->totals.sequence,
-                                            .bytes = step->bytes));
+                                            .name = origin.will, .bytes = step->bytes));
 }

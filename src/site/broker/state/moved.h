@@ -15,10 +15,11 @@ enum { SK_MQTT_MOVED_RANGES = 32 }; // it decides outcomes
 typedef struct sk_mqtt_origin {
     uint64_t node, run;
     uint64_t skipped; // numbers just below this one, whose messages nobody wanted
+    sk_slice will;    // its source, if the message is a will (late_will.h). Release 0.5.0 ignores and omits it
 } sk_mqtt_origin;
 
 void sk_mqtt_origin_write(sk_buffer *out, const sk_mqtt_origin *origin);
-bool sk_mqtt_origin_read(sk_slice bytes, sk_mqtt_origin *out);
+bool sk_mqtt_origin_read(sk_slice bytes, sk_mqtt_origin *out); // borrows from them
 
 void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step); // MERGED or RESTATE
 

@@ -85,7 +85,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_EVENT_SAVE,           // stamp                                 message
     SK_MQTT_EVENT_SAVED,          // attachment
     SK_MQTT_EVENT_DEVICE,         //                              device              it or its presence has changed
-    SK_MQTT_EVENT_MOVED,          // attachment        sequence            message    retained, by MERGED or RESTATE
+    SK_MQTT_EVENT_MOVED,          // attachment        sequence   source   message    retained, by MERGED or RESTATE
     SK_MQTT_EVENT_ADDED,          // generation        flags      id       filter     the flags are its options
 };
 // clang-format on
