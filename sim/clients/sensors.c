@@ -428,6 +428,15 @@ static void on_publish(sim_sensors *sensors, sensor *one, const sk_mqtt_publish 
     if (publish->qos) put_ack(sensors, one, publish->qos == 1 ? SK_MQTT_PUBACK : SK_MQTT_PUBREC, publish->id);
 }
 
+// A cut-off node takes no group, and no new filter while its space is full.
+static bool has_refusal(sk_slice codes)
+{
+    for (size_t i = 0; i < codes.size; i++) {
+        if (sk_mqtt_failed(codes.data[i])) return true;
+    }
+    return false;
+}
+
 // False: the packet must not come now.
 static bool on_packet(sim_sensors *sensors, sensor *one, const sk_mqtt_packet *packet)
 {
@@ -448,8 +457,8 @@ static bool on_packet(sim_sensors *sensors, sensor *one, const sk_mqtt_packet *p
     case SK_MQTT_PUBREC:
     case SK_MQTT_PUBCOMP: return on_answer(sensors, one, packet);
     case SK_MQTT_SUBACK:
-        if (sk_mqtt_failed(packet->codes.data[0])) return subscribes(one); // a cut-off node takes no group
-        one->present |= !one->subscribed;                                  // its first connection has made the session
+        if (has_refusal(packet->codes)) return subscribes(one);
+        one->present |= !one->subscribed; // its first connection has made the session
         one->subscribed = true;
         return subscribes(one);
     case SK_MQTT_DISCONNECT:

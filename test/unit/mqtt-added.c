@@ -415,20 +415,34 @@ static void a_hanging_disk_grants_only_what_the_session_has(void **state)
     close_site(s);
 }
 
-static void a_full_space_grants_it_all_the_same(void **state)
+static void a_full_space_grants_only_what_is_kept_already(void **state)
 {
     static const uint8_t payload[64];
     site *s = open_with_edge();
     device *pager = pager_with_session(s), *sensor = &s->devices[1];
     cut(s);
+    subscribe_cut_off(s, pager, "earlier");
     join(s, sensor, GATEWAY, false, 0);
     for (uint32_t i = 0; !sensor->closed; i++) {
         publish(sensor, (sk_mqtt_publish){sk_slice_text("edge/old"), {payload, sizeof payload}, .qos = 1});
         UNTIL(s, sensor->closed || sensor->pubacks > i);
     }
-    subscribe_cut_off(s, pager, "alarm/#");
+    subscribe_cut_off(s, pager, "edge/old");
+    subscribe_cut_off(s, pager, "earlier");
+    for (int again = 0; again <= 1; again++) {
+        join(s, pager, GATEWAY, true, 0);
+        subscribe(s, pager, "alarm/#", 1, 0);
+        assert_int_equal(pager->granted, SK_MQTT_QUOTA_EXCEEDED);
+        subscribe(s, pager, "earlier", 2, 0);
+        assert_int_equal(pager->granted, SK_MQTT_QUOTA_EXCEEDED);
+        leave(s, pager);
+    }
+    join(s, sensor, GATEWAY, false, 0);
+    subscribe(s, sensor, "alarm/#", 1, 0);
+    assert_int_equal(sensor->granted, 1); // a clean session needs no room
     heal(s);
-    assert_int_equal(qos_of(s, pager, "alarm/#"), 1);
+    assert_int_equal(qos_of(s, pager, "alarm/#"), -1);
+    assert_int_equal(qos_of(s, pager, "earlier"), 1);
     close_site(s);
 }
 
@@ -468,7 +482,7 @@ int main(void)
         cmocka_unit_test(it_belongs_to_its_login),
         cmocka_unit_test(what_cannot_be_kept_is_refused),
         cmocka_unit_test(a_hanging_disk_grants_only_what_the_session_has),
-        cmocka_unit_test(a_full_space_grants_it_all_the_same),
+        cmocka_unit_test(a_full_space_grants_only_what_is_kept_already),
         cmocka_unit_test(below_level_6_it_waits_for_the_session_here),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

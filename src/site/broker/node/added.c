@@ -118,6 +118,20 @@ bool sk_mqtt_added_wants(const sk_broker *broker, sk_slice topic)
 
 // ---- On disk ----
 
+// No bytes: no space has the key.
+static sk_slice on_disk(const sk_broker *broker, sk_slice key)
+{
+    const sk_buffer *ids = &broker->merged.spaces;
+    sk_slice bytes = {0};
+    for (size_t at = 0; at < ids->size && !bytes.size; at += sizeof(uint32_t)) {
+        uint32_t id;
+        memcpy(&id, ids->data + at, sizeof id);
+        const sk_space *space = sk_spaces_find(broker->engines->spaces, id);
+        if (space) bytes = sk_mergespace_register(space->machine, key).value;
+    }
+    return bytes;
+}
+
 // Sets the key in the first space with topics, and removes it from any that was the first earlier. No bytes: from all.
 static void change(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice key, sk_slice bytes)
 {
@@ -170,6 +184,14 @@ static uint64_t sure_time_ms(sk_broker *broker)
     return may_lag ? 0 : wall.now_ms;
 }
 
+// A failing disk or a full space must not send away a client that only repeats what its session has.
+static bool is_news(const sk_broker *broker, const sk_mqtt_addition *addition)
+{
+    sk_mqtt_session known;
+    return !addition->session || !sk_mqtt_session_get(broker->keyspace, addition->id, &known) ||
+           sk_mqtt_addition_is_news(broker->keyspace, addition, known.number, known.generation);
+}
+
 void sk_mqtt_added_put(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options)
 {
     sk_broker *broker = connection->broker;
@@ -191,12 +213,26 @@ void sk_mqtt_added_put(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_
     sk_buffer bytes = {0};
     sk_mqtt_addition_write(&bytes, &addition);
     added_key key = key_of(connection, filter);
-    // A failing disk must not send away a client that only repeats what its session has.
-    bool is_news =
-        !addition.session || sk_mqtt_addition_is_news(broker->keyspace, &addition, known.number, known.generation);
-    change(broker, (sk_mqtt_write_spec){.from = connection, .needs_ack = is_news}, whole(&key),
+    change(broker, (sk_mqtt_write_spec){.from = connection, .needs_ack = is_news(broker, &addition)}, whole(&key),
            sk_buffer_slice(&bytes));
     sk_buffer_deinit(&bytes);
+}
+
+bool sk_mqtt_added_is_unkept(const sk_mqtt_connection *connection, sk_slice filter)
+{
+    const sk_broker *broker = connection->broker;
+    if (!is_stored(connection)) return false;
+    added_key key = key_of(connection, filter);
+    sk_mqtt_addition asked, kept;
+    return get(broker, whole(&key), &asked) && is_news(broker, &asked) &&
+           !(sk_mqtt_addition_read(on_disk(broker, whole(&key)), &kept) && kept.options == asked.options);
+}
+
+void sk_mqtt_added_undo(const sk_mqtt_connection *connection, sk_slice filter)
+{
+    if (!sk_mqtt_added_is_unkept(connection, filter)) return;
+    added_key key = key_of(connection, filter);
+    set(connection->broker, whole(&key), on_disk(connection->broker, whole(&key)));
 }
 
 void sk_mqtt_added_remove(sk_mqtt_connection *connection, sk_slice filter)

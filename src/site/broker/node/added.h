@@ -2,7 +2,7 @@
 // that the session is present, at any node, and have no reason to subscribe again.
 //
 // Each *addition* (site/broker/state/addition.h) is in memory, and is a key of a mergeable space before its SUBACK
-// leaves. If the space is full it lasts only as long as this process; any other failure closes the connection. A
+// leaves. If the space is full the filter is refused; any other failure closes the connection. A
 // subscription that the session seems to have already is an addition too, since this node's table may be outdated, but
 // it is granted even if it cannot be kept.
 //
@@ -14,10 +14,13 @@
 
 #include "site/broker/node/state.h"
 
-// These four are for a connection that is cut off. The writes hold its answers (writes.h).
+// These six are for a connection that is cut off. The writes hold its answers (writes.h).
 // `taken` sums what one SUBSCRIBE adds.
 bool sk_mqtt_added_takes_room(const sk_mqtt_connection *connection, sk_slice filter, size_t *taken);
 void sk_mqtt_added_put(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options);
+// When the writes are done: whether the space has not taken the filter, and then back to what the space has.
+bool sk_mqtt_added_is_unkept(const sk_mqtt_connection *connection, sk_slice filter);
+void sk_mqtt_added_undo(const sk_mqtt_connection *connection, sk_slice filter);
 void sk_mqtt_added_remove(sk_mqtt_connection *connection, sk_slice filter);
 void sk_mqtt_added_remove_all(const sk_mqtt_connection *connection);
 
