@@ -8,6 +8,7 @@
 #include "site/broker/node/lanes.h"
 #include "site/broker/state/apply.h"
 #include "resp/number.h"
+#include "sim/invariants/handovers.h"
 #include "sim/invariants/merging.h"
 
 #define BIT(filter) (1u << SIM_FILTER_##filter)
@@ -50,7 +51,7 @@ typedef struct device_view {
     sim_moment changed[SIM_FILTERS];  // the last SUBSCRIBE or UNSUBSCRIBE, or its answer
     unsigned changing;                // filters whose answer it has not had
     sk_node_id added_at[SIM_FILTERS]; // the cut-off node that has granted it, until it is in effect
-    unsigned ever_added;              // filters that such a node may hand over after an UNSUBSCRIBE
+    sim_handovers handovers[SIM_FILTERS];
     bool has_session;
     bool awaits_retained;
     const sim_link *link;             // its last that was accepted
@@ -234,6 +235,13 @@ static bool met_a_change(const sim_mqtt *mqtt, const sim_link *link, const sim_m
     return changed & sim_filters_of(message->topic);
 }
 
+static void allow(sim_mqtt *mqtt, uint32_t device, enum sim_filter filter)
+{
+    mqtt->subscribers[device].maybe |= 1u << filter;
+    for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
+        one->receipts[device].allowed |= (uint8_t)(1u << filter & sim_filters_of(one->topic));
+}
+
 void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, uint8_t qos)
 {
     device_view *own = &mqtt->subscribers[link->device];
@@ -241,10 +249,8 @@ void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, 
     own->qos[filter] = qos;
     own->granted[filter] = 0;
     note_change(mqtt, link, filter, true);
-    own->maybe |= 1u << filter;
-    if (link->stored && !link->attachment) own->ever_added |= 1u << filter;
-    for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
-        one->receipts[link->device].allowed |= (uint8_t)(1u << filter & sim_filters_of(one->topic));
+    allow(mqtt, link->device, filter);
+    if (link->stored && !link->attachment) own->handovers[filter].by_node[link->node].asked = true;
     if (filter != SIM_FILTER_RETAINED || link->asked_retained) return;
     link->asked_retained = ++mqtt->now;
     if (mqtt->merged) return;
@@ -254,6 +260,7 @@ void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, 
 
 void sim_mqtt_unsubscribe(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter)
 {
+    sim_handovers_on_unsubscribe(&mqtt->subscribers[link->device].handovers[filter], broker_of(mqtt, link->node));
     note_change(mqtt, link, filter, true);
     release_from(mqtt, link->device, 1u << filter);
 }
@@ -306,6 +313,15 @@ void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
     own->has_session = true;
 }
 
+static void note_unsubscribed(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter)
+{
+    device_view *own = &mqtt->subscribers[link->device];
+    char id[] = {'d', (char)('0' + link->device), 0};
+    const sk_mqtt_connection *connection = sk_mqtt_find(broker_of(mqtt, link->node), sk_slice_text(id));
+    if (sim_handovers_on_unsuback(&own->handovers[filter], connection ? connection->generation : 0))
+        own->maybe &= ~(1u << filter);
+}
+
 void sim_mqtt_on_suback(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter, bool subscribed)
 {
     if (!link->left) note_change(mqtt, link, filter, false);
@@ -316,7 +332,7 @@ void sim_mqtt_on_suback(sim_mqtt *mqtt, const sim_link *link, enum sim_filter fi
     }
     own->granted[filter] = ++mqtt->now;
     if (subscribed) own->sure |= 1u << filter;
-    else if (own->kind != SIM_DEVICE_FICKLE) own->maybe &= ~(1u << filter) | own->ever_added;
+    else if (own->kind != SIM_DEVICE_FICKLE) note_unsubscribed(mqtt, link, filter);
 }
 
 static void note_visible(sim_mqtt *mqtt, sim_message *message)
@@ -588,13 +604,27 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
 
 // ---- Inside the nodes ----
 
-static void note_forced(sim_mqtt *mqtt, const sk_mqtt_batch *entry)
+static void note_handover(sim_mqtt *mqtt, const sk_broker *broker, uint64_t entry, const sk_mqtt_addition *addition)
+{
+    uint32_t device = addition->id.data[addition->id.size - 1] - '0';
+    for (enum sim_filter filter = 0; filter < SIM_FILTERS; filter++) {
+        if (sk_slice_equal(addition->filter, sk_slice_text(sim_filter_names[filter])) &&
+            sim_handovers_on_entry(&mqtt->subscribers[device].handovers[filter], broker, entry, addition,
+                                   mqtt->error_max_ms - mqtt->error_min_ms))
+            allow(mqtt, device, filter);
+    }
+}
+
+static void note_steps(sim_mqtt *mqtt, const sk_broker *broker, const sk_mqtt_batch *entry)
 {
     sk_reader reader = sk_reader_make(sk_buffer_slice(&entry->bytes));
     for (int head = 0; head < 5; head++) sk_read_varint(&reader); // see sk_mqtt_entry_begin
     for (sk_mqtt_record step; sk_mqtt_record_next(&reader, &step);) {
         if (step.kind == SK_MQTT_STEP_CONNECT && (step.flags & SK_MQTT_CONNECT_FORCE))
             mqtt->subscribers[step.name.data[step.name.size - 1] - '0'].forced = ++mqtt->now;
+        sk_mqtt_addition addition;
+        if (step.kind == SK_MQTT_STEP_ADDITION && sk_mqtt_addition_read(step.bytes, &addition))
+            note_handover(mqtt, broker, entry->number, &addition);
     }
 }
 
@@ -628,7 +658,7 @@ void sim_mqtt_turned(sim_mqtt *mqtt, const sim_computer *computer)
         }
     }
     for (const sk_list *at = broker->log.batches.next; at != &broker->log.batches; at = at->next)
-        note_forced(mqtt, sk_mqtt_batch_of(at));
+        note_steps(mqtt, broker, sk_mqtt_batch_of(at));
     if (broker->counts.logged && mqtt->world->swarm.mqtt.plain)
         sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "node %" PRIu32 " logs a message that nobody stores",
                        computer->id);

@@ -14,9 +14,9 @@
 //
 // The topics of a mergeable space are promised less: 1 for subscriptions that the publisher's node knew, while no disk
 // loses anything; 2 on that node; 4 within a connection, for what is not retained. A node that is cut off refuses
-// nobody, and the filters that it grants to a stored session come into effect after it has attached. In the end all nodes
-// retain the same, and a clean subscriber has heard that last. For that, a retained message may repeat behind another of its
-// topic once clocks have been wrong.
+// nobody, and the filters that it grants to a stored session come into effect after it has attached. That may undo an
+// UNSUBSCRIBE (handovers.h). In the end all nodes retain the same, and a clean subscriber has heard that last. For that,
+// a retained message may repeat behind another of its topic once clocks have been wrong.
 //
 // It looks into the nodes only for their clocks, attachments, forced takeovers, those filters and the final state.
 #ifndef SIM_INVARIANTS_MQTT_H

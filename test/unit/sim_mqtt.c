@@ -1,5 +1,7 @@
 // What the simulator's MQTT checker allows and forbids, for packets that are made up here.
 #include "sim/invariants/mqtt.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/state/addition.h"
 #include "test/support/mqtt_site.h"
 
 enum { STORED, CLEAN };
@@ -96,11 +98,49 @@ static void a_copy_by_an_outdated_subscription_leaves_the_message_owed(void **st
     }
 }
 
+static void withdraw(checked *c, sim_link *link, enum sim_filter filter)
+{
+    sim_mqtt_unsubscribe(c->mqtt, link, filter);
+    sim_mqtt_on_suback(c->mqtt, link, filter, false);
+}
+
+static void hand_over(checked *c, sk_node_id node, enum sim_filter filter)
+{
+    sk_buffer bytes = {0};
+    sk_mqtt_addition_write(&bytes, &(sk_mqtt_addition){sk_slice_text("d0"), sk_slice_text(sim_filter_names[filter]),
+                                                       .options = 1, .expiry_s = 1});
+    sk_mqtt_log_add(&node_of(c->nodes, node)->broker, SK_MQTT_RECORD(STEP_ADDITION, .bytes = sk_buffer_slice(&bytes)));
+    sim_mqtt_turned(c->mqtt, &c->world.computers[node]);
+    sk_buffer_deinit(&bytes);
+}
+
+static void only_a_handover_undoes_an_unsubscribe(void **state)
+{
+    enum { NONE, NEVER_ASKED, BEFORE, UNDER_WAY, AFTER };
+    for (int handover = NONE; handover <= AFTER; handover++) {
+        checked *c = open_checked(true);
+        sim_link *link = accept_link(c, STORED, 2, true);
+        grant(c, link, SIM_FILTER_QUEUED_A);
+        sim_mqtt_leave(c->mqtt, link);
+        link = accept_link(c, STORED, 1, false);
+        if (handover == BEFORE || handover == UNDER_WAY) hand_over(c, 2, SIM_FILTER_QUEUED_A);
+        if (handover == BEFORE) group_run(&c->nodes->g, SK_S);
+        withdraw(c, link, SIM_FILTER_QUEUED_A);
+        if (handover == AFTER || handover == NEVER_ASKED) hand_over(c, handover == AFTER ? 2 : 3, SIM_FILTER_QUEUED_A);
+        sim_mqtt_message(c->mqtt, accept_link(c, CLEAN, 1, false), SIM_MQTT_TOPIC_QUEUED_A, 1);
+        deliver_first(c, link, SIM_MQTT_TOPIC_QUEUED_A, 1);
+        if (handover >= UNDER_WAY) assert_string_equal(c->world.problem, "");
+        else assert_non_null(strstr(c->world.problem, "without a subscription"));
+        close_checked(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_what_waited_for_a_commit_may_follow_the_unsuback),
         cmocka_unit_test(a_copy_by_an_outdated_subscription_leaves_the_message_owed),
+        cmocka_unit_test(only_a_handover_undoes_an_unsubscribe),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
