@@ -483,6 +483,10 @@ static void tell_of_branches(recovery *job, const char *heading)
             &job->text,
             "%s:%.*s\nOnce such a site has connected, skein status has the command that brings them again.\n", heading,
             (int)job->branches.size, (const char *)job->branches.data);
+    // Only a claim shows that a site sends here.
+    sk_buffer_append_text(&job->text,
+                          "Any site that sends readings here must send the missing ones again. If skein status "
+                          "does not name it, remove and add its connector.\n");
 }
 
 // No backup knows what came after it.

@@ -106,10 +106,10 @@ static void explain_guess(unsigned fields, sk_buffer *out)
         {SK_GUESS_JUMP, "a subquery counts the jump to a new scale, offset or meter as use (put increase or rate "
                         "directly around the series)"},
         {SK_GUESS_TWO_WAY, "this device also counts what is fed in as energy (subtract its energy_export)"},
-        {SK_GUESS_LEFT_OVER, "its site has renamed this series over another, so both count the same (remove this one "
-                             "with skein series remove)"},
-        {SK_GUESS_DELETED, "its site has deleted readings that still count here (delete them with skein series delete, "
-                           "or keep them with skein series set --deleted 0)"},
+        {SK_GUESS_LEFT_OVER, "its site has renamed this series over another, so both count the same (skein status "
+                             "says which to remove)"},
+        {SK_GUESS_DELETED,
+         "its site has deleted readings that may still count here (skein status says how to check that)"},
         {SK_GUESS_RESTORED, "this site was restored, and may lack readings that the other site had sent (skein status "
                             "has the command that brings them again)"},
     };

@@ -46,9 +46,12 @@ def a_deletion_is_told(shop: Machines, office: Nodes) -> None:
     shop.pipeline(1, [("TS.ADD", "d", OLD + hour * HOUR, hour) for hour in range(9)])
     connect(shop, office, "d")
     wait_for("they arrive", lambda: len(samples(office, "d")) == 9, 90)
+    drain(shop, "d")
+    office.call(1, "TS.ADD", "west/d", OLD + 8 * HOUR, 80, "ON_DUPLICATE", "LAST")
     shop.pipeline(1, [("TS.DEL", "d", OLD + HOUR - 5, OLD + HOUR + 5), ("TS.DEL", "d", OLD + 4 * HOUR, OLD + 5 * HOUR)])
     drain(shop, "d")
     expect([hour for hour in range(9) if is_noted(office, DELETED, "d", OLD + hour * HOUR)], [1, 4, 5])
+    expect(samples(office, "d")[-1], (OLD + 8 * HOUR, 80))  # That sample has brought the news.
     said = troubles(office, "deleted/")["deleted/default"]
     check("west/d," in said and f"--from {OLD + HOUR} --to {OLD + HOUR} " in said, said)
     shop.call(1, "TS.ADD", "d", OLD + HOUR, 100)
@@ -66,7 +69,7 @@ def restore(office: Nodes) -> None:
     office.end(1)
     shutil.rmtree(office.path(1))
     said = skein("restore", office.path("backup"), "--dir", office.path(1))
-    check("as sent: west\n" in said, said)
+    check("as sent: west\n" in said and "remove and add its connector" in said, said)
     office.start(1)
 
 
@@ -90,7 +93,7 @@ def a_restore_is_told(shop: Machines, office: Nodes) -> None:
     skein("series", "remove", "west/d", "--yes", "-p", office.port(1))
     skein("backup", office.path("backup"), "-p", office.port(1))
     connect(shop, office, "b")  # The backup does not know this one.
-    shop.pipeline(1, [("TS.ADD", "a", NOW - HOUR, 3), ("TS.ADD", "a", NOW, 4)])
+    shop.pipeline(1, [("TS.ADD", "a", NOW - 20 * HOUR, 3), ("TS.ADD", "a", NOW, 4)])
     drain(shop, "a", "b")
     expect((is_noted(office, RESTORED, "a", NOW), troubles(office, "restored/")), (False, {}))
 
@@ -98,9 +101,9 @@ def a_restore_is_told(shop: Machines, office: Nodes) -> None:
     check(is_noted(office, RESTORED, "a", NOW), "the answer has no note")
     typed = reconnect(5)
     expect(samples(office, "a")[:2], [(OLD, 7), (NOW - 1000, 2)])  # Nothing is sent again unasked.
-    shop.skein(*typed["a"])
+    shop.skein(*typed["a"][:-1], NOW + 24 * HOUR)
     wait_for("only the other uplink is left", lambda: list(commands()) == ["b"], 90)
-    expect(samples(office, "a"), [(OLD, 7), (NOW - HOUR, 3), (NOW - 1000, 2), (NOW, 4), (NOW + 5, 5)])
+    expect(samples(office, "a"), [(OLD, 7), (NOW - 20 * HOUR, 3), (NOW - 1000, 2), (NOW, 4), (NOW + 5, 5)])
     shop.skein(*typed["b"])
     wait_for("both have arrived", lambda: not commands(), 90)
     expect(samples(office, "b"), [(OLD, 1), (NOW + 5, 5)])
@@ -109,6 +112,11 @@ def a_restore_is_told(shop: Machines, office: Nodes) -> None:
 
     restore(office)  # What was sent again before does not count for this one.
     check(reconnect(6)["a"] != typed["a"], "the period has not grown")
+    shop.kill_runner(1)
+    shop.call(1, "TS.ADD", "a", NOW + 7, 7)
+    shop.start_runner(1)
+    wait_for("a second claim has gone ahead of this sample", lambda: (NOW + 7, 7) in samples(office, "a"), 90)
+    check("a" in commands(), "the old resend has filled it")
 
 
 def main() -> None:

@@ -7,6 +7,7 @@
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
 #include "site/series/state/table.h"
+#include "site/uplinks/state/confirmed.h"
 #include "test/support/timed_node.h"
 
 static const sk_keyspace *keyspace(void)
@@ -232,15 +233,105 @@ static void a_period_is_sent_again(void **state)
     acknowledge(next_batch());
     assert_true(field_of("UPLINK INFO up", "complete") >= now_ms);
     int64_t to = now_ms - 20 * MINUTE;
-    assert_string_equal(say("UPLINK RESEND up 0 %lld", (long long)to), ":2\r\n"); // Two are beyond MAXAGE.
+    const char *reply = say("UPLINK RESEND up 0 %lld", (long long)to);
+    assert_non_null(strstr(reply, "samples\r\n:2\r\n")); // Two are beyond MAXAGE.
     assert_int_equal(field_of("UPLINK INFO up", "complete"), now_ms - 50 * MINUTE);
     acknowledge(say("UPLINK NEXT up COUNT 1"));
     assert_int_equal(field_of("UPLINK INFO up", "resent-to"), 0);
     acknowledge(next_batch());
     assert_int_equal(field_of("UPLINK INFO up", "resent-to"), to);
+    assert_int_equal(field_of("UPLINK INFO up", "resent-from"), now_ms - 70 * MINUTE + 1);
     assert_non_null(strstr(say("UPLINK RESEND up 2 1"), "the earlier first"));
     MUST("UPLINK CREATE entries STREAM s");
     assert_non_null(strstr(say("UPLINK RESEND entries 0 1"), "only an uplink of series"));
+}
+
+static void a_resend_reports_only_what_it_has_brought(void **state)
+{
+    char cursor[256];
+    for (int i = 1; i <= 9; i++) MUST("TS.ADD a %d0 1", i);
+    MUST("UPLINK CREATE up SERIES WITH DESCRIPTIONS");
+    acknowledge(next_batch());
+    MUST("UPLINK RESEND up 5 100");
+    assert_int_equal(sscanf(strstr(next_batch(), "cursor"), "cursor $%*d %255s", cursor), 1);
+    MUST("UPLINK ACK up %s REJECTED a@10=1 old", cursor);
+    MUST("UPLINK FORGET up");
+    assert_int_equal(field_of("UPLINK INFO up", "resent-to"), 0);
+    MUST("TS.ALTER a RETENTION 45");
+    assert_int_equal(field_of("UPLINK RESEND up 5 100", "whole-from"), 45);
+    acknowledge(next_batch());
+    assert_int_equal(field_of("UPLINK INFO up", "resent-from"), 45);
+    assert_int_equal(field_of("UPLINK INFO up", "resent-to"), 100);
+}
+
+static void a_resend_tells_renames_and_deletions_again(void **state)
+{
+    for (int i = 1; i <= 9; i++) MUST("TS.ADD a %d0 1", i);
+    MUST("UPLINK CREATE up SERIES WITH DESCRIPTIONS");
+    acknowledge(next_batch());
+    MUST("TS.DEL a 20 30");
+    acknowledge(next_batch());
+    for (int key = 'a'; key < 'c'; key++) {
+        MUST("RENAME %c %c", key, key + 1);
+        acknowledge(next_batch());
+    }
+    long long now_ms = true_ms();
+    for (int i = 0; i < 2; i++) MUST("UPLINK RESEND up %lld %lld", now_ms - MINUTE, now_ms); // which has no samples
+    assert_non_null(strstr(next_batch(), "formerly\r\n*2\r\n$1\r\na\r\n$1\r\nb\r\n"));
+    assert_non_null(strstr(next_batch(), "\n20-30\r"));
+    assert_int_equal(field_of("UPLINK INFO up", "resent-to"), 0);
+    acknowledge(next_batch());
+    MUST("TS.ADD a 100 1"); // The copy at this key must stay.
+    acknowledge(next_batch());
+    MUST("UPLINK RESEND up %lld %lld", now_ms - MINUTE, now_ms);
+    assert_non_null(strstr(next_batch(), "formerly\r\n*1\r\n$1\r\nb\r\n"));
+    assert_non_null(strstr(next_batch(), "\n0-99\r"));
+    acknowledge(next_batch());
+    wait_ms(10 * MINUTE);
+    MUST("UPLINK RESEND up %lld %lld", now_ms + 5 * MINUTE, now_ms + 10 * MINUTE);
+    assert_int_equal(field_of("UPLINK INFO up", "depth"), 0);
+    MUST("UPLINK DROP up");
+    assert_int_equal(uplink_rows(), 0);
+}
+
+static void only_an_unchanged_sample_is_repeated(void **state)
+{
+    static const char *const changes[] = {"TS.ADD a 90 2 ON_DUPLICATE LAST", "UPLINK RESEND up 90 90", "RENAME a b"};
+    for (int i = 1; i <= 9; i++) MUST("TS.ADD a %d0 1", i);
+    MUST("UPLINK CREATE up SERIES WITH DESCRIPTIONS");
+    MUST("TS.DEL a 80 80");
+    for (int i = 0; i < 3; i++) {
+        assert_null(strstr(next_batch(), "repeated"));
+        acknowledge(next_batch());
+        MUST("TS.DEL a %d0 %d0", 2 * i + 1, 2 * i + 1);
+        MUST("TS.DEL a %d0 %d0", 2 * i + 2, 2 * i + 2);
+        assert_non_null(strstr(next_batch(), "repeated\r\n:90\r"));
+        MUST("%s", changes[i]);
+    }
+    assert_null(strstr(next_batch(), "repeated"));
+}
+
+static void late_batches_never_cover_too_little(void **state)
+{
+    enum { BATCHES = 200 };
+    uint64_t from[BATCHES], mark[BATCHES] = {0};
+    sk_uplink uplink;
+    sk_late_batches late = {0};
+    MUST("UPLINK CREATE up SERIES WITH DESCRIPTIONS");
+    assert_true(sk_uplink_get(keyspace(), sk_slice_text("up"), &uplink));
+    for (size_t i = 0; i < BATCHES; i++) {
+        if (late.count) mark[i] = late.list[late.count - 1].confirmed_ms;
+        from[i] = (uint64_t)true_ms() - (BATCHES + 5 - i) * 60 * MINUTE + sk_hash_mix(2, i) % 150 * MINUTE;
+        MUST("TS.ADD a%zu %llu 1", i, (unsigned long long)from[i]);
+        acknowledge(next_batch());
+        sk_uplink_late_batches(keyspace(), &uplink, &late);
+    }
+    assert_true(late.count > SK_LATE_BATCHES_MAX / 2);
+    for (size_t i = 0, at = 0; i < BATCHES; i++) {
+        while (at < late.count && late.list[at].confirmed_ms <= mark[i]) at++;
+        assert_true(at < late.count && late.list[at].from <= from[i]);
+        assert_true(i < BATCHES / 2 || late.list[at].from > from[BATCHES / 4]);
+    }
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -248,9 +339,11 @@ static void a_period_is_sent_again(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(copies_do_not_use_the_devices_share),      TEST(a_copy_of_a_state_outlasts_its_retention),
-        TEST(copies_end_while_their_site_is_overdue),   TEST(only_an_uplink_with_descriptions_tells_of_changes),
-        TEST(a_deletion_is_told_until_it_is_confirmed), TEST(a_copy_keeps_the_periods_that_it_has_readings_of),
-        TEST(deleted_periods_never_cover_too_little),   TEST(a_period_is_sent_again)};
+        TEST(copies_do_not_use_the_devices_share),       TEST(a_copy_of_a_state_outlasts_its_retention),
+        TEST(copies_end_while_their_site_is_overdue),    TEST(only_an_uplink_with_descriptions_tells_of_changes),
+        TEST(a_deletion_is_told_until_it_is_confirmed),  TEST(a_copy_keeps_the_periods_that_it_has_readings_of),
+        TEST(deleted_periods_never_cover_too_little),    TEST(a_period_is_sent_again),
+        TEST(a_resend_reports_only_what_it_has_brought), TEST(a_resend_tells_renames_and_deletions_again),
+        TEST(only_an_unchanged_sample_is_repeated),      TEST(late_batches_never_cover_too_little)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

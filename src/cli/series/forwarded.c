@@ -56,7 +56,10 @@ static void tell(sk_arena *arena, const sk_resp_value *connector, const char *ve
         sk_words_add(&command, verb);
         sk_words_add_joined(&command, "", sk_buffer_slice(&copy));
         while (*flags) sk_words_add(&command, *flags++);
-        fprintf(stderr, ". If it is a Skein site, type this there:\n  sudo skein series %s", sk_words_quote(&command));
+        fprintf(
+            stderr,
+            ". If it is a Skein site, type this there before you write the same times anew:\n  sudo skein series %s",
+            sk_words_quote(&command));
     }
     fputc('\n', stderr);
     sk_buffer_deinit(&copy);

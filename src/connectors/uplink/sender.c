@@ -160,11 +160,17 @@ static void note_progress(uplink_sender *sender, const sk_resp_value *info)
 {
     sk_receiver *receiver = sender->receiver;
     if (sk_resp_field(info, "complete")->type != SK_RESP_INTEGER) return;
-    sk_uplink_progress now = {sk_slice_text(sender->name), (uint64_t)sk_resp_field(info, "complete")->integer,
-                              (uint64_t)sk_resp_field(info, "resent-from")->integer,
-                              (uint64_t)sk_resp_field(info, "resent-to")->integer};
-    if (now.resent_to &&
-        (now.resent_from != receiver->progress.resent_from || now.resent_to != receiver->progress.resent_to))
+    sk_uplink_progress now = {.name = sk_slice_text(sender->name),
+                              .complete_ms = (uint64_t)sk_resp_field(info, "complete")->integer,
+                              .resend_ms = (uint64_t)sk_resp_field(info, "last-resend")->integer,
+                              .resent_from = (uint64_t)sk_resp_field(info, "resent-from")->integer,
+                              .resent_to = (uint64_t)sk_resp_field(info, "resent-to")->integer};
+    const sk_resp_value *late = sk_resp_field(info, "late");
+    for (size_t i = 0; i + 1 < late->count && now.late.count < SK_LATE_BATCHES_MAX; i += 2) {
+        now.late.list[now.late.count++] =
+            (struct sk_late_batch){(uint64_t)late->items[i].integer, (uint64_t)late->items[i + 1].integer};
+    }
+    if (now.resent_to && (now.resend_ms != receiver->progress.resend_ms || !receiver->progress.resent_to))
         receiver->claim_at = sender->absences_at = sender->absences_hash = 0;
     receiver->progress = now;
 }

@@ -496,6 +496,16 @@ static bool settle_sample(sk_receiver *receiver, sk_uplink_record *record)
     return true;
 }
 
+// A sample that only brings its series' description would overwrite a correction there.
+static void pass_over_carriers(sk_uplink_record *records, size_t count, const uint8_t *stages)
+{
+    for (sk_uplink_record *one = records; one < records + count; one++) {
+        if (stages[one->series] != EXISTS || sk_uplink_record_settled(one)) continue;
+        const sk_resp_value *repeated = sk_resp_field(one->meaning, "repeated");
+        one->confirmed = repeated->type == SK_RESP_INTEGER && repeated->integer == one->time_ms;
+    }
+}
+
 // The first sample of each series, and then all the others. Labels count only when a series is created, so no sample
 // goes without them until one has been taken.
 static bool add_samples(sk_receiver *receiver, sk_uplink_record *records, size_t count)
@@ -506,6 +516,7 @@ static bool add_samples(sk_receiver *receiver, sk_uplink_record *records, size_t
     size_t series_count = receiver->batch->series_count;
     uint8_t *stages = sk_alloc_zeroed(series_count + count), *is_sent = stages + series_count;
     bool good = describe(receiver, records, count, stages);
+    if (good) pass_over_carriers(records, count, stages);
     for (const sk_uplink_record *earlier = receiver->batch->records;
          earlier < receiver->batch->records + receiver->batch->count; earlier++) {
         if (earlier->confirmed) stages[earlier->series] = EXISTS;

@@ -95,17 +95,23 @@ static bool read_time(const char *text, int64_t *ms)
 static int resend(const sk_arguments *arguments)
 {
     int64_t from, to;
-    if (!read_time(sk_cli_value(arguments, "--from"), &from) || !read_time(sk_cli_value(arguments, "--to"), &to) ||
-        from > to)
-        return sk_cli_usage(arguments->verb, "resend takes --from and a later --to, such as 2031-05-17T08:00:00Z");
+    if (!read_time(sk_cli_value(arguments, "--from"), &from) || !read_time(sk_cli_value(arguments, "--to"), &to))
+        return sk_cli_usage(arguments->verb, "--from and --to each need a date with a time of day, such as "
+                                             "2031-05-17T00:00:00Z, or milliseconds since 1970");
+    if (from > to) return sk_cli_usage(arguments->verb, "--from is later than --to");
     char texts[2][SK_TIME_TEXT_MAX];
     sk_server node;
     sk_server_init_cluster(&node, arguments, SK_SENDER_NODE_PATIENCE);
     if (sk_server_open(&node)) return sk_server_finish(&node);
     sk_server_send(&node, "UPLINK RESEND %s %s %s", sk_slice_text(arguments->list[1]),
                    sk_series_number(texts[0], (uint64_t)from), sk_series_number(texts[1], (uint64_t)to));
-    int64_t count = sk_server_needed_reply(&node)->integer;
-    if (!node.code) printf("%lld samples wait again, ahead of newer ones\n", (long long)count);
+    const sk_resp_value *reply = sk_server_needed_reply(&node);
+    if (node.code) return sk_server_finish(&node);
+    printf("%lld samples wait again, ahead of newer ones\n", (long long)sk_resp_field(reply, "samples")->integer);
+    int64_t whole_from = sk_resp_field(reply, "whole-from")->integer;
+    if (whole_from > from)
+        printf("Readings before %s may stay missing, since some are downsampled, expired or older than --maxage.\n",
+               sk_date_minute_text((uint64_t)whole_from, (char[SK_MINUTE_TEXT_SIZE]){0}));
     return sk_server_finish(&node);
 }
 
@@ -131,7 +137,8 @@ static int run_uplink(const sk_arguments *arguments)
 
 static const sk_flag flags[] = {
     SK_SENDER_FLAGS,
-    {"--from", NULL, "TIME", "resend: from this date, which is in UTC unless it has a zone; --to is then the last"},
+    {"--from", NULL, "TIME",
+     "resend: from this date and time, which is in UTC unless it has a zone; --to is then the last"},
     {"--drain", NULL, NULL, "end when nothing is waiting"},
     {"--login", NULL, "FILE",
      "for the node, where a service has no environment: lines such as SKEIN_USER=, SKEIN_PASS="},

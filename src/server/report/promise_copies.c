@@ -29,12 +29,13 @@ static void judge_renames(const sk_space *space, const sk_series_store *store, s
     sk_slice key;
     if (!sk_series_with_label(store, sk_slice_text(SK_LEFT_LABEL), sk_slice_text(SK_COPY_MARK), &key, 1)) return;
     char shown[KEY_SIZE];
-    const char *text = sk_promises_print(out,
-                                         "Another site has renamed the original of %s over another series, so "
-                                         "totals may count it twice. Unless that site uses the key again, remove "
-                                         "it with skein series remove. The other copy also keeps the readings that the "
-                                         "rename has replaced, so compare it with that site",
-                                         sk_log_escape(shown, sizeof shown, key));
+    const char *text =
+        sk_promises_print(out,
+                          "Another site has renamed the original of %s over another series, so "
+                          "totals may count it twice. Unless that site uses the key again, remove "
+                          "it with skein series remove. Compare the other copy with that site first, since "
+                          "it may lack some of the past, or keep readings that the rename has replaced",
+                          sk_log_escape(shown, sizeof shown, key));
     sk_promises_add(out, (sk_promise){SK_PROMISE_NOTED, sk_promises_print(out, "copies/%s", space->name),
                                       "A renamed series may count twice", text});
 }
@@ -53,13 +54,15 @@ static void judge_deletions(const sk_space *space, const sk_keyspace *keyspace, 
     }
     if (!deleted.count) return;
     char shown[KEY_SIZE];
-    const char *text = sk_promises_print(
-        out,
-        "Another site has deleted readings of %s, which still count here. Compare the two sites with --from %llu --to "
-        "%llu (%s), and delete what that one lacks with skein series delete. To keep them, use skein series set "
-        "--deleted 0",
-        sk_log_escape(shown, sizeof shown, key), (unsigned long long)deleted.list[0].from,
-        (unsigned long long)deleted.list[0].to, date_of(out, deleted.list[0].from));
+    const char *text =
+        sk_promises_print(out,
+                          "Another site has deleted readings of %s, which may still count here. It may have written "
+                          "others in their place, "
+                          "so compare the two sites with --from %llu --to %llu (%s), and delete only what that one "
+                          "lacks. If they agree, or "
+                          "to keep the readings, use skein series set --deleted 0",
+                          sk_log_escape(shown, sizeof shown, key), (unsigned long long)deleted.list[0].from,
+                          (unsigned long long)deleted.list[0].to, date_of(out, deleted.list[0].from));
     sk_promises_add(out, (sk_promise){SK_PROMISE_NOTED, sk_promises_print(out, "deleted/%s", space->name),
                                       "Deleted readings still count", text});
 }
@@ -70,19 +73,20 @@ static void judge_shortfall(const sk_shortfall *shortfall, sk_promises *out)
     const char *uplink =
         sk_promises_print(out, "%.*s", (int)shortfall->uplink.size, (const char *)shortfall->uplink.data);
     sk_log_escape(site, sizeof site, shortfall->site);
+    sk_log_escape(claim, sizeof claim, shortfall->claim);
     const char *text =
         shortfall->to == SK_SHORTFALL_OPEN
             ? sk_promises_print(out,
                                 "This site was restored, and may lack the readings of %s since %s. When its uplink %s "
                                 "has connected, the command that brings them stands here. If that uplink is gone, "
                                 "fill the others first, and then remove the series %s",
-                                site, date_of(out, shortfall->from), uplink,
-                                sk_log_escape(claim, sizeof claim, shortfall->claim))
+                                site, date_of(out, shortfall->from), uplink, claim)
             : sk_promises_print(out,
-                                "This site was restored, and may lack readings of %s. Type this there, with an earlier "
-                                "--from if it has got older readings since the backup: sudo skein uplink resend %s "
+                                "This site was restored, and may lack readings of %s. If that site cannot send them "
+                                "all, accept the rest by removing the series %s here. To get them, which overwrites "
+                                "this site's corrections in the period, type this there: sudo skein uplink resend %s "
                                 "--from %s --to %s",
-                                site, uplink, date_of(out, shortfall->from), date_of(out, shortfall->to));
+                                site, claim, uplink, date_of(out, shortfall->from), date_of(out, shortfall->to));
     sk_promises_add(out, (sk_promise){SK_PROMISE_NOTED, sk_promises_print(out, "restored/%s/%s", site, uplink),
                                       "Another site's readings are missing", text});
 }

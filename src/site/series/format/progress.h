@@ -6,12 +6,41 @@
 #include "wire/codec.h"
 
 enum { SK_PROGRESS_NAME_MAX = 128 };
+// These decide outcomes. A sample is *late* if it is older than that when it is confirmed.
+enum { SK_LATE_MS = 2 * 3600 * 1000, SK_LATE_BATCHES_MAX = 32 };
+
+// Since any time, no late sample has been confirmed that is earlier than `from` of the first batch after that time.
+typedef struct sk_late_batches {
+    size_t count;
+    struct sk_late_batch {
+        uint64_t confirmed_ms, from; // both ascend
+    } list[SK_LATE_BATCHES_MAX + 1]; // the last is room for adding
+} sk_late_batches;
 
 typedef struct sk_uplink_progress {
     sk_slice name;                   // with its space's prefix
     uint64_t complete_ms;            // no earlier sample waits; 0: it has yet to send its first
-    uint64_t resent_from, resent_to; // of its last UPLINK RESEND, once that has arrived; else 0
+    uint64_t resend_ms;              // when its last UPLINK RESEND was said; 0: never
+    uint64_t resent_from, resent_to; // what that has brought whole, once it has arrived; else 0
+    sk_late_batches late;
 } sk_uplink_progress;
+
+static inline void sk_late_batches_write(sk_buffer *out, const sk_late_batches *late)
+{
+    for (size_t i = 0; i < late->count; i++) {
+        sk_write_varint(out, late->list[i].confirmed_ms);
+        sk_write_varint(out, late->list[i].from);
+    }
+}
+
+// They are the last that the reader has.
+static inline void sk_late_batches_read(sk_reader *reader, sk_late_batches *out)
+{
+    for (out->count = 0; out->count < SK_LATE_BATCHES_MAX && !reader->bad && sk_reader_left(reader); out->count++) {
+        out->list[out->count].confirmed_ms = sk_read_varint(reader);
+        out->list[out->count].from = sk_read_varint(reader);
+    }
+}
 
 // The receiver's owner is shown the name in a command, so it has nothing that a shell would read.
 static inline bool sk_uplink_progress_takes_name(sk_slice name)
@@ -23,8 +52,10 @@ static inline void sk_uplink_progress_write(sk_buffer *out, const sk_uplink_prog
 {
     sk_write_sized(out, progress->name);
     sk_write_varint(out, progress->complete_ms);
+    sk_write_varint(out, progress->resend_ms);
     sk_write_varint(out, progress->resent_from);
     sk_write_varint(out, progress->resent_to);
+    sk_late_batches_write(out, &progress->late);
 }
 
 // Borrows the bytes. False: they are malformed.
@@ -33,8 +64,10 @@ static inline bool sk_uplink_progress_read(sk_slice bytes, sk_uplink_progress *o
     sk_reader reader = sk_reader_make(bytes);
     out->name = sk_read_sized(&reader);
     out->complete_ms = sk_read_varint(&reader);
+    out->resend_ms = sk_read_varint(&reader);
     out->resent_from = sk_read_varint(&reader);
     out->resent_to = sk_read_varint(&reader);
+    sk_late_batches_read(&reader, &out->late);
     return sk_reader_done(&reader) && sk_uplink_progress_takes_name(out->name);
 }
 

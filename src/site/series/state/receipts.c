@@ -4,8 +4,7 @@
 #include "site/series/format/origin.h"
 #include "site/series/state/table.h"
 
-// These decide outcomes. Further uplinks get no row. A reading may come so late, as when it bears the start of its hour.
-enum { RECEIPTS_MAX = 4096, LATE_MS = 2 * 3600 * 1000, SECOND_MS = 1000 };
+enum { RECEIPTS_MAX = 4096, SECOND_MS = 1000 }; // These decide outcomes. Further uplinks get no row.
 
 // False: it is no uplink's row, or has been given up. `to` is 0 if the uplink is whole.
 static bool read_row(sk_slice name, const sk_value *row, sk_shortfall *out)
@@ -16,26 +15,45 @@ static bool read_row(sk_slice name, const sk_value *row, sk_shortfall *out)
     out->claim = sk_read_bytes(&reader, sk_reader_left(&reader));
     out->from = row->meta;
     out->to = sk_read_u64(&bytes);
+    out->late_ms = sk_read_u64(&bytes);
+    out->resend_ms = sk_read_u64(&bytes);
     return !reader.bad && !bytes.bad;
 }
 
 static void put_row(sk_keyspace *keyspace, sk_slice name, const sk_shortfall *shortfall)
 {
-    uint8_t end[8];
-    sk_put_u64(end, shortfall->to);
-    sk_series_row_put(keyspace, SK_SERIES_ROW_RECEIPT, name, sk_slice_make(end, sizeof end), shortfall->from);
+    uint8_t bytes[3 * 8];
+    sk_put_u64(bytes, shortfall->to);
+    sk_put_u64(bytes + 8, shortfall->late_ms);
+    sk_put_u64(bytes + 16, shortfall->resend_ms);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_RECEIPT, name, sk_slice_make(bytes, sizeof bytes), shortfall->from);
+}
+
+// By the first claim after a restore. What still waits may have been taken before the restore, and be confirmed later.
+static void bound_shortfall(sk_shortfall *shortfall, const sk_uplink_progress *progress, uint64_t now_ms)
+{
+    uint64_t from = progress->complete_ms ? sk_min(shortfall->from, progress->complete_ms) : shortfall->from;
+    for (size_t i = 0; i < progress->late.count; i++) {
+        if (progress->late.list[i].confirmed_ms > shortfall->late_ms) from = sk_min(from, progress->late.list[i].from);
+    }
+    shortfall->from = from / SECOND_MS * SECOND_MS;
+    shortfall->to = (now_ms / SECOND_MS + 1) * SECOND_MS;
+    shortfall->resend_ms = progress->resend_ms;
 }
 
 static void follow_progress(sk_shortfall *shortfall, const sk_uplink_progress *progress, uint64_t now_ms)
 {
-    // A clock that is still behind the backup cannot tell where the shortfall ends.
-    if (shortfall->to == SK_SHORTFALL_OPEN && now_ms > shortfall->from)
-        shortfall->to = (now_ms / SECOND_MS + 1) * SECOND_MS;
-    bool is_filled = shortfall->to != SK_SHORTFALL_OPEN && progress->resent_from <= shortfall->from &&
+    if (shortfall->to == SK_SHORTFALL_OPEN) {
+        // A clock that is still behind the backup cannot tell where the shortfall ends.
+        if (now_ms > shortfall->from) bound_shortfall(shortfall, progress, now_ms);
+        return;
+    }
+    bool is_filled = progress->resend_ms != shortfall->resend_ms && progress->resent_from <= shortfall->from &&
                      progress->resent_to >= shortfall->to;
-    if (is_filled || !progress->complete_ms) shortfall->to = 0; // A new uplink sends all that its site has.
-    if (!shortfall->to)
-        shortfall->from = sk_minus(sk_min(progress->complete_ms, now_ms), LATE_MS) / SECOND_MS * SECOND_MS;
+    if (shortfall->to && !is_filled) return;
+    shortfall->to = 0;
+    shortfall->from = sk_minus(sk_min(progress->complete_ms, now_ms), SK_LATE_MS) / SECOND_MS * SECOND_MS;
+    shortfall->late_ms = progress->late.count ? progress->late.list[progress->late.count - 1].confirmed_ms : 0;
 }
 
 void sk_receipt_renew(sk_keyspace *keyspace, sk_slice claim, sk_slice site, const sk_uplink_progress *progress,
@@ -51,7 +69,7 @@ void sk_receipt_renew(sk_keyspace *keyspace, sk_slice claim, sk_slice site, cons
     bool is_known = sk_series_row_get(keyspace, SK_SERIES_ROW_RECEIPT, name, &row);
     if (is_known) (void)read_row(name, &row, &shortfall);
     // It has sent to this site, and began after the backup.
-    else if (sk_series_row_get(keyspace, SK_SERIES_ROW_RECEIPT, sk_slice_text(""), &row))
+    else if (progress->complete_ms && sk_series_row_get(keyspace, SK_SERIES_ROW_RECEIPT, sk_slice_text(""), &row))
         shortfall.to = SK_SHORTFALL_OPEN;
     follow_progress(&shortfall, progress, now_ms);
     if (is_known || !sk_series_row_at(keyspace, SK_SERIES_ROW_RECEIPT, RECEIPTS_MAX - 1, &(sk_slice){0}, &row))

@@ -5,7 +5,7 @@
 //
 // Nothing is sent again unasked. It would stand in front of fresh readings, and overwrite what was corrected here.
 //
-//     RECEIPT   the site and the uplink, each with its size; the claim's key -> the shortfall's end, 0 if it is whole; its start
+//     RECEIPT   the site and the uplink, each with its size; the claim's key -> `to` (0: whole), `late_ms`, `resend_ms`; `from`
 //               without a name -> nothing                                       the space has been restored at some time
 //
 // A row without bytes has been given up with its claim, and no restore opens it.
@@ -21,6 +21,8 @@
 typedef struct sk_shortfall {
     sk_slice site, uplink, claim;
     uint64_t from, to;
+    uint64_t late_ms;   // of the last late batch that this site is known to have
+    uint64_t resend_ms; // of the last resend before the shortfall was known, which does not fill it
 } sk_shortfall;
 
 void sk_receipt_renew(sk_keyspace *keyspace, sk_slice claim, sk_slice site, const sk_uplink_progress *progress,

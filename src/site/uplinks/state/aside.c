@@ -5,6 +5,7 @@
 #include "redis/family/stream_call.h"
 #include "resp/number.h"
 #include "resp/pairs.h"
+#include "site/uplinks/state/confirmed.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/series.h"
 
@@ -321,6 +322,7 @@ uint64_t sk_aside_retry(sk_command_call *call, sk_uplink *uplink)
         if (uplink->kind == SK_UPLINK_SERIES) {
             aside_series row = read_series(walk.value.bytes);
             remove_row(call->keyspace, &walk);
+            sk_uplink_forget_carrier(call->keyspace, uplink, walk.name, sk_spans_hull(row.spans));
             if (find_series(&walk, walk.name, &series))
                 sk_uplink_series_again(call->keyspace, uplink, walk.name, &series, row.spans);
         } else if (walk.value.meta == SET_ASIDE) {

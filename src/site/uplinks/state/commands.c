@@ -13,8 +13,7 @@
 #include "site/series/state/stored_selector.h"
 #include "site/uplinks/state/absent.h"
 #include "site/uplinks/state/aside.h"
-#include "site/uplinks/state/deletions.h"
-#include "site/uplinks/state/former_keys.h"
+#include "site/uplinks/state/confirmed.h"
 #include "site/uplinks/state/maker.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/resend.h"
@@ -188,8 +187,7 @@ void sk_run_uplink_drop(sk_command_call *call)
     uint64_t depth = sk_uplink_source_of(&uplink)->backlog(call->keyspace, &uplink).depth;
     if (sk_uplink_source_of(&uplink)->end) sk_uplink_source_of(&uplink)->end(call, &uplink);
     sk_aside_forget(call->keyspace, &uplink, true);
-    sk_uplink_forget_former_keys(call->keyspace, &uplink);
-    sk_uplink_forget_deletions(call->keyspace, &uplink);
+    sk_uplink_forget_confirmed(call->keyspace, &uplink);
     sk_uplink_forget_resend(call->keyspace, &uplink);
     sk_uplink_remove(call->keyspace, &uplink);
     sk_uplink_announce(call->keyspace, &uplink);
@@ -381,6 +379,12 @@ static void keep_all_rejected(sk_command_call *call, const sk_uplink *uplink)
     sk_buffer_deinit(&fields);
 }
 
+static uint64_t oldest_waiting(sk_command_call *call, const sk_uplink *uplink)
+{
+    sk_uplink_backlog backlog = sk_uplink_source_of(uplink)->backlog(call->keyspace, uplink);
+    return backlog.depth ? backlog.oldest_ms : UINT64_MAX;
+}
+
 // UPLINK ACK name cursor [REJECTED id why]...
 void sk_run_uplink_ack(sk_command_call *call)
 {
@@ -397,6 +401,7 @@ void sk_run_uplink_ack(sk_command_call *call)
     if (good && rejected > count && !sk_call_fail(call, "ERR more records are REJECTED than the batch had")) return;
     if (good && count > rejected) uplink.losing = false;
     bool is_retry = uplink.kind == SK_UPLINK_STREAM && uplink.depth;
+    uint64_t oldest_ms = uplink.tells_changes ? oldest_waiting(call, &uplink) : 0; // A batch begins with that one.
     enum sk_uplink_passed passed = good ? SK_UPLINK_STALE : SK_UPLINK_MALFORMED;
     if (good && head.serial == uplink.serial)
         passed = sk_uplink_source_of(&uplink)->pass(call, &uplink, cursor, count, uplink.lost > head.lost);
@@ -410,6 +415,7 @@ void sk_run_uplink_ack(sk_command_call *call)
     uplink.rejected += rejected;
     uplink.losing |= rejected > 0;
     if (count) uplink.acknowledged_ms = now_ms(call);
+    if (count) sk_uplink_pass_batch(call->keyspace, &uplink, oldest_ms, now_ms(call));
     sk_uplink_resend_successors(call->keyspace, &uplink);
     sk_uplink_put(call->keyspace, &uplink);
     if (is_retry || (rejected && call->context->level >= SK_LEVEL_4))
@@ -431,10 +437,13 @@ void sk_run_uplink_resend(sk_command_call *call)
     if (!find(call, &uplink)) return;
     if (uplink.kind != SK_UPLINK_SERIES && !sk_call_fail(call, "ERR only an uplink of series can send again")) return;
     uint64_t depth = uplink.depth;
-    sk_uplink_resend(call->keyspace, &uplink, (sk_resend){{(uint64_t)from, (uint64_t)to}, now_ms(call)});
+    sk_time_span period = {(uint64_t)from, (uint64_t)to};
+    uint64_t whole_from = sk_uplink_resend(call->keyspace, &uplink, period, now_ms(call));
     uplink.serial++; // The receiver may have lost what a sender holds, too.
     sk_uplink_put(call->keyspace, &uplink);
-    sk_reply_integer(&call->reply, (int64_t)sk_minus(uplink.depth, depth));
+    sk_reply_map(&call->reply, 2);
+    sk_pair_integer(&call->reply, "samples", sk_minus(uplink.depth, depth));
+    sk_pair_integer(&call->reply, "whole-from", whole_from);
 }
 
 // ---- REJECTED, RETRY, FORGET ----
@@ -467,23 +476,33 @@ void sk_run_uplink_forget(sk_command_call *call)
 
 // ---- INFO, LIST ----
 
-// Three pairs, which a claim passes on (site/series/format/progress.h).
+// Five pairs, which a claim passes on (site/series/format/progress.h).
 static void reply_progress(sk_command_call *call, const sk_uplink *uplink, const sk_uplink_backlog *backlog)
 {
     uint64_t oldest_ms = backlog->depth ? backlog->oldest_ms : UINT64_MAX;
     uint64_t complete_ms = sk_min(oldest_ms, now_ms(call));
     sk_resend resend;
-    bool has_arrived = sk_uplink_last_resend(call->keyspace, uplink, &resend) && oldest_ms > resend.period.to;
+    bool has_arrived = sk_uplink_last_resend(call->keyspace, uplink, &resend) && oldest_ms > resend.said_ms &&
+                       uplink->lost + uplink->rejected == resend.failures;
     sk_pair_integer(&call->reply, "complete", !uplink->sent ? 0 : complete_ms ? complete_ms : 1);
-    sk_pair_integer(&call->reply, "resent-from", has_arrived ? resend.period.from : 0);
+    sk_pair_integer(&call->reply, "last-resend", resend.said_ms);
+    sk_pair_integer(&call->reply, "resent-from", has_arrived ? resend.whole_from : 0);
     sk_pair_integer(&call->reply, "resent-to", has_arrived ? resend.period.to : 0);
+    sk_late_batches late;
+    sk_uplink_late_batches(call->keyspace, uplink, &late);
+    sk_reply_text(&call->reply, "late");
+    sk_reply_array(&call->reply, 2 * late.count);
+    for (size_t i = 0; i < late.count; i++) {
+        sk_reply_integer(&call->reply, (int64_t)late.list[i].confirmed_ms);
+        sk_reply_integer(&call->reply, (int64_t)late.list[i].from);
+    }
 }
 
 static void reply_info(sk_command_call *call, const sk_uplink *uplink)
 {
     sk_reply *reply = &call->reply;
     sk_uplink_backlog backlog = sk_uplink_source_of(uplink)->backlog(call->keyspace, uplink);
-    sk_reply_map(reply, (uplink->keys_size ? 12u : 11u) + (uplink->tells_changes ? 3u : 0u));
+    sk_reply_map(reply, (uplink->keys_size ? 12u : 11u) + (uplink->tells_changes ? 5u : 0u));
     reply_head(reply, uplink);
     if (uplink->keys_size) sk_pair_bytes(reply, "keys", sk_uplink_keys(uplink));
     sk_pair_integer(reply, "trim", uplink->trim);
@@ -530,7 +549,7 @@ void sk_run_uplink_help(sk_command_call *call)
         "ACK <name> <cursor> [REJECTED <id> <why> ...]",
         "    Says that the receiver has these records. Returns 0 if the cursor is out of date.",
         "RESEND <name> <from> <to>",
-        "    Lets the samples of that period wait again, and returns how many do.",
+        "    Lets the samples of that period wait again. Returns how many do, and from when on that is all.",
         "REJECTED <name>",
         "    Lists the records that were set aside, with the reasons.",
         "RETRY <name>",

@@ -5,34 +5,21 @@
 #include "site/uplinks/state/side_rows.h"
 #include "wire/codec.h"
 
-enum { BY_KEY = 'f', LAST_TO_LEAVE = 'e', REUSED = 'd' };
-
-void sk_uplinks_series_leaves(sk_keyspace *keyspace, sk_slice key)
-{
-    sk_uplink uplink;
-    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
-        if (!uplink.tells_changes) continue;
-        sk_buffer former = {0};
-        sk_side_row_take(keyspace, BY_KEY, &uplink, key, &former);
-        sk_side_row_set(keyspace, LAST_TO_LEAVE, &uplink, (sk_slice){0}, sk_buffer_slice(&former));
-        sk_buffer_deinit(&former);
-    }
-}
+enum { BY_KEY = SK_ROW_FORMER_KEYS, REUSED = 'd' };
 
 void sk_uplinks_renamed(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series)
 {
     sk_uplink uplink;
     for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
-        if (!uplink.tells_changes) continue;
+        if (!uplink.tells_changes || !sk_uplink_selects(keyspace, &uplink, to, series)) continue;
         sk_buffer former = {0};
-        sk_side_row_take(keyspace, LAST_TO_LEAVE, &uplink, (sk_slice){0}, &former);
+        sk_side_row_take(keyspace, BY_KEY, &uplink, to, &former);
         sk_reader earlier = sk_reader_make(sk_buffer_slice(&former));
         if (former.size) (void)sk_read_sized(&earlier);
         former.size -= sk_reader_left(&earlier);
         // The uplink's maker may have no right to know other keys.
         if (!uplink.keys_size || sk_glob_match(sk_uplink_keys(&uplink), from, false)) sk_write_sized(&former, from);
-        if (sk_uplink_selects(keyspace, &uplink, to, series))
-            sk_side_row_set(keyspace, BY_KEY, &uplink, to, sk_buffer_slice(&former));
+        sk_side_row_set(keyspace, BY_KEY, &uplink, to, sk_buffer_slice(&former));
         sk_buffer_deinit(&former);
     }
 }
@@ -62,11 +49,4 @@ void sk_uplink_pass_former_keys(sk_keyspace *keyspace, const sk_uplink *uplink, 
 void sk_uplink_take_reused_keys(sk_keyspace *keyspace, const sk_uplink *uplink, sk_buffer *out)
 {
     if (uplink->tells_changes) sk_side_row_take(keyspace, REUSED, uplink, (sk_slice){0}, out);
-}
-
-void sk_uplink_forget_former_keys(sk_keyspace *keyspace, const sk_uplink *uplink)
-{
-    if (!uplink->tells_changes) return;
-    sk_side_rows_clear(keyspace, LAST_TO_LEAVE, uplink);
-    sk_side_rows_clear(keyspace, BY_KEY, uplink);
 }

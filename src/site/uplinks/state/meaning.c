@@ -10,6 +10,7 @@
 #include "site/series/format/description.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/timeline.h"
+#include "site/uplinks/state/confirmed.h"
 #include "site/uplinks/state/deletions.h"
 #include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/members.h"
@@ -104,9 +105,12 @@ void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, sk_
     if (sk_uplink_may_know_devices(uplink))
         pairs += reply_device(reply, home ? sk_keyspace_of(home) : call->keyspace, series->labels);
     pairs += reply_former_keys(reply, sk_uplink_former_keys(call->keyspace, uplink, key));
+    uint64_t carrier;
+    bool has_carrier = sk_uplink_carrier(call->keyspace, uplink, key, &carrier);
+    if (has_carrier) sk_pair_integer(reply, "repeated", carrier);
     bool is_copy = sk_labels_are_of_copy(series->labels);
     if (is_copy) sk_pair_integer(reply, "copy", 1);
-    sk_reply_insert_head(reply, begin, sk_reply_map, pairs + is_copy);
+    sk_reply_insert_head(reply, begin, sk_reply_map, pairs + has_carrier + is_copy);
 }
 
 void sk_uplink_reply_labels(sk_reply *reply, const sk_series *series)

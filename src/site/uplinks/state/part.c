@@ -9,6 +9,7 @@
 #include "site/uplinks/state/former_keys.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/resend.h"
+#include "site/uplinks/state/side_rows.h"
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/shortcut.h"
 #include "site/uplinks/state/source.h"
@@ -26,8 +27,7 @@ static void series_event(sk_keyspace *keyspace, const sk_series_event *event)
     if (event->kind == SK_SERIES_DROPPING) {
         sk_uplinks_settle(keyspace);
         sk_aside_series_goes(keyspace, event->key);
-        sk_uplinks_series_leaves(keyspace, event->key);
-        sk_uplinks_deletions_leave(keyspace, event->key);
+        sk_side_rows_leave(keyspace, event->key);
     }
     sk_uplinks_series_event(keyspace, event);
 }
@@ -54,8 +54,8 @@ static void deleted(sk_keyspace *keyspace, sk_slice key, const sk_series *series
 
 static void renamed(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series)
 {
+    sk_side_rows_arrive(keyspace, to, series);
     sk_uplinks_renamed(keyspace, from, to, series);
-    sk_uplinks_deletions_arrive(keyspace, to, series);
 }
 
 static bool forwards(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)

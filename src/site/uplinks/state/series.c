@@ -26,7 +26,7 @@
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
-#include "site/uplinks/state/deletions.h"
+#include "site/uplinks/state/confirmed.h"
 #include "site/uplinks/state/marks.h"
 #include "site/uplinks/state/meaning.h"
 #include "site/uplinks/state/members.h"
@@ -260,9 +260,8 @@ static void store_row(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit
         return;
     }
     if (waits) row->queued = all.from;
-    else
-        row->spans[FRESH] =
-            (time_span){row->queued, SK_TIME_MAX}; // never read: it keeps the row's size, and so its cell
+    // That is never read: it keeps the row's size, and so its cell.
+    else row->spans[FRESH] = (time_span){row->queued, SK_TIME_MAX};
     row->touched_serial = uplink->serial;
     if (!stored) sk_metadata_put(metadata, SK_TABLE_UPLINKS, name_by_key(visit, room), (sk_slice){0}, row->number);
     if (waits && !keeps_place)
@@ -367,6 +366,7 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
     time_span span =
         event->kind == SK_SERIES_REMOVING ? (time_span){event->from, event->to} : (time_span){0, SK_TIME_MAX};
     if (removes && (!waits || span.to < row->queued)) return;
+    if (event->kind != SK_SERIES_ADDED) sk_uplink_check_carrier(keyspace, uplink, event);
     bool is_known = waits && event->kind != SK_SERIES_APPEARED && !uplink->has_members;
     bool selected = removes || is_known || sk_uplink_selects(keyspace, uplink, event->key, event->series);
     if (!selected && (!waits || event->kind != SK_SERIES_APPEARED)) return;
@@ -832,7 +832,8 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     for (const sk_held_row *row = held.rows; same && row < held.rows + held.count; row++) {
         if (!visit_number(&visit, row->mark.number) || !sk_series_get(&store, visit.key, &series)) continue;
         uint64_t arrived = pass_row(uplink, &visit.row, &series, &row->mark, since_ms, call->context->level);
-        if (arrived) sk_uplink_pass_news(call->keyspace, uplink, visit.key, visit.row.version == row->mark.version);
+        bool is_unchanged = visit.row.version == row->mark.version;
+        if (arrived) sk_uplink_pass_news(call, uplink, visit.key, is_unchanged, sk_spans_hull(visit.row.spans));
         present += arrived;
         if (has_met_damage(call, failures)) present += recount_row(&visit.row, &series);
         visit.stays = call->context->level >= SK_LEVEL_6 && sk_uplink_rows_may_stay(call->keyspace, space_bytes);

@@ -1,7 +1,12 @@
 #include "site/uplinks/state/side_rows.h"
 
 #include "base/words.h"
+#include "site/uplinks/state/members.h"
 #include "site/uplinks/state/row.h"
+
+enum { LAST_TO_LEAVE = 'e' };
+
+static const uint8_t of_series[] = {SK_ROW_FORMER_KEYS, SK_ROW_DELETIONS, SK_ROW_CONFIRMED};
 
 static const sk_tree *table_of(const sk_keyspace *keyspace)
 {
@@ -55,4 +60,38 @@ void sk_side_rows_clear(sk_keyspace *keyspace, uint8_t letter, const sk_uplink *
     }
     sk_buffer_deinit(&head);
     sk_buffer_deinit(&name);
+}
+
+void sk_side_rows_leave(sk_keyspace *keyspace, sk_slice key)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        for (size_t k = 0; uplink.tells_changes && k < sizeof of_series; k++) {
+            sk_buffer bytes = {0};
+            sk_side_row_take(keyspace, of_series[k], &uplink, key, &bytes);
+            sk_side_row_set(keyspace, LAST_TO_LEAVE, &uplink, sk_slice_make(&of_series[k], 1), sk_buffer_slice(&bytes));
+            sk_buffer_deinit(&bytes);
+        }
+    }
+}
+
+void sk_side_rows_arrive(sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        for (size_t k = 0; uplink.tells_changes && k < sizeof of_series; k++) {
+            sk_buffer bytes = {0};
+            sk_side_row_take(keyspace, LAST_TO_LEAVE, &uplink, sk_slice_make(&of_series[k], 1), &bytes);
+            if (sk_uplink_selects(keyspace, &uplink, key, series))
+                sk_side_row_set(keyspace, of_series[k], &uplink, key, sk_buffer_slice(&bytes));
+            sk_buffer_deinit(&bytes);
+        }
+    }
+}
+
+void sk_side_rows_forget(sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    if (!uplink->tells_changes) return;
+    sk_side_rows_clear(keyspace, LAST_TO_LEAVE, uplink);
+    for (size_t k = 0; k < sizeof of_series; k++) sk_side_rows_clear(keyspace, of_series[k], uplink);
 }

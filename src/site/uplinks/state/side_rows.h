@@ -3,7 +3,17 @@
 #ifndef SK_SITE_UPLINKS_STATE_SIDE_ROWS_H
 #define SK_SITE_UPLINKS_STATE_SIDE_ROWS_H
 
+#include "site/series/state/series.h"
 #include "site/uplinks/state/table.h"
+
+// The rows that are a series', and go where it is renamed to. RENAME tells that only afterwards, so meanwhile they are
+//
+//     'e', epoch, their letter -> their bytes
+enum { SK_ROW_FORMER_KEYS = 'f', SK_ROW_DELETIONS = 't', SK_ROW_CONFIRMED = 'c' };
+
+void sk_side_rows_leave(sk_keyspace *keyspace, sk_slice key); // These two are for all uplinks.
+void sk_side_rows_arrive(sk_keyspace *keyspace, sk_slice key, const sk_series *series);
+void sk_side_rows_forget(sk_keyspace *keyspace, const sk_uplink *uplink); // of all series
 
 sk_slice sk_side_row_get(const sk_keyspace *keyspace, uint8_t letter, const sk_uplink *uplink,
                          sk_slice key); // borrowed
