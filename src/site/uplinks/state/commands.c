@@ -399,9 +399,9 @@ void sk_run_uplink_ack(sk_command_call *call)
     bool good = take_head(&cursor, &head);
     uint64_t count = head.count;
     if (good && rejected > count && !sk_call_fail(call, "ERR more records are REJECTED than the batch had")) return;
+    uint64_t oldest_ms = uplink.tells_changes ? oldest_waiting(call, &uplink) : 0; // A batch begins with that one.
     if (good && count > rejected) uplink.losing = false;
     bool is_retry = uplink.kind == SK_UPLINK_STREAM && uplink.depth;
-    uint64_t oldest_ms = uplink.tells_changes ? oldest_waiting(call, &uplink) : 0; // A batch begins with that one.
     enum sk_uplink_passed passed = good ? SK_UPLINK_STALE : SK_UPLINK_MALFORMED;
     if (good && head.serial == uplink.serial)
         passed = sk_uplink_source_of(&uplink)->pass(call, &uplink, cursor, count, uplink.lost > head.lost);
