@@ -2,11 +2,13 @@
 
 #include <math.h>
 #include "base/numbers.h"
+#include "promql/walk.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/stale.h"
 
-sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, unsigned level)
+sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level)
 {
-    return (sk_rule_gaps){sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
+    return (sk_rule_gaps){condition, sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
                           .grace_ms = rule->unknown_ms};
 }
 
@@ -40,9 +42,48 @@ static uint64_t mark_of_correction(const sk_series *series)
     return sk_bits_of(sk_corrected(sk_calibration_at(&calibration, (int64_t)series->newest.time), probe));
 }
 
+// Whether the function that takes this window, somewhere in `expr`, lets a sensor's earlier value hold into it.
+// NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
+static bool takes_held_values(const sk_expr *expr, const sk_expr *window)
+{
+    for (size_t i = 0; i < expr->argument_count; i++) {
+        if (expr->arguments[i] == window) return expr->kind == SK_EXPR_CALL && sk_sample_walk_has(expr->function->code);
+        if (takes_held_values(expr->arguments[i], window)) return true;
+    }
+    return false;
+}
+
+// 0: there is none.
+static uint64_t last_valid_time(sk_series_reader *reader, const sk_rule *rule, uint64_t until)
+{
+    sk_sample sample;
+    return sk_rule_last_valid(reader, rule, until, &sample) ? sample.time : 0;
+}
+
+// G6. It goes by the samples alone, so it is the same in each kind of space.
+static void follow_upload(const sk_rule *rule, const sk_series *series, uint64_t look_back_ms, sk_watched_input *input)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample next;
+    sk_input_edge *edge = &input->edge;
+    uint64_t now_ms = input->wall_ms, pause_ms = input->evidence.pause_ms;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    if (edge->start && last_valid_time(&reader, rule, edge->start) > edge->reading) edge->moved_ms = now_ms;
+    edge->start = sk_minus(now_ms, look_back_ms);
+    edge->reading = last_valid_time(&reader, rule, edge->start);
+    edge->doubted_until = 0;
+    if (edge->moved_ms > now_ms) edge->moved_ms = 0; // the clock has been set back
+    bool is_in_gap = pause_ms && edge->reading + pause_ms < edge->start;
+    if (is_in_gap && edge->moved_ms + SK_STALE_SETTLES_MS > now_ms && sk_series_first_from(&reader, edge->start, &next))
+        edge->doubted_until = sk_min(edge->moved_ms + SK_STALE_SETTLES_MS, next.time + look_back_ms);
+}
+
 void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                          const sk_series *series, sk_outranked outranked, uint64_t online_ms, sk_watched_input *input)
 {
+    bool holds_values =
+        !selector->expr->range_ms || (input->for_sensors && takes_held_values(gaps->condition->expr, selector->expr));
     sk_evidence_question question = {series,
                                      outranked,
                                      .until = input->wall_ms + SK_PRESENT_SLACK_MS,
@@ -51,10 +92,10 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk
                                      .heard_ms = input->verdict.since_ms,
                                      .online_ms = online_ms,
                                      .measure = selector->measure,
-                                     .runs_empty =
-                                         selector->expr->range_ms && !input->for_sensors && !selector->counts};
+                                     .runs_empty = !holds_values && !selector->counts};
     input->evidence = sk_evidence_of(rule, &question);
     if (may_run_out(gaps, selector) && input->evidence.is_of_events) input->evidence = (sk_evidence){0};
+    if (holds_values) follow_upload(rule, series, selector->look_back_ms, input);
 }
 
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,

@@ -10,6 +10,9 @@
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
 //       (state/truth.h).
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
+//   G6  An upload that has filled only a part of a gap leaves a late reading that holds into the look-back. While it goes
+//       on, a result that begins starts nothing, and a cut-out does not end. That lasts no longer than the look-back
+//       begins in the gap.
 #ifndef SK_SITE_RULES_NODE_GAPS_H
 #define SK_SITE_RULES_NODE_GAPS_H
 
@@ -17,13 +20,14 @@
 #include "site/rules/state/condition.h"
 
 typedef struct sk_rule_gaps {
+    const sk_condition *condition;
     bool switches;     // else it has none of this
     bool protects;     // see state/evidence.h
     uint64_t grace_ms; // of UNKNOWN
     uint64_t looks;
 } sk_rule_gaps;
 
-sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, unsigned level);
+sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level);
 
 // Whether a result is in doubt while a series of this selector is missing.
 bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector);

@@ -17,6 +17,14 @@ typedef struct sk_input_guess {
     bool has_offset, is_stale, ends_nothing;
 } sk_input_guess;
 
+// Where a query's look-back began at the input's last judgement, by the input's own clock (G6 of gaps.h).
+typedef struct sk_input_edge {
+    uint64_t start;
+    uint64_t reading;       // the time of the last valid one until then
+    uint64_t moved_ms;      // when a late one last took its place
+    uint64_t doubted_until; // 0: no upload is filling a gap there
+} sk_input_edge;
+
 typedef struct sk_watched_input {
     uint64_t identity; // tells it from the rule's others
     sk_slice key;
@@ -67,6 +75,7 @@ typedef struct sk_watched_input {
     uint64_t corrected_in; // likewise, in which `correction` last changed
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
     sk_evidence evidence;  // if its selector looks back
+    sk_input_edge edge;    // likewise
 } sk_watched_input;
 
 static inline uint64_t sk_input_own_time(const sk_watched_input *input, uint64_t site_ms)

@@ -68,7 +68,8 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     self->inputs = inputs;
     self->results.backlog = &self->replay;
     self->results.for_ms = level >= SK_LEVEL_6 ? rule->for_ms : 0;
-    self->values = (sk_rule_values){.condition = condition, .inputs = inputs, .gaps = sk_rule_gaps_of(rule, level)};
+    self->values =
+        (sk_rule_values){.condition = condition, .inputs = inputs, .gaps = sk_rule_gaps_of(rule, condition, level)};
     if (!sk_condition_init(condition, rule->when, &self->name)) return self;
     if (!condition->is_momentary) condition->group = (sk_label_choice){.keeps = true};
     self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;

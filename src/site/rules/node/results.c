@@ -30,6 +30,7 @@ typedef struct held_result {
     bool is_old;                  // it is marked as stale
     bool is_late;                 // a late reading has begun it, and no other has come since
     bool is_inherited;            // so is its alarm, which the next reading renews
+    bool awaits_upload;           // it has begun during one, and starts nothing yet (G6)
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
 } held_result;
@@ -134,11 +135,12 @@ static bool has_clash(const sk_result_diff *self, sk_slice set)
     return false;
 }
 
-// G3.
-static bool is_withheld(const sk_result_diff *self, const held_result *result, const sk_evidence *evidence)
+// G3 and G6.
+static bool is_withheld(const sk_result_diff *self, const held_result *result, const sk_result_doubts *doubts)
 {
-    return self->values->gaps.protects &&
-           !sk_evidence_witnesses_end(evidence, result->on_paper ? 0 : result->given_ms, self->look->wall_ms);
+    uint64_t held_ms = result->on_paper ? 0 : result->given_ms;
+    return self->values->gaps.protects && ((doubts->flags & SK_DOUBT_UPLOAD) ||
+                                           !sk_evidence_witnesses_end(&doubts->evidence, held_ms, self->look->wall_ms));
 }
 
 // E4 of state/evidence.h. A new leader counts anew, but leaves blind what is so.
@@ -159,11 +161,12 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE};
     bool switches = self->values->gaps.switches;
     bool is_given = result->evaluation == self->results->evaluations, is_live = doubts.flags & SK_DOUBT_LIVE;
-    mark.bytes = sk_slice_text(result->is_late ? "late" : "");
+    bool is_late = result->is_late || result->awaits_upload;
+    mark.bytes = sk_slice_text(is_late ? "late" : "");
     bool ends_by_old = ends && self->moment.input && self->moment.input->is_stale;
     bool is_fresh = result->is_fresh && (doubts.flags & SK_DOUBT_FRESH) && !ends_by_old; // G5
     bool is_stale = (doubts.flags & SK_DOUBT_STALE) && !is_fresh;
-    result->is_old = (self->is_past || result->is_late || is_stale) && switches;
+    result->is_old = (self->is_past || is_late || is_stale) && switches;
     if (result->is_old) (void)sk_findings_add(findings, keyspace_of(self), &mark);
     // What the known inputs give is true. Otherwise one dead probe would blind a cut-out on the hottest of several.
     if ((ends && switches) || (is_given && !self->values->is_lasting && (is_live || !switches))) return;
@@ -171,7 +174,7 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     mark.kind = SK_FOUND_UNSEEN;
     mark.value = (double)doubts.overdue_since_ms;
     if (doubts.overdue_since_ms) (void)sk_findings_add(findings, keyspace_of(self), &mark);
-    else if (!is_given && is_withheld(self, result, &doubts.evidence)) mark_withheld(self, result, &doubts.evidence);
+    else if (!is_given && is_withheld(self, result, &doubts)) mark_withheld(self, result, &doubts.evidence);
     else if (doubts.flags & SK_DOUBT_MISSING) (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
 }
 
@@ -382,10 +385,13 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
     result->is_fresh = is_among(self, &results->fresh, result);
+    bool was_awaiting = result->awaits_upload;
+    result->awaits_upload =
+        (begins || was_late || was_awaiting) && (doubts.flags & SK_DOUBT_UPLOAD) && !self->values->gaps.protects;
     bool was_old = result->is_old; // for a device, it begins only when that ends
     mark_doubts(self, result, doubts, false);
     // The present has taken it over, though by a stale reading.
-    if (was_late && !result->is_late && result->is_old)
+    if ((was_late || was_awaiting) && !result->is_late && !result->awaits_upload && result->is_old)
         sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
     if (begins) unmark_doubts(self, result, doubts);
     // A renewed danger has just been reported, even if its sensor has been missed until then.
@@ -411,7 +417,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
 // G1 to G3: what is missing may be all that keeps the query from giving it.
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    if (is_withheld(self, result, &doubts.evidence)) return true;
+    if (is_withheld(self, result, &doubts)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
     bool has_all =
@@ -477,8 +483,7 @@ void sk_result_diff_end(sk_result_diff *self)
         // A rise dips just before each reading. Only a longer lapse makes the condition's return a new beginning.
         bool is_long =
             !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;
-        result->has_lapsed |=
-            is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts.evidence);
+        result->has_lapsed |= is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts);
         if (!ends) continue;
         join_late_row(self, result);
         sk_finding end = {.name = sk_buffer_slice(&result->name),

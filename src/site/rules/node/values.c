@@ -165,6 +165,8 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
     if (input->backlog_ms && sk_backlog_goes_on(input, sk_input_own_time(input, wall_ms)))
         doubts.flags |= SK_DOUBT_BACKLOG;
+    if (!input->is_idle && !self->replays && sk_input_own_time(input, wall_ms) < input->edge.doubted_until)
+        doubts.flags |= SK_DOUBT_UPLOAD;
     // Evidence is of the present. A replay needs none, since it switches nothing.
     if (!input->is_idle && !self->replays)
         doubts.evidence = sk_evidence_shifted(input->evidence, (uint64_t)input->lag_ms);

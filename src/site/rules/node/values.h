@@ -63,6 +63,7 @@ typedef struct sk_result_doubts {
         SK_DOUBT_REPLAYED = 1024, // for any rule: the step of a backlog is for some input
         SK_DOUBT_BACKLOG = 2048,  // likewise: the backlog of one goes on
         SK_DOUBT_CLOCK = 4096,    // likewise: the reading of one may be a stray (state/device_clock.h)
+        SK_DOUBT_UPLOAD = 8192,   // for a rule that switches: G6 of gaps.h applies to one
     } flags;
 } sk_result_doubts;
 
