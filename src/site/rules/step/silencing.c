@@ -5,7 +5,7 @@
 
 enum {
     RECHECK_MS = 15 * 60 * 1000, // a coverage that may change is asked for again so often, at the price of one write
-    BURST_MS = 60 * 1000,        // samples that gain so much on the clock were buffered, and do not merely jitter
+    BURST_MS = 60 * 1000,        // samples that are so far off the clock do not merely jitter
     CHAINED_MAX = 16,            // silences that follow each other; an episode that needs more is told
 };
 
@@ -76,14 +76,23 @@ bool sk_alarm_goes_by_readings(const sk_rule_step *step, const sk_alarm *alarm)
     return judges_readings && alarm->cause == SK_ALARM_VALUE;
 }
 
-// A gateway may deliver last night's trouble in the middle of today's defrosting. A device whose clock is merely wrong
-// sends its samples no faster than time passes.
+// A device whose clock is merely wrong sends its samples as fast as time passes, so its episode takes as long to arrive
+// as it has lasted.
+static bool was_buffered(const sk_rule_step *step, const sk_alarm *alarm, uint64_t end_ms)
+{
+    uint64_t lasted_ms = sk_minus(end_ms, alarm->since),
+             taken_ms = sk_minus(moment_of(step).clock_ms, alarm->changed_at);
+    if (lasted_ms > taken_ms + BURST_MS) return true;
+    bool has_begun_late = alarm->since + taken_ms + BURST_MS < step->now_ms;
+    return has_begun_late && (lasted_ms > 2 * taken_ms || taken_ms > lasted_ms + BURST_MS);
+}
+
+// A gateway may deliver last night's trouble in the middle of today's defrosting.
 bool sk_alarm_has_escaped(const sk_rule_step *step, const sk_alarm *alarm, uint64_t end_ms)
 {
     sk_silence_moment now = moment_of(step);
     if (alarm->shelved_until <= now.clock_ms && !coverage_at(step, alarm, now).until_ms) return true;
-    if (has_own_shelf(alarm) || !sk_alarm_goes_by_readings(step, alarm) ||
-        sk_minus(end_ms, alarm->since) <= sk_minus(now.clock_ms, alarm->changed_at) + BURST_MS)
+    if (has_own_shelf(alarm) || !sk_alarm_goes_by_readings(step, alarm) || !was_buffered(step, alarm, end_ms))
         return false;
     uint64_t time_ms = alarm->since;
     for (size_t i = 0; time_ms < sk_min(end_ms, step->now_ms); i++) {
