@@ -85,8 +85,12 @@ int64_t sk_weekly_end(const sk_weekly *weekly, const sk_tz *zone, int64_t now_ms
         for (size_t i = 0; i < weekly->count; i++) {
             const sk_weekly_period *period = &weekly->periods[i];
             if (!(period->days >> (day + WEEKDAY_OF_EPOCH) % DAYS & 1)) continue;
-            int64_t from_ms = sk_tz_to_utc(zone, (day * DAY_MINUTES + period->from) * MINUTE_MS).early_ms;
-            int64_t to_ms = sk_tz_to_utc(zone, (day * DAY_MINUTES + period->to) * MINUTE_MS).late_ms;
+            sk_tz_times from = sk_tz_to_utc(zone, (day * DAY_MINUTES + period->from) * MINUTE_MS);
+            sk_tz_times to = sk_tz_to_utc(zone, (day * DAY_MINUTES + period->to) * MINUTE_MS);
+            // A period within the hour that is repeated comes twice.
+            bool is_twice = to.early_ms < to.late_ms && to.early_ms < from.late_ms, is_first = now_ms < to.early_ms;
+            int64_t from_ms = is_twice && !is_first ? from.late_ms : from.early_ms;
+            int64_t to_ms = is_twice && is_first ? to.early_ms : to.late_ms;
             if (from_ms <= now_ms && now_ms < to_ms && to_ms > latest_ms) latest_ms = to_ms;
         }
     }
