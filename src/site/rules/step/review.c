@@ -5,6 +5,7 @@
 #include "site/rules/state/labels.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/truth.h"
 #include "site/rules/step/alarms.h"
 #include "site/rules/step/silencing.h"
 
@@ -64,6 +65,9 @@ static void review_progress(const sk_rule_step *step, const sk_series *series, s
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
     sk_rule_view view = {.rule = rule, .reader = &reader, .level = step->run->setup->context.level};
     uint64_t next = sk_rule_first_judged(&view, track->seen), patience = sk_rule_patience(&view);
+    // An older reading must not end a cut-out whose present one is invalid, perhaps by the new range.
+    if ((track->flags & SK_TRACK_FIRING) && sk_rule_protects(rule))
+        next = sk_rule_first_end(rule, sk_minus(track->seen, rule->late_ms));
     bool keeps_place =
         !rule->window_ms && ((track->flags & SK_TRACK_SET_BACK) || (track->due <= step->now_ms && track->next < next));
     if (!(track->flags & SK_TRACK_FRESH) && !keeps_place) track->next = next;
