@@ -244,12 +244,20 @@ static bool differs(const sk_resp_value *before, const sk_resp_value *after, con
     return !is_same;
 }
 
+// The condition, without the number with which a comparison ends.
+static sk_slice without_limit(const sk_resp_value *info)
+{
+    sk_slice when = sk_resp_field(info, "when")->text, rest = when;
+    while (rest.size && strchr("0123456789.- ", rest.data[rest.size - 1])) rest.size--;
+    return rest.size && strchr("<>=", rest.data[rest.size - 1]) ? rest : when;
+}
+
 static void say_device_stays(sk_server *server, sk_arena *arena, const sk_resp_value *before, const char *when)
 {
     char device[SHOWN_SIZE];
     rule_switch found;
     sk_word_list command = {.arena = arena};
-    fprintf(stderr, "skein rule: it had an alarm, and %s is not switched back%s.",
+    fprintf(stderr, "skein rule: its condition held, and %s is not switched back%s.",
             sk_terminal_copy(device, sizeof device, desired(before, DEVICE)), when);
     if (read_switch(server, arena, before, &found) && found.resolved.size) {
         sk_words_add_slice(&command, found.device);
@@ -265,9 +273,11 @@ void sk_rule_switch_after(sk_server *server, sk_arena *arena, const char *name, 
     if (!before->count) return;
     sk_resp_value after = look_up(server, arena, "RULE INFO", sk_slice_text(name));
     bool is_other = differs(before, &after, "desire");
-    if (desired(before, DEVICE).size &&
-        (is_other || differs(before, &after, "when") || differs(before, &after, "source")))
-        say_device_stays(server, arena, before, is_other ? "" : " if the rule no longer watches that alarm's series");
+    bool watches_other =
+        differs(before, &after, "source") || !sk_slice_equal(without_limit(before), without_limit(&after));
+    if (desired(before, DEVICE).size && (is_other || watches_other))
+        say_device_stays(server, arena, before,
+                         is_other ? "" : " if the rule no longer watches the series that it held for");
     bool has_wishes = sk_resp_field(&after, "keep")->type == SK_RESP_INTEGER; // from level 6 on
     if (is_other && desired(&after, DEVICE).size && !has_wishes)
         fputs("skein rule: an alarm that holds already switches nothing until it ends\n", stderr);
