@@ -95,6 +95,8 @@ def a_rule_that_switches(nodes):
     check(line in exported and "RULE CREATE twin" in exported, exported)
     check("Nothing to change" in apply(nodes, exported), "an export differs from its site")
     expect(ask(nodes, "rule", "remove", "twin"), "removed the rule twin\n")
+    wait_for("it fires", lambda: json.loads(ask(nodes, "rule", "show", "cool", "--json"))["firing_series"])
+    expect(ask(nodes, "rule", "set", "cool", 't{device="a"} > -1'), "changed the rule cool\n")
     for change in ("add", "cool", "t > 0", "--replace"), ("add", "cool", "u > 0", "--switch", "fan=on,off", "--replace"), ("remove", "cool"):
         apply(nodes, line)
         wait_for("it fires", lambda: json.loads(ask(nodes, "rule", "show", "cool", "--json"))["firing_series"] == ["t{device=a}"])
@@ -117,11 +119,26 @@ def changing_one_thing(nodes):
     check(f"dropped: {flags.replace('0,80', '80')}\n" in said, said)
 
 
+def a_rule_of_another_user(nodes):
+    rights = "+@connection", "+@read", "+rule", "+alarm", "+space", "+xadd", "~alarms", "~narrow", "%R~*device=b*"
+    nodes.call(1, "ACL", "SETUSER", "cook", "on", ">word", *rights)
+    cook = "--user", "cook", "--pass", "word"
+    ask(nodes, "rule", "add", "narrow", "t > 90")
+    check("rights     the site's" in ask(nodes, "rule", "show", "narrow"), "whose rule it is")
+    check("may watch more" in ask(nodes, "rule", "set", "narrow", "--remind", "1h", *cook, code=77), "the rule shrinks")
+    said = ask(nodes, "rule", "add", "narrow", "t > 90", *cook)
+    check("it had the rights of the site" in said, said)
+    check("those of the user cook" in ask(nodes, "rule", "show", "narrow"), "whose rule it is")
+    said = ask(nodes, "user", "remove", "cook")
+    check("the rule narrow stops working" in said and "mean" not in said, said)
+
+
 def main():
     with Site() as nodes:
         living_with_a_rule(nodes)
         a_rule_that_switches(nodes)
         changing_one_thing(nodes)
+        a_rule_of_another_user(nodes)
     under_an_old_leader()
 
 

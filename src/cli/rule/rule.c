@@ -129,6 +129,26 @@ static void print_added(const json_t *rule, const char *name, bool was_there)
     warn_if_unmatched(rule);
 }
 
+// NULL if the rule is the site's, or that of the user `default`, as all are on a site without users.
+static const char *named_user(const json_t *rule)
+{
+    const char *user = json_string_value(json_object_get(rule, "user"));
+    return user && strcmp(user, "default") != 0 ? user : NULL;
+}
+
+// Adding a rule again gives it to the caller, even with the same words.
+static void warn_of_new_user(const json_t *rule, const sk_resp_value *before)
+{
+    char old[WORD_SIZE];
+    const char *user = named_user(rule);
+    sk_terminal_copy(old, sizeof old, sk_resp_field(before, "user")->text);
+    if (!before->count || !user || !strcmp(user, old)) return;
+    fprintf(stderr,
+            "skein rule: it had the rights of %s%s. Now it watches only what the user %s may read, and stops if that "
+            "user is removed\n",
+            *old ? "the user " : "the site", old, user);
+}
+
 static bool lacks_receiver(sk_server *server, const char *prefix)
 {
     if (sk_server_ask(server, (const char *const[]){"CONNECTOR", "LIST", NULL})) return false;
@@ -161,15 +181,17 @@ static int add(sk_server *server, const sk_arguments *arguments)
     int code = spell(arguments, &words);
     if (!code) code = sk_rule_switch_spell(server, arguments, &words);
     sk_resp_value before = {0};
-    if (!code && sk_cli_value(arguments, "--replace")) before = sk_rule_copy_info(server, &arena, arguments->list[1]);
+    if (!code) before = sk_rule_copy_info(server, &arena, arguments->list[1]);
     if (!code) code = server->code ? server->code : create(server, arguments, &words);
     json_t *rule = code ? NULL : read_added(server, &words, arguments->list[1]);
-    const char *dropped = rule && before.count ? sk_rule_dropped(server, arguments, &arena, &before) : NULL;
+    bool replaces = before.count && sk_cli_value(arguments, "--replace");
+    if (rule) warn_of_new_user(rule, &before);
+    const char *dropped = rule && replaces ? sk_rule_dropped(server, arguments, &arena, &before) : NULL;
     if (dropped) json_object_set_new(rule, "dropped", json_string(dropped));
     sk_arena_deinit(&arena);
     if (rule && sk_output_wants_json(arguments)) sk_output_json(rule);
     if (!code && !sk_output_wants_json(arguments)) {
-        print_added(rule, arguments->list[1], before.count > 0);
+        print_added(rule, arguments->list[1], replaces);
         sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
         sk_rule_switch_remark(server, rule);
         warn_of_space(server, arguments->list[1]);
@@ -224,6 +246,7 @@ static int set(sk_server *server, const sk_arguments *arguments)
     sk_words_add_option(&again, "WHEN", arguments->list[2]);
     json_t *rule = read_added(server, &again, arguments->list[1]);
     warn_if_unmatched(rule);
+    if (named_user(rule)) fprintf(stderr, "skein rule: it watches only what the user %s may read\n", named_user(rule));
     sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
     json_decref(rule);
     sk_arena_deinit(&arena);

@@ -143,6 +143,9 @@ void sk_rule_print(sk_server *server, const json_t *rule, const json_t *alarms)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         if (*text_of(rule, texts[i])) printf("%-10s %s\n", texts[i], text_of(rule, texts[i]));
     }
+    if (json_object_get(rule, "user"))
+        printf("%-10s %s%s\n", "rights", *text_of(rule, "user") ? "those of the user " : "the site's",
+               text_of(rule, "user"));
     sk_rule_switch_print(server, rule);
     if (of_series) printf("%-10s %lld\n", "series", sk_ask_number(rule, "series"));
     printf("%-10s %zu\n%-10s %lld\n", "alarms", count_alarms(rule, alarms), "events", sk_ask_number(rule, "events"));

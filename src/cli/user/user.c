@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/level.h"
+#include "cli/alarm/listing.h"
 #include "kit/action.h"
 #include "kit/ask.h"
 #include "kit/login.h"
@@ -310,6 +311,22 @@ static bool may_run(sk_server *server, const char *name, const char *command, co
     return false;
 }
 
+static void name_stopped_rules(sk_server *server, const char *user)
+{
+    json_t *rules = json_array(), *rule;
+    size_t index;
+    (void)sk_listing_read(server, &(sk_rule_listing){"RULE", "name", sk_rule_json}, NULL, rules);
+    json_array_foreach(rules, index, rule)
+    {
+        const char *its_user = json_string_value(json_object_get(rule, "user"));
+        if (its_user && !strcmp(its_user, user))
+            fprintf(stderr, "skein user: the rule %s stops working, until you change it or add it again\n",
+                    sk_ask_text(rule, "name"));
+    }
+    json_decref(rules);
+    server->code = 0; // the user is removed
+}
+
 static int remove_user(sk_server *server, const sk_arguments *arguments)
 {
     const char *name = arguments->list[1];
@@ -318,6 +335,7 @@ static int remove_user(sk_server *server, const sk_arguments *arguments)
     if (server->code || sk_server_ask(server, (const char *const[]){"ACL", "DELUSER", name, NULL})) return 0;
     if (!server->reply->integer) refuse(server, no_such_user);
     else puts(sk_cli_value(arguments, "--json") ? "{\"removed\": true}" : "removed the user");
+    if (!server->code) name_stopped_rules(server, name);
     if (!server->code && may_own_rules)
         fputs("skein user: any rules and links that it has made stop, until you add them again: see skein rule list\n",
               stderr);

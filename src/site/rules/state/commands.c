@@ -12,6 +12,7 @@
 #include "redis/table.h"
 
 enum { ALARMS_LISTED = 1000, INFO_PAIRS = 44 };
+enum { DEFAULT_USER_MAX = 2 }; // it has two ids, without a login and with one (acl/user.h)
 
 static void reply_text(sk_reply *reply, const char *name, sk_slice text)
 {
@@ -150,13 +151,23 @@ static const char *state_of(const sk_keyspace *keyspace, const sk_rule *rule)
     return has_input ? "running" : "unmatched";
 }
 
+// Empty for the site. A rule from below level 6 learns the name at its next step (site/rules/step/rights.h).
+static sk_slice user_of(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    sk_value name;
+    if (!rule->user) return (sk_slice){0};
+    if (rule->user <= DEFAULT_USER_MAX) return sk_slice_text("default");
+    bool is_known = sk_rule_row_get(keyspace, SK_RULE_ROW(USER, .id = rule->id), &name) && name.meta == rule->user;
+    return is_known ? name.bytes : sk_slice_text("?");
+}
+
 static void reply_info(sk_command_call *call, const sk_rule *rule)
 {
     static const char *const counts[SK_RULE_COUNTS] = {"inputs", "events", "failed", "late_samples", "lost"};
     const sk_keyspace *keyspace = call->keyspace;
     sk_reply *reply = &call->reply;
     bool has_extras = call->context->level >= SK_LEVEL_6;
-    sk_reply_map(reply, INFO_PAIRS + (has_extras ? sk_rule_extras_count() : 0));
+    sk_reply_map(reply, INFO_PAIRS + (has_extras ? sk_rule_extras_count() + 1 : 0));
     reply_text(reply, "name", rule->name);
     reply_text(reply, "state", sk_slice_text(state_of(keyspace, rule)));
     reply_definition(reply, rule);
@@ -173,7 +184,9 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     reply_text(reply, "keys", rule->keys);
     reply_alarm_options(reply, rule);
     reply_level_5(call, rule);
-    if (has_extras) sk_rule_extras_reply(&rule->extras, reply);
+    if (!has_extras) return;
+    sk_rule_extras_reply(&rule->extras, reply);
+    reply_text(reply, "user", user_of(keyspace, rule));
 }
 
 void sk_run_rule_info(sk_command_call *call)

@@ -150,6 +150,7 @@ static bool take_step(sk_eval_run *run, sk_slice name)
                           sk_slice_text(SK_RULE_LACKS_RIGHTS "is gone or has lost rights: RULE CREATE it again"));
     else if (rule.of_stream) sk_rule_entries_step(&step);
     else if (sk_rule_review(&step) && !rule.watches) sk_rule_windows_step(&step);
+    if (!step.held) sk_rule_note_user(&step, &rule);
     if (rule.severity) sk_alarms_step(&step);
     sk_wishes_update(&step);
     return sk_rule_step_end(&step);

@@ -178,8 +178,8 @@ const char *sk_rule_define_again(sk_rule_step *step, sk_rule *rule)
     return error;
 }
 
-// Said again with the same words, it only gives the rule to the caller.
-void sk_rule_run_create(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+// RULE CREATE gives the rule to the caller, and with the same words does no more. An alteration need not (rights.h).
+static void create_rule(sk_eval_run *run, const sk_request *request, bool alters, sk_reply *reply)
 {
     unsigned level = run->setup->context.level;
     sk_rule rule, stored;
@@ -188,8 +188,10 @@ void sk_rule_run_create(sk_eval_run *run, const sk_request *request, sk_reply *r
     const char *error = sk_rule_parse(&rule, request);
     const sk_rule *old = !error && sk_rule_get(run->keyspace, rule.name, &stored) ? &stored : NULL;
     if (!error) complete_unknown(&rule, old, level);
+    bool keeps_user = alters && old && sk_rule_stays_with_other(run, &rule, old);
+    bool may_know = !keeps_user || old->user == SK_RULE_USER_SITE || old->has_device_labels;
     if (old && sk_rule_same_definition(&rule, old)) rule.has_device_labels = old->has_device_labels;
-    else if (!error) error = sk_rule_settle_reach(&step, request, &rule);
+    else if (!error) error = sk_rule_settle_reach(&step, request, may_know, &rule);
     if (!error) complete_unknown(&rule, old, level); // it may have been parsed anew
     bool is_same = !error && old && sk_rule_same_definition(&rule, old);
     if (!error && old && !is_same) error = check_replacement(&step, &rule);
@@ -199,14 +201,20 @@ void sk_rule_run_create(sk_eval_run *run, const sk_request *request, sk_reply *r
         sk_reply_errorf(reply, "%s", error); // it may quote a query
         return;
     }
-    rule.user = sk_rule_maker(run, &rule);
+    rule.user = keeps_user ? old->user : sk_rule_maker(run, &rule);
     rule.paused = old && old->paused;
     rule.keeps_claims = is_same ? old->keeps_claims : level >= SK_LEVEL_4 && !rule.keys.size;
     rule.id = is_same ? old->id : 0;
     if (is_same) sk_rule_put(&step.editor, &rule);
     else define(&step, &rule, old, SK_BY_ADDITION);
     if (is_same && rule.user != old->user) sk_wishes_follow_definition(&step, &rule, old, SK_BY_DEFINITION);
+    sk_rule_note_user(&step, &rule);
     sk_reply_simple(reply, "OK");
+}
+
+void sk_rule_run_create(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+{
+    create_rule(run, request, false, reply);
 }
 
 static void alter_unknown(sk_rule_step *step, const sk_rule *old, sk_slice wait, sk_reply *reply)
@@ -220,15 +228,16 @@ static void alter_unknown(sk_rule_step *step, const sk_rule *old, sk_slice wait,
     else sk_reply_simple(reply, "OK");
 }
 
-// Whoever chooses what a rule does must have the rights for that, so the rule becomes the caller's.
-static const char *check_alteration(const sk_rule_step *step, const sk_request *create)
+// Whoever chooses what a rule does must have the rights for that.
+static const char *check_alteration(const sk_rule_step *step, const sk_request *create, const sk_rule *old)
 {
     sk_rule rule;
     const char *error = sk_rule_parse(&rule, create);
     if (error && !strcmp(error, SK_ERR_SYNTAX))
         return "ERR an option does not suit the condition: CLEAR has two values for a band and else one, and KIND is "
                "for DEVICES";
-    if (error || sk_rule_step_may(step, create->argc, create->argv)) return NULL;
+    if (error) return NULL; // create_rule() replies with it
+    if (sk_rule_step_may(step, create->argc, create->argv)) return sk_rule_check_editor(step, &rule, old);
     return "NOPERM this user may not RULE CREATE such a rule, and so may not change it";
 }
 
@@ -246,8 +255,8 @@ void sk_rule_run_alter(sk_eval_run *run, const sk_request *request, sk_reply *re
     sk_request create;
     const char *error = run->setup->context.level < SK_LEVEL_6 ? SK_ERR_NEEDS_LEVEL_6
                                                                : sk_rule_spell_altered(&old, request, &arena, &create);
-    if (!error) error = check_alteration(&step, &create);
+    if (!error) error = check_alteration(&step, &create, &old);
     if (error) sk_reply_error(reply, error);
-    else sk_rule_run_create(run, &create, reply);
+    else create_rule(run, &create, true, reply);
     sk_arena_deinit(&arena);
 }

@@ -47,13 +47,13 @@ static bool may_know_all_devices(const sk_rule_step *step)
     return step->run->keyspace->is_default && (sk_rule_step_may(step, 2, search) || sk_rule_step_may(step, 2, find));
 }
 
-const char *sk_rule_settle_reach(const sk_rule_step *step, const sk_request *create, sk_rule *rule)
+const char *sk_rule_settle_reach(const sk_rule_step *step, const sk_request *create, bool may_know, sk_rule *rule)
 {
     if (step->run->setup->context.level < SK_LEVEL_5 || !sk_rule_is_of_series(rule)) return NULL;
     named_labels named = named_by_condition(rule);
     if (named.has_state && !rule->window_ms && !rule->has_range) rule->word = sk_when_word(rule->when);
     if (named.has_state && !rule->word.size) return sk_rule_parse_as_query(rule, create);
-    rule->has_device_labels = (named.of_device || named_by_text(rule->say)) && may_know_all_devices(step);
+    rule->has_device_labels = (named.of_device || named_by_text(rule->say)) && may_know && may_know_all_devices(step);
     if (rule->has_device_labels || !named.of_device || !rule->when.size) return NULL;
     // With DESIRE, CLEAR, VALID, or options that a query does not have, it goes by stored labels alone.
     sk_slice word = rule->word;
@@ -72,7 +72,8 @@ bool sk_rule_misses_device_labels(const sk_rule *rule)
 
 sk_slice sk_rule_said_labels(const sk_rule_step *step, sk_slice labels, sk_buffer *room)
 {
-    if (!step->rule->has_device_labels || !may_know_all_devices(step)) return labels;
+    bool is_query = step->rule->watches == SK_RULE_QUERY && step->run->setup->context.level >= SK_LEVEL_6;
+    if (!(step->rule->has_device_labels || is_query) || !may_know_all_devices(step)) return labels;
     sk_device_labels devices = sk_device_labels_of_registered(step->run->keyspace);
     return sk_device_labels_add(&devices, SK_DEVICE_LABELS_ALL, labels, room);
 }

@@ -9,10 +9,11 @@
 
 #include "site/rules/step/step.h"
 
-// `rule` has just been parsed from `create`. NULL, or the error, which may lie in the rule.
-const char *sk_rule_settle_reach(const sk_rule_step *step, const sk_request *create, sk_rule *rule);
+// `rule` has just been parsed from `create`. Without `may_know`, the run's rights to devices are not its user's.
+// NULL, or the error, which may lie in the rule.
+const char *sk_rule_settle_reach(const sk_rule_step *step, const sk_request *create, bool may_know, sk_rule *rule);
 bool sk_rule_misses_device_labels(const sk_rule *rule); // its condition names one, and it sees only stored labels
-// For SAY: `labels` with those of their device, if the rule has them. The result may lie in `room`.
+// For SAY: `labels` with those of their device, if the rule has them or is a query. The result may lie in `room`.
 sk_slice sk_rule_said_labels(const sk_rule_step *step, sk_slice labels, sk_buffer *room);
 
 #endif

@@ -1,5 +1,8 @@
 #include "site/rules/step/rights.h"
 
+#include "base/level.h"
+#include "base/words.h"
+#include "site/rules/state/findings.h"
 #include "site/rules/state/labels.h"
 
 enum { EARLIER_CLAIMS_MAX = 64 };
@@ -22,6 +25,69 @@ uint32_t sk_rule_maker(const sk_eval_run *run, const sk_rule *rule)
     bool is_the_sites =
         users && rule->severity && !rule->texts[SK_RULE_CALL].size && users->is_unrestricted(run->setup->owner);
     return is_the_sites ? SK_RULE_USER_SITE : run->setup->user;
+}
+
+void sk_rule_note_user(sk_rule_step *step, const sk_rule *rule)
+{
+    const sk_eval_setup *setup = step->run->setup;
+    const sk_rule_users *users = users_of(step->run);
+    const sk_rule_row *row = SK_RULE_ROW(USER, .id = rule->id);
+    if (users && setup->context.level >= SK_LEVEL_6 && rule->user == setup->user &&
+        sk_rule_row_number(step->run->keyspace, row) != rule->user)
+        sk_rule_row_put(&step->editor, row, users->name(setup->owner), rule->user);
+}
+
+static bool has_error(const sk_keyspace *keyspace, const sk_rule *rule, const char *beginning)
+{
+    sk_value error;
+    return sk_rule_row_get(keyspace, SK_RULE_ROW(ERROR, .name = rule->name), &error) &&
+           sk_text_begins(error.bytes, sk_slice_text(beginning));
+}
+
+bool sk_rule_has_lacked_rights(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    return has_error(keyspace, rule, SK_RULE_LACKS_RIGHTS);
+}
+
+// ---- Alterations ----
+
+static bool has_label(sk_slice text)
+{
+    return text.size && memchr(text.data, '{', text.size);
+}
+
+// Only for these can RULE CREATE's checks tell that the editor may do all that the rule will.
+static bool keeps_plain_effects(const sk_rule *rule, const sk_rule *old)
+{
+    const sk_slice *texts = rule->texts;
+    return !texts[SK_RULE_CALL].size && !old->texts[SK_RULE_CALL].size && !has_label(texts[SK_RULE_DEVICE]) &&
+           !has_label(texts[SK_RULE_TOPIC]) && sk_slice_equal(texts[SK_RULE_DEVICE], old->texts[SK_RULE_DEVICE]) &&
+           sk_slice_equal(texts[SK_RULE_TOPIC], old->texts[SK_RULE_TOPIC]);
+}
+
+const char *sk_rule_check_editor(const sk_rule_step *step, const sk_rule *rule, const sk_rule *old)
+{
+    const sk_eval_setup *setup = step->run->setup;
+    const sk_rule_users *users = users_of(step->run);
+    // A search within a rule takes the right to read all keys.
+    const sk_slice search[] = {sk_slice_text("ts.queryindex"), sk_slice_text("device=any")};
+    const sk_slice find[] = {sk_slice_text("device"), sk_slice_text("find")};
+    if (!users || old->user == setup->user || users->is_unrestricted(setup->owner)) return NULL;
+    if (!sk_rule_step_may(step, 2, search) || !sk_rule_step_may_read(step, sk_slice_text("*")) ||
+        (rule->watches == SK_RULE_DEVICES && !sk_rule_step_may(step, 2, find)))
+        return "NOPERM this rule is not this user's, and may watch more than this user may read: ask an administrator";
+    if (keeps_plain_effects(rule, old)) return NULL;
+    return "NOPERM this rule is not this user's: only an administrator may give it another device or topic, or change "
+           "it if it calls a function or acts by a label";
+}
+
+bool sk_rule_stays_with_other(const sk_eval_run *run, const sk_rule *rule, const sk_rule *old)
+{
+    if (old->user == run->setup->user) return false;
+    if (old->user == SK_RULE_USER_SITE) return rule->severity && !rule->texts[SK_RULE_CALL].size;
+    return !sk_rule_row_number(run->keyspace, SK_RULE_ROW(ERROR, .name = old->name)) ||
+           !(sk_rule_has_lacked_rights(run->keyspace, old) ||
+             has_error(run->keyspace, old, SK_FINDINGS_ERROR "its user is gone"));
 }
 
 // ---- Functions ----

@@ -29,6 +29,21 @@ uint64_t sk_rule_users_version(const sk_eval_run *run); // 0: there are no users
 // unchecked, so a rule that calls one stays its user's.
 uint32_t sk_rule_maker(const sk_eval_run *run, const sk_rule *rule);
 
+// Replicas know no users, so a rule keeps its user's name for RULE INFO. This stores it, if the run is that user's.
+void sk_rule_note_user(sk_rule_step *step, const sk_rule *rule);
+bool sk_rule_has_lacked_rights(const sk_keyspace *keyspace,
+                               const sk_rule *rule); // by its last error, which may be over
+
+// ---- Alterations ----
+//
+// A rule keeps its user when another alters it, so that it neither shrinks nor grows, and does not stop when that other
+// leaves. The other then chooses what is done with rights that are not his own, and so must have no use for them.
+
+// NULL if the run's user may make `rule` of `old`, as far as that is another user's. Else the error.
+const char *sk_rule_check_editor(const sk_rule_step *step, const sk_rule *rule, const sk_rule *old);
+// Whether the altered rule stays with another user than the run's. It does not if it fails for that user's rights.
+bool sk_rule_stays_with_other(const sk_eval_run *run, const sk_rule *rule, const sk_rule *old);
+
 // ---- Functions ----
 //
 // Only its rule's user, or an administrator, may change a function that a rule calls. There are several ways to do
