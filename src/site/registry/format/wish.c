@@ -24,6 +24,7 @@ static const struct wish_field {
     {"\"has-held\"", offsetof(sk_wish, has_held), WISH_NUMBER},
     {"\"blind\"", offsetof(sk_wish, is_blind), WISH_NUMBER},
     {"\"doubted\"", offsetof(sk_wish, is_doubted), WISH_NUMBER},
+    {"\"barred\"", offsetof(sk_wish, is_barred), WISH_NUMBER},
     {"\"needs-device\"", offsetof(sk_wish, needs_device), WISH_NUMBER},
     {"\"needs-switches\"", offsetof(sk_wish, needs_switches), WISH_NUMBER},
     {"\"keep\"", offsetof(sk_wish, keeps), WISH_NUMBER},

@@ -72,7 +72,8 @@ static bool owns_latch(const sk_device_output *output, sk_slice rule)
 static void review_latch(sk_device_output *output, sk_slice key, const wish_news *news)
 {
     if (!owns_latch(output, news->rule) || sk_latch_is_cut_out(output)) return;
-    if (!news->wish || !sk_json_member(news->wish->first, key).size || sk_json_member(news->wish->second, key).size)
+    if (!news->wish || news->wish->is_barred || !sk_json_member(news->wish->first, key).size ||
+        sk_json_member(news->wish->second, key).size)
         *output->latch = 0;
 }
 

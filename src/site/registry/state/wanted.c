@@ -46,9 +46,16 @@ static bool choose_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
     return true;
 }
 
+// It stops something, or is a set-point's cut-out. A critical rule's other words may open a valve or a door.
+static bool restrains(const sk_wished_word *said)
+{
+    return sk_word_stops(said->word) || (said->is_cut_out && sk_word_number(said->word, &(double){0}));
+}
+
 bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
 {
     bool names_it = choose_word(wish, key, out);
+    if (wish->is_barred && !restrains(out)) *out = (sk_wished_word){.severity = wish->severity};
     if (!wish->is_doubted || out->reason != SK_WISH_HOLDS || sk_word_protects(out)) return names_it;
     sk_wish resting = *wish;
     resting.holds = false;

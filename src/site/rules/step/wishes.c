@@ -30,7 +30,8 @@ enum {
     IS_AWAITED = 64,   // and a subject that may owe its beginning to that cause waits for FOR
     HAS_ENDED = 128,   // since it was last known to hold, a live reading or UNTILACK has ended that for a subject
     UNTOLD_BITS = IS_UNSETTLED | IS_AWAITED | HAS_ENDED, // the registry does not get these
-    STATE_BITS = 255
+    IS_BARRED = 256,                                     // W5
+    STATE_BITS = 511
 };
 
 #define WISH_ROW(rule, device) SK_RULE_ROW(WISH, .id = (rule)->id, .name = (device))
@@ -87,7 +88,9 @@ static void write_wish(const sk_rule *rule, uint64_t state, sk_buffer *out)
 {
     const sk_rule_extras *extras = &rule->extras;
     sk_buffer safe = {0};
-    if (extras->safe.size) sk_json_append_string(&safe, extras->safe, SK_JSON_SHORTEST);
+    bool is_barred = state & IS_BARRED;
+    if (extras->safe.size && (!is_barred || (state & IS_BLIND)))
+        sk_json_append_string(&safe, extras->safe, SK_JSON_SHORTEST);
     sk_wish_write(out, &(sk_wish){.first = rule->texts[SK_RULE_PATCH_FIRING],
                                   .second = rule->texts[SK_RULE_PATCH_RESOLVED],
                                   .safe = sk_buffer_slice(&safe),
@@ -95,12 +98,13 @@ static void write_wish(const sk_rule *rule, uint64_t state, sk_buffer *out)
                                   .holds = (state & HOLDS) != 0,
                                   .rests = (state & RESTS) != 0,
                                   .has_held = (state & HAS_HELD) != 0,
-                                  .is_blind = (state & IS_BLIND) != 0,
+                                  .is_blind = (state & IS_BLIND) || is_barred,
+                                  .is_barred = is_barred,
                                   .is_doubted = (state & IS_DOUBTED) != 0,
                                   .needs_device = has_one_device(rule),
                                   .needs_switches = sk_rule_has_switch_options(rule),
-                                  .keeps = extras->keeps || extras->refresh_ms,
-                                  .refresh_ms = extras->refresh_ms,
+                                  .keeps = !is_barred && (extras->keeps || extras->refresh_ms),
+                                  .refresh_ms = is_barred ? 0 : extras->refresh_ms,
                                   .least_on_ms = extras->least_ms[0],
                                   .least_off_ms = extras->least_ms[1]});
     sk_buffer_deinit(&safe);
@@ -116,24 +120,12 @@ static uint64_t hash_of_terms(const sk_rule *rule)
     return hash;
 }
 
-// Pausing runs as whoever pauses.
+// Pausing runs as whoever pauses, so it goes by the last check.
 static bool may_work(const sk_rule_step *step, sk_slice device)
 {
     const sk_slice desire[] = {sk_slice_text("device"), sk_slice_text("desire"), device, sk_slice_text("{}")};
-    return step->rule->paused || sk_rule_step_may(step, sizeof desire / sizeof *desire, desire);
-}
-
-// A rule whose user has lost the right to the device wants nothing of it. It fails, so that somebody is told.
-static void give_up(sk_rule_step *step, sk_slice device)
-{
-    const sk_rule *rule = step->rule;
-    bool has_told = sk_rule_row_exists(step->run->keyspace, WISH_ROW(rule, device));
-    if (has_told && send_words(step, device, (sk_slice){0}, ""))
-        sk_rule_row_remove(&step->editor, WISH_ROW(rule, device));
-    step->tally.failing = true;
-    if (!step->error.size)
-        sk_buffer_printf(&step->error, SK_RULE_LACKS_RIGHTS "may not change the device %.*s", (int)device.size,
-                         (const char *)device.data);
+    if (step->rule->paused) return !(sk_rule_row_number(step->run->keyspace, WISH_ROW(step->rule, device)) & IS_BARRED);
+    return sk_rule_step_may(step, sizeof desire / sizeof *desire, desire);
 }
 
 static void send_wish(sk_rule_step *step, sk_slice device, uint64_t state, const char *manner)
@@ -144,6 +136,18 @@ static void send_wish(sk_rule_step *step, sk_slice device, uint64_t state, const
     if (send_words(step, device, sk_buffer_slice(&json), manner))
         sk_rule_row_put(&step->editor, WISH_ROW(rule, device), (sk_slice){0}, hash_of_terms(rule) | state);
     sk_buffer_deinit(&json);
+}
+
+// W5. `told` is the number of the device's row. The rule fails, so that somebody is told why.
+static void bar(sk_rule_step *step, sk_slice device, uint64_t told, uint64_t state, uint64_t terms)
+{
+    state |= IS_BARRED | IS_UNSETTLED;
+    // A label may name a device that its user has never had a right to.
+    if ((told || has_one_device(step->rule)) && told != (terms | state)) send_wish(step, device, state, "quietly");
+    step->tally.failing = true;
+    if (!step->error.size)
+        sk_buffer_printf(&step->error, SK_RULE_LACKS_RIGHTS "may not change the device %.*s", (int)device.size,
+                         (const char *)device.data);
 }
 
 // ---- Which device a subject works ----
@@ -274,7 +278,8 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
 static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice device, unsigned truth, uint64_t terms)
 {
     const sk_rule *rule = step->rule;
-    uint64_t told = sk_rule_row_number(step->run->keyspace, WISH_ROW(rule, device)), last = told & STATE_BITS;
+    uint64_t told = sk_rule_row_number(step->run->keyspace, WISH_ROW(rule, device)),
+             last = told & (STATE_BITS - IS_BARRED);
     bool is_settled = !wishing.cause && !(last & IS_UNSETTLED);
     if (!wishing.has_begun && (truth & SK_TRUTH_HELD)) last = HOLDS | HAS_HELD;
     if ((truth & SK_TRUTH_ACKED) && (last & HOLDS)) last |= HAS_ENDED;
@@ -288,7 +293,7 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     if ((state & IS_UNSETTLED) && (wishing.cause || (last & IS_AWAITED)) &&
         (truth & (SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED)))
         state |= IS_AWAITED;
-    if (!may_work(step, device)) give_up(step, device);
+    if (!may_work(step, device)) bar(step, device, told, wishing.has_begun ? told & STATE_BITS : state, terms);
     else if ((told ^ (terms | state)) & ~(uint64_t)UNTOLD_BITS)
         send_wish(step, device, state, manner_of(rule, wishing, last, state));
     else if (told != (terms | state))
@@ -322,13 +327,6 @@ void sk_wishes_inherit(sk_rule_step *step)
     sk_rule_wishing_put(&step->editor, rule->id, (sk_rule_wishing){.is_inherited = true});
 }
 
-static bool has_lacked_rights(const sk_rule_step *step)
-{
-    sk_value error;
-    return sk_rule_row_get(step->run->keyspace, SK_RULE_ROW(ERROR, .name = step->rule->name), &error) &&
-           sk_text_begins(error.bytes, sk_slice_text(SK_RULE_LACKS_RIGHTS));
-}
-
 void sk_wishes_update(sk_rule_step *step)
 {
     const sk_rule *rule = step->rule;
@@ -339,7 +337,8 @@ void sk_wishes_update(sk_rule_step *step)
     if (!has_stopped) {
         if (follow_truths(step, wishing)) wishing.cause = SK_BY_READING;
         wishing.users_version = (uint32_t)sk_rule_users_version(step->run);
-        step->tally.recovered |= has_lacked_rights(step); // unless it has just failed again
+        step->tally.recovered |=
+            sk_rule_has_lacked_rights(step->run->keyspace, rule); // unless it has just failed again
     }
     if (rule->paused) wishing.cause = SK_BY_DEFINITION; // it is no longer new when it is resumed
     wishing.is_due = has_stopped || rule->paused;
@@ -392,7 +391,7 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     enum sk_truth_cause cause = sk_rule_wishing_get(keyspace, step->rule->id).cause;
-    uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & (STATE_BITS - HAS_ENDED);
+    uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & (STATE_BITS - HAS_ENDED - IS_BARRED);
     if (cause == SK_BY_RESTORE) return;
     bool is_live =
         !cause && (sk_alarm_is_just_read(step, event) || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));

@@ -11,6 +11,8 @@
 //   W3  After another cause than a reading, no change is an edge until the subjects bear out the stored truth, or a live
 //       reading begins the condition of a rule that is not in doubt.
 //   W4  A subject that does not hold delays neither the beginning nor the end that a live reading of another makes.
+//   W5  While its user lacks the right to a device, the rule is *barred* from it. Its truth stays as it was last told,
+//       and it counts as blind. It goes on stopping what it was stopping, and causes no command.
 #ifndef SK_SITE_RULES_STEP_WISHES_H
 #define SK_SITE_RULES_STEP_WISHES_H
 
