@@ -37,7 +37,8 @@ static const char *const setup[][2] = {
     {"TS.CREATE air HOLD 3s DUPLICATE_POLICY LAST LABELS __name__ air"},
     {"TS.CREATE casing HOLD 1h DUPLICATE_POLICY LAST LABELS __name__ casing"},
     {"RULE CREATE health HEALTH FOR 1s"},
-    {"RULE CREATE overheat WHEN 'casing > 80' SEVERITY critical DESIRE heater '{\"switch\":\"off\"}' {}"},
+    {"RULE CREATE overheat WHEN 'casing > 80' VALID -40 10000 SEVERITY critical DESIRE heater "
+     "'{\"switch\":\"off\"}' {}"},
     {"RULE CREATE frost WHEN 'air < 4000' CLEAR 6000 SEVERITY info UNKNOWN 1s "
      "DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'",
      "SAFE off REFRESH 10s SWITCHONLY"},
