@@ -3,7 +3,7 @@
 //
 // The broker lives in the default space. A rule elsewhere puts its commands for it in the space's *outbox*, in the entry
 // of their event. DELIVER runs them in the default space, in order, and notes the last number there, so a repetition
-// does nothing. SENT then removes them.
+// does nothing. SENT then removes them. Wishes that later ones have overtaken are not run as they are (wish_queue.h).
 #ifndef SK_SITE_RULES_STEP_ORDERS_H
 #define SK_SITE_RULES_STEP_ORDERS_H
 

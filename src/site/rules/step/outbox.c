@@ -1,11 +1,13 @@
 // See orders.h.
 //
-//     batch     the space; then for each command its number, and the command with its size
+//     batch     the space; then for each command its number, and the command with its size. A wish may
+//               have become several commands with one number, or an empty one (wish_queue.h)
 //     receipt   the last number; then for each command that failed its number, and the error with its size
 #include "resp/number.h"
 #include "site/rules/state/outbox_counts.h"
 #include "site/rules/step/orders.h"
 #include "site/rules/step/step.h"
+#include "site/rules/step/wish_queue.h"
 #include "wire/codec.h"
 
 enum { OUTBOX_MAX = 10000, BATCH_MAX = 256, BATCH_SIZE = 64 * 1024, BATCH_WORK = 20 * 1000 };
@@ -107,23 +109,47 @@ bool sk_rule_outbox_add(sk_rule_step *step, size_t argc, const sk_slice *argv)
     return false;
 }
 
+static void read_queue(const sk_keyspace *keyspace, sk_wish_queue *queue)
+{
+    outbox_item item;
+    for (uint64_t i = sk_rule_row_count(keyspace, SK_RULE_ROW(OUTBOX, .id = 0)); i && item_at(keyspace, i - 1, &item);
+         i--) {
+        if (holds_wish(&item)) sk_wish_queue_add(queue, item.number, item.command);
+    }
+}
+
 bool sk_rule_outbox_batch(const sk_keyspace *keyspace, uint32_t space, sk_buffer *batch, uint32_t *user)
 {
     outbox_item item;
     if (!item_at(keyspace, 0, &item)) return false;
     *user = item.user;
     sk_write_varint(batch, space);
+    sk_wish_queue queue;
+    sk_wish_queue_init(&queue);
+    if (sk_outbox_wishes(keyspace)) read_queue(keyspace, &queue);
     for (uint64_t i = 0; i < BATCH_MAX && batch->size < BATCH_SIZE && item_at(keyspace, i, &item) && item.user == *user;
          i++) {
+        if (holds_wish(&item)) {
+            sk_wish_queue_write(&queue, item.number, batch);
+            continue;
+        }
         sk_write_varint(batch, item.number);
         sk_write_sized(batch, item.command);
     }
+    sk_wish_queue_deinit(&queue);
     return true;
 }
 
 // A space that is dropped cannot withdraw its rules' wishes, so the default space notes where they have come from.
-static bool deliver(sk_rule_step *step, uint64_t space, size_t argc, const sk_slice *argv)
+static bool deliver(sk_rule_step *step, uint64_t space, uint64_t number, size_t argc, const sk_slice *argv)
 {
+    if (sk_slice_equal_nocase(argv[0], SK_WISH_QUEUE_LATELY)) {
+        uint64_t queued_ms = number / 1000;
+        if (queued_ms + SK_WISH_QUEUE_LATELY_MS < step->now_ms || queued_ms > step->now_ms + SK_WISH_QUEUE_LATELY_MS)
+            return true;
+        argc--;
+        argv++;
+    }
     if (!sk_rule_input_command(step, argc, argv)) return false;
     if (argc <= WISH_RULE_AT || !is_wish(argv)) return true;
     const sk_rule_row *row = SK_RULE_ROW(WISHER, .name = argv[WISH_RULE_AT]);
@@ -170,12 +196,14 @@ void sk_rule_outbox_deliver(sk_eval_run *run, sk_slice batch, sk_reply *reply)
     uint64_t delivered = sk_rule_row_number(run->keyspace, row), number = 0;
     sk_buffer receipt = {0}, errors = {0};
     uint64_t work_end = run->keyspace->machine.work + BATCH_WORK;
-    while (sk_reader_left(&reader) && !run->cancelled && run->keyspace->machine.work < work_end) {
+    while (sk_reader_left(&reader) && !run->cancelled) {
         sk_request_read read;
-        number = sk_read_varint(&reader);
+        uint64_t next = sk_read_varint(&reader);
+        if (next != number && run->keyspace->machine.work >= work_end) break;
+        number = next;
         run->admitted = true;
         if (sk_request_read_begin(&read, sk_read_sized(&reader)) && number > delivered &&
-            !deliver(&step, row->numbers[0], read.request.argc, read.argv)) {
+            !deliver(&step, row->numbers[0], number, read.request.argc, read.argv)) {
             sk_write_varint(&errors, number);
             sk_write_sized(&errors, sk_buffer_slice(&step.reply));
         }

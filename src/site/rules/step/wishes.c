@@ -272,7 +272,8 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
     if (wishing.cause == SK_BY_RESTORE && (state & ~last & HOLDS)) return "restored";
     if (wishing.cause == SK_BY_ADDITION) return state & HOLDS ? "begins" : "";
     if (comes_to_rest && wishing.cause == SK_BY_GAP && !(last & IS_UNSETTLED)) return "gently";
-    return wishing.cause || (last & IS_UNSETTLED) ? "again" : "";
+    if (wishing.cause || (last & IS_UNSETTLED)) return "again";
+    return state & ~last & HOLDS ? "begins" : ""; // the end before it may never arrive (wish_queue.h)
 }
 
 static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice device, unsigned truth, uint64_t terms)
