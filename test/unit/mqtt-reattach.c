@@ -162,12 +162,28 @@ static void a_node_that_stays_behind_refuses_every_client(void **state)
     close_site(s);
 }
 
+static void a_leader_with_slow_disks_refuses_nobody(void **state)
+{
+    site *s = open_site(8);
+    sk_node_id leader = group_leader(&s->g);
+    const sk_broker *broker = &node_of(s, leader)->broker;
+    for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].disk_stopped = true;
+    dial(s, &s->devices[0], leader, (sk_mqtt_connect){.session_expiry_s = 3600});
+    for (sk_ns ms = 0; ms < 12 * SK_S / SK_MS; ms++) step(s);
+    assert_true(sk_space_leads(broker->home));
+    assert_int_equal(broker->counts.refused + broker->counts.connections, 0);
+    for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].disk_stopped = false;
+    UNTIL(s, broker->counts.connections == 1);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_old_batch_does_not_follow_newer_messages),
         cmocka_unit_test(a_node_that_catches_up_delivers_for_an_attachment_that_has_ended),
         cmocka_unit_test(a_node_whose_reads_keep_failing_refuses_a_client),
-        cmocka_unit_test(a_node_that_stays_behind_refuses_every_client)};
+        cmocka_unit_test(a_node_that_stays_behind_refuses_every_client),
+        cmocka_unit_test(a_leader_with_slow_disks_refuses_nobody)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -520,10 +520,12 @@ static sk_ns oldest_sent_at(const sk_mqtt_lane *lane)
 }
 
 // Entries and reads have no time limit, and take any time on a node that keeps applying but stays far behind its
-// leader. A CONNECT that is not admitted yet may wait for a read too, or for room in the log lane.
+// leader. A CONNECT that is not admitted yet may wait for a read too, or for room in the log lane. If the leader itself
+// is slow, no other node would do better.
 static bool waits_in_vain(const sk_mqtt_connection *connection, sk_ns now)
 {
     const sk_broker *broker = connection->broker;
+    if (sk_space_leads(broker->home)) return false;
     sk_ns since = connection->phase == SK_MQTT_ADMITTING
                       ? sk_earlier(oldest_sent_at(&broker->log), oldest_sent_at(&broker->direct))
                       : connection->since;
