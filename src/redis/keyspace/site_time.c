@@ -263,10 +263,11 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
         guess.from_ms = sk_min(guess.from_ms, sk_time_step_back(keyspace, guess.to_ms, outage->now_ms).since_ms);
     end_periods_at(keyspace, SK_PERIOD_DARK, back_ms);
     end_periods_at(keyspace, SK_PERIOD_LEAPT, back_ms);
+    guess.to_ms++; // a reading may have come in the same millisecond
     if (outage->moves_readings) {
+        add_period(keyspace, SK_PERIOD_MOVED, guess);
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){outage->dark.from_ms, back_ms});
     } else {
-        guess.to_ms++; // a reading may have come in the same millisecond
         sk_time_note_guessed(keyspace, outage, guess);
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){guess.to_ms, outage->now_ms});
     }
@@ -285,7 +286,8 @@ static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
     end_periods_at(keyspace, SK_PERIOD_DARK, outage->moves_readings ? back_ms : outage->now_ms);
     end_periods_at(keyspace, SK_PERIOD_LEAPT, step.undoes_leaps ? back_ms : outage->now_ms);
     if (ahead.from_ms < ahead.to_ms) ahead.to_ms++; // a reading may have come in the same millisecond
-    if (!outage->moves_readings) sk_time_note_guessed(keyspace, outage, ahead);
+    if (outage->moves_readings) add_period(keyspace, SK_PERIOD_MOVED, ahead);
+    else sk_time_note_guessed(keyspace, outage, ahead);
 }
 
 void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage)

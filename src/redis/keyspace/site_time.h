@@ -46,6 +46,7 @@ enum sk_time_period_kind {
     SK_PERIOD_GUESSED = 'g',
     SK_PERIOD_AHEAD = 'a', // guessed, and left in the future by a step back
     SK_PERIOD_LEAPT = 'l',
+    SK_PERIOD_MOVED = 'm', // was guessed, and only mergeable spaces still have readings there
 };
 
 // A reader that outlasts writes takes a snapshot of it. An empty tree is an empty record.

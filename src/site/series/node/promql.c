@@ -54,8 +54,8 @@ static sk_absence_records absences_of(const sk_spaces *spaces, const sk_space *s
 {
     const sk_space *site = spaces->list[SK_SPACE_DEFAULT];
     bool is_here = !site->status.remote && !sk_space_is_loading(site);
-    return sk_absence_records_of(is_here ? sk_keyspace_of(site->machine) : NULL, sk_keyspace_of(space->machine),
-                                 (int64_t)sk_wall_look(site->members).now_ms);
+    return sk_absence_records_for_answer(is_here ? sk_keyspace_of(site->machine) : NULL, sk_keyspace_of(space->machine),
+                                         (int64_t)sk_wall_look(site->members).now_ms);
 }
 
 void sk_promql_add_space(sk_series_source *source, const sk_spaces *spaces, const sk_space *space,

@@ -186,6 +186,23 @@ sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keysp
     return records;
 }
 
+sk_absence_records sk_absence_records_for_answer(const sk_keyspace *site, const sk_keyspace *own, int64_t now_ms)
+{
+    sk_absence_records records = sk_absence_records_of(site, own, now_ms);
+    records.keeps_guesses = !own;
+    return records;
+}
+
+bool sk_absence_guess_after(const sk_absence_records *records, uint64_t time_ms, sk_time_period *out)
+{
+    sk_time_period moved;
+    bool found = sk_time_period_after(&records->time, SK_PERIOD_GUESSED, time_ms, out);
+    if (!records->keeps_guesses || !sk_time_period_after(&records->time, SK_PERIOD_MOVED, time_ms, &moved))
+        return found;
+    if (!found || moved.from_ms < out->from_ms) *out = moved;
+    return true;
+}
+
 void sk_absence_records_hold(sk_absence_records *records)
 {
     sk_tree *trees[] = {&records->rows, &records->devices, &records->time, &records->rules};
@@ -275,7 +292,7 @@ static void take_site_time(const sk_series_absences *absences, int64_t time, sk_
     // What belongs to no device, such as a tariff, cannot have changed unheard.
     if (absences->count && sk_time_period_before(record, SK_PERIOD_DARK, at, &period))
         take(absences, absence_of(period), time, out);
-    if (!sk_time_period_after(record, SK_PERIOD_GUESSED, at, &period)) return;
+    if (!sk_absence_guess_after(absences->records, at, &period)) return;
     sk_absence guessed = absence_of(period);
     out->is_time_guessed = guessed.from <= time;
     if (out->is_time_guessed) out->affected = INT64_MAX;

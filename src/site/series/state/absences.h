@@ -14,6 +14,7 @@
 #define SK_SITE_SERIES_STATE_ABSENCES_H
 
 #include "promql/reception.h"
+#include "redis/keyspace/outage.h"
 #include "site/series/state/events.h"
 
 enum {
@@ -40,11 +41,16 @@ typedef struct sk_absence_records {
     sk_tree rows, devices, time, rules;
     sk_slice (*find_absence)(const sk_tree *table, sk_slice id, sk_absence *present);
     uint64_t (*retired_since)(const sk_tree *table, sk_slice key, const sk_series *series);
-    int64_t now_ms; // by which it is judged whether a device has stayed away
+    int64_t now_ms;     // by which it is judged whether a device has stayed away
+    bool keeps_guesses; // no confirmation moves the space's readings
 } sk_absence_records;
 
 // For the series of the space `own`. `site` is the default space. Either may be NULL.
 sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keyspace *own, int64_t now_ms);
+// The same for an answer with notes. `own` is NULL if the space is mergeable.
+sk_absence_records sk_absence_records_for_answer(const sk_keyspace *site, const sk_keyspace *own, int64_t now_ms);
+// The first period that ends after `time_ms`, in which the space's readings have guessed times. False: there is none.
+bool sk_absence_guess_after(const sk_absence_records *records, uint64_t time_ms, sk_time_period *out);
 // Makes them a snapshot, in O(1). Release it before the spaces close.
 void sk_absence_records_hold(sk_absence_records *records);
 void sk_absence_records_release(sk_absence_records *records);

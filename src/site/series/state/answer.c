@@ -432,9 +432,9 @@ static void note_guessed_times(sk_series_answer *answer)
 {
     sk_rows *rows = &answer->rows;
     if (!answer->walked || rows->walker || !rows->series.filled) return;
-    const sk_tree *record = &sk_series_source_records(answer->walked, rows->store_index)->time;
+    const sk_absence_records *records = sk_series_source_records(answer->walked, rows->store_index);
     uint64_t from = rows->noted.from, end = sk_min(rows->noted.end, rows->series.newest.time + 1);
-    for (sk_time_period one; sk_time_period_after(record, SK_PERIOD_GUESSED, from, &one) && one.from_ms < end;
+    for (sk_time_period one; sk_absence_guess_after(records, from, &one) && one.from_ms < end;
          from = one.to_ms, rows->work += SK_SERIES_WORK_SAMPLES) {
         if (one.from_ms > from) from = one.from_ms;
         sk_notes_add(rows->notes,

@@ -326,10 +326,12 @@ static bool is_time_guessed(sk_promql_source *base, int64_t from, int64_t end)
 {
     const sk_series_source *self = (sk_series_source *)base;
     sk_time_period period;
-    return self->space_count &&
-           sk_time_period_after(&self->spaces[0]->absences.time, SK_PERIOD_GUESSED, from < 0 ? 0 : (uint64_t)from,
-                                &period) &&
-           (int64_t)period.from_ms <= end;
+    for (size_t i = 0; i < self->space_count; i++) {
+        if (sk_absence_guess_after(&self->spaces[i]->absences, from < 0 ? 0 : (uint64_t)from, &period) &&
+            (int64_t)period.from_ms <= end)
+            return true;
+    }
+    return false;
 }
 
 static int64_t next_jump(sk_promql_source *base, int64_t time)

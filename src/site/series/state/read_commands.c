@@ -55,7 +55,7 @@ static void add_to_source(const sk_command_call *call, sk_series_source *source,
     sk_series_store registry = site ? sk_series_store_of(site) : *store;
     sk_series_source_add(source, store,
                          &(sk_source_space){.prefix = call->context->prefix,
-                                            .absences = sk_absence_records_of(site, call->keyspace, wall_ms)});
+                                            .absences = sk_absence_records_for_answer(site, call->keyspace, wall_ms)});
     sk_series_source_add_registry(source, &registry);
 }
 
