@@ -9,6 +9,7 @@
 #include "server/command/command.h"
 #include "node/members/wall.h"
 #include "sim/invariants/risk.h"
+#include "site/series/state/absences.h"
 
 #define PLACE(name) (1u << SIM_PLACE_##name)
 
@@ -286,10 +287,11 @@ static uint32_t unchecked_clocks(const sim_world *world, const sim_reading *read
     return nodes;
 }
 
-// Its clock has started before its last write, so it counts on from that until a leader tells it the time.
+// Its clock has started before its last write, so it counts on from that until a leader confirms the time.
 static bool guesses_ahead(const sim_world *world, const sk_node *node)
 {
-    if (!node || !node->members.wall.is_logged || node->members.wall.is_back) return false;
+    if (!node || !node->members.wall.is_logged) return false;
+    if (node->members.wall.is_back && !node->members.wall.is_guess) return false;
     int64_t logged_ms = node->members.wall.logged_ms + (int64_t)(node->members.env->now / SK_MS);
     return logged_ms > (int64_t)sim_world_wall_ms(world) + MISLED_SLACK_MS;
 }
@@ -299,8 +301,7 @@ void sim_conservation_sent(sim_conservation *books, sim_reading *reading, sk_nod
     if (!reading->sends++) reading->sent_ms = sim_world_wall_ms(books->world);
     else if (reading->qos == 2) sim_world_reach(books->world, SIM_SOMETIMES_SITE_REPEATED);
     reading->unchecked |= unchecked_clocks(books->world, reading, node);
-    if (reading->kind == SIM_READING_EDGE)
-        reading->guessed |= guesses_ahead(books->world, books->world->computers[node].node);
+    reading->guessed |= guesses_ahead(books->world, books->world->computers[node].node);
     SIM_TRACE(&books->world->trace, "%s is sent to node %" PRIu32, name_of(books, reading), node);
 }
 
@@ -396,13 +397,29 @@ void sim_conservation_arrived(sim_conservation *books, enum sim_place place, uin
     if (reading) reading->copies[place] = 1;
 }
 
+// Whether answers about this time have a note.
+static bool is_marked(const sim_world *world, enum sim_place place, uint64_t time_ms)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        const sk_node *node = world->computers[id].node;
+        if (!node) continue;
+        sk_absence_records records = sk_absence_records_of(node->broker.keyspace, NULL, 0);
+        records.keeps_guesses = place == SIM_PLACE_EDGE_SERIES;
+        sk_time_period guess;
+        if (sk_absence_guess_after(&records, time_ms, &guess) && guess.from_ms <= time_ms) return true;
+    }
+    return false;
+}
+
 // A copy from an earlier sending may arrive after the acknowledgement.
 //
 // A clock that no majority contradicts must be believed: a leap ahead is also how a long outage ends, and a step back
 // how a fast clock is corrected. That is so if all clocks are wrong, or if a node has not heard all others since its
 // start. Nothing excuses 1970.
-static bool is_plausible(const sim_conservation *books, const sim_reading *reading, uint64_t time_ms)
+static bool is_plausible(const sim_conservation *books, const sim_reading *reading, enum sim_place place,
+                         uint64_t time_ms)
 {
+    bool is_guess = reading->guessed && is_marked(books->world, place, time_ms);
     uint64_t slack_ms = books->clock_count ? MISLED_SLACK_MS : TIME_SLACK_MS;
     bool known = reading->acknowledged_ms && reading->sends == 1;
     uint64_t first_ms = reading->sent_ms, last_ms = known ? reading->acknowledged_ms : sim_world_wall_ms(books->world);
@@ -410,7 +427,7 @@ static bool is_plausible(const sim_conservation *books, const sim_reading *readi
     for (const sim_wrong_clock *clock = books->clocks; clock < books->clocks + books->clock_count; clock++) {
         uint64_t true_ms = time_ms - (uint64_t)clock->error_ms;
         bool believed = time_ms >= SK_WALL_BEGIN_MS && (clock->all || clock->nodes & reading->unchecked);
-        bool during = last_ms >= clock->from_ms && (first_ms <= clock->until_ms + TIME_SLACK_MS || reading->guessed);
+        bool during = last_ms >= clock->from_ms && (first_ms <= clock->until_ms + TIME_SLACK_MS || is_guess);
         plausible |= believed && during && true_ms + slack_ms >= first_ms && true_ms <= last_ms + slack_ms;
     }
     return plausible;
@@ -423,7 +440,8 @@ void sim_conservation_sample(sim_conservation *books, enum sim_place place, uint
     if (!reading) return;
     count_copy(books, place, reading);
     if (reading->hot && before < SIM_HOT) reading->crosses |= 1u << place;
-    if (place == SIM_PLACE_STAMPED_SERIES ? time_ms != reading->stamp_ms : !is_plausible(books, reading, time_ms))
+    if (place == SIM_PLACE_STAMPED_SERIES ? time_ms != reading->stamp_ms
+                                          : !is_plausible(books, reading, place, time_ms))
         sim_world_fail(books->world, SIM_VERDICT_WRONG, "wrong time in %s: %s is %+" PRId64 " ms from its sending",
                        sim_place_name(place), name_of(books, reading), (int64_t)(time_ms - reading->sent_ms));
 }
