@@ -7,6 +7,7 @@
 #include "site/rules/state/inherited.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/stale.h"
@@ -507,6 +508,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     bool is_believed = follow_clock(editor, view, event, device.newest ? &device : NULL);
     bool is_correction = !is_believed && !event->listed;
     note_staleness(view, event, &before, sk_minus(sk_device_clock_now(&device, view->wall_ms), keyspace->lead_ms));
+    sk_rule_note_late_fill(view, event);
     queue_renewal(editor, view, event, after);
     uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;
     uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after, is_correction) : 0;

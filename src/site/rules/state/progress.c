@@ -43,6 +43,15 @@ static bool counts_empty(const sk_rule_view *view)
     return view->level >= SK_LEVEL_4 && view->rule->threshold && sk_rule_counts_samples(view->rule);
 }
 
+enum sk_measure sk_rule_measure(const sk_rule *rule)
+{
+    enum sk_aggregator how = rule->aggregator;
+    if (rule->of_change || how == SK_AGGREGATE_RANGE) return SK_MEASURE_DIFFERENCE;
+    bool is_level = how == SK_AGGREGATE_AVG || how == SK_AGGREGATE_TWA || how == SK_AGGREGATE_MIN ||
+                    how == SK_AGGREGATE_MAX || how == SK_AGGREGATE_LAST;
+    return is_level ? SK_MEASURE_LEVEL : SK_MEASURE_TOTAL;
+}
+
 // ---- Silence ----
 
 uint64_t sk_rule_patience(const sk_rule_view *view)
@@ -166,26 +175,6 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
                                                                                          : SK_RULE_QUIET;
 }
 
-// A maximum never falls as its window fills, and a minimum never rises.
-static bool crosses_for_good(const sk_rule *rule, bool firing)
-{
-    if (rule->of_change || (rule->threshold != SK_RULE_ABOVE && rule->threshold != SK_RULE_BELOW)) return false;
-    bool rises = (rule->threshold == SK_RULE_ABOVE) != firing;
-    return rule->aggregator == (rises ? SK_AGGREGATE_MAX : SK_AGGREGATE_MIN);
-}
-
-bool sk_rule_is_overtaken(const sk_rule_view *view, uint64_t end, bool firing, uint64_t *work)
-{
-    const sk_rule *rule = view->rule;
-    uint64_t seen = view->track->seen;
-    if (!rule->window_ms || seen < end) return false;
-    bool is_last = sk_rule_window_closes(rule, end + sk_rule_every(rule)) > seen;
-    if (is_last && !crosses_for_good(rule, firing)) return false;
-    double value = NAN;
-    (void)sk_rule_judge(view, sk_rule_first_end(rule, seen), QUIET_WORK_MAX, &value, work);
-    return sk_rule_crosses(view, firing, value);
-}
-
 // ---- Planning ----
 
 // Returns when the first window closes that is not known to be quiet. Quiet ones that only wait for the clock need no
@@ -223,9 +212,10 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     uint64_t passed = 0;
     track->pending = sk_rule_pending(view, track->next);
     passes &= view->level >= SK_LEVEL_4 && view->rule->threshold && !track->queued;
-    passes &= !has(view, SK_TRACK_LAPSED);                                // only a step can tell that it holds again
-    passes &= !view->rule->window_ms || !has(view, SK_TRACK_RAISED_LATE); // or that it is no longer overtaken
+    passes &= !has(view, SK_TRACK_LAPSED); // only a step can tell that it holds again
+    passes &= !has(view, SK_TRACK_OVERTAKEN);
     uint64_t of_window = passes ? pass_quiet(view, &passed, work) : sk_rule_closes(view, track->pending);
+    if (of_window > view->wall_ms) track->flags &= ~(uint64_t)SK_TRACK_FILLED_LATE;
     uint64_t of_presence = presence_due(view);
     track->due = of_window < of_presence ? of_window : of_presence;
     track->timer = track->silent_at > view->clock_ms ? track->silent_at : 0;

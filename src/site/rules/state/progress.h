@@ -5,6 +5,7 @@
 #ifndef SK_SITE_RULES_STATE_PROGRESS_H
 #define SK_SITE_RULES_STATE_PROGRESS_H
 
+#include "site/rules/state/measure.h"
 #include "site/rules/state/track.h"
 
 typedef struct sk_rule_view {
@@ -27,6 +28,7 @@ static inline bool sk_rule_counts_samples(const sk_rule *rule)
     return how == SK_AGGREGATE_COUNT || how == SK_AGGREGATE_COUNT_NAN || how == SK_AGGREGATE_COUNT_ALL;
 }
 
+enum sk_measure sk_rule_measure(const sk_rule *rule); // of its windows
 // Does this value begin or end an alarm? One that is not valid does neither.
 bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value);
 // How long a series must be silent for its windows to close. 0: they wait for its next sample.
@@ -46,9 +48,6 @@ enum sk_rule_verdict { SK_RULE_QUIET, SK_RULE_EVENT, SK_RULE_TOO_LARGE };
 // Adds its cost to `work`, in samples.
 enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint64_t samples_max, double *value,
                                    uint64_t *work);
-// Whether the verdict `firing` of a closed window is of the past: the newest sample's window says otherwise so far, and
-// either that cannot change, or a further window has closed between the two.
-bool sk_rule_is_overtaken(const sk_rule_view *view, uint64_t end, bool firing, uint64_t *work);
 
 // Sets the track's `pending`, `due` and `timer`. With `passes` it first moves over a bounded number of quiet windows,
 // and returns how many.

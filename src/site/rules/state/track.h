@@ -49,6 +49,8 @@ enum {
     SK_TRACK_LAPSED = 512,   // likewise, for however long
     SK_TRACK_DOUBTED =
         1024, // it is SET_BACK by writes that are not yet long steady (steadiness.h), so it starts nothing
+    SK_TRACK_FILLED_LATE = 2048, // a write behind `seen` has filled a window that was empty (overtaken.h)
+    SK_TRACK_OVERTAKEN = 4096,   // the window that was judged last has been
 };
 
 // See labels.h.

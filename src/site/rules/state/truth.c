@@ -37,16 +37,42 @@ static bool is_silenced(const sk_keyspace *keyspace, const sk_rule *rule, enum s
     return found && (alarm.flags & SK_ALARM_ACKNOWLEDGED);
 }
 
-static bool stops_something(sk_slice text)
+static bool has_word(sk_slice text, bool (*fits)(const char *word))
 {
     sk_slice patch;
     char word[SK_ORDER_VALUE_SIZE];
     if (!sk_json_read(text, &patch)) return false;
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
         sk_switch_word(value, word);
-        if (sk_word_stops(word)) return true;
+        if (fits(word)) return true;
     }
     return false;
+}
+
+static bool stops_something(sk_slice text)
+{
+    return has_word(text, sk_word_stops);
+}
+
+static bool is_not_on(const char *word)
+{
+    return !sk_words_agree(word, "on");
+}
+
+bool sk_rule_cuts_out(const sk_rule *rule)
+{
+    return has_word(rule->texts[SK_RULE_PATCH_FIRING],
+                    rule->severity == SK_SEVERITY_CRITICAL ? is_not_on : sk_word_stops);
+}
+
+static bool is_any(const char *word)
+{
+    return *word;
+}
+
+bool sk_rule_latches(const sk_rule *rule)
+{
+    return !has_word(rule->texts[SK_RULE_PATCH_RESOLVED], is_any);
 }
 
 bool sk_rule_protects(const sk_rule *rule)
@@ -83,7 +109,8 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     bool is_stale = sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = subject), &stale);
     bool is_late = (track.flags & SK_TRACK_RAISED_LATE) || stale.bytes.size; // a later reading has said otherwise
     unsigned truth = is_late ? 0 : truth_of_value(keyspace, rule, subject);
-    if (is_absent) return truth | SK_TRUTH_UNKNOWN;
+    // Old readings release no cut-out, and a blind one least of all.
+    if (is_absent) return truth | SK_TRUTH_UNKNOWN | (is_stale && sk_rule_protects(rule) ? SK_TRUTH_PENDING : 0);
     // Under a guess a live reading may be stale too (device_clock.h), and a cut-out does not wait to learn which it is.
     bool cuts_out = is_stale && truth == SK_TRUTH_HELD && sk_rule_protects(rule) && !sk_site_time_is_sure(keyspace);
     if (is_stale && !stale.bytes.size && !cuts_out) truth |= SK_TRUTH_PENDING;

@@ -5,6 +5,7 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/when.h"
@@ -27,7 +28,8 @@ typedef struct series_visit {
     sk_rule_readings readings;
     sk_series_reader reader;
     sk_rule_view view;
-    uint64_t silent_at; // not 0: its silence does not count before then
+    uint64_t flags_before; // the track's, as the visit has found it
+    uint64_t silent_at;    // not 0: its silence does not count before then
 } series_visit;
 
 // False: there is no such series. It must be ended either way.
@@ -95,15 +97,6 @@ static bool announce(series_visit *visit, uint64_t time, double value)
     return true;
 }
 
-static enum sk_measure measure_of(const sk_rule *rule)
-{
-    enum sk_aggregator how = rule->aggregator;
-    if (rule->of_change || how == SK_AGGREGATE_RANGE) return SK_MEASURE_DIFFERENCE;
-    bool is_level = how == SK_AGGREGATE_AVG || how == SK_AGGREGATE_TWA || how == SK_AGGREGATE_MIN ||
-                    how == SK_AGGREGATE_MAX || how == SK_AGGREGATE_LAST;
-    return is_level ? SK_MEASURE_LEVEL : SK_MEASURE_TOTAL;
-}
-
 // Up to the sample that has closed the window, so that a pause at its end shows.
 static sk_evidence evidence_of(series_visit *visit, uint64_t end)
 {
@@ -117,7 +110,7 @@ static sk_evidence evidence_of(series_visit *visit, uint64_t end)
                                      rule->window_ms,
                                      .every_ms = sk_rule_every(rule),
                                      .online_ms = sk_step_online_since(visit->step, &visit->series),
-                                     .measure = measure_of(rule)};
+                                     .measure = sk_rule_measure(rule)};
     question.runs_empty = rule->aggregator == SK_AGGREGATE_RANGE && rule->threshold != SK_RULE_STILL;
     if (sk_rule_last_valid(&visit->reader, rule, end - 1, &last)) question.heard_ms = last.time;
     sk_evidence evidence = sk_evidence_of(rule, &question);
@@ -143,16 +136,21 @@ static void withhold_end(series_visit *visit, const sk_evidence *evidence, uint6
 static bool is_overtaken(series_visit *visit, uint64_t end, bool firing)
 {
     uint64_t work = 0;
-    bool is = sk_rule_is_overtaken(&visit->view, end, firing, &work);
+    bool is = sk_rule_is_overtaken(&visit->view, end, firing, visit->flags_before, &work);
+    if (is) visit->track.flags |= SK_TRACK_OVERTAKEN;
     visit->step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
     return is;
 }
 
-// Whether a rule that switches may raise an alarm for what holds at `time`, but must not switch.
+// Whether a rule that switches may raise an alarm for what holds at `time`, but must not switch. No doubt delays a
+// cut-out, and a latch is meant to outlast its cause.
 static bool is_of_past(series_visit *visit, uint64_t time)
 {
     if (!sk_rule_keeps_truth(visit->rule, visit->view.level)) return false;
-    if (visit->rule->window_ms) return !sk_rule_protects(visit->rule) && is_overtaken(visit, time, true);
+    if (visit->rule->window_ms) {
+        bool may_wait = !sk_rule_latches(visit->rule) || (visit->track.flags & SK_TRACK_FILLED_LATE);
+        return may_wait && !sk_rule_cuts_out(visit->rule) && is_overtaken(visit, time, true);
+    }
     sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
     return sk_is_outranked(&outranked, time);
 }
@@ -174,8 +172,8 @@ static bool announce_window(series_visit *visit, uint64_t end, double value)
     sk_evidence evidence = evidence_of(visit, end);
     enum sk_truth_cause cause = sk_evidence_cause_of_beginning(&evidence, end);
     bool ends = visit->track.flags & SK_TRACK_FIRING;
-    if (ends && sk_rule_protects(visit->rule) && is_overtaken(visit, end, false)) {
-        visit->track.flags |= SK_TRACK_LAPSED;
+    if (ends && is_overtaken(visit, end, false)) {
+        if (sk_rule_protects(visit->rule)) visit->track.flags |= SK_TRACK_LAPSED;
         return true;
     }
     if (ends) {
@@ -220,6 +218,7 @@ static bool fire(series_visit *visit, uint64_t end)
     double value = NAN;
     enum sk_rule_verdict verdict = sk_rule_judge(&visit->view, end, WINDOW_SAMPLES_MAX, &value, &work);
     visit->step->run->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
+    visit->track.flags &= ~(uint64_t)SK_TRACK_OVERTAKEN;
     if (verdict == SK_RULE_QUIET) visit->track.flags &= ~(uint64_t)(SK_TRACK_REDEFINED | SK_TRACK_WITHHELD);
     if (verdict == SK_RULE_QUIET && (visit->track.flags & SK_TRACK_LAPSED) && !isnan(value))
         return renew_window(visit, end, value);
@@ -326,6 +325,7 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
     bool is_retired = exists && sk_series_retired_since(step->run->keyspace, key, &visit.series);
     visit.silent_at = 0;
     (void)sk_rule_track_get(step->run->keyspace, step->rule->id, key, track);
+    visit.flags_before = track->flags;
     if (arrival && !track->queued) {
         // Its series has been deleted, or hidden from the user.
     } else if (exists && !(track->flags & SK_TRACK_GONE) && !is_retired && sk_rule_step_may_read(step, key)) {
