@@ -287,11 +287,11 @@ static uint32_t unchecked_clocks(const sim_world *world, const sim_reading *read
     return nodes;
 }
 
-// Its clock has started before its last write, so it counts on from that until a leader confirms the time.
+// Its log is ahead of the true time. Only a leader's entry takes that back, and under a guess only a confirmation does.
 static bool guesses_ahead(const sim_world *world, const sk_node *node)
 {
     if (!node || !node->members.wall.is_logged) return false;
-    if (node->members.wall.is_back && !node->members.wall.is_guess) return false;
+    if (node->members.wall.is_back && !node->members.wall.is_guess && node->broker.home->status.leader) return false;
     int64_t logged_ms = node->members.wall.logged_ms + (int64_t)(node->members.env->now / SK_MS);
     return logged_ms > (int64_t)sim_world_wall_ms(world) + MISLED_SLACK_MS;
 }
@@ -400,11 +400,15 @@ void sim_conservation_arrived(sim_conservation *books, enum sim_place place, uin
 // Whether answers about this time have a note.
 static bool is_marked(const sim_world *world, enum sim_place place, uint64_t time_ms)
 {
+    uint32_t space_id = place == SIM_PLACE_EDGE_SERIES ? SK_SPACE_FIRST_ID + 1
+                        : elsewhere >> place & 1       ? SK_SPACE_FIRST_ID
+                                                       : SK_SPACE_DEFAULT;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sk_node *node = world->computers[id].node;
-        if (!node) continue;
-        sk_absence_records records = sk_absence_records_of(node->broker.keyspace, NULL, 0);
-        records.keeps_guesses = place == SIM_PLACE_EDGE_SERIES;
+        const sk_space *space = node ? sk_spaces_find(&node->spaces, space_id) : NULL;
+        if (!space) continue;
+        sk_absence_records records =
+            sk_absence_records_for_answer(node->broker.keyspace, sk_keyspace_of(space->machine), 0);
         sk_time_period guess;
         if (sk_absence_guess_after(&records, time_ms, &guess) && guess.from_ms <= time_ms) return true;
     }

@@ -41,7 +41,7 @@ typedef struct sim_reading {
     uint32_t sensor;
     uint8_t qos;
     bool hot;
-    bool guessed; // a node may have stamped it that had started with a log ahead of the true time
+    bool guessed; // a node may have stamped it that had to count on from a log ahead of the true time
     uint32_t sends;
     uint32_t unchecked;                // a bit for each node that may have stamped it before it had heard all clocks
     uint64_t stamp_ms;                 // in its payload

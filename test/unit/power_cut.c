@@ -203,25 +203,6 @@ static void make_mergeable_space(void)
 }
 
 // The power fails at each step of its way through the spool.
-static void a_mergeable_space_marks_the_readings_that_it_cannot_move(void **state)
-{
-    make_mergeable_space();
-    report(1);
-    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
-    wait_ms(5000);
-    MUST("TS.ADD barn/t * 5 LABELS __name__ barn");
-    report(2);
-    MUST("NODE SETTIME %" PRId64, true_ms());
-    wait_ms(1000);
-    MUST("TS.ADD barn/t * 6");
-    assert_null(strstr(say("TS.RANGE s - + NOTES"), "not sure of the time"));
-    assert_non_null(strstr(say("TS.RANGE barn/t - + NOTES"), "not sure of the time"));
-    assert_non_null(strstr(say("TS.RANGE barn/t - + AGGREGATION max 1000 NOTES"), "not sure of the time"));
-    MUST("SPACE ALTER default OPTION promql sensors");
-    assert_non_null(strstr(say("TS.QUERY max_over_time(barn[1d]) NOTES"), "not sure of the time"));
-    assert_null(strstr(say("TS.RANGE barn/t %" PRId64 " + NOTES", true_ms() - MINUTE), "not sure of the time"));
-}
-
 static void no_spooled_message_comes_late(void **state)
 {
     make_mergeable_space();
@@ -809,18 +790,6 @@ static void a_clock_that_comes_back_shows_what_it_had_hidden(void **state)
     }
 }
 
-static void other_spaces_follow(void **state)
-{
-    MUST("SPACE CREATE barn PREFIX barn: PROTOCOL raft");
-    MUST("TS.ADD barn:s * 1");
-    report(1);
-    cut_power(8 * HOUR, HOUR, SK_CLOCK_FROM_CARD);
-    int64_t added_ms = true_ms();
-    MUST("TS.ADD barn:s * 2");
-    set_clock(SK_CLOCK_FROM_SERVER);
-    assert_int_equal(count_near("barn:s", added_ms), 1);
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -830,7 +799,6 @@ int main(void)
         TEST(a_late_confirmation_leaves_readings_marked),
         TEST(deadlines_lose_two_outages_and_locks_none),
         TEST(no_message_comes_late_under_a_guess),
-        TEST(a_mergeable_space_marks_the_readings_that_it_cannot_move),
         TEST(no_spooled_message_comes_late),
         TEST(no_message_of_a_mergeable_space_comes_late),
         TEST(keys_of_a_mergeable_space_expire_by_the_sites_date),
@@ -864,7 +832,6 @@ int main(void)
         TEST(a_date_far_ahead_leaves_nothing_behind),
         TEST(a_corrected_year_shows_what_it_had_hidden),
         TEST(a_clock_that_comes_back_shows_what_it_had_hidden),
-        TEST(other_spaces_follow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,7 +2,6 @@
 
 #include "base/log.h"
 #include "base/numbers.h"
-#include "redis/keyspace/site_time.h"
 #include "redis/part.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/table.h"
@@ -189,30 +188,30 @@ sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keysp
 sk_absence_records sk_absence_records_for_answer(const sk_keyspace *site, const sk_keyspace *own, int64_t now_ms)
 {
     sk_absence_records records = sk_absence_records_of(site, own, now_ms);
-    records.keeps_guesses = !own;
+    records.kept = own ? *sk_time_record(own) : records.time;
+    records.kept_kind = own ? SK_PERIOD_GUESSED : SK_PERIOD_MOVED;
     return records;
 }
 
 bool sk_absence_guess_after(const sk_absence_records *records, uint64_t time_ms, sk_time_period *out)
 {
-    sk_time_period moved;
+    sk_time_period kept;
     bool found = sk_time_period_after(&records->time, SK_PERIOD_GUESSED, time_ms, out);
-    if (!records->keeps_guesses || !sk_time_period_after(&records->time, SK_PERIOD_MOVED, time_ms, &moved))
-        return found;
-    if (!found || moved.from_ms < out->from_ms) *out = moved;
+    if (!sk_time_period_after(&records->kept, records->kept_kind, time_ms, &kept)) return found;
+    if (!found || kept.from_ms < out->from_ms) *out = kept;
     return true;
 }
 
 void sk_absence_records_hold(sk_absence_records *records)
 {
-    sk_tree *trees[] = {&records->rows, &records->devices, &records->time, &records->rules};
+    sk_tree *trees[] = {&records->rows, &records->devices, &records->time, &records->rules, &records->kept};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++)
         *trees[i] = trees[i]->count ? sk_tree_snapshot(trees[i]) : (sk_tree){0};
 }
 
 void sk_absence_records_release(sk_absence_records *records)
 {
-    sk_tree *trees[] = {&records->rows, &records->devices, &records->time, &records->rules};
+    sk_tree *trees[] = {&records->rows, &records->devices, &records->time, &records->rules, &records->kept};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) {
         if (trees[i]->count) sk_tree_drop(trees[i]);
     }

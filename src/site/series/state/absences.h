@@ -14,7 +14,7 @@
 #define SK_SITE_SERIES_STATE_ABSENCES_H
 
 #include "promql/reception.h"
-#include "redis/keyspace/outage.h"
+#include "redis/keyspace/site_time.h"
 #include "site/series/state/events.h"
 
 enum {
@@ -39,10 +39,12 @@ sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id); // t
 // Borrowed until a space is written. Zeroed, they have no absences.
 typedef struct sk_absence_records {
     sk_tree rows, devices, time, rules;
+    sk_tree
+        kept; // its periods of `kept_kind` are guessed in this space, though the default space has moved its readings
+    enum sk_time_period_kind kept_kind;
     sk_slice (*find_absence)(const sk_tree *table, sk_slice id, sk_absence *present);
     uint64_t (*retired_since)(const sk_tree *table, sk_slice key, const sk_series *series);
-    int64_t now_ms;     // by which it is judged whether a device has stayed away
-    bool keeps_guesses; // no confirmation moves the space's readings
+    int64_t now_ms; // by which it is judged whether a device has stayed away
 } sk_absence_records;
 
 // For the series of the space `own`. `site` is the default space. Either may be NULL.

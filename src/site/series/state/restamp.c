@@ -44,7 +44,10 @@ void sk_restamp_note(const sk_series_writer *writer, uint64_t time, bool is_stam
     sk_value row = {0};
     (void)sk_series_row_get(writer->keyspace, SK_SERIES_ROW_GUESSED, writer->key, &row);
     guessed_times times = times_in(row.bytes);
-    sk_window *window = is_stamped && time <= writer->wall_ms + UNDER_WAY_MS ? &times.stamped : &times.brought;
+    // A stamp far beyond a guess is by a clock that is right. After a leap, it is one that was under way when this space
+    // followed the clocks back, a moment before it learns of the step.
+    is_stamped &= time <= writer->wall_ms + UNDER_WAY_MS || sk_site_time_is_sure(writer->keyspace);
+    sk_window *window = is_stamped ? &times.stamped : &times.brought;
     if (!window->end || time < window->from) window->from = time;
     if (time >= window->end) window->end = time + 1;
     uint8_t bytes[4 * 8], *at = sk_put_u64(sk_put_u64(bytes, times.stamped.from), times.stamped.end);
