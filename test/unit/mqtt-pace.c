@@ -25,16 +25,19 @@ static site *open_with_edge(void)
     return s;
 }
 
+static void send_reading(site *s, device *sensor, uint32_t number)
+{
+    uint8_t payload[READING] = {(uint8_t)number};
+    publish(sensor, (sk_mqtt_publish){sk_slice_text("edge/far"), sk_slice_make(payload, READING), .qos = 1});
+    UNTIL(s, sensor->pubacks > number);
+}
+
 // Node 3 gets twice as much in its spool as the queues hold.
 static void spool_backlog(site *s, device *sensor)
 {
     join(s, sensor, 3, false, 0);
     s->g.post = keep_3_from_the_log;
-    for (uint32_t i = 0; i < BACKLOG; i++) {
-        uint8_t payload[READING] = {(uint8_t)i};
-        publish(sensor, (sk_mqtt_publish){sk_slice_text("edge/far"), sk_slice_make(payload, READING), .qos = 1});
-        UNTIL(s, sensor->pubacks > i);
-    }
+    for (uint32_t i = 0; i < BACKLOG; i++) send_reading(s, sensor, i);
     UNTIL(s, node_of(s, 1)->broker.spool.messages.count == BACKLOG);
     drop(s, sensor);
     sensor->node = 0;
@@ -96,12 +99,56 @@ static void a_subscriber_has_time_to_return_after_a_cut(void **state)
     close_site(s);
 }
 
+// Messages wait for a reader that is away, and leave the queues less room than a round takes. With `after_another`, the
+// mover still remembers the pace of an earlier backlog.
+static void move_into_full_queues(bool after_another)
+{
+    enum { SMALL_BACKLOG = QUOTA / 8 / READING };
+    site *s = open_with_edge();
+    device *reader = &s->devices[0], *sensor = &s->devices[1];
+    sk_broker *mover = &node_of(s, 3)->broker;
+    uint32_t sent = 0;
+    join(s, reader, 2, true, 0);
+    subscribe(s, reader, "edge/far", 1, 0);
+    reader->hear = hear_in_order;
+    drop(s, reader);
+    join(s, sensor, 3, false, 0);
+    for (; mover->totals.queued_bytes < QUOTA - 4 * READING; sent++) {
+        if (after_another && sent == QUOTA * 5 / 8 / READING) mover->spool.backlog = true;
+        send_reading(s, sensor, sent);
+        UNTIL(s, !mover->spool.messages.count && !mover->spool.moving.size);
+    }
+    s->g.post = keep_3_from_the_log;
+    for (uint32_t end = sent + SMALL_BACKLOG; sent < end; sent++) send_reading(s, sensor, sent);
+    drop(s, sensor);
+    sk_mqtt_detach(mover, NULL);
+    s->g.post = NULL;
+    UNTIL(s, mover->attachment.id);
+    group_run(&s->g, 600 * SK_MS); // less than the mover's patience
+    assert_int_equal(mover->totals.dropped, 0);
+    join(s, reader, 2, true, 0);
+    UNTIL(s, reader->messages == sent);
+    close_site(s);
+}
+
+static void the_first_round_takes_only_room_that_is_free(void **state)
+{
+    move_into_full_queues(false);
+}
+
+static void a_round_that_an_earlier_backlog_has_left_does_not_count(void **state)
+{
+    move_into_full_queues(true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_round_is_paced),
         cmocka_unit_test(own_messages_do_not_end_the_pace),
         cmocka_unit_test(a_subscriber_has_time_to_return_after_a_cut),
+        cmocka_unit_test(the_first_round_takes_only_room_that_is_free),
+        cmocka_unit_test(a_round_that_an_earlier_backlog_has_left_does_not_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

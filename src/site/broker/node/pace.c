@@ -1,5 +1,7 @@
 #include "site/broker/node/pace.h"
 
+#include "base/numbers.h"
+
 enum { LOOKS_A_TURN = 1024 }; // sessions and their subscriptions
 
 static bool lists(const sk_keyspace *keyspace, uint64_t queue, uint64_t after, uint64_t through)
@@ -73,10 +75,15 @@ uint64_t sk_mqtt_pace_room(sk_broker *broker)
 {
     sk_mqtt_pace *pace = &broker->pace;
     uint64_t bound = sk_mqtt_bytes_max(broker->keyspace);
+    // An earlier backlog's round says nothing about what has been queued since.
+    if (pace->asked_at < broker->attachment.since || broker->env->now > pace->asked_at + patience(broker))
+        sk_mqtt_pace_end(broker);
+    pace->asked_at = broker->env->now;
     if (pace->room) return pace->room;
     if (broker->env->now < pace->again_at) return 0;
     if (broker->totals.queued_bytes > bound / 2 && !all_have_caught_up(broker)) return 0;
-    pace->room = bound / 8 + 1;
+    uint64_t unused = sk_minus(bound, broker->totals.queued_bytes);
+    pace->room = 1 + (pace->began ? bound / 8 : sk_min(bound / 8, unused / 2));
     pace->began = broker->totals.sequence;
     return pace->room;
 }
