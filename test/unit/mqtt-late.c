@@ -128,6 +128,68 @@ static void a_client_that_is_not_back_leaves_its_will(void **state)
     }
 }
 
+// Two devices share an id by mistake. The other one's will says nothing about this one.
+static void a_will_on_another_topic_supersedes_nothing(void **state)
+{
+    site *s = open_with_subscribers(SK_LEVEL);
+    device *other = &s->devices[SENSOR_AGAIN];
+    cut(s);
+    come(s, &s->devices[SENSOR], GATEWAY, false);
+    vanish(s, &s->devices[SENSOR]);
+    sk_mqtt_publish will = {sk_slice_text("edge/other"), sk_slice_text("gone"), .qos = 1};
+    dial(s, other, 1, (sk_mqtt_connect){.clean_start = true, .has_will = true, .will = will});
+    UNTIL(s, other->accepted);
+    heal(s);
+    UNTIL(s, s->devices[KEEPER].heard[0] == OFFLINE);
+    close_site(s);
+}
+
+static enum post lose_the_gateways_entries(group *g, const letter *l)
+{
+    return l->from == GATEWAY && l->frame.kind == SK_FRAME_FORWARD ? POST_LOSE : POST_DELIVER;
+}
+
+// The client has had a connection at node 1 during the cut, and has left it with a DISCONNECT. The gateway catches up
+// with the beginning of that connection, but not with its end.
+static site *open_with_an_outdated_table(uint16_t level)
+{
+    site *s = open_with_subscribers(level);
+    device *earlier = &s->devices[SENSOR_AGAIN];
+    sk_mqtt_session session;
+    cut(s);
+    come(s, earlier, 1, false);
+    come(s, &s->devices[SENSOR], GATEWAY, false);
+    s->g.post = lose_the_gateways_entries;
+    group_link(&s->g, 1, GATEWAY);
+    UNTIL(s, sk_mqtt_session_get(broker_of(s, GATEWAY)->keyspace, sk_slice_text(earlier->id), &session));
+    group_unlink(&s->g, 1, GATEWAY);
+    s->g.post = NULL;
+    sk_mqtt_put_disconnect(&earlier->c.input, SK_MQTT_5, SK_MQTT_SUCCESS, (sk_slice){0});
+    run(s, 100 * SK_MS);
+    assert_int_equal(s->devices[KEEPER].heard[1], 0);
+    return s;
+}
+
+// The client has fallen silent, and the gateway has yet to notice.
+static void a_connection_that_has_ended_displaces_nobody(void **state)
+{
+    for (int level = SK_LEVEL_5; level <= SK_LEVEL; level++) {
+        site *s = open_with_an_outdated_table((uint16_t)level);
+        heal(s);
+        UNTIL(s, s->devices[KEEPER].heard[0] == OFFLINE);
+        close_site(s);
+    }
+}
+
+static void an_outdated_table_supersedes_nothing(void **state)
+{
+    site *s = open_with_an_outdated_table(SK_LEVEL);
+    vanish(s, &s->devices[SENSOR]);
+    heal(s);
+    UNTIL(s, s->devices[KEEPER].heard[0] == OFFLINE);
+    close_site(s);
+}
+
 static enum post starve_the_gateway(group *g, const letter *l)
 {
     bool concerns_it = l->from == GATEWAY || l->to == GATEWAY;
@@ -222,6 +284,9 @@ int main(void)
         cmocka_unit_test(the_log_drops_the_will_of_a_client_that_is_back),
         cmocka_unit_test(level_5_logs_it_as_release_0_5_0_does),
         cmocka_unit_test(a_client_that_is_not_back_leaves_its_will),
+        cmocka_unit_test(a_will_on_another_topic_supersedes_nothing),
+        cmocka_unit_test(a_connection_that_has_ended_displaces_nobody),
+        cmocka_unit_test(an_outdated_table_supersedes_nothing),
         cmocka_unit_test(a_node_that_knows_better_drops_its_broadcast),
         cmocka_unit_test(the_winner_is_restated_although_the_mover_dies),
         cmocka_unit_test(a_mover_that_lives_restates_it_alone),

@@ -180,6 +180,8 @@ static void on_session(sk_broker *broker, const sk_mqtt_record *event)
     switch (event->kind) {
     case SK_MQTT_EVENT_CONNECTED:
         if (ours->generation || (event->attachment == broker->attachment.id && event->token == ours->token)) break;
+        // A node that catches up hears of connections that have long ended. Its attaching closes ours in any case.
+        if (ours->cut_off && !broker->attachment.id) break;
         sk_mqtt_session_get(broker->keyspace, event->name, &by);
         if (sk_mqtt_gives_way(ours, &by)) sk_mqtt_displace(ours, event->bytes);
         break;

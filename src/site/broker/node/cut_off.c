@@ -67,12 +67,14 @@ static void publish_will(const sk_mqtt_connection *connection, sk_mqtt_message w
         shown.arrived_ms > connection->will->last_packet_ms)
         return;
     if (will.expires_ms) will.expires_ms += sk_broker_now_ms(broker);
-    // Until this node is attached, its table may show a connection that has long ended.
+    // Until this node is attached, its table may show a connection that has long ended. It then leaves the question to
+    // the log, if that asks it.
+    bool judges = broker->attachment.id || broker->env->level < SK_LEVEL_6;
     uint64_t heard = broker->attachment.id ? 0 : connection->claim.sequence;
     sk_buffer source = {0};
     sk_mqtt_will_source_write(&source, &(sk_mqtt_will_source){connection->id, broker->env->identity.node, heard,
                                                               connection->will->last_packet_ms});
-    if (!sk_mqtt_will_is_superseded(broker->keyspace, sk_buffer_slice(&source)))
+    if (!judges || !sk_mqtt_will_is_superseded(broker->keyspace, sk_buffer_slice(&source), will.topic))
         sk_mqtt_merged_publish(broker, (sk_mqtt_write_spec){.space = space, .will = sk_buffer_slice(&source)}, will);
     sk_buffer_deinit(&source);
 }

@@ -236,7 +236,8 @@ void sk_mqtt_merged_deliver(sk_broker *broker)
                 take(broker, space, &news, true);
             } else if (notice.kind == SK_NOTICE_TOPIC && sk_mqtt_message_read(notice.text, &message) &&
                        sk_mqtt_topic_valid(message.topic) && message.qos < 2) {
-                if (broker->attachment.id && sk_mqtt_will_is_superseded(broker->keyspace, notice.name)) continue;
+                if (broker->attachment.id && sk_mqtt_will_is_superseded(broker->keyspace, notice.name, message.topic))
+                    continue;
                 message.expires_ms = sk_mqtt_expiry_on_arrival(broker, message.expires_ms);
                 sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
             }

@@ -18,13 +18,15 @@ bool sk_mqtt_will_source_read(sk_slice bytes, sk_mqtt_will_source *out)
     return !reader.bad && out->id.size && out->id.size <= UINT16_MAX;
 }
 
-bool sk_mqtt_will_is_superseded(const sk_keyspace *keyspace, sk_slice source)
+bool sk_mqtt_will_is_superseded(const sk_keyspace *keyspace, sk_slice source, sk_slice topic)
 {
     sk_mqtt_will_source from;
     sk_mqtt_session session;
+    sk_mqtt_message will;
     sk_value attachment;
     return sk_mqtt_will_source_read(source, &from) && sk_mqtt_session_get(keyspace, from.id, &session) &&
-           session.will.size && session.generation > from.heard &&
+           session.generation > from.heard && sk_mqtt_message_read(session.will, &will) &&
+           sk_slice_equal(will.topic, topic) &&
            sk_mqtt_get(keyspace, SK_MQTT_KEY1(ATTACHMENT, session.attachment), &attachment) &&
            sk_mqtt_value_number(&attachment) != from.node;
 }

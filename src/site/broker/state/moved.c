@@ -89,7 +89,9 @@ void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mq
         if (at_level_4) restate(change, &message, step->bytes);
     } else if (!at_level_4 || !step->number || !sk_mqtt_origin_read(step->name, &origin) ||
                note_number(change, &origin, step->number)) {
-        if (change->totals.level >= SK_LEVEL_6 && sk_mqtt_will_is_superseded(change->keyspace, origin.will)) return;
+        if (change->totals.level >= SK_LEVEL_6 &&
+            sk_mqtt_will_is_superseded(change->keyspace, origin.will, message.topic))
+            return;
         sk_mqtt_publish_merged(change, step->bytes, step->heard);
     } else {
         return;
