@@ -4,34 +4,7 @@
 #include "node/members/wall.h"
 #include "server/report/memory_use.h"
 #include "site/broker/node/mqtt.h"
-#include "test/support/small_disks.h"
-
-enum { BATCH = 2000, STEP_MS = 1000 }; // a batch takes about 15 KiB
-
-// A node without peers has no turns of its own.
-static void pass(int seconds)
-{
-    while (seconds--) {
-        sim_site_run(&site, SK_S);
-        MUST(say("PING"));
-    }
-}
-
-static const char *add_batch(uint64_t number)
-{
-    sim_site_run(&site, 200 * SK_MS);
-    return ingest("s", number * BATCH * STEP_MS, STEP_MS, BATCH);
-}
-
-static void add(uint64_t from, uint64_t end)
-{
-    for (uint64_t i = from; i < end; i++) MUST(add_batch(i));
-}
-
-static void fill_up(sk_node_id id)
-{
-    leave_room(id, sim_disk_used(site.gateways[id].disk));
-}
+#include "test/support/filling_disks.h"
 
 static void Y40_history_ends_at_the_majoritys_room(void **state)
 {
@@ -67,16 +40,6 @@ static void miss_a_turnover(void)
     sim_gateway_start(&site.gateways[3]);
     for (int i = 0; i < 3000 && !engine_of(3)->history->shed_for; i++) sim_site_run(&site, 10 * SK_MS);
     assert_true(engine_of(3)->history->shed_for);
-}
-
-static void expect_caught_up(void)
-{
-    pass(40);
-    assert_int_equal(sk_space_digest(&engine_of(3)->space), sk_space_digest(&engine_of(1)->space));
-    assert_false(HAS_TROUBLE(3, history_damaged) || HAS_TROUBLE(3, disk_full) || HAS_TROUBLE(3, disk_small));
-    sim_gateway_power_off(&site.gateways[3]);
-    sim_gateway_start(&site.gateways[3]); // a start looks for every run
-    assert_false(sk_history_is_damaged(engine_of(3)->history));
 }
 
 static void Y42_a_small_node_catches_up_with_a_whole_turnover(void **state)
@@ -228,39 +191,6 @@ static void a_crdt_space_lets_go_of_a_log_that_takes_nothing_more(void **state)
     sim_gateway_start(&site.gateways[1]);
     pass(2);
     assert_string_equal(say("GET edge/k"), "$4\r\nkept\r\n");
-}
-
-static void link_all(sk_node_id id, bool up)
-{
-    for (sk_node_id peer = 1; peer <= site.count; peer++) {
-        if (peer != id) sim_site_link(&site, id, peer, up);
-    }
-}
-
-// Node 3 is off, and node 1 leads. Each snapshot takes 600 KiB.
-static void open_site_of_two(void)
-{
-    open_site((uint64_t[]){20000, 20000, 20000, 0});
-    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
-    sim_gateway_power_off(&site.gateways[3]);
-    sim_site_link(&site, 1, 2, false);
-    say("SET k 0"); // node 1 has the longer log, and so leads again
-    for (sk_node_id id = 1; id <= 2; id++) {
-        sim_gateway_power_off(&site.gateways[id]);
-        site.gateways[id].config.limits.window_bytes_max = 1024 * KIB;
-        sim_gateway_start(&site.gateways[id]);
-    }
-    pass(10);
-    assert_ptr_equal(sim_site_leader(&site), &site.gateways[1]);
-    for (int i = 0; i < 400; i++) MUST(say("SET k%d %03000d", i % 200, i));
-}
-
-static void send_burst(int count)
-{
-    sk_buffer writes = {0};
-    for (int i = 0; i < count; i++) sk_buffer_printf(&writes, "SET k%d %03000d\n", i, i);
-    request(sk_buffer_slice(&writes));
-    sk_buffer_deinit(&writes);
 }
 
 // Node 1 leads without an answer, and gets more writes than the log of node `low` may take.

@@ -77,7 +77,6 @@ typedef struct sk_snapshot_job {
     uint64_t wasted;     // bytes written for snapshots that failed
     uint32_t failures;   // in a row
     sk_ns retry_at;      // after a failure
-    uint64_t failed;     // the position of the last one that failed
     bool lacked_room;    // for the next one, when the disk was last measured
 } sk_snapshot_job;
 
@@ -112,6 +111,8 @@ typedef struct sk_transfers {
     uint64_t arriving;  // the position of the last one that we began to receive
     uint32_t failures;  // received snapshots in a row that could not be written or restored
     sk_ns refuse_until; // backoff after those
+    uint64_t stood_at;  // log_room.h: the applied position when the full log was last looked at
+    sk_ns look_at;      // and when that is due again; 0: the log was not stuck
 } sk_transfers;
 
 typedef struct sk_byzantine {

@@ -1,7 +1,11 @@
 #include "node/engine/log_room.h"
 
 #include "base/numbers.h"
+#include "node/engine/mend.h"
+#include "node/engine/snapshot_job.h"
 #include "node/history/history.h"
+
+static const sk_ns patience = 2 * SK_S; // with a full log
 
 // Small keys count several times their bytes in a snapshot. For them the last one and the log are the better guess.
 uint64_t sk_next_snapshot_size(const sk_space *space)
@@ -24,11 +28,50 @@ uint64_t sk_log_room_needed(const sk_engines *engines)
     return segment + largest + sk_min(largest, segment) + SMALL_FILES;
 }
 
+uint64_t sk_free_disk_bytes(const sk_engines *engines)
+{
+    sk_node_host *host = engines->env->host;
+    sk_capacity has = host->ops->capacity ? host->ops->capacity(host) : (sk_capacity){0};
+    return has.disk_total ? has.disk_free : UINT64_MAX;
+}
+
+bool sk_log_has_room_for(const sk_engines *engines, uint64_t bytes)
+{
+    uint64_t beyond_segment = sk_minus(bytes, engines->env->config.wal.segment_size);
+    return sk_free_disk_bytes(engines) >= sk_log_room_needed(engines) + beyond_segment;
+}
+
 bool sk_log_may_grow(sk_wal_owner *owner)
 {
     const sk_engines *engines = SK_CONTAINER(owner, sk_engines, wal_owner);
-    sk_node_host *host = engines->env->host;
-    if (!engines->wal || !host->ops->capacity) return true;
-    sk_capacity has = host->ops->capacity(host);
-    return !has.disk_total || has.disk_free >= sk_log_room_needed(engines);
+    return !engines->wal || sk_log_has_room_for(engines, 0);
+}
+
+// The space holds room that no snapshot of its own gives back: that fails, or would cover none of its entries.
+static bool is_stuck(const sk_engine *engine)
+{
+    const sk_wal *wal = engine->all->wal;
+    if (!sk_wal_stats_of(wal).full) return false;
+    bool covers_nothing = engine->space.applied == engine->snapshot.position;
+    return sk_snapshot_job_is_failing(engine) || (covers_nothing && sk_wal_pressed(wal, engine->space.id));
+}
+
+// The leader offers nothing by itself while it has the entries that we lack, or cannot learn which those are because
+// our answers wait for the log. It ignores the question unless it is ahead. Its heartbeats bring the turns.
+void sk_log_seek_room(sk_engine *engine)
+{
+    const sk_space *space = &engine->space;
+    sk_transfers *transfers = &engine->transfers;
+    sk_ns now = engine->env->now;
+    if (engine->env->level < SK_LEVEL_5 || space->protocol->failover_may_lose || !is_stuck(engine)) {
+        transfers->look_at = 0;
+        return;
+    }
+    if (now < transfers->look_at) return;
+    bool stands_still = transfers->look_at && transfers->stood_at == space->applied;
+    transfers->look_at = now + patience;
+    transfers->stood_at = space->applied;
+    if (!stands_still || now < transfers->refuse_until || !sk_list_empty(&transfers->incoming)) return;
+    if (sk_peer_linked(engine->members, space->status.leader))
+        sk_mend_ask(engine, space->status.leader, space->applied + 1);
 }

@@ -4,6 +4,11 @@
 // term would wait behind them for good, and nothing commits them before that is written. So while any member's disk is
 // low (cluster/disks.h), a leader leaves at most an eighth of a segment uncommitted, and one more entry of any size.
 // What comes then waits in the queue of scripts (space/scripts.h) until all is applied (order.c).
+//
+// Other programs may take any room, though. So there is one way out that does not depend on how a log has filled: a
+// follower whose full log stands still asks for the leader's snapshot, and outdated history makes way for that file
+// (preview.h) and for its runs (history/history.h). It stays behind only if those do not fit beside its own snapshots
+// and its log.
 #ifndef SK_NODE_ENGINE_LOG_ROOM_H
 #define SK_NODE_ENGINE_LOG_ROOM_H
 
@@ -11,6 +16,9 @@
 
 uint64_t sk_next_snapshot_size(const sk_space *space);  // roughly, and rather too much
 uint64_t sk_log_room_needed(const sk_engines *engines); // the free bytes without which the log gets no new segment
-bool sk_log_may_grow(sk_wal_owner *owner);              // asks the host; true if that cannot tell
+uint64_t sk_free_disk_bytes(const sk_engines *engines); // asks the host; UINT64_MAX if that cannot tell
+bool sk_log_has_room_for(const sk_engines *engines, uint64_t bytes); // in a new segment, of that size if need be
+bool sk_log_may_grow(sk_wal_owner *owner);
+void sk_log_seek_room(sk_engine *engine); // in each turn of a space that can have history
 
 #endif

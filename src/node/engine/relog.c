@@ -1,6 +1,7 @@
 #include "node/engine/relog.h"
 
 #include "base/alloc.h"
+#include "node/engine/log_room.h"
 #include "node/engine/risk.h"
 
 enum { COPY_BYTES_MAX = 256 << 20, RECORD_OVERHEAD = 16 };
@@ -63,6 +64,13 @@ static void append_copy(sk_engine *engine)
            engine->space.name, relog->count - 1, relog->bytes);
 }
 
+// The log makes a segment for a large batch without asking whether it may grow.
+static bool has_room(const sk_engine *engine, size_t bytes)
+{
+    if (bytes > bytes_max(engine)) return false;
+    return bytes <= sk_wal_bytes_left(engine->all->wal) / 2 || sk_log_has_room_for(engine->all, bytes);
+}
+
 static void on_read(sk_wal_read *read)
 {
     sk_engine *engine = read->owner;
@@ -77,7 +85,7 @@ static void on_read(sk_wal_read *read)
         sk_wal_read_start(engine->all->wal, read);
         return;
     }
-    if (good && relog->bytes <= bytes_max(engine)) append_copy(engine);
+    if (good && has_room(engine, relog->bytes)) append_copy(engine);
     // Only new records allow another attempt, so copies never cause more copies.
     engine->relog_after = engine->all->logged + engine->env->config.wal.size_max / 2;
     engine->relog_segment = sk_wal_current_segment(engine->all->wal);

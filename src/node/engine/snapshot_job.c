@@ -3,7 +3,6 @@
 #include "base/assert.h"
 #include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
-#include "node/engine/mend.h"
 #include "node/engine/risk.h"
 #include "node/history/history.h"
 #include "redis/keyspace/history.h"
@@ -111,17 +110,6 @@ sk_ns sk_snapshot_pause(uint32_t failures, sk_ns took, uint64_t wasted)
     return pause < most ? pause : most;
 }
 
-// For a follower that stands still without room for its own snapshot. The leader's may be smaller, and outdated history
-// makes way for it. But the leader offers none as long as it has the entries that our full log cannot take.
-static void ask_leader_instead(sk_engine *engine)
-{
-    const sk_space *space = &engine->space;
-    if (!engine->history || engine->env->level < SK_LEVEL_5 || space->protocol->failover_may_lose) return;
-    if (!sk_wal_stats_of(engine->all->wal).full || !sk_list_empty(&engine->transfers.incoming)) return;
-    if (sk_peer_linked(engine->members, space->status.leader))
-        sk_mend_ask(engine, space->status.leader, space->applied + 1);
-}
-
 static void on_failed(sk_engine *engine, int error, const sk_snapshot_info *info)
 {
     sk_ns now = engine->env->now, pause = sk_snapshot_pause(engine->job.failures, now - engine->job.began, info->size);
@@ -130,8 +118,6 @@ static void on_failed(sk_engine *engine, int error, const sk_snapshot_info *info
            "msg=\"snapshot failed\" space=%s position=%llu error=\"%s\" bytes=%llu again_after_ms=%llu",
            engine->space.name, (unsigned long long)info->position, sk_error_text(error), (unsigned long long)info->size,
            (unsigned long long)(pause / SK_MS));
-    if (error == SK_ENOSPC && engine->job.failed == engine->space.applied) ask_leader_instead(engine);
-    engine->job.failed = engine->job.position;
     engine->job.retry_at = now + pause;
     engine->job.failures++;
     engine->job.wasted += info->size;
@@ -203,6 +189,7 @@ static bool wanted(const sk_engine *engine)
     if (engine->job.writer || engine->job.retry_at > engine->env->now) return false;
     if (engine->space.diverged && !engine->mend.stands) return false;
     if (engine->space.applied < engine->snapshot.position || engine->space.status.loading) return false;
+    if (engine->history && engine->history->gives_way) return false;
     if (engine->env->stopping && engine->space.status.at_risk) return false;
     if (sk_risk_is_stalled(&engine->space)) return false; // it would only take the room of another space's
     // A start that finds a snapshot and no record takes the replica's votes for lost.

@@ -5,6 +5,7 @@
 #include "node/engine/byzantine.h"
 #include "node/engine/mend.h"
 #include "node/engine/offer.h"
+#include "node/engine/preview.h"
 #include "node/engine/snapshot_job.h"
 #include "node/history/history.h"
 #include "node/space/tentative.h"
@@ -17,7 +18,7 @@ enum { READ_BACK_BYTES = 256 * 1024, RECEIVED_PENDING_MAX = 512 * 1024, RECEIVED
 #define NUMBER_MAX ((uint64_t)1 << 62)
 enum accept_verdict { ACCEPT_GO = 0, ACCEPT_DONE = 1, ACCEPT_FAILED = 2, ACCEPT_DAMAGED = 3, ACCEPT_FETCHING = 4 };
 
-enum incoming_state { RECEIVING, RESTORING };
+enum incoming_state { PREVIEWING, RECEIVING, RESTORING };
 
 typedef struct sk_incoming {
     sk_list link;
@@ -26,6 +27,7 @@ typedef struct sk_incoming {
     uint64_t boot;
     sk_snapshot_info info;
     enum incoming_state state;
+    sk_preview *preview;            // PREVIEWING
     sk_snapshot_receiver *receiver; // RECEIVING
     bool accept_due;
     sk_digest vouched, digest; // byzantine: what it must be, and that of the chunks so far
@@ -201,10 +203,15 @@ static void send_accept(sk_engine *engine, sk_node_id to, uint64_t position, uin
     sk_buffer_deinit(&frame);
 }
 
+static uint64_t offset_of(const sk_incoming *in)
+{
+    if (in->preview) return sk_preview_offset(in->preview);
+    return in->receiver ? sk_snapshot_receiver_offset(in->receiver) : in->info.size;
+}
+
 static void accept(sk_incoming *in, enum accept_verdict verdict)
 {
-    uint64_t offset = in->receiver ? sk_snapshot_receiver_offset(in->receiver) : in->info.size;
-    send_accept(in->engine, in->from, in->info.position, in->boot, verdict, offset);
+    send_accept(in->engine, in->from, in->info.position, in->boot, verdict, offset_of(in));
     in->accept_due = false;
 }
 
@@ -219,7 +226,9 @@ static void drop_incoming(sk_incoming *in)
 {
     SK_ASSERT(!in->receiver);
     end_fetching(in);
+    sk_preview_close(in->preview);
     sk_history *history = in->engine->history;
+    if (history && history->shed_for == in->info.position) history->gives_way = false;
     if (history && history->shed_for == in->info.position && !in->is_installed) history->files.suspect = true;
     sk_flash_release(flash_of(in->engine), in->floor);
     if (in->source) sk_snapshot_source_close(in->source);
@@ -412,6 +421,15 @@ static bool has_vouched_digest(void *context, const sk_snapshot_info *header)
     return header->epoch == in->info.epoch && sk_digest_equal(&digest, &in->vouched);
 }
 
+static void begin_storing(sk_incoming *in)
+{
+    sk_env *env = in->engine->env;
+    in->state = RECEIVING;
+    in->progress_at = env->now;
+    in->receiver = sk_snapshot_receive(env->disk, &env->identity, &in->info, on_received, in);
+    if (in->engine->history) sk_snapshot_receiver_check(in->receiver, scan_chunk, NULL);
+}
+
 static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
 {
     sk_reader reader = sk_reader_make(payload);
@@ -445,14 +463,14 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
         in->info.size == info.size) {
         in->progress_at = engine->env->now;
         uint64_t runs = in->fetching ? engine->history->exchange.received : in->runs_told;
-        if (runs != in->runs_told) accept(in, ACCEPT_FETCHING);
+        if (runs != in->runs_told || (in->preview && offset_of(in) == in->info.size)) accept(in, ACCEPT_FETCHING);
         else if (sk_transfer_held(engine) < RECEIVED_PENDING_MAX) accept(in, ACCEPT_GO);
         else in->accept_due = true;
         in->runs_told = runs;
         return;
     }
     // A transfer that has all its bytes cannot be abandoned.
-    if (in && (in->state == RESTORING || sk_snapshot_receiver_offset(in->receiver) == in->info.size)) {
+    if (in && offset_of(in) == in->info.size) {
         send_accept(engine, from, info.position, boot, ACCEPT_FAILED, 0);
         return;
     }
@@ -469,11 +487,10 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
     engine->transfers.arriving = info.position;
     sk_snapshot_head_init(&in->head);
     sk_list_push_back(&engine->transfers.incoming, &in->link);
-    in->receiver = sk_snapshot_receive(engine->env->disk, &engine->env->identity, &info, on_received, in);
-    if (engine->history) {
-        sk_flash_hold(flash_of(engine), in->floor = flash_of(engine)->floor);
-        sk_snapshot_receiver_check(in->receiver, scan_chunk, NULL);
-    }
+    if (engine->history) sk_flash_hold(flash_of(engine), in->floor = flash_of(engine)->floor);
+    // A failure frees the log's spares and what was fetched in vain, which may be enough.
+    if (engine->transfers.failures) in->preview = sk_preview_open(engine, &info);
+    if (!in->preview) begin_storing(in);
     if (vouched) {
         in->vouched = *vouched;
         sk_snapshot_receiver_check(in->receiver, hash_chunk, has_vouched_digest);
@@ -489,11 +506,17 @@ static void on_piece_received(sk_engine *engine, sk_node_id from, sk_slice paylo
     uint64_t offset = sk_read_varint(&reader);
     sk_slice bytes = sk_slice_make(reader.at, sk_reader_left(&reader));
     sk_incoming *in = incoming(engine);
-    if (reader.bad || !bytes.size || !in || !in->receiver || in->from != from || in->boot != boot ||
+    if (reader.bad || !bytes.size || !in || in->state == RESTORING || in->from != from || in->boot != boot ||
         in->info.position != position)
         return;
     in->accept_due = true;
-    if (offset != sk_snapshot_receiver_offset(in->receiver)) return; // lost or repeated: the accept says where we are
+    if (offset != offset_of(in)) return; // lost or repeated: the accept says where we are
+    if (in->preview) {
+        in->progress_at = engine->env->now;
+        int error = sk_preview_add(in->preview, bytes);
+        if (error) fail_incoming(in, error);
+        return;
+    }
     if (sk_snapshot_receiver_pending(in->receiver) > RECEIVED_HELD_MAX) return; // the sender ignores flow control
     if (sk_snapshot_receiver_add(in->receiver, bytes) < 0) return;
     in->progress_at = engine->env->now;
@@ -567,20 +590,34 @@ static bool fetch_runs(sk_incoming *in, bool deposed)
     return false;
 }
 
+// The answer with offset 0 makes the sender begin again.
+static void end_preview(sk_incoming *in)
+{
+    int result = is_only_way_on(in) ? sk_preview_make_room(in->preview) : SK_ENOSPC;
+    if (result == SK_EAGAIN) return;
+    if (result) {
+        fail_incoming(in, result);
+        return;
+    }
+    sk_preview_close(in->preview);
+    in->preview = NULL;
+    begin_storing(in);
+    accept(in, ACCEPT_GO);
+}
+
 static bool work_incoming(sk_engine *engine)
 {
     sk_incoming *in = incoming(engine);
     if (!in) return false;
-    if (in->state == RECEIVING) {
+    if (in->state != RESTORING) {
         if (in->accept_due && (!in->receiver || sk_snapshot_receiver_pending(in->receiver) < RECEIVED_PENDING_MAX)) {
             accept(in, ACCEPT_GO);
         }
         bool deposed = is_deposed(engine, in->from) && !sk_mend_takes(engine, &in->info);
         if (in->receiver && sk_snapshot_receiver_is_held(in->receiver)) return fetch_runs(in, deposed);
         bool given_up = engine->env->now - in->progress_at > SK_TRANSFER_SILENCE || deposed;
-        if (given_up && in->receiver && sk_snapshot_receiver_offset(in->receiver) < in->info.size) {
-            abandon_incoming(engine);
-        }
+        if (given_up && offset_of(in) < in->info.size) abandon_incoming(engine);
+        else if (in->preview && offset_of(in) == in->info.size) end_preview(in);
         return false;
     }
     if (in->reading) return false;
@@ -622,8 +659,7 @@ sk_ns sk_transfer_deadline(const sk_engine *engine)
             at = out->checked_at + SK_TRANSFER_REPEAT;
     }
     const sk_incoming *in = incoming(engine);
-    if (in && in->state == RECEIVING && in->receiver && sk_snapshot_receiver_offset(in->receiver) < in->info.size &&
-        in->progress_at + SK_TRANSFER_SILENCE + 1 < at) {
+    if (in && offset_of(in) < in->info.size && in->progress_at + SK_TRANSFER_SILENCE + 1 < at) {
         at = in->progress_at + SK_TRANSFER_SILENCE + 1;
     }
     return at;

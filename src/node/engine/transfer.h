@@ -12,6 +12,7 @@
 // no progress for SK_TRANSFER_SILENCE is given up; the protocol asks again when it still needs it.
 // If the snapshot has stubs, the receiver fetches the runs that it lacks (history/exchange.h) before the file gets its
 // name, and answers FETCHING to a repeated offer while they come.
+// A file that does not fit may be asked for twice, the second time by an ACCEPT of offset 0 (preview.h).
 // An older sender ignores DAMAGED, and gets FAILED when it repeats its offer.
 #ifndef SK_NODE_TRANSFER_H
 #define SK_NODE_TRANSFER_H

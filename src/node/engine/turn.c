@@ -7,6 +7,7 @@
 #include "node/engine/durability.h"
 #include "node/engine/hold.h"
 #include "node/engine/log.h"
+#include "node/engine/log_room.h"
 #include "node/engine/mend.h"
 #include "node/engine/relog.h"
 #include "node/engine/snapshot_job.h"
@@ -128,6 +129,7 @@ static sk_ns deadline(sk_engine *engine)
 static bool work_on_history(sk_engine *engine)
 {
     sk_mend_work(engine);
+    sk_log_seek_room(engine);
     bool more = sk_history_work(engine->history);
     if (engine->history->files.wants_room) sk_wal_room_wanted(engine->all->wal);
     engine->history->files.wants_room = false;

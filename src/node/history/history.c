@@ -128,6 +128,7 @@ bool sk_history_make_way(sk_history *history, uint64_t position)
     sk_log(files->env->sink, SK_LOG_INFO, "msg=\"outdated history makes way for a peer's\" space=%s runs=%zu",
            files->space->name, count);
     history->shed_for = position;
+    history->gives_way = true;
     history->tidy_from = history->compactor.retry_at = 0;
     return true;
 }
@@ -217,7 +218,7 @@ bool sk_history_work(sk_history *history)
 {
     sk_history_cache_turn(&history->cache);
     bool more = sk_exchange_work(&history->exchange);
-    more |= sk_pager_work(&history->pager);
+    if (!history->gives_way || history->pager.pass) more |= sk_pager_work(&history->pager);
     bool was_active = history->compactor.active;
     more |= sk_compactor_work(&history->compactor);
     history->files.changed |= was_active && !history->compactor.active;

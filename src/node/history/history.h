@@ -36,6 +36,7 @@ typedef struct sk_history {
     sk_ns bound_from;        // a leader orders no other bound before (node/cluster/disks.h)
     bool cannot_fit;         // the leader has more history than this disk could take, so none is fetched
     bool fits;               // the leader's history is within this disk's room
+    bool gives_way;          // to a transfer under way: nothing else takes the room of the runs that were shed
     uint64_t shed_for;       // the position of the snapshot for which runs were last shed; 0: none were
     uint64_t resident_saved, resident_saving; // bytes of chunks in the snapshot on disk, and in the next one
 } sk_history;
@@ -49,7 +50,7 @@ void sk_history_restored(sk_history *history);
 void sk_history_drop(sk_history *history); // the space is dropped: deletes its files
 
 void sk_history_set_room(sk_history *history, uint64_t room, uint64_t reserved); // see sk_history_files
-// The disk has no room for the runs of a peer's snapshot beside our own. This *sheds* those that the snapshot does not
+// The disk has no room for a peer's snapshot or its runs beside ours. This *sheds* those that the snapshot does not
 // name, and goes on fetching. Until the snapshot is installed, the state lacks them as if they were damaged.
 // False: that makes no room.
 bool sk_history_make_way(sk_history *history, uint64_t position);

@@ -1,0 +1,129 @@
+// How a node with a full disk comes by the room for the snapshot that frees its log.
+#include "node/engine/log_room.h"
+#include "test/support/filling_disks.h"
+
+// Node 3 has missed the end of its whole history, and its files leave no room for the leader's snapshot of 600 KiB.
+static void miss_the_end_of_a_history(bool with_new_samples)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    add(0, 120);
+    pass(5);
+    sim_gateway_power_off(&site.gateways[3]);
+    MUST(say("DEL s"));
+    MUST(say("TRASH EMPTY"));
+    if (with_new_samples) add(120, 140);
+    for (int i = 0; i < 600; i++) MUST(say("SET k%d %03000d", i % 200, i));
+    link_all(3, false);
+    sim_gateway_start(&site.gateways[3]);
+    leave_room(3, sim_disk_used(site.gateways[3].disk) - 200 * KIB);
+    link_all(3, true);
+}
+
+static void outdated_history_makes_way_for_the_snapshot_itself(void **state)
+{
+    miss_the_end_of_a_history(true);
+    expect_caught_up();
+}
+
+static void also_for_one_that_names_no_run(void **state)
+{
+    miss_the_end_of_a_history(false);
+    expect_caught_up();
+}
+
+static void also_if_the_power_fails_before_it_is_stored(void **state)
+{
+    miss_the_end_of_a_history(true);
+    for (int i = 0; i < 30000 && !engine_of(3)->history->shed_for; i++) sim_site_run(&site, SK_MS);
+    assert_true(engine_of(3)->history->shed_for && !engine_of(3)->snapshots_installed);
+    link_all(3, false);
+    sim_site_run(&site, 200 * SK_MS);
+    sim_gateway_power_off(&site.gateways[3]);
+    sim_gateway_start(&site.gateways[3]);
+    link_all(3, true);
+    expect_caught_up();
+}
+
+static void no_history_is_shed_in_vain(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    add(0, 120);
+    MUST(ingest("t", 0, STEP_MS, 4 * BATCH));
+    add(120, 130);
+    link_all(3, false);
+    pass(20);
+    MUST(say("DEL t"));
+    MUST(say("TRASH EMPTY"));
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    for (int i = 0; i < 1200; i++) MUST(say("SET k%d %03000d", i % 400, i));
+    fill_up(3);
+    link_all(3, true);
+    pass(45);
+    assert_true(engine_of(3)->transfers.failures > 1);
+    assert_false(engine_of(3)->history->shed_for || sk_history_is_damaged(engine_of(3)->history));
+    leave_room(3, 20000 * KIB);
+    pass(20);
+    expect_caught_up();
+}
+
+// Node 3 starts with a log that has no room for the new term. It misses the new leader's probe, and its answers wait.
+// So it never learns that its entries are committed.
+static void a_full_log_that_no_snapshot_of_its_own_can_free_asks_too(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    for (int i = 0; i < 400; i++) MUST(say("SET k%d %03000d", i % 200, i));
+    leave_room(3, sim_disk_used(site.gateways[3].disk) - 300 * KIB);
+    const sk_wal *wal = engine_of(3)->all->wal;
+    while (!sk_wal_stats_of(wal).full) MUST(say("SET k %03000d", 0));
+    for (int i = 0; i < 300; i++) MUST(say("SET k %d", i));
+    sim_gateway_power_off(&site.gateways[3]);
+    MUST(say("FLUSHALL"));
+    sim_site_link(&site, 1, 2, false);
+    pass(10);
+    leave_room(3, sim_disk_used(site.gateways[3].disk) + 50 * KIB);
+    sim_gateway_start(&site.gateways[3]);
+    pass(10);
+    site.gateways[3].deaf_to[1] = site.gateways[3].deaf_to[2] = true;
+    sim_site_link(&site, 1, 2, true);
+    pass(10);
+    site.gateways[3].deaf_to[1] = site.gateways[3].deaf_to[2] = false;
+    expect_caught_up();
+}
+
+// The copy would have a segment of its own size, which the log does not ask its owner for.
+static void a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room(void **state)
+{
+    open_site_of_two();
+    MUST(say("SPACE CREATE edge PREFIX edge/ PROTOCOL crdt"));
+    pass(3);
+    while (sk_wal_stats_of(engine_of(1)->all->wal).segments > 1) MUST(say("SET k %03000d", 0));
+    MUST(say("SET k 0"));
+    site.gateways[1].deaf_to[2] = site.gateways[2].deaf_to[1] = true;
+    send_burst(75);
+    link_all(1, false);
+    sim_site_run(&site, 30 * SK_S);
+    const sk_engine *engine = engine_of(1);
+    assert_true(engine->space.status.last > engine->space.applied && !engine->relogged);
+    for (int i = 0; i < 300 && !engine->relog_after; i++) {
+        leave_room(1, sim_disk_used(site.gateways[1].disk) + sk_log_room_needed(engine->all) + 16 * KIB);
+        MUST(say("SET edge/k %03000d", i));
+    }
+    assert_true(engine->relog_after && !engine->relogged);
+}
+
+#define TEST(name) cmocka_unit_test_teardown(name, close_site)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(outdated_history_makes_way_for_the_snapshot_itself),
+        TEST(also_for_one_that_names_no_run),
+        TEST(also_if_the_power_fails_before_it_is_stored),
+        TEST(no_history_is_shed_in_vain),
+        TEST(a_full_log_that_no_snapshot_of_its_own_can_free_asks_too),
+        TEST(a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
