@@ -1,6 +1,7 @@
 #include "site/rules/state/overtaken.h"
 
 #include <math.h>
+#include "base/numbers.h"
 
 enum { SAMPLES_MAX = 32 * 1024 }; // a larger window overtakes none
 
@@ -33,14 +34,16 @@ bool sk_rule_is_overtaken(const sk_rule_view *view, uint64_t end, bool firing, u
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
     if (track->seen < end) return false;
-    uint64_t open = sk_rule_first_end(rule, track->seen), whole = open - sk_rule_every(rule);
+    bool is_level = sk_rule_measure(rule) == SK_MEASURE_LEVEL;
+    // Samples that are still to come within LATE hardly change a level.
+    uint64_t open = sk_rule_first_end(rule, sk_minus(track->seen, is_level ? 0 : rule->late_ms));
+    uint64_t whole = open - sk_rule_every(rule);
     double latest = whole > end ? value_so_far(view, whole, work) : NAN;
     if (sk_rule_crosses(view, firing, latest)) return true;
 
     bool is_late = track->flags & SK_TRACK_FILLED_LATE;
     // A part of a window says little about a total or a difference, so an upload changes nothing until there is a whole one.
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL)
-        return is_late && isnan(latest) && (firing || (flags_before & SK_TRACK_FIRING));
+    if (!is_level) return is_late && isnan(latest) && (firing || (flags_before & SK_TRACK_FIRING));
     bool follows_pause = whole > end && isnan(latest) && !(flags_before & SK_TRACK_OVERTAKEN);
     return (is_late || follows_pause || crosses_for_good(rule, firing)) &&
            sk_rule_crosses(view, firing, value_so_far(view, open, work));

@@ -8,6 +8,7 @@
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/stale.h"
 #include "site/rules/state/when.h"
 #include "site/rules/step/past.h"
 #include "site/rules/step/subjects.h"
@@ -142,15 +143,26 @@ static bool is_overtaken(series_visit *visit, uint64_t end, bool firing)
     return is;
 }
 
-// Whether a rule that switches may raise an alarm for what holds at `time`, but must not switch. No doubt delays a
-// cut-out, and a latch is meant to outlast its cause.
+// No doubt delays a cut-out, and a latch is meant to outlast its cause. That ends when the window is far too old.
+static bool is_urgent(const series_visit *visit, uint64_t end)
+{
+    bool latches = sk_rule_latches(visit->rule) && !(visit->track.flags & SK_TRACK_FILLED_LATE);
+    return (latches || sk_rule_cuts_out(visit->rule)) && visit->track.seen < end + SK_STALE_FOR_GOOD_MS;
+}
+
+// Whether later readings may take back an end. After a dip FOR begins anew, so they keep only a cut-out that has tripped.
+static bool may_go_on(const series_visit *visit)
+{
+    const sk_rule *rule = visit->rule;
+    return !rule->for_ms ||
+           (sk_rule_protects(rule) && sk_rule_holds_since(visit->step->run->keyspace, rule->id, visit->key));
+}
+
+// Whether a rule that switches may raise an alarm for what holds at `time`, but must not switch.
 static bool is_of_past(series_visit *visit, uint64_t time)
 {
     if (!sk_rule_keeps_truth(visit->rule, visit->view.level)) return false;
-    if (visit->rule->window_ms) {
-        bool may_wait = !sk_rule_latches(visit->rule) || (visit->track.flags & SK_TRACK_FILLED_LATE);
-        return may_wait && !sk_rule_cuts_out(visit->rule) && is_overtaken(visit, time, true);
-    }
+    if (visit->rule->window_ms) return !is_urgent(visit, time) && is_overtaken(visit, time, true);
     sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
     return sk_is_outranked(&outranked, time);
 }
@@ -172,14 +184,15 @@ static bool announce_window(series_visit *visit, uint64_t end, double value)
     sk_evidence evidence = evidence_of(visit, end);
     enum sk_truth_cause cause = sk_evidence_cause_of_beginning(&evidence, end);
     bool ends = visit->track.flags & SK_TRACK_FIRING;
-    if (ends && is_overtaken(visit, end, false)) {
+    if (ends && may_go_on(visit) && is_overtaken(visit, end, false)) {
         if (sk_rule_protects(visit->rule)) visit->track.flags |= SK_TRACK_LAPSED;
         return true;
     }
     if (ends) {
         uint64_t held_ms = sk_minus(end, sk_rule_every(visit->rule) + 1),
                  began_ms = sk_rule_holds_since(step->run->keyspace, visit->rule->id, visit->key);
-        if (sk_rule_protects(visit->rule) && !sk_evidence_witnesses_end(&evidence, held_ms, end)) {
+        bool has_tripped = sk_rule_protects(visit->rule) && !(visit->track.flags & SK_TRACK_RAISED_LATE);
+        if (has_tripped && !sk_evidence_witnesses_end(&evidence, held_ms, end)) {
             withhold_end(visit, &evidence, end, began_ms);
             return true;
         }

@@ -235,10 +235,11 @@ static void find_truths(sk_rule_step *step, sk_rule_wishing wishing, device_trut
 // ---- From truth to wish ----
 
 // FOR begins anew for another subject, and for a sensor that is back, though the condition may have held all the while.
-// It also does after a dip among old readings. Neither a first word nor a safe word ends for that time.
+// Neither a first word nor a safe word ends for that time. Nor does a cut-out after a dip among old readings.
 static bool awaits_for(const sk_rule *rule, uint64_t last, bool is_settled)
 {
-    return ((last & HOLDS) && (!is_settled || !(last & HAS_ENDED))) || ((last & IS_BLIND) && rule->extras.safe.size);
+    bool may_hold = !is_settled || (sk_rule_protects(rule) && !(last & HAS_ENDED));
+    return ((last & HOLDS) && may_hold) || ((last & IS_BLIND) && rule->extras.safe.size);
 }
 
 // W1 and W4.
