@@ -141,6 +141,33 @@ static void a_round_that_an_earlier_backlog_has_left_does_not_count(void **state
     move_into_full_queues(true);
 }
 
+// After a cut between all nodes, each begins a round before it sees the others'. A group has copies of its own.
+static void rounds_of_all_nodes_fit_together(void **state)
+{
+    site *s = open_with_edge();
+    device *reader = &s->devices[0];
+    join(s, reader, 1, true, 0);
+    subscribe(s, reader, "edge/far", 1, 0);
+    subscribe(s, reader, "$share/g/edge/far", 1, 0);
+    drop(s, reader);
+    device *early = &s->devices[NODES + 1];
+    join(s, early, 1, false, 0);
+    for (uint32_t i = 0; i < QUOTA / 6 / READING; i++) send_reading(s, early, i);
+    UNTIL(s, !node_of(s, 1)->broker.spool.messages.count);
+    for (sk_node_id id = 1; id <= NODES; id++) group_unlink(&s->g, id, id % NODES + 1);
+    for (sk_node_id id = 1; id <= NODES; id++) {
+        UNTIL(s, !node_of(s, id)->broker.attachment.id);
+        join(s, &s->devices[id], id, false, 0);
+        for (uint32_t i = 0; i < QUOTA / 6 / READING; i++) send_reading(s, &s->devices[id], i);
+    }
+    for (sk_node_id id = 1; id <= NODES; id++) group_link(&s->g, id, id % NODES + 1);
+    for (sk_node_id id = 1; id <= NODES; id++) UNTIL(s, node_of(s, id)->broker.attachment.id);
+    group_run(&s->g, 300 * SK_MS); // less than the movers' patience
+    assert_true(node_of(s, 1)->broker.totals.queued_bytes > QUOTA / 2);
+    assert_int_equal(node_of(s, 1)->broker.totals.dropped, 0);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -149,6 +176,7 @@ int main(void)
         cmocka_unit_test(a_subscriber_has_time_to_return_after_a_cut),
         cmocka_unit_test(the_first_round_takes_only_room_that_is_free),
         cmocka_unit_test(a_round_that_an_earlier_backlog_has_left_does_not_count),
+        cmocka_unit_test(rounds_of_all_nodes_fit_together),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,9 @@
 // A spool that has grown during a cut can hold more than the queues of stored sessions. Moved at once, it would push
-// its own messages out of them. So while the queues are more than half full, such a backlog is moved in rounds of an
-// eighth of their bound, and a round begins when every connected session has finished with the last but one.
-// The first round waits for nobody, so it takes at most half of the room that is free.
+// its own messages out of them. So while the queues are more than half full, such a backlog is moved in rounds, and a
+// round begins when every connected session has finished with the last but one.
+//
+// All nodes may begin a round at once, so they share a quarter of the queues' bound, and none takes more than an eighth.
+// The first round waits for nobody, so for that they share at most half of the room that is free.
 //
 // Sessions that are away, or that have acknowledged nothing for a while, are not waited for: the queues' bound is their
 // limit as for any other message. But those that are away get a moment to return after this node has attached.
