@@ -239,7 +239,9 @@ sk_ns sk_history_deadline(const sk_history *history)
 bool sk_history_is_damaged(const sk_history *history)
 {
     const sk_exchange *exchange = &history->exchange;
-    return history->files.suspect || exchange->walking || exchange->missing;
+    // The log has overtaken the snapshot for which runs were shed, so the state that lacks them stays.
+    bool is_overtaken = history->gives_way && history->files.space->applied >= history->shed_for;
+    return is_overtaken || history->files.suspect || exchange->walking || exchange->missing;
 }
 
 bool sk_history_is_failing(const sk_history *history)
