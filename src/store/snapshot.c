@@ -167,3 +167,16 @@ int sk_snapshot_glance(sk_disk *disk, const sk_identity *identity, uint32_t spac
     sk_buffer_deinit(&listing);
     return error ? error : said ? 0 : SK_ENOENT;
 }
+
+void sk_snapshot_delete_older(sk_disk *disk, const sk_snapshot_info *newest)
+{
+    sk_buffer listing = {0};
+    bool found = !run(disk, (sk_disk_request){.op = SK_DISK_LIST, .name = "snap", .listing = &listing});
+    for (uint64_t below = newest->position; found;) {
+        below = next_older(disk, &listing, newest->space, below, &found);
+        sk_disk_request request = {.op = SK_DISK_UNLINK};
+        sk_snapshot_name(request.name, "snap", newest->space, below, "snap");
+        if (found) (void)run(disk, request);
+    }
+    sk_buffer_deinit(&listing);
+}

@@ -31,6 +31,9 @@ typedef struct sk_snapshot_info {
 // SK_EVERSION, SK_EIO.
 int sk_snapshot_find(sk_disk *disk, const sk_identity *identity, uint32_t space, sk_log_sink *sink,
                      sk_snapshot_info *out);
+// A stop between the naming of a snapshot and the deletion of the one before leaves both, and the next may need that
+// room. Call it once `newest` has been found and restored.
+void sk_snapshot_delete_older(sk_disk *disk, const sk_snapshot_info *newest);
 // Reads only the header of a space's newest snapshot. 0, SK_ENOENT (none has a valid header), SK_EIO.
 int sk_snapshot_glance(sk_disk *disk, const sk_identity *identity, uint32_t space, sk_snapshot_info *out);
 // Moves a bad snapshot to lost/, after making wal/damaged durable. 0, SK_EIO, SK_ENOSPC.

@@ -113,6 +113,24 @@ static void a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room(void
     assert_true(engine->relog_after && !engine->relogged);
 }
 
+// As after a kill between the naming of a snapshot and the deletion of the one before.
+static void a_start_deletes_an_older_snapshot(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    while (engine_of(1)->snapshot.position < 2) MUST(say("SET k %03000d", 0));
+    pass(2);
+    sk_disk_request older = {.op = SK_DISK_CREATE, .name = "snap/00000001-0000000000000001.snap"};
+    sk_disk *disk = engine_of(1)->env->disk;
+    assert_int_equal(sk_disk_run(disk, &older), 0);
+    assert_int_equal(sk_disk_run(disk, &(sk_disk_request){.op = SK_DISK_SYNC, .file = older.file}), 0);
+    assert_int_equal(sk_disk_run(disk, &(sk_disk_request){.op = SK_DISK_CLOSE, .file = older.file}), 0);
+    assert_int_equal(sk_disk_run(disk, &(sk_disk_request){.op = SK_DISK_SYNC_FOLDER, .name = "snap"}), 0);
+    sim_gateway_power_off(&site.gateways[1]);
+    sim_gateway_start(&site.gateways[1]);
+    older.op = SK_DISK_OPEN;
+    assert_int_equal(sk_disk_run(engine_of(1)->env->disk, &older), SK_ENOENT);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, close_site)
 
 int main(void)
@@ -124,6 +142,7 @@ int main(void)
         TEST(no_history_is_shed_in_vain),
         TEST(a_full_log_that_no_snapshot_of_its_own_can_free_asks_too),
         TEST(a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room),
+        TEST(a_start_deletes_an_older_snapshot),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -350,6 +350,7 @@ int sk_snapshot_job_restore(sk_engine *engine)
     if (!error) {
         sk_snapshot_head_take(&state.head, engine);
         engine->snapshot = info;
+        sk_snapshot_delete_older(engine->env->disk, &info);
         if (engine->history) sk_history_restored(engine->history);
         if (engine->byzantine) engine->byzantine->digest = sk_byzantine_end_digest(state.digest, &info);
     }
