@@ -77,8 +77,17 @@ static uint64_t users_version(void *owner)
     return space->all->users->table.version;
 }
 
-const sk_rule_users sk_rule_node_users = {is_administrator, is_unrestricted, user_name,
-                                          next_database,    would_gain,      users_version};
+static bool reads_all_series(void *owner, uint32_t id)
+{
+    const sk_space *space = ((const sk_script_owner *)owner)->space;
+    const sk_user *user = sk_user_by_id(&space->all->users->table, id == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : id);
+    sk_key_scope scope = sk_users_scope(space->all->users, space->id);
+    return user && sk_acl_reads_all_keys(user, &scope) &&
+           sk_acl_allows_found(user, &scope, sk_command_find(sk_slice_text("ts.range")), sk_slice_text("*"), NULL);
+}
+
+const sk_rule_users sk_rule_node_users = {is_administrator, is_unrestricted, user_name,       next_database,
+                                          would_gain,       users_version,   reads_all_series};
 
 // Nodes may differ in their tzdata, so the zone of ALARM QUIET gets this node's rule for it: Europe/Berlin=CET-1CEST,...
 static const sk_slice *rewrite(sk_router *router, const sk_client *client, const sk_request *request)

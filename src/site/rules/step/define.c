@@ -195,6 +195,7 @@ static void create_rule(sk_eval_run *run, const sk_request *request, bool alters
     if (!error) complete_unknown(&rule, old, level); // it may have been parsed anew
     bool is_same = !error && old && sk_rule_same_definition(&rule, old);
     if (!error && old && !is_same) error = check_replacement(&step, &rule);
+    if (!error && keeps_user && !is_same) error = sk_rule_check_selection(run, &rule, old);
     if (!error && !is_same) error = check_new(&step, &rule, old);
     if (!error) error = check_rights(&step, &rule);
     if (error) {

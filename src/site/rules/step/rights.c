@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "base/words.h"
+#include "site/rules/state/condition.h"
 #include "site/rules/state/findings.h"
 #include "site/rules/state/labels.h"
 
@@ -88,6 +89,51 @@ bool sk_rule_stays_with_other(const sk_eval_run *run, const sk_rule *rule, const
     return !sk_rule_row_number(run->keyspace, SK_RULE_ROW(ERROR, .name = old->name)) ||
            !(sk_rule_has_lacked_rights(run->keyspace, old) ||
              has_error(run->keyspace, old, SK_FINDINGS_ERROR "its user is gone"));
+}
+
+static bool is_same_matcher(const sk_label_matcher *one, const sk_label_matcher *other)
+{
+    return sk_slice_equal(one->name, other->name) && sk_slice_equal(one->value, other->value) &&
+           one->negated == other->negated && !one->regex == !other->regex;
+}
+
+static bool has_selector(const sk_condition *condition, const sk_expr *wanted)
+{
+    for (size_t i = 0; i < condition->count; i++) {
+        const sk_expr *own = condition->selectors[i].expr;
+        bool is_same = own->matcher_count == wanted->matcher_count;
+        for (size_t at = 0; is_same && at < own->matcher_count; at++)
+            is_same = is_same_matcher(&own->matchers[at], &wanted->matchers[at]);
+        if (is_same) return true;
+    }
+    return false;
+}
+
+// Another limit or function selects nothing new.
+static bool keeps_selection(const sk_rule *rule, const sk_rule *old)
+{
+    if (!sk_slice_equal(rule->keys, old->keys)) return false;
+    if (!rule->when.size || !old->when.size)
+        return rule->when.size == old->when.size &&
+               sk_slice_equal(rule->texts[SK_RULE_SOURCE], old->texts[SK_RULE_SOURCE]);
+    sk_condition now = {0}, before = {0};
+    sk_buffer why = {0};
+    bool keeps = sk_condition_init(&now, rule->when, &why) && sk_condition_init(&before, old->when, &why);
+    for (size_t i = 0; keeps && i < now.count; i++) keeps = has_selector(&before, now.selectors[i].expr);
+    sk_condition_deinit(&now);
+    sk_condition_deinit(&before);
+    sk_buffer_deinit(&why);
+    return keeps;
+}
+
+const char *sk_rule_check_selection(const sk_eval_run *run, const sk_rule *rule, const sk_rule *old)
+{
+    const sk_rule_users *users = users_of(run);
+    if (!users || old->user == SK_RULE_USER_SITE || users->reads_all_series(run->setup->owner, old->user) ||
+        keeps_selection(rule, old))
+        return NULL;
+    return "NOPERM this rule's user may not read all series, so it might miss the new ones: take it over with "
+           "skein rule add --replace, or RULE CREATE with REPLACE";
 }
 
 // ---- Functions ----

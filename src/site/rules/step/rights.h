@@ -14,6 +14,7 @@ typedef struct sk_rule_users {
     // May some user write the series `key`, but neither the series `other` nor run `command` in the default space?
     bool (*would_gain)(void *owner, sk_slice key, sk_slice other, const sk_request *command);
     uint64_t (*version)(void *owner); // of the table of users
+    bool (*reads_all_series)(void *owner, uint32_t user);
 } sk_rule_users;
 extern const sk_rule_users sk_rule_node_users;
 
@@ -43,6 +44,8 @@ bool sk_rule_has_lacked_rights(const sk_keyspace *keyspace,
 const char *sk_rule_check_editor(const sk_rule_step *step, const sk_rule *rule, const sk_rule *old);
 // Whether the altered rule stays with another user than the run's. It does not if it fails for that user's rights.
 bool sk_rule_stays_with_other(const sk_eval_run *run, const sk_rule *rule, const sk_rule *old);
+// For a rule that does stay: the error if it may now select series that its user cannot read. Else NULL.
+const char *sk_rule_check_selection(const sk_eval_run *run, const sk_rule *rule, const sk_rule *old);
 
 // ---- Functions ----
 //
