@@ -337,12 +337,18 @@ bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_serie
     return sk_machine_series(space->machine, &context, room) && sk_series_get(room, input->key, out);
 }
 
+bool sk_look_is_barred(const sk_look *look, const sk_watched_input *input)
+{
+    return look->space->env->level >= SK_LEVEL_6 &&
+           !sk_rule_user_may_read(look->space, look->user, input->space, input->key);
+}
+
 bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out)
 {
     sk_series_store room;
     sk_series series;
     look->work += SUBJECT_WORK;
-    if (!sk_look_series(look, input, &room, &series)) return false;
+    if (sk_look_is_barred(look, input) || !sk_look_series(look, input, &room, &series)) return false;
     sk_rule_input how = {&series, .lookback_ms = sk_look_lookback(look, input->space)};
     sk_series_value value = sk_rule_value_at(&look->hearing, rule, &how, time);
     *out = (sk_sample){value.time, value.value};

@@ -196,6 +196,20 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     sk_inputs_plan(self->inputs, input, sk_earlier(input->due, due));
 }
 
+// It counts as dead. If it counted as gone, its alarm would end and its cut-out be released.
+static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input)
+{
+    sk_slice name = sk_buffer_slice(&self->name);
+    bool is_input = self->condition.selectors[input->selector].is_input;
+    if (!input->is_missing) input->turned_in = self->values.gaps.looks + 1;
+    input->is_missing = true;
+    input->is_stale = false;
+    input->is_unknown = is_input && sk_rule_tells_unknown(rule);
+    if (look->is_survey && is_input) sk_look_complain(look, rule, name, "has a user who may no longer read ", name);
+    sk_look_needs(look, SK_SURVEY_SOON);
+    sk_inputs_plan(self->inputs, input, SK_NEVER);
+}
+
 // `series` is NULL if it has gone. True: the query may give something else now.
 static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input,
                         const sk_series *series)
@@ -207,17 +221,20 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     uint64_t retired_ms = keyspace ? sk_series_retired_since(keyspace, input->key, series) : 0;
     // An empty series counts only if its sensor sends errors.
     bool is_empty = !series || (!series->filled && !(keyspace && sk_series_unread_since(keyspace, input->key, series)));
+    bool is_barred = series && sk_look_is_barred(look, input);
     input->was_just_retired = retired_ms && retired_ms + 2 * rule->every_ms + RETIRED_LATELY_MS > look->wall_ms;
     sk_finding_name_of(input->labels, &self->name);
     if (series) sk_stamping_follow(look->space, input, keyspace, series, !self->is_woken);
     sk_look_shift(look, -input->lag_ms);
-    if (retired_ms || is_empty) {
+    if (retired_ms || is_empty || (is_barred && input->is_idle)) {
         sk_look_past_input(look, input);
         // The reading that revives it must not make a backlog of its past.
         if (!is_empty && input->space != look->space->id) {
             input->verdict.reading.time = sk_min(series->newest.time, look->wall_ms);
             input->memory.newest = series->newest.time + 1;
         }
+    } else if (is_barred) {
+        judge_barred_input(self, look, rule, input);
     } else {
         judge_live_input(self, look, rule, input, series);
         if (input->space != look->space->id && before.wall_ms)
@@ -233,8 +250,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0},
                                 sk_series_online_since(&look->hearing, series), input);
     }
-    if (keyspace && series) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
-    else if (series) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
+    if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
+    else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
     sk_look_shift(look, input->lag_ms);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back
@@ -284,8 +301,26 @@ static void recover_readings(sk_rule_query *self, const sk_look *look, sk_watche
         sk_moments_add(&self->moments, input, first.time, series->newest.time, false);
 }
 
-static void end_search(sk_rule_query *self, const sk_look *look, const sk_rule *rule)
+// The search does not find these.
+static void keep_barred_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rule)
 {
+    sk_rule_inputs *inputs = self->inputs;
+    sk_ordered_key at = {0};
+    sk_series_store room;
+    sk_series series;
+    for (sk_watched_input *input;
+         inputs->by_group.tree.count > inputs->found && (input = sk_inputs_next(&inputs->by_group, &at));) {
+        if (input->survey == inputs->survey || input->is_idle || !sk_look_series(look, input, &room, &series) ||
+            !sk_look_is_barred(look, input))
+            continue;
+        if (judge_input(self, look, rule, sk_inputs_take(inputs, input), &series))
+            sk_moments_add_present(&self->moments, input->group);
+    }
+}
+
+static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
+{
+    keep_barred_inputs(self, look, rule);
     self->results.has_lost_input |=
         self->inputs->by_group.tree.count > self->inputs->found && sk_rule_keeps_truth(rule, look->space->env->level);
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
