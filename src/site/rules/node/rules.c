@@ -154,8 +154,8 @@ static sk_ns order_outage(rule_runner *runner, sk_space *space, uint64_t end_ms)
 
 static sk_ns step_due(const sk_space *space, const sk_keyspace *keyspace, const sk_rule *rule)
 {
-    if (rule->paused) return SK_NEVER;
     if (sk_wishes_are_due(keyspace, rule, space->env->level, space->all->users->table.version)) return 0;
+    if (rule->paused) return SK_NEVER;
     uint64_t timer_ms = sk_rule_timer_first(keyspace, rule->id, &(sk_slice){0});
     if (rule->severity) timer_ms = sk_min(timer_ms, sk_alarm_timer_first(keyspace, rule->id));
     return sk_earlier(time_of(space, sk_rule_due(keyspace, rule), space->clock.offset.ms), time_of(space, timer_ms, 0));

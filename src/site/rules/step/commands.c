@@ -32,6 +32,12 @@ static void run_pause(sk_eval_run *run, const sk_request *request, sk_reply *rep
     if (!sk_rule_find(run, request, &rule, reply)) return;
     bool was_paused = rule.paused;
     rule.paused = sk_slice_equal_nocase(request->argv[1], "pause");
+    sk_rule_step_init(&step, run);
+    if (rule.paused && rule.extras.safe.size && !sk_rule_may_switch(&step, &rule)) {
+        sk_reply_error(reply,
+                       "NOPERM a paused rule gives its safe word, and this user may not DEVICE DESIRE for that device");
+        return;
+    }
     bool admitted = run->admitted;
     sk_rule_step_begin(&step, run, &rule);
     sk_rule_put(&step.editor, &rule);
@@ -141,8 +147,14 @@ static bool take_step(sk_eval_run *run, sk_slice name)
 {
     sk_rule rule;
     sk_rule_step step;
-    if (!sk_rule_get(run->keyspace, name, &rule) || rule.paused || rule.user != run->setup->user) return false;
+    if (!sk_rule_get(run->keyspace, name, &rule) || rule.user != run->setup->user) return false;
+    if (rule.paused && !sk_wishes_are_due(run->keyspace, &rule, run->setup->context.level, sk_rule_users_version(run)))
+        return false;
     sk_rule_step_begin(&step, run, &rule);
+    if (rule.paused) {
+        sk_wishes_check_rights(&step);
+        return sk_rule_step_end(&step);
+    }
     sk_wishes_inherit(&step);
     const sk_slice create[] = {sk_slice_text("rule"), sk_slice_text("create"), name, sk_slice_text("series"), {0}};
     if (!sk_rule_step_may(&step, sizeof create / sizeof *create, create) || !sk_rule_may_call(&step, &rule))

@@ -48,6 +48,11 @@ static bool may_tell(const sk_rule_step *step, const char *command, const char *
     return may;
 }
 
+bool sk_rule_may_switch(const sk_rule_step *step, const sk_rule *rule)
+{
+    return may_tell(step, "device", "desire", rule->texts[SK_RULE_DEVICE]);
+}
+
 // Else its alarms would fire, and no receiver would hear of them.
 static bool may_append(const sk_rule_step *step, const sk_rule *rule)
 {
@@ -63,7 +68,7 @@ static const char *check_rights(const sk_rule_step *step, const sk_rule *rule)
     if (!sk_rule_may_call(step, rule)) return "NOPERM a rule has its creator's rights, and this user may not run FCALL";
     if (!may_tell(step, "mqtt", "publish", rule->texts[SK_RULE_TOPIC]))
         return "NOPERM a rule has its creator's rights, and this user may not MQTT PUBLISH to that topic";
-    if (!may_tell(step, "device", "desire", rule->texts[SK_RULE_DEVICE]))
+    if (!sk_rule_may_switch(step, rule))
         return "NOPERM a rule has its creator's rights, and this user may not DEVICE DESIRE for that device";
     return NULL;
 }

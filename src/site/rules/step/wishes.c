@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include "base/assert.h"
 #include "base/hash.h"
 #include "base/json_read.h"
 #include "base/json_write.h"
@@ -51,8 +52,9 @@ bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigne
 {
     if (!wishes(rule, level)) return false;
     sk_rule_wishing wishing = sk_rule_wishing_get(keyspace, rule->id);
-    return !wishing.has_begun || wishing.is_due ||
-           (rule->user != SK_RULE_USER_SITE && wishing.users_version != (uint32_t)users_version);
+    bool is_unchecked = rule->user != SK_RULE_USER_SITE && wishing.users_version != (uint32_t)users_version;
+    if (rule->paused) return wishing.has_begun && is_unchecked;
+    return !wishing.has_begun || wishing.is_due || is_unchecked;
 }
 
 // ---- Sending ----
@@ -84,12 +86,20 @@ static bool send_words(sk_rule_step *step, sk_slice device, sk_slice wish, const
     return is_taken;
 }
 
+static bool has_safe_stop(const sk_rule *rule)
+{
+    char safe[SK_ORDER_VALUE_SIZE];
+    snprintf(safe, sizeof safe, "%.*s", (int)rule->extras.safe.size, (const char *)rule->extras.safe.data);
+    return sk_word_stops(safe);
+}
+
 static void write_wish(const sk_rule *rule, uint64_t state, sk_buffer *out)
 {
     const sk_rule_extras *extras = &rule->extras;
     sk_buffer safe = {0};
     bool is_barred = state & IS_BARRED;
-    if (extras->safe.size && (!is_barred || (state & IS_BLIND)))
+    // Any other safe word would take the place of a first word that stops.
+    if (extras->safe.size && (!is_barred || (state & IS_BLIND) || has_safe_stop(rule)))
         sk_json_append_string(&safe, extras->safe, SK_JSON_SHORTEST);
     sk_wish_write(out, &(sk_wish){.first = rule->texts[SK_RULE_PATCH_FIRING],
                                   .second = rule->texts[SK_RULE_PATCH_RESOLVED],
@@ -120,12 +130,17 @@ static uint64_t hash_of_terms(const sk_rule *rule)
     return hash;
 }
 
+static bool may_desire(const sk_rule_step *step, sk_slice device)
+{
+    const sk_slice desire[] = {sk_slice_text("device"), sk_slice_text("desire"), device, sk_slice_text("{}")};
+    return sk_rule_step_may(step, sizeof desire / sizeof *desire, desire);
+}
+
 // Pausing runs as whoever pauses, so it goes by the last check.
 static bool may_work(const sk_rule_step *step, sk_slice device)
 {
-    const sk_slice desire[] = {sk_slice_text("device"), sk_slice_text("desire"), device, sk_slice_text("{}")};
     if (step->rule->paused) return !(sk_rule_row_number(step->run->keyspace, WISH_ROW(step->rule, device)) & IS_BARRED);
-    return sk_rule_step_may(step, sizeof desire / sizeof *desire, desire);
+    return may_desire(step, device);
 }
 
 static void send_wish(sk_rule_step *step, sk_slice device, uint64_t state, const char *manner)
@@ -338,12 +353,32 @@ void sk_wishes_update(sk_rule_step *step)
     bool has_stopped = !step->held && !sk_rule_step_goes_on(step); // perhaps in the middle of last night
     if (!has_stopped) {
         if (follow_truths(step, wishing)) wishing.cause = SK_BY_READING;
-        wishing.users_version = (uint32_t)sk_rule_users_version(step->run);
+        if (!rule->paused) wishing.users_version = (uint32_t)sk_rule_users_version(step->run);
         step->tally.recovered |=
             sk_rule_has_lacked_rights(step->run->keyspace, rule); // unless it has just failed again
     }
     if (rule->paused) wishing.cause = SK_BY_DEFINITION; // it is no longer new when it is resumed
     wishing.is_due = has_stopped || rule->paused;
+    sk_rule_wishing_put(&step->editor, rule->id, wishing);
+}
+
+void sk_wishes_check_rights(sk_rule_step *step)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    const sk_rule *rule = step->rule;
+    sk_buffer device = {0};
+    sk_value told;
+    SK_ASSERT(rule->paused && rule->user == step->run->setup->user);
+    for (sk_slice next; !step->run->cancelled &&
+                        sk_rule_row_after(keyspace, WISH_ROWS(rule), sk_buffer_slice(&device), &next, &told);) {
+        sk_buffer_set(&device, next);
+        if (!may_desire(step, sk_buffer_slice(&device)))
+            bar(step, sk_buffer_slice(&device), told.meta, told.meta & STATE_BITS, hash_of_terms(rule));
+    }
+    sk_buffer_deinit(&device);
+    step->tally.recovered |= sk_rule_has_lacked_rights(keyspace, rule); // unless it has just failed again
+    sk_rule_wishing wishing = sk_rule_wishing_get(keyspace, rule->id);
+    wishing.users_version = (uint32_t)sk_rule_users_version(step->run);
     sk_rule_wishing_put(&step->editor, rule->id, wishing);
 }
 

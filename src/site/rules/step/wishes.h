@@ -12,7 +12,7 @@
 //       reading begins the condition of a rule that is not in doubt.
 //   W4  A subject that does not hold delays neither the beginning nor the end that a live reading of another makes.
 //   W5  While its user lacks the right to a device, the rule is *barred* from it. Its truth stays as it was last told,
-//       and it counts as blind. It goes on stopping what it was stopping, and causes no command.
+//       and it counts as blind. It causes no command, but stops what it was stopping, or what its safe word stops.
 #ifndef SK_SITE_RULES_STEP_WISHES_H
 #define SK_SITE_RULES_STEP_WISHES_H
 
@@ -27,6 +27,8 @@ void sk_wishes_inherit(sk_rule_step *step);
 // Each event of the step. A leak that is over within the step must still close its valve.
 void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event);
 void sk_wishes_update(sk_rule_step *step); // after its inputs, and when it is paused
+// All that a paused rule's step does. Once barred, it stays so until it is resumed.
+void sk_wishes_check_rights(sk_rule_step *step);
 
 // Outside of a step. `rule` is NULL if it is dropped, and `old` if it is new. `if_new` is the cause if its device is.
 void sk_wishes_follow_definition(sk_rule_step *step, const sk_rule *rule, const sk_rule *old,
