@@ -37,7 +37,8 @@ typedef struct sk_own_wall {
     uint64_t slow_until_ms; // as the default space says; before that time it may be ahead of right clocks
     uint64_t shown_ms;      // `now` at the last look at which the clocks or the log have decided it
     sk_ns shown_at;
-    bool is_bare; // that space has no readings or other state of a site, so clocks may fall
+    bool is_bare;                      // that space has no readings or other state of a site, so clocks may fall
+    uint64_t lone_from_ms, lone_to_ms; // it has written to mergeable spaces by a lone guess, and has yet to say so
 } sk_own_wall;
 
 typedef struct sk_peer_wall {

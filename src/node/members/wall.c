@@ -266,6 +266,21 @@ sk_wall sk_wall_look(sk_members *members)
     return wall;
 }
 
+bool sk_wall_guesses_alone(sk_members *members)
+{
+    return !members->wall.is_back && sk_wall_look(members).is_guess;
+}
+
+void sk_wall_note_mergeable_write(sk_members *members)
+{
+    sk_own_wall *own = &members->wall;
+    if (!sk_wall_guesses_alone(members)) return;
+    uint64_t now_ms = sk_wall_look(members).now_ms;
+    // Its samples were stamped a moment before, and those of one moment take the next free milliseconds.
+    if (!own->lone_to_ms) own->lone_from_ms = now_ms - SK_WALL_SET_MS;
+    own->lone_to_ms = now_ms + SK_WALL_SET_MS;
+}
+
 // The log from which a start takes its time may have followed the leap already, but the deadlines still show it.
 uint64_t sk_wall_erases_until(const sk_members *members, sk_wall wall, uint64_t first_deadline_ms)
 {

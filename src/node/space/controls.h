@@ -56,7 +56,7 @@ const sk_fence *sk_controls_fence(const sk_controls *controls, uint32_t id);
 // ---- Orders: commands of entries flagged SK_ENVELOPE_CONTROL ----
 
 // The first bytes of timekeeper.h's; level 6.
-enum { SK_CONTROL_OUTAGE = 72, SK_CONTROL_OWNERS_TIME = 73, SK_CONTROL_PRESUMED = 74 };
+enum { SK_CONTROL_OUTAGE = 72, SK_CONTROL_OWNERS_TIME = 73, SK_CONTROL_PRESUMED = 74, SK_CONTROL_LONE_GUESS = 75 };
 
 void sk_controls_write_fence(sk_buffer *out, uint32_t id, uint64_t version, sk_slice prefix);
 void sk_controls_write_unfence(sk_buffer *out, uint32_t id);

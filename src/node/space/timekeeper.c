@@ -400,6 +400,29 @@ void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms)
     sk_write_varint(order, now_ms);
 }
 
+bool sk_timekeeper_write_lone_guess(sk_space *home, sk_buffer *order)
+{
+    sk_own_wall *own = &home->members->wall;
+    sk_time_period known;
+    if (!own->lone_to_ms || !own->is_back || !may_keep_time(home)) return false;
+    if (sk_time_period_after(sk_time_record(keyspace_of(home)), SK_PERIOD_UNMOVED, own->lone_from_ms, &known) &&
+        known.from_ms <= own->lone_from_ms && known.to_ms >= own->lone_to_ms) {
+        own->lone_to_ms = 0;
+        return false;
+    }
+    sk_write_u8(order, SK_CONTROL_LONE_GUESS);
+    sk_write_varint(order, own->lone_from_ms);
+    sk_write_varint(order, own->lone_to_ms);
+    return true;
+}
+
+static void on_lone_guess(sk_space *space, sk_reader *reader)
+{
+    sk_time_period period = {.from_ms = sk_read_varint(reader)};
+    period.to_ms = sk_read_varint(reader);
+    if (sk_reader_done(reader)) sk_time_note_unmoved(SK_CONTAINER(space->machine, sk_keyspace, machine), period);
+}
+
 // It changes no state, since only a leader can give the log a new offset.
 static void on_owners_time(sk_space_clock *clock, sk_reader *reader)
 {
@@ -450,6 +473,7 @@ void sk_timekeeper_apply(sk_space *space, sk_slice order)
     uint8_t kind = sk_read_u8(&reader);
     if (!keyspace_of(space)) return;
     if (kind == SK_CONTROL_OWNERS_TIME) on_owners_time(&space->clock, &reader);
+    if (kind == SK_CONTROL_LONE_GUESS) on_lone_guess(space, &reader);
     if (kind != SK_CONTROL_OUTAGE && kind != SK_CONTROL_PRESUMED) return;
     if (!sk_outage_read(sk_read_bytes(&reader, sk_reader_left(&reader)), &outage)) return;
     if (kind == SK_CONTROL_OUTAGE) on_outage(space, &outage);

@@ -35,6 +35,8 @@ void sk_timekeeper_note_lead(sk_space *space, uint32_t lead_ms);
 
 // The order by which the owner says what time it is.
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms);
+// The order that records this node's lone guess (members/wall.h). False: there is none, or the record has it.
+bool sk_timekeeper_write_lone_guess(sk_space *home, sk_buffer *order);
 // Applies the command of a control entry, if it is one of the timekeeper's.
 void sk_timekeeper_apply(sk_space *space, sk_slice order);
 

@@ -110,6 +110,11 @@ void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_tim
     if (period.to_ms > outage->now_ms) add_period(keyspace, SK_PERIOD_AHEAD, period);
 }
 
+void sk_time_note_unmoved(sk_keyspace *keyspace, sk_time_period period)
+{
+    add_period(keyspace, SK_PERIOD_UNMOVED, period);
+}
+
 // A guess that lasts has swallowed all later periods.
 static void end_guess(sk_keyspace *keyspace, uint64_t from_ms)
 {
@@ -265,7 +270,7 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     end_periods_at(keyspace, SK_PERIOD_LEAPT, back_ms);
     guess.to_ms++; // a reading may have come in the same millisecond
     if (outage->moves_readings) {
-        add_period(keyspace, SK_PERIOD_MOVED, guess);
+        add_period(keyspace, SK_PERIOD_UNMOVED, guess);
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){outage->dark.from_ms, back_ms});
     } else {
         sk_time_note_guessed(keyspace, outage, guess);
@@ -286,7 +291,7 @@ static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
     end_periods_at(keyspace, SK_PERIOD_DARK, outage->moves_readings ? back_ms : outage->now_ms);
     end_periods_at(keyspace, SK_PERIOD_LEAPT, step.undoes_leaps ? back_ms : outage->now_ms);
     if (ahead.from_ms < ahead.to_ms) ahead.to_ms++; // a reading may have come in the same millisecond
-    if (outage->moves_readings) add_period(keyspace, SK_PERIOD_MOVED, ahead);
+    if (outage->moves_readings) add_period(keyspace, SK_PERIOD_UNMOVED, ahead);
     else sk_time_note_guessed(keyspace, outage, ahead);
 }
 

@@ -46,7 +46,7 @@ enum sk_time_period_kind {
     SK_PERIOD_GUESSED = 'g',
     SK_PERIOD_AHEAD = 'a', // guessed, and left in the future by a step back
     SK_PERIOD_LEAPT = 'l',
-    SK_PERIOD_MOVED = 'm', // was guessed, and only mergeable spaces still have readings there
+    SK_PERIOD_UNMOVED = 'm', // guessed in mergeable spaces, which cannot move their readings as the others have
 };
 
 // A reader that outlasts writes takes a snapshot of it. An empty tree is an empty record.
@@ -62,6 +62,7 @@ bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind,
 
 // Readings that `outage` should move have stayed there.
 void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_time_period period);
+void sk_time_note_unmoved(sk_keyspace *keyspace, sk_time_period period);
 
 // ---- Leaps ----
 

@@ -153,6 +153,19 @@ static sk_ns last_stored_at(const sk_node *node)
     return at > node->env.started ? at : node->env.started + 1; // only the first gap begins at the start
 }
 
+// It is proposed at each look until the record has it, since a change of leader may lose it.
+static void report_lone_guess(sk_space *home)
+{
+    sk_proposals *proposals = &sk_engine_of(home)->pending.proposals;
+    sk_buffer order = {0};
+    if (!sk_proposals_full(proposals) && sk_timekeeper_write_lone_guess(home, &order)) {
+        sk_proposal proposal = {.task = {.command = sk_buffer_slice(&order), .resp = 2}, .control = true};
+        (void)sk_proposals_add(proposals, &proposal, NULL);
+        sk_space_touch(home);
+    }
+    sk_buffer_deinit(&order);
+}
+
 bool sk_outage_turn(sk_node *node)
 {
     sk_gap *gap = &node->gap;
@@ -169,6 +182,7 @@ bool sk_outage_turn(sk_node *node)
     if (gap->stores && gap->is_first) shorten_first_gap(node);
     write_vitals(node);
     sk_timekeeper_watch_clock(node->spaces.list[SK_SPACE_DEFAULT]);
+    if (gap->stores) report_lone_guess(node->spaces.list[SK_SPACE_DEFAULT]);
     sk_darkness dark;
     if (sk_outage_find_darkness(node, &dark))
         sk_timekeeper_found_dark(node->spaces.list[SK_SPACE_DEFAULT], dark.length / SK_MS, dark.age / SK_MS);

@@ -189,7 +189,7 @@ sk_absence_records sk_absence_records_for_answer(const sk_keyspace *site, const 
 {
     sk_absence_records records = sk_absence_records_of(site, own, now_ms);
     records.kept = own ? *sk_time_record(own) : records.time;
-    records.kept_kind = own ? SK_PERIOD_GUESSED : SK_PERIOD_MOVED;
+    records.kept_kind = own ? SK_PERIOD_GUESSED : SK_PERIOD_UNMOVED;
     return records;
 }
 
