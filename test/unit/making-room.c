@@ -92,6 +92,56 @@ static void a_full_log_that_no_snapshot_of_its_own_can_free_asks_too(void **stat
     expect_caught_up();
 }
 
+// Node 3 applies the end of a history with a full disk, and then the site is idle. Only its old snapshot names the runs.
+static void apply_the_end_of_a_history(void)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    MUST(ingest("kept", 0, STEP_MS, 4 * BATCH));
+    add(0, 120);
+    for (int i = 0; i < 400; i++) MUST(say("SET k%d %03000d", i % 200, i));
+    leave_room(3, sim_disk_used(site.gateways[3].disk) - 300 * KIB);
+    while (!sk_wal_stats_of(engine_of(3)->all->wal).full) MUST(say("SET k %03000d", 0));
+    while (sk_wal_bytes_left(engine_of(3)->all->wal) > 8 * KIB) MUST(say("SET k %03000d", 0));
+    pass(20);
+    assert_false(engine_of(3)->history->shed_for); // nothing is outdated yet
+    MUST(say("DEL s"));
+    MUST(say("TRASH EMPTY"));
+}
+
+static void outdated_history_makes_way_for_a_follower_that_is_not_behind(void **state)
+{
+    apply_the_end_of_a_history();
+    pass(30);
+    assert_false(sk_wal_stats_of(engine_of(3)->all->wal).full || engine_of(3)->snapshots_installed);
+    expect_caught_up();
+}
+
+static void also_if_the_power_fails_before_its_own_snapshot(void **state)
+{
+    apply_the_end_of_a_history();
+    const sk_engine *engine = engine_of(3);
+    for (int i = 0; i < 30000 && engine->history->files.bytes > 600 * KIB; i++) sim_site_run(&site, SK_MS);
+    sim_site_run(&site, 100 * SK_MS);
+    assert_true(engine->history->shed_for > engine->snapshot.position);
+    sim_gateway_power_off(&site.gateways[3]);
+    sim_gateway_start(&site.gateways[3]);
+    expect_caught_up();
+}
+
+static void nothing_is_shed_while_the_leader_has_damaged_history(void **state)
+{
+    apply_the_end_of_a_history();
+    for (int i = 0; i < 30; i++) {
+        for (sk_node_id id = 1; id <= 2; id++) {
+            engine_of(id)->history->exchange.missing = 1;
+            engine_of(id)->history->exchange.walk_at = SK_NEVER;
+        }
+        pass(1);
+    }
+    assert_false(engine_of(3)->history->shed_for);
+}
+
 // The copy would have a segment of its own size, which the log does not ask its owner for.
 static void a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room(void **state)
 {
@@ -141,6 +191,9 @@ int main(void)
         TEST(also_if_the_power_fails_before_it_is_stored),
         TEST(no_history_is_shed_in_vain),
         TEST(a_full_log_that_no_snapshot_of_its_own_can_free_asks_too),
+        TEST(outdated_history_makes_way_for_a_follower_that_is_not_behind),
+        TEST(also_if_the_power_fails_before_its_own_snapshot),
+        TEST(nothing_is_shed_while_the_leader_has_damaged_history),
         TEST(a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room),
         TEST(a_start_deletes_an_older_snapshot),
     };

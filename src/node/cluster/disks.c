@@ -149,6 +149,9 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
         sk_history_set_room(engine->history, share, reserved_by(engine, use));
         engine->history->fits =
             !disks->is_too_small || has.disk_free + use.files >= needed_to_catch_up(engine, to_hold);
+        const sk_vitals *leader = sk_health_vitals(health, engine->space.status.leader);
+        engine->history->is_whole_on_leader =
+            leader && leader->id != env->identity.node && !(leader->troubles & SK_DISKS_HISTORY_DAMAGED);
         engine->history->cannot_fit = to_hold > usable && i == SK_SPACE_DEFAULT;
     }
 }

@@ -16,6 +16,8 @@
 #include "node/engine/engine.h"
 #include "node/health/health.h"
 
+enum { SK_DISKS_HISTORY_DAMAGED = 1 << 6 }; // among the troubles in a node's vitals
+
 // Zeroed: nothing is measured yet.
 typedef struct sk_disks {
     uint64_t rooms[3]; // the last measurements. The greatest counts, since a file that is being written spoils one

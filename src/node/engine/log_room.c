@@ -56,6 +56,21 @@ static bool is_stuck(const sk_engine *engine)
     return sk_snapshot_job_is_failing(engine) || (covers_nothing && sk_wal_pressed(wal, engine->space.id));
 }
 
+// Only committed entries have taken runs out of the state, and the leader has their outcome. So a start from the older
+// snapshot can be mended from there. The search walks all keys, and so is made once for each failure.
+static bool shed_for_own_snapshot(sk_engine *engine)
+{
+    sk_history *history = engine->history;
+    if (!sk_snapshot_job_is_failing(engine) || history->weighed_for == engine->job.began) return false;
+    if (!history->is_whole_on_leader || engine->space.diverged || sk_history_is_damaged(history)) return false;
+    bool is_busy = engine->job.writer || engine->backlog.partial || engine->space.rehearsal ||
+                   history->files.flash.holds.size || history->compactor.active;
+    if (is_busy || engine->space.applied <= engine->snapshot.position) return false;
+    history->weighed_for = engine->job.began;
+    uint64_t lacking = sk_minus(sk_next_snapshot_size(&engine->space), sk_free_disk_bytes(engine->all));
+    return lacking && sk_history_shed_outdated(history, lacking);
+}
+
 // The leader offers nothing by itself while it has the entries that we lack, or cannot learn which those are because
 // our answers wait for the log. It ignores the question unless it is ahead. Its heartbeats bring the turns.
 void sk_log_seek_room(sk_engine *engine)
@@ -72,6 +87,6 @@ void sk_log_seek_room(sk_engine *engine)
     transfers->look_at = now + patience;
     transfers->stood_at = space->applied;
     if (!stands_still || now < transfers->refuse_until || !sk_list_empty(&transfers->incoming)) return;
-    if (sk_peer_linked(engine->members, space->status.leader))
+    if (sk_peer_linked(engine->members, space->status.leader) && !shed_for_own_snapshot(engine))
         sk_mend_ask(engine, space->status.leader, space->applied + 1);
 }

@@ -8,7 +8,8 @@
 // Other programs may take any room, though. So there is one way out that does not depend on how a log has filled: a
 // follower whose full log stands still asks for the leader's snapshot, and outdated history makes way for that file
 // (preview.h) and for its runs (history/history.h). It stays behind only if those do not fit beside its own snapshots
-// and its log.
+// and its log. A follower that has applied everything gets no such snapshot, so outdated history makes way for its own
+// too.
 #ifndef SK_NODE_ENGINE_LOG_ROOM_H
 #define SK_NODE_ENGINE_LOG_ROOM_H
 

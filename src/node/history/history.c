@@ -133,6 +133,41 @@ bool sk_history_make_way(sk_history *history, uint64_t position)
     return true;
 }
 
+static void name_runs_of_state(sk_history *history)
+{
+    sk_history_walk walk = {0};
+    sk_walked_series series;
+    sk_history_clear_names(&history->files);
+    for (size_t steps = SIZE_MAX; sk_history_walk_find(&walk, history->keyspace, &steps, &series);) {
+        sk_slice key;
+        for (sk_value value; series.branch->flash && sk_tree_next(&series.cursor, &key, &value);) {
+            if (!sk_is_stub(&value)) continue;
+            sk_stub stub = sk_stub_of(key, &value);
+            sk_run *run = sk_history_find(&history->files, &stub.id);
+            if (run) run->is_named = true;
+        }
+        sk_history_walk_pass(&walk);
+    }
+    SK_ASSERT(walk.ended);
+    sk_history_walk_reset(&walk);
+}
+
+bool sk_history_shed_outdated(sk_history *history, uint64_t bytes)
+{
+    sk_history_files *files = &history->files;
+    SK_ASSERT(bytes && !files->flash.holds.size);
+    if (files->bytes < bytes) return false;
+    name_runs_of_state(history);
+    if (sk_history_unnamed_bytes(files) < bytes) return false;
+    size_t count = sk_history_shed_unnamed(files);
+    if (!count) return false;
+    sk_log(files->env->sink, SK_LOG_INFO, "msg=\"outdated history makes way for a snapshot\" space=%s runs=%zu",
+           files->space->name, count);
+    history->shed_for = files->space->applied;
+    history->tidy_from = history->compactor.retry_at = 0;
+    return true;
+}
+
 void sk_history_forget_fetched(sk_history *history)
 {
     sk_history_settle_unclaimed(&history->files, false);

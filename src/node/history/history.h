@@ -7,7 +7,7 @@
 //
 // Invariants, beside those of files.h and redis/keyspace/stub.h:
 //   H1  A stub enters the state only when its run is durable here. So the snapshot, the files and the log are a whole
-//       copy of the space at every moment. Only sk_history_make_way gives that up, for a state that is outdated;
+//       copy of the space at every moment. Only shedding gives that up, for a state that is outdated;
 //       and a snapshot is installed without the runs that all holders have lost (exchange.h).
 //   H2  Every run of the state, and of the snapshot on disk, has a mark of at least flash.floor.
 #ifndef SK_NODE_HISTORY_HISTORY_H
@@ -36,6 +36,8 @@ typedef struct sk_history {
     sk_ns bound_from;        // a leader orders no other bound before (node/cluster/disks.h)
     bool cannot_fit;         // the leader has more history than this disk could take, so none is fetched
     bool fits;               // the leader's history is within this disk's room
+    bool is_whole_on_leader; // another node leads, and reports no damage to its history
+    sk_ns weighed_for;       // when the failed snapshot began for which shedding was last considered
     bool gives_way;          // to a transfer under way: nothing else takes the room of the runs that were shed
     uint64_t shed_for;       // the position of the snapshot for which runs were last shed; 0: none were
     uint64_t resident_saved, resident_saving; // bytes of chunks in the snapshot on disk, and in the next one
@@ -54,6 +56,9 @@ void sk_history_set_room(sk_history *history, uint64_t room, uint64_t reserved);
 // name, and goes on fetching. Until the snapshot is installed, the state lacks them as if they were damaged.
 // False: that makes no room.
 bool sk_history_make_way(sk_history *history, uint64_t position);
+// The disk lacks `bytes` for a snapshot of our own. This sheds the runs that the present state does not name, if that
+// frees them. The state stays whole, but the snapshot on disk does not. Nothing may hold a floor.
+bool sk_history_shed_outdated(sk_history *history, uint64_t bytes);
 // The disk has had no room for a peer's snapshot: frees the runs that were fetched for it, and for earlier ones.
 void sk_history_forget_fetched(sk_history *history);
 

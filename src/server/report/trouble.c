@@ -109,6 +109,8 @@ static bool any_history(const sk_node *node, bool (*is)(const sk_keyspace *keysp
     return false;
 }
 
+_Static_assert(SK_DISKS_HISTORY_DAMAGED == SK_TROUBLE_BIT(history_damaged), "followers look for this bit");
+
 static bool has_damaged_history(const sk_space *space)
 {
     const sk_history *history = sk_engine_of(space)->history;
