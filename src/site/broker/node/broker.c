@@ -133,6 +133,7 @@ void sk_broker_deinit(sk_broker *broker)
                             &broker->links.last.command,
                             &broker->spool.moving,
                             &broker->spool.free_keys,
+                            &broker->spool.lone_runs,
                             &broker->pace.next,
                             &broker->added.handed,
                             &broker->unrouted.held,

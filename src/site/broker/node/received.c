@@ -167,6 +167,22 @@ bool sk_mqtt_reader_has(const sk_mqtt_spool_reader *reader, const sk_mqtt_messag
 
 // ---- Afterwards ----
 
+void sk_mqtt_received_restamp(sk_broker *broker, const sk_mqtt_message *message, uint64_t arrived_ms)
+{
+    sk_mqtt_message restamped = *message;
+    restamped.arrived_ms = arrived_ms;
+    uint64_t from = hash_of(message), to = hash_of(&restamped);
+    sk_value value;
+    for (uint64_t i = 0; sk_tree_at(&broker->received.sessions, i, &(sk_slice){0}, &value); i++) {
+        session_note one;
+        memcpy(&one, value.bytes.data, sizeof one);
+        uint64_t count = count_of(broker, one.tag, from);
+        if (!count) continue;
+        set_count(broker, one.tag, from, count - 1);
+        set_count(broker, one.tag, to, count_of(broker, one.tag, to) + 1);
+    }
+}
+
 bool sk_mqtt_received_take(sk_mqtt_connection *connection, uint64_t sequence, const sk_mqtt_message *message)
 {
     sk_broker *broker = connection->broker;

@@ -21,6 +21,8 @@ void sk_mqtt_reader_sent(sk_mqtt_spool_reader *reader, uint16_t id, const sk_mqt
 void sk_mqtt_reader_acknowledged(sk_mqtt_spool_reader *reader, uint16_t id); // after the sender has finished with it
 bool sk_mqtt_reader_has(const sk_mqtt_spool_reader *reader, const sk_mqtt_message *message);
 
+// The log is to get this message with another time, which is part of its name here.
+void sk_mqtt_received_restamp(sk_broker *broker, const sk_mqtt_message *message, uint64_t arrived_ms);
 bool sk_mqtt_received_take(sk_mqtt_connection *connection, uint64_t sequence, const sk_mqtt_message *message);
 
 // Asked once for each queued message, when it would be sent. True: the client has it.

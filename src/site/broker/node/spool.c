@@ -4,14 +4,13 @@
 #include <stdio.h>
 #include "base/hash.h"
 #include "base/level.h"
-#include "base/numbers.h"
 #include "mqtt/topic.h"
 #include "site/broker/node/added.h"
 #include "site/broker/node/expiry.h"
 #include "site/broker/node/lanes.h"
+#include "site/broker/node/lone_times.h"
 #include "site/broker/node/pace.h"
 #include "site/broker/state/extension.h"
-#include "redis/keyspace/site_time.h"
 #include "redis/mergespace/mergespace.h"
 #include "site/broker/state/moved.h"
 #include "site/broker/state/waiting.h"
@@ -71,11 +70,6 @@ static sk_slice with_number(char out[KEY_SIZE + 1], sk_slice key, uint64_t numbe
 
 // ---- What is in it ----
 
-static int64_t wall_offset_ms(sk_broker *broker)
-{
-    return (int64_t)sk_wall_look(broker->members).now_ms - (int64_t)(broker->env->now / SK_MS);
-}
-
 void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice message)
 {
     sk_mqtt_spool *spool = &broker->spool;
@@ -86,10 +80,7 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
         spool->run = sk_hash_mix(sk_hash_mix(sk_prng_next(&broker->env->prng), identity->mark), identity->boot);
     }
     uint64_t in_key = ++spool->last;
-    if (sk_wall_guesses_alone(broker->members)) {
-        if (!spool->lone_last) spool->lone_offset_ms = wall_offset_ms(broker);
-        spool->lone_last = spool->last;
-    }
+    sk_mqtt_lone_note(broker, spool->last);
     sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
     sk_buffer origin = {0}, step = {0};
     if (broker->env->level >= SK_LEVEL_4) {
@@ -306,16 +297,6 @@ typedef struct move {
     size_t gaps;
 } move;
 
-// The age of such a message is known, so it gets the site's time of then. If the site guesses too, and has begun to
-// count later than this node, it must not land among the readings from before the cut.
-static uint64_t time_after_lone_guess(sk_broker *broker, uint64_t arrived_ms)
-{
-    int64_t time_ms = (int64_t)arrived_ms + wall_offset_ms(broker) - broker->spool.lone_offset_ms;
-    sk_outage outage = sk_outage_latest(broker->keyspace);
-    int64_t least_ms = outage.kind == SK_OUTAGE_GUESSED ? (int64_t)sk_min(outage.dark.to_ms, arrived_ms) : 1;
-    return (uint64_t)(time_ms > least_ms ? time_ms : least_ms);
-}
-
 // What was spooled without knowing who wants it is left out here.
 static void log_step(sk_broker *broker, moved *one, move *all)
 {
@@ -334,8 +315,7 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     all->skipped = origin.skipped + 1;
     if (!sk_mqtt_spool_wants(broker, &message)) return;
     all->skipped = 0;
-    if (one->ours && step.number <= broker->spool.lone_last && message.arrived_ms)
-        message.arrived_ms = time_after_lone_guess(broker, message.arrived_ms);
+    if (one->ours) sk_mqtt_lone_restamp(broker, step.number, &message);
     sk_buffer *bytes = &broker->encoded;
     sk_buffer_clear(bytes);
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);

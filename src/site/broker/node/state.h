@@ -317,12 +317,11 @@ typedef struct sk_mqtt_spool {
     sk_buffer free_keys; // the numbers of keys that may be used again
     sk_buffer moving;    // the keys that are in `moving_batch` of that attachment's log lane
     uint64_t moving_attachment, moving_batch;
-    sk_ns remove_at;    // when to remove those keys. 0: the batch is not complete; SK_NEVER: no (more) need
-    uint32_t removing;  // writes that remove them
-    bool removed;       // those writes have begun
-    bool backlog;       // the spool is moved at the subscribers' pace
-    uint64_t lone_last; // the messages of this run up to this number have their times by a lone guess (members/wall.h)
-    int64_t lone_offset_ms; // that guess minus the monotonic clock
+    sk_ns remove_at;     // when to remove those keys. 0: the batch is not complete; SK_NEVER: no (more) need
+    uint32_t removing;   // writes that remove them
+    bool removed;        // those writes have begun
+    bool backlog;        // the spool is moved at the subscribers' pace
+    sk_buffer lone_runs; // see lone_times.h
 } sk_mqtt_spool;
 
 typedef struct sk_mqtt_pace {
