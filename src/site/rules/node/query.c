@@ -202,10 +202,15 @@ static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule
     sk_slice name = sk_buffer_slice(&self->name);
     bool is_input = self->condition.selectors[input->selector].is_input;
     if (!input->is_missing) input->turned_in = self->values.gaps.looks + 1;
+    if (!input->verdict.since_ms) { // this leader has never read it
+        input->verdict.since_ms = look->wall_ms;
+        input->verdict.reading.value = input->last_value = NAN;
+    }
     input->is_missing = true;
     input->is_stale = false;
     input->is_unknown = is_input && sk_rule_tells_unknown(rule);
-    if (look->is_survey && is_input) sk_look_complain(look, rule, name, "has a user who may no longer read ", name);
+    if (look->is_survey && is_input)
+        sk_look_complain(look, rule, input->key, "has a user who may no longer read ", name);
     sk_look_needs(look, SK_SURVEY_SOON);
     sk_inputs_plan(self->inputs, input, SK_NEVER);
 }

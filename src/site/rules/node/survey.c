@@ -32,6 +32,7 @@ struct sk_input_survey {
     surveyed_space *held; // the source's spaces
     size_t held_count;
     bool knows_rule, skips_copies;
+    uint64_t rule; // its id, once it is known
 
     size_t at; // the selector
     bool is_searching;
@@ -59,16 +60,26 @@ static void know_rule(sk_input_survey *self, const sk_rule *rule)
 {
     if (self->knows_rule) return;
     self->knows_rule = true;
+    self->rule = rule->id;
     if (!sk_rule_keeps_sites_apart(rule)) return;
     sk_promql_source *source = sk_input_survey_history(self);
     source->name(source, SK_ORIGIN_LABEL);
     self->skips_copies = rule->extras.only_switches;
 }
 
+// The rule has said that its user may no longer read this input (query.c). A new leader finds it by that, but reads none
+// of its values.
+static bool is_known_barred(const sk_input_survey *self, sk_slice key)
+{
+    return self->space->env->level >= SK_LEVEL_6 && self->at < self->condition->count &&
+           sk_rule_row_exists(sk_keyspace_of(self->space->machine),
+                              SK_RULE_ROW(UNKNOWN, .id = self->rule, .name = key));
+}
+
 static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key, sk_slice labels)
 {
     const sk_input_survey *self = SK_CONTAINER(rights, sk_input_survey, rights);
-    return sk_rule_user_may_read(self->space, self->user, self->held[store].id, key) &&
+    return (sk_rule_user_may_read(self->space, self->user, self->held[store].id, key) || is_known_barred(self, key)) &&
            !(self->skips_copies && sk_labels_are_of_copy(labels)) &&
            (self->at < self->condition->count || !is_retired(self, &self->held[store], key));
 }
