@@ -56,8 +56,8 @@ static bool is_stuck(const sk_engine *engine)
     return sk_snapshot_job_is_failing(engine) || (covers_nothing && sk_wal_pressed(wal, engine->space.id));
 }
 
-// Only committed entries have taken runs out of the state, and the leader has their outcome. So a start from the older
-// snapshot can be mended from there. The search walks all keys, and so is made once for each failure.
+// Committed entries and the joining of pieces have taken these runs out of the state. A start from the older snapshot
+// then lacks them, and is mended from the leader. The search walks all keys, and so is made once for each failure.
 static bool shed_for_own_snapshot(sk_engine *engine)
 {
     sk_history *history = engine->history;
