@@ -343,6 +343,12 @@ bool sk_look_is_barred(const sk_look *look, const sk_watched_input *input)
            !sk_rule_user_may_read(look->space, look->user, input->space, input->key);
 }
 
+void sk_look_name_barred(sk_slice key, sk_buffer *out)
+{
+    sk_buffer_set(out, sk_slice_text(SK_SUBJECT_BARRED));
+    sk_buffer_append_slice(out, key);
+}
+
 bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out)
 {
     sk_series_store room;

@@ -199,7 +199,7 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
 // It counts as dead. If it counted as gone, its alarm would end and its cut-out be released.
 static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input)
 {
-    sk_slice name = sk_buffer_slice(&self->name);
+    sk_buffer subject = {0};
     bool is_input = self->condition.selectors[input->selector].is_input;
     if (!input->is_missing) input->turned_in = self->values.gaps.looks + 1;
     if (!input->verdict.since_ms) { // this leader has never read it
@@ -209,10 +209,23 @@ static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule
     input->is_missing = true;
     input->is_stale = false;
     input->is_unknown = is_input && sk_rule_tells_unknown(rule);
+    sk_look_name_barred(input->key, &subject);
     if (look->is_survey && is_input)
-        sk_look_complain(look, rule, input->key, "has a user who may no longer read ", name);
+        sk_look_complain(look, rule, sk_buffer_slice(&subject), "has a user who may no longer read ", input->key);
+    sk_buffer_deinit(&subject);
     sk_look_needs(look, SK_SURVEY_SOON);
     sk_inputs_plan(self->inputs, input, SK_NEVER);
+}
+
+// Otherwise that alarm would be dropped as that of a removed series, and the rule's end would switch nothing.
+static void note_readable(sk_look *look, const sk_watched_input *input)
+{
+    sk_buffer subject = {0};
+    if (!look->is_survey || look->user == SK_USER_NODE) return;
+    sk_look_name_barred(input->key, &subject);
+    (void)sk_findings_add(look->findings, sk_keyspace_of(look->space->machine),
+                          &(sk_finding){.name = sk_buffer_slice(&subject), .kind = SK_FOUND_UNKNOWN});
+    sk_buffer_deinit(&subject);
 }
 
 // `series` is NULL if it has gone. True: the query may give something else now.
@@ -241,6 +254,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     } else if (is_barred) {
         judge_barred_input(self, look, rule, input);
     } else {
+        note_readable(look, input);
         judge_live_input(self, look, rule, input, series);
         if (input->space != look->space->id && before.wall_ms)
             sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);

@@ -71,9 +71,13 @@ static void know_rule(sk_input_survey *self, const sk_rule *rule)
 // of its values.
 static bool is_known_barred(const sk_input_survey *self, sk_slice key)
 {
-    return self->space->env->level >= SK_LEVEL_6 && self->at < self->condition->count &&
-           sk_rule_row_exists(sk_keyspace_of(self->space->machine),
-                              SK_RULE_ROW(UNKNOWN, .id = self->rule, .name = key));
+    sk_buffer subject = {0};
+    if (self->at == self->condition->count) return false;
+    sk_look_name_barred(key, &subject);
+    bool is_known = sk_rule_row_exists(sk_keyspace_of(self->space->machine),
+                                       SK_RULE_ROW(UNKNOWN, .id = self->rule, .name = sk_buffer_slice(&subject)));
+    sk_buffer_deinit(&subject);
+    return is_known;
 }
 
 static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key, sk_slice labels)
