@@ -18,9 +18,8 @@ static int64_t offset_of(const sk_broker *broker, uint64_t now_ms)
     return (int64_t)now_ms - (int64_t)(broker->env->now / SK_MS);
 }
 
-void sk_mqtt_lone_note(sk_broker *broker, uint64_t number)
+void sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number)
 {
-    sk_buffer *runs = &broker->spool.lone_runs;
     size_t count = runs->size / sizeof(lone_run);
     // What follows a guess must keep its place behind it, even if its time is right.
     if (count ? broker->members->wall.is_back : !sk_wall_guesses_alone(broker->members)) return;
@@ -30,14 +29,14 @@ void sk_mqtt_lone_note(sk_broker *broker, uint64_t number)
     else if (count < RUNS_MAX) sk_buffer_append(runs, &run, sizeof run);
 }
 
-void sk_mqtt_lone_restamp(sk_broker *broker, uint64_t number, sk_mqtt_message *message)
+void sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t number, sk_mqtt_message *message)
 {
-    const lone_run *runs = (const lone_run *)(const void *)broker->spool.lone_runs.data;
-    size_t count = broker->spool.lone_runs.size / sizeof *runs, at = 0;
-    while (at < count && runs[at].last < number) at++;
+    const lone_run *list = (const lone_run *)(const void *)runs->data;
+    size_t count = runs->size / sizeof *list, at = 0;
+    while (at < count && list[at].last < number) at++;
     if (at == count || !message->arrived_ms) return;
     uint64_t now_ms = sk_wall_look(broker->members).now_ms;
-    int64_t time_ms = (int64_t)message->arrived_ms + offset_of(broker, now_ms) - runs[at].offset_ms;
+    int64_t time_ms = (int64_t)message->arrived_ms + offset_of(broker, now_ms) - list[at].offset_ms;
     // A site that guesses too may have begun to count later. The message must not land among those from before the cut.
     sk_outage outage = sk_outage_latest(broker->keyspace);
     int64_t least_ms = outage.kind == SK_OUTAGE_GUESSED ? (int64_t)outage.dark.to_ms : 1;

@@ -8,8 +8,8 @@
 
 #include "site/broker/node/state.h"
 
-// The numbers are those of this node's spool, since its start.
-void sk_mqtt_lone_note(sk_broker *broker, uint64_t number);
-void sk_mqtt_lone_restamp(sk_broker *broker, uint64_t number, sk_mqtt_message *message);
+// The numbers are those of this node's spool, since its start. The spool owns `runs`.
+void sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number);
+void sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t number, sk_mqtt_message *message);
 
 #endif

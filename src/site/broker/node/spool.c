@@ -80,7 +80,7 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
         spool->run = sk_hash_mix(sk_hash_mix(sk_prng_next(&broker->env->prng), identity->mark), identity->boot);
     }
     uint64_t in_key = ++spool->last;
-    sk_mqtt_lone_note(broker, spool->last);
+    sk_mqtt_lone_note(broker, &spool->lone_runs, spool->last);
     sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
     sk_buffer origin = {0}, step = {0};
     if (broker->env->level >= SK_LEVEL_4) {
@@ -315,7 +315,7 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     all->skipped = origin.skipped + 1;
     if (!sk_mqtt_spool_wants(broker, &message)) return;
     all->skipped = 0;
-    if (one->ours) sk_mqtt_lone_restamp(broker, step.number, &message);
+    if (one->ours) sk_mqtt_lone_restamp(broker, &broker->spool.lone_runs, step.number, &message);
     sk_buffer *bytes = &broker->encoded;
     sk_buffer_clear(bytes);
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
