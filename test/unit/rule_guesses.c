@@ -350,6 +350,43 @@ static void a_buffer_ends_no_cut_out_under_a_guess(void **state)
     assert_each_was_sent("ON", false);
 }
 
+// It has tripped before the cut, and the logger then sends what it has kept since.
+static void cut_out_and_lose_power(int64_t *last_ms)
+{
+    switch_by("> 80", "off", "on", 20);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    for (int i = 0; i < 4; i++) report(*last_ms = true_ms(), 95, 50000);
+    assert_each_was_sent("OFF", true);
+    wait_ms(10 * MINUTE);
+    MUST("SET last write");
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    for (int i = 0; i < SWITCHES; i++) MUST("DEL sent%d", i);
+}
+
+static void assert_only_a_present_reading_releases(int64_t last_ms)
+{
+    for (int64_t i = 1; i <= 3; i++) report(last_ms + i * 50000, 20, 1);
+    wait_ms(4 * MINUTE);
+    assert_each_was_sent("ON", false);
+    for (int i = 0; i < 14; i++) report(site_ms(), 20, 15000);
+    assert_each_was_sent("ON", true);
+}
+
+static void a_buffer_from_before_the_cut_releases_nothing(void **state)
+{
+    int64_t last_ms;
+    cut_out_and_lose_power(&last_ms);
+    assert_only_a_present_reading_releases(last_ms);
+}
+
+static void nor_does_one_that_keeps_pace_with_a_resent_reading(void **state)
+{
+    int64_t last_ms;
+    cut_out_and_lose_power(&last_ms);
+    report(last_ms - 50000, 96, 70000);
+    assert_only_a_present_reading_releases(last_ms);
+}
+
 static void an_only_reading_switches_under_a_guess(void **state)
 {
     switch_by("> 0.5", "off", "on", 0);
@@ -441,6 +478,8 @@ int main(void)
         TEST(nor_does_one_that_comes_newest_first),
         TEST(nor_does_one_that_follows_live_readings),
         TEST(a_buffer_ends_no_cut_out_under_a_guess),
+        TEST(a_buffer_from_before_the_cut_releases_nothing),
+        TEST(nor_does_one_that_keeps_pace_with_a_resent_reading),
         TEST(an_only_reading_switches_under_a_guess),
         TEST(a_clock_that_shares_the_guess_cuts_out_at_once),
         TEST(a_clock_that_shares_the_guess_starts_a_heater),

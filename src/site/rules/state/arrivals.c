@@ -462,13 +462,17 @@ static void note_staleness(const sk_rule_view *view, const sk_series_event *even
     uint64_t age_ms = event->has_arrival_times ? 0 : sk_minus(now_ms, event->to);
     uint64_t moved_ms = sk_minus(event->to, before->written);
     uint64_t passed_ms = before->written_at ? view->clock_ms - before->written_at : 0;
-    // A batch keeps pace by its first write, unless that was a late one.
-    bool was_late = before->old.first.came_at && !(before->flags & SK_TRACK_SET_BACK);
+    // A write that was late, or was sent again, shows no clock, so nothing keeps pace with it.
+    bool has_no_pace =
+        (before->flags & SK_TRACK_RESENT) || (before->old.first.came_at && !(before->flags & SK_TRACK_SET_BACK));
+    // A batch keeps pace by its first write.
     bool is_in_batch = before->written_at && passed_ms < SK_RULE_PACE_MS && moved_ms <= SK_STALE_AGE_MS;
-    if (is_in_batch && !was_late && !(before->flags & SK_TRACK_STALE)) return;
-    view->track->flags &= ~(uint64_t)SK_TRACK_STALE;
-    if (sk_rule_keeps_truth(view->rule, view->level) && sk_reading_is_stale(age_ms, moved_ms, passed_ms))
-        view->track->flags |= SK_TRACK_STALE;
+    if (is_in_batch && !has_no_pace && !(before->flags & SK_TRACK_STALE)) return;
+    view->track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_RESENT);
+    if (!sk_rule_keeps_truth(view->rule, view->level) || age_ms <= SK_STALE_AGE_MS) return;
+    if (has_no_pace || sk_reading_is_stale(age_ms, moved_ms, passed_ms)) view->track->flags |= SK_TRACK_STALE;
+    if (event->to == view->track->seen && (has_no_pace || passed_ms > SK_STALE_SETTLES_MS))
+        view->track->flags |= SK_TRACK_RESENT;
 }
 
 static void queue_renewal(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,

@@ -86,18 +86,20 @@ void sk_device_clock_hear(sk_device_clock *clock, const sk_series_event *event, 
 
     const sk_device_write write = {time, clock_ms ? clock_ms : 1};
     bool is_old = time < clock->newest, goes_back = is_old && offset_ms + SK_RULE_NEAR_MS < clock->undoubted_ms;
+    // The write before may have been sent again, and then shows no clock. So the first that follows it must be steady too.
+    bool must_be_steady = goes_back || clock->old.first.came_at;
+    enum sk_steadiness steadiness = must_be_steady ? sk_steadiness_of(&clock->old, clock->recent, write) : SK_UNSTEADY;
     if (!goes_back) clock->old = (sk_old_writes){0};
-    enum sk_steadiness steadiness = goes_back ? sk_steadiness_of(&clock->old, clock->recent, write) : SK_UNSTEADY;
-    bool is_paced = goes_back ? steadiness != SK_UNSTEADY : keeps_pace(clock, event, clock_ms);
+    bool is_paced = must_be_steady ? steadiness != SK_UNSTEADY : keeps_pace(clock, event, clock_ms);
     if (is_paced) {
         clock->flags |= SK_DEVICE_CLOCK_PACED;
         clock->interval_ms = clock_ms - clock->recent.came_at;
     }
     bool sets_offset = is_paced || continues_batch(clock, time, clock_ms);
     if (sets_offset || (has(clock, SK_DEVICE_CLOCK_KNOWN) && is_near(offset_ms, clock->undoubted_ms))) {
-        uint64_t doubts = goes_back && steadiness != SK_LONG_STEADY && (is_paced || has(clock, SK_DEVICE_CLOCK_DOUBTED))
-                              ? SK_DEVICE_CLOCK_DOUBTED | SK_DEVICE_CLOCK_LONE
-                              : 0;
+        bool is_doubted = is_paced ? must_be_steady && steadiness != SK_LONG_STEADY
+                                   : has(clock, SK_DEVICE_CLOCK_DOUBTED) && (goes_back || sets_offset);
+        uint64_t doubts = is_doubted ? SK_DEVICE_CLOCK_DOUBTED | SK_DEVICE_CLOCK_LONE : 0;
         take_present(clock, time, sets_offset ? offset_ms : clock->undoubted_ms, doubts);
         clock->settles_at = 0;
     } else {
@@ -123,6 +125,12 @@ static bool may_have_machines_date(const sk_device_clock *clock)
            clock->latest_ms < clock->undoubted_ms - SAVED_DATE_MS;
 }
 
+// C6.
+static bool has_unknown_age(const sk_device_clock *clock)
+{
+    return !has(clock, SK_DEVICE_CLOCK_KNOWN) && clock->latest_ms + SK_STALE_AGE_MS < clock->undoubted_ms;
+}
+
 static uint64_t doubts_about_lead(const sk_device_clock *clock)
 {
     bool is_lone = clock->burst_size == 1;
@@ -144,6 +152,7 @@ void sk_device_clock_advance(sk_device_clock *clock, uint64_t clock_ms)
                        clock->latest_ms + SK_STALE_AGE_MS >= clock->undoubted_ms;
     // What looks like a forecast may be a sensor's earlier readings, so a lone sample beyond them is only doubted.
     if (has(clock, SK_DEVICE_CLOCK_FORECAST) && (clock->burst_size > 1 || !is_in_order)) return;
+    if (is_in_order && has_unknown_age(clock)) clock->flags |= SK_DEVICE_CLOCK_DOUBTED;
     if (is_burst_ahead(clock, SK_RULE_NEAR_MS) && clock->latest.time > clock->present)
         doubts = doubts_about_lead(clock);
     else if (is_in_order && (is_near(clock->latest_ms, clock->undoubted_ms) || refutes_lag)) doubts = 0;

@@ -4,13 +4,14 @@
 //
 //   C1  A write that keeps pace with the one before is a present reading, and sets the clock's *offset* from the guess.
 //       So is one that agrees with a known offset. Old writes set the clock back only if they are steady (steadiness.h),
-//       and are doubted until they have long been so.
+//       and are doubted until they have long been so. The same goes for the write that follows them.
 //   C2  Other writes form a *burst*. When no more follow, the burst *settles*, which needs no entry: its latest sample is
 //       taken for the present. Meanwhile, unless its samples are behind a known clock, the series is stale (stale.h).
 //   C3  A burst of old samples changes nothing, unless a clock may have been set to the date of the site's machines.
 //   C4  What may as well be a stray, an old sample or a forecast is *doubted* until the next present reading. It raises
 //       alarms and trips cut-outs, but the series is stale, so it starts nothing. A lone one ends no alarm either.
 //   C5  A series that has begun the guess with a forecast is read by the guess, also after a renewal of several samples.
+//   C6  Until a clock is known, a burst that ends well behind the guess may be as old as the outage, and is doubted too.
 #ifndef SK_SITE_RULES_STATE_DEVICE_CLOCK_H
 #define SK_SITE_RULES_STATE_DEVICE_CLOCK_H
 

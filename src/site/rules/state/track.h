@@ -51,6 +51,7 @@ enum {
         1024, // it is SET_BACK by writes that are not yet long steady (steadiness.h), so it starts nothing
     SK_TRACK_FILLED_LATE = 2048, // a write behind `seen` has filled a window that was empty (overtaken.h)
     SK_TRACK_OVERTAKEN = 4096,   // the window that was judged last has been
+    SK_TRACK_RESENT = 8192,      // the last write has only brought the newest sample again, so it sets no pace
 };
 
 // See labels.h.
