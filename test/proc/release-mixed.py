@@ -73,7 +73,7 @@ DEL alarms; LPUSH %list mine; RENAME %list alarms; DEL alarms
 TS.ADD side:%named 1 1 LABELS __name__ named; space alter side option memory-max 256kb memory-policy allkeys-lru
 SETRANGE side:a 100000 x; SETRANGE side:b 100000 x; SETRANGE side:c 100000 x; SETRANGE side:d 100000 x
 space alter side option memory-max 64mb memory-policy noeviction
-space add %s prefix %s: protocol raft; space remove %s; member token; backup %.backup
+backup %.backup; space add %s prefix %s: protocol raft; space remove %s; member token
 FLUSHDB
 MQTT PUBLISH %/x '{"t":31}' QOS 1; board add %Hall query %air_t; link remove '%/+' series side:%air; FLUSHALL
 connector remove %hook; connector remove %phone; connector remove %cloud; connector remove %copies; service remove %job; service remove %task

@@ -13,12 +13,17 @@
 enum { PIECE_BYTES = 128 * 1024 };
 
 // After damage the file `spaces` may know more than what is left of the system space.
+static const sk_catalogue *newest_catalogue(const sk_spaces *spaces)
+{
+    const sk_catalogue *applied = sk_catalogue_machine_get(spaces->list[SK_SPACE_SYSTEM]->machine, NULL);
+    return spaces->cache.known.version > applied->version ? &spaces->cache.known : applied;
+}
+
 static void write_cluster(const sk_spaces *spaces, sk_buffer *out)
 {
     const sk_space *system = spaces->list[SK_SPACE_SYSTEM];
-    const sk_catalogue *applied = sk_catalogue_machine_get(system->machine, NULL), *cached = &spaces->cache.known;
+    const sk_catalogue *newest = newest_catalogue(spaces);
     sk_buffer catalogue = {0};
-    const sk_catalogue *newest = cached->version > applied->version ? cached : applied;
     sk_catalogue_encode(newest, &catalogue);
     sk_buffer_append(out, system->env->identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
     sk_write_u32(out, system->env->identity.node);
@@ -41,7 +46,9 @@ void sk_export_begin(sk_export *backup, sk_spaces *spaces, sk_backup_choice choi
     sk_backup_append(out, &backup->chain, SK_BACKUP_CLUSTER, sk_buffer_slice(&record));
     for (size_t i = 0; i < spaces->count; i++) {
         sk_space *space = spaces->list[i];
-        if (space->closing || !sk_backup_includes(choice, sk_slice_text(space->name))) continue;
+        // A dropped space closes only when the disk has the new catalogue.
+        if (space->closing || sk_catalogue_has_dropped(newest_catalogue(spaces), space->id)) continue;
+        if (!sk_backup_includes(choice, sk_slice_text(space->name))) continue;
         sk_engine *engine = sk_engine_of(space);
         engine->exported = space->machine->ops->image_open(space->machine);
         engine->exported_risk = space->status.leader && sk_risk_hurry(engine, space->applied) ? space->applied : 0;

@@ -155,6 +155,12 @@ bool sk_space_record_is_open(const sk_space_record *record)
     return record && record->phase != SK_PHASE_CREATING && record->phase != SK_PHASE_UNHEARD;
 }
 
+bool sk_catalogue_has_dropped(const sk_catalogue *catalogue, uint32_t id)
+{
+    const sk_space_record *record = sk_catalogue_by_id(catalogue, id);
+    return id >= SK_SPACE_FIRST_ID && id < catalogue->next_id && (!record || record->phase == SK_PHASE_UNHEARD);
+}
+
 bool sk_catalogue_has_databases(const sk_catalogue *catalogue)
 {
     for (size_t i = 0; i < catalogue->count; i++) {

@@ -159,6 +159,8 @@ sk_mark sk_catalogue_first_mark(const sk_catalogue *catalogue, uint32_t space, s
 const char *sk_space_phase_name(enum sk_space_phase phase);
 // Should nodes have a replica of this space? False for NULL.
 bool sk_space_record_is_open(const sk_space_record *record);
+// A catalogue that is older than the data may simply not know the space yet.
+bool sk_catalogue_has_dropped(const sk_catalogue *catalogue, uint32_t id);
 // Spaces that own keys of the routed view besides the default one.
 static inline size_t sk_catalogue_created(const sk_catalogue *catalogue)
 {

@@ -158,13 +158,6 @@ static void learn(sk_cluster *cluster)
     }
 }
 
-// A catalogue that is older than the data may simply not know the space yet.
-static bool is_dropped(const sk_catalogue *known, uint32_t id)
-{
-    const sk_space_record *record = sk_catalogue_by_id(known, id);
-    return id >= SK_SPACE_FIRST_ID && id < known->next_id && (!record || record->phase == SK_PHASE_UNHEARD);
-}
-
 // Only runs when the cache is on disk, so that the next start finds the same spaces.
 void sk_cluster_open_and_close(sk_cluster *cluster)
 {
@@ -178,7 +171,7 @@ void sk_cluster_open_and_close(sk_cluster *cluster)
     }
     for (size_t i = 0; i < cluster->spaces->count; i++) {
         sk_space *space = cluster->spaces->list[i];
-        if (is_dropped(known, space->id) && !space->closing) begin_closing(cluster, space);
+        if (sk_catalogue_has_dropped(known, space->id) && !space->closing) begin_closing(cluster, space);
     }
 }
 
