@@ -1,6 +1,11 @@
 // After a power cut one machine is back long before the others, and takes readings on topics that work while cut off.
+#include <inttypes.h>
 #include <stdlib.h>
+#include "site/broker/node/lone_times.h"
+#include "site/rules/state/stale.h"
 #include "test/support/mqtt_site.h"
+
+_Static_assert((int)SK_MQTT_LONE_OLD_MS == (int)SK_STALE_AGE_MS, "the broker and the rules agree on what is old");
 
 enum { FIRST = 3, HOUR_MS = 3600 * 1000 };
 
@@ -137,11 +142,137 @@ static void a_time_server_meanwhile_changes_no_order(void **state)
     close_site(s);
 }
 
+// ---- A boiler that is cool for minutes, and then hot ----
+
+static void open_boiler(site *s)
+{
+    (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
+    run(s, SK_S);
+    (void)say(s, "MQTT LINK edge/t SERIES t");
+    (void)say(s, "DEVICE ADD heater");
+    (void)say(s, "DEVICE ENTITY heater switch COMMAND cmnd/heater SEND on ON SEND off OFF");
+    (void)say(s, "MQTT LINK cmnd/heater STREAM sent MAXLEN 1000");
+    run(s, SK_S);
+    (void)report(s, 1, "50");
+    (void)say(s,
+              "RULE CREATE plain WHEN 't < 40' TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'");
+    (void)say(
+        s, "RULE CREATE query WHEN 'max(t) < 40' TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'");
+    (void)say(s, "RULE CREATE hot WHEN 't > 60' SEVERITY critical");
+    run(s, SK_S);
+    for (sk_node_id id = 1; id <= NODES; id++) group_stop(&s->g, id);
+    s->g.now += 8 * (sk_ns)HOUR_MS * SK_MS;
+    for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = -9 * HOUR_MS;
+    group_start(&s->g, FIRST);
+    run(s, 10 * SK_S);
+}
+
+// Returns the true time of the first reading.
+static int64_t heat_alone(site *s, bool restarts)
+{
+    int64_t first_ms = report(s, FIRST, "21");
+    for (int i = 0; i < 3; i++) (void)report(s, FIRST, "22");
+    run(s, 70 * SK_S);
+    (void)report(s, FIRST, "80");
+    if (restarts) {
+        group_stop(&s->g, FIRST);
+        s->g.nodes[FIRST].wall_error_ms -= HOUR_MS;
+        group_start(&s->g, FIRST);
+        run(s, 10 * SK_S);
+    }
+    (void)report(s, FIRST, "90");
+    return first_ms;
+}
+
+static void start_others(site *s, bool hear_first)
+{
+    for (sk_node_id id = 1; id < FIRST; id++) {
+        group_start(&s->g, id);
+        if (!hear_first) group_unlink(&s->g, id, FIRST);
+    }
+    run(s, 3 * SK_S);
+    for (sk_node_id id = 1; !hear_first && id < FIRST; id++) group_link(&s->g, id, FIRST);
+    run(s, 5 * SK_S);
+}
+
+static void assert_hot(site *s)
+{
+    assert_non_null(strstr(say(s, "TS.GET t{topic=edge/t}"), "+90\r\n"));
+    assert_non_null(strstr(say(s, "ALARM LIST hot"), "hot"));
+    assert_null(strstr(say(s, "XRANGE sent - +"), "\r\nON\r\n"));
+}
+
+static int64_t time_of_first(site *s)
+{
+    return strtoll(strchr(say(s, "TS.RANGE t{topic=edge/t} - + FILTER_BY_VALUE 21 21"), ':') + 1, NULL, 10);
+}
+
+// Only its clock is heard, so that another one leads.
+static enum post without_votes(group *g, const letter *l)
+{
+    return l->from == FIRST && l->frame.kind != SK_FRAME_CLOCK && l->frame.space == SK_SPACE_DEFAULT ? POST_LOSE
+                                                                                                     : POST_DELIVER;
+}
+
+static void the_guess_of_the_site_leaves_room_for_its_readings(void **state)
+{
+    site *s = open_site(8);
+    open_boiler(s);
+    int64_t true_ms = heat_alone(s, false);
+    s->g.post = without_votes;
+    start_others(s, true);
+    s->g.post = NULL;
+    run(s, 5 * SK_S);
+    assert_int_not_equal(group_leader(&s->g), FIRST);
+    assert_hot(s);
+    char line[200];
+    snprintf(line, sizeof line, "TS.RANGE t{topic=edge/t} %" PRId64 " %" PRId64 " NOTES", time_of_first(s),
+             time_of_first(s));
+    assert_non_null(strstr(say(s, line), "not sure of the time"));
+    for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = 0;
+    run(s, 10 * SK_S);
+    assert_in_range(time_of_first(s), true_ms - 1000, true_ms + 1000);
+    assert_null(strstr(say(s, "TS.RANGE t{topic=edge/t} - + NOTES"), "not sure of the time"));
+    assert_hot(s);
+    close_site(s);
+}
+
+static void old_readings_without_room_do_not_pass_for_the_present(void **state)
+{
+    for (int restarts = 0; restarts < 2; restarts++) {
+        site *s = open_site(8);
+        open_boiler(s);
+        (void)heat_alone(s, restarts);
+        start_others(s, false);
+        run(s, 70 * SK_S);
+        assert_hot(s);
+        (void)report(s, 1, "30");
+        assert_non_null(strstr(say(s, "XRANGE sent - +"), "\r\nON\r\n"));
+        close_site(s);
+    }
+}
+
+static void a_confirmation_ends_their_wait(void **state)
+{
+    site *s = open_site(8);
+    open_boiler(s);
+    int64_t true_ms = heat_alone(s, false);
+    start_others(s, false);
+    for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = 0;
+    run(s, 10 * SK_S);
+    assert_in_range(time_of_first(s), true_ms - 1000, true_ms + 1000);
+    assert_hot(s);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(its_readings_get_the_time_that_the_others_bring),
                                        cmocka_unit_test(its_readings_do_not_outlast_later_ones_under_a_guess),
                                        cmocka_unit_test(a_session_gets_no_restamped_message_again),
-                                       cmocka_unit_test(a_time_server_meanwhile_changes_no_order)};
+                                       cmocka_unit_test(a_time_server_meanwhile_changes_no_order),
+                                       cmocka_unit_test(the_guess_of_the_site_leaves_room_for_its_readings),
+                                       cmocka_unit_test(old_readings_without_room_do_not_pass_for_the_present),
+                                       cmocka_unit_test(a_confirmation_ends_their_wait)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -487,7 +487,7 @@ static void a_suspension_within_a_turn_leaves_no_clock_wrong(void **state)
     g.nodes[2].wall_error_ms = 60000;
     for (sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
         uint32_t sets = g.nodes[peer->id].w.node->members.wall.sets;
-        sk_wall_heard(members, peer, (uint64_t)group_wall_ms(&g) + 60000, sets, peer->wall.trust);
+        sk_wall_heard(members, peer, (uint64_t)group_wall_ms(&g) + 60000, sets, peer->wall.trust, 0);
     }
     g.nodes[2].wall_error_ms = 0;
     group_run(&g, SK_S);

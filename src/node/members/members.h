@@ -46,6 +46,7 @@ typedef struct sk_peer_wall {
     int64_t ahead_ms; // its wall clock minus ours
     uint64_t sets;    // its sk_own_wall.sets plus 1; 0: no reading on this link yet
     enum sk_clock_trust trust;
+    int64_t lone_ms; // the lone guess by which it has written, minus our monotonic clock; 0: none
 } sk_peer_wall;
 
 // Versions of the table of users, as exchanged on the current link (access/spread.h).

@@ -47,7 +47,8 @@ bool sk_wall_is_from(const sk_members *members, enum sk_clock_source source)
     return host->ops->clock_source && (host->ops->clock_source(host) & source);
 }
 
-void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets, enum sk_clock_trust trust)
+void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets, enum sk_clock_trust trust,
+                   uint64_t lone_ms)
 {
     const uint64_t absurd_ms = (uint64_t)1 << 52; // ignored
     sk_peer_wall *wall = &peer->wall;
@@ -57,6 +58,7 @@ void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_
     if (number == wall->sets && ahead_ms < wall->ahead_ms) ahead_ms = wall->ahead_ms - 1; // clocks do drift apart
     if (wall->sets && number != wall->sets) peer->told_sets = members->wall.sets - 1;     // it needs ours anew
     *wall = (sk_peer_wall){.known = true, .ahead_ms = ahead_ms, .sets = number, .trust = trust};
+    if (lone_ms && lone_ms < absurd_ms) wall->lone_ms = (int64_t)lone_ms - (int64_t)(members->env->now / SK_MS);
 }
 
 // Collects the voters' known clocks in descending order. Returns their number.
@@ -140,7 +142,7 @@ typedef struct clock_tally {
     size_t doubtful, sound;
     uint64_t least_ms, most_ms;  // of the sound ones
     uint64_t set_ms;             // of one that has been set; 0: none has
-    uint64_t guess_ms, limit_ms; // the latest of the log and all clocks, up to that limit
+    uint64_t guess_ms, limit_ms; // the latest of the log, all clocks and lone guesses, up to that limit
 } clock_tally;
 
 static bool is_possible(uint64_t ms)
@@ -148,10 +150,15 @@ static bool is_possible(uint64_t ms)
     return ms >= SK_WALL_BEGIN_MS && ms < SK_WALL_END_MS;
 }
 
+static void raise_guess(clock_tally *tally, uint64_t ms)
+{
+    if (ms > tally->guess_ms && ms <= tally->limit_ms) tally->guess_ms = ms;
+}
+
 static void add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust, bool votes)
 {
     if (trust & SK_TRUST_FALLEN) trust = ms < tally->floor_ms ? SK_TRUST_DOUBTFUL : trust ^ SK_TRUST_FALLEN;
-    if (ms > tally->guess_ms && ms <= tally->limit_ms) tally->guess_ms = ms;
+    raise_guess(tally, ms);
     if (trust == SK_TRUST_DOUBTFUL || !is_possible(ms)) {
         tally->doubtful++;
     } else if (votes) {
@@ -170,6 +177,8 @@ static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint
         int64_t ms = (int64_t)own_ms + peer->wall.ahead_ms;
         if (peer->wall.known && peer->votes && peer->linked)
             add_clock(&tally, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
+        if (peer->wall.lone_ms)
+            raise_guess(&tally, (uint64_t)(peer->wall.lone_ms + (int64_t)(members->env->now / SK_MS)));
     }
     return tally;
 }
@@ -278,7 +287,13 @@ void sk_wall_note_mergeable_write(sk_members *members)
     uint64_t now_ms = sk_wall_look(members).now_ms;
     // Its samples were stamped a moment before, and those of one moment take the next free milliseconds.
     if (!own->lone_to_ms) own->lone_from_ms = now_ms - SK_WALL_SET_MS;
+    own->sets += !own->lone_to_ms; // so that the peers are told at once
     own->lone_to_ms = now_ms + SK_WALL_SET_MS;
+}
+
+uint64_t sk_wall_lone_ms(sk_members *members)
+{
+    return members->wall.lone_to_ms && sk_wall_guesses_alone(members) ? sk_wall_look(members).now_ms : 0;
 }
 
 // The log from which a start takes its time may have followed the leap already, but the deadlines still show it.

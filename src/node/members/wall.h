@@ -16,8 +16,8 @@
 // a little behind, the leader lets the log's time run *slow* until they have caught up. The dates of Redis's
 // commands, such as EXPIREAT's, still go by the clocks, since programs compute them from theirs.
 //
-// Until it has had the time from a leader, a node's guess is a *lone* one. Mergeable spaces take writes meanwhile, and the
-// site may go on from another time.
+// Until it has had the time from a leader, a node's guess is a *lone* one. Mergeable spaces take writes meanwhile. A node that
+// has written tells its peers, so that the site's guess begins no earlier. Else the site may go on from another time.
 //
 // Members that we have not heard from since our start do not count. One that has no link only breaks a tie.
 //
@@ -70,10 +70,12 @@ uint64_t sk_wall_own_ms(sk_members *members); // this machine's clock, right or 
 sk_wall sk_wall_look(sk_members *members);
 bool sk_wall_guesses_alone(sk_members *members);
 void sk_wall_note_mergeable_write(sk_members *members);
+uint64_t sk_wall_lone_ms(sk_members *members); // our lone guess, if we have written by it; else 0
 bool sk_wall_is_from(const sk_members *members, enum sk_clock_source source); // this machine's: CARD or SERVER
 // The time by which a mergeable space removes keys: settled_ms, but in the hour after a start none that is a day overdue.
 uint64_t sk_wall_erases_until(const sk_members *members, sk_wall wall, uint64_t first_deadline_ms);
 void sk_wall_logged(sk_members *members, int64_t wall_ms); // the present, by the default space
-void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets, enum sk_clock_trust trust);
+void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets, enum sk_clock_trust trust,
+                   uint64_t lone_ms);
 
 #endif

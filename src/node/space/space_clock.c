@@ -367,13 +367,15 @@ void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now)
         is_due = (is_due && (is_sites(clock) || counts(clock))) || may_lag_far(clock, *told);
     if (!is_due) return;
     *told = clock->env->now;
-    uint8_t bytes[5 * SK_VARINT_SIZE_MAX];
+    uint64_t lone_ms = sk_wall_lone_ms(clock->members); // only from level 6 on
+    uint8_t bytes[6 * SK_VARINT_SIZE_MAX];
     uint8_t *at = sk_put_varint(bytes, sk_wall_own_ms(clock->members));
     at = sk_put_varint(at, clock->members->wall.sets);
     *at++ = clock->whole;
     at = sk_put_varint(at, clock->heard_epoch);
     at = sk_put_varint(at, sk_space_clock_now(clock));
     if (clock->env->level >= SK_LEVEL_6) *at++ = (uint8_t)sk_clock_watch_verdict(&clock->members->wall.watch);
+    if (lone_ms) at = sk_put_varint(at, lone_ms);
     peer->told_sets = clock->members->wall.sets;
     sk_peer_queue(clock->members, peer->id, SK_FRAME_CLOCK, clock->id, sk_slice_make(bytes, (size_t)(at - bytes)),
                   true);
@@ -386,10 +388,11 @@ void sk_space_clock_told(sk_space_clock *clock, sk_peer *peer, sk_slice payload)
     uint8_t whole = sk_read_u8(&reader);
     uint64_t epoch = sk_read_varint(&reader), clock_ms = sk_read_varint(&reader);
     uint8_t trust = sk_reader_left(&reader) ? sk_read_u8(&reader) : SK_TRUST_ORDINARY;
+    uint64_t lone_ms = sk_reader_left(&reader) ? sk_read_varint(&reader) : 0;
     const uint64_t absurd_ms = (uint64_t)1 << 52;
     bool is_known = (trust & ~SK_TRUST_FALLEN) <= SK_TRUST_SET;
     if (!sk_reader_done(&reader) || sets > UINT32_MAX || whole > 1 || !is_known || clock_ms >= absurd_ms) return;
-    sk_wall_heard(clock->members, peer, wall_ms, (uint32_t)sets, (enum sk_clock_trust)trust);
+    sk_wall_heard(clock->members, peer, wall_ms, (uint32_t)sets, (enum sk_clock_trust)trust, lone_ms);
     if (!clock->machine->mergeable && hear(clock, epoch, clock_ms)) clock->whole |= whole;
     if (clock->whole) tell_members(clock);
 }

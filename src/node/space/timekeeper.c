@@ -420,7 +420,7 @@ static void on_lone_guess(sk_space *space, sk_reader *reader)
 {
     sk_time_period period = {.from_ms = sk_read_varint(reader)};
     period.to_ms = sk_read_varint(reader);
-    if (sk_reader_done(reader)) sk_time_note_unmoved(SK_CONTAINER(space->machine, sk_keyspace, machine), period);
+    if (sk_reader_done(reader)) sk_time_note_lone_guess(SK_CONTAINER(space->machine, sk_keyspace, machine), period);
 }
 
 // It changes no state, since only a leader can give the log a new offset.

@@ -110,9 +110,13 @@ void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_tim
     if (period.to_ms > outage->now_ms) add_period(keyspace, SK_PERIOD_AHEAD, period);
 }
 
-void sk_time_note_unmoved(sk_keyspace *keyspace, sk_time_period period)
+void sk_time_note_lone_guess(sk_keyspace *keyspace, sk_time_period period)
 {
+    sk_outage latest = sk_outage_latest(keyspace);
     add_period(keyspace, SK_PERIOD_UNMOVED, period);
+    // The messages that it passes on lie before the site's return, and are as much a guess as later readings.
+    if (latest.kind == SK_OUTAGE_GUESSED)
+        add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){latest.dark.from_ms, UINT64_MAX});
 }
 
 // A guess that lasts has swallowed all later periods.
@@ -262,7 +266,7 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     bool is_early = !sk_site_time_is_sure(keyspace) && keyspace->clock_ms < outage->back_clock_ms + SK_GUESS_WAIT_MS;
     // Readings never move among those from before the outage.
     outage->moves_readings = !was_right && is_early && back_ms > outage->dark.from_ms;
-    end_guess(keyspace, guess.from_ms);
+    end_guess(keyspace, was_right || outage->moves_readings ? outage->dark.from_ms : guess.from_ms);
     if (was_right) return;
     if (outage->step_ms < 0 && back_ms < outage->dark.from_ms) // the site was ahead before it went off
         guess.from_ms = sk_min(guess.from_ms, sk_time_step_back(keyspace, guess.to_ms, outage->now_ms).since_ms);

@@ -62,7 +62,8 @@ bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind,
 
 // Readings that `outage` should move have stayed there.
 void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_time_period period);
-void sk_time_note_unmoved(sk_keyspace *keyspace, sk_time_period period);
+// A node has stamped writes by a guess of its own (node/members/wall.h).
+void sk_time_note_lone_guess(sk_keyspace *keyspace, sk_time_period period);
 
 // ---- Leaps ----
 

@@ -195,6 +195,8 @@ void sk_mqtt_spool_recall_time(sk_broker *broker)
     if (read_step(broker, &last, &(sk_mqtt_record){0}, &message) && message.arrived_ms < SK_WALL_END_MS &&
         message.arrived_ms >= sk_wall_look(broker->members).now_ms)
         sk_wall_logged(broker->members, (int64_t)message.arrived_ms + 1);
+    sk_wall_note_mergeable_write(broker->members);
+    sk_mqtt_lone_note(broker, &broker->spool.lone_runs, 0);
 }
 
 bool sk_mqtt_spool_has_passed(const sk_broker *broker, uint64_t number)
@@ -247,7 +249,9 @@ static void watch_peers(sk_broker *broker)
 {
     sk_tree *rows = &broker->spool.passed;
     bool watches = broker->env->level >= SK_LEVEL_4 && sk_mqtt_is_oldest(broker);
-    sk_ns stuck_at = broker->env->now + STUCK_TIMEOUTS * broker->env->config.request_timeout;
+    sk_ns waits_until = watches && broker->spool.messages.count ? sk_mqtt_lone_wait_ends(broker) : 0;
+    sk_ns stuck_at =
+        (waits_until ? waits_until : broker->env->now) + STUCK_TIMEOUTS * broker->env->config.request_timeout;
     for (size_t i = 0; i < broker->members->peer_count; i++) {
         const sk_peer *peer = &broker->members->peers[i];
         sk_slice id = sk_slice_make(&peer->id, sizeof peer->id);
@@ -297,16 +301,22 @@ typedef struct move {
     size_t gaps;
 } move;
 
+static sk_mqtt_origin read_origin(const sk_broker *broker, moved *one, const sk_mqtt_record *step)
+{
+    sk_mqtt_origin origin = {0};
+    one->reusable = step->number && sk_mqtt_origin_read(step->name, &origin);
+    one->ours = one->reusable && origin.run == broker->spool.run && origin_of(one->key) == broker->env->identity.node &&
+                place_of(one->key).boot == broker->env->identity.boot;
+    return origin;
+}
+
 // What was spooled without knowing who wants it is left out here.
 static void log_step(sk_broker *broker, moved *one, move *all)
 {
     sk_mqtt_record step;
     sk_mqtt_message message;
-    sk_mqtt_origin origin = {0};
     if (!read_step(broker, one, &step, &message)) return;
-    one->reusable = step.number && sk_mqtt_origin_read(step.name, &origin);
-    one->ours = one->reusable && origin.run == broker->spool.run && origin_of(one->key) == broker->env->identity.node &&
-                place_of(one->key).boot == broker->env->identity.boot;
+    sk_mqtt_origin origin = read_origin(broker, one, &step);
     bool follows = origin.run == all->run && step.number == all->number + 1;
     all->gaps += one->reusable && !follows;
     origin.skipped = follows ? all->skipped : 0;
@@ -315,7 +325,8 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     all->skipped = origin.skipped + 1;
     if (!sk_mqtt_spool_wants(broker, &message)) return;
     all->skipped = 0;
-    if (one->ours) sk_mqtt_lone_restamp(broker, &broker->spool.lone_runs, step.number, &message);
+    if (origin_of(one->key) == broker->env->identity.node)
+        sk_mqtt_lone_restamp(broker, &broker->spool.lone_runs, one->ours ? step.number : 0, &message);
     sk_buffer *bytes = &broker->encoded;
     sk_buffer_clear(bytes);
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
@@ -405,6 +416,20 @@ static bool move_is_over(const sk_broker *broker)
            broker->spool.moving_batch <= broker->log.completed;
 }
 
+static bool waits_at(sk_broker *broker, sk_tree_cursor cursor)
+{
+    sk_slice place;
+    sk_value value;
+    sk_mqtt_record step;
+    sk_mqtt_message message;
+    if (!broker->spool.lone_runs.size || !is_at_own(broker, cursor) || !sk_tree_next(&cursor, &place, &value))
+        return false;
+    moved first = entry_of(place, &value);
+    if (!read_step(broker, &first, &step, &message)) return false;
+    (void)read_origin(broker, &first, &step);
+    return sk_mqtt_lone_waits(broker, &broker->spool.lone_runs, first.ours ? step.number : 0, &message);
+}
+
 static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
 {
     return broker->spool.messages.count && broker->attachment.id && !broker->attachment.leaving &&
@@ -430,7 +455,10 @@ void sk_mqtt_spool_turn(sk_broker *broker)
     sk_buffer_deinit(&spool->moving);
     spool->remove_at = 0;
     sk_tree_cursor cursor;
-    if (may_begin(broker, &cursor)) begin_move(broker, &cursor);
+    spool->waits_until = 0;
+    if (!may_begin(broker, &cursor)) return;
+    if (waits_at(broker, cursor)) spool->waits_until = sk_mqtt_lone_wait_ends(broker);
+    else begin_move(broker, &cursor);
 }
 
 sk_ns sk_mqtt_spool_deadline(const sk_broker *broker)
@@ -440,5 +468,6 @@ sk_ns sk_mqtt_spool_deadline(const sk_broker *broker)
     if (!broker->merged.spaces.size || spool->removing) return SK_NEVER;
     if (spool->remove_at) return spool->remove_at == SK_NEVER ? 0 : spool->remove_at;
     if (spool->moving.size) return move_is_over(broker) ? 0 : SK_NEVER;
-    return may_begin(broker, &cursor) ? broker->pace.again_at : SK_NEVER;
+    if (!may_begin(broker, &cursor)) return SK_NEVER;
+    return spool->waits_until ? spool->waits_until : broker->pace.again_at;
 }
