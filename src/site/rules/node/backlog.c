@@ -28,8 +28,9 @@ sk_rule_backlog sk_rule_backlog_of(const sk_condition *condition, uint64_t every
         uint64_t window_ms = window_of(&condition->selectors[i]);
         if (window_ms && (!shortest_ms || window_ms < shortest_ms)) shortest_ms = window_ms;
     }
-    // The floor bounds the steps of a day.
+    // The floor bounds the steps of a day. But no reading may lie between the windows of two steps.
     uint64_t least_ms = sk_rule_later(every_ms, SK_RULE_QUERY_EVERY_MS);
+    least_ms = sk_min(least_ms, 2 * sk_condition_period_ms(condition, least_ms));
     return (sk_rule_backlog){.step_ms = shortest_ms ? sk_rule_later(shortest_ms / STEPS_OF_WINDOW, least_ms) : 0};
 }
 

@@ -95,6 +95,9 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk
                                      .runs_empty = !holds_values && !selector->counts};
     input->evidence = sk_evidence_of(rule, &question);
     if (may_run_out(gaps, selector) && input->evidence.is_of_events) input->evidence = (sk_evidence){0};
+    // A window that a lagging clock keeps empty has counted nothing.
+    bool is_passed_by = input->verdict.reading.time + selector->look_back_ms <= input->verdict.since_ms;
+    if (!holds_values && is_passed_by && input->evidence.pause_ms) input->evidence.due_ms = input->verdict.since_ms - 1;
     if (holds_values) follow_upload(rule, series, selector->look_back_ms, input);
 }
 

@@ -32,6 +32,8 @@ struct sk_rule_query {
     sk_condition condition;
     sk_when limits; // with CLEAR the condition has those of that, and a result begins only beyond these
     bool is_woken, compares_newest;
+    uint64_t period_ms;
+    bool has_short_window; // so the period is shorter than EVERY
     sk_rule_inputs *inputs;
     sk_rule_values values;
     sk_rule_results results;
@@ -66,6 +68,7 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     sk_rule_query *self = sk_alloc_zeroed(sizeof *self);
     sk_condition *condition = &self->condition;
     self->inputs = inputs;
+    self->period_ms = rule->every_ms;
     self->results.backlog = &self->replay;
     self->results.for_ms = level >= SK_LEVEL_6 ? rule->for_ms : 0;
     self->values =
@@ -73,6 +76,8 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     if (!sk_condition_init(condition, rule->when, &self->name)) return self;
     if (!condition->is_momentary) condition->group = (sk_label_choice){.keeps = true};
     self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;
+    if (level >= SK_LEVEL_6) self->period_ms = sk_condition_period_ms(condition, rule->every_ms);
+    self->has_short_window = self->period_ms < rule->every_ms;
     if (level >= SK_LEVEL_6) self->replay = sk_rule_backlog_of(condition, rule->every_ms);
     if (self->is_woken) self->replay.moments = &self->moments;
     self->replay.for_ms = self->results.for_ms;
@@ -132,6 +137,11 @@ bool sk_rule_query_is_woken(const sk_rule_query *self)
     return self->is_woken;
 }
 
+uint64_t sk_rule_query_period_ms(const sk_rule_query *self)
+{
+    return self->period_ms;
+}
+
 bool sk_rule_query_has_work(const sk_rule_query *self)
 {
     return self->moments.tree.count > 0;
@@ -149,10 +159,14 @@ bool sk_rule_query_hear(sk_rule_query *self, sk_watched_input *input, const sk_s
     return true;
 }
 
-void sk_rule_query_hear_polled(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news,
+bool sk_rule_query_hear_polled(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news,
                                uint64_t wall_ms)
 {
+    const sk_condition_selector *selector = &self->condition.selectors[input->selector];
+    uint64_t leaves_ms = news->to + (uint64_t)selector->expr->range_ms + selector->extra_reach_ms;
     sk_backlog_hear(&self->replay, &self->condition, input, news, wall_ms);
+    return self->has_short_window && selector->expr->range_ms && news->kind != SK_SAMPLES_CHANGED &&
+           leaves_ms > wall_ms && leaves_ms <= wall_ms + self->period_ms + self->period_ms / 2;
 }
 
 // ---- Inputs ----

@@ -20,12 +20,13 @@ typedef struct sk_rule_query sk_rule_query;
 sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, unsigned level); // borrows `inputs`
 void sk_rule_query_close(sk_rule_query *query);
 
-// False: it is *polled*. It has a look each EVERY, for which the inputs that are due wait.
+// False: it is *polled*. It has a look each period, for which the inputs that are due wait.
 bool sk_rule_query_is_woken(const sk_rule_query *query);
+uint64_t sk_rule_query_period_ms(const sk_rule_query *query); // EVERY, or less for a short window (state/condition.h)
 // True: the readings wait to be evaluated. Else the caller makes the input due.
 bool sk_rule_query_hear(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news);
-// The same for a query that readings do not wake.
-void sk_rule_query_hear_polled(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news,
+// The same for a query that readings do not wake. True: the last will have left a short window about by the next look.
+bool sk_rule_query_hear_polled(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news,
                                uint64_t wall_ms);
 bool sk_rule_query_has_work(const sk_rule_query *query);
 

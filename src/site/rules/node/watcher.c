@@ -143,8 +143,8 @@ static void add_rule(sk_rule_watcher *self, const sk_keyspace *keyspace, const s
     memcpy(added->name, rule->name.data, rule->name.size);
     if (rule->watches == SK_RULE_HEALTH) added->pause = health_pause;
     if (rule->watches == SK_RULE_QUERY) {
-        added->pause = rule->every_ms * SK_MS;
         added->query = sk_rule_query_open(rule, &added->inputs, self->level);
+        added->pause = sk_rule_query_period_ms(added->query) * SK_MS;
     }
     sk_ordered_put(&self->rules, SK_ORDERED_KEY(rule->id, 0, 0), &added, sizeof(sk_watched_rule *));
     plan(self, added);
@@ -214,8 +214,10 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
         if (is_polled(rule)) {
             uint64_t wall_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
             if (news->kind != SK_SAMPLES_CHANGED) sk_stamping_hear(space, input, news->to);
-            sk_rule_query_hear_polled(rule->query, input, news, sk_input_own_time(input, wall_ms));
+            bool is_urgent = sk_rule_query_hear_polled(rule->query, input, news, sk_input_own_time(input, wall_ms));
             sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, now));
+            if (is_urgent) rule->survey_at = sk_earlier(rule->survey_at, now);
+            if (is_urgent) plan(self, rule);
             continue;
         }
         // What can wait does so until a common time, so that the node wakes seldom.

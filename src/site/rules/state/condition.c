@@ -2,7 +2,10 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/numbers.h"
 #include "site/series/format/site_scope.h"
+
+enum { PERIOD_MIN_MS = 500 }; // it bounds the cost of a rule
 
 static const sk_label_choice no_labels = {.keeps = true};
 
@@ -51,6 +54,18 @@ bool sk_condition_may_give(const sk_condition_selector *selector, sk_slice set)
         if (!sk_label_choice_has(&selector->possible, name) && !is_metadata(name)) return false;
     }
     return true;
+}
+
+uint64_t sk_condition_period_ms(const sk_condition *condition, uint64_t every_ms)
+{
+    uint64_t period_ms = every_ms;
+    for (size_t i = 0; i < condition->count; i++) {
+        const sk_condition_selector *selector = &condition->selectors[i];
+        uint64_t half_ms = ((uint64_t)selector->expr->range_ms + selector->extra_reach_ms) / 2;
+        if (half_ms && selector->is_evidence)
+            period_ms = sk_min(period_ms, half_ms > PERIOD_MIN_MS ? half_ms : PERIOD_MIN_MS);
+    }
+    return period_ms;
 }
 
 // ---- From the result down to the selectors. `role` is what a selector in that place would be ----

@@ -49,6 +49,10 @@ typedef struct sk_condition {
 bool sk_condition_init(sk_condition *condition, sk_slice text, sk_buffer *why);
 void sk_condition_deinit(sk_condition *condition); // also of a zeroed one
 
+// The longest time between two evaluations with which each reading is in a window of some, even if it or they are a
+// little late. It is at most `every_ms`.
+uint64_t sk_condition_period_ms(const sk_condition *condition, uint64_t every_ms);
+
 // False: no series of this selector is behind a result with this label set.
 bool sk_condition_may_give(const sk_condition_selector *selector, sk_slice set);
 

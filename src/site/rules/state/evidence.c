@@ -202,6 +202,8 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
         evidence.due_ms = earlier_of(evidence.due_ms, evidence.heard_ms + pause_ms);
         evidence.pause_ms = rhythm.usual_ms + rhythm.usual_ms / 2;
     }
+    // E1. A window that has run empty says nothing of the last reading, whenever that has come.
+    if (is_awaited && question->runs_empty) evidence.due_ms = earlier_of(evidence.due_ms, last.time + span_ms - 1);
     // E1. A level rests on its last reading until the next is overdue, as a present value does.
     if (is_paced && question->measure == SK_MEASURE_LEVEL && !question->runs_empty) evidence.heard_ms = SK_TIME_MAX;
     if (!evidence.whole_ms) return evidence;

@@ -9,7 +9,7 @@
 //
 // Invariants
 //   E1  An end is *witnessed* if each input has been heard since the condition last held, and no gap can have made it.
-//       A level whose last reading still counts need only not be overdue.
+//       A level whose last reading still counts need only not be overdue. A window that has run empty is no witness.
 //   E2  Ordinary loss is no doubt. A level needs the last half of its look-back, a difference both edges and most of what
 //       lies between, and only a total all of it.
 //   E3  Doubt never delays a stop. Only a rule that *protects*, whose end may start something, goes on holding until that
