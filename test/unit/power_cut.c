@@ -1,4 +1,5 @@
 // A node without a clock battery, through power cuts and the steps that confirm its time.
+#include "node/space/timekeeper.h"
 #include "redis/keyspace/site_time.h"
 #include "server/command/command.h"
 #include "server/report/promises.h"
@@ -328,6 +329,36 @@ static void a_second_step_belongs_to_the_outage(void **state)
         assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms) && is_recorded(SK_PERIOD_DARK, before_ms + 7 * HOUR));
         wait_ms(DAY);
     }
+}
+
+static void a_lost_majority_does_not_take_the_second_step(void **state)
+{
+    int64_t before_ms = report(1);
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    set_wrong_clock(served_pi, -8 * HOUR + 10 * MINUTE);
+    int64_t stamp_ms = site_ms();
+    wait_ms(5 * MINUTE);
+    int64_t lost_ms = site_ms() - MINUTE;
+    sk_timekeeper_found_dark(site.w.node->spaces.list[SK_SPACE_DEFAULT], 2 * MINUTE, 0);
+    wait_ms(MINUTE);
+    assert_true(is_recorded(SK_PERIOD_DARK, lost_ms));
+    set_clock(served_pi);
+    assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms) && is_recorded(SK_PERIOD_DARK, before_ms + 7 * HOUR));
+    assert_true(is_recorded(SK_PERIOD_DARK, lost_ms));
+}
+
+// The power comes back for a moment, and nothing speaks against the clock either time.
+static void a_refutation_marks_the_readings_of_earlier_presumptions(void **state)
+{
+    int64_t before_ms = report(1);
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_BATTERY);
+    wait_ms(MINUTE);
+    int64_t stamp_ms = site_ms();
+    wait_ms(MINUTE);
+    cut_power(5 * MINUTE, 0, SK_CLOCK_FROM_BATTERY);
+    assert_false(guesses());
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms) && !is_recorded(SK_PERIOD_GUESSED, before_ms));
 }
 
 static uint64_t order_expires_ms(void)
@@ -807,6 +838,8 @@ int main(void)
         TEST(messages_expire_in_an_outage_that_seemed_short),
         TEST(an_old_date_confirms_nothing),
         TEST(a_second_step_belongs_to_the_outage),
+        TEST(a_lost_majority_does_not_take_the_second_step),
+        TEST(a_refutation_marks_the_readings_of_earlier_presumptions),
         TEST(a_clock_that_has_stood_still_makes_an_outage),
         TEST(a_pause_soon_after_an_outage_ends_orders_too),
         TEST(a_pause_is_no_sensors_silence),

@@ -1,13 +1,13 @@
 #include "node/space/timekeeper.h"
 
+#include <stdlib.h>
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
 
 enum {
-    DARK_MIN_MS = 10 * 1000,              // an election or a restart is no outage
-    SECOND_STEP_MIN_MS = 60 * 1000,       // a smaller one may be drift
-    PRESUMPTION_MS = 24 * 60 * 60 * 1000, // a later step may be the clocks' drift
+    DARK_MIN_MS = 10 * 1000,        // an election or a restart is no outage
+    SECOND_STEP_MIN_MS = 60 * 1000, // a smaller one may be drift
 };
 
 static const sk_ns look_pause = 500 * SK_MS;
@@ -69,7 +69,7 @@ static uint64_t unproven_ms(const sk_space *space)
 {
     const sk_outage *presumed = &space->clock.keeper.presumed;
     if (space->clock.is_guess) return sk_outage_latest(keyspace_of(space)).leap_ms;
-    bool is_recent = sk_space_clock_now(&space->clock) <= presumed->back_clock_ms + PRESUMPTION_MS;
+    bool is_recent = sk_space_clock_now(&space->clock) <= presumed->back_clock_ms + SK_PRESUMPTION_MS;
     return presumed->kind && is_recent ? presumed->leap_ms : 0;
 }
 
@@ -149,11 +149,25 @@ static sk_outage find_refutation(const sk_space *space, const sk_wall *wall)
 {
     const sk_outage *presumed = &space->clock.keeper.presumed;
     uint64_t age_ms = sk_space_clock_now(&space->clock) - presumed->back_clock_ms;
-    if (!presumed->kind || !wall->is_set || age_ms > PRESUMPTION_MS) return (sk_outage){0};
+    if (!presumed->kind || !wall->is_set || age_ms > SK_PRESUMPTION_MS) return (sk_outage){0};
     if (wall->true_ms < presumed->now_ms + age_ms + lag_max_ms(space, age_ms) + DARK_MIN_MS) return (sk_outage){0};
     sk_outage guess = *presumed;
     guess.leap_ms = 0; // the deadlines have lost it already
     return confirmation_of(guess, presumed->now_ms + age_ms, wall->true_ms);
+}
+
+static int64_t offset_after(const sk_outage *outage)
+{
+    return (int64_t)outage->dark.to_ms + outage->step_ms - (int64_t)outage->back_clock_ms;
+}
+
+// The one that a step may belong to. A time without a majority was measured, and has kept the date of the return before it.
+static sk_outage outage_in_question(const sk_space *space, const sk_outage *latest)
+{
+    sk_outage back = sk_outage_last_return(keyspace_of(space));
+    bool is_recent = sk_space_clock_now(&space->clock) <= back.back_clock_ms + SK_PRESUMPTION_MS;
+    bool has_kept_date = llabs(offset_after(latest) - offset_after(&back)) < DARK_MIN_MS;
+    return back.dark.from_ms < back.dark.to_ms && is_recent && has_kept_date ? back : *latest;
 }
 
 // A router's old date may lie after the cut, so that nothing spoke against it. Its step to the true one is the rest of
@@ -161,7 +175,7 @@ static sk_outage find_refutation(const sk_space *space, const sk_wall *wall)
 static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk_outage latest)
 {
     uint64_t age_ms = sk_minus(sk_space_clock_now(&space->clock), latest.back_clock_ms);
-    if (space->clock.is_guess || latest.dark.from_ms == latest.dark.to_ms || age_ms > PRESUMPTION_MS)
+    if (space->clock.is_guess || latest.dark.from_ms == latest.dark.to_ms || age_ms > SK_PRESUMPTION_MS)
         return (sk_outage){0};
     latest.dark.to_ms = plus(latest.dark.to_ms, latest.step_ms);
     latest.leap_ms = 0; // the deadlines have lost it already
@@ -228,7 +242,7 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
         return confirmation_of(*latest, now_ms, true_ms ? true_ms : said_ms);
     if (said_ms) return way_back(space, now_ms, said_ms);
     sk_outage outage = find_refutation(space, wall);
-    if (!outage.kind) outage = find_second_step(space, wall, *latest);
+    if (!outage.kind) outage = find_second_step(space, wall, outage_in_question(space, latest));
     outage.may_be_pause = outage.kind && (keeper->is_served || keeper->skipped.kind);
     if (!outage.kind) outage = find_step_back(space, wall);
     if (!outage.kind) outage = find_standstill(space);

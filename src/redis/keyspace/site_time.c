@@ -1,7 +1,9 @@
 // The rows, in SK_TABLE_COUNTERS:
 //
 //     "outage"                                            -> the latest, as sk_outage_write makes it; its kind
+//     "return"                                            -> likewise, the latest but for those of a lost majority
 //     "presumed"                                          -> the return that a time server may yet refute, likewise
+//     "unproven"                                          -> nothing; the first of a day's presumed returns
 //     "leapt"                                             -> since when series note their stamps, 8 bytes; until when
 //     "slow"                                              -> nothing; until when the time runs slow
 //     "time", a period's kind, its end in 8 sorting bytes -> nothing; its beginning
@@ -13,6 +15,7 @@
 #include "wire/codec.h"
 
 static const char latest_row[] = "outage", presumed_row[] = "presumed", watch_row[] = "leapt", slow_row[] = "slow";
+static const char return_row[] = "return", unproven_row[] = "unproven";
 
 enum { PREFIX_SIZE = 5, NAME_SIZE = PREFIX_SIZE + 8 };
 enum { UNDER_WAY_MS = 5000 }; // readings are stamped before the entry that shows a leap; it decides outcomes
@@ -243,6 +246,18 @@ sk_outage sk_outage_latest(const sk_keyspace *keyspace)
     return get_outage(keyspace, latest_row);
 }
 
+sk_outage sk_outage_last_return(const sk_keyspace *keyspace)
+{
+    return get_outage(keyspace, return_row);
+}
+
+// 0: none, in the day before that outage.
+static uint64_t first_unproven_return(const sk_keyspace *keyspace, const sk_outage *outage)
+{
+    uint64_t back_ms = sk_metadata_counter(&keyspace->metadata, unproven_row).meta;
+    return back_ms + SK_PRESUMPTION_MS >= outage->dark.from_ms ? back_ms : 0;
+}
+
 sk_outage sk_outage_presumed(const sk_keyspace *keyspace)
 {
     return get_outage(keyspace, presumed_row);
@@ -255,6 +270,9 @@ void sk_outage_presume(sk_keyspace *keyspace, const sk_outage *outage)
         return;
     }
     put_outage(keyspace, presumed_row, outage);
+    if (!first_unproven_return(keyspace, outage))
+        sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(unproven_row), (sk_slice){0},
+                        outage->dark.to_ms);
     SK_EACH_PART (part, keyspace, returns) part->returns(keyspace);
 }
 
@@ -270,7 +288,10 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     if (was_right) return;
     if (outage->step_ms < 0 && back_ms < outage->dark.from_ms) // the site was ahead before it went off
         guess.from_ms = sk_min(guess.from_ms, sk_time_step_back(keyspace, guess.to_ms, outage->now_ms).since_ms);
-    end_periods_at(keyspace, SK_PERIOD_DARK, back_ms);
+    // Nobody knows in which of several presumed outages the time was lost.
+    uint64_t unproven_ms = sk_site_time_is_sure(keyspace) ? first_unproven_return(keyspace, outage) : 0;
+    if (unproven_ms) guess.from_ms = sk_min(guess.from_ms, unproven_ms);
+    if (outage->step_ms < 0 || outage->moves_readings) end_periods_at(keyspace, SK_PERIOD_DARK, back_ms);
     end_periods_at(keyspace, SK_PERIOD_LEAPT, back_ms);
     guess.to_ms++; // a reading may have come in the same millisecond
     if (outage->moves_readings) {
@@ -313,5 +334,8 @@ void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage)
         (void)sk_metadata_remove(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(watch_row));
     // A majority that is lost for a while ends no guess.
     if (outage.kind != SK_OUTAGE_MEASURED || sk_site_time_is_sure(keyspace)) put_outage(keyspace, latest_row, &outage);
+    if (outage.kind != SK_OUTAGE_MEASURED || outage.lost_ms) put_outage(keyspace, return_row, &outage);
+    if (outage.kind != SK_OUTAGE_MEASURED)
+        (void)sk_metadata_remove(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(unproven_row));
     SK_EACH_PART (part, keyspace, outage) part->outage(keyspace, &outage);
 }

@@ -26,7 +26,8 @@ enum {
     SK_STEP_MIN_MS = 2000,             // a smaller step shows that the guess was right
     SK_LEAP_MIN_MS = 60 * 1000,        // a smaller step is no leap, and a person who undoes one may miss by as much
     SK_LEAP_WATCH_MS =
-        24 * 60 * 60 * 1000,     // for so long readings move with a leap; it can also be undone for its own length
+        24 * 60 * 60 * 1000, // for so long readings move with a leap; it can also be undone for its own length
+    SK_PRESUMPTION_MS = 24 * 60 * 60 * 1000, // a step so long after a return may be the clocks' drift
     SK_TIME_PERIODS_MAX = 16384, // of each kind, which is a power cut a day for 44 years; then the shortest goes
 };
 
@@ -100,6 +101,8 @@ static inline bool sk_outage_keeps_notes(const sk_outage *outage)
 }
 
 sk_outage sk_outage_latest(const sk_keyspace *keyspace); // all zero if there was none
+// As that, but it passes over times without a majority. They were measured, so no later step belongs to them.
+sk_outage sk_outage_last_return(const sk_keyspace *keyspace);
 // Records it, and tells the parts. It works out `moves_readings` itself.
 void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage);
 // The last return, if it went by clocks that no time server had set. It may seem too short to be an outage. All zero: none.
