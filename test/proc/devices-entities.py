@@ -237,6 +237,7 @@ def invented_devices(site, _):
     scanner = site.connect(2, "scanner")
     for number in range(20, 23):
         Zigbee(scanner, number, f"tag{number}", AIR).report(temperature=1, humidity=2)
+    site.do("DEVICE", "STATS")  # NODE COSTS reads the copy that its node has
     costs = map(json.loads, site.skein("device", "costs", "--json").splitlines())
     expect([one["series"] for one in costs if one["name"] == "scanner"], [6])
 
