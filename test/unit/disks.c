@@ -331,6 +331,19 @@ static void a_node_that_cannot_store_a_snapshot_is_no_part_of_the_majority(void 
     MUST(say("SET k 1"));
 }
 
+// A node with a new disk tells of none until it has learnt the site's level. What the history grew meanwhile would stay.
+static void a_disk_of_unknown_room_raises_no_bound(void **state)
+{
+    open_site((uint64_t[]){2000, 2000, 20000, 0});
+    uint64_t bound = engine_of(1)->space.controls.disk.majority;
+    assert_in_range(bound, 1, 2000 * KIB);
+    sim_gateway_power_off(&site.gateways[2]);
+    site.gateways[2].disk_size = 0;
+    sim_gateway_start(&site.gateways[2]);
+    pass(10);
+    assert_in_range(engine_of(1)->space.controls.disk.majority, 1, bound + bound / 8);
+}
+
 static void another_program_on_one_machine_erases_nothing(void **state)
 {
     open_site((uint64_t[]){20000, 20000, 20000, 0});
@@ -729,6 +742,7 @@ int main(void)
         TEST(a_failed_snapshot_is_tried_again_as_soon_as_there_is_room),
         TEST(a_full_log_without_room_for_its_own_snapshot_asks_for_the_leaders),
         TEST(a_node_that_cannot_store_a_snapshot_is_no_part_of_the_majority),
+        TEST(a_disk_of_unknown_room_raises_no_bound),
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(one_small_disk_fills_alone_and_catches_up),
         TEST(a_disk_is_told_of_at_nine_tenths),

@@ -164,8 +164,8 @@ static size_t list_holders(const sk_space *space, const sk_health *health, sk_di
     for (const sk_member_health *one = health->list; one < health->list + health->count; one++) {
         const sk_member_record *record = sk_member_table_find(&space->members->table, one->id);
         if (!record || (one != health->list && (one->leaving || !sk_history_is_holder(space, one->id)))) continue;
-        // One that is away counts as it last was. If this leader has never heard it, it may have set the bound.
-        uint64_t room = one->vitals.id ? one->vitals.disk.room : space->controls.disk.majority;
+        // One that is away counts as it last was. One that has not told this leader its room may have set the bound.
+        uint64_t room = one->vitals.disk.room ? one->vitals.disk.room : space->controls.disk.majority;
         out[count++] = (sk_disk_holder){.room = room ? room : UINT64_MAX,
                                         .votes = one->votes || space->protocol->has_chosen_holders};
     }

@@ -29,7 +29,7 @@ uint64_t sk_disk_share(uint64_t room, const uint64_t *sizes, size_t count);
 uint64_t sk_memory_room(const sk_history_sums *history, uint64_t used, uint64_t memory_max);
 
 typedef struct sk_disk_holder {
-    uint64_t room; // UINT64_MAX: its host does not measure it
+    uint64_t room; // UINT64_MAX: unknown, and there is no bound yet
     bool votes;
 } sk_disk_holder;
 
