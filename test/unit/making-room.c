@@ -92,19 +92,30 @@ static void a_full_log_that_no_snapshot_of_its_own_can_free_asks_too(void **stat
     expect_caught_up();
 }
 
-// Node 3 applies the end of a history with a full disk, and then the site is idle. Only its old snapshot names the runs.
-static void apply_the_end_of_a_history(void)
+// Node 3 has applied everything, and has no room for its snapshot of 600 KiB.
+static void fill_the_log(void)
 {
-    open_site((uint64_t[]){20000, 20000, 20000, 0});
-    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
-    MUST(ingest("kept", 0, STEP_MS, 4 * BATCH));
-    add(0, 120);
     for (int i = 0; i < 400; i++) MUST(say("SET k%d %03000d", i % 200, i));
     leave_room(3, sim_disk_used(site.gateways[3].disk) - 300 * KIB);
     while (!sk_wal_stats_of(engine_of(3)->all->wal).full) MUST(say("SET k %03000d", 0));
     while (sk_wal_bytes_left(engine_of(3)->all->wal) > 8 * KIB) MUST(say("SET k %03000d", 0));
     pass(20);
     assert_false(engine_of(3)->history->shed_for); // nothing is outdated yet
+}
+
+static void fill_the_log_beside_a_history(void)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    MUST(ingest("kept", 0, STEP_MS, 4 * BATCH));
+    add(0, 120);
+    fill_the_log();
+}
+
+// Node 3 applies the end of a history with a full disk, and then the site is idle. Only its old snapshot names the runs.
+static void apply_the_end_of_a_history(void)
+{
+    fill_the_log_beside_a_history();
     MUST(say("DEL s"));
     MUST(say("TRASH EMPTY"));
 }
@@ -127,6 +138,63 @@ static void also_if_the_power_fails_before_its_own_snapshot(void **state)
     sim_gateway_power_off(&site.gateways[3]);
     sim_gateway_start(&site.gateways[3]);
     expect_caught_up();
+}
+
+// Another program takes the room that the shedding has made.
+static void a_snapshot_that_lacks_shed_runs_is_told_as_damage(void **state)
+{
+    apply_the_end_of_a_history();
+    const sk_engine *engine = engine_of(3);
+    for (int i = 0; i < 30000 && !engine->history->shed_for; i++) sim_site_run(&site, SK_MS);
+    leave_room(3, 100 * KIB);
+    pass(20);
+    assert_true(engine->history->shed_for > engine->snapshot.position);
+    assert_true(HAS_TROUBLE(3, history_damaged));
+    leave_room(3, 20000 * KIB);
+    expect_caught_up();
+}
+
+// Node 3 has fetched a history into one file, most of which becomes outdated. Its disk has `room` bytes free.
+static void apply_the_end_of_most_of_a_file(uint64_t room)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    sim_gateway_power_off(&site.gateways[3]);
+    add(0, 76);
+    sim_gateway_start(&site.gateways[3]);
+    pass(10);
+    fill_the_log();
+    leave_room(3, sim_disk_used(site.gateways[3].disk) + room);
+    MUST(say("TS.DEL s 0 %d", 64 * BATCH * STEP_MS));
+    pass(30);
+}
+
+static void nothing_is_shed_from_files_that_there_is_no_room_to_copy(void **state)
+{
+    apply_the_end_of_most_of_a_file(0);
+    assert_false(engine_of(3)->history->shed_for || HAS_TROUBLE(3, history_damaged));
+    assert_true(HAS_TROUBLE(3, disk_full) && HAS_TROUBLE(3, snapshot_failing));
+    for (int i = 0; i < 100; i++) MUST(say("SET k %03000d", i)); // the site goes on
+    leave_room(3, 20000 * KIB);
+    expect_caught_up();
+}
+
+static void with_room_for_a_copy_they_make_way(void **state)
+{
+    apply_the_end_of_most_of_a_file(300 * KIB);
+    assert_true(engine_of(3)->history->shed_for);
+    expect_caught_up();
+}
+
+static void a_follower_with_nothing_to_shed_tells_and_waits_for_room(void **state)
+{
+    fill_the_log_beside_a_history();
+    pass(30);
+    assert_true(HAS_TROUBLE(3, disk_full) && HAS_TROUBLE(3, snapshot_failing));
+    const sk_vitals *heard = sk_health_vitals(&site.gateways[1].node->health, 3);
+    assert_true(heard->troubles & SK_TROUBLE_BIT(disk_full));
+    leave_room(3, 20000 * KIB);
+    expect_caught_up(); // with no further write
 }
 
 static void nothing_is_shed_while_the_leader_has_damaged_history(void **state)
@@ -163,6 +231,39 @@ static void a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room(void
     assert_true(engine->relog_after && !engine->relogged);
 }
 
+static void copy_file_of_history(sim_disk *drive, uint32_t number, uint32_t new_number)
+{
+    sk_disk *disk = sim_disk_face(drive);
+    sk_disk_request copy = {.op = SK_DISK_CREATE};
+    sk_history_name(copy.name, SK_SPACE_DEFAULT, number, false);
+    sk_disk_request write = {.op = SK_DISK_WRITE, .bytes = sim_disk_file(drive, copy.name), .sync = true};
+    sk_history_name(copy.name, SK_SPACE_DEFAULT, new_number, false);
+    assert_int_equal(sk_disk_run(disk, &copy), 0);
+    write.file = copy.file;
+    assert_true(sk_disk_run(disk, &write) >= 0);
+    assert_int_equal(sk_disk_run(disk, &(sk_disk_request){.op = SK_DISK_CLOSE, .file = copy.file}), 0);
+    assert_int_equal(sk_disk_run(disk, &(sk_disk_request){SK_DISK_SYNC_FOLDER, .name = SK_HISTORY_FOLDER}), 0);
+}
+
+// As after a power cut in a compaction or a transfer. Without room in its log, the node could not even vote.
+static void a_full_log_does_not_wait_for_files_that_a_start_has_found_unused(void **state)
+{
+    fill_the_log_beside_a_history();
+    sim_disk *drive = site.gateways[3].disk;
+    const sk_history_files *files = &engine_of(3)->history->files;
+    leave_room(3, 20000 * KIB);
+    for (const sk_history_file *file = sk_history_file_from(files, 0); file;
+         file = sk_history_file_from(files, file->number + 1))
+        copy_file_of_history(drive, file->number, files->next_number + file->number);
+    sim_gateway_power_off(&site.gateways[3]);
+    leave_room(3, sim_disk_used(drive) + 20 * KIB);
+    sim_gateway_start(&site.gateways[3]);
+    pass(15);
+    assert_false(sk_wal_stats_of(engine_of(3)->all->wal).full);
+    leave_room(3, 20000 * KIB);
+    expect_caught_up();
+}
+
 // As after a kill between the naming of a snapshot and the deletion of the one before.
 static void a_start_deletes_an_older_snapshot(void **state)
 {
@@ -193,8 +294,13 @@ int main(void)
         TEST(a_full_log_that_no_snapshot_of_its_own_can_free_asks_too),
         TEST(outdated_history_makes_way_for_a_follower_that_is_not_behind),
         TEST(also_if_the_power_fails_before_its_own_snapshot),
+        TEST(a_snapshot_that_lacks_shed_runs_is_told_as_damage),
+        TEST(nothing_is_shed_from_files_that_there_is_no_room_to_copy),
+        TEST(with_room_for_a_copy_they_make_way),
+        TEST(a_follower_with_nothing_to_shed_tells_and_waits_for_room),
         TEST(nothing_is_shed_while_the_leader_has_damaged_history),
         TEST(a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room),
+        TEST(a_full_log_does_not_wait_for_files_that_a_start_has_found_unused),
         TEST(a_start_deletes_an_older_snapshot),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -147,6 +147,7 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
         sk_snapshot_job_note_room(engine, has.disk_free >= sk_next_snapshot_size(&engine->space));
         if (!engine->history) continue;
         sk_history_set_room(engine->history, share, reserved_by(engine, use));
+        if (disks->was_full || sk_health_own(health)->disk.is_short) sk_history_tidy_now(engine->history);
         engine->history->fits =
             !disks->is_too_small || has.disk_free + use.files >= needed_to_catch_up(engine, to_hold);
         const sk_vitals *leader = sk_health_vitals(health, engine->space.status.leader);

@@ -67,8 +67,8 @@ static bool shed_for_own_snapshot(sk_engine *engine)
                    history->files.flash.holds.size || history->compactor.active;
     if (is_busy || engine->space.applied <= engine->snapshot.position) return false;
     history->weighed_for = engine->job.began;
-    uint64_t lacking = sk_minus(sk_next_snapshot_size(&engine->space), sk_free_disk_bytes(engine->all));
-    return lacking && sk_history_shed_outdated(history, lacking);
+    uint64_t room = sk_free_disk_bytes(engine->all), needed = sk_next_snapshot_size(&engine->space);
+    return room < needed && sk_history_shed_outdated(history, room, needed);
 }
 
 // The leader offers nothing by itself while it has the entries that we lack, or cannot learn which those are because

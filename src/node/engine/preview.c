@@ -82,7 +82,7 @@ int sk_preview_make_room(sk_preview *preview)
     if (preview->has_shed) return files->changed && files->count ? SK_EAGAIN : 0;
     uint64_t room = sk_free_disk_bytes(preview->engine->all);
     if (room >= preview->info.size) return 0;
-    if (room + sk_history_unnamed_bytes(files) < preview->info.size) return SK_ENOSPC;
+    if (sk_compactor_room_after_shedding(files, room) < preview->info.size) return SK_ENOSPC;
     preview->has_shed = sk_history_make_way(history, preview->info.position);
     return preview->has_shed ? SK_EAGAIN : SK_ENOSPC;
 }

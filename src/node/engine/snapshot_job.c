@@ -155,6 +155,7 @@ static void on_written(void *context, int error, const sk_snapshot_info *info)
     if (info->position >= engine->snapshot.position) {
         engine->snapshot = *info;
         engine->snapshot_unused = false;
+        if (engine->history && engine->job.generation > engine->history->shed_in) engine->history->shed_in = 0;
         if (engine->byzantine) engine->byzantine->digest = sk_byzantine_end_digest(engine->byzantine->written, info);
     }
     if (engine->history) engine->history->resident_saved = engine->history->resident_saving;

@@ -294,6 +294,7 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
     if (!error && (info->position > engine->snapshot.position || other_history)) {
         engine->snapshot = *info;
         engine->snapshot_unused = true;
+        if (flash) engine->history->shed_in = 0;
         if (engine->byzantine) engine->byzantine->digest = in->vouched;
         if (engine->job.writer && engine->job.position < info->position) sk_snapshot_writer_outdate(engine->job.writer);
     }

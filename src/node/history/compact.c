@@ -1,5 +1,7 @@
 #include "node/history/compact.h"
 
+#include "base/numbers.h"
+
 enum { SMALL_FILES_MAX = 16, RUNS_A_SLICE = 64 };
 static const sk_ns retry_pause = 60 * SK_S;
 
@@ -15,6 +17,29 @@ static bool is_worth_copying(const sk_history_files *files, const sk_history_fil
     return file->copyable && file->live + SK_HISTORY_HEADER_SIZE < file->size - dead_min;
 }
 
+static bool is_worth_a_pass(const sk_history_files *files, uint64_t dead)
+{
+    return dead >= sk_history_file_size(files) || dead >= files->bytes / 4;
+}
+
+uint64_t sk_compactor_room_after_shedding(const sk_history_files *files, uint64_t room)
+{
+    uint64_t dead = 0, copies = 0, largest = 0; // of the files that would be copied
+    for (const sk_history_file *file = NULL; (file = next_file(files, file));) {
+        uint64_t named = 0;
+        for (const sk_run *run = file->runs; run < file->runs + file->count; run++)
+            named += run->is_named && !run->replaced ? sk_run_size(run) + SK_HISTORY_ROW_SIZE : 0;
+        if (!named) room += file->size;
+        if (!named || named + SK_HISTORY_HEADER_SIZE >= file->size / 2) continue;
+        dead += file->size - named;
+        copies += named + SK_HISTORY_HEADER_SIZE;
+        if (named > largest) largest = named;
+    }
+    // A file goes only when its last run is copied, and that may be a batch later than its first.
+    bool can_copy = room >= sk_min(copies, sk_history_file_size(files) + largest);
+    return can_copy && is_worth_a_pass(files, dead) ? room + dead : room;
+}
+
 // Only when it pays: a byte that is copied frees another, many files become one, or the disk is filling.
 void sk_compactor_choose(sk_compactor *compactor)
 {
@@ -25,7 +50,7 @@ void sk_compactor_choose(sk_compactor *compactor)
         dead += is_worth_copying(files, file) ? file->size - file->live : 0;
         small += file->copyable && file->size < small_size;
     }
-    bool frees = dead >= sk_history_file_size(files) || dead >= files->bytes / 4;
+    bool frees = is_worth_a_pass(files, dead);
     for (sk_history_file *file = NULL; (file = next_file(files, file));) {
         file->moving = file->copyable && (file->damaged || (frees && is_worth_copying(files, file)) ||
                                           (small > SMALL_FILES_MAX && file->size < small_size));

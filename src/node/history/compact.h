@@ -16,5 +16,8 @@ typedef struct sk_compactor {
 
 void sk_compactor_choose(sk_compactor *compactor); // after a survey
 bool sk_compactor_work(sk_compactor *compactor);   // a slice; true: there is more to do at once
+// The free bytes that a disk with `room` would have if the runs that are not named were shed. A file that keeps a run
+// counts only if it is half dead, and the disk has room to copy it.
+uint64_t sk_compactor_room_after_shedding(const sk_history_files *files, uint64_t room);
 
 #endif

@@ -336,18 +336,6 @@ void sk_history_clear_names(sk_history_files *files)
     }
 }
 
-uint64_t sk_history_unnamed_bytes(const sk_history_files *files)
-{
-    uint64_t sum = 0;
-    for (sk_history_file *file = file_at(files, files->list.next); file; file = file_at(files, file->link.next)) {
-        uint64_t named = 0;
-        for (const sk_run *run = file->runs; run < file->runs + file->count; run++)
-            named += run->is_named && !run->replaced ? sk_run_size(run) + SK_HISTORY_ROW_SIZE : 0;
-        sum += named < file->size / 2 ? file->size - named : 0;
-    }
-    return sum;
-}
-
 size_t sk_history_shed_unnamed(sk_history_files *files)
 {
     size_t before = files->run_count;

@@ -95,8 +95,6 @@ void sk_history_delete_next(sk_history_files *files); // one that the survey fou
 // Ends the state `is_unclaimed` of all runs. Unless they are `claimed`, they lose their marks.
 void sk_history_settle_unclaimed(sk_history_files *files, bool claimed);
 void sk_history_clear_names(sk_history_files *files); // ends the state `is_named` of all runs
-// What shedding would surely free. A file that is mostly named is not worth a copy, and so frees nothing.
-uint64_t sk_history_unnamed_bytes(const sk_history_files *files);
 // Takes all runs that are not named out of the index, whatever their marks. Returns how many they were.
 size_t sk_history_shed_unnamed(sk_history_files *files);
 

@@ -117,6 +117,20 @@ void sk_history_set_room(sk_history *history, uint64_t room, uint64_t reserved)
     sk_space_touch(files->space);
 }
 
+void sk_history_tidy_now(sk_history *history)
+{
+    if (!history->tidy_from) return;
+    history->tidy_from = 0;
+    sk_space_touch(history->files.space);
+}
+
+static void note_shedding(sk_history *history, uint64_t position)
+{
+    history->shed_for = position;
+    history->shed_in = history->files.generation;
+    history->tidy_from = history->compactor.retry_at = 0;
+}
+
 bool sk_history_make_way(sk_history *history, uint64_t position)
 {
     sk_history_files *files = &history->files;
@@ -127,9 +141,8 @@ bool sk_history_make_way(sk_history *history, uint64_t position)
     if (!count) return history->compactor.active || files->unlinking;
     sk_log(files->env->sink, SK_LOG_INFO, "msg=\"outdated history makes way for a peer's\" space=%s runs=%zu",
            files->space->name, count);
-    history->shed_for = position;
+    note_shedding(history, position);
     history->gives_way = true;
-    history->tidy_from = history->compactor.retry_at = 0;
     return true;
 }
 
@@ -152,19 +165,18 @@ static void name_runs_of_state(sk_history *history)
     sk_history_walk_reset(&walk);
 }
 
-bool sk_history_shed_outdated(sk_history *history, uint64_t bytes)
+bool sk_history_shed_outdated(sk_history *history, uint64_t room, uint64_t needed)
 {
     sk_history_files *files = &history->files;
-    SK_ASSERT(bytes && !files->flash.holds.size);
-    if (files->bytes < bytes) return false;
+    SK_ASSERT(room < needed && !files->flash.holds.size);
+    if (room + files->bytes < needed) return false;
     name_runs_of_state(history);
-    if (sk_history_unnamed_bytes(files) < bytes) return false;
+    if (sk_compactor_room_after_shedding(files, room) < needed) return false;
     size_t count = sk_history_shed_unnamed(files);
     if (!count) return false;
     sk_log(files->env->sink, SK_LOG_INFO, "msg=\"outdated history makes way for a snapshot\" space=%s runs=%zu",
            files->space->name, count);
-    history->shed_for = files->space->applied;
-    history->tidy_from = history->compactor.retry_at = 0;
+    note_shedding(history, files->space->applied);
     return true;
 }
 

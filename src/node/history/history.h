@@ -40,6 +40,7 @@ typedef struct sk_history {
     sk_ns weighed_for;       // when the failed snapshot began for which shedding was last considered
     bool gives_way;          // to a transfer under way: nothing else takes the room of the runs that were shed
     uint64_t shed_for;       // the position of the snapshot for which runs were last shed; 0: none were
+    uint32_t shed_in;        // their generation, while the snapshot on disk may still name them; 0: it names none
     uint64_t resident_saved, resident_saving; // bytes of chunks in the snapshot on disk, and in the next one
 } sk_history;
 
@@ -52,13 +53,14 @@ void sk_history_restored(sk_history *history);
 void sk_history_drop(sk_history *history); // the space is dropped: deletes its files
 
 void sk_history_set_room(sk_history *history, uint64_t room, uint64_t reserved); // see sk_history_files
+void sk_history_tidy_now(sk_history *history); // the disk lacks room: files that the start has found unused may go
 // The disk has no room for a peer's snapshot or its runs beside ours. This *sheds* those that the snapshot does not
 // name, and goes on fetching. Until the snapshot is installed, the state lacks them as if they were damaged.
 // False: that makes no room.
 bool sk_history_make_way(sk_history *history, uint64_t position);
-// The disk lacks `bytes` for a snapshot of our own. This sheds the runs that the present state does not name, if that
-// frees them. The state stays whole, but the snapshot on disk does not. Nothing may hold a floor.
-bool sk_history_shed_outdated(sk_history *history, uint64_t bytes);
+// The disk has `room`, and a snapshot of our own needs more. This sheds the runs that the present state does not name,
+// if that frees enough. The state stays whole, but the snapshot on disk does not. Nothing may hold a floor.
+bool sk_history_shed_outdated(sk_history *history, uint64_t room, uint64_t needed);
 // The disk has had no room for a peer's snapshot: frees the runs that were fetched for it, and for earlier ones.
 void sk_history_forget_fetched(sk_history *history);
 

@@ -111,10 +111,11 @@ static bool any_history(const sk_node *node, bool (*is)(const sk_keyspace *keysp
 
 _Static_assert(SK_DISKS_HISTORY_DAMAGED == SK_TROUBLE_BIT(history_damaged), "followers look for this bit");
 
+// After shedding, a start would find damage even where the state has none.
 static bool has_damaged_history(const sk_space *space)
 {
     const sk_history *history = sk_engine_of(space)->history;
-    return space->diverged || (history && sk_history_is_damaged(history));
+    return space->diverged || (history && (history->shed_in || sk_history_is_damaged(history)));
 }
 
 static bool has_unwritten_history(const sk_space *space)
