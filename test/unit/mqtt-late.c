@@ -215,6 +215,94 @@ static void a_node_that_knows_better_drops_its_broadcast(void **state)
     close_site(s);
 }
 
+// ---- Retained wills that have won ----
+
+static uint32_t retained_at(site *s, sk_node_id id)
+{
+    sk_mqtt_retained found;
+    sk_broker *broker = broker_of(s, id);
+    assert_true(sk_mqtt_retained_get(broker->keyspace, &broker->local, sk_slice_text(topic), &found));
+    return number_in(&(sk_mqtt_publish){.payload = found.message.payload});
+}
+
+static void expect_everywhere(site *s, uint32_t state)
+{
+    run(s, 5 * SK_S);
+    for (sk_node_id id = 1; id <= NODES; id++) assert_int_equal(retained_at(s, id), state);
+    for (int i = KEEPER; i <= WATCHER; i++) assert_int_equal(s->devices[i].heard[0], state);
+}
+
+// The gateway reads a packet of the old connection only after the new one has spoken, as it would after a pause.
+static void a_will_with_a_later_time_gives_way_to_a_live_connection(void **state)
+{
+    static const uint32_t offline = OFFLINE;
+    for (int i = 0; i < 8; i++) {
+        site *s = open_with_subscribers(i & 4 ? SK_LEVEL : SK_LEVEL_5);
+        device *sensor = &s->devices[SENSOR], *again = &s->devices[SENSOR_AGAIN];
+        sk_mqtt_publish will = {sk_slice_text(topic), sk_slice_make(&offline, sizeof offline), .qos = i & 1,
+                                .retain = true};
+        cut(s);
+        dial(s, sensor, GATEWAY, (sk_mqtt_connect){.clean_start = true, .has_will = true, .will = will});
+        UNTIL(s, sensor->accepted);
+        come(s, again, 2, true);
+        publish_number(again, topic, ONLINE_ELSEWHERE, (i & 2) != 0, true);
+        publish_number(again, "edge/other", 0, 1, true);
+        run(s, 100 * SK_MS);
+        say(s, sensor, ONLINE_AT_GATEWAY, true);
+        vanish(s, sensor);
+        heal(s);
+        expect_everywhere(s, ONLINE_ELSEWHERE);
+        vanish(s, again);
+        expect_everywhere(s, OFFLINE);
+        close_site(s);
+    }
+}
+
+static void a_will_from_a_fast_clock_gives_way_to_a_live_connection(void **state)
+{
+    site *s = open_with_subscribers(SK_LEVEL);
+    cut(s);
+    s->g.nodes[GATEWAY].wall_error_ms = 3000; // too little for anybody to doubt it
+    come(s, &s->devices[SENSOR], GATEWAY, true);
+    vanish(s, &s->devices[SENSOR]);
+    come(s, &s->devices[SENSOR_AGAIN], 1, true);
+    heal(s);
+    expect_everywhere(s, ONLINE_ELSEWHERE);
+    close_site(s);
+}
+
+// The connection at node 1 is the older one, but the gateway has not heard of it.
+static void a_dead_connection_hides_a_will_only_until_it_ends(void **state)
+{
+    site *s = open_with_subscribers(SK_LEVEL);
+    cut(s);
+    come(s, &s->devices[SENSOR_AGAIN], 1, true);
+    come(s, &s->devices[SENSOR], GATEWAY, true);
+    vanish(s, &s->devices[SENSOR]);
+    heal(s);
+    run(s, SK_S);
+    vanish(s, &s->devices[SENSOR_AGAIN]);
+    expect_everywhere(s, OFFLINE);
+    close_site(s);
+}
+
+static void a_last_word_replaces_no_message_and_no_other_clients_will(void **state)
+{
+    for (int is_other = 0; is_other <= 1; is_other++) {
+        site *s = open_with_subscribers(SK_LEVEL);
+        device *late = &s->devices[is_other ? SENSOR_AGAIN + 1 : SENSOR];
+        cut(s);
+        come(s, &s->devices[SENSOR_AGAIN], 1, true);
+        if (is_other) come(s, late, GATEWAY, true);
+        else join(s, late, GATEWAY, false, 0);
+        say(s, late, ONLINE_AT_GATEWAY, true);
+        vanish(s, late);
+        heal(s);
+        expect_everywhere(s, is_other ? OFFLINE : ONLINE_AT_GATEWAY);
+        close_site(s);
+    }
+}
+
 // ---- Retained messages that have lost ----
 
 // The loser is a message, and then a will, whose client has come and gone again since.
@@ -288,6 +376,10 @@ int main(void)
         cmocka_unit_test(a_connection_that_has_ended_displaces_nobody),
         cmocka_unit_test(an_outdated_table_supersedes_nothing),
         cmocka_unit_test(a_node_that_knows_better_drops_its_broadcast),
+        cmocka_unit_test(a_will_with_a_later_time_gives_way_to_a_live_connection),
+        cmocka_unit_test(a_will_from_a_fast_clock_gives_way_to_a_live_connection),
+        cmocka_unit_test(a_dead_connection_hides_a_will_only_until_it_ends),
+        cmocka_unit_test(a_last_word_replaces_no_message_and_no_other_clients_will),
         cmocka_unit_test(the_winner_is_restated_although_the_mover_dies),
         cmocka_unit_test(a_mover_that_lives_restates_it_alone),
         cmocka_unit_test(a_replica_that_is_behind_restates_nothing),

@@ -10,6 +10,7 @@
 #include "site/broker/node/budget.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/cut_off.h"
+#include "site/broker/node/last_word.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/limits.h"
 #include "site/broker/node/owner.h"
@@ -43,6 +44,7 @@ void sk_mqtt_connection_release(sk_mqtt_connection *connection)
     if (--connection->references) return;
     sk_mqtt_sender_deinit(&connection->sender);
     sk_mqtt_inbound_deinit(connection);
+    sk_mqtt_last_word_forget(connection);
     sk_free((void *)(uintptr_t)connection->id.data);
     sk_free(connection);
 }

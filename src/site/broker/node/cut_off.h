@@ -9,6 +9,7 @@
 // connection's last packet, and loses against whatever the same client id has retained on the topic since: here if this
 // node knows of that, and otherwise when the writes merge (redis/mergespace/news.c). Both need level 4.
 // Retained or not, it is dropped wherever the client is known to be back (site/broker/state/late_will.h).
+// If it is retained and wins all the same, the client's present connection replaces it (last_word.h).
 #ifndef SK_SITE_BROKER_NODE_CUT_OFF_H
 #define SK_SITE_BROKER_NODE_CUT_OFF_H
 

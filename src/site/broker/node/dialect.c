@@ -39,6 +39,7 @@ static size_t memory(const sk_client *client)
     if (!one) return 0;
     size_t subscriptions = one->filters.capacity + sk_mqtt_subscriber_count(one) * 2 * sizeof(sk_mqtt_subscriber);
     size_t packets = (one->request ? one->request->capacity : 0) + (one->will ? one->will->message.capacity : 0);
+    if (one->last_word) packets += one->last_word->capacity;
     return packets + one->id.size + subscriptions + one->subscribing + sk_mqtt_inbound_memory(one) +
            sk_mqtt_sender_memory(&one->sender);
 }

@@ -8,6 +8,7 @@
 #include "site/broker/node/added.h"
 #include "site/broker/node/deliver.h"
 #include "site/broker/node/expiry.h"
+#include "site/broker/node/last_word.h"
 #include "site/broker/node/links.h"
 #include "site/broker/node/replay.h"
 #include "site/broker/node/restate.h"
@@ -87,6 +88,7 @@ static void take_retained(sk_broker *broker, const sk_space *space, const sk_reg
     if (sk_tree_get(&broker->local.merged, topic, &old) && old.meta == news->winner) return;
     sk_tree_put(&broker->local.merged, topic,
                 (sk_value){.bytes = sk_broker_encode(broker, &message), .meta = news->winner});
+    broker->merged.shows_new_will |= sk_mqtt_message_is_marked_will(news->value);
     sk_mqtt_restate_on_retained(broker, topic, delivers && !message.qos);
     if (delivers) sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
 }
@@ -199,6 +201,61 @@ static void copy_links(sk_broker *broker)
     sk_buffer_deinit(&all);
 }
 
+static sk_slice retained_value(sk_space *space, sk_slice topic)
+{
+    sk_buffer key = {0};
+    sk_buffer_append_text(&key, RETAINED);
+    sk_buffer_append_slice(&key, topic);
+    sk_slice value = sk_mergespace_register(space->machine, sk_buffer_slice(&key)).value;
+    sk_buffer_deinit(&key);
+    return value;
+}
+
+bool sk_mqtt_merged_retained(sk_space *space, sk_slice topic, sk_mqtt_message *out)
+{
+    return sk_mqtt_message_read(retained_value(space, topic), out);
+}
+
+// `sent` has its expiry as expiry.h says.
+static void retain(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_message sent)
+{
+    sk_mqtt_will_source source;
+    bool is_will = sent.arrived_ms && sk_mqtt_will_source_read(spec.will, &source);
+    if (is_will && source.last_packet_ms) sent.arrived_ms = source.last_packet_ms;
+    if (is_will) sent.heard = source.heard;
+    sk_buffer key = {0}, bytes = {0};
+    sk_buffer_append_text(&key, RETAINED);
+    sk_buffer_append_slice(&key, sent.topic);
+    sk_mqtt_message_write(&bytes, &sent);
+    if (is_will) sk_mqtt_message_mark_will(&bytes);
+    uint64_t deadline_ms = sent.payload.size ? sk_mqtt_expiry_to_key(sent.expires_ms)
+                                             : sk_wall_look(broker->members).now_ms + REMOVAL_KEPT_MS;
+    uint8_t deadline[SK_NUMBER_SIZE_MAX];
+    const sk_slice argv[] = {sk_slice_text("set"),
+                             sk_buffer_slice(&key),
+                             sk_buffer_slice(&bytes),
+                             sk_slice_text("pxat"),
+                             {deadline, sk_number_format(deadline, (int64_t)deadline_ms)}};
+    spec.retains = true;
+    sk_mqtt_write(broker, spec, deadline_ms ? 5 : 3, argv);
+    sk_buffer_deinit(&bytes);
+    sk_buffer_deinit(&key);
+}
+
+// They are not spooled again, since links and groups have had them. Stored sessions are the job of restate.h.
+static void repeat_last_words(sk_broker *broker)
+{
+    broker->merged.shows_new_will = false;
+    for (sk_list *at = broker->connections.all.next; at != &broker->connections.all; at = at->next) {
+        sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
+        sk_mqtt_message word, will;
+        sk_space *space = sk_mqtt_last_word_get(connection, &word) ? sk_mqtt_merged_find(broker, word.topic) : NULL;
+        if (!space || !sk_mqtt_last_word_replaces(connection, retained_value(space, word.topic), &will)) continue;
+        if (!will.qos) word.qos = 0; // stored sessions have heard such a will at once, and must hear this likewise
+        retain(broker, (sk_mqtt_write_spec){.space = space}, word);
+    }
+}
+
 void sk_mqtt_merged_turn(sk_broker *broker)
 {
     const sk_spaces *spaces = broker->engines->spaces;
@@ -206,6 +263,7 @@ void sk_mqtt_merged_turn(sk_broker *broker)
     if (layout != broker->merged.layout || has_lost_sight(broker)) follow_catalogue(broker);
     broker->merged.layout = layout;
     if (space_count(broker)) follow_time(broker);
+    if (broker->merged.shows_new_will) repeat_last_words(broker);
     sk_mqtt_unrouted_turn(broker);
     sk_mqtt_replay_turn(broker);
     sk_mqtt_received_turn(broker);
@@ -218,6 +276,7 @@ void sk_mqtt_merged_turn(sk_broker *broker)
 
 sk_ns sk_mqtt_merged_deadline(const sk_broker *broker)
 {
+    if (broker->merged.shows_new_will) return 0;
     sk_ns at = sk_earlier(sk_mqtt_spool_deadline(broker), sk_mqtt_unrouted_deadline(broker));
     at = sk_earlier(at, sk_earlier(sk_mqtt_replay_deadline(broker), sk_mqtt_received_deadline(broker)));
     return sk_earlier(at, sk_earlier(sk_mqtt_restate_deadline(broker), sk_mqtt_added_deadline(broker)));
@@ -283,32 +342,6 @@ static bool knows_routes(const sk_broker *broker)
     return broker->attachment.id || broker->attachment.since;
 }
 
-bool sk_mqtt_merged_retained(sk_space *space, sk_slice topic, sk_mqtt_message *out)
-{
-    sk_buffer key = {0};
-    sk_buffer_append_text(&key, RETAINED);
-    sk_buffer_append_slice(&key, topic);
-    bool found = sk_mqtt_message_read(sk_mergespace_register(space->machine, sk_buffer_slice(&key)).value, out);
-    sk_buffer_deinit(&key);
-    return found;
-}
-
-static void retain(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice bytes, sk_slice topic, uint64_t deadline_ms)
-{
-    sk_buffer key = {0};
-    sk_buffer_append_text(&key, RETAINED);
-    sk_buffer_append_slice(&key, topic);
-    uint8_t deadline[SK_NUMBER_SIZE_MAX];
-    const sk_slice argv[] = {sk_slice_text("set"),
-                             sk_buffer_slice(&key),
-                             bytes,
-                             sk_slice_text("pxat"),
-                             {deadline, sk_number_format(deadline, (int64_t)deadline_ms)}};
-    spec.retains = true;
-    sk_mqtt_write(broker, spec, deadline_ms ? 5 : 3, argv);
-    sk_buffer_deinit(&key);
-}
-
 void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_message message)
 {
     sk_mqtt_connection *from = spec.from;
@@ -334,14 +367,8 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_
     if (wanted) sk_mqtt_spool_add(broker, spec, sk_buffer_slice(&bytes));
     else if (message.qos) sk_mqtt_unrouted_add(broker, spec, sk_buffer_slice(&bytes));
     if (message.retain) {
-        sk_mqtt_will_source source;
-        if (sent.arrived_ms && sk_mqtt_will_source_read(spec.will, &source) && source.last_packet_ms) {
-            sent.arrived_ms = source.last_packet_ms;
-            sk_buffer_clear(&bytes);
-            sk_mqtt_message_write(&bytes, &sent);
-        }
-        retain(broker, spec, sk_buffer_slice(&bytes), message.topic,
-               message.payload.size ? sk_mqtt_expiry_to_key(sent.expires_ms) : wall_ms + REMOVAL_KEPT_MS);
+        if (from) sk_mqtt_last_word_note(from, &sent);
+        retain(broker, spec, sent);
     } else {
         sk_broadcast_tell(&sk_engine_of(space)->pending.broadcast,
                           &(sk_notice){SK_NOTICE_TOPIC, .name = spec.will, .text = sk_buffer_slice(&bytes)});

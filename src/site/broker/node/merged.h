@@ -13,6 +13,7 @@
 //   replay.h     stored sessions on a node that is cut off; received.h, so that they do not get the same again
 //   added.h      what they subscribe to there
 //   restate.h    a retained message that has lost by the time it is logged
+//   last_word.h  a retained will that has won although its client is back
 //   pace.h       more than the queues can hold
 //   expiry.h     a message that has waited through an outage
 //

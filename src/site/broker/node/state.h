@@ -162,6 +162,7 @@ typedef struct sk_mqtt_connection {
     // The CONNECT, SUBSCRIBE or UNSUBSCRIBE under way; behind the latter two, their answers. NULL: none.
     sk_buffer *request;
     sk_mqtt_cut_off_will *will;   // NULL: it has none, or is not cut off
+    sk_buffer *last_word;         // an encoded message (last_word.h). NULL: none
     sk_mqtt_spool_reader *reader; // NULL: it resumes no session, or is not cut off
     sk_login *login;
     sk_mqtt_limits limits;
@@ -495,6 +496,7 @@ struct sk_broker {
         uint64_t links_for; // a hash of the routes whose links have been copied
         uint64_t guess;     // what the expiries of retained messages were worked out by (expiry.h)
         int64_t offset_ms;
+        bool shows_new_will; // since the last words were looked at (last_word.h)
     } merged;
     struct {                        // received.c
         sk_tree sessions, messages; // a note for each session; how often it has had each message

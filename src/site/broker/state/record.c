@@ -1,9 +1,11 @@
 #include "site/broker/state/record.h"
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "site/series/format/account.h"
 
 enum { QOS_BITS = 3, RETAIN_BIT = 4, ARRIVED_BIT = 8, ADMITTED_BIT = 16, GATHERED_BIT = 32, ACCOUNT_BIT = 64 };
+enum { WILL_BIT = 128 };
 
 // These two are on every message's way, and most of their numbers are small.
 static inline uint8_t *put_number(uint8_t *at, uint64_t number)
@@ -76,6 +78,17 @@ bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out)
     out->properties = read_sized(&reader);
     out->payload = sk_slice_make(reader.at, sk_reader_left(&reader));
     return !reader.bad && out->qos <= 2 && out->topic.size && out->topic.size <= UINT16_MAX;
+}
+
+void sk_mqtt_message_mark_will(sk_buffer *encoded)
+{
+    SK_ASSERT(encoded->size);
+    encoded->data[0] |= WILL_BIT;
+}
+
+bool sk_mqtt_message_is_marked_will(sk_slice bytes)
+{
+    return bytes.size && (bytes.data[0] & WILL_BIT);
 }
 
 void sk_mqtt_record_write(sk_buffer *out, const sk_mqtt_record *record)
