@@ -343,10 +343,23 @@ bool sk_look_is_barred(const sk_look *look, const sk_watched_input *input)
            !sk_rule_user_may_read(look->space, look->user, input->space, input->key);
 }
 
-void sk_look_name_barred(sk_slice key, sk_buffer *out)
+static sk_slice name_barred(sk_look *look, sk_slice key)
 {
-    sk_buffer_set(out, sk_slice_text(SK_SUBJECT_BARRED));
-    sk_buffer_append_slice(out, key);
+    sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_BARRED));
+    sk_buffer_append_slice(&look->text, key);
+    return sk_buffer_slice(&look->text);
+}
+
+void sk_look_note_barred(sk_look *look, const sk_rule *rule, sk_slice key)
+{
+    if (look->is_survey)
+        sk_look_complain(look, rule, name_barred(look, key), "has a user who may no longer read ", key);
+}
+
+// Otherwise that alarm would be dropped as that of a removed series, and the rule's end would switch nothing.
+void sk_look_note_readable(sk_look *look, sk_slice key)
+{
+    if (look->is_survey && look->user != SK_USER_NODE) add_known(look, name_barred(look, key));
 }
 
 bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out)
@@ -378,15 +391,19 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     sk_slice key = input->key;
     sk_series series;
     sk_rule_track track;
+    bool is_barred = sk_rule_row_exists(keyspace, SK_RULE_ROW(INPUT, .id = rule->id, .name = key));
     bool is_watched = sk_rule_track_get(keyspace, rule->id, key, &track) && !(track.flags & SK_TRACK_GONE) &&
                       sk_series_get(&look->store, key, &series) &&
                       sk_rule_user_may_read(look->space, look->user, look->space->id, key);
-    look->has_matched |= is_watched;
+    look->has_matched |= is_watched || is_barred;
+    look->has_live_series |= is_barred;
+    if (is_barred) sk_look_note_barred(look, rule, key);
     if (!is_watched || sk_series_retired_since(keyspace, key, &series)) {
         sk_look_past_input(look, input);
         return;
     }
     look->has_live_series = true;
+    sk_look_note_readable(look, key);
     if (look->is_survey) sk_unit_check_add(&look->units, 0, sk_limit_of_plain_rule(rule), key, &series);
     // Only valid readings move the time at which the series falls silent.
     uint64_t arrived = track.written_at;

@@ -71,6 +71,8 @@ void sk_look_complain(sk_look *look, const sk_rule *rule, sk_slice name, const c
 void sk_look_note_all_retired(sk_look *look);
 bool sk_rule_user_may_read(const sk_space *space, uint32_t user, uint32_t of_space, sk_slice series);
 bool sk_look_is_barred(const sk_look *look, const sk_watched_input *input); // the rule's user may no longer read it
-void sk_look_name_barred(sk_slice key, sk_buffer *out);                     // the subject of the alarm that says so
+// In a survey, these raise and end the alarm that says so.
+void sk_look_note_barred(sk_look *look, const sk_rule *rule, sk_slice key);
+void sk_look_note_readable(sk_look *look, sk_slice key);
 
 #endif

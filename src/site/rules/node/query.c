@@ -213,7 +213,6 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
 // It counts as dead. If it counted as gone, its alarm would end and its cut-out be released.
 static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input)
 {
-    sk_buffer subject = {0};
     bool is_input = self->condition.selectors[input->selector].is_input;
     if (!input->is_missing) input->turned_in = self->values.gaps.looks + 1;
     if (!input->verdict.since_ms) { // this leader has never read it
@@ -223,23 +222,18 @@ static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule
     input->is_missing = true;
     input->is_stale = false;
     input->is_unknown = is_input && sk_rule_tells_unknown(rule);
-    sk_look_name_barred(input->key, &subject);
-    if (look->is_survey && is_input)
-        sk_look_complain(look, rule, sk_buffer_slice(&subject), "has a user who may no longer read ", input->key);
-    sk_buffer_deinit(&subject);
+    if (is_input) sk_look_note_barred(look, rule, input->key);
     sk_look_needs(look, SK_SURVEY_SOON);
     sk_inputs_plan(self->inputs, input, SK_NEVER);
 }
 
-// Otherwise that alarm would be dropped as that of a removed series, and the rule's end would switch nothing.
-static void note_readable(sk_look *look, const sk_watched_input *input)
+// See step/barred.h. The first reading of an idle input may trip a cut-out before the next survey.
+static void remember_input(sk_look *look, const sk_watched_input *input, const sk_watched_input *before)
 {
-    sk_buffer subject = {0};
-    if (!look->is_survey || look->user == SK_USER_NODE) return;
-    sk_look_name_barred(input->key, &subject);
-    (void)sk_findings_add(look->findings, sk_keyspace_of(look->space->machine),
-                          &(sk_finding){.name = sk_buffer_slice(&subject), .kind = SK_FOUND_UNKNOWN});
-    sk_buffer_deinit(&subject);
+    if (look->user == SK_USER_NODE || look->space->env->level < SK_LEVEL_6 || input->is_idle) return;
+    if (look->is_survey || before->is_idle)
+        (void)sk_findings_add(look->findings, sk_keyspace_of(look->space->machine),
+                              &(sk_finding){true, input->key, .kind = SK_FOUND_INPUT});
 }
 
 // `series` is NULL if it has gone. True: the query may give something else now.
@@ -268,7 +262,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     } else if (is_barred) {
         judge_barred_input(self, look, rule, input);
     } else {
-        note_readable(look, input);
+        sk_look_note_readable(look, input->key);
         judge_live_input(self, look, rule, input, series);
         if (input->space != look->space->id && before.wall_ms)
             sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
@@ -283,6 +277,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0},
                                 sk_series_online_since(&look->hearing, series), input);
     }
+    remember_input(look, input, &before);
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
     sk_look_shift(look, input->lag_ms);
@@ -334,7 +329,7 @@ static void recover_readings(sk_rule_query *self, const sk_look *look, sk_watche
         sk_moments_add(&self->moments, input, first.time, series->newest.time, false);
 }
 
-// The search does not find these.
+// The search misses those whose device the user may no longer know, and those for whose row there was no room.
 static void keep_barred_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rule)
 {
     sk_rule_inputs *inputs = self->inputs;
@@ -627,6 +622,7 @@ static void end_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
     self->has_skipped = false;
     if (self->is_woken) self->unjudged = sk_unjudged_after(look, self->replay.takes_over);
     sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_STALE);
+    sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_INPUT);
 }
 
 static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_buffer *why)

@@ -67,23 +67,17 @@ static void know_rule(sk_input_survey *self, const sk_rule *rule)
     self->skips_copies = rule->extras.only_switches;
 }
 
-// The rule has said that its user may no longer read this input (query.c). A new leader finds it by that, but reads none
-// of its values.
-static bool is_known_barred(const sk_input_survey *self, sk_slice key)
+// The search finds such a series even if the user may no longer read it, but no evaluation does (step/barred.h).
+static bool is_former_input(const sk_input_survey *self, sk_slice key)
 {
-    sk_buffer subject = {0};
-    if (self->at == self->condition->count) return false;
-    sk_look_name_barred(key, &subject);
-    bool is_known = sk_rule_row_exists(sk_keyspace_of(self->space->machine),
-                                       SK_RULE_ROW(UNKNOWN, .id = self->rule, .name = sk_buffer_slice(&subject)));
-    sk_buffer_deinit(&subject);
-    return is_known;
+    return self->at < self->condition->count &&
+           sk_rule_row_exists(sk_keyspace_of(self->space->machine), SK_RULE_ROW(INPUT, .id = self->rule, .name = key));
 }
 
 static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key, sk_slice labels)
 {
     const sk_input_survey *self = SK_CONTAINER(rights, sk_input_survey, rights);
-    return (sk_rule_user_may_read(self->space, self->user, self->held[store].id, key) || is_known_barred(self, key)) &&
+    return (sk_rule_user_may_read(self->space, self->user, self->held[store].id, key) || is_former_input(self, key)) &&
            !(self->skips_copies && sk_labels_are_of_copy(labels)) &&
            (self->at < self->condition->count || !is_retired(self, &self->held[store], key));
 }

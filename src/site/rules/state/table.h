@@ -91,6 +91,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_JUDGED = 'E',         //                                likewise: the leader has judged this definition
     SK_RULE_ROW_REPLAYED = 'd',       //             input              likewise: its place (late_runs.h)
     SK_RULE_ROW_BEGUN_LATE = 'r',     //             subject            likewise: see findings.h and step/past.h
+    SK_RULE_ROW_INPUT = 'i',          //             series             likewise: see step/barred.h
     SK_RULE_ROW_QUIET = 'Q',          //             pattern  its end   sk_silence
     SK_RULE_ROW_SILENCE = 'q',        // kind        likewise; from level 6 on, and without an id if it is for all rules
     // With the id of a receiver:

@@ -101,7 +101,8 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
 {
     sk_rule_track track;
     bool has_track = sk_rule_track_get(keyspace, rule->id, subject, &track);
-    if (!has_track && sk_slice_equal(subject, SK_SUBJECT_UNITS)) return 0; // it only warns
+    if (!has_track && sk_slice_equal(subject, SK_SUBJECT_UNITS)) return 0;                      // it only warns
+    if (has_track && has_row(keyspace, rule, SK_RULE_ROW_INPUT, subject)) return SK_TRUTH_HELD; // step/barred.h
     bool is_absent = is_active(keyspace, rule, SK_ALARM_ABSENCE, subject);
     if (is_absent && is_about_silence(rule) && has_track)
         return is_silenced(keyspace, rule, SK_ALARM_ABSENCE, subject) ? SK_TRUTH_ACKED : SK_TRUTH_HOLDS;

@@ -16,7 +16,7 @@
 // The subjects of alarms that are about no series and no device.
 #define SK_SUBJECT_RULE   sk_slice_text("(rule)")
 #define SK_SUBJECT_SPACE  sk_slice_text("(space)")
-#define SK_SUBJECT_BARRED "(barred) "              // and the key of an input that a query's user may no longer read
+#define SK_SUBJECT_BARRED "(barred) "              // and the key of an input that the rule's user may no longer read
 #define SK_SUBJECT_UNITS  sk_slice_text("(units)") // see node/units.h
 
 enum { SK_AWAY_MS = 60 * 60 * 1000 }; // a device that has said goodbye may stay offline for so long

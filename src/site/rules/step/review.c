@@ -81,11 +81,14 @@ static void review_track(sk_rule_step *step, uint64_t reasons, sk_slice key)
     sk_series_store store = sk_series_store_of(step->run->keyspace);
     sk_series series;
     sk_rule_track track;
+    (void)sk_rule_track_get(step->run->keyspace, rule->id, key, &track);
     if (!sk_rule_is_of_series(rule)) {
+        // Its user may just have lost the right to it (barred.h).
+        if ((track.flags & SK_TRACK_FIRING) && sk_rule_keeps_truth(rule, step->run->setup->context.level))
+            sk_rule_row_put(&step->editor, SK_RULE_ROW(INPUT, .id = rule->id, .name = key), (sk_slice){0}, 0);
         sk_rule_track_put(&step->editor, rule->id, key, NULL);
         return;
     }
-    (void)sk_rule_track_get(step->run->keyspace, rule->id, key, &track);
     if (track.silent_at == SK_RULE_NEVER && (reasons & SK_REVIEW_ROUTES)) {
         track.silent_at = clock_of(step);
         track.due = 0;
@@ -112,6 +115,7 @@ static bool is_obsolete(const sk_rule *rule, uint64_t reasons, enum sk_rule_row_
     bool is_of_unknown = kind == SK_RULE_ROW_UNKNOWN || kind == SK_RULE_ROW_UNSEEN;
     bool is_of_subjects = kind == SK_RULE_ROW_CONDITION || kind == SK_RULE_ROW_CHANGED || kind == SK_RULE_ROW_QUEUE ||
                           kind == SK_RULE_ROW_STALE || kind == SK_RULE_ROW_BEGUN_LATE;
+    if (kind == SK_RULE_ROW_INPUT) return rule->watches != SK_RULE_QUERY && !sk_rule_is_of_series(rule);
     if (is_of_unknown && !sk_rule_tells_unknown(rule)) return true;
     return (is_of_unknown || is_of_subjects) && (reasons & SK_REVIEW_SUBJECTS);
 }

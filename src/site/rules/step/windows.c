@@ -10,6 +10,7 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/when.h"
+#include "site/rules/step/barred.h"
 #include "site/rules/step/past.h"
 #include "site/rules/step/subjects.h"
 #include "site/series/format/shown.h"
@@ -339,9 +340,15 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
     visit.silent_at = 0;
     (void)sk_rule_track_get(step->run->keyspace, step->rule->id, key, track);
     visit.flags_before = track->flags;
+    bool is_live = exists && !(track->flags & SK_TRACK_GONE) && !is_retired;
     if (arrival && !track->queued) {
         // Its series has been deleted, or hidden from the user.
-    } else if (exists && !(track->flags & SK_TRACK_GONE) && !is_retired && sk_rule_step_may_read(step, key)) {
+    } else if (sk_barred_follow_track(step, key, track, is_live)) {
+        track->due = SK_RULE_NEVER;
+        track->timer = 0;
+        track->queued -= dequeued;
+        sk_rule_track_put(&step->editor, step->rule->id, key, track);
+    } else if (is_live && sk_rule_step_may_read(step, key)) {
         step->takes_late_sample = arrival && arrival->is_late;
         // Alarms and wishes read the lead from the stored track.
         if (sk_rule_follow_settling(&step->editor, key, &visit.view))
@@ -450,6 +457,7 @@ void sk_rule_windows_step(sk_rule_step *step)
     sk_value position;
     sk_buffer key = {0};
     if (sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = step->rule->id), &position)) scan(step, &position);
+    sk_barred_follow_rights(step);
     while (sk_rule_step_goes_on(step)) {
         sk_slice first;
         sk_rule_arrival arrival;

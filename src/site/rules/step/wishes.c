@@ -219,11 +219,13 @@ static unsigned add_subject(sk_rule_step *step, device_truths *truths, sk_slice 
 static void add_subjects(sk_rule_step *step, device_truths *truths, bool one_suffices)
 {
     static const enum sk_rule_row_kind lists[] = {SK_RULE_ROW_FIRING,  SK_RULE_ROW_CONDITION, SK_RULE_ROW_ABSENT,
-                                                  SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_UNSEEN,    SK_RULE_ROW_STALE};
+                                                  SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_UNSEEN,    SK_RULE_ROW_STALE,
+                                                  SK_RULE_ROW_INPUT};
     sk_buffer device = {0};
     bool is_decided = false;
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         const sk_rule_row list = {.kind = lists[i], .id = step->rule->id};
+        if (list.kind == SK_RULE_ROW_INPUT && step->rule->watches != SK_RULE_SERIES) continue; // they are no subjects
         for (sk_slice name = {0};
              !is_decided && sk_rule_row_after(step->run->keyspace, &list, name, &name, &(sk_value){0});)
             is_decided = (add_subject(step, truths, name, &device) & SK_TRUTH_HOLDS) && one_suffices;
