@@ -18,10 +18,10 @@ static bool is_word(sk_slice json)
 
 // A rule that stops its output protects something, unless it is a thermostat with a least time of its own.
 // Starting a compressor is no cut-out, however severe the rule is.
-static bool is_cut_out(const sk_wish *wish, const sk_wished_word *said)
+bool sk_word_cuts_out(const char *word, uint64_t severity, bool is_final, uint64_t least_on_ms)
 {
-    if (wish->severity == SK_WISH_CRITICAL) return !sk_words_agree(said->word, "on");
-    return sk_word_stops(said->word) && (said->latches || said->reason == SK_WISH_SAFE || !wish->least_on_ms);
+    if (severity == SK_WISH_CRITICAL) return !sk_words_agree(word, "on");
+    return sk_word_stops(word) && (is_final || !least_on_ms);
 }
 
 bool sk_word_protects(const sk_wished_word *said)
@@ -39,7 +39,8 @@ static bool choose_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
     sk_switch_word(chosen, out->word);
     out->reason = is_safe ? SK_WISH_SAFE : wish->holds ? SK_WISH_HOLDS : SK_WISH_RESTS;
     out->latches = out->reason == SK_WISH_HOLDS && !is_word(second) && !sk_words_agree(out->word, SK_WORD_NULL);
-    out->is_cut_out = out->reason != SK_WISH_RESTS && is_cut_out(wish, out);
+    out->is_cut_out = out->reason != SK_WISH_RESTS &&
+                      sk_word_cuts_out(out->word, wish->severity, out->latches || is_safe, wish->least_on_ms);
     // Adding a rule against leaks must not open a valve.
     if (out->reason == SK_WISH_RESTS && !wish->has_held && !wish->keeps && !sk_word_stops(out->word))
         *out = (sk_wished_word){.severity = wish->severity};
@@ -83,9 +84,7 @@ static void copy_name(char out[SK_WISH_RULE_SIZE], sk_slice rule)
 
 bool sk_latch_is_cut_out(const sk_device_output *output)
 {
-    sk_wished_word said = {.latches = true};
-    memcpy(said.word, output->latch, sizeof said.word);
-    return is_cut_out(&(sk_wish){.severity = output->latch_severity}, &said);
+    return sk_word_cuts_out(output->latch, output->latch_severity, true, 0);
 }
 
 static void take_latch(sk_wanted *wanted, const sk_device_output *output)

@@ -29,6 +29,8 @@ typedef struct sk_wished_word {
 
 // False: the wish does not name this output.
 bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out);
+// Whether this first or safe word is a cut-out. `is_final`: it latches, or is a safe word.
+bool sk_word_cuts_out(const char *word, uint64_t severity, bool is_final, uint64_t least_on_ms);
 
 // It borrows nothing.
 typedef struct sk_wanted {

@@ -4,6 +4,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/switches.h"
+#include "site/registry/state/wanted.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/unknown.h"
@@ -37,49 +38,48 @@ static bool is_silenced(const sk_keyspace *keyspace, const sk_rule *rule, enum s
     return found && (alarm.flags & SK_ALARM_ACKNOWLEDGED);
 }
 
-static bool has_word(sk_slice text, bool (*fits)(const char *word))
+static bool has_word(const sk_rule *rule, sk_slice text, bool (*fits)(const sk_rule *rule, const char *word))
 {
     sk_slice patch;
     char word[SK_ORDER_VALUE_SIZE];
     if (!sk_json_read(text, &patch)) return false;
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
         sk_switch_word(value, word);
-        if (fits(word)) return true;
+        if (fits(rule, word)) return true;
     }
     return false;
 }
 
-static bool stops_something(sk_slice text)
+static bool stops(const sk_rule *rule, const char *word)
 {
-    return has_word(text, sk_word_stops);
+    return sk_word_stops(word);
 }
 
-static bool is_not_on(const char *word)
-{
-    return !sk_words_agree(word, "on");
-}
-
-bool sk_rule_cuts_out(const sk_rule *rule)
-{
-    return has_word(rule->texts[SK_RULE_PATCH_FIRING],
-                    rule->severity == SK_SEVERITY_CRITICAL ? is_not_on : sk_word_stops);
-}
-
-static bool is_any(const char *word)
+static bool is_any(const sk_rule *rule, const char *word)
 {
     return *word;
 }
 
 bool sk_rule_latches(const sk_rule *rule)
 {
-    return !has_word(rule->texts[SK_RULE_PATCH_RESOLVED], is_any);
+    return !has_word(rule, rule->texts[SK_RULE_PATCH_RESOLVED], is_any);
+}
+
+static bool is_cut_out(const sk_rule *rule, const char *word)
+{
+    return sk_word_cuts_out(word, rule->severity, sk_rule_latches(rule), rule->extras.least_ms[0]);
+}
+
+bool sk_rule_cuts_out(const sk_rule *rule)
+{
+    return has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], is_cut_out);
 }
 
 bool sk_rule_protects(const sk_rule *rule)
 {
     sk_slice second = rule->texts[SK_RULE_PATCH_RESOLVED];
-    return stops_something(rule->texts[SK_RULE_PATCH_FIRING]) ||
-           (rule->severity == SK_SEVERITY_CRITICAL && second.size && !stops_something(second));
+    return has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], stops) ||
+           (rule->severity == SK_SEVERITY_CRITICAL && second.size && !has_word(rule, second, stops));
 }
 
 // Silence is the very condition of a rule that compares nothing.

@@ -20,7 +20,7 @@ enum {
     SK_TRUTH_ACKED = 64     // UNTILACK has ended it. This alone is as good as the empty set
 };
 
-bool sk_rule_cuts_out(const sk_rule *rule); // its first word stops something, or it is critical and that is not on
+bool sk_rule_cuts_out(const sk_rule *rule); // its first word does, by sk_word_cuts_out
 bool sk_rule_latches(const sk_rule *rule);  // it has no second word
 bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical and its second does not
 
