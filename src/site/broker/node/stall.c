@@ -1,10 +1,13 @@
 #include "site/broker/node/stall.h"
 
+#include "node/engine/transfer.h"
+
 // A node that is detached may be catching up, and serves the topics of mergeable spaces meanwhile if its disk works.
 static bool something_waits(const sk_broker *broker)
 {
     const sk_space *home = broker->home;
     if (!broker->attachment.id) return broker->merged.spaces.size && sk_engine_of(home)->marks.count;
+    if (sk_transfer_is_failing(sk_engine_of(home))) return true; // it gets no entries, so it does not know of them
     return sk_engine_of(home)->marks.count || home->status.committed > home->applied ||
            !sk_list_empty(&broker->peers.frames);
 }

@@ -2,7 +2,8 @@
 // stay connected and hear nothing, so it detaches and refuses clients until it applies again.
 //
 // A node at rest applies nothing either. So it asks only when something has waited for request-timeout: records for the
-// disk, committed entries, or other nodes' batches. It asks by a read, which ends once the committed log is applied.
+// disk, committed entries, a snapshot that it cannot store, or other nodes' batches. It asks by a read, which ends once
+// the committed log is applied.
 #ifndef SK_SITE_BROKER_NODE_STALL_H
 #define SK_SITE_BROKER_NODE_STALL_H
 
