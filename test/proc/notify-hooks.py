@@ -13,6 +13,8 @@ from notified import Hook, Site
 
 CHAT = ("--body", '{"content":"{message}"}', "--period", 1)
 TAKEN = 200, "ok", {}
+# For attempts that are counted or timed. A connector with a claim starts anew after a stall, and has then forgotten its pause.
+PINNED = "--node", 1
 
 
 def external(site, rule, severity="warning"):
@@ -99,8 +101,8 @@ def pauses(site, hook):
         return 503, "later", {"Retry-After": email.utils.formatdate(time.time() + 3, usegmt=True)}
     hook.answer = answer
     external(site, "pause")("pump")
-    site.notify("telegram", "--to", hook.url("telegram"), "--rules", "pause", "--recipe", "telegram", "--chat", 1)
-    site.notify("date", "--to", hook.url("date"), "--rules", "pause")
+    site.notify("telegram", "--to", hook.url("telegram"), "--rules", "pause", "--recipe", "telegram", "--chat", 1, *PINNED)
+    site.notify("date", "--to", hook.url("date"), "--rules", "pause", *PINNED)
     for path in "telegram", "date":
         taken, refused = hook.at(path, 1)[0], next(one for one in hook.refused if one.path == path)
         check(taken.at - refused.at >= 2, f"{path} was tried again after {taken.at - refused.at} s")
@@ -115,7 +117,7 @@ def wrong_settings(site, hook):
     external(site, "wrong")("pump")
     site.notify("moved", "--to", hook.url("moved"), "--rules", "wrong")
     site.notify("gone", "--to", hook.url("gone"), "--rules", "wrong")
-    site.notify("login", "--to", hook.url("auth"), "--rules", "wrong", *CHAT, lines=["user=site", "password=a-wrong-one"])
+    site.notify("login", "--to", hook.url("auth"), "--rules", "wrong", *CHAT, *PINNED, lines=["user=site", "password=a-wrong-one"])
     site.notify("nobody", "--to", f"http://127.0.0.1:{free_port()}", "--rules", "none")
     fails_with(site, "moved", "give the connector the new URL")
     fails_with(site, "gone", "it takes no messages at this URL")
