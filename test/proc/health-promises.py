@@ -56,7 +56,8 @@ def never_set_up(site):
 
 
 def unheard_rule(site, hook):
-    site.notify("duty", "--to", hook.url("duty"), "--rules", "health", "--heartbeat", hook.url("beat"), "--period", 1)
+    # It is pinned, since a connector with a claim stops while its node stalls, and would spoil the verdicts.
+    site.notify("duty", "--to", hook.url("duty"), "--rules", "health", "--heartbeat", hook.url("beat"), "--period", 1, "--node", 1)
     wait_well(site)
     site.ask("RULE", "CREATE", "door", "EXTERNAL")
     told(hook, "duty", "No receiver hears of the rule door")
