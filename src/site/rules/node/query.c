@@ -12,6 +12,7 @@
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
 #include "site/rules/node/unjudged.h"
+#include "site/rules/state/delay.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
@@ -542,6 +543,14 @@ static bool has_run_out(const sk_rule_query *self, sk_moment moment)
            sk_minus(input->memory.heard_ms, sk_input_own_time(input, moment.time)) < SK_STALE_AGE_MS;
 }
 
+// Of a moment that a later one follows. A latch is meant to outlast its cause.
+static bool is_of_past(const sk_rule_query *self, const sk_look *look, const sk_rule *rule, uint64_t time)
+{
+    if (time < sk_minus(look->wall_ms, SK_STALE_AGE_MS)) return true;
+    return self->values.gaps.switches && !sk_rule_latches(rule) && time != SK_MOMENT_PRESENT &&
+           sk_reading_is_delayed(sk_keyspace_of(look->space->machine), time, look->wall_ms);
+}
+
 static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
     self->values.replays = look->space->env->now < self->began + replay_max &&
@@ -556,7 +565,7 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
     sk_moment moment = take_moment(self, look, rule), next;
     bool is_last =
         !moment.is_late && !has_run_out(self, moment) && (!has_moment(self, &next) || next.time == SK_MOMENT_PRESENT);
-    bool is_past = !is_last && (moment.is_late || moment.time < sk_minus(look->wall_ms, SK_STALE_AGE_MS));
+    bool is_past = !is_last && (moment.is_late || is_of_past(self, look, rule, moment.time));
     if (!is_last && !moment.is_late) sk_moments_add_present(&self->moments, self->group);
     self->comparison = (sk_result_diff){&self->results, &self->values, look, moment, .is_past = is_past};
     self->looks_before = moment.is_late && moment.time;
@@ -621,8 +630,10 @@ static void end_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
     if (fault) sk_buffer_set(why, sk_slice_text(fault));
     self->has_skipped = false;
     if (self->is_woken) self->unjudged = sk_unjudged_after(look, self->replay.takes_over);
-    sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_STALE);
     sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_INPUT);
+    // A result that has ended in the past is not seen again, and its mark must last until the present has had its turn.
+    if (self->is_behind) sk_look_needs(look, SK_SURVEY_SOON);
+    else sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_STALE);
 }
 
 static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_buffer *why)

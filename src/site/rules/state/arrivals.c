@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/state/delay.h"
 #include "site/rules/state/inherited.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/late_runs.h"
@@ -454,12 +455,33 @@ static void skip_history(const sk_rule_view *view, const sk_series_event *event)
     if (!waits && event->kind == SK_SERIES_ADDED && next > view->track->next) view->track->next = next;
 }
 
+// A delayed reading may trip a cut-out at once. Whether a window's will is not known yet.
+static bool may_trip(const sk_rule_view *view, const sk_rule_track *before)
+{
+    if (!sk_rule_protects(view->rule)) return false;
+    if (view->rule->window_ms) return !(before->flags & (SK_TRACK_FIRING | SK_TRACK_STALE));
+    return sk_rule_crosses(view, false, view->reader->series->newest.value);
+}
+
+// The site has chosen its time, so its age is known. Only a node whose clock is behind gives each reading the same one.
+static void note_delay(const sk_keyspace *keyspace, const sk_rule_view *view, const sk_series_event *event,
+                       const sk_rule_track *before, uint64_t now_ms)
+{
+    if (event->to < view->track->seen) return;
+    view->track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_RESENT);
+    if (!sk_reading_is_delayed(keyspace, event->to, now_ms) || !sk_rule_keeps_truth(view->rule, view->level)) return;
+    uint64_t moved_ms = sk_minus(event->to, before->written), passed_ms = view->clock_ms - before->written_at;
+    uint64_t drift_ms = moved_ms > passed_ms ? moved_ms - passed_ms : passed_ms - moved_ms;
+    bool keeps_pace = passed_ms >= SK_RULE_PACE_MS && drift_ms < sk_min(passed_ms, SK_DELAY_MS) / 2;
+    if (!keeps_pace && !may_trip(view, before)) view->track->flags |= SK_TRACK_STALE;
+}
+
 // `before` is the track as the write has found it.
 static void note_staleness(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before,
                            uint64_t now_ms)
 {
     if (event->to < view->track->seen) return;
-    uint64_t age_ms = event->has_arrival_times ? 0 : sk_minus(now_ms, event->to);
+    uint64_t age_ms = sk_minus(now_ms, event->to);
     uint64_t moved_ms = sk_minus(event->to, before->written);
     uint64_t passed_ms = before->written_at ? view->clock_ms - before->written_at : 0;
     // A write that was late, or was sent again, shows no clock, so nothing keeps pace with it.
@@ -511,7 +533,9 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     sk_device_clock device = event->has_arrival_times ? (sk_device_clock){0} : device_clock(keyspace, event->key, view);
     bool is_believed = follow_clock(editor, view, event, device.newest ? &device : NULL);
     bool is_correction = !is_believed && !event->listed;
-    note_staleness(view, event, &before, sk_minus(sk_device_clock_now(&device, view->wall_ms), keyspace->lead_ms));
+    uint64_t now_ms = sk_minus(sk_device_clock_now(&device, view->wall_ms), keyspace->lead_ms);
+    if (event->has_arrival_times) note_delay(keyspace, view, event, &before, now_ms);
+    else note_staleness(view, event, &before, now_ms);
     sk_rule_note_late_fill(view, event);
     queue_renewal(editor, view, event, after);
     uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;

@@ -12,6 +12,7 @@
 #include "site/registry/format/wish.h"
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/switches.h"
+#include "site/rules/state/delay.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/stale.h"
@@ -421,6 +422,11 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
         return false;
     (void)sk_rule_track_get(keyspace, rule->id, event->key, &track);
     uint64_t now_ms = step->now_ms + (sk_site_time_is_sure(keyspace) ? 0 : track.ahead);
+    // Later readings are there already, so the truth after them decides. A stop and a latch are meant to outlast them.
+    if (!event->renews && track.seen > event->time && !rule->window_ms && !sk_rule_protects(rule) &&
+        !sk_rule_latches(rule) &&
+        sk_reading_is_delayed(keyspace, event->time + step->run->setup->context.lead_ms, now_ms))
+        return false;
     return !step->takes_late_sample && !(track.flags & SK_TRACK_RAISED_LATE) &&
            event->time + SK_STALE_AGE_MS + step->run->setup->context.lead_ms >= now_ms;
 }

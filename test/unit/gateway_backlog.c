@@ -1,0 +1,123 @@
+// A gateway has been cut off, and passes its readings on in their order. Only the last says how warm the boiler is.
+#include "test/support/mqtt_site.h"
+
+enum { GATEWAY = 3 };
+
+static void run(site *s, sk_ns time)
+{
+    for (sk_ns end = s->g.now + time; s->g.now < end; s->g.now += 9 * SK_MS) step(s);
+}
+
+static const char *say(site *s, const char *command)
+{
+    static char reply[4096];
+    connection owner = {0};
+    group_connect(&s->g, 1, &owner);
+    snprintf(reply, sizeof reply, "%s", group_ask(&s->g, 1, &owner, command));
+    group_disconnect(&s->g, 1, &owner);
+    if (reply[0] == '-') fail_msg("%s: %s", command, reply);
+    return reply;
+}
+
+static void report(site *s, const char *value, int count)
+{
+    device *sensor = &s->devices[0];
+    join(s, sensor, GATEWAY, false, 0);
+    for (int i = 0; i < count; i++) {
+        uint32_t before = sensor->pubacks;
+        publish(sensor, (sk_mqtt_publish){sk_slice_text("edge/t"), sk_slice_text(value), .qos = 1});
+        UNTIL(s, sensor->pubacks > before);
+    }
+    drop(s, sensor);
+    run(s, SK_S);
+}
+
+// Each rule has a heater of its own, named as it is.
+static const char *const rules[][3] = {{"plain", "'t < 40'", "on"},
+                                       {"query", "'max(t) < 40'", "on"},
+                                       {"cutout", "'t > 60' SEVERITY critical", "off"},
+                                       {"maxout", "'max(t) > 60' SEVERITY critical", "off"}};
+
+static site *open_boiler(uint64_t seed)
+{
+    site *s = open_site(seed);
+    char line[300];
+    (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
+    run(s, SK_S);
+    (void)say(s, "MQTT LINK edge/t SERIES t");
+    (void)say(s, "MQTT LINK cmnd/# STREAM sent MAXLEN 1000");
+    run(s, SK_S);
+    report(s, "70", 1);
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+        const char *name = rules[i][0], *first = rules[i][2];
+        snprintf(line, sizeof line, "DEVICE ADD %s", name);
+        (void)say(s, line);
+        snprintf(line, sizeof line, "DEVICE ENTITY %s switch COMMAND cmnd/%s SEND on ON SEND off OFF", name, name);
+        (void)say(s, line);
+        snprintf(line, sizeof line,
+                 "RULE CREATE %s WHEN %s TO events DESIRE %s '{\"switch\":\"%s\"}' '{\"switch\":\"%s\"}'", name,
+                 rules[i][1], name, first, strcmp(first, "on") ? "on" : "off");
+        (void)say(s, line);
+    }
+    run(s, 2 * SK_S);
+    for (sk_node_id id = 1; id < GATEWAY; id++) group_unlink(&s->g, id, GATEWAY);
+    run(s, 6 * SK_S);
+    return s;
+}
+
+static void link_again(site *s)
+{
+    for (sk_node_id id = 1; id < GATEWAY; id++) group_link(&s->g, id, GATEWAY);
+    run(s, 40 * SK_S);
+}
+
+static void assert_no_heater_has_started(site *s)
+{
+    assert_non_null(strstr(say(s, "TS.GET t{topic=edge/t}"), "+90\r\n"));
+    const char *sent = say(s, "XRANGE sent - +");
+    if (strstr(sent, "\r\nON\r\n")) fail_msg("%s", sent);
+}
+
+static void a_short_backlog_starts_nothing(void **state)
+{
+    site *s = open_boiler(8);
+    report(s, "21", 2);
+    run(s, 10 * SK_S);
+    report(s, "90", 1);
+    link_again(s);
+    assert_no_heater_has_started(s);
+    close_site(s);
+}
+
+static void a_backlog_of_many_entries_starts_nothing(void **state)
+{
+    site *s = open_boiler(8);
+    report(s, "21", 2200);
+    run(s, 70 * SK_S);
+    report(s, "90", 1);
+    link_again(s);
+    assert_no_heater_has_started(s);
+    close_site(s);
+}
+
+static void its_last_reading_counts(void **state)
+{
+    for (int age_s = 10; age_s < 100; age_s += 60) {
+        site *s = open_boiler(8);
+        report(s, "21", 2);
+        run(s, (sk_ns)age_s * SK_S);
+        link_again(s);
+        int count = 0;
+        for (const char *at = say(s, "XRANGE sent - +"); (at = strstr(at, "\r\nON\r\n")); at++) count++;
+        assert_int_equal(count, sizeof rules / sizeof *rules);
+        close_site(s);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_short_backlog_starts_nothing),
+                                       cmocka_unit_test(a_backlog_of_many_entries_starts_nothing),
+                                       cmocka_unit_test(its_last_reading_counts)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
