@@ -1,11 +1,8 @@
 // After a power cut one machine is back long before the others, and takes readings on topics that work while cut off.
 #include <inttypes.h>
 #include <stdlib.h>
-#include "site/broker/node/lone_times.h"
-#include "site/rules/state/stale.h"
+#include "site/broker/node/spool.h"
 #include "test/support/mqtt_site.h"
-
-_Static_assert((int)SK_MQTT_LONE_OLD_MS == (int)SK_STALE_AGE_MS, "the broker and the rules agree on what is old");
 
 enum { FIRST = 3, HOUR_MS = 3600 * 1000 };
 
@@ -207,6 +204,13 @@ static int64_t time_of_first(site *s)
     return strtoll(strchr(say(s, "TS.RANGE t{topic=edge/t} - + FILTER_BY_VALUE 21 21"), ':') + 1, NULL, 10);
 }
 
+static bool has_note(site *s, int64_t time_ms)
+{
+    char line[200];
+    snprintf(line, sizeof line, "TS.RANGE t{topic=edge/t} %" PRId64 " %" PRId64 " NOTES", time_ms, time_ms);
+    return strstr(say(s, line), "not sure of the time");
+}
+
 // Only its clock is heard, so that another one leads.
 static enum post without_votes(group *g, const letter *l)
 {
@@ -225,10 +229,7 @@ static void the_guess_of_the_site_leaves_room_for_its_readings(void **state)
     run(s, 5 * SK_S);
     assert_int_not_equal(group_leader(&s->g), FIRST);
     assert_hot(s);
-    char line[200];
-    snprintf(line, sizeof line, "TS.RANGE t{topic=edge/t} %" PRId64 " %" PRId64 " NOTES", time_of_first(s),
-             time_of_first(s));
-    assert_non_null(strstr(say(s, line), "not sure of the time"));
+    assert_true(has_note(s, time_of_first(s)));
     for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = 0;
     run(s, 10 * SK_S);
     assert_in_range(time_of_first(s), true_ms - 1000, true_ms + 1000);
@@ -244,7 +245,10 @@ static void old_readings_without_room_do_not_pass_for_the_present(void **state)
         open_boiler(s);
         (void)heat_alone(s, restarts);
         start_others(s, false);
-        run(s, 70 * SK_S);
+        assert_hot(s);
+        for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = 0;
+        run(s, 5 * SK_S);
+        assert_true(has_note(s, time_of_first(s)));
         assert_hot(s);
         (void)report(s, 1, "30");
         assert_non_null(strstr(say(s, "XRANGE sent - +"), "\r\nON\r\n"));
@@ -252,17 +256,33 @@ static void old_readings_without_room_do_not_pass_for_the_present(void **state)
     }
 }
 
-static void a_confirmation_ends_their_wait(void **state)
+// Its messages reach the oldest node through the third one. Its own link comes soon, or never.
+static void another_node_leaves_them_to_their_origin(void **state)
 {
-    site *s = open_site(8);
-    open_boiler(s);
-    int64_t true_ms = heat_alone(s, false);
-    start_others(s, false);
-    for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = 0;
-    run(s, 10 * SK_S);
-    assert_in_range(time_of_first(s), true_ms - 1000, true_ms + 1000);
-    assert_hot(s);
-    close_site(s);
+    for (int links = 0; links < 2; links++) {
+        site *s = open_site(8);
+        open_boiler(s);
+        int64_t true_ms = heat_alone(s, false);
+        for (sk_node_id id = 1; id < FIRST; id++) {
+            if (links) s->g.nodes[id].wall_error_ms = 0;
+            group_start(&s->g, id);
+            group_unlink(&s->g, id, FIRST);
+        }
+        run(s, 3 * SK_S);
+        sk_node_id oldest = sk_mqtt_is_oldest(&node_of(s, 1)->broker) ? 1 : 2;
+        s->g.post = without_votes;
+        group_link(&s->g, FIRST - oldest, FIRST);
+        run(s, 5 * SK_S);
+        assert_true(node_of(s, oldest)->broker.spool.messages.count >= 6);
+        if (links) s->g.post = NULL;
+        if (links) group_link(&s->g, oldest, FIRST);
+        else group_stop(&s->g, FIRST);
+        run(s, (links ? 5 : 35) * SK_S);
+        assert_hot(s);
+        if (links) assert_in_range(time_of_first(s), true_ms - 1000, true_ms + 1000);
+        assert_int_equal(has_note(s, time_of_first(s)), !links);
+        close_site(s);
+    }
 }
 
 int main(void)
@@ -273,6 +293,6 @@ int main(void)
                                        cmocka_unit_test(a_time_server_meanwhile_changes_no_order),
                                        cmocka_unit_test(the_guess_of_the_site_leaves_room_for_its_readings),
                                        cmocka_unit_test(old_readings_without_room_do_not_pass_for_the_present),
-                                       cmocka_unit_test(a_confirmation_ends_their_wait)};
+                                       cmocka_unit_test(another_node_leaves_them_to_their_origin)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

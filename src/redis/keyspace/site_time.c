@@ -4,6 +4,7 @@
 //     "return"                                            -> likewise, the latest but for those of a lost majority
 //     "presumed"                                          -> the return that a time server may yet refute, likewise
 //     "unproven"                                          -> nothing; the first of a day's presumed returns
+//     "unplaced"                                          -> nothing; the latest such time under this guess
 //     "leapt"                                             -> since when series note their stamps, 8 bytes; until when
 //     "slow"                                              -> nothing; until when the time runs slow
 //     "time", a period's kind, its end in 8 sorting bytes -> nothing; its beginning
@@ -15,10 +16,11 @@
 #include "wire/codec.h"
 
 static const char latest_row[] = "outage", presumed_row[] = "presumed", watch_row[] = "leapt", slow_row[] = "slow";
-static const char return_row[] = "return", unproven_row[] = "unproven";
+static const char return_row[] = "return", unproven_row[] = "unproven", unplaced_row[] = "unplaced";
 
 enum { PREFIX_SIZE = 5, NAME_SIZE = PREFIX_SIZE + 8 };
-enum { UNDER_WAY_MS = 5000 }; // readings are stamped before the entry that shows a leap; it decides outcomes
+enum { UNDER_WAY_MS = 5000 };   // readings are stamped before the entry that shows a leap; it decides outcomes
+enum { SPREAD_MS = 10 * 1000 }; // readings that share a time take the next free milliseconds; likewise
 
 bool sk_site_time_is_sure(const sk_keyspace *keyspace)
 {
@@ -120,6 +122,28 @@ void sk_time_note_lone_guess(sk_keyspace *keyspace, sk_time_period period)
     // The messages that it passes on lie before the site's return, and are as much a guess as later readings.
     if (latest.kind == SK_OUTAGE_GUESSED)
         add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){latest.dark.from_ms, UINT64_MAX});
+}
+
+void sk_time_note_unplaced(sk_keyspace *keyspace, uint64_t time_ms)
+{
+    sk_time_period period = {time_ms, time_ms + SPREAD_MS}, dark;
+    if (time_ms >= (uint64_t)1 << 52) return;
+    if (sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_DARK, time_ms, &dark) && dark.from_ms < time_ms)
+        period.from_ms = dark.from_ms; // so that many make one period
+    add_period(keyspace, SK_PERIOD_GUESSED, period);
+    if (!sk_site_time_is_sure(keyspace) && period.to_ms > sk_metadata_counter(&keyspace->metadata, unplaced_row).meta)
+        sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(unplaced_row), (sk_slice){0},
+                        period.to_ms);
+}
+
+// Those readings have moved with the others, or have stayed with them.
+static void keep_unplaced(sk_keyspace *keyspace, const sk_outage *outage)
+{
+    uint64_t end_ms = sk_metadata_counter(&keyspace->metadata, unplaced_row).meta;
+    uint64_t step_ms = outage->moves_readings ? (uint64_t)outage->step_ms : 0;
+    if (end_ms)
+        add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){outage->dark.from_ms + step_ms, end_ms + step_ms});
+    (void)sk_metadata_remove(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(unplaced_row));
 }
 
 // A guess that lasts has swallowed all later periods.
@@ -285,6 +309,7 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     // Readings never move among those from before the outage.
     outage->moves_readings = !was_right && is_early && back_ms > outage->dark.from_ms;
     end_guess(keyspace, was_right || outage->moves_readings ? outage->dark.from_ms : guess.from_ms);
+    keep_unplaced(keyspace, outage);
     if (was_right) return;
     if (outage->step_ms < 0 && back_ms < outage->dark.from_ms) // the site was ahead before it went off
         guess.from_ms = sk_min(guess.from_ms, sk_time_step_back(keyspace, guess.to_ms, outage->now_ms).since_ms);

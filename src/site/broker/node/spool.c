@@ -80,8 +80,8 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
         spool->run = sk_hash_mix(sk_hash_mix(sk_prng_next(&broker->env->prng), identity->mark), identity->boot);
     }
     uint64_t in_key = ++spool->last;
-    sk_mqtt_lone_note(broker, &spool->lone_runs, spool->last);
     sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
+    if (sk_mqtt_lone_note(broker, &spool->lone_runs, spool->last)) record.kind = SK_MQTT_STEP_LONE;
     sk_buffer origin = {0}, step = {0};
     if (broker->env->level >= SK_LEVEL_4) {
         sk_mqtt_origin_write(&origin, &(sk_mqtt_origin){identity->node, spool->run, 0, spec.will});
@@ -196,7 +196,7 @@ void sk_mqtt_spool_recall_time(sk_broker *broker)
         message.arrived_ms >= sk_wall_look(broker->members).now_ms)
         sk_wall_logged(broker->members, (int64_t)message.arrived_ms + 1);
     sk_wall_note_mergeable_write(broker->members);
-    sk_mqtt_lone_note(broker, &broker->spool.lone_runs, 0);
+    (void)sk_mqtt_lone_note(broker, &broker->spool.lone_runs, 0);
 }
 
 bool sk_mqtt_spool_has_passed(const sk_broker *broker, uint64_t number)
@@ -242,6 +242,33 @@ static sk_slice first_place_of(const sk_mqtt_spool *spool, sk_node_id node)
     return sk_tree_next(&cursor, &place, NULL) && origin_of(place.data) == node ? place : (sk_slice){0};
 }
 
+static sk_ns stuck_at(const sk_broker *broker)
+{
+    return broker->env->now + STUCK_TIMEOUTS * broker->env->config.request_timeout;
+}
+
+// Only their origin knows the ages of lone messages. These may come through a third node just before its own link is up,
+// so it gets as long as a stuck one. This row of `passed` says when that time is up.
+#define LONE_ROW(node) sk_slice_make((const sk_node_id[]){(node), 0}, 2 * sizeof(sk_node_id))
+
+static bool awaits_origin(const sk_broker *broker, sk_node_id node)
+{
+    sk_value row;
+    return sk_tree_get(&broker->spool.passed, LONE_ROW(node), &row) && broker->env->now < row.meta;
+}
+
+static bool begins_to_await(sk_broker *broker, const moved *one)
+{
+    sk_node_id node = origin_of(one->key);
+    const sk_peer *peer = sk_members_peer(broker->members, node);
+    sk_mqtt_record step;
+    sk_mqtt_message message;
+    if (!peer || peer->linked || sk_tree_get(&broker->spool.passed, LONE_ROW(node), &(sk_value){0})) return false;
+    if (!read_step(broker, one, &step, &message) || step.kind != SK_MQTT_STEP_LONE) return false;
+    sk_tree_put(&broker->spool.passed, LONE_ROW(node), (sk_value){.meta = stuck_at(broker)});
+    return true;
+}
+
 // A linked peer is *stuck* if its first message stays for long. Its attachment proves nothing, since it can order one
 // without being able to apply it. Under the peer's bare id, `passed` has that message's place and when its time is up.
 // Below level 4 nobody is stuck: the log would take a message twice if both nodes moved it.
@@ -249,9 +276,6 @@ static void watch_peers(sk_broker *broker)
 {
     sk_tree *rows = &broker->spool.passed;
     bool watches = broker->env->level >= SK_LEVEL_4 && sk_mqtt_is_oldest(broker);
-    sk_ns waits_until = watches && broker->spool.messages.count ? sk_mqtt_lone_wait_ends(broker) : 0;
-    sk_ns stuck_at =
-        (waits_until ? waits_until : broker->env->now) + STUCK_TIMEOUTS * broker->env->config.request_timeout;
     for (size_t i = 0; i < broker->members->peer_count; i++) {
         const sk_peer *peer = &broker->members->peers[i];
         sk_slice id = sk_slice_make(&peer->id, sizeof peer->id);
@@ -259,7 +283,8 @@ static void watch_peers(sk_broker *broker)
         sk_value row;
         if (!first.size) sk_tree_remove(rows, id);
         else if (!sk_tree_get(rows, id, &row) || !sk_slice_equal(row.bytes, first))
-            sk_tree_put(rows, id, (sk_value){.bytes = first, .meta = stuck_at});
+            sk_tree_put(rows, id, (sk_value){.bytes = first, .meta = stuck_at(broker)});
+        if (peer->linked) sk_tree_remove(rows, LONE_ROW(peer->id));
     }
 }
 
@@ -271,7 +296,7 @@ static bool is_away(const sk_broker *broker, sk_node_id node)
     for (size_t i = 0; i < broker->peers.count; i++) {
         if (broker->peers.list[i].node == node) return false;
     }
-    return !sk_peer_linked(broker->members, node);
+    return !sk_peer_linked(broker->members, node) && !awaits_origin(broker, node);
 }
 
 // Places the cursor at the first message that this node should move. False: there is none.
@@ -301,22 +326,16 @@ typedef struct move {
     size_t gaps;
 } move;
 
-static sk_mqtt_origin read_origin(const sk_broker *broker, moved *one, const sk_mqtt_record *step)
-{
-    sk_mqtt_origin origin = {0};
-    one->reusable = step->number && sk_mqtt_origin_read(step->name, &origin);
-    one->ours = one->reusable && origin.run == broker->spool.run && origin_of(one->key) == broker->env->identity.node &&
-                place_of(one->key).boot == broker->env->identity.boot;
-    return origin;
-}
-
 // What was spooled without knowing who wants it is left out here.
 static void log_step(sk_broker *broker, moved *one, move *all)
 {
     sk_mqtt_record step;
     sk_mqtt_message message;
+    sk_mqtt_origin origin = {0};
     if (!read_step(broker, one, &step, &message)) return;
-    sk_mqtt_origin origin = read_origin(broker, one, &step);
+    one->reusable = step.number && sk_mqtt_origin_read(step.name, &origin);
+    one->ours = one->reusable && origin.run == broker->spool.run && origin_of(one->key) == broker->env->identity.node &&
+                place_of(one->key).boot == broker->env->identity.boot;
     bool follows = origin.run == all->run && step.number == all->number + 1;
     all->gaps += one->reusable && !follows;
     origin.skipped = follows ? all->skipped : 0;
@@ -325,16 +344,19 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     all->skipped = origin.skipped + 1;
     if (!sk_mqtt_spool_wants(broker, &message)) return;
     all->skipped = 0;
-    if (origin_of(one->key) == broker->env->identity.node)
-        sk_mqtt_lone_restamp(broker, &broker->spool.lone_runs, one->ours ? step.number : 0, &message);
+    bool is_own = origin_of(one->key) == broker->env->identity.node;
+    bool stays_lone = step.kind == SK_MQTT_STEP_LONE && broker->env->level >= SK_LEVEL_6 &&
+                      !sk_mqtt_lone_restamp(broker, is_own ? &broker->spool.lone_runs : &(sk_buffer){0},
+                                            one->ours ? step.number : 0, &message);
     sk_buffer *bytes = &broker->encoded;
     sk_buffer_clear(bytes);
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
     size_t named = bytes->size;
     sk_mqtt_message_write(bytes, &message);
-    sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_MERGED, .heard = step.heard, .number = one->reusable ? step.number : 0,
-                                           .name = sk_buffer_part(bytes, 0, named),
-                                           .bytes = sk_buffer_part(bytes, named, bytes->size - named)));
+    sk_mqtt_log_add(broker, &(sk_mqtt_record){stays_lone ? SK_MQTT_STEP_LONE : SK_MQTT_STEP_MERGED, .heard = step.heard,
+                                              .number = one->reusable ? step.number : 0,
+                                              .name = sk_buffer_part(bytes, 0, named),
+                                              .bytes = sk_buffer_part(bytes, named, bytes->size - named)});
     broker->counts.logged++;
     all->bytes += bytes->size + (uint64_t)2 * SK_MQTT_ROW_BYTES;
 }
@@ -363,6 +385,7 @@ static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
                 (count && memcmp(place.data, ((const moved *)(const void *)spool->moving.data)->key, ORIGIN_SIZE) != 0);
         if (ended) break;
         moved one = entry_of(place, &value);
+        if (!own && begins_to_await(broker, &one)) break;
         log_step(broker, &one, &all);
         sk_buffer_append(&spool->moving, &one, sizeof one);
     }
@@ -416,20 +439,6 @@ static bool move_is_over(const sk_broker *broker)
            broker->spool.moving_batch <= broker->log.completed;
 }
 
-static bool waits_at(sk_broker *broker, sk_tree_cursor cursor)
-{
-    sk_slice place;
-    sk_value value;
-    sk_mqtt_record step;
-    sk_mqtt_message message;
-    if (!broker->spool.lone_runs.size || !is_at_own(broker, cursor) || !sk_tree_next(&cursor, &place, &value))
-        return false;
-    moved first = entry_of(place, &value);
-    if (!read_step(broker, &first, &step, &message)) return false;
-    (void)read_origin(broker, &first, &step);
-    return sk_mqtt_lone_waits(broker, &broker->spool.lone_runs, first.ours ? step.number : 0, &message);
-}
-
 static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
 {
     return broker->spool.messages.count && broker->attachment.id && !broker->attachment.leaving &&
@@ -455,10 +464,7 @@ void sk_mqtt_spool_turn(sk_broker *broker)
     sk_buffer_deinit(&spool->moving);
     spool->remove_at = 0;
     sk_tree_cursor cursor;
-    spool->waits_until = 0;
-    if (!may_begin(broker, &cursor)) return;
-    if (waits_at(broker, cursor)) spool->waits_until = sk_mqtt_lone_wait_ends(broker);
-    else begin_move(broker, &cursor);
+    if (may_begin(broker, &cursor)) begin_move(broker, &cursor);
 }
 
 sk_ns sk_mqtt_spool_deadline(const sk_broker *broker)
@@ -468,6 +474,5 @@ sk_ns sk_mqtt_spool_deadline(const sk_broker *broker)
     if (!broker->merged.spaces.size || spool->removing) return SK_NEVER;
     if (spool->remove_at) return spool->remove_at == SK_NEVER ? 0 : spool->remove_at;
     if (spool->moving.size) return move_is_over(broker) ? 0 : SK_NEVER;
-    if (!may_begin(broker, &cursor)) return SK_NEVER;
-    return spool->waits_until ? spool->waits_until : broker->pace.again_at;
+    return may_begin(broker, &cursor) ? broker->pace.again_at : SK_NEVER;
 }

@@ -323,7 +323,6 @@ typedef struct sk_mqtt_spool {
     bool removed;        // those writes have begun
     bool backlog;        // the spool is moved at the subscribers' pace
     sk_buffer lone_runs; // see lone_times.h
-    sk_ns waits_until;   // likewise; 0: nothing waits
 } sk_mqtt_spool;
 
 typedef struct sk_mqtt_pace {

@@ -1,6 +1,7 @@
 #include "site/broker/state/moved.h"
 
 #include "base/level.h"
+#include "redis/keyspace/site_time.h"
 #include "site/broker/state/late_will.h"
 #include "site/broker/state/publish.h"
 
@@ -92,6 +93,7 @@ void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mq
         if (change->totals.level >= SK_LEVEL_6 &&
             sk_mqtt_will_is_superseded(change->keyspace, origin.will, message.topic))
             return;
+        if (step->kind == SK_MQTT_STEP_LONE) sk_time_note_unplaced(change->keyspace, message.arrived_ms);
         sk_mqtt_publish_merged(change, step->bytes, step->heard);
     } else {
         return;

@@ -21,6 +21,7 @@ typedef struct sk_mqtt_origin {
 void sk_mqtt_origin_write(sk_buffer *out, const sk_mqtt_origin *origin);
 bool sk_mqtt_origin_read(sk_slice bytes, sk_mqtt_origin *out); // borrows from them
 
-void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step); // MERGED or RESTATE
+// MERGED, LONE or RESTATE.
+void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step);
 
 #endif
