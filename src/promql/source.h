@@ -20,6 +20,7 @@ typedef struct sk_promql_stored {
     int64_t lookback_ms; // for how long its newest sample counts, unless the request says that
     int64_t hold_ms;     // as it is declared (pace.h)
     int64_t lag_ms;      // of its clock. Each of its windows ends so much earlier, as with `offset`
+    int64_t read_from;   // the source's own: earlier samples are left out
     bool for_sensors;    // its space has chosen sensors' arithmetic (walk.h)
     bool holds_on;       // with that, it keeps its value while it has shown no pace (pace.h)
     unsigned word;       // the source's own: 0, or which word of a state this series stands for

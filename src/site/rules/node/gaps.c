@@ -4,12 +4,13 @@
 #include "base/numbers.h"
 #include "promql/walk.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level)
 {
     return (sk_rule_gaps){condition, sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
-                          .grace_ms = rule->unknown_ms};
+                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
 }
 
 static bool may_run_out(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
@@ -79,8 +80,30 @@ static void follow_upload(const sk_rule *rule, const sk_series *series, uint64_t
         edge->doubted_until = sk_min(edge->moved_ms + SK_STALE_SETTLES_MS, next.time + look_back_ms);
 }
 
-void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
-                         const sk_series *series, sk_outranked outranked, uint64_t online_ms, sk_watched_input *input)
+// By the input's own clock.
+static uint64_t seam_of(const sk_keyspace *site, uint64_t look_back_ms, const sk_watched_input *input)
+{
+    uint64_t seam_ms = sk_seam_of(site, look_back_ms, input->lag_ms < 0 ? (uint64_t)-input->lag_ms : 0);
+    return input->lag_ms > 0 ? sk_input_own_time(input, seam_ms) : seam_ms;
+}
+
+// G7. A rate may rest on the two readings before its window, so a seam matters until both are from after it.
+static uint64_t find_resumption(const sk_rule *rule, const sk_evidence_question *question, uint64_t now_ms)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample first;
+    if (!question->seam_ms) return 0;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, question->series));
+    uint64_t edge_ms = last_valid_time(&reader, rule, sk_minus(now_ms, question->look_back_ms));
+    if (last_valid_time(&reader, rule, sk_minus(edge_ms, 1)) >= question->seam_ms) return 0;
+    return sk_rule_first_valid(&reader, rule, question->seam_ms, &first) && first.time <= question->until ? first.time
+                                                                                                          : 0;
+}
+
+void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, const sk_rule *rule,
+                         const sk_condition_selector *selector, const sk_series *series, sk_outranked outranked,
+                         uint64_t online_ms, sk_watched_input *input)
 {
     bool holds_values =
         !selector->expr->range_ms || (input->for_sensors && takes_held_values(gaps->condition->expr, selector->expr));
@@ -91,6 +114,7 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk
                                      .every_ms = rule->every_ms,
                                      .heard_ms = input->verdict.since_ms,
                                      .online_ms = online_ms,
+                                     .seam_ms = seam_of(site, selector->look_back_ms, input),
                                      .measure = selector->measure,
                                      .runs_empty = !holds_values && !selector->counts};
     input->evidence = sk_evidence_of(rule, &question);
@@ -99,6 +123,7 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk
     bool is_passed_by = input->verdict.reading.time + selector->look_back_ms <= input->verdict.since_ms;
     if (!holds_values && is_passed_by && input->evidence.pause_ms) input->evidence.due_ms = input->verdict.since_ms - 1;
     if (holds_values) follow_upload(rule, series, selector->look_back_ms, input);
+    input->resumed_ms = find_resumption(rule, &question, input->wall_ms);
 }
 
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,

@@ -13,6 +13,8 @@
 //   G6  An upload that has filled only a part of a gap leaves a late reading that holds into the look-back. While it goes
 //       on, a result that begins starts nothing, and a cut-out does not end. That lasts no longer than the look-back
 //       begins in the gap.
+//   G7  A rule that only starts something is tried without what its inputs had before a seam (E8 of state/evidence.h). A
+//       result counts only if it is given both ways.
 #ifndef SK_SITE_RULES_NODE_GAPS_H
 #define SK_SITE_RULES_NODE_GAPS_H
 
@@ -23,6 +25,7 @@ typedef struct sk_rule_gaps {
     const sk_condition *condition;
     bool switches;     // else it has none of this
     bool protects;     // see state/evidence.h
+    bool only_starts;  // likewise
     uint64_t grace_ms; // of UNKNOWN
     uint64_t looks;
 } sk_rule_gaps;
@@ -34,8 +37,10 @@ bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_cond
 // After each judgement of an input that is not idle.
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                           const sk_series *series, const sk_watched_input *before, sk_watched_input *input);
-void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
-                         const sk_series *series, sk_outranked outranked, uint64_t online_ms,
+// `site` is the key space of the rule.
+void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, const sk_rule *rule,
+                         const sk_condition_selector *selector, const sk_series *series, sk_outranked outranked,
+                         uint64_t online_ms,
                          sk_watched_input *input); // likewise; G3
 
 #endif

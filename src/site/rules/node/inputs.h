@@ -76,6 +76,7 @@ typedef struct sk_watched_input {
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
     sk_evidence evidence;  // if its selector looks back
     sk_input_edge edge;    // likewise
+    uint64_t resumed_ms;   // likewise: its first reading after the gap of G7; 0: there is no such gap
 } sk_watched_input;
 
 static inline uint64_t sk_input_own_time(const sk_watched_input *input, uint64_t site_ms)

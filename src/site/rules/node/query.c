@@ -274,7 +274,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
         if (self->values.gaps.switches && selector->is_evidence && selector->look_back_ms)
-            sk_gaps_weigh_input(&self->values.gaps, rule, selector, series,
+            sk_gaps_weigh_input(&self->values.gaps, sk_keyspace_of(look->space->machine), rule, selector, series,
                                 keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0},
                                 sk_series_online_since(&look->hearing, series), input);
     }
@@ -397,7 +397,7 @@ static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *r
     self->values.trial = SK_TRIAL_NONE;
     sk_rule_values_gather(&self->values, look, rule, moment, history);
     unsigned left = self->values.trials & ~self->tried;
-    self->values.trial = left & SK_TRIAL_FILLED ? SK_TRIAL_FILLED : (enum sk_values_trial)left;
+    self->values.trial = (enum sk_values_trial)(left & -left);
     if (left) sk_rule_values_gather(&self->values, look, rule, moment, history);
     int64_t at = (int64_t)(self->values.replays ? time : look->wall_ms);
     sk_promql_request request = {.texts = &rule->when,
@@ -427,7 +427,7 @@ static void take_result(sk_rule_query *self, const sk_rule *rule, sk_slice set, 
     set = with_site(self, set);
     sk_ordered_key key = SK_ORDERED_KEY(sk_hash64(0, set.data, set.size), 0, 0);
     bool is_beyond = !rule->clears_query || sk_when_holds(&self->limits, value);
-    if (self->values.trial) sk_result_diff_add_tried(&self->comparison, set);
+    if (self->values.trial) sk_result_diff_add_tried(&self->comparison, set, is_beyond);
     else if (!self->looks_before)
         sk_result_diff_add(&self->comparison, set, value,
                            is_beyond && !sk_ordered_get(&self->held_before, key, NULL, 0));

@@ -78,6 +78,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->held);
     sk_ordered_clear(&results->filled);
     sk_ordered_clear(&results->fresh);
+    sk_ordered_clear(&results->resumed);
     sk_ordered_clear(&results->filled_before);
 }
 
@@ -209,12 +210,16 @@ static sk_finding finding_of(sk_result_diff *self, sk_slice set, double value)
                         .time = time_of(self)};
 }
 
-void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set)
+void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin)
 {
+    sk_rule_results *results = self->results;
     sk_finding_name_of(set, &self->name);
     self->look->work += RESULT_WORK;
-    sk_ordered *tried = self->values->trial == SK_TRIAL_FILLED ? &self->results->filled : &self->results->fresh;
-    sk_ordered_put(tried, key_of(self->moment.group, sk_buffer_slice(&self->name)), NULL, 0);
+    sk_ordered_key key = key_of(self->moment.group, sk_buffer_slice(&self->name));
+    if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
+    else if (may_begin || sk_ordered_get(&results->held, key, &(held_result *){0}, sizeof(held_result *)))
+        sk_ordered_put(&results->resumed, key, NULL, 0);
 }
 
 static bool is_among(const sk_result_diff *self, const sk_ordered *set, const held_result *result)
@@ -360,8 +365,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     held_result *result;
     self->look->work += RESULT_WORK;
     if (has_clash(self, set)) return;
-    bool begins =
-        !sk_ordered_get(&results->held, key_of(self->moment.group, finding.name), &result, sizeof(held_result *));
+    sk_ordered_key key = key_of(self->moment.group, finding.name);
+    if ((self->trials & SK_TRIAL_RESUMED) && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
+    bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(held_result *));
     if (!begins) extend_late_row(self, result, value, may_begin);
     if (!begins && self->values->replays) result->replayed = results->evaluations;
     if (begins ? !may_begin : self->values->replays && !result->is_late) return;
@@ -463,6 +469,7 @@ static void end_trials(sk_rule_results *results, uint64_t group)
         sk_ordered_put(&results->filled_before, at, NULL, 0);
     sk_ordered_clear(&results->filled);
     sk_ordered_clear(&results->fresh);
+    sk_ordered_clear(&results->resumed);
 }
 
 void sk_result_diff_end(sk_result_diff *self)

@@ -17,8 +17,8 @@ typedef struct sk_rule_results {
     uint64_t evaluations;
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches
     // What the trials give (values.h), with the keys of `held`.
-    sk_ordered filled, fresh; // in the evaluation under way
-    sk_ordered filled_before; // in each group's last
+    sk_ordered filled, fresh, resumed; // in the evaluation under way
+    sk_ordered filled_before;          // in each group's last
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
@@ -42,7 +42,8 @@ typedef struct sk_result_diff {
 
 // The query gives this label set. Without `may_begin` that only keeps a result which holds already.
 void sk_result_diff_add(sk_result_diff *comparison, sk_slice set, double value, bool may_begin);
-void sk_result_diff_add_tried(sk_result_diff *comparison, sk_slice set); // a trial gives it; these come first
+void sk_result_diff_add_tried(sk_result_diff *comparison, sk_slice set,
+                              bool may_begin); // a trial gives it; these come first
 void sk_result_diff_end(sk_result_diff *comparison);
 void sk_result_diff_deinit(sk_result_diff *comparison);
 

@@ -25,6 +25,11 @@ static sk_ordered_key lag_key(sk_slice series)
     return SK_ORDERED_KEY(sk_hash64(0, series.data, series.size), 0, 0);
 }
 
+static sk_ordered_key gapped_key(sk_slice series, size_t selector)
+{
+    return SK_ORDERED_KEY(sk_hash64(0, series.data, series.size), selector, 0);
+}
+
 // ---- The source ----
 
 static void choose(sk_promql_source *base, const void *expr)
@@ -56,6 +61,10 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             out->newest += out->stored.lag_ms;
         // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
         out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
+        uint64_t resumed_ms;
+        if (self->trial == SK_TRIAL_RESUMED && out->labels.size &&
+            sk_ordered_get(&self->gapped, gapped_key(out->stored.key, self->selector), &resumed_ms, sizeof resumed_ms))
+            out->stored.read_from = (int64_t)resumed_ms;
         return true;
     }
     const known_value *value = known_at(self, self->at);
@@ -71,6 +80,7 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     sk_rule_values *self = (sk_rule_values *)base;
     self->opened = series->key.data ? NULL : &known_at(self, series->store)->sample;
     if (self->opened) return false;
+    self->read_from = series->read_from;
     bool has_presence = self->history->open(self->history, series);
     base->meter = self->history->meter;
     return has_presence;
@@ -82,6 +92,12 @@ static bool is_time_guessed(sk_promql_source *base, int64_t from, int64_t end)
     return history && history->is_time_guessed(history, from, end);
 }
 
+static void leave_out_before(sk_promql_block *block, int64_t time)
+{
+    for (; block->count && block->buckets && block->buckets->first.time < time; block->count--) block->buckets++;
+    for (; block->count && !block->buckets && block->samples->time < time; block->count--) block->samples++;
+}
+
 static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_track track, int64_t time, bool back,
                                       sk_promql_block *out, uint64_t *work, sk_buffer *why)
 {
@@ -90,7 +106,11 @@ static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_tra
         *out = (sk_promql_block){self->opened, .count = back ? self->opened->time <= time : self->opened->time >= time};
         return SK_PROMQL_READ;
     }
-    return self->history->read(self->history, track, time, back, out, work, why);
+    bool is_cut = self->read_from && track == SK_TRACK_VALUES, is_before = is_cut && time < self->read_from;
+    enum sk_promql_read result =
+        self->history->read(self->history, track, is_before ? self->read_from : time, back, out, work, why);
+    if (result == SK_PROMQL_READ && is_cut) leave_out_before(out, is_before && back ? INT64_MAX : self->read_from);
+    return result;
 }
 
 static sk_reception find_reception(sk_promql_source *base, int64_t time, double *scale)
@@ -223,6 +243,15 @@ static void try_value(sk_rule_values *self, const sk_look *look, const sk_watche
     sk_buffer_append(&self->known, &value, sizeof value);
 }
 
+// G7 of gaps.h. A replay switches nothing.
+static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
+{
+    if (!input->resumed_ms || input->is_idle || self->replays || !self->gaps.only_starts) return;
+    sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &input->resumed_ms,
+                   sizeof input->resumed_ms);
+    self->trials |= SK_TRIAL_RESUMED;
+}
+
 void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,
                            sk_promql_source *history)
 {
@@ -242,6 +271,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_buffer_clear(&self->known);
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
+    sk_ordered_clear(&self->gapped);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
@@ -251,6 +281,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         self->is_abandoned = false;
         take_value(self, look, rule, input, moment.time);
         if (self->gaps.switches) try_value(self, look, input, size);
+        note_resumption(self, input);
     }
 }
 
@@ -259,4 +290,5 @@ void sk_rule_values_clear(sk_rule_values *self)
     sk_buffer_deinit(&self->known);
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
+    sk_ordered_clear(&self->gapped);
 }

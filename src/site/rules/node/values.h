@@ -11,9 +11,10 @@
 // A query that switches is also evaluated with other values than it has (gaps.h). These are bits.
 enum sk_values_trial {
     SK_TRIAL_NONE,
-    SK_TRIAL_FILLED, // each missing input has its last valid value
-    SK_TRIAL_FRESH,  // those with old readings are left out
-    SK_TRIALS_ALL
+    SK_TRIAL_FILLED,      // each missing input has its last valid value
+    SK_TRIAL_FRESH,       // those with old readings are left out
+    SK_TRIAL_RESUMED = 4, // so are the readings before the gap of G7
+    SK_TRIALS_ALL = 7
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -30,12 +31,14 @@ typedef struct sk_rule_values {
     sk_buffer known;   // the group's values, by selector
     sk_ordered doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
     sk_ordered lags;   // hash of a key: the lag of its input, if that has one (stamping.h)
+    sk_ordered gapped; // hash of a key, selector: the `resumed_ms` of its input, if that has one
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series
     bool is_abandoned; // the group has lost all its inputs, so that its site is not known
 
     size_t selector, at;            // of the search under way
     const sk_promql_sample *opened; // NULL: the open series is one of `history`
+    int64_t read_from;              // of that
 } sk_rule_values;
 
 // Takes the group's values at the moment. `history` may be NULL for a momentary condition.

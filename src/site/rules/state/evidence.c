@@ -19,15 +19,6 @@ enum {
     STEPS_MAX = 256,
 };
 
-static bool first_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t from, sk_sample *out)
-{
-    for (size_t i = 0; i < STEPS_MAX && sk_series_first_from(reader, from, out); i++) {
-        if (sk_rule_is_valid(rule, out->value)) return true;
-        from = out->time + 1;
-    }
-    return false;
-}
-
 // ---- A series' rhythm ----
 
 typedef struct series_rhythm {
@@ -56,7 +47,8 @@ static series_rhythm rhythm_of(sk_series_reader *reader, const sk_rule *rule, sk
     while (count < INTERVALS) {
         note_value(&rhythm, last.value);
         sk_sample first;
-        if (!first_valid(reader, rule, sk_minus(last.time, burst_ms), &first) || first.time > last.time) first = last;
+        if (!sk_rule_first_valid(reader, rule, sk_minus(last.time, burst_ms), &first) || first.time > last.time)
+            first = last;
         note_value(&rhythm, first.value);
         if (!first.time || !sk_rule_last_valid(reader, rule, first.time - 1, &last)) break;
         if (count < NEW_RHYTHM) recent_ms = sk_min(recent_ms, first.time - last.time);
@@ -116,11 +108,17 @@ static uint64_t reach_of(const sk_evidence_question *question)
     return question->look_back_ms / (question->measure == SK_MEASURE_LEVEL ? 2 : 1);
 }
 
+static bool spans_seam(const sk_evidence_question *question, uint64_t from, uint64_t to)
+{
+    return from < question->seam_ms && question->seam_ms <= to;
+}
+
 // E2. The times are those of the readings on its two sides.
 static void note_gap(const sk_evidence_question *question, uint64_t from, uint64_t to, sk_evidence *evidence)
 {
     uint64_t span_ms = question->look_back_ms, slack_ms = span_ms / LOOK_BACK_PARTS;
-    bool is_bridged = question->measure == SK_MEASURE_DIFFERENCE && to - from <= span_ms / 2;
+    bool is_bridged =
+        question->measure == SK_MEASURE_DIFFERENCE && to - from <= span_ms / 2 && !spans_seam(question, from, to);
     uint64_t whole_ms = to + reach_of(question) + 1 - (is_bridged && to - from <= 2 * slack_ms ? slack_ms : 0);
     // E5. It was over when the device came back, however long that has rested since.
     if (may_rest(question)) whole_ms = sk_min(whole_ms, question->online_ms + reach_of(question) + 1);
@@ -141,7 +139,9 @@ static void find_gaps(sk_series_reader *reader, const sk_rule *rule, const sk_ev
     uint64_t rests_from = may_rest(question) ? question->online_ms : UINT64_MAX;
     for (size_t i = 0; i < STEPS_MAX && time && time + reach_ms > clear_until; i++) {
         sk_sample earlier;
-        if (!first_valid(reader, rule, sk_minus(time, pause_ms), &earlier) || earlier.time >= time) {
+        uint64_t from = sk_minus(time, pause_ms);
+        if (spans_seam(question, from, time)) from = question->seam_ms;
+        if (!sk_rule_first_valid(reader, rule, from, &earlier) || earlier.time >= time) {
             if (!sk_series_last_until(reader, time - 1, &earlier)) break; // the series begins here
             if (!sk_rule_last_valid(reader, rule, time - 1, &earlier)) earlier.time = 0;
             if (earlier.time < rests_from) {
@@ -164,7 +164,8 @@ static void find_stray(sk_series_reader *reader, const sk_rule *rule, const sk_e
     if (!has_stray) stray.time = outranked->passed;
     if (!stray.time || stray.time > question->until) return;
     if (!evidence->whole_ms) evidence->gap_ms = stray.time - 1;
-    uint64_t back_ms = first_valid(reader, rule, stray.time + 1, &stray) ? sk_min(stray.time, last_time) : last_time;
+    uint64_t back_ms =
+        sk_rule_first_valid(reader, rule, stray.time + 1, &stray) ? sk_min(stray.time, last_time) : last_time;
     evidence->whole_ms = sk_rule_later(evidence->whole_ms, back_ms + question->look_back_ms + 1);
     evidence->borne_out_ms = sk_rule_later(evidence->borne_out_ms, evidence->whole_ms);
 }
@@ -202,6 +203,8 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
         evidence.due_ms = earlier_of(evidence.due_ms, evidence.heard_ms + pause_ms);
         evidence.pause_ms = rhythm.usual_ms + rhythm.usual_ms / 2;
     }
+    if (is_paced && spans_seam(question, last.time, question->until))
+        evidence.expected_ms = evidence.due_ms = earlier_of(evidence.due_ms, question->seam_ms);
     // E1. A window that has run empty says nothing of the last reading, whenever that has come.
     if (is_awaited && question->runs_empty) evidence.due_ms = earlier_of(evidence.due_ms, last.time + span_ms - 1);
     // E1. A level rests on its last reading until the next is overdue, as a present value does.
@@ -235,6 +238,11 @@ void sk_evidence_merge(sk_evidence *all, const sk_evidence *more)
 }
 
 // ---- Verdicts ----
+
+bool sk_rule_only_starts(const sk_rule *rule)
+{
+    return !sk_rule_protects(rule) && !sk_rule_cuts_out(rule);
+}
 
 static bool is_whole(const sk_evidence *evidence, uint64_t now_ms)
 {

@@ -5,7 +5,7 @@
 //              |---- gap -----|--- look-back ---|------ whole
 //
 // A *gap* is a pause that is unusual for its series, and more than a tenth of the look-back; for a level (measure.h), more
-// than half. Invalid readings do not end one, and an outranked sample (outranked.h) is one.
+// than half. Invalid readings do not end one, and an outranked sample (outranked.h) is one. So is the seam of a guess (seam.h).
 //
 // Invariants
 //   E1  An end is *witnessed* if each input has been heard since the condition last held, and no gap can have made it.
@@ -22,6 +22,7 @@
 //   E6  A beginning is no edge if its look-back has a gap, or a reading is late. Nor is the end of what has held only
 //       beside a gap.
 //   E7  A condition that holds again while its end is withheld is renewed, so that waiting never costs a stop or an alarm.
+//   E8  A rule that only *starts* something holds across a seam only if the readings since then say so by themselves.
 #ifndef SK_SITE_RULES_STATE_EVIDENCE_H
 #define SK_SITE_RULES_STATE_EVIDENCE_H
 
@@ -49,6 +50,7 @@ typedef struct sk_evidence_question {
     uint64_t every_ms;     // from one judgement of the condition to the next
     uint64_t heard_ms;     // the arrival of the last valid reading; 0: its own time
     uint64_t online_ms;    // since then its device is known to be there, and the site to listen; 0: it is not
+    uint64_t seam_ms;      // 0: there is none
     bool runs_empty;       // a window without samples has no value, though the series' last one may hold
     enum sk_measure measure;
 } sk_evidence_question;
@@ -57,6 +59,8 @@ typedef struct sk_evidence_question {
 sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *question);
 sk_evidence sk_evidence_shifted(sk_evidence evidence, uint64_t by_ms); // as a clock that is so far ahead has it
 void sk_evidence_merge(sk_evidence *all, const sk_evidence *more);
+
+bool sk_rule_only_starts(const sk_rule *rule); // E8: it neither protects nor cuts out
 
 enum sk_truth_cause sk_evidence_cause_of_beginning(const sk_evidence *evidence, uint64_t now_ms);
 // The condition was last seen to hold at `held_ms`.

@@ -3,7 +3,9 @@
 #include <math.h>
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
 #include "site/series/format/shown.h"
@@ -145,18 +147,36 @@ uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
 }
 
 // CHANGE and STILL begin at the sample before the window, since a window may hold only one.
-static double value_of(const sk_rule_view *view, sk_window window, const sk_aggregate *aggregate)
+static double value_of(const sk_rule_view *view, sk_window window, const sk_aggregate *aggregate, uint64_t seam_ms)
 {
     const sk_rule *rule = view->rule;
     double value = sk_series_window_value(view->reader, window, aggregate, rule->aggregator);
     if (!rule->of_change && rule->threshold != SK_RULE_STILL) return value;
     double first = sk_series_window_value(view->reader, window, aggregate, SK_AGGREGATE_FIRST);
     sk_sample before;
-    bool has_before =
-        window.from && sk_series_last_until(view->reader, window.from - 1, &before) && !isnan(before.value);
+    bool has_before = window.from && sk_series_last_until(view->reader, window.from - 1, &before) &&
+                      !isnan(before.value) && before.time >= seam_ms;
     if (rule->of_change)
         return value - (has_before && before.time + rule->window_ms >= window.from ? before.value : first);
     return value > 0 ? value : has_before ? fabs(first - before.value) : NAN;
+}
+
+// E8 of evidence.h. `value` is that of the whole window, and the result is the one that counts.
+static double value_beside_seam(const sk_rule_view *view, sk_window window, double value, uint64_t samples_max)
+{
+    const sk_rule *rule = view->rule;
+    if (!rule->threshold || !rule->window_ms || !sk_rule_keeps_truth(rule, view->level)) return value;
+    uint64_t seam_ms = sk_seam_of(view->keyspace, rule->window_ms, view->track->ahead);
+    bool firing = has(view, SK_TRACK_FIRING);
+    if (!seam_ms || seam_ms + rule->window_ms <= window.from || seam_ms >= window.end ||
+        sk_rule_crosses(view, firing, value) == firing || !sk_rule_only_starts(rule))
+        return value;
+    window.from = sk_rule_later(window.from, seam_ms);
+    sk_window rest = window;
+    sk_aggregate since = {0};
+    (void)sk_series_aggregate(view->reader, &rest, 2 * samples_max, &since); // the whole was not too large
+    if (!sk_aggregate_is_filled(&since, rule->aggregator) && !counts_empty(view)) return firing ? value : NAN;
+    return value_of(view, window, &since, seam_ms);
 }
 
 enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint64_t samples_max, double *value,
@@ -170,7 +190,7 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     *work += aggregate.count + aggregate.nans;
     if (!whole || aggregate.count > samples_max) return SK_RULE_TOO_LARGE;
     if (!sk_aggregate_is_filled(&aggregate, rule->aggregator) && !counts_empty(view)) return SK_RULE_QUIET;
-    *value = value_of(view, window, &aggregate);
+    *value = value_beside_seam(view, window, value_of(view, window, &aggregate, 0), samples_max);
     return !rule->threshold || sk_rule_crosses(view, has(view, SK_TRACK_FIRING), *value) ? SK_RULE_EVENT
                                                                                          : SK_RULE_QUIET;
 }

@@ -14,6 +14,7 @@ typedef struct sk_rule_view {
     sk_series_reader *reader;
     uint64_t wall_ms, clock_ms; // the time of day, and the space's clock, which is never set
     unsigned level;
+    const sk_keyspace *keyspace; // for sk_rule_judge
 } sk_rule_view;
 
 // The time of day by the clock that gives the series its times.

@@ -43,3 +43,12 @@ bool sk_rule_last_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t 
     }
     return false;
 }
+
+bool sk_rule_first_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t from, sk_sample *out)
+{
+    for (size_t i = 0; i < INVALID_SAMPLES_MAX && sk_series_first_from(reader, from, out); i++) {
+        if (sk_rule_is_valid(rule, out->value)) return true;
+        from = out->time + 1;
+    }
+    return false;
+}

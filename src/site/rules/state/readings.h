@@ -19,5 +19,6 @@ const sk_series *sk_rule_readings_of(sk_rule_readings *room, const sk_rule *rule
 sk_sample sk_rule_reading(const sk_series *readings, sk_sample stored);
 // The newest valid sample up to `until`, among a bounded number. False: there is none.
 bool sk_rule_last_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t until, sk_sample *out);
+bool sk_rule_first_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t from, sk_sample *out); // likewise
 
 #endif

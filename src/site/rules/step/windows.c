@@ -8,6 +8,7 @@
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/when.h"
 #include "site/rules/step/barred.h"
@@ -43,8 +44,8 @@ static bool visit_begin(series_visit *visit, sk_rule_step *step, sk_slice key)
     visit->store = sk_series_store_of(step->run->keyspace);
     sk_series_store_hold(&visit->store);
     const sk_command_context *context = &step->run->setup->context;
-    visit->view =
-        (sk_rule_view){step->rule, &visit->track, &visit->reader, step->now_ms, context->clock_ms, context->level};
+    visit->view = (sk_rule_view){step->rule,        &visit->track,  &visit->reader,     step->now_ms,
+                                 context->clock_ms, context->level, step->run->keyspace};
     step->run->keyspace->machine.work += VISIT_WORK;
     bool exists = sk_series_get(&visit->store, key, &visit->series);
     if (!exists) visit->series = (sk_series){0};
@@ -112,6 +113,7 @@ static sk_evidence evidence_of(series_visit *visit, uint64_t end)
                                      rule->window_ms,
                                      .every_ms = sk_rule_every(rule),
                                      .online_ms = sk_step_online_since(visit->step, &visit->series),
+                                     .seam_ms = sk_seam_of(visit->view.keyspace, rule->window_ms, visit->track.ahead),
                                      .measure = sk_rule_measure(rule)};
     question.runs_empty = rule->aggregator == SK_AGGREGATE_RANGE && rule->threshold != SK_RULE_STILL;
     if (sk_rule_last_valid(&visit->reader, rule, end - 1, &last)) question.heard_ms = last.time;
