@@ -21,6 +21,7 @@ typedef struct sk_promql_stored {
     int64_t hold_ms;     // as it is declared (pace.h)
     int64_t lag_ms;      // of its clock. Each of its windows ends so much earlier, as with `offset`
     int64_t read_from;   // the source's own: earlier samples are left out
+    int64_t counts_from; // likewise; see sk_promql_source
     bool for_sensors;    // its space has chosen sensors' arithmetic (walk.h)
     bool holds_on;       // with that, it keeps its value while it has shown no pace (pace.h)
     unsigned word;       // the source's own: 0, or which word of a state this series stands for
@@ -87,6 +88,7 @@ struct sk_promql_source {
     int64_t began;               // its samples from then until its first have been lost; 0: none have
     int64_t relabelled;          // its samples before this time were written in another unit; 0: none were
     int64_t two_way_until;       // before this time it has also counted what was fed in; 0: it has not
+    int64_t counts_from;         // of a meter's step across this time, only the later share counts; 0: all does
     const sk_promql_flaw *flaws;
     size_t flaw_count;
     int64_t now_ms;   // no total covers a later time; 0: not known

@@ -257,6 +257,11 @@ static void read_meter(sk_sample_walk *walk, const sk_rollup *piece, int64_t end
     walk->read_until = end;
     if (use.scale != 0) use.amount *= use.scale / walk->setup.hold->scale;
     double used = use.amount, share = length ? (double)(end - start) / (double)length : 1;
+    int64_t counts_from = walk->setup.cursor->evaluation->source->counts_from;
+    if (counts_from && !length && since < counts_from && counts_from <= end) {
+        used *= (double)(end - counts_from) / (double)(end - since);
+        since = counts_from;
+    }
     int64_t until = end == piece->last.time && has_reading && reading.time > start ? reading.time : end;
     bool is_entered = sk_bucket_opens(piece) && reading.time == piece->first.time;
     if (has_reading && !is_entered) add_use(walk, pane, used * share, start > piece->first.time ? start : since, until);
@@ -540,6 +545,8 @@ static void run(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
 {
     sk_sample_cursor *cursor = walk->setup.cursor;
     end = earlier(end, sk_meter_next_exchange(walk->judge.terms, walk->last.time) - 1);
+    int64_t counts_from = cursor->evaluation->source->counts_from;
+    if (counts_from && walk->last.time < counts_from) end = earlier(end, counts_from - 1);
     size_t stop = sk_sample_cursor_find_after(cursor, end);
     if (stop == cursor->at || !can_run(walk)) return;
     run_result result = cursor->block.closes ? run_of(walk, true, stop) : run_of(walk, false, stop);

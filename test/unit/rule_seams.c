@@ -143,6 +143,73 @@ static void a_press_from_before_the_cut_runs_no_pump(void **state)
     assert_each_was_sent("OFF", true);
 }
 
+static void burst_and_lose_power(double use)
+{
+    begin(2);
+    add_rule("'increase(meter[3m]) > 300'", "off", "on");
+    add_rule("'rate(meter[1m]) * 60 > 100'", "off", "on");
+    report(15, 0.1);
+    lose_power();
+    world_is.meter += use;
+}
+
+static void ordinary_use_in_the_dark_closes_no_valve(void **state)
+{
+    burst_and_lose_power(400);
+    report(70, 0);
+    assert_each_was_sent("OFF", false);
+}
+
+static void nor_does_it_when_the_time_is_confirmed(void **state)
+{
+    burst_and_lose_power(400);
+    report(4, 0);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report(30, 0);
+    assert_each_was_sent("OFF", false);
+}
+
+static void a_leak_that_goes_on_closes_it_under_a_guess(void **state)
+{
+    burst_and_lose_power(400);
+    report(13, 30);
+    assert_each_was_sent("OFF", true);
+}
+
+static void so_does_a_leak_in_the_dark_once_the_time_is_known(void **state)
+{
+    burst_and_lose_power(8 * 60 * 400);
+    report(1, 0);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report(2, 0);
+    assert_each_was_sent("OFF", true);
+}
+
+static void or_once_no_time_server_is_awaited(void **state)
+{
+    begin(2);
+    add_rule("'increase(meter[1d]) > 2000'", "off", "on");
+    report(5, 0);
+    lose_power();
+    world_is.meter += 5000;
+    report(65, 0);
+    assert_each_was_sent("OFF", true);
+}
+
+static void an_early_confirmation_starts_nothing(void **state)
+{
+    begin(2);
+    add_rule("'increase(meter[15m]) > 0.5'", "on", "off");
+    add_rule("'rate(meter[1m]) * 3600 > 2'", "on", "off");
+    report(15, 0);
+    lose_power();
+    world_is.meter += 40;
+    report(3, 0);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report(100, 0);
+    assert_each_was_sent("ON", false);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -153,6 +220,12 @@ int main(void)
         TEST(fresh_readings_stop_a_heater),
         TEST(a_frost_that_lasts_keeps_it_on),
         TEST(a_press_from_before_the_cut_runs_no_pump),
+        TEST(ordinary_use_in_the_dark_closes_no_valve),
+        TEST(nor_does_it_when_the_time_is_confirmed),
+        TEST(a_leak_that_goes_on_closes_it_under_a_guess),
+        TEST(so_does_a_leak_in_the_dark_once_the_time_is_known),
+        TEST(or_once_no_time_server_is_awaited),
+        TEST(an_early_confirmation_starts_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include <math.h>
 #include "base/numbers.h"
 #include "promql/walk.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
@@ -43,13 +44,13 @@ static uint64_t mark_of_correction(const sk_series *series)
     return sk_bits_of(sk_corrected(sk_calibration_at(&calibration, (int64_t)series->newest.time), probe));
 }
 
-// Whether the function that takes this window, somewhere in `expr`, lets a sensor's earlier value hold into it.
+// Whether such a function takes this window, somewhere in `expr`.
 // NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
-static bool takes_held_values(const sk_expr *expr, const sk_expr *window)
+static bool is_taken_by(const sk_expr *expr, const sk_expr *window, bool (*is_such)(enum sk_function_code))
 {
     for (size_t i = 0; i < expr->argument_count; i++) {
-        if (expr->arguments[i] == window) return expr->kind == SK_EXPR_CALL && sk_sample_walk_has(expr->function->code);
-        if (takes_held_values(expr->arguments[i], window)) return true;
+        if (expr->arguments[i] == window) return expr->kind == SK_EXPR_CALL && is_such(expr->function->code);
+        if (is_taken_by(expr->arguments[i], window, is_such)) return true;
     }
     return false;
 }
@@ -101,12 +102,48 @@ static uint64_t find_resumption(const sk_rule *rule, const sk_evidence_question 
                                                                                                           : 0;
 }
 
+static bool was_mostly_dark(const sk_keyspace *site, uint64_t from, uint64_t to)
+{
+    uint64_t middle = from + (to - from) / 2;
+    sk_time_period dark;
+    return sk_time_period_after(sk_time_record(site), SK_PERIOD_DARK, middle, &dark) && dark.from_ms <= middle &&
+           dark.to_ms - dark.from_ms >= to - middle;
+}
+
+// G7 and G8, for the step with which a meter's look-back begins. Without a rhythm a pause may be a rest, whose use has
+// all come at its end.
+static sk_input_gap find_long_step(const sk_keyspace *site, const sk_rule *rule, const sk_evidence_question *question,
+                                   const sk_watched_input *input)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample next;
+    uint64_t pause_ms = input->evidence.pause_ms, span_ms = question->look_back_ms, from = input->edge.reading,
+             to = from;
+    if (!pause_ms || !from) return (sk_input_gap){0};
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, question->series));
+    if (sk_rule_first_valid(&reader, rule, from + 1, &next) && next.time <= question->until) to = next.time;
+    else from = last_valid_time(&reader, rule, to - 1); // a rate still rests on that step
+    bool is_gap = from && to - from > sk_rule_later(pause_ms, span_ms / SK_LOOK_BACK_PARTS);
+    if (!is_gap || (input->evidence.is_of_events && !was_mostly_dark(site, from, to))) return (sk_input_gap){0};
+    // A usual step counts whole however short the look-back is, so a lost reading must not leave less.
+    return (sk_input_gap){.resumed_ms = to - from > span_ms + 2 * pause_ms ? to : 0,
+                          .counts_from = sk_min(input->edge.start, to - pause_ms)};
+}
+
+// G8.
+static bool awaits_length(const sk_keyspace *site, uint64_t look_back_ms)
+{
+    sk_outage outage = sk_outage_last_return(site);
+    return look_back_ms <= SK_GUESS_WAIT_MS || sk_outage_may_move_readings(&outage, site->clock_ms);
+}
+
 void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, const sk_rule *rule,
                          const sk_condition_selector *selector, const sk_series *series, sk_outranked outranked,
                          uint64_t online_ms, sk_watched_input *input)
 {
-    bool holds_values =
-        !selector->expr->range_ms || (input->for_sensors && takes_held_values(gaps->condition->expr, selector->expr));
+    bool holds_values = !selector->expr->range_ms ||
+                        (input->for_sensors && is_taken_by(gaps->condition->expr, selector->expr, sk_sample_walk_has));
     sk_evidence_question question = {series,
                                      outranked,
                                      .until = input->wall_ms + SK_PRESENT_SLACK_MS,
@@ -123,7 +160,13 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
     bool is_passed_by = input->verdict.reading.time + selector->look_back_ms <= input->verdict.since_ms;
     if (!holds_values && is_passed_by && input->evidence.pause_ms) input->evidence.due_ms = input->verdict.since_ms - 1;
     if (holds_values) follow_upload(rule, series, selector->look_back_ms, input);
-    input->resumed_ms = find_resumption(rule, &question, input->wall_ms);
+    bool is_meter = holds_values && !selector->extra_reach_ms &&
+                    is_taken_by(gaps->condition->expr, selector->expr, sk_sample_walk_is_for_meters);
+    input->gap = is_meter ? find_long_step(site, rule, &question, input) : (sk_input_gap){0};
+    uint64_t resumed_ms = find_resumption(rule, &question, input->wall_ms);
+    input->gap.resumed_ms = gaps->only_starts ? sk_rule_later(input->gap.resumed_ms, resumed_ms) : 0;
+    if (is_meter && !gaps->only_starts && resumed_ms && awaits_length(site, selector->look_back_ms))
+        input->gap.counts_from = resumed_ms;
 }
 
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,

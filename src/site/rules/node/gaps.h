@@ -13,8 +13,10 @@
 //   G6  An upload that has filled only a part of a gap leaves a late reading that holds into the look-back. While it goes
 //       on, a result that begins starts nothing, and a cut-out does not end. That lasts no longer than the look-back
 //       begins in the gap.
-//   G7  A rule that only starts something is tried without what its inputs had before a seam (E8 of state/evidence.h). A
-//       result counts only if it is given both ways.
+//   G7  A rule that only starts something is tried without what its inputs had before a seam (E8 of state/evidence.h),
+//       or a meter before a gap longer than the look-back. A result counts only if it is given both ways.
+//   G8  Of what a meter has used in a gap, a look-back gets only its share by time. Across a seam that share is not known.
+//       A stop then gets none while a confirmation may yet tell it, and afterwards all, if it looks back so far.
 #ifndef SK_SITE_RULES_NODE_GAPS_H
 #define SK_SITE_RULES_NODE_GAPS_H
 

@@ -25,6 +25,12 @@ typedef struct sk_input_edge {
     uint64_t doubted_until; // 0: no upload is filling a gap there
 } sk_input_edge;
 
+// The gap that a query's look-back reaches across, by the input's own clock (gaps.h). Zeroed: there is none.
+typedef struct sk_input_gap {
+    uint64_t resumed_ms;  // G7: the first reading after it; 0: there is no trial
+    uint64_t counts_from; // G8: what a meter has used in it before then is left out; 0: nothing is
+} sk_input_gap;
+
 typedef struct sk_watched_input {
     uint64_t identity; // tells it from the rule's others
     sk_slice key;
@@ -76,7 +82,7 @@ typedef struct sk_watched_input {
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
     sk_evidence evidence;  // if its selector looks back
     sk_input_edge edge;    // likewise
-    uint64_t resumed_ms;   // likewise: its first reading after the gap of G7; 0: there is no such gap
+    sk_input_gap gap;      // likewise
 } sk_watched_input;
 
 static inline uint64_t sk_input_own_time(const sk_watched_input *input, uint64_t site_ms)

@@ -61,10 +61,12 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             out->newest += out->stored.lag_ms;
         // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
         out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
-        uint64_t resumed_ms;
-        if (self->trial == SK_TRIAL_RESUMED && out->labels.size &&
-            sk_ordered_get(&self->gapped, gapped_key(out->stored.key, self->selector), &resumed_ms, sizeof resumed_ms))
-            out->stored.read_from = (int64_t)resumed_ms;
+        sk_input_gap gap;
+        if (self->gapped.tree.count && out->labels.size &&
+            sk_ordered_get(&self->gapped, gapped_key(out->stored.key, self->selector), &gap, sizeof gap)) {
+            out->stored.read_from = self->trial == SK_TRIAL_RESUMED ? (int64_t)gap.resumed_ms : 0;
+            out->stored.counts_from = (int64_t)gap.counts_from;
+        }
         return true;
     }
     const known_value *value = known_at(self, self->at);
@@ -81,6 +83,7 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     self->opened = series->key.data ? NULL : &known_at(self, series->store)->sample;
     if (self->opened) return false;
     self->read_from = series->read_from;
+    base->counts_from = series->counts_from;
     bool has_presence = self->history->open(self->history, series);
     base->meter = self->history->meter;
     return has_presence;
@@ -243,13 +246,12 @@ static void try_value(sk_rule_values *self, const sk_look *look, const sk_watche
     sk_buffer_append(&self->known, &value, sizeof value);
 }
 
-// G7 of gaps.h. A replay switches nothing.
+// G7 and G8 of gaps.h. They are of the present, and a replay switches nothing.
 static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
 {
-    if (!input->resumed_ms || input->is_idle || self->replays || !self->gaps.only_starts) return;
-    sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &input->resumed_ms,
-                   sizeof input->resumed_ms);
-    self->trials |= SK_TRIAL_RESUMED;
+    if (!(input->gap.resumed_ms || input->gap.counts_from) || input->is_idle || self->replays) return;
+    sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &input->gap, sizeof input->gap);
+    if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;
 }
 
 void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,

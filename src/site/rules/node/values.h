@@ -31,7 +31,7 @@ typedef struct sk_rule_values {
     sk_buffer known;   // the group's values, by selector
     sk_ordered doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
     sk_ordered lags;   // hash of a key: the lag of its input, if that has one (stamping.h)
-    sk_ordered gapped; // hash of a key, selector: the `resumed_ms` of its input, if that has one
+    sk_ordered gapped; // hash of a key, selector: the sk_input_gap of its input, if that has one
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series
     bool is_abandoned; // the group has lost all its inputs, so that its site is not known

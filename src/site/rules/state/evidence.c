@@ -14,7 +14,6 @@ enum {
     REGULAR_MIN = 4,                    // fewer intervals may be alike by chance
     BURST_MS = 1000,                    // readings within this time are one report,
     BURST_PARTS = 20,                   // as are those within such a part of the look-back
-    LOOK_BACK_PARTS = 10,               // or one lost reading would spoil a long window
     LONG_HOLD_MS = 24 * 60 * 60 * 1000, // who declares this expects no reading while nothing changes
     STEPS_MAX = 256,
 };
@@ -95,8 +94,8 @@ static uint64_t earlier_of(uint64_t one, uint64_t other)
 static uint64_t pause_of(const sk_evidence_question *question, uint64_t usual_ms)
 {
     uint64_t span_ms = question->look_back_ms;
-    uint64_t pause_ms =
-        sk_rule_later(usual_ms + usual_ms / 2, span_ms / (question->measure == SK_MEASURE_LEVEL ? 2 : LOOK_BACK_PARTS));
+    uint64_t pause_ms = sk_rule_later(usual_ms + usual_ms / 2,
+                                      span_ms / (question->measure == SK_MEASURE_LEVEL ? 2 : SK_LOOK_BACK_PARTS));
     // One reading makes no difference, however usual that has become.
     bool needs_two = question->measure == SK_MEASURE_DIFFERENCE && question->runs_empty;
     return needs_two ? sk_min(pause_ms, span_ms - 1) : pause_ms;
@@ -116,7 +115,7 @@ static bool spans_seam(const sk_evidence_question *question, uint64_t from, uint
 // E2. The times are those of the readings on its two sides.
 static void note_gap(const sk_evidence_question *question, uint64_t from, uint64_t to, sk_evidence *evidence)
 {
-    uint64_t span_ms = question->look_back_ms, slack_ms = span_ms / LOOK_BACK_PARTS;
+    uint64_t span_ms = question->look_back_ms, slack_ms = span_ms / SK_LOOK_BACK_PARTS;
     bool is_bridged =
         question->measure == SK_MEASURE_DIFFERENCE && to - from <= span_ms / 2 && !spans_seam(question, from, to);
     uint64_t whole_ms = to + reach_of(question) + 1 - (is_bridged && to - from <= 2 * slack_ms ? slack_ms : 0);

@@ -30,6 +30,8 @@
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/truth.h"
 
+enum { SK_LOOK_BACK_PARTS = 10 }; // a gap is longer than one, or a lost reading would spoil a long window
+
 // Of one input, or of several. Zeroed: there is no doubt.
 typedef struct sk_evidence {
     uint64_t heard_ms;     // the last reading of the one that has been silent longest; 0: silence means no change
