@@ -114,7 +114,7 @@ function drawAlarm(alarm) {
   ];
   return make("div", `alarm ${tone}`, make("div", "",
     make("p", "", make("b", "", text(alarm.text, 512))),
-    make("p", "quiet", tag(tone, severity === "none" ? state : `${severity}, ${state}`), " ", text(alarm.rule), alarm.since > 0 && ` · began ${since(alarm.since)}`,
+    make("p", "quiet", tag(tone, severity === "none" ? state : `${severity}, ${state}`), " ", text(alarm.rule), alarm.since > 0 && ` · began ${since(alarm.since)}`, alarm.note && " (a guess)",
       state === "shelved" && ` · until ${timeOf(alarm.shelved_until, false)}`, user && [" · ", text(user), comment && [": ", text(comment)]],
       subject && [" · ", goTo(...subject)])),
   make("div", "buttons", buttons));

@@ -11,7 +11,7 @@ const LISTED_MAX = 1000; // by ALARM LIST
 const BEGINNINGS = new Map([["resolved", ["firing"]], ["present", ["absent"]], ["dropped", ["firing", "absent"]]]); // by the event that ends them
 
 /** @param {PastEvent} a @param {PastEvent} b */
-const newestFirst = (a, b) => b.at - a.at || Number(b.entry.split("-")[1]) - Number(a.entry.split("-")[1]);
+const newestFirst = (a, b) => parseInt(b.entry, 10) - parseInt(a.entry, 10) || Number(b.entry.split("-")[1]) - Number(a.entry.split("-")[1]);
 
 // The stream `alarms` also has the events of rules that have been removed.
 async function readStreams() {
@@ -26,20 +26,23 @@ async function readStreams() {
 async function readEvents(streams, after) {
   const lists = await Promise.all(streams.map(async ([key, prefix]) =>
     sure((await askAll([["XREVRANGE", key, after ? `(${after}` : "+", "-", "COUNT", EVENTS_AT_ONCE]]))[0]).map(([entry, fields]) =>
-      ({ series: "", ...fieldsOf(fields), rule: prefix + fieldsOf(fields).rule, entry, at: parseInt(entry, 10) }))));
+      ({ series: "", ...fieldsOf(fields), rule: prefix + fieldsOf(fields).rule, entry, at: parseInt(fieldsOf(fields).at ?? entry, 10) }))));
   const [horizon] = lists.filter((list) => list.length === EVENTS_AT_ONCE).map((list) => list.at(-1)).sort(newestFirst);
   return { events: lists.flat().filter((one) => one.event && (!horizon || newestFirst(one, horizon) <= 0)).sort(newestFirst), next: horizon?.entry };
 }
 
-/** @param {RuleEvent} ruleEvent */
+/** @param {Omit<RuleEvent, "at">} ruleEvent */
 const drawWho = ({ user, comment }) => user && [text(user), comment && [": ", text(comment)]];
+
+/** @param {PastEvent} one @param {boolean} seconds */
+const drawTime = ({ at, note }, seconds) => [timeOf(at, seconds), note && quiet(" (a guess)")];
 
 /** @param {PastEvent} end @param {PastEvent[]} events */
 function rowOf(end, events) {
   const { rule, id, series } = end, own = events.filter((one) => one.rule === rule && one.id === id && one.series === series);
   const begin = own.slice(own.indexOf(end)).find(({ event }) => BEGINNINGS.get(end.event).includes(event)), words = text((begin ?? end).text ?? series, 200);
-  return [id ? goTo("alarms", { rule: decode(rule), id }, words) : words, text(rule), begin ? timeOf(begin.at, false) : quiet("earlier"), timeOf(end.at, false),
-    begin && duration(end.at - begin.at), drawWho(own.find(({ event }) => event === "acknowledged") ?? {})];
+  return [id ? goTo("alarms", { rule: decode(rule), id }, words) : words, text(rule), begin ? drawTime(begin, false) : quiet("earlier"), drawTime(end, false),
+    begin && begin.note === end.note && duration(end.at - begin.at), drawWho(own.find(({ event }) => event === "acknowledged") ?? {})];
 }
 
 /** @param {string} after */
@@ -65,7 +68,7 @@ async function oneAlarm(rule, id) {
   const { alarms: open, failures } = await readAlarms(null, rule), alarm = open.find((one) => one.rule === rule && String(one.id) === id);
   const story = await sparingly(["story", rule, id, alarm?.state], () => readStory(rule, id)).catch((/** @type {Error} */ error) => error);
   /** @param {PastEvent} one */
-  const rowOfEvent = (one) => [timeOf(one.at), text(capital(one.event)), text(one.text ?? ""), ["acknowledged", "shelved"].includes(one.event) && drawWho(one)];
+  const rowOfEvent = (one) => [drawTime(one, true), text(capital(one.event)), text(one.text ?? ""), ["acknowledged", "shelved"].includes(one.event) && drawWho(one)];
   const isOver = !alarm && !failures.length && Array.isArray(story) && BEGINNINGS.has(story.find(({ event }) => event !== "acknowledged")?.event);
   return {
     tone: alarm?.state === "firing" ? "bad" : isOver || alarm?.state === "resolved" ? "good" : "warn",

@@ -98,7 +98,7 @@ static void explain_guess(unsigned fields, sk_buffer *out)
         {SK_GUESS_FAR_EDGE, "the meter was not read near the edge of a period, so some use counts for a later one"},
         {SK_GUESS_CHANGED, "the value at the period's start counts, but it has changed within the period"},
         {SK_GUESS_RESUMED, "a value has not been reported again since its device or the site was away"},
-        {SK_GUESS_CLOCK, "the site was not sure of the time after a power cut or a step of its clocks"},
+        {SK_GUESS_CLOCK, SK_GUESS_CLOCK_TEXT},
         {SK_GUESS_RELABELLED, "these readings were written in another unit than the series has now (convert them with "
                               "skein series set --scale, and end this note with --relabelled 0)"},
         {SK_GUESS_UNITS,

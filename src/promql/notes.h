@@ -20,6 +20,7 @@ enum sk_note_kind {
 enum { SK_NOTES_MAX = 64 };
 // Among the `fields` of a GUESS: a value has been through an absence; the site was not sure of its clock.
 enum { SK_GUESS_RESUMED = 1 << 14, SK_GUESS_CLOCK = 1 << 15 };
+#define SK_GUESS_CLOCK_TEXT "the site was not sure of the time after a power cut or a step of its clocks"
 enum { SK_GUESS_FAR_EDGE = 1 << 13 }; // likewise: a meter was not read near a window's edge
 enum { SK_GUESS_CHANGED = 1 << 12 };  // likewise: the value at a period's start has not lasted to its end
 // Likewise: the series had another unit then; a sum has several units; a subquery counts a jump that is no use.

@@ -84,6 +84,14 @@ def living_with_a_rule(nodes):
     expect(len(json.loads(ask(nodes, "alarm", "history", "--limit", "2", "--json").split("skein alarm:")[0])), 2)
     check("t{device=a} is at 5 (shelved)" in ask(nodes, "alarm", "history", "--rule", "warm"), "the table lacks an event")
 
+    now, event = past[-1]["at"], ("rule", "warm", "event", "firing", "series", "moved", "time", 1, "value", 5)
+    nodes.call(1, "RULE", "CREATE", "guessed", "WHEN", "none > 0", "SEVERITY", "warning", "TO", "corrected")
+    nodes.call(1, "XADD", "corrected", "1000-0", *event, "note", "guess: not sure")
+    nodes.call(1, "XADD", "corrected", "2000-0", *event, "at", now)
+    expect([event["at"] for event in json.loads(ask(nodes, "alarm", "history", "moved", "--from", "1h", "--json"))], [now])
+    expect(ask(nodes, "alarm", "history", "moved").count("moved [guess: not sure]"), 1)
+    nodes.call(1, "RULE", "DROP", "guessed")
+
 
 def a_rule_that_switches(nodes):
     line = """skein rule add cool 't{device="a"} > 0' --switch fan/switch=on,off\n"""

@@ -47,6 +47,7 @@ static void print_alarm(const json_t *alarm, int rule_width)
         printf("; no data since %s", since);
     if (sk_ask_number(alarm, "acted"))
         printf(" (%s%s%s)", sk_ask_text(alarm, "user"), comment && *comment ? ": " : "", comment ? comment : "");
+    if (json_object_get(alarm, "note")) printf(" [%s]", sk_ask_text(alarm, "note"));
     putchar('\n');
 }
 

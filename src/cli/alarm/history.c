@@ -1,6 +1,5 @@
 #include "cli/alarm/history.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -39,16 +38,21 @@ static bool matches(const char *pattern, const char *series)
     return !pattern || !strcmp(pattern, series) || sk_glob_match(sk_slice_text(pattern), sk_slice_text(series), false);
 }
 
-// NULL: it is no event of an alarm, or is not wanted.
-static json_t *event_of(const history_search *search, const char *prefix, const sk_resp_value *entry)
+// NULL: it is no event of an alarm, or is not wanted. Sets `is_past` at one from before the period.
+static json_t *event_of(const history_search *search, const char *prefix, const sk_resp_value *entry, bool *is_past)
 {
     json_t *event = sk_ask_json(sk_resp_item(entry, 1)), *id = sk_ask_json(sk_resp_item(entry, 0));
-    bool is_wanted = json_object_get(event, "rule") && json_object_get(event, "event") &&
-                     strcmp(sk_ask_text(event, "event"), "window") != 0;
+    bool is_event = json_object_get(event, "rule") && json_object_get(event, "event");
+    bool is_wanted = is_event && strcmp(sk_ask_text(event, "event"), "window") != 0;
     json_object_set_new(event, "rule", json_sprintf("%s%s", prefix, sk_ask_text(event, "rule")));
-    json_object_set_new(event, "at", id); // an entry's ID begins with its time
+    // An entry's ID begins with its time, unless the site has corrected that.
+    if (json_object_get(event, "at")) json_decref(id);
+    else json_object_set_new(event, "at", id);
     static const char *const numbers[] = {"at", "time", "id", "reminders"};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) make_number(event, numbers[i]);
+    bool is_early = (uint64_t)sk_ask_number(event, "at") < search->from_ms;
+    *is_past |= is_event && is_early;
+    is_wanted &= !is_early;
     const char *series = sk_ask_text(event, "series");
     is_wanted &= !search->rule || !strcmp(search->rule, sk_ask_text(event, "rule"));
     if (is_wanted &&
@@ -61,21 +65,21 @@ static json_t *event_of(const history_search *search, const char *prefix, const 
 // The newest events, up to the number that is shown.
 static void read_stream(sk_server *server, history_search *search, const char *prefix, const char *stream)
 {
-    char key[NAME_SIZE], from[ID_SIZE], end[ID_SIZE] = "+";
+    char key[NAME_SIZE], end[ID_SIZE] = "+";
     size_t found = 0;
+    bool is_past = false;
     (void)snprintf(key, sizeof key, "%s%s", prefix, stream);
-    (void)snprintf(from, sizeof from, "%" PRIu64, search->from_ms);
     if (server->code || json_object_get(search->streams, key)) return;
     json_object_set_new(search->streams, key, json_true());
     for (size_t page = 0; page < PAGES_MAX; page++) {
-        if (sk_server_ask(server, (const char *const[]){"XREVRANGE", key, end, from, "COUNT", PAGE_TEXT, NULL})) return;
+        if (sk_server_ask(server, (const char *const[]){"XREVRANGE", key, end, "-", "COUNT", PAGE_TEXT, NULL})) return;
         const sk_resp_value *entries = server->reply;
         for (size_t i = 0; i < entries->count && found <= search->count_max; i++) {
-            json_t *event = event_of(search, prefix, &entries->items[i]);
+            json_t *event = event_of(search, prefix, &entries->items[i], &is_past);
             if (event) json_array_append_new(search->events, event);
             found += event != NULL;
         }
-        if (entries->count < PAGE || found > search->count_max) return;
+        if (is_past || entries->count < PAGE || found > search->count_max) return;
         sk_slice last = sk_resp_item(&entries->items[PAGE - 1], 0)->text;
         (void)snprintf(end, sizeof end, "(%.*s", (int)last.size, (const char *)last.data);
     }
@@ -145,10 +149,14 @@ static void print_events(const json_t *events)
     json_array_foreach(events, index, event)
     {
         long long id = sk_ask_number(event, "id");
-        json_array_append_new(rows,
-                              json_pack("[ososso]", sk_listing_local_time(sk_ask_number(event, "at")),
-                                        sk_ask_text(event, "event"), id ? json_sprintf("%lld", id) : json_string(""),
-                                        sk_ask_text(event, "severity"), sk_ask_text(event, "rule"), text_of(event)));
+        const char *note = json_string_value(json_object_get(event, "note"));
+        json_t *text = text_of(event), *noted = note ? json_sprintf("%s [%s]", json_string_value(text), note) : NULL;
+        json_array_append_new(
+            rows, json_pack("[osossO]", sk_listing_local_time(sk_ask_number(event, "at")), sk_ask_text(event, "event"),
+                            id ? json_sprintf("%lld", id) : json_string(""), sk_ask_text(event, "severity"),
+                            sk_ask_text(event, "rule"), noted ? noted : text));
+        json_decref(text);
+        json_decref(noted);
     }
     sk_output_table(rows);
 }

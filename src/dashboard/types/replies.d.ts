@@ -138,8 +138,8 @@ interface Rule {
 
 interface Alarm {
   rule: string; id: number; series: string; text: string; severity: string; state: "firing" | "acknowledged" | "resolved" | "shelved";
-  since: number; shelved_until: number; user: string | null; comment: string | null;
+  since: number; shelved_until: number; user: string | null; comment: string | null; note?: string;
 }
 
 // Any program may add to a stream, so any field may be missing.
-type RuleEvent = Partial<Record<"rule" | "id" | "event" | "series" | "time" | "text" | "user" | "comment", string>>;
+type RuleEvent = Partial<Record<"rule" | "id" | "event" | "series" | "time" | "text" | "user" | "comment" | "at" | "note", string>>;

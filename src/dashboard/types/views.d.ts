@@ -46,7 +46,7 @@ type InSpace<Item> = Item & { space: Space };
 type Subject = [view: string, state: State, words: string];
 interface OpenAlarm extends Alarm { subject?: Subject }
 interface OpenAlarms { alarms: OpenAlarm[]; failures: Error[] }
-interface PastEvent extends RuleEvent { entry: string; at: number }
+interface PastEvent extends Omit<RuleEvent, "at"> { entry: string; at: number }
 interface AlarmPeriod { rule: string; kind: string; from: number | null; to: number | null }
 
 interface Reading { id: string; key: string; entity?: Entity; housekeeping: boolean }

@@ -6,6 +6,7 @@
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/alarm_times.h"
 #include "site/rules/state/help_level5.h"
 #include "site/rules/state/silence.h"
 #include "site/series/format/text.h"
@@ -17,7 +18,8 @@ static void reply_alarm(sk_command_call *call, const sk_rule *rule, const sk_ala
     sk_reply *reply = &call->reply;
     char value[SK_SAMPLE_TEXT_MAX];
     int64_t until = (int64_t)alarm->shelved_until + call->context->wall_offset_ms;
-    sk_reply_map(reply, ALARM_PAIRS);
+    const char *note = sk_alarm_time_note(call->keyspace, alarm->since);
+    sk_reply_map(reply, ALARM_PAIRS + (note ? 1u : 0u));
     sk_pair_integer(reply, "id", alarm->id);
     sk_pair_bytes(reply, "rule", rule->name);
     sk_pair_bytes(reply, "series", sk_buffer_slice(&alarm->subject));
@@ -36,6 +38,7 @@ static void reply_alarm(sk_command_call *call, const sk_rule *rule, const sk_ala
     sk_pair_integer(reply, "unknown_since",
                     can_be_unseen ? sk_alarm_unknown_since(call->keyspace, rule->id, sk_buffer_slice(&alarm->subject))
                                   : 0);
+    if (note) sk_pair_text(reply, "note", note);
 }
 
 // A rule without SEVERITY only knows which of its series are firing or absent.

@@ -6,6 +6,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/hooks.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/alarm_times.h"
 #include "site/rules/state/arrivals.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/journal.h"
@@ -308,7 +309,8 @@ static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_silences_follow_outage(keyspace, outage);
     sk_late_runs_follow_outage(keyspace, outage);
-    if (outage->kind == SK_OUTAGE_MEASURED) // no leader has told of one in which the clocks stood still
+    sk_alarm_times_follow_outage(keyspace, outage); // the series are a lower part, and are told later
+    if (outage->kind == SK_OUTAGE_MEASURED)         // no leader has told of one in which the clocks stood still
         sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, sk_min(outage->back_clock_ms, keyspace->clock_ms));
     if (outage->kind != SK_OUTAGE_CONFIRMED || outage->step_ms < SK_STEP_MIN_MS) return;
     // Readings from before the step seem older by it, though their sensors have had no time to send more.

@@ -6,6 +6,7 @@
 #include "site/registry/state/switches.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/step/wishes.h"
+#include "site/rules/state/alarm_times.h"
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/other_sites.h"
@@ -22,8 +23,8 @@ static size_t count_of(const sk_rule_event *event)
 
 static bool append(sk_rule_step *step, size_t count, const sk_slice *fields)
 {
-    char length[24];
-    sk_slice argv[6 + ALARM_FIELDS] = {sk_slice_text("xadd"), step->rule->texts[SK_RULE_TO]};
+    char length[24], at[24];
+    sk_slice argv[8 + ALARM_FIELDS] = {sk_slice_text("xadd"), step->rule->texts[SK_RULE_TO]};
     size_t argc = 2;
     if (step->rule->length_max) {
         snprintf(length, sizeof length, "%" PRIu64, step->rule->length_max);
@@ -33,7 +34,14 @@ static bool append(sk_rule_step *step, size_t count, const sk_slice *fields)
     }
     argv[argc++] = sk_slice_text("*");
     memcpy(argv + argc, fields, count * sizeof *fields);
-    return sk_rule_input_command(step, argc + count, argv);
+    argc += count;
+    if (step->run->setup->context.level >= SK_LEVEL_6 &&
+        sk_event_ids_are_ahead(step->run->keyspace, argv[1], step->now_ms)) {
+        snprintf(at, sizeof at, "%" PRIu64, step->now_ms);
+        argv[argc++] = sk_slice_text("at");
+        argv[argc++] = sk_slice_text(at);
+    }
+    return sk_rule_input_command(step, argc, argv);
 }
 
 // Into step->scratch. False: the series lacks a label.

@@ -55,6 +55,20 @@ void sk_restamp_note(const sk_series_writer *writer, uint64_t time, bool is_stam
     sk_series_row_put(writer->keyspace, SK_SERIES_ROW_GUESSED, writer->key, sk_slice_make(bytes, sizeof bytes), 0);
 }
 
+static bool are_mixed(guessed_times times)
+{
+    return times.brought.from < times.stamped.end && times.stamped.from < times.brought.end;
+}
+
+bool sk_restamp_keeps(const sk_keyspace *keyspace, sk_slice key, uint64_t time)
+{
+    sk_value row = {0};
+    (void)sk_series_row_get(keyspace, SK_SERIES_ROW_GUESSED, key, &row);
+    guessed_times times = times_in(row.bytes);
+    if (!times.brought.end) return false;
+    return !times.stamped.end || are_mixed(times) || (times.brought.from <= time && time < times.brought.end);
+}
+
 // False: some cannot be read.
 static bool copy_samples(const sk_series *series, sk_window window, sk_buffer *out)
 {
@@ -118,8 +132,7 @@ static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice
     sk_window window = times.stamped;
     if (!sk_series_get(&store, key, &series) || sk_keyspace_is_locked(keyspace, key)) return false;
     if (may_have_left(keyspace, outage, key, &series)) return false;
-    if (window.from < series.horizon || (times.brought.from < window.end && window.from < times.brought.end))
-        return false;
+    if (window.from < series.horizon || are_mixed(times)) return false;
     // What the site itself has added behind them, such as the mark of a lost device, goes along.
     uint64_t guess_end = outage->now_ms - (uint64_t)outage->step_ms + 1;
     if (!times.brought.end && guess_end > window.end) window.end = guess_end;

@@ -13,6 +13,8 @@
 uint64_t sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time);
 // After a sample was put at or after sk_time_movable_from. `is_stamped`: the site has chosen its time.
 void sk_restamp_note(const sk_series_writer *writer, uint64_t time, bool is_stamped);
+// Whether a time that was taken from the series' readings stays, since its writers have brought such times.
+bool sk_restamp_keeps(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
 // After a step back it also shows the samples that the wrong date has hidden.
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage);
 
