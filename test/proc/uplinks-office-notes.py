@@ -1,16 +1,24 @@
-"""A head office says where its copies differ from a branch's series: after its own restore, and after a deletion at the branch."""
+"""A head office says where its copies differ from a branch's series: after its own restore, and after a deletion at the branch.
+It also says where the branch has guessed the time."""
 import json
+import os
 import re
 import shutil
+import sys
 import time
+from unittest import mock
 
 from connectors import Machines
-from harness import check, expect, run, wait_for
+from harness import BUILD, ROOT, check, expect, run, wait_for
 from nodes import Nodes, fields, skein
 
+sys.path.insert(0, os.path.join(ROOT, "test", "nemesis"))
+import control  # noqa: E402
+
+SHIM = os.path.join(BUILD, "nemesis-shim.so")
 HOUR, NOW = 3600 * 1000, int(time.time()) * 1000
 OLD = NOW - 100 * HOUR
-RESTORED, DELETED = "this site was restored", "its site has deleted"
+RESTORED, DELETED, GUESSED = "this site was restored", "its site has deleted", "not sure of the time"
 
 
 def connect(shop: Machines, office: Nodes, name: str) -> None:
@@ -119,11 +127,25 @@ def a_restore_is_told(shop: Machines, office: Nodes) -> None:
     check("a" in commands(), "the old resend has filled it")
 
 
+def a_guessed_time_is_told(shop: Machines, office: Nodes) -> None:
+    shop.kill(1)
+    clock = control.Control(shop.path("clock"))
+    clock.set_wall(-24 * 3600)
+    with mock.patch.dict(os.environ, LD_PRELOAD=SHIM, **control.environment(clock)):
+        shop.start(1)
+    at = shop.call(1, "TS.ADD", "b", "*", 8)
+    shop.start_runner(1)
+    wait_for("the office has the note", lambda: GUESSED in str(office.call(1, "TS.RANGE", "west/b", at, at, "NOTES")), 90)
+    expect((is_noted(office, GUESSED, "b", at), is_noted(office, GUESSED, "b", OLD)), (True, False))
+
+
 def main() -> None:
     with Machines(1) as shop, Nodes(1) as office:
         office.call(1, "SPACE", "ALTER", "default", "OPTION", "promql", "sensors")
         a_deletion_is_told(shop, office)
         a_restore_is_told(shop, office)
+        if os.path.exists(SHIM):  # builds with sanitizers have none
+            a_guessed_time_is_told(shop, office)
 
 
 run(main)

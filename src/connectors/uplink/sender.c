@@ -156,6 +156,7 @@ static void fit_kind(uplink_sender *sender, bool series)
 }
 
 // When a period has been sent again, the receiver hears that at once, and gets the absences again too.
+// It also hears at once that a guess of the site's time has begun or ended.
 static void note_progress(uplink_sender *sender, const sk_resp_value *info)
 {
     sk_receiver *receiver = sender->receiver;
@@ -172,6 +173,10 @@ static void note_progress(uplink_sender *sender, const sk_resp_value *info)
     }
     if (now.resent_to && (now.resend_ms != receiver->progress.resend_ms || !receiver->progress.resent_to))
         receiver->claim_at = sender->absences_at = sender->absences_hash = 0;
+    const sk_deleted_periods *told = &receiver->progress.guessed;
+    (void)sk_deleted_periods_read(sk_resp_field(info, "guessed")->text, &now.guessed);
+    if (now.guessed.count != told->count || memcmp(now.guessed.list, told->list, told->count * sizeof *told->list) != 0)
+        receiver->claim_at = 0;
     receiver->progress = now;
 }
 

@@ -3,6 +3,7 @@
 #define SK_SITE_SERIES_FORMAT_PROGRESS_H
 
 #include "base/words.h"
+#include "site/series/format/deleted_periods.h"
 #include "wire/codec.h"
 
 enum { SK_PROGRESS_NAME_MAX = 128 };
@@ -22,6 +23,7 @@ typedef struct sk_uplink_progress {
     uint64_t complete_ms;            // no earlier sample waits; 0: it has yet to send its first
     uint64_t resend_ms;              // when its last UPLINK RESEND was said; 0: never
     uint64_t resent_from, resent_to; // what that has brought whole, once it has arrived; else 0
+    sk_deleted_periods guessed;      // in which its site was not sure of the time
     sk_late_batches late;
 } sk_uplink_progress;
 
@@ -55,6 +57,10 @@ static inline void sk_uplink_progress_write(sk_buffer *out, const sk_uplink_prog
     sk_write_varint(out, progress->resend_ms);
     sk_write_varint(out, progress->resent_from);
     sk_write_varint(out, progress->resent_to);
+    sk_buffer guessed = {0};
+    sk_deleted_periods_write(&guessed, &progress->guessed);
+    sk_write_sized(out, sk_buffer_slice(&guessed));
+    sk_buffer_deinit(&guessed);
     sk_late_batches_write(out, &progress->late);
 }
 
@@ -67,6 +73,7 @@ static inline bool sk_uplink_progress_read(sk_slice bytes, sk_uplink_progress *o
     out->resend_ms = sk_read_varint(&reader);
     out->resent_from = sk_read_varint(&reader);
     out->resent_to = sk_read_varint(&reader);
+    if (!sk_deleted_periods_read(sk_read_sized(&reader), &out->guessed)) return false;
     sk_late_batches_read(&reader, &out->late);
     return sk_reader_done(&reader) && sk_uplink_progress_takes_name(out->name);
 }

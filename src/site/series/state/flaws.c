@@ -23,8 +23,12 @@ size_t sk_series_flaws(const sk_absence_records *records, const sk_series *serie
         out[count++] = flaw_of(SK_GUESS_LEFT_OVER, 0, SK_TIME_MAX);
     sk_slice site;
     sk_shortfall shortfall;
-    if (sk_labels_get(series->labels, sk_slice_text("site"), &site) &&
-        sk_shortfall_of_site(&records->rows, site, &shortfall))
+    if (!sk_labels_get(series->labels, sk_slice_text("site"), &site)) return count;
+    if (sk_shortfall_of_site(&records->rows, site, &shortfall))
         out[count++] = flaw_of(SK_GUESS_RESTORED, shortfall.from, shortfall.to);
+    sk_deleted_periods guessed;
+    sk_guesses_of_site(&records->rows, site, &guessed);
+    for (size_t i = 0; i < guessed.count; i++)
+        out[count++] = flaw_of(SK_GUESS_CLOCK, guessed.list[i].from, guessed.list[i].to);
     return count;
 }

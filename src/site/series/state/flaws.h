@@ -1,5 +1,5 @@
-// The periods in which a copy (site/series/format/origin.h) is known to differ from its original. Each answer that
-// reaches into one has it as a note.
+// The periods in which a copy (site/series/format/origin.h) is known to differ from its original, or has the
+// guessed times of that. Each answer that reaches into one has it as a note.
 #ifndef SK_SITE_SERIES_STATE_FLAWS_H
 #define SK_SITE_SERIES_STATE_FLAWS_H
 
@@ -7,7 +7,7 @@
 #include "site/series/format/deleted_periods.h"
 #include "site/series/state/absences.h"
 
-enum { SK_FLAWS_MAX = SK_DELETED_PERIODS_MAX + 2 }; // with a rename and a restore
+enum { SK_FLAWS_MAX = 2 * SK_DELETED_PERIODS_MAX + 2 }; // deletions, guessed times, a rename and a restore
 
 // Returns their number.
 size_t sk_series_flaws(const sk_absence_records *records, const sk_series *series, sk_promql_flaw out[SK_FLAWS_MAX]);

@@ -17,16 +17,19 @@ static bool read_row(sk_slice name, const sk_value *row, sk_shortfall *out)
     out->to = sk_read_u64(&bytes);
     out->late_ms = sk_read_u64(&bytes);
     out->resend_ms = sk_read_u64(&bytes);
+    out->guessed = sk_read_bytes(&bytes, sk_reader_left(&bytes));
     return !reader.bad && !bytes.bad;
 }
 
 static void put_row(sk_keyspace *keyspace, sk_slice name, const sk_shortfall *shortfall)
 {
-    uint8_t bytes[3 * 8];
-    sk_put_u64(bytes, shortfall->to);
-    sk_put_u64(bytes + 8, shortfall->late_ms);
-    sk_put_u64(bytes + 16, shortfall->resend_ms);
-    sk_series_row_put(keyspace, SK_SERIES_ROW_RECEIPT, name, sk_slice_make(bytes, sizeof bytes), shortfall->from);
+    sk_buffer bytes = {0};
+    sk_write_u64(&bytes, shortfall->to);
+    sk_write_u64(&bytes, shortfall->late_ms);
+    sk_write_u64(&bytes, shortfall->resend_ms);
+    sk_buffer_append_slice(&bytes, shortfall->guessed);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_RECEIPT, name, sk_buffer_slice(&bytes), shortfall->from);
+    sk_buffer_deinit(&bytes);
 }
 
 // By the first claim after a restore. What still waits may have been taken before the restore, and be confirmed later.
@@ -59,7 +62,7 @@ static void follow_progress(sk_shortfall *shortfall, const sk_uplink_progress *p
 void sk_receipt_renew(sk_keyspace *keyspace, sk_slice claim, sk_slice site, const sk_uplink_progress *progress,
                       uint64_t now_ms)
 {
-    sk_buffer whole = {0};
+    sk_buffer whole = {0}, guessed = {0};
     sk_write_sized(&whole, site);
     sk_write_sized(&whole, progress->name);
     sk_buffer_append_slice(&whole, claim);
@@ -72,9 +75,12 @@ void sk_receipt_renew(sk_keyspace *keyspace, sk_slice claim, sk_slice site, cons
     else if (progress->complete_ms && sk_series_row_get(keyspace, SK_SERIES_ROW_RECEIPT, sk_slice_text(""), &row))
         shortfall.to = SK_SHORTFALL_OPEN;
     follow_progress(&shortfall, progress, now_ms);
+    sk_deleted_periods_write(&guessed, &progress->guessed);
+    shortfall.guessed = sk_buffer_slice(&guessed);
     if (is_known || !sk_series_row_at(keyspace, SK_SERIES_ROW_RECEIPT, RECEIPTS_MAX - 1, &(sk_slice){0}, &row))
         put_row(keyspace, name, &shortfall);
     sk_buffer_deinit(&whole);
+    sk_buffer_deinit(&guessed);
 }
 
 void sk_receipts_note_restore(sk_keyspace *keyspace)
@@ -137,4 +143,17 @@ bool sk_shortfall_of_site(const sk_tree *table, sk_slice site, sk_shortfall *out
         out->to = one.to > out->to ? one.to : out->to;
     }
     return out->to;
+}
+
+void sk_guesses_of_site(const sk_tree *table, sk_slice site, sk_deleted_periods *out)
+{
+    sk_slice name;
+    sk_value row;
+    sk_shortfall one;
+    sk_deleted_periods told;
+    out->count = 0;
+    for (uint64_t i = 0; row_of_site_at(table, site, i, &name, &row); i++) {
+        if (!read_row(name, &row, &one) || !sk_deleted_periods_read(one.guessed, &told)) continue;
+        for (size_t k = 0; k < told.count; k++) sk_deleted_periods_add(out, told.list[k]);
+    }
 }

@@ -5,9 +5,10 @@
 //
 // Nothing is sent again unasked. It would stand in front of fresh readings, and overwrite what was corrected here.
 //
-//     RECEIPT   the site and the uplink, each with its size; the claim's key -> `to` (0: whole), `late_ms`, `resend_ms`; `from`
+//     RECEIPT   the site and the uplink, each with its size; the claim's key -> `to` (0: whole), `late_ms`, `resend_ms`, `guessed`; `from`
 //               without a name -> nothing                                       the space has been restored at some time
 //
+// The row also keeps the periods in which that site was not sure of its time, as the last claim has told them.
 // A row without bytes has been given up with its claim, and no restore opens it.
 #ifndef SK_SITE_SERIES_STATE_RECEIPTS_H
 #define SK_SITE_SERIES_STATE_RECEIPTS_H
@@ -23,6 +24,7 @@ typedef struct sk_shortfall {
     uint64_t from, to;
     uint64_t late_ms;   // of the last late batch that this site is known to have
     uint64_t resend_ms; // of the last resend before the shortfall was known, which does not fill it
+    sk_slice guessed;   // spelled as in deleted_periods.h
 } sk_shortfall;
 
 void sk_receipt_renew(sk_keyspace *keyspace, sk_slice claim, sk_slice site, const sk_uplink_progress *progress,
@@ -34,5 +36,6 @@ bool sk_shortfall_next(const sk_keyspace *keyspace, uint64_t *index,
                        sk_shortfall *out); // from 0 on. False: there are no more
 bool sk_shortfall_of_site(const sk_tree *table, sk_slice site,
                           sk_shortfall *out); // the times cover all its uplinks' shortfalls
+void sk_guesses_of_site(const sk_tree *table, sk_slice site, sk_deleted_periods *out); // of all its uplinks
 
 #endif

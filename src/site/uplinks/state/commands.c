@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "redis/family/stream_call.h"
 #include "redis/keyspace/feed.h"
+#include "redis/keyspace/site_time.h"
 #include "resp/error_codes.h"
 #include "resp/pairs.h"
 #include "site/series/format/labels.h"
@@ -476,7 +477,20 @@ void sk_run_uplink_forget(sk_command_call *call)
 
 // ---- INFO, LIST ----
 
-// Five pairs, which a claim passes on (site/series/format/progress.h).
+static void reply_guessed(sk_command_call *call)
+{
+    sk_deleted_periods periods = {0};
+    for (sk_time_period one = {0};
+         sk_time_period_after(sk_time_record(call->keyspace), SK_PERIOD_GUESSED, one.to_ms, &one); call->steps++)
+        sk_deleted_periods_add(
+            &periods, (sk_deleted_period){sk_min(one.from_ms, SK_TIME_MAX), sk_min(one.to_ms - 1, SK_TIME_MAX)});
+    sk_buffer text = {0};
+    sk_deleted_periods_write(&text, &periods);
+    sk_pair_bytes(&call->reply, "guessed", sk_buffer_slice(&text));
+    sk_buffer_deinit(&text);
+}
+
+// Six pairs, which a claim passes on (site/series/format/progress.h).
 static void reply_progress(sk_command_call *call, const sk_uplink *uplink, const sk_uplink_backlog *backlog)
 {
     uint64_t oldest_ms = backlog->depth ? backlog->oldest_ms : UINT64_MAX;
@@ -496,13 +510,14 @@ static void reply_progress(sk_command_call *call, const sk_uplink *uplink, const
         sk_reply_integer(&call->reply, (int64_t)late.list[i].confirmed_ms);
         sk_reply_integer(&call->reply, (int64_t)late.list[i].from);
     }
+    reply_guessed(call);
 }
 
 static void reply_info(sk_command_call *call, const sk_uplink *uplink)
 {
     sk_reply *reply = &call->reply;
     sk_uplink_backlog backlog = sk_uplink_source_of(uplink)->backlog(call->keyspace, uplink);
-    sk_reply_map(reply, (uplink->keys_size ? 12u : 11u) + (uplink->tells_changes ? 5u : 0u));
+    sk_reply_map(reply, (uplink->keys_size ? 12u : 11u) + (uplink->tells_changes ? 6u : 0u));
     reply_head(reply, uplink);
     if (uplink->keys_size) sk_pair_bytes(reply, "keys", sk_uplink_keys(uplink));
     sk_pair_integer(reply, "trim", uplink->trim);
