@@ -239,6 +239,28 @@ static void the_search_for_free_times_has_a_bound(void **state)
     close_space(&one);
 }
 
+static void a_long_run_outranks_no_later_reading(void **state)
+{
+    enum { DENSE = SK_FREE_TIME_TRIES + 1000, LATER_MS = 60 * 1000 };
+    space one = open_space(0);
+    one.level = SK_LEVEL_6;
+    sk_buffer batch = {0};
+    sk_batch_begin(&batch, &(sk_batch_head){.timing.step_ms = 1});
+    sk_batch_add(&batch, 0, (sk_sample){NOW_MS + LATER_MS, 90});
+    sk_command_encode(&one.command, 3,
+                      (sk_slice[]){sk_slice_text("ts.ingest"), sk_slice_text("k"), sk_buffer_slice(&batch)});
+    (void)apply(&one, &one.command);
+    sk_buffer_deinit(&batch);
+    work_of_ingest(&one, 1, DENSE, 1);
+    for (int i = 0; i < 3; i++) work_of_ingest(&one, 1, 1, 1);
+    sk_series_store store = sk_series_store_of(sk_keyspace_of(one.machine));
+    sk_series series;
+    assert_true(sk_series_get(&store, sk_slice_text("k"), &series));
+    assert_int_equal(series.newest.time, NOW_MS + LATER_MS);
+    assert_int_equal(sk_series_count(&series, NOW_MS, NOW_MS + DENSE + 2), DENSE + 3);
+    close_space(&one);
+}
+
 static void packing_keeps_the_bytes_and_its_bound(void **state)
 {
     sk_buffer bytes = {0}, packed = {0}, again = {0};
@@ -266,6 +288,7 @@ int main(void)
         cmocka_unit_test(samples_without_a_time_never_replace_another),
         cmocka_unit_test(a_late_burst_stays_before_newer_readings),
         cmocka_unit_test(the_search_for_free_times_has_a_bound),
+        cmocka_unit_test(a_long_run_outranks_no_later_reading),
         cmocka_unit_test(packing_keeps_the_bytes_and_its_bound),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,19 @@ typedef struct time_search {
     bool (*is_taken)(void *series, uint64_t time);
     void *series;
     bool skips_near; // takes all times up to a near newest sample for taken
+    bool bisects;    // when the tries are used up
 } time_search;
+
+// `time` is taken. The result is free, and follows a taken one: in all likelihood, the end of this run.
+static uint64_t end_of_run(const time_search *in, uint64_t time, uint64_t step)
+{
+    uint64_t stride = step;
+    for (; time + stride <= in->newest && in->is_taken(in->series, time + stride); stride *= 2) time += stride;
+    for (stride /= 2; stride >= step; stride /= 2) {
+        if (time + stride <= in->newest && in->is_taken(in->series, time + stride)) time += stride;
+    }
+    return time + step;
+}
 
 static uint64_t first_free(sk_free_times *times, const time_search *in, uint64_t time)
 {
@@ -21,7 +33,7 @@ static uint64_t first_free(sk_free_times *times, const time_search *in, uint64_t
         time += step;
         if (time > in->newest || !in->is_taken(in->series, time)) return time;
     }
-    return after_newest;
+    return in->bisects ? end_of_run(in, time, step) : after_newest;
 }
 
 static uint64_t choose(sk_free_times *times, const time_search *in, uint64_t time)
@@ -41,8 +53,8 @@ static bool is_taken_ordered(void *writer, uint64_t time)
 uint64_t sk_free_time(sk_free_times *times, sk_series_writer *writer, uint64_t time)
 {
     if (!times->timing.step_ms) return time;
-    time_search in = {writer->series.stored > 0, writer->series.newest.time, is_taken_ordered, writer,
-                      writer->level < SK_LEVEL_5};
+    time_search in = {writer->series.stored > 0,  writer->series.newest.time, is_taken_ordered, writer,
+                      writer->level < SK_LEVEL_5, writer->level >= SK_LEVEL_6};
     return choose(times, &in, time);
 }
 
@@ -79,7 +91,7 @@ bool sk_free_time_merged(sk_free_times *times, const sk_series_store *store, sk_
     merged all = {unwritten, count, .step = times->timing.step_ms};
     if (!sk_series_get(store, key, &all.series)) all.series = (sk_series){0};
     sk_series_reader_init(&all.reader, &all.series);
-    time_search in = {all.series.filled || count, all.series.newest.time, is_taken_merged, &all, true};
+    time_search in = {all.series.filled || count, all.series.newest.time, is_taken_merged, &all, true, false};
     if (count && unwritten[count - 1].time > in.newest) in.newest = unwritten[count - 1].time;
     sk_sample found;
     if (times->timing.repeatable && first_from(&all, sample->time, &found) && found.time == sample->time &&

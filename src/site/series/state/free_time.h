@@ -12,7 +12,8 @@
 #include "site/series/format/batch.h"
 #include "site/series/state/writer.h"
 
-// They decide outcomes. A sample that has used up its tries, or its command's, goes behind the newest.
+// They decide outcomes. A sample that has used up its tries, or its command's, goes behind the newest. From level 6
+// on, in an ordered space, it goes to the end of the run of taken times, so that it outranks no later reading.
 enum { SK_FREE_TIME_NEAR_MS = 2000, SK_FREE_TIME_TRIES = 8192, SK_FREE_TIME_COMMAND_TRIES = 256 * 1024 };
 
 // For the samples of one command. Begin with zeros.
