@@ -32,43 +32,57 @@ static void report(site *s, const char *value, int count)
     run(s, SK_S);
 }
 
-// Each rule has a heater of its own, named as it is.
-static const char *const rules[][3] = {{"plain", "'t < 40'", "on"},
-                                       {"query", "'max(t) < 40'", "on"},
-                                       {"cutout", "'t > 60' SEVERITY critical", "off"},
-                                       {"maxout", "'max(t) > 60' SEVERITY critical", "off"}};
+#define ON  "'{\"switch\":\"on\"}'"
+#define OFF "'{\"switch\":\"off\"}'"
 
-static site *open_boiler(uint64_t seed)
+// Each rule has a heater of its own, named as it is.
+static const char *const rules[][3] = {{"plain", "'t < 40'", ON " " OFF},
+                                       {"query", "'max(t) < 40'", ON " " OFF},
+                                       {"cutout", "'t > 60' SEVERITY critical", OFF " " ON},
+                                       {"maxout", "'max(t) > 60' SEVERITY critical", OFF " " ON}};
+
+static void add_rule(site *s, const char *name, const char *definition, const char *words)
 {
-    site *s = open_site(seed);
     char line[300];
+    snprintf(line, sizeof line, "DEVICE ADD %s", name);
+    (void)say(s, line);
+    snprintf(line, sizeof line, "DEVICE ENTITY %s switch COMMAND cmnd/%s SEND on ON SEND off OFF", name, name);
+    (void)say(s, line);
+    snprintf(line, sizeof line, "RULE CREATE %s WHEN %s TO events DESIRE %s %s", name, definition, name, words);
+    (void)say(s, line);
+}
+
+static bool was_sent(site *s, const char *name, const char *payload)
+{
+    char text[100];
+    snprintf(text, sizeof text, "cmnd/%s\r\n$7\r\npayload\r\n$%zu\r\n%s\r\n", name, strlen(payload), payload);
+    return strstr(say(s, "XRANGE sent - +"), text);
+}
+
+static site *open_boiler(void)
+{
+    site *s = open_site(8);
     (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
     run(s, SK_S);
     (void)say(s, "MQTT LINK edge/t SERIES t");
     (void)say(s, "MQTT LINK cmnd/# STREAM sent MAXLEN 1000");
     run(s, SK_S);
     report(s, "70", 1);
-    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
-        const char *name = rules[i][0], *first = rules[i][2];
-        snprintf(line, sizeof line, "DEVICE ADD %s", name);
-        (void)say(s, line);
-        snprintf(line, sizeof line, "DEVICE ENTITY %s switch COMMAND cmnd/%s SEND on ON SEND off OFF", name, name);
-        (void)say(s, line);
-        snprintf(line, sizeof line,
-                 "RULE CREATE %s WHEN %s TO events DESIRE %s '{\"switch\":\"%s\"}' '{\"switch\":\"%s\"}'", name,
-                 rules[i][1], name, first, strcmp(first, "on") ? "on" : "off");
-        (void)say(s, line);
-    }
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) add_rule(s, rules[i][0], rules[i][1], rules[i][2]);
     run(s, 2 * SK_S);
-    for (sk_node_id id = 1; id < GATEWAY; id++) group_unlink(&s->g, id, GATEWAY);
-    run(s, 6 * SK_S);
     return s;
 }
 
-static void link_again(site *s)
+static void cut_off(site *s)
+{
+    for (sk_node_id id = 1; id < GATEWAY; id++) group_unlink(&s->g, id, GATEWAY);
+    run(s, 6 * SK_S);
+}
+
+static void link_again(site *s, sk_ns seconds)
 {
     for (sk_node_id id = 1; id < GATEWAY; id++) group_link(&s->g, id, GATEWAY);
-    run(s, 40 * SK_S);
+    run(s, seconds * SK_S);
 }
 
 static void assert_no_heater_has_started(site *s)
@@ -80,33 +94,83 @@ static void assert_no_heater_has_started(site *s)
 
 static void a_short_backlog_starts_nothing(void **state)
 {
-    site *s = open_boiler(8);
+    site *s = open_boiler();
+    cut_off(s);
     report(s, "21", 2);
     run(s, 10 * SK_S);
     report(s, "90", 1);
-    link_again(s);
+    link_again(s, 40);
     assert_no_heater_has_started(s);
     close_site(s);
 }
 
 static void a_backlog_of_many_entries_starts_nothing(void **state)
 {
-    site *s = open_boiler(8);
+    site *s = open_boiler();
+    cut_off(s);
     report(s, "21", 2200);
     run(s, 70 * SK_S);
     report(s, "90", 1);
-    link_again(s);
+    link_again(s, 40);
     assert_no_heater_has_started(s);
+    close_site(s);
+}
+
+static void a_dip_releases_no_cut_out_that_waits(void **state)
+{
+    site *s = open_boiler();
+    add_rule(s, "waits", "'t > 60' FOR 15s SEVERITY critical", OFF " " ON);
+    run(s, 20 * SK_S);
+    assert_true(was_sent(s, "waits", "OFF"));
+    cut_off(s);
+    report(s, "50", 1);
+    run(s, 5 * SK_S);
+    report(s, "90", 1);
+    run(s, 15 * SK_S);
+    report(s, "90", 1);
+    link_again(s, 20);
+    assert_false(was_sent(s, "waits", "ON"));
+    close_site(s);
+}
+
+static void a_danger_that_is_over_still_latches(void **state)
+{
+    for (int age_s = 15; age_s < 100; age_s += 70) {
+        site *s = open_boiler();
+        add_rule(s, "latch", "'t > 80' SEVERITY critical", OFF " '{}'");
+        add_rule(s, "maxlatch", "'max(t) > 80' SEVERITY critical", OFF " '{}'");
+        cut_off(s);
+        report(s, "90", 1);
+        report(s, "70", 1);
+        run(s, (sk_ns)age_s * SK_S);
+        link_again(s, 5);
+        assert_true(was_sent(s, "latch", "OFF") && was_sent(s, "maxlatch", "OFF"));
+        close_site(s);
+    }
+}
+
+static void a_stop_does_not_wait(void **state)
+{
+    site *s = open_boiler();
+    report(s, "21", 1);
+    assert_true(was_sent(s, "plain", "ON"));
+    (void)say(s, "XTRIM sent MAXLEN 0");
+    cut_off(s);
+    report(s, "90", 1);
+    run(s, 15 * SK_S);
+    link_again(s, 5);
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) assert_true(was_sent(s, rules[i][0], "OFF"));
     close_site(s);
 }
 
 static void its_last_reading_counts(void **state)
 {
     for (int age_s = 10; age_s < 100; age_s += 60) {
-        site *s = open_boiler(8);
+        site *s = open_boiler();
+        cut_off(s);
         report(s, "21", 2);
         run(s, (sk_ns)age_s * SK_S);
-        link_again(s);
+        link_again(s, 40);
         int count = 0;
         for (const char *at = say(s, "XRANGE sent - +"); (at = strstr(at, "\r\nON\r\n")); at++) count++;
         assert_int_equal(count, sizeof rules / sizeof *rules);
@@ -118,6 +182,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_short_backlog_starts_nothing),
                                        cmocka_unit_test(a_backlog_of_many_entries_starts_nothing),
+                                       cmocka_unit_test(a_dip_releases_no_cut_out_that_waits),
+                                       cmocka_unit_test(a_danger_that_is_over_still_latches),
+                                       cmocka_unit_test(a_stop_does_not_wait),
                                        cmocka_unit_test(its_last_reading_counts)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -455,12 +455,13 @@ static void skip_history(const sk_rule_view *view, const sk_series_event *event)
     if (!waits && event->kind == SK_SERIES_ADDED && next > view->track->next) view->track->next = next;
 }
 
-// A delayed reading may trip a cut-out at once. Whether a window's will is not known yet.
-static bool may_trip(const sk_rule_view *view, const sk_rule_track *before)
+// A delayed reading may stop a device at once. Whether a window will trip a cut-out is not known yet.
+static bool may_stop(const sk_rule_view *view, const sk_rule_track *before)
 {
-    if (!sk_rule_protects(view->rule)) return false;
-    if (view->rule->window_ms) return !(before->flags & (SK_TRACK_FIRING | SK_TRACK_STALE));
-    return sk_rule_crosses(view, false, view->reader->series->newest.value);
+    bool protects = sk_rule_protects(view->rule);
+    if (view->rule->window_ms) return protects && !(before->flags & (SK_TRACK_FIRING | SK_TRACK_STALE));
+    return (protects || sk_rule_rests_stopped(view->rule)) &&
+           sk_rule_crosses(view, !protects, view->reader->series->newest.value);
 }
 
 // The site has chosen its time, so its age is known. Only a node whose clock is behind gives each reading the same one.
@@ -473,7 +474,7 @@ static void note_delay(const sk_keyspace *keyspace, const sk_rule_view *view, co
     uint64_t moved_ms = sk_minus(event->to, before->written), passed_ms = view->clock_ms - before->written_at;
     uint64_t drift_ms = moved_ms > passed_ms ? moved_ms - passed_ms : passed_ms - moved_ms;
     bool keeps_pace = passed_ms >= SK_RULE_PACE_MS && drift_ms < sk_min(passed_ms, SK_DELAY_MS) / 2;
-    if (!keeps_pace && !may_trip(view, before)) view->track->flags |= SK_TRACK_STALE;
+    if (!keeps_pace && !may_stop(view, before)) view->track->flags |= SK_TRACK_STALE;
 }
 
 // `before` is the track as the write has found it.

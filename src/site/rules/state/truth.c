@@ -75,11 +75,16 @@ bool sk_rule_cuts_out(const sk_rule *rule)
     return has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], is_cut_out);
 }
 
+bool sk_rule_rests_stopped(const sk_rule *rule)
+{
+    return has_word(rule, rule->texts[SK_RULE_PATCH_RESOLVED], stops);
+}
+
 bool sk_rule_protects(const sk_rule *rule)
 {
     sk_slice second = rule->texts[SK_RULE_PATCH_RESOLVED];
     return has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], stops) ||
-           (rule->severity == SK_SEVERITY_CRITICAL && second.size && !has_word(rule, second, stops));
+           (rule->severity == SK_SEVERITY_CRITICAL && second.size && !sk_rule_rests_stopped(rule));
 }
 
 // Silence is the very condition of a rule that compares nothing.

@@ -20,8 +20,9 @@ enum {
     SK_TRUTH_ACKED = 64     // UNTILACK has ended it. This alone is as good as the empty set
 };
 
-bool sk_rule_cuts_out(const sk_rule *rule); // its first word does, by sk_word_cuts_out
-bool sk_rule_latches(const sk_rule *rule);  // it has no second word
+bool sk_rule_cuts_out(const sk_rule *rule);      // its first word does, by sk_word_cuts_out
+bool sk_rule_latches(const sk_rule *rule);       // it has no second word
+bool sk_rule_rests_stopped(const sk_rule *rule); // its second word stops something
 bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical and its second does not
 
 unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);

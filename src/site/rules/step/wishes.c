@@ -417,18 +417,21 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
     const sk_keyspace *keyspace = step->run->keyspace;
     const sk_rule *rule = step->rule;
     sk_rule_track track;
-    // Nothing else would override a hand for a renewed danger.
-    if (!event->renews && sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key)))
-        return false;
     (void)sk_rule_track_get(keyspace, rule->id, event->key, &track);
+    if (step->takes_late_sample || (track.flags & SK_TRACK_RAISED_LATE)) return false;
     uint64_t now_ms = step->now_ms + (sk_site_time_is_sure(keyspace) ? 0 : track.ahead);
-    // Later readings are there already, so the truth after them decides. A stop and a latch are meant to outlast them.
-    if (!event->renews && track.seen > event->time && !rule->window_ms && !sk_rule_protects(rule) &&
-        !sk_rule_latches(rule) &&
-        sk_reading_is_delayed(keyspace, event->time + step->run->setup->context.lead_ms, now_ms))
-        return false;
-    return !step->takes_late_sample && !(track.flags & SK_TRACK_RAISED_LATE) &&
-           event->time + SK_STALE_AGE_MS + step->run->setup->context.lead_ms >= now_ms;
+    uint64_t time = event->time + step->run->setup->context.lead_ms;
+    bool begins = event->patch == SK_RULE_PATCH_FIRING;
+    // A leak that has dried by the time it is heard of must still close its valve.
+    if (begins && !rule->window_ms && sk_rule_latches(rule) && sk_rule_cuts_out(rule) &&
+        time + SK_STALE_FOR_GOOD_MS > now_ms)
+        return true;
+    if (time + SK_STALE_AGE_MS < now_ms) return false;
+    if (event->renews) return true; // nothing else would override a hand for a renewed danger
+    if (sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key))) return false;
+    // If later readings are there already, the truth after them decides. A stop and a latch are meant to outlast them.
+    return track.seen <= event->time || rule->window_ms || !sk_reading_is_delayed(keyspace, time, now_ms) ||
+           (begins && (sk_rule_protects(rule) || sk_rule_latches(rule)));
 }
 
 // Unless a live reading has begun it, the subject only raises a doubt. A cut-out goes out for that too.
