@@ -160,14 +160,15 @@ bool sk_rule_query_hear(sk_rule_query *self, sk_watched_input *input, const sk_s
     return true;
 }
 
-bool sk_rule_query_hear_polled(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news,
-                               uint64_t wall_ms)
+sk_ns sk_rule_query_hear_polled(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news,
+                                uint64_t wall_ms)
 {
     const sk_condition_selector *selector = &self->condition.selectors[input->selector];
     uint64_t leaves_ms = news->to + (uint64_t)selector->expr->range_ms + selector->extra_reach_ms;
     sk_backlog_hear(&self->replay, &self->condition, input, news, wall_ms);
-    return self->has_short_window && selector->expr->range_ms && news->kind != SK_SAMPLES_CHANGED &&
-           leaves_ms > wall_ms && leaves_ms <= wall_ms + self->period_ms + self->period_ms / 2;
+    bool is_urgent = self->has_short_window && selector->expr->range_ms && news->kind != SK_SAMPLES_CHANGED &&
+                     leaves_ms > wall_ms && leaves_ms <= wall_ms + self->period_ms + self->period_ms / 2;
+    return is_urgent ? (leaves_ms - wall_ms) * SK_MS : 0;
 }
 
 // ---- Inputs ----

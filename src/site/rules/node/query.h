@@ -25,9 +25,10 @@ bool sk_rule_query_is_woken(const sk_rule_query *query);
 uint64_t sk_rule_query_period_ms(const sk_rule_query *query); // EVERY, or less for a short window (state/condition.h)
 // True: the readings wait to be evaluated. Else the caller makes the input due.
 bool sk_rule_query_hear(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news);
-// The same for a query that readings do not wake. True: the last will have left a short window about by the next look.
-bool sk_rule_query_hear_polled(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news,
-                               uint64_t wall_ms);
+// The same for a query that readings do not wake. If the last will have left a short window about by the next look, it
+// returns how long that still takes, and otherwise 0.
+sk_ns sk_rule_query_hear_polled(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news,
+                                uint64_t wall_ms);
 bool sk_rule_query_has_work(const sk_rule_query *query);
 
 // WAITS: for the disk. After FAILED `why` has gained a sentence, and the look's findings are void. After ENDED it may have

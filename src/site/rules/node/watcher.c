@@ -214,10 +214,10 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
         if (is_polled(rule)) {
             uint64_t wall_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
             if (news->kind != SK_SAMPLES_CHANGED) sk_stamping_hear(space, input, news->to);
-            bool is_urgent = sk_rule_query_hear_polled(rule->query, input, news, sk_input_own_time(input, wall_ms));
+            sk_ns left = sk_rule_query_hear_polled(rule->query, input, news, sk_input_own_time(input, wall_ms));
             sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, now));
-            if (is_urgent) rule->survey_at = sk_earlier(rule->survey_at, now);
-            if (is_urgent) plan(self, rule);
+            if (left) rule->survey_at = sk_earlier(rule->survey_at, now + left / 4); // so that others can share it
+            if (left) plan(self, rule);
             continue;
         }
         // What can wait does so until a common time, so that the node wakes seldom.
