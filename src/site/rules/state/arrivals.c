@@ -548,25 +548,79 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
         track->seen = event->to;
 }
 
+// ---- Samples that move ----
+
 static uint64_t moved(const sk_series_event *event, uint64_t time)
 {
     return time >= event->from ? time + (uint64_t)event->step_ms : sk_min(time, event->from + (uint64_t)event->step_ms);
+}
+
+// The last sample that has had its turn, and stays where it is. 0: there is none.
+static uint64_t last_unmoved(const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_sample last;
+    if (!reached(view) || !sk_series_last_until(view->reader, reached(view) - 1, &last)) return 0;
+    if (last.time < event->from || last.time > event->to) return last.time;
+    return event->from && sk_series_last_until(view->reader, event->from - 1, &last) ? last.time : 0;
+}
+
+// A space may follow the clocks back a moment before it learns of the step. The rule has then taken a stamp that was
+// under way for a clock that is ahead, or a right one for a clock that was set back.
+static void move_place(const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_rule_track *track = view->track;
+    bool goes_back = event->step_ms < 0;
+    if (goes_back && track->seen >= event->from && track->seen <= event->to) track->ahead = 0;
+    if (track->ahead) return; // it goes by its device's clock
+    bool is_back = goes_back && (track->flags & SK_TRACK_SET_BACK) && track->seen < event->from;
+    if (is_back && view->rule->window_ms) return;
+    uint64_t place = moved(event, sk_minus(track->next, sk_rule_every(view->rule)));
+    uint64_t stays = goes_back && !view->rule->window_ms && track->next ? last_unmoved(view, event) : 0;
+    if (stays && stays >= place) {
+        place = stays + 1;
+        is_back = track->seen < event->from;
+        if (stays > moved(event, event->to)) track->flags |= SK_TRACK_SET_BACK;
+    }
+    track->next = sk_rule_first_end(view->rule, place);
+    if (is_back) return;
+    track->seen = moved(event, track->seen);
+    track->written = moved(event, track->written);
+}
+
+// The samples from `first` on have not had their turn, but may land behind the rule's place.
+static void queue_passed(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event, uint64_t first)
+{
+    sk_rule_track *track = view->track;
+    if (event->step_ms > 0 || view->rule->window_ms || !sk_rule_has_windows(view->rule)) return;
+    for (sk_sample sample = {.time = sk_rule_later(first, event->from)};
+         sk_series_first_from(view->reader, sample.time, &sample) && sample.time <= event->to; sample.time++) {
+        uint64_t time = moved(event, sample.time);
+        sk_rule_arrival arrival = {{time, sample.value},
+                                   .is_late = time < track->seen && track->seen > moved(event, event->to)};
+        if (time + sk_rule_every(view->rule) >= track->next || !enqueue(editor, view, event->key, arrival)) return;
+        track->seen = sk_rule_later(track->seen, time);
+    }
 }
 
 void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event)
 {
     sk_rule_search search;
     for (sk_rule_search_begin(&search, editor->keyspace, event->key, false); sk_rule_search_next(&search);) {
+        if (!search.has_track) continue;
         sk_rule_track *track = &search.track;
-        if (!search.has_track || track->ahead) continue; // the latter goes by its device's clock
-        if (track->flags & SK_TRACK_FRESH) track->next = moved(event, track->next);
-        else
-            track->next =
-                sk_rule_first_end(search.rule, moved(event, sk_minus(track->next, sk_rule_every(search.rule))));
-        track->seen = moved(event, track->seen);
-        track->written = moved(event, track->written);
-        track->pending = track->next;
+        sk_series_reader reader;
+        sk_rule_readings room;
+        sk_series_reader_init(&reader, sk_rule_readings_of(&room, search.rule, event->series));
+        sk_rule_view view = {search.rule, track, &reader, .clock_ms = editor->keyspace->clock_ms, .level = SK_LEVEL_6};
+        uint64_t first = sk_minus(track->next, sk_rule_every(search.rule));
         track->due = 0;
+        if (track->flags & SK_TRACK_FRESH) {
+            track->next = moved(event, track->next);
+        } else {
+            move_place(&view, event);
+            queue_passed(editor, &view, event, first);
+        }
+        track->pending = track->next;
         sk_rule_track_put(editor, search.rule->id, event->key, track);
         sk_rule_stamp_change(editor);
     }

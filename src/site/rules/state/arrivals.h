@@ -27,7 +27,8 @@ bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule
 // After it has planned: the track is stale if it is doubted or the device's clock is stale, and has a timer for the end of a burst.
 void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view);
 
-// Samples are about to get their true times. Each rule's place moves with them, so that none counts twice.
+// Samples are about to get their true times. Each rule's place moves with them, so that none counts twice. A
+// rule without WINDOW stays beyond those that it has judged and that do not move, and queues what lands behind it unjudged.
 void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event);
 
 typedef struct sk_rule_arrival {
