@@ -792,35 +792,6 @@ static void a_corrected_year_shows_what_it_had_hidden(void **state)
     assert_int_equal(count_near("s", before_ms), 1);
 }
 
-// No guess is involved. The second time, another write follows the clock back before the leader has looked.
-static void a_clock_that_comes_back_shows_what_it_had_hidden(void **state)
-{
-    MUST("SPACE CREATE barn PREFIX barn: PROTOCOL raft");
-    wait_ms(3000);
-    MUST("TS.CREATE s RETENTION %" PRId64, 7 * DAY);
-    MUST("TS.CREATE barn:s RETENTION %" PRId64, 7 * DAY);
-    for (int is_busy = 0; is_busy < 2; is_busy++) {
-        MUST("TS.ADD barn:s * 1");
-        int64_t before_ms = report(1);
-        site.error_ms = YEAR;
-        wait_ms(10000);
-        MUST("TS.ADD barn:s * 2");
-        report(2);
-        assert_int_equal(count_near("s", before_ms) + count_near("barn:s", before_ms), 0);
-        MUST("SET other write");
-        site.error_ms = 0;
-        if (is_busy) MUST("SET other write");
-        wait_ms(3000);
-        assert_false(guesses());
-        assert_true(count_near("s", before_ms) == 1 && count_near("barn:s", before_ms) == 1);
-        uint64_t number = sk_outage_latest(site.w.node->broker.keyspace).number;
-        wait_ms(MINUTE);
-        assert_int_equal(sk_outage_latest(site.w.node->broker.keyspace).number, number);
-        MUST("TS.DEL s %" PRId64 " +", true_ms());
-        MUST("TS.DEL barn:s %" PRId64 " +", true_ms());
-    }
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -864,7 +835,6 @@ int main(void)
         TEST(an_outage_excuses_no_step_back),
         TEST(a_date_far_ahead_leaves_nothing_behind),
         TEST(a_corrected_year_shows_what_it_had_hidden),
-        TEST(a_clock_that_comes_back_shows_what_it_had_hidden),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -217,6 +217,13 @@ static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, co
     return correction_of(space, dark.to_ms, wall->true_ms);
 }
 
+// If the step undoes a leap, the readings since then move or are marked, as when the site had refused the clocks at first.
+static sk_outage step_back_of(const sk_space *space, uint64_t wrong_ms, uint64_t true_ms)
+{
+    sk_step_back step = sk_time_step_back(keyspace_of(space), wrong_ms, true_ms);
+    return (is_undoing(space, step, wrong_ms, true_ms) ? way_back : correction_of)(space, wrong_ms, true_ms);
+}
+
 // Clocks that were ahead have been set back. The parts must undo what that date has done, such as hiding history. If too
 // few of them have fallen to hold the site up, an ordinary entry may have taken the log's time back already.
 static sk_outage find_step_back(const sk_space *space, const sk_wall *wall)
@@ -225,9 +232,9 @@ static sk_outage find_step_back(const sk_space *space, const sk_wall *wall)
     uint64_t now_ms = logged_now_ms(space);
     if (space->clock.is_guess || wall->runs_slow) return (sk_outage){0};
     if (found->kind == SK_OUTAGE_CONFIRMED && found->step_ms < -SK_CLOCK_FALL_MS)
-        return correction_of(space, plus(now_ms, -found->step_ms), now_ms);
+        return step_back_of(space, plus(now_ms, -found->step_ms), now_ms);
     if (!wall->true_ms || wall->true_ms + SK_CLOCK_FALL_MS >= now_ms) return (sk_outage){0};
-    return correction_of(space, now_ms, wall->true_ms);
+    return step_back_of(space, now_ms, wall->true_ms);
 }
 
 static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage *latest)

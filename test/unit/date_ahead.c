@@ -1,0 +1,122 @@
+// All clocks are a year ahead and come back, while readings are under way.
+#include "redis/keyspace/site_time.h"
+#include "test/support/cut_node.h"
+
+static int count_near(const char *key, int64_t time_ms)
+{
+    return (int)strtol(say("TS.RANGE %s %" PRId64 " %" PRId64, key, time_ms - 400, time_ms + 400) + 1, NULL, 10);
+}
+
+// Returns its true time.
+static int64_t report(int value)
+{
+    int64_t now_ms = true_ms();
+    MUST("TS.ADD s * %d LABELS kind temp", value);
+    wait_ms(2000);
+    return now_ms;
+}
+
+// As in a cluster most of whose clocks have never been ahead since their start, so that the site follows them at once.
+static void forget_that_clock_was_ahead(void)
+{
+    site.w.node->members.wall.watch.peak_ms = 0;
+}
+
+// No guess is involved. Every second time, another write comes before the leader has looked.
+static void a_clock_that_comes_back_shows_what_it_had_hidden(void **state)
+{
+    MUST("SPACE CREATE barn PREFIX barn: PROTOCOL raft");
+    wait_ms(3000);
+    MUST("TS.CREATE s RETENTION %" PRId64, 7 * DAY);
+    MUST("TS.CREATE barn:s RETENTION %" PRId64, 7 * DAY);
+    for (int round = 0; round < 4; round++) {
+        MUST("TS.ADD barn:s * 1");
+        int64_t before_ms = report(1);
+        site.error_ms = YEAR;
+        wait_ms(10000);
+        MUST("TS.ADD barn:s * 2");
+        int64_t ahead_ms = report(2);
+        assert_int_equal(count_near("s", before_ms) + count_near("barn:s", before_ms), 0);
+        MUST("SET other write");
+        site.error_ms = 0;
+        if (round >= 2) forget_that_clock_was_ahead();
+        if (round % 2) MUST("SET other write");
+        wait_ms(3000);
+        assert_false(guesses());
+        assert_true(count_near("s", before_ms) == 1 && count_near("barn:s", before_ms) == 1);
+        assert_true(count_near("s", ahead_ms) == 1 && count_near("barn:s", ahead_ms) == 1);
+        uint64_t number = sk_outage_latest(site.w.node->broker.keyspace).number;
+        wait_ms(MINUTE);
+        assert_int_equal(sk_outage_latest(site.w.node->broker.keyspace).number, number);
+    }
+}
+
+static void stamp(const char *key, int64_t time_ms, double value)
+{
+    ingest(key, (sk_batch_head){.timing.step_ms = 1}, time_ms, 1, 1, value, value);
+}
+
+// The barn follows the clock back with its next write, before it learns of the step. That write is a reading with a
+// stamp of the wrong date in the first round, and one with the right date in the second.
+static void a_reading_that_meets_a_step_back_counts_once(void **state)
+{
+    MUST("SPACE CREATE barn PREFIX barn: PROTOCOL raft");
+    wait_ms(3000);
+    MUST("TS.CREATE barn:s LABELS kind temp");
+    MUST("RULE CREATE barn:single SERIES FILTER kind=temp ABOVE 50 TO barn:events");
+    MUST("RULE CREATE barn:mean SERIES FILTER kind=temp WINDOW 1000 AGGREGATION max ABOVE 50 TO barn:windows");
+    for (int round = 0; round < 2; round++) {
+        report(1);
+        MUST("TS.ADD barn:s * 1");
+        site.error_ms = YEAR;
+        report(1);
+        for (int i = 0; i < 10; i++) {
+            MUST("TS.ADD barn:s * %d", i == 3 ? 77 : 1);
+            wait_ms(1000);
+        }
+        site.error_ms = 0;
+        forget_that_clock_was_ahead();
+        stamp("barn:s", true_ms() + (round ? 0 : YEAR), 88);
+        for (int i = 0; i < 5; i++) {
+            wait_ms(1500);
+            MUST("TS.ADD barn:s * 1");
+        }
+        assert_int_equal(count_near("barn:s", true_ms() - 7500 + YEAR), 0);
+        assert_string_equal(say("XLEN barn:events"), round ? ":8\r\n" : ":4\r\n");
+        assert_string_equal(say("XLEN barn:windows"), round ? ":8\r\n" : ":4\r\n");
+    }
+}
+
+// Nodes pass on readings that they have stamped with a wrong date, before the site takes that date and after it is back.
+static void a_move_brings_no_judged_reading_before_a_rule(void **state)
+{
+    MUST("RULE CREATE r SERIES FILTER kind=temp ABOVE 50 TO events");
+    int64_t first_ms = report(1) + YEAR;
+    stamp("s", true_ms() + YEAR, 77);
+    wait_ms(1000);
+    stamp("s", true_ms() + YEAR, 2);
+    wait_ms(10000);
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, YEAR);
+    int64_t moved_ms = report(3);
+    set_clock(SK_CLOCK_FROM_BATTERY);
+    assert_int_equal(count_near("s", moved_ms), 1);
+    report(4);
+    stamp("s", first_ms, 5);
+    wait_ms(10000);
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+    report(88);
+    report(6);
+    assert_string_equal(say("XLEN events"), ":4\r\n");
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
+    const struct CMUnitTest tests[] = {
+        TEST(a_clock_that_comes_back_shows_what_it_had_hidden),
+        TEST(a_reading_that_meets_a_step_back_counts_once),
+        TEST(a_move_brings_no_judged_reading_before_a_rule),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
