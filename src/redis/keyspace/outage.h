@@ -26,10 +26,21 @@ typedef struct sk_outage {
     uint64_t now_ms;        // the time of this entry, after the step
     int64_t step_ms;        // of CONFIRMED: the true time minus the guess
     bool moves_readings;    // of CONFIRMED: it came early
+    bool ends_guess;        // of CONFIRMED: the parts have been told of this outage as GUESSED; not stored
     bool may_be_pause;      // a time server had borne out the clocks before their step, so they may have stood still
     uint64_t leap_ms;       // not of CONFIRMED: how far unsure clocks have put the time ahead of the log's count
     uint64_t number;        // the default space counts them, so that other spaces know which they have copied
 } sk_outage;
+
+enum { SK_OUTAGE_BRIEF_MS = 60 * 1000 }; // it decides outcomes
+
+// The site was off, for more than a moment or for a time that is not known. A time without a majority is no such outage.
+static inline bool sk_outage_may_outdate(const sk_outage *outage)
+{
+    int64_t length_ms = (int64_t)(outage->dark.to_ms - outage->dark.from_ms) + outage->step_ms;
+    return outage->kind == SK_OUTAGE_GUESSED ||
+           (outage->lost_ms && !outage->ends_guess && length_ms > SK_OUTAGE_BRIEF_MS);
+}
 
 // What becomes of a deadline that was set at `set_clock_ms`. Both are by the space's clock. It may then be overdue.
 static inline uint64_t sk_outage_deadline(const sk_outage *outage, uint64_t set_clock_ms, uint64_t deadline_ms)

@@ -348,6 +348,7 @@ static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
 void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage)
 {
     outage.moves_readings = false;
+    outage.ends_guess = outage.kind == SK_OUTAGE_CONFIRMED && !sk_site_time_is_sure(keyspace);
     if (outage.kind != SK_OUTAGE_CONFIRMED) add_period(keyspace, SK_PERIOD_DARK, outage.dark);
     else if (outage.step_ms <= -SK_STEP_MIN_MS && sk_site_time_is_sure(keyspace)) record_step_back(keyspace, &outage);
     else record_confirmation(keyspace, &outage);

@@ -105,7 +105,7 @@ static inline bool sk_outage_keeps_notes(const sk_outage *outage)
 sk_outage sk_outage_latest(const sk_keyspace *keyspace); // all zero if there was none
 // As that, but it passes over times without a majority. They were measured, so no later step belongs to them.
 sk_outage sk_outage_last_return(const sk_keyspace *keyspace);
-// Records it, and tells the parts. It works out `moves_readings` itself.
+// Records it, and tells the parts. It works out `moves_readings` and `ends_guess` itself.
 void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage);
 // The last return, if it went by clocks that no time server had set. It may seem too short to be an outage. All zero: none.
 sk_outage sk_outage_presumed(const sk_keyspace *keyspace);

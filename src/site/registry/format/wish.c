@@ -25,6 +25,8 @@ static const struct wish_field {
     {"\"blind\"", offsetof(sk_wish, is_blind), WISH_NUMBER},
     {"\"doubted\"", offsetof(sk_wish, is_doubted), WISH_NUMBER},
     {"\"barred\"", offsetof(sk_wish, is_barred), WISH_NUMBER},
+    {"\"has-inputs\"", offsetof(sk_wish, has_inputs), WISH_NUMBER},
+    {"\"outdated\"", offsetof(sk_wish, is_outdated), WISH_NUMBER},
     {"\"needs-device\"", offsetof(sk_wish, needs_device), WISH_NUMBER},
     {"\"needs-switches\"", offsetof(sk_wish, needs_switches), WISH_NUMBER},
     {"\"keep\"", offsetof(sk_wish, keeps), WISH_NUMBER},

@@ -18,6 +18,8 @@ typedef struct sk_wish {
     uint64_t
         is_doubted; // no live input bears out that it holds. Only a first word that protects counts, and else it `rests`
     uint64_t is_barred;      // its user has lost the right to the device, so only a word that restrains counts
+    uint64_t has_inputs;     // a power cut makes it outdated, until its rule says otherwise
+    uint64_t is_outdated;    // it rests on readings from before one
     uint64_t needs_device;   // the rule names this very device, so its absence is a fault
     uint64_t needs_switches; // and no member of the patches is meant for a twin
     uint64_t keeps, refresh_ms, least_on_ms, least_off_ms;

@@ -19,7 +19,7 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
     char why[SK_ORDER_TEXT_SIZE];
     sk_output_get(keyspace, id, key, &output);
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
-    if (trouble == SK_OUTPUT_AGAINST && (*output.person || !output.is_restored)) {
+    if (trouble == SK_OUTPUT_AGAINST && (*output.person || !(output.is_restored || output.is_put_off))) {
         sk_buffer_printf(out, "it was switched against the critical rule %s, which wants it %s", wanted.rule,
                          wanted.ruled.word);
     } else if (trouble == SK_OUTPUT_MISSING) {
@@ -53,6 +53,11 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         sk_buffer_printf(out,
                          "the rule %s wants it %s, but only by a backup's readings: see skein device switch --resume",
                          wanted.rule, wanted.word);
+    } else if (output.is_put_off) {
+        sk_buffer_printf(
+            out,
+            "the rule %s wants it %s, but only by readings from before a power cut: see skein device switch --resume",
+            wanted.rule, wanted.word);
     } else if (output.is_stopped && output.is_passive && !*output.person) {
         sk_buffer_printf(out,
                          "the rule %s wants it %s, but somebody may have stopped it: see skein device switch --resume",

@@ -38,12 +38,14 @@ typedef struct sk_device_output {
     uint64_t latch_severity;
     uint64_t latch_has_yielded; // to a rule of at least its severity; it still blocks lower ones
 
-    uint64_t is_owed;       // the rules' result has yet to become an order
-    uint64_t is_passive;    // that result has come without a cause for switching, so it is not enforced
-    uint64_t is_stopped;    // by a person, at the device or for all that is known, since the last edge
-    uint64_t is_overridden; // by a person's order for another entity of its appliance, since the rules' last cause
-    uint64_t is_restored;   // that result is a backup's and starts something, so it waits for a reading
-    uint64_t is_ungiven;    // and it has begun since the restore, so it is none of the backup's orders
+    uint64_t is_owed;        // the rules' result has yet to become an order
+    uint64_t is_passive;     // that result has come without a cause for switching, so it is not enforced
+    uint64_t is_stopped;     // by a person, at the device or for all that is known, since the last edge
+    uint64_t is_overridden;  // by a person's order for another entity of its appliance, since the rules' last cause
+    uint64_t is_restored;    // that result is a backup's and starts something, so it waits for a reading
+    uint64_t is_ungiven;     // and it has begun since the restore, so it is none of the backup's orders
+    uint64_t is_vouched_for; // a person has started or resumed it since the last power cut
+    uint64_t is_put_off;     // U6 keeps a command from it
     uint64_t was_switch;
 
     uint64_t series;           // a hash of its key; 0: it has none
@@ -54,6 +56,7 @@ typedef struct sk_device_output {
     uint64_t differs_since_ms; // 0: it does not
     uint64_t lacks_member;     // it is a Zigbee group that shows its start, but one of its members does not
     uint64_t sent_ms;
+    uint64_t overslept_ms; // when a look last came long after its time
     uint64_t write_backs, budget_ends_ms;
     uint64_t conflict_ends_ms; // a cut-out was switched back, which is told until then
 

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/json_read.h"
 #include "base/words.h"
+#include "redis/keyspace/outage.h"
 #include "site/registry/format/entity.h"
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/entities.h"
@@ -74,13 +75,33 @@ static bool is_siren(const output_look *look)
            sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "siren");
 }
 
-// U6: it could not take its word back, and its cause may be long over. A latch would not take it back anyway, and
-// the fire that a siren is to tell of may be what has silenced the sensor.
-static bool starts_blindly(const output_look *look)
+// A latch would not take its word back anyway, and the fire that a siren is to tell of may be what has silenced the
+// sensor.
+static bool needs_live_cause(const output_look *look)
 {
     const sk_wished_word *ruled = &look->wanted.ruled;
-    return !*look->output->person && ruled->reason == SK_WISH_HOLDS && ruled->is_stale && !ruled->latches &&
-           !sk_word_protects(ruled) && !sk_words_agree(ruled->word, SK_WORD_NULL) && !is_siren(look);
+    return !*look->output->person && !ruled->latches && !sk_word_protects(ruled) &&
+           !sk_words_agree(ruled->word, SK_WORD_NULL) && !is_siren(look);
+}
+
+// U6: it could not take its word back, and its cause may be long over.
+static bool starts_blindly(const output_look *look)
+{
+    return look->wanted.ruled.reason == SK_WISH_HOLDS && look->wanted.ruled.is_stale && needs_live_cause(look);
+}
+
+// U6.
+static bool is_outdated(const output_look *look)
+{
+    return look->wanted.ruled.is_outdated && !look->output->is_vouched_for && needs_live_cause(look);
+}
+
+// U6. Where clocks have batteries, the space's clock skips an outage one entry before that is told. A look that has come
+// far too late therefore leaves a start to the next entry.
+static bool has_overslept(output_look *look)
+{
+    return look->wanted.has_inputs && look->output->overslept_ms && needs_live_cause(look) &&
+           !has_come(look, look->output->overslept_ms + 1);
 }
 
 // ---- What has happened ----
@@ -310,6 +331,14 @@ static bool lacks_member(output_look *look)
     return members == SK_MEMBERS_LAG && !is_unfulfilled(&look->order);
 }
 
+// U6. A device whose timer runs out may not say so. A blind rule has its own trouble.
+static bool misses_command(output_look *look)
+{
+    const sk_device_output *output = look->output;
+    if (!is_outdated(look) || look->wanted.ruled.is_stale) return false;
+    return output->is_owed || (is_kept(look) && (differs(look) || look->wanted.refresh_ms));
+}
+
 // An order that has failed is an alarm of its own, and is not told twice.
 static uint64_t troubles_of(output_look *look)
 {
@@ -328,13 +357,15 @@ static uint64_t troubles_of(output_look *look)
     if (is_gone || !sk_output_is_usable(keyspace, look->id, look->key, (char[SK_ORDER_TEXT_SIZE]){0}))
         troubles |= 1U << SK_OUTPUT_MISSING;
     if (is_critical(look) && (is_wrong || is_overruled)) return troubles | 1U << SK_OUTPUT_AGAINST;
-    return troubles | (is_wrong || look->output->lacks_member ? 1U << SK_OUTPUT_DIFFERS : 0);
+    return troubles |
+           (is_wrong || look->output->lacks_member || look->output->is_put_off ? 1U << SK_OUTPUT_DIFFERS : 0);
 }
 
 void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
 {
     output_look look = {.change = change, .id = id, .key = key, .output = output, .now_ms = change->keyspace->clock_ms};
     look.is_set_point = sk_actuator_is_set_point(change->keyspace, id, key);
+    if (output->due_ms && look.now_ms > output->due_ms + SK_OUTAGE_BRIEF_MS) output->overslept_ms = look.now_ms;
     output->due_ms = output->person_ends_ms;
     output->awaits_report = false;
     read_state(&look);
@@ -343,10 +374,13 @@ void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
     follow_order(&look);
     yield_to_device(&look);
     note_stop(&look);
-    if (starts_blindly(&look)) put_off_order(&look);
-    else if (*look.wanted.word && !sk_restored_is_held(change->keyspace)) command(&look);
+    if (starts_blindly(&look) || is_outdated(&look)) put_off_order(&look);
+    else if (*look.wanted.word && !sk_restored_is_held(change->keyspace) && !has_overslept(&look)) command(&look);
     withdraw_order(&look);
+    // The order's task comes first, and brings a look. This only lets that one see whether it is late.
+    if (look.wanted.has_inputs && look.order.look_ms) (void)has_come(&look, look.order.look_ms + 2 * SETTLE_MS);
     output->lacks_member = lacks_member(&look);
+    output->is_put_off = misses_command(&look);
     output->troubles = troubles_of(&look);
     SK_ASSERT(!output->due_ms || output->due_ms > look.now_ms);
 }

@@ -398,6 +398,7 @@ static void note_giver(const sk_keyspace *keyspace, sk_device_output *output, co
         output->repeats_closing = closes;
     }
     if (giving.giver != SK_GIVER_PERSON) return;
+    output->is_vouched_for = !sk_word_stops(word) && (!giving.for_ms || giving.for_ms == SK_OUTPUT_UNTIL_CHANGE); // U6
     output->is_vetoed = (output->repeats_closing ? halts : sk_word_stops(word)) &&
                         giving.for_ms == SK_OUTPUT_UNTIL_CHANGE && output->repeats_until_ms > keyspace->clock_ms &&
                         (output->is_automatic || !sk_output_is_repaired(keyspace, output));
@@ -625,11 +626,33 @@ void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives)
     amend_all(change, amend_for_restore, &gives);
 }
 
+// U6.
+static void outdate_wishes(sk_keyspace *keyspace, sk_slice id)
+{
+    sk_buffer name = {0}, json = {0};
+    sk_wish wish;
+    uint64_t since_ms;
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &since_ms); rule = sk_buffer_slice(&name)) {
+        sk_buffer_set(&name, rule);
+        if (!wish.has_inputs || wish.is_outdated) continue;
+        wish.is_outdated = true;
+        sk_buffer_clear(&json);
+        sk_wish_write(&json, &wish);
+        sk_wish_put(keyspace, id, sk_buffer_slice(&name), sk_buffer_slice(&json), since_ms);
+    }
+    sk_buffer_deinit(&name);
+    sk_buffer_deinit(&json);
+}
+
 // In doubt, what a person has started for a time ends, and what a person has stopped stays so.
 static void amend_for_outage(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                              const void *cause)
 {
     const sk_outage *outage = cause;
+    if (sk_outage_may_outdate(outage)) {
+        outdate_wishes(change->keyspace, id);
+        output->is_vouched_for = false;
+    }
     if (!output->person_ends_ms || output->person_began_ms >= outage->back_clock_ms) return;
     bool ends = outage->kind == SK_OUTAGE_GUESSED && !sk_word_stops(output->person);
     output->person_ends_ms = ends ? output->person_began_ms + 1

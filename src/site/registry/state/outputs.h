@@ -19,7 +19,9 @@
 //       look, unless the site waits since a restore.
 //   U5  Only an *edge* starts what somebody has stopped, or ends another rule's latch. That is a condition which begins
 //       or ends by a reading, or a new rule. A sensor that fails is none. Whatever stops something needs none.
-//   U6  A rule that has gone blind while it held switches nothing on, except by its safe word.
+//   U6  A rule that has gone blind while it held switches nothing on, except by its safe word. Nor does a wish that
+//       a power cut has *outdated*, and it neither repairs nor refreshes a start. It waits for its rule to be judged anew
+//       (site/rules/state/outdated.h), or for a person. What is put off meanwhile is told.
 //   U7  A *repair* is a stop with a time. Only that time or resuming ends it. No other order shortens it, or starts the
 //       output meanwhile, since nobody can tell whether an unmarked order is a person's or a program's. A start
 //       with a time ends with it: in the rules' result, and in a stop if they have none.

@@ -39,6 +39,7 @@ static bool choose_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
     sk_switch_word(chosen, out->word);
     out->reason = is_safe ? SK_WISH_SAFE : wish->holds ? SK_WISH_HOLDS : SK_WISH_RESTS;
     out->latches = out->reason == SK_WISH_HOLDS && !is_word(second) && !sk_words_agree(out->word, SK_WORD_NULL);
+    out->is_outdated = wish->is_outdated && !is_safe;
     out->is_cut_out = out->reason != SK_WISH_RESTS &&
                       sk_word_cuts_out(out->word, wish->severity, out->latches || is_safe, wish->least_on_ms);
     // Adding a rule against leaks must not open a valve.
@@ -99,12 +100,21 @@ static void take_latch(sk_wanted *wanted, const sk_device_output *output)
 static void take_terms(sk_wanted *wanted, const sk_wish *wish)
 {
     wanted->keeps |= wish->keeps != 0;
+    wanted->has_inputs |= wish->has_inputs != 0;
     wanted->needs_device |= wish->needs_device != 0;
     wanted->needs_switch |= wish->needs_switches != 0;
     if (wish->refresh_ms && (!wanted->refresh_ms || wish->refresh_ms < wanted->refresh_ms))
         wanted->refresh_ms = wish->refresh_ms;
     if (wish->least_on_ms > wanted->least_on_ms) wanted->least_on_ms = wish->least_on_ms;
     if (wish->least_off_ms > wanted->least_off_ms) wanted->least_off_ms = wish->least_off_ms;
+}
+
+// Of two rules with the same word. One that holds suffices, but one that only seems to rest may want another word.
+static void share_outdating(sk_wished_word *one, sk_wished_word *other)
+{
+    if (sk_word_is_active(one) && sk_word_is_active(other)) one->is_outdated = other->is_outdated &= one->is_outdated;
+    if (one->reason == SK_WISH_RESTS && other->reason == SK_WISH_RESTS)
+        one->is_outdated = other->is_outdated |= one->is_outdated;
 }
 
 sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
@@ -130,6 +140,7 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
         if (sk_words_agree(said.word, wanted.ruled.word) && sk_word_is_active(&said) &&
             sk_word_is_active(&wanted.ruled))
             said.is_stale = wanted.ruled.is_stale &= said.is_stale;
+        if (sk_words_agree(said.word, wanted.ruled.word)) share_outdating(&said, &wanted.ruled);
         if (wins) wanted.ruled = said;
         if (wins || !*wanted.rule) copy_name(wanted.rule, rule);
     }

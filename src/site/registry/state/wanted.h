@@ -23,8 +23,9 @@ typedef struct sk_wished_word {
     char word[SK_ORDER_VALUE_SIZE]; // empty without a reason
     uint64_t severity, since_ms;
     bool latches;
-    bool is_cut_out; // no least time and no budget delays it
-    bool is_stale;   // the rule is blind, and this is only what it wanted last
+    bool is_cut_out;  // no least time and no budget delays it
+    bool is_stale;    // the rule is blind, and this is only what it wanted last
+    bool is_outdated; // it rests on readings from before a power cut
 } sk_wished_word;
 
 // False: the wish does not name this output.
@@ -41,7 +42,7 @@ typedef struct sk_wanted {
     char waiting_rule[SK_WISH_RULE_SIZE]; // it holds, and only the latch keeps it from its way; empty: none does
     size_t rule_count;
     // What any of its rules asks for holds for the output.
-    bool keeps, needs_device, needs_switch;
+    bool keeps, has_inputs, needs_device, needs_switch;
     uint64_t refresh_ms, least_on_ms, least_off_ms;
 } sk_wanted;
 

@@ -45,6 +45,7 @@ typedef struct sk_watched_input {
     bool is_idle;            // the rule passes it by until its next reading
     bool is_unknown;         // the rule's grace is over, or its alarm for the series is still open
     bool is_stale;           // see state/stale.h
+    bool is_outdated;        // see state/outdated.h
     uint64_t stale_since_ms; // by the space's clock
 
     // Of a query (state/condition.h).

@@ -4,9 +4,11 @@
 #include "base/numbers.h"
 #include "node/members/wall.h"
 #include "promql/request.h"
+#include "redis/keyspace/site_time.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/node/stamping.h"
+#include "site/rules/state/outdated.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
@@ -88,6 +90,11 @@ void sk_look_resume(sk_look *look, const sk_rule *rule)
     look->lookback_ms = lookback_of(look, space->id);
     look->store = sk_series_store_of(keyspace_of(look));
     sk_hearing_init(&look->hearing, keyspace_of(look), look->clock_ms, look->wall_ms);
+    look->back_ms = 0;
+    if (sk_rule_is_outdated(keyspace_of(look), rule)) {
+        uint64_t age_ms = sk_minus(look->clock_ms, sk_outage_latest(keyspace_of(look)).back_clock_ms);
+        look->back_ms = sk_rule_later(sk_minus(look->wall_ms, age_ms), 1);
+    }
     // A step finds the silence of IDLE, and sees only its own space.
     if (space->id == SK_SPACE_DEFAULT || !rule->idle_ms)
         look->hearing.registry = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);
@@ -97,6 +104,7 @@ void sk_look_shift(sk_look *look, int64_t by_ms)
 {
     look->hearing.now_ms = look->wall_ms += (uint64_t)by_ms;
     if (look->hearing.since_ms) look->hearing.since_ms += (uint64_t)by_ms;
+    if (look->back_ms) look->back_ms += (uint64_t)by_ms;
 }
 
 void sk_look_deinit(sk_look *look)
@@ -269,7 +277,7 @@ void sk_look_past_input(sk_look *look, sk_watched_input *input)
 {
     if (!input->is_idle && !look->is_survey) sk_look_needs(look, SK_SURVEY_SOON);
     input->is_idle = true;
-    input->is_unknown = input->is_stale = false;
+    input->is_unknown = input->is_stale = input->is_outdated = false;
     input->safe_until = 0;
     note_judged(look, input, SK_RULE_NEVER);
 }
@@ -336,6 +344,24 @@ void sk_look_at_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *
     else sk_look_needs(look, SK_SURVEY_SOON);
 }
 
+void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name,
+                          const sk_series *series, bool is_unjudged)
+{
+    const sk_keyspace *keyspace = keyspace_of(look);
+    const sk_input_verdict *verdict = &input->verdict;
+    bool was_outdated = input->is_outdated;
+    input->is_outdated = false;
+    if (!look->back_ms || !series->filled || !sk_subject_is_outdated(keyspace, rule, name)) return;
+    sk_rule_input how = {series, .lookback_ms = sk_look_lookback(look, input->space)};
+    bool is_heard = verdict->knowledge == SK_KNOWN && verdict->since_ms >= look->back_ms && !input->is_stale;
+    input->is_outdated =
+        (!is_heard || is_unjudged) && sk_darkness_has_outlasted(keyspace, rule, &how, verdict->reading.time);
+    if (input->is_outdated && is_heard) sk_look_needs(look, SK_SURVEY_SOON);
+    if (input->is_outdated && look->is_survey)
+        (void)sk_findings_add(look->findings, keyspace, &(sk_finding){true, name, .kind = SK_FOUND_OUTDATED});
+    if (was_outdated && !input->is_outdated && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
+}
+
 bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_series_store *room, sk_series *out)
 {
     if (input->space == look->space->id) return sk_series_get(&look->store, input->key, out);
@@ -389,9 +415,23 @@ bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *in
 static sk_ns safe_until(const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
 {
     const sk_input_verdict *verdict = &input->verdict;
-    if (!verdict->holds || verdict->reason != SK_IS_SILENT || input->is_unknown || rule->has_range) return 0;
+    if (!verdict->holds || verdict->reason != SK_IS_SILENT || input->is_unknown || input->is_outdated ||
+        rule->has_range)
+        return 0;
     uint64_t until_ms = sk_min(verdict->since_ms + look->lookback_ms, verdict->until_ms);
     return look->space->env->now + sk_min(sk_minus(until_ms, look->wall_ms), SLEEP_MAX_MS) * SK_MS;
+}
+
+// No window of readings since the power cut has closed yet. Under a guess the first windows also have older ones.
+static bool awaits_window(const sk_look *look, const sk_rule *rule, const sk_series *series)
+{
+    sk_series_reader reader;
+    sk_sample first;
+    if (!look->back_ms || !rule->window_ms) return false;
+    sk_series_reader_init(&reader, series);
+    uint64_t time = sk_series_first_from(&reader, look->back_ms, &first) ? first.time : look->back_ms;
+    if (!sk_site_time_is_sure(keyspace_of(look))) time = sk_rule_later(time, look->back_ms + rule->window_ms - 1);
+    return look->wall_ms <= sk_rule_window_due(rule, sk_rule_first_end(rule, time), series->newest.time);
 }
 
 static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *input)
@@ -428,6 +468,8 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     sk_look_at_input(look, rule, input, key, heard_ms, (sk_rule_input){.series = &series});
     input->is_stale = track.flags & SK_TRACK_STALE;
     sk_look_at_staleness(look, rule, input, key);
+    bool is_late = track.written < sk_min(track.seen, look->back_ms);
+    sk_look_at_outdating(look, rule, input, key, &series, is_late || awaits_window(look, rule, &series));
     input->safe_until = safe_until(look, rule, input);
     sk_look_shift(look, input->lag_ms);
     if (!look->is_survey || !(track.flags & SK_TRACK_FIRING)) return;
@@ -552,4 +594,5 @@ void sk_look_end(sk_look *look, const sk_rule *rule)
                          sk_buffer_slice(&look->units.complaint));
     add_whole_links(look, rule);
     sk_findings_end_unknown(look->findings, keyspace_of(look));
+    sk_findings_end(look->findings, keyspace_of(look), SK_FOUND_OUTDATED);
 }

@@ -27,6 +27,7 @@ typedef struct sk_look {
     // Of the slice under way.
     uint64_t clock_ms, wall_ms, work;
     uint64_t lookback_ms; // of `space`
+    uint64_t back_ms;     // the end of the power cut, if the rule is outdated (state/outdated.h); else 0
     sk_series_store store;
 
     sk_buffer links; // that are broken
@@ -59,6 +60,9 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
                       sk_rule_input how);
 // After `is_stale` is set. A rule that gets nothing but old readings of an input is blind after its grace.
 void sk_look_at_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name);
+// Likewise after that. `is_unjudged`: its newest reading does not count yet, whenever it has arrived.
+void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name,
+                          const sk_series *series, bool is_unjudged);
 void sk_look_past_input(sk_look *look, sk_watched_input *input); // makes it idle
 // The input's series as it is now, in whatever space. It may borrow `room`. False: it has gone, or its space cannot be read.
 bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_series_store *room, sk_series *out);

@@ -273,6 +273,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         sk_ns settles = look->space->env->now + input->guess.settles_in_ms * SK_MS;
         if (input->guess.settles_in_ms) sk_inputs_plan(self->inputs, input, sk_earlier(input->due, settles));
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
+        if (selector->is_input) sk_look_at_outdating(look, rule, input, sk_buffer_slice(&self->name), series, false);
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
         if (self->values.gaps.switches && selector->is_evidence && selector->look_back_ms)
             sk_gaps_weigh_input(&self->values.gaps, sk_keyspace_of(look->space->machine), rule, selector, series,

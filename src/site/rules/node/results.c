@@ -79,6 +79,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->filled);
     sk_ordered_clear(&results->fresh);
     sk_ordered_clear(&results->resumed);
+    sk_ordered_clear(&results->recent);
     sk_ordered_clear(&results->filled_before);
 }
 
@@ -218,6 +219,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
     sk_ordered_key key = key_of(self->moment.group, sk_buffer_slice(&self->name));
     if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
     else if (may_begin || sk_ordered_get(&results->held, key, &(held_result *){0}, sizeof(held_result *)))
         sk_ordered_put(&results->resumed, key, NULL, 0);
 }
@@ -225,6 +227,14 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
 static bool is_among(const sk_result_diff *self, const sk_ordered *set, const held_result *result)
 {
     return sk_ordered_get(set, key_of(self->moment.group, sk_buffer_slice(&result->name)), NULL, 0);
+}
+
+// Like the other marks, it comes before the result's own finding.
+static void mark_outdated(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+{
+    sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_OUTDATED};
+    if ((doubts.flags & SK_DOUBT_OUTDATED) && !is_among(self, &self->results->recent, result))
+        (void)sk_findings_add(self->look->findings, keyspace_of(self), &mark);
 }
 
 // G4.
@@ -396,6 +406,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
         (begins || was_late || was_awaiting) && (doubts.flags & SK_DOUBT_UPLOAD) && !self->values->gaps.protects;
     bool was_old = result->is_old; // for a device, it begins only when that ends
     mark_doubts(self, result, doubts, false);
+    mark_outdated(self, result, doubts);
     // The present has taken it over, though by a stale reading.
     if ((was_late || was_awaiting) && !result->is_late && !result->awaits_upload && result->is_old)
         sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
@@ -470,6 +481,7 @@ static void end_trials(sk_rule_results *results, uint64_t group)
     sk_ordered_clear(&results->filled);
     sk_ordered_clear(&results->fresh);
     sk_ordered_clear(&results->resumed);
+    sk_ordered_clear(&results->recent);
 }
 
 void sk_result_diff_end(sk_result_diff *self)
@@ -491,6 +503,7 @@ void sk_result_diff_end(sk_result_diff *self)
         bool is_long =
             !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;
         result->has_lapsed |= is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts);
+        if (!ends) mark_outdated(self, result, doubts);
         if (!ends) continue;
         join_late_row(self, result);
         sk_finding end = {.name = sk_buffer_slice(&result->name),

@@ -67,6 +67,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             out->stored.read_from = self->trial == SK_TRIAL_RESUMED ? (int64_t)gap.resumed_ms : 0;
             out->stored.counts_from = (int64_t)gap.counts_from;
         }
+        if (self->trial == SK_TRIAL_RECENT) out->stored.read_from = self->back_ms;
         return true;
     }
     const known_value *value = known_at(self, self->at);
@@ -254,6 +255,13 @@ static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
     if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;
 }
 
+static void try_recent(sk_rule_values *self, const sk_watched_input *input, size_t size)
+{
+    add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_OUTDATED});
+    self->trials |= SK_TRIAL_RECENT;
+    if (self->trial == SK_TRIAL_RECENT) self->known.size = size;
+}
+
 void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,
                            sk_promql_source *history)
 {
@@ -268,6 +276,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
                                     .for_sensors = history && history->for_sensors};
     self->history = history;
     self->trials = 0;
+    self->back_ms = (int64_t)look->back_ms;
     self->site = (sk_slice){0};
     self->is_abandoned = moment.group != 0;
     sk_buffer_clear(&self->known);
@@ -284,6 +293,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         take_value(self, look, rule, input, moment.time);
         if (self->gaps.switches) try_value(self, look, input, size);
         note_resumption(self, input);
+        if (input->is_outdated) try_recent(self, input, size);
     }
 }
 

@@ -14,7 +14,8 @@ enum sk_values_trial {
     SK_TRIAL_FILLED,      // each missing input has its last valid value
     SK_TRIAL_FRESH,       // those with old readings are left out
     SK_TRIAL_RESUMED = 4, // so are the readings before the gap of G7
-    SK_TRIALS_ALL = 7
+    SK_TRIAL_RECENT = 8,  // so is all that is outdated (state/outdated.h)
+    SK_TRIALS_ALL = 15
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -34,6 +35,7 @@ typedef struct sk_rule_values {
     sk_ordered gapped; // hash of a key, selector: the sk_input_gap of its input, if that has one
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series
+    int64_t back_ms;   // in SK_TRIAL_RECENT, `history` begins then
     bool is_abandoned; // the group has lost all its inputs, so that its site is not known
 
     size_t selector, at;            // of the search under way
@@ -56,17 +58,18 @@ typedef struct sk_result_doubts {
         SK_DOUBT_MISSING = 1,
         SK_DOUBT_RETIRED = 2,
         SK_DOUBT_STALE = 4,
-        SK_DOUBT_LIVE = 8,        // from here on only for a rule that switches: some input still gives an answer
-        SK_DOUBT_PRESENT = 16,    // some input is not even missing
-        SK_DOUBT_UNFILLED = 32,   // no last value can stand for some input that is
-        SK_DOUBT_GONE = 64,       // in this look, one has gone missing
-        SK_DOUBT_BACK = 128,      // or has come back
-        SK_DOUBT_CORRECTED = 256, // or has got another offset or scale
-        SK_DOUBT_FRESH = 512,     // some input is present, and not stale
-        SK_DOUBT_REPLAYED = 1024, // for any rule: the step of a backlog is for some input
-        SK_DOUBT_BACKLOG = 2048,  // likewise: the backlog of one goes on
-        SK_DOUBT_CLOCK = 4096,    // likewise: the reading of one may be a stray (state/device_clock.h)
-        SK_DOUBT_UPLOAD = 8192,   // for a rule that switches: G6 of gaps.h applies to one
+        SK_DOUBT_LIVE = 8,         // from here on only for a rule that switches: some input still gives an answer
+        SK_DOUBT_PRESENT = 16,     // some input is not even missing
+        SK_DOUBT_UNFILLED = 32,    // no last value can stand for some input that is
+        SK_DOUBT_GONE = 64,        // in this look, one has gone missing
+        SK_DOUBT_BACK = 128,       // or has come back
+        SK_DOUBT_CORRECTED = 256,  // or has got another offset or scale
+        SK_DOUBT_FRESH = 512,      // some input is present, and not stale
+        SK_DOUBT_REPLAYED = 1024,  // for any rule: the step of a backlog is for some input
+        SK_DOUBT_BACKLOG = 2048,   // likewise: the backlog of one goes on
+        SK_DOUBT_CLOCK = 4096,     // likewise: the reading of one may be a stray (state/device_clock.h)
+        SK_DOUBT_UPLOAD = 8192,    // for a rule that switches: G6 of gaps.h applies to one
+        SK_DOUBT_OUTDATED = 16384, // likewise: one is outdated
     } flags;
 } sk_result_doubts;
 

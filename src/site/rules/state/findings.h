@@ -22,6 +22,7 @@ enum sk_finding_kind {
     SK_FOUND_JUDGED,   // it has no name, and says that the findings before it are all
     SK_FOUND_REPLAYED, // `bytes` are an input's place (late_runs.h)
     SK_FOUND_INPUT,    // the name is the key of a series that a query reads (step/barred.h)
+    SK_FOUND_OUTDATED, // see outdated.h
     SK_FINDING_KINDS
 };
 

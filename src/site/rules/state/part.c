@@ -13,6 +13,7 @@
 #include "site/rules/state/search.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/outdated.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/silence.h"
 #include "site/rules/state/readings.h"
@@ -309,6 +310,7 @@ static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_silences_follow_outage(keyspace, outage);
     sk_late_runs_follow_outage(keyspace, outage);
+    sk_rules_outdate(keyspace, outage);
     sk_alarm_times_follow_outage(keyspace, outage); // the series are a lower part, and are told later
     if (outage->kind == SK_OUTAGE_MEASURED)         // no leader has told of one in which the clocks stood still
         sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, sk_min(outage->back_clock_ms, keyspace->clock_ms));

@@ -13,6 +13,7 @@
 //   findings.h     what the leader has found for a query, or of the nodes' health
 //   arrivals.h     silence, late samples, and clocks that are wrong
 //   outranked.h    samples that are stamped ahead, and older than the present value
+//   outdated.h     what a rule knows only from before a power cut
 //   late_runs.h    samples that have come late, and how far a query has judged them
 //   evidence.h     whether a window can be believed, for a rule that switches
 //   unknown.h      series whose value is not known, and whose fault that is
@@ -92,6 +93,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_REPLAYED = 'd',       //             input              likewise: its place (late_runs.h)
     SK_RULE_ROW_BEGUN_LATE = 'r',     //             subject            likewise: see findings.h and step/past.h
     SK_RULE_ROW_INPUT = 'i',          //             series             likewise: see step/barred.h
+    SK_RULE_ROW_OUTDATED = 'o',       //             subject            likewise: see outdated.h
     SK_RULE_ROW_QUIET = 'Q',          //             pattern  its end   sk_silence
     SK_RULE_ROW_SILENCE = 'q',        // kind        likewise; from level 6 on, and without an id if it is for all rules
     // With the id of a receiver:

@@ -15,6 +15,7 @@
 #include "site/rules/state/delay.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/other_sites.h"
+#include "site/rules/state/outdated.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/step/subjects.h"
@@ -33,8 +34,12 @@ enum {
     HAS_ENDED = 128,   // since it was last known to hold, a live reading or UNTILACK has ended that for a subject
     UNTOLD_BITS = IS_UNSETTLED | IS_AWAITED | HAS_ENDED, // the registry does not get these
     IS_BARRED = 256,                                     // W5
-    STATE_BITS = 511
+    IS_OUTDATED = SK_WISH_ROW_OUTDATED,
+    STATE_BITS = 1023
 };
+
+// Beside the truth of a device's subjects: one of them is outdated, or one holds and is not.
+enum { SOME_OUTDATED = 1 << 16, HOLDS_ANEW = 1 << 17 };
 
 #define WISH_ROW(rule, device) SK_RULE_ROW(WISH, .id = (rule)->id, .name = (device))
 #define WISH_ROWS(rule)        SK_RULE_ROW(WISH, .id = (rule)->id)
@@ -112,6 +117,8 @@ static void write_wish(const sk_rule *rule, uint64_t state, sk_buffer *out)
                                   .is_blind = (state & IS_BLIND) || is_barred,
                                   .is_barred = is_barred,
                                   .is_doubted = (state & IS_DOUBTED) != 0,
+                                  .has_inputs = sk_rule_can_be_outdated(rule),
+                                  .is_outdated = (state & IS_OUTDATED) != 0,
                                   .needs_device = has_one_device(rule),
                                   .needs_switches = sk_rule_has_switch_options(rule),
                                   .keeps = !is_barred && (extras->keeps || extras->refresh_ms),
@@ -191,6 +198,7 @@ typedef struct device_truths {
     sk_tree_garbage garbage;
     sk_tree all;    // by device
     unsigned whole; // what the rule adds to each
+    bool is_outdated;
 } device_truths;
 
 static void add_truth(device_truths *truths, sk_slice device, unsigned truth)
@@ -212,7 +220,10 @@ static unsigned add_subject(sk_rule_step *step, device_truths *truths, sk_slice 
     if (has_track && sk_series_get(&store, name, &series)) subject.labels = series.labels;
     if (!find_device(step, &subject, device)) return 0;
     unsigned truth = sk_rule_truth_for(keyspace, step->rule, name);
-    add_truth(truths, sk_buffer_slice(device), truth);
+    if (truths->is_outdated && sk_subject_is_outdated(keyspace, step->rule, name)) truth |= SOME_OUTDATED;
+    else if (truth & SK_TRUTH_HOLDS) truth |= HOLDS_ANEW;
+    if (truth != SOME_OUTDATED || sk_tree_get(&truths->all, sk_buffer_slice(device), &(sk_value){0}))
+        add_truth(truths, sk_buffer_slice(device), truth);
     return truth;
 }
 
@@ -221,15 +232,16 @@ static void add_subjects(sk_rule_step *step, device_truths *truths, bool one_suf
 {
     static const enum sk_rule_row_kind lists[] = {SK_RULE_ROW_FIRING,  SK_RULE_ROW_CONDITION, SK_RULE_ROW_ABSENT,
                                                   SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_UNSEEN,    SK_RULE_ROW_STALE,
-                                                  SK_RULE_ROW_INPUT};
+                                                  SK_RULE_ROW_INPUT,   SK_RULE_ROW_OUTDATED};
     sk_buffer device = {0};
     bool is_decided = false;
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         const sk_rule_row list = {.kind = lists[i], .id = step->rule->id};
         if (list.kind == SK_RULE_ROW_INPUT && step->rule->watches != SK_RULE_SERIES) continue; // they are no subjects
+        if (list.kind == SK_RULE_ROW_OUTDATED && !truths->is_outdated) continue;
         for (sk_slice name = {0};
              !is_decided && sk_rule_row_after(step->run->keyspace, &list, name, &name, &(sk_value){0});)
-            is_decided = (add_subject(step, truths, name, &device) & SK_TRUTH_HOLDS) && one_suffices;
+            is_decided = (add_subject(step, truths, name, &device) & HOLDS_ANEW) && one_suffices;
     }
     sk_buffer_deinit(&device);
 }
@@ -246,6 +258,8 @@ static void find_truths(sk_rule_step *step, sk_rule_wishing wishing, device_trut
     for (device = (sk_slice){0}; sk_rule_row_after(keyspace, WISH_ROWS(rule), device, &device, &(sk_value){0});)
         add_truth(truths, device, 0);
     truths->whole = wishing.has_begun ? sk_rule_truth_of_whole(keyspace, rule) : 0;
+    truths->is_outdated = sk_rule_is_outdated(keyspace, rule);
+    if (sk_subject_is_outdated(keyspace, rule, (sk_slice){0})) truths->whole |= SOME_OUTDATED;
     if (wishing.has_begun && !sk_rule_is_judged(keyspace, rule)) truths->whole |= SK_TRUTH_UNJUDGED;
     else add_subjects(step, truths, is_one && is_settled);
 }
@@ -295,15 +309,23 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
     return state & ~last & HOLDS ? "begins" : ""; // the end before it may never arrive (wish_queue.h)
 }
 
+static bool stays_outdated(const sk_rule *rule, uint64_t told, uint64_t state, unsigned truth)
+{
+    bool has_ended = (told & HOLDS) && !(state & HOLDS);
+    return (told & IS_OUTDATED) && sk_rule_can_be_outdated(rule) && !has_ended && !(truth & HOLDS_ANEW) &&
+           (truth & (SOME_OUTDATED | SK_TRUTH_UNJUDGED));
+}
+
 static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice device, unsigned truth, uint64_t terms)
 {
     const sk_rule *rule = step->rule;
     uint64_t told = sk_rule_row_number(step->run->keyspace, WISH_ROW(rule, device)),
-             last = told & (STATE_BITS - IS_BARRED);
+             last = told & (STATE_BITS - IS_BARRED - IS_OUTDATED);
+    unsigned found = truth;
     bool is_settled = !wishing.cause && !(last & IS_UNSETTLED);
     if (!wishing.has_begun && (truth & SK_TRUTH_HELD)) last = HOLDS | HAS_HELD;
     if ((truth & SK_TRUTH_ACKED) && (last & HOLDS)) last |= HAS_ENDED;
-    truth &= ~(unsigned)SK_TRUTH_ACKED;
+    truth &= ~(unsigned)(SK_TRUTH_ACKED | SOME_OUTDATED | HOLDS_ANEW);
     uint64_t state = next_state(rule, last, truth, is_settled);
     if (step->held && step->tally.failing) state |= IS_BLIND;
     // What a new rule finds is news, unless that rests on an unknown value.
@@ -313,9 +335,10 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     if ((state & IS_UNSETTLED) && (wishing.cause || (last & IS_AWAITED)) &&
         (truth & (SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED)))
         state |= IS_AWAITED;
+    if (stays_outdated(rule, told, state, found)) state |= IS_OUTDATED;
+    uint64_t news = (told ^ (terms | state)) & ~(uint64_t)UNTOLD_BITS;
     if (!may_work(step, device)) bar(step, device, told, wishing.has_begun ? told & STATE_BITS : state, terms);
-    else if ((told ^ (terms | state)) & ~(uint64_t)UNTOLD_BITS)
-        send_wish(step, device, state, manner_of(rule, wishing, last, state));
+    else if (news) send_wish(step, device, state, news == IS_OUTDATED ? "" : manner_of(rule, wishing, last, state));
     else if (told != (terms | state))
         sk_rule_row_put(&step->editor, WISH_ROW(rule, device), (sk_slice){0}, terms | state);
 }
@@ -444,8 +467,11 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     bool is_live =
         !cause && (sk_alarm_is_just_read(step, event) || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
     const char *manner = event->is_inherited && (last & HOLDS) ? "still" : "begins";
-    if (is_live && !(last & (IS_AWAITED | IS_DOUBTED))) send_wish(step, device, HOLDS | HAS_HELD, manner);
-    else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, HOLDS | HAS_HELD | IS_UNSETTLED, "again");
+    // FOR may run out on a reading from before a power cut.
+    bool is_outdated = !sk_alarm_is_just_read(step, event) && sk_subject_is_outdated(keyspace, step->rule, event->key);
+    uint64_t holds = HOLDS | HAS_HELD | (is_outdated ? last & IS_OUTDATED : 0);
+    if (is_live && !(last & (IS_AWAITED | IS_DOUBTED))) send_wish(step, device, holds, manner);
+    else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, holds | IS_UNSETTLED, "again");
     else
         send_wish(step, device, last | HOLDS | HAS_HELD | IS_UNSETTLED | (last & HOLDS ? 0 : IS_DOUBTED),
                   cause == SK_BY_ADDITION ? "" : "again");
