@@ -146,6 +146,7 @@ static void open_boiler(site *s)
     (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
     run(s, SK_S);
     (void)say(s, "MQTT LINK edge/t SERIES t");
+    (void)say(s, "MQTT LINK edge/t SERIES edge/copy");
     (void)say(s, "DEVICE ADD heater");
     (void)say(s, "DEVICE ENTITY heater switch COMMAND cmnd/heater SEND on ON SEND off OFF");
     (void)say(s, "MQTT LINK cmnd/heater STREAM sent MAXLEN 1000");
@@ -285,6 +286,48 @@ static void another_node_leaves_them_to_their_origin(void **state)
     }
 }
 
+static enum post only_clocks(group *g, const letter *l)
+{
+    bool is_of_first = (l->from == FIRST || l->to == FIRST) && l->frame.space == SK_SPACE_DEFAULT;
+    return is_of_first && l->frame.kind != SK_FRAME_CLOCK ? POST_LOSE : POST_DELIVER;
+}
+
+static bool copy_has_note(site *s)
+{
+    char line[200];
+    int64_t time_ms = strtoll(strchr(say(s, "TS.GET edge/copy{topic=edge/t}"), ':') + 1, NULL, 10);
+    snprintf(line, sizeof line, "TS.RANGE edge/copy{topic=edge/t} %" PRId64 " + NOTES", time_ms);
+    return strstr(say(s, line), "not sure of the time");
+}
+
+// It is cut off after the site's return, or hears clocks but no entry from the start.
+static void a_node_that_misses_the_confirmation_goes_on_guessing(void **state)
+{
+    for (int has_returned = 0; has_returned < 2; has_returned++) {
+        site *s = open_site(8);
+        open_boiler(s);
+        if (!has_returned) s->g.post = only_clocks;
+        start_others(s, true);
+        s->g.post = only_clocks;
+        for (sk_node_id id = 1; has_returned && id < FIRST; id++) group_unlink(&s->g, id, FIRST);
+        run(s, 5 * SK_S);
+        char line[100];
+        snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(&s->g));
+        (void)say(s, line);
+        run(s, 65 * SK_S);
+        int64_t true_ms = report(s, FIRST, "21");
+        s->g.post = NULL;
+        for (sk_node_id id = 1; id < FIRST; id++) {
+            if (!has_returned) group_unlink(&s->g, id, FIRST);
+            group_link(&s->g, id, FIRST);
+        }
+        run(s, 8 * SK_S);
+        assert_in_range(time_of_first(s), true_ms - 1000, true_ms + 1000);
+        assert_true(copy_has_note(s));
+        close_site(s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(its_readings_get_the_time_that_the_others_bring),
@@ -293,6 +336,7 @@ int main(void)
                                        cmocka_unit_test(a_time_server_meanwhile_changes_no_order),
                                        cmocka_unit_test(the_guess_of_the_site_leaves_room_for_its_readings),
                                        cmocka_unit_test(old_readings_without_room_do_not_pass_for_the_present),
-                                       cmocka_unit_test(another_node_leaves_them_to_their_origin)};
+                                       cmocka_unit_test(another_node_leaves_them_to_their_origin),
+                                       cmocka_unit_test(a_node_that_misses_the_confirmation_goes_on_guessing)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -39,6 +39,8 @@ typedef struct sk_own_wall {
     sk_ns shown_at;
     bool is_bare;                      // that space has no readings or other state of a site, so clocks may fall
     uint64_t lone_from_ms, lone_to_ms; // it has written to mergeable spaces by a lone guess, and has yet to say so
+    uint64_t guessed_from_ms, guessed_to_ms; // likewise by the site's guess, whose end it may miss
+    int64_t guessed_logged_ms;               // `logged_ms` at the last of those writes
 } sk_own_wall;
 
 typedef struct sk_peer_wall {

@@ -1,5 +1,6 @@
 #include "node/members/wall.h"
 
+#include <stdlib.h>
 #include "base/assert.h"
 #include "base/numbers.h"
 
@@ -283,12 +284,28 @@ bool sk_wall_guesses_alone(sk_members *members)
 void sk_wall_note_mergeable_write(sk_members *members)
 {
     sk_own_wall *own = &members->wall;
+    if (own->is_back && own->is_guess) {
+        if (!own->guessed_to_ms) own->guessed_from_ms = logged_now_ms(members) - SK_WALL_SET_MS;
+        own->guessed_to_ms = logged_now_ms(members) + SK_WALL_SET_MS;
+        own->guessed_logged_ms = own->logged_ms;
+    }
     if (!sk_wall_guesses_alone(members)) return;
     uint64_t now_ms = sk_wall_look(members).now_ms;
     // Its samples were stamped a moment before, and those of one moment take the next free milliseconds.
     if (!own->lone_to_ms) own->lone_from_ms = now_ms - SK_WALL_SET_MS;
     own->sets += !own->lone_to_ms; // so that the peers are told at once
     own->lone_to_ms = now_ms + SK_WALL_SET_MS;
+}
+
+void sk_wall_end_guess(sk_members *members)
+{
+    sk_own_wall *own = &members->wall;
+    if (own->is_guess || !own->guessed_to_ms) return;
+    if (llabs(own->logged_ms - own->guessed_logged_ms) > SK_WALL_APART_MS) {
+        if (!own->lone_to_ms) own->lone_from_ms = own->guessed_from_ms;
+        own->lone_to_ms = own->guessed_to_ms;
+    }
+    own->guessed_to_ms = 0;
 }
 
 uint64_t sk_wall_lone_ms(sk_members *members)

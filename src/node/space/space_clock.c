@@ -102,12 +102,18 @@ static void forget_offsets_to(sk_space_clock *clock, uint64_t position)
         sk_ring_pop_front(&clock->offsets, 1);
 }
 
+static void note_epoch(sk_space_clock *clock, uint64_t epoch)
+{
+    if (epoch > clock->logged_epoch) clock->logged_epoch = epoch;
+}
+
 static void tell_members(const sk_space_clock *clock)
 {
     sk_wall_offset offset = last_offset(clock);
     if (clock->id != SK_SPACE_DEFAULT || offset.source == SK_OFFSET_NONE) return;
     sk_wall_logged(clock->members, (int64_t)sk_space_clock_now(clock) + offset.ms);
-    clock->members->wall.is_back |= clock->whole;
+    // A peer may tell the count, but only the log has its offset, and says whether that is a guess.
+    clock->members->wall.is_back |= clock->whole && clock->logged_epoch >= clock->heard_epoch;
 }
 
 void sk_space_clock_follow_guess(sk_space_clock *clock)
@@ -127,6 +133,7 @@ void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t 
     if (clock->offset.source == SK_OFFSET_ALONE && clock->agreed.source == SK_OFFSET_NONE)
         clock->agreed = (sk_wall_offset){clock->offset.ms, SK_OFFSET_AGREED};
     hear(clock, epoch, clock->applied_ms);
+    note_epoch(clock, epoch);
     const sk_keyspace *keyspace = sk_keyspace_of(clock->machine);
     clock->keeper = (sk_timekeeper){.presumed = keyspace ? sk_outage_presumed(keyspace) : (sk_outage){0}};
     sk_space_clock_follow_guess(clock);
@@ -144,6 +151,7 @@ void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_rec
 {
     sk_envelope envelope;
     if (record->kind != SK_RECORD_STATE) forget_offsets_from(clock, record->position); // those entries are replaced
+    if (record->kind == SK_RECORD_ENTRY) note_epoch(clock, record->epoch);
     if (record->kind != SK_RECORD_ENTRY || !sk_envelope_peek(record->payload, &envelope.flags, &envelope.clock_ms))
         return;
     hear(clock, record->epoch, envelope.clock_ms);
@@ -180,6 +188,7 @@ void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epo
         clock->offset = offset_of(envelope);
     }
     forget_offsets_to(clock, position);
+    note_epoch(clock, epoch);
     // An entry of our term is applied, and so is the offset that it used.
     if (clock->leading && epoch == clock->heard_epoch && !clock->whole) {
         clock->whole = true;

@@ -56,6 +56,7 @@ typedef struct sk_space_clock {
     bool is_guess; // as the machine says; only the confirming entry may then change the offset
     sk_timekeeper keeper;
 
+    uint64_t logged_epoch; // the latest of which we have had an entry
     uint64_t heard_epoch;  // the epoch of the leader whose count we follow,
     uint64_t heard_ms;     // its latest count,
     sk_ns heard_at;        // and when

@@ -425,6 +425,7 @@ bool sk_timekeeper_write_lone_guess(sk_space *home, sk_buffer *order)
 {
     sk_own_wall *own = &home->members->wall;
     sk_time_period known;
+    sk_wall_end_guess(home->members);
     if (!own->lone_to_ms || !own->is_back || !may_keep_time(home)) return false;
     if (sk_time_period_after(sk_time_record(keyspace_of(home)), SK_PERIOD_UNMOVED, own->lone_from_ms, &known) &&
         known.from_ms <= own->lone_from_ms && known.to_ms >= own->lone_to_ms) {

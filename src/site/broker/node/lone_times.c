@@ -22,12 +22,18 @@ bool sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number)
 {
     size_t count = runs->size / sizeof(lone_run);
     // What follows a guess must keep its place behind it, even if its time is right.
-    if (count ? broker->members->wall.is_back : !sk_wall_guesses_alone(broker->members)) return false;
+    const sk_own_wall *own = &broker->members->wall;
+    if (own->is_back ? !own->is_guess : !count && !sk_wall_guesses_alone(broker->members)) return false;
     lone_run run = {number, offset_of(broker, sk_wall_look(broker->members).now_ms)};
     lone_run *last = count ? (lone_run *)(void *)runs->data + count - 1 : NULL;
     if (last && llabs(run.offset_ms - last->offset_ms) <= SK_WALL_SET_MS) last->last = number;
     else if (count < RUNS_MAX) sk_buffer_append(runs, &run, sizeof run);
-    return true;
+    return !own->is_back || !broker->attachment.id;
+}
+
+bool sk_mqtt_lone_has(const sk_buffer *runs, uint64_t number)
+{
+    return runs->size && number <= ((const lone_run *)(const void *)runs->data)[runs->size / sizeof(lone_run) - 1].last;
 }
 
 // The site's time of its arrival, by its age. One of an earlier start is at least so old. 0: that is not known.
@@ -37,7 +43,8 @@ static uint64_t time_by_age(sk_broker *broker, const sk_buffer *runs, uint64_t n
     size_t count = runs->size / sizeof *list, at = 0;
     while (at < count && list[at].last < number) at++;
     if (at == count) return 0;
-    int64_t time_ms = (int64_t)lone_ms + offset_of(broker, sk_wall_look(broker->members).now_ms) - list[at].offset_ms;
+    int64_t step_ms = offset_of(broker, sk_wall_look(broker->members).now_ms) - list[at].offset_ms;
+    int64_t time_ms = (int64_t)lone_ms + (llabs(step_ms) > SK_WALL_SET_MS ? step_ms : 0);
     return time_ms > 0 ? (uint64_t)time_ms : 1;
 }
 
@@ -54,7 +61,7 @@ bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t num
     if (outage.kind == SK_OUTAGE_GUESSED && time_ms < outage.dark.from_ms && time_ms < lone_ms)
         time_ms = sk_min(lone_ms, outage.dark.from_ms);
     time_ms = sk_min(time_ms, sk_wall_look(broker->members).now_ms);
-    sk_mqtt_received_restamp(broker, message, time_ms);
+    if (time_ms != lone_ms) sk_mqtt_received_restamp(broker, message, time_ms);
     message->arrived_ms = time_ms;
     return is_exact && time_ms <= aged_ms + SK_STEP_MIN_MS;
 }

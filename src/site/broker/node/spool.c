@@ -345,9 +345,10 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     if (!sk_mqtt_spool_wants(broker, &message)) return;
     all->skipped = 0;
     bool is_own = origin_of(one->key) == broker->env->identity.node;
-    bool stays_lone = step.kind == SK_MQTT_STEP_LONE && broker->env->level >= SK_LEVEL_6 &&
-                      !sk_mqtt_lone_restamp(broker, is_own ? &broker->spool.lone_runs : &(sk_buffer){0},
-                                            one->ours ? step.number : 0, &message);
+    const sk_buffer *runs = is_own ? &broker->spool.lone_runs : &(sk_buffer){0};
+    bool is_guess = step.kind == SK_MQTT_STEP_LONE || (one->ours && sk_mqtt_lone_has(runs, step.number));
+    bool stays_lone = is_guess && broker->env->level >= SK_LEVEL_6 &&
+                      !sk_mqtt_lone_restamp(broker, runs, one->ours ? step.number : 0, &message);
     sk_buffer *bytes = &broker->encoded;
     sk_buffer_clear(bytes);
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
