@@ -282,14 +282,6 @@ void sk_look_past_input(sk_look *look, sk_watched_input *input)
     note_judged(look, input, SK_RULE_NEVER);
 }
 
-// The rule has said its safe word for want of this input, or has stopped refreshing. Only a reading may undo that.
-static bool is_blind_to(const sk_look *look, const sk_rule *rule, const sk_watched_input *input, sk_slice name)
-{
-    if (!rule->extras.safe.size && !rule->extras.refresh_ms) return false;
-    return (!input->is_idle && input->verdict.knowledge > SK_WAITS) ||
-           sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name));
-}
-
 void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
                       sk_rule_input how)
 {
@@ -311,11 +303,10 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
             how.present_time = newest;
     }
     if (input->guess.present_time) how.present_time = input->guess.present_time;
-    bool has_alarm = name.size && sk_rule_tells_unknown(rule) && !route.is_disabled;
-    how.needs_report = has_alarm && is_blind_to(look, rule, input, name);
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;
 
+    bool has_alarm = name.size && sk_rule_tells_unknown(rule) && !route.is_disabled;
     bool is_unknown = has_alarm && !is_known(&verdict, how.series) &&
                       (verdict.knowledge > SK_WAITS ||
                        sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name)));

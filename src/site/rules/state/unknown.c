@@ -332,11 +332,6 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                         : now_ms < due_ms                    ? SK_WAITS
                         : blames_route && route->broken.size ? SK_BEHIND
                                                              : SK_UNKNOWN;
-    if (input->needs_report && verdict.holds_on && value.state == SK_VALUE_GUESSED && verdict.knowledge == SK_KNOWN &&
-        declared_hold(input->series) == FOR_EVER) {
-        verdict.knowledge = SK_UNKNOWN;
-        verdict.reason = SK_IS_UNCONFIRMED;
-    }
     verdict.next_ms = now_ms < due_ms && due_ms < FOR_EVER ? due_ms : SK_RULE_NEVER;
     if (verdict.holds_on) verdict.next_ms = sk_min(verdict.next_ms, value.until_ms);
     verdict.reading = (sk_sample){value.time, value.value};
@@ -352,8 +347,7 @@ void sk_input_verdict_explain(const sk_input_verdict *verdict, const sk_reading_
         [SK_IS_SILENT] = " is silent",
         [SK_IS_INVALID] = " sends no valid readings",
         [SK_IS_AHEAD] = " has a clock that is ahead, so the query does not see its readings",
-        [SK_IS_LAGGING] = " has a clock that is behind, so the query does not see its readings",
-        [SK_IS_UNCONFIRMED] = " has not reported since its device came back"};
+        [SK_IS_LAGGING] = " has a clock that is behind, so the query does not see its readings"};
     enum sk_presence_state state = route->presence.state;
     sk_buffer_append_text(out, reasons[verdict->reason]);
     if (verdict->reason == SK_IS_SILENT && (state == SK_PRESENCE_LOST || state == SK_PRESENCE_OFFLINE))

@@ -82,7 +82,6 @@ typedef struct sk_rule_input {
     uint64_t reach_ms;     // of a query: it reads no older sample. 0: the rule follows the series' clock
     bool holds_values;     // the query also reads an older one, for as long as its value holds
     bool reads_present;    // the query gets its value from the verdict, and not from the samples
-    bool needs_report;     // a value that only changes does not hold again merely because its device is back
     sk_series_memory *memory;
 } sk_rule_input;
 
@@ -90,14 +89,8 @@ enum sk_knowledge { SK_KNOWN, SK_WAITS, SK_UNKNOWN, SK_BEHIND };
 
 typedef struct sk_input_verdict {
     enum sk_knowledge knowledge;
-    enum {
-        SK_IS_SILENT,
-        SK_IS_INVALID,
-        SK_IS_AHEAD,
-        SK_IS_LAGGING,
-        SK_IS_UNCONFIRMED
-    } reason;          // why it is, or will be, unknown
-    bool holds_on;     // its value has no hold that ends
+    enum { SK_IS_SILENT, SK_IS_INVALID, SK_IS_AHEAD, SK_IS_LAGGING } reason; // why it is, or will be, unknown
+    bool holds_on;                                                           // its value has no hold that ends
     bool spans_breaks; // its wait has ended, though its route has not been whole for a hold
     uint64_t since_ms; // of its last valid reading; never 0
     uint64_t next_ms;  // time alone does not change the verdict before then
