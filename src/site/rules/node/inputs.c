@@ -25,12 +25,6 @@ static sk_slice copy_to(uint8_t *room, sk_slice text)
     return sk_slice_make(room, text.size);
 }
 
-uint64_t sk_input_bytes(const sk_watched_input *input)
-{
-    enum { ENTRIES_BYTES = 256 };
-    return sizeof *input + input->key.size + input->labels.size + ENTRIES_BYTES;
-}
-
 sk_watched_input *sk_inputs_take(sk_rule_inputs *inputs, const sk_watched_input *wanted)
 {
     sk_watched_input *input;
@@ -40,7 +34,6 @@ sk_watched_input *sk_inputs_take(sk_rule_inputs *inputs, const sk_watched_input 
         input->key = copy_to((uint8_t *)(input + 1), wanted->key);
         input->labels = copy_to((uint8_t *)(input + 1) + wanted->key.size, wanted->labels);
         input->due = SK_NEVER;
-        inputs->bytes += sk_input_bytes(input);
         list(inputs->readers, reader_key(inputs, input), input);
         list(&inputs->by_group, group_key(input), input);
     }
@@ -60,7 +53,6 @@ void sk_inputs_remove_unfound(sk_rule_inputs *inputs, void (*note)(sk_ordered *g
         sk_inputs_plan(inputs, input, SK_NEVER);
         sk_ordered_remove(inputs->readers, reader_key(inputs, input));
         sk_ordered_remove(&inputs->by_group, group_key(input));
-        inputs->bytes -= sk_input_bytes(input);
         sk_free(input->holes);
         sk_free(input);
     }
@@ -77,7 +69,6 @@ void sk_inputs_clear(sk_rule_inputs *inputs)
     sk_ordered_clear(&inputs->by_group);
     sk_buffer_deinit(&inputs->by_due);
     inputs->survey = 0;
-    inputs->bytes = inputs->polled_ms = 0;
 }
 
 sk_watched_input *sk_inputs_next(const sk_ordered *map, sk_ordered_key *at)

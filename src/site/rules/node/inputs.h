@@ -102,13 +102,11 @@ typedef struct sk_rule_inputs {
     sk_ordered *readers; // of all rules: hash of the key, rule, identity
     sk_ordered by_group; // group, selector, identity
     sk_buffer by_due;    // pointers, as a binary heap by due and identity
-    uint64_t bytes;      // the sum of sk_input_bytes
     uint32_t survey;     // counts them
     uint64_t found;      // by the one under way
     uint64_t polled_ms;  // the space's clock at a time when no input had a reading that is still to be judged; 0: none
 } sk_rule_inputs;
 
-uint64_t sk_input_bytes(const sk_watched_input *input); // about what it takes, with its entries in the maps
 // The input with the identity and key of `wanted`, which is copied if there is none. It counts as found by this survey.
 sk_watched_input *sk_inputs_take(sk_rule_inputs *inputs, const sk_watched_input *wanted);
 // Removes those that this survey has not found. `note`, unless it is NULL, gets the group of each.

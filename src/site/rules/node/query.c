@@ -53,7 +53,6 @@ struct sk_rule_query {
     sk_input_survey *survey;
     uint64_t group, taken; // the one that it has come to, and how many of its moments
     bool is_cut, is_behind;
-    uint64_t measured; // bytes
     sk_buffer name, labels;
 
     // Of the evaluation under way.
@@ -113,15 +112,6 @@ void sk_rule_query_give_up(sk_rule_query *self)
     rest(self);
     sk_backlog_give_up(self->inputs);
     self->knows_results = false;
-}
-
-void sk_rule_query_forget(sk_rule_query *self)
-{
-    sk_rule_query_give_up(self);
-    sk_rule_results_clear(&self->results);
-    sk_ordered_clear(&self->moments);
-    sk_ordered_clear(&self->troubled);
-    sk_inputs_clear(self->inputs);
 }
 
 void sk_rule_query_close(sk_rule_query *self)
@@ -599,13 +589,6 @@ static void wake_groups(sk_rule_query *self)
         sk_moments_add_present(&self->moments, at.first);
 }
 
-// If there is no survey afterwards, `why` has gained a sentence.
-static void open_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
-{
-    if (!self->condition.expr) sk_buffer_set(why, sk_buffer_slice(&self->name));
-    else self->survey = sk_input_survey_open(look, &self->condition, why);
-}
-
 static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
     SK_ASSERT(look->is_survey || self->knows_results);
@@ -619,7 +602,8 @@ static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, 
     // What is called silent may be a set-point. A rule with a safe word has said what to do without its value.
     self->values.is_lasting = self->compares_newest && !rule->extras.safe.size;
     if (!look->is_survey && self->condition.is_momentary) return true;
-    open_survey(self, look, why);
+    if (!self->condition.expr) sk_buffer_set(why, sk_buffer_slice(&self->name));
+    else self->survey = sk_input_survey_open(look, &self->condition, why);
     if (!self->survey) return false;
     if (!look->is_survey) sk_input_survey_end(self->survey, rule);
     if (!self->condition.is_momentary) wake_groups(self);
@@ -679,25 +663,6 @@ static enum sk_rule_query_state end_update(sk_rule_query *self, sk_look *look)
     sk_look_needs(look, SK_SURVEY_NOW);
     rest(self);
     return SK_QUERY_ENDED;
-}
-
-enum sk_rule_query_state sk_rule_query_measure(sk_rule_query *self, sk_look *look, const sk_rule *rule, uint64_t *bytes,
-                                               sk_buffer *why)
-{
-    if (!self->survey) {
-        self->measured = 0;
-        open_survey(self, look, why);
-    }
-    if (!self->survey) return SK_QUERY_FAILED;
-    for (sk_surveyed found; look->work < SK_LOOK_SLICE_WORK; look->work++) {
-        enum sk_input_survey_step step = sk_input_survey_step(self->survey, rule, &found);
-        if (step == SK_SURVEY_FINDS) self->measured += sk_input_bytes(&found.input);
-        if (step != SK_SURVEY_ENDS) continue;
-        *bytes = self->measured;
-        rest(self);
-        return SK_QUERY_ENDED;
-    }
-    return SK_QUERY_GOES_ON;
 }
 
 enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)

@@ -38,10 +38,5 @@ enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *query, sk_look *look
 bool sk_rule_query_loses_space(const sk_rule_query *query); // the look must be given up in this turn
 // The look, or its findings, have come to nothing. The next must be a survey.
 void sk_rule_query_give_up(sk_rule_query *query);
-// Also frees its inputs and results. From then on it can only be measured or closed.
-void sk_rule_query_forget(sk_rule_query *query);
-// A slice of a look that remembers nothing, and whose findings are void. After ENDED `bytes` is what its inputs would take.
-enum sk_rule_query_state sk_rule_query_measure(sk_rule_query *query, sk_look *look, const sk_rule *rule,
-                                               uint64_t *bytes, sk_buffer *why);
 
 #endif

@@ -328,19 +328,9 @@ void sk_rules_stop(sk_rules *rules)
         sk_rule_watcher_stop(&SK_CONTAINER(at, rule_runner, link)->watcher);
 }
 
-// All runners have the same, and the last frees them.
-static sk_rule_shares *shares_of(const sk_rules *rules)
-{
-    if (!sk_list_empty(&rules->runners)) return SK_CONTAINER(rules->runners.next, rule_runner, link)->watcher.shares;
-    sk_rule_shares *shares = sk_alloc_zeroed(sizeof *shares);
-    sk_list_init(&shares->holders);
-    return shares;
-}
-
-static void close_runner(const sk_rules *rules, rule_runner *runner)
+static void close_runner(rule_runner *runner)
 {
     sk_list_remove(&runner->link);
-    if (sk_list_empty(&rules->runners)) sk_free(runner->watcher.shares);
     sk_buffer_deinit(&runner->work.reply);
     sk_buffer_deinit(&runner->delivery.reply);
     sk_buffer_deinit(&runner->report.reply);
@@ -355,7 +345,7 @@ void sk_rules_deinit(sk_rules *rules)
     sk_outages_deinit(&rules->outages);
     for (sk_list *at = rules->runners.next, *next; at != &rules->runners; at = next) {
         next = at->next;
-        close_runner(rules, SK_CONTAINER(at, rule_runner, link));
+        close_runner(SK_CONTAINER(at, rule_runner, link));
     }
 }
 
@@ -378,7 +368,6 @@ void sk_rules_turn(sk_rules *rules)
     for (const sk_space *space; (space = find_unserved(rules));) {
         rule_runner *runner = sk_alloc_zeroed(sizeof *runner);
         runner->space = space->id;
-        runner->watcher.shares = shares_of(rules);
         runner->work = (sk_future){.resolved = &rules->resolved, .expires = true};
         runner->delivery = (sk_future){.resolved = &rules->resolved, .expires = true, .remote = true};
         runner->report = runner->work;
@@ -400,7 +389,7 @@ void sk_rules_turn(sk_rules *rules)
         }
         sk_rule_watcher_stop(&runner->watcher); // a space that closes is freed in a later turn
         runner->stamp = 0;
-        if (!runner->working && !runner->delivering && !runner->reporting) close_runner(rules, runner);
+        if (!runner->working && !runner->delivering && !runner->reporting) close_runner(runner);
     }
 }
 

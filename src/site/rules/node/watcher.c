@@ -2,7 +2,6 @@
 
 #include <math.h>
 
-#include "acl/check.h"
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/numbers.h"
@@ -11,7 +10,7 @@
 #include "site/rules/node/survey.h"
 #include "site/rules/state/index.h"
 
-enum { LOOKS_OF_MEASURE = 6, TURNS_OF_CALL = 16, MARKS_HASHED_MAX = 256, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
+enum { TURNS_OF_CALL = 16, MARKS_HASHED_MAX = 256, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
 static const sk_ns health_pause = 1 * SK_S, look_pause = 5 * SK_S, retry_pause = 1 * SK_S, urgent_pause = 1 * SK_S;
 static const sk_ns disk_pause = 2 * SK_MS, loading_pause = 100 * SK_MS;
 
@@ -29,15 +28,6 @@ struct sk_watched_rule {
     sk_ns rests_until;
     sk_ns due;       // as it is on the agenda
     bool has_inputs; // a survey has found them, so they can be judged singly
-
-    // Of a query (shares.h).
-    sk_rule_watcher *watcher;
-    sk_rule_share share;
-    bool is_measuring;    // before it begins
-    bool has_begun;       // or has been refused
-    bool lacks_room;      // so it has no inputs, and fails
-    uint64_t needs_bytes; // when it was last measured
-    unsigned measures_in; // looks
 };
 
 // ---- The agenda ----
@@ -149,8 +139,7 @@ static void add_rule(sk_rule_watcher *self, const sk_keyspace *keyspace, const s
                                .watches = rule->watches,
                                .inputs = {rule->id, .readers = &self->readers},
                                .pause = look_pause,
-                               .due = SK_NEVER,
-                               .watcher = self};
+                               .due = SK_NEVER};
     memcpy(added->name, rule->name.data, rule->name.size);
     if (rule->watches == SK_RULE_HEALTH) added->pause = health_pause;
     if (rule->watches == SK_RULE_QUERY) {
@@ -168,7 +157,6 @@ static void remove_rule(sk_rule_watcher *self, sk_watched_rule *rule)
     sk_ordered_remove(&self->rules, SK_ORDERED_KEY(rule->id, 0, 0));
     if (rule->query) sk_rule_query_close(rule->query);
     sk_inputs_clear(&rule->inputs);
-    sk_rule_shares_set(self->shares, &rule->share, 0);
     sk_buffer_deinit(&rule->error);
     sk_free(rule);
 }
@@ -203,7 +191,7 @@ void sk_rule_watcher_stop(sk_rule_watcher *self)
     sk_ordered_clear(&self->rules);
     sk_ordered_clear(&self->agenda);
     sk_ordered_clear(&self->readers);
-    *self = (sk_rule_watcher){.shares = self->shares};
+    *self = (sk_rule_watcher){0};
 }
 
 // ---- Waking ----
@@ -324,95 +312,6 @@ void sk_rule_watcher_listen(sk_rule_watcher *self, const sk_space *space)
         wake_rules(self, !have_changed);
 }
 
-// ---- Memory ----
-
-static uint64_t shares_max(const sk_space *space)
-{
-    return sk_rule_shares_max(space->env->config.clients_memory_max);
-}
-
-static void describe_share(sk_rule_share *share, const sk_space *space, const sk_rule *rule)
-{
-    share->user = rule->user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : rule->user;
-    const sk_user *user = sk_user_by_id(&space->all->users->table, share->user);
-    sk_key_scope scope = sk_users_scope(space->all->users, SK_SPACE_DEFAULT);
-    share->reads_all_keys = share->user == SK_USER_NODE || (user && sk_acl_reads_all_keys(user, &scope));
-    share->is_critical = rule->severity == SK_SEVERITY_CRITICAL;
-}
-
-// The rules that give way may be of other spaces. Each says so in a look that is due at once.
-static void make_room(sk_rule_shares *shares, const sk_space *space)
-{
-    for (sk_rule_share *share; (share = sk_rule_shares_loser(shares, shares_max(space)));) {
-        sk_watched_rule *rule = SK_CONTAINER(share, sk_watched_rule, share);
-        if (rule->watcher->turn == rule) give_up_turn(rule->watcher, space->env->now);
-        sk_rule_query_forget(rule->query);
-        sk_rule_shares_set(shares, share, 0);
-        rule->lacks_room = true;
-        rule->needs_bytes = rule->measures_in = 0;
-        rule->has_inputs = false;
-        rule->survey_at = space->env->now;
-        plan(rule->watcher, rule);
-    }
-}
-
-// A rule that fits again begins as it does with a new leader.
-static void ask_for_room(sk_rule_watcher *self, const sk_space *space, const sk_rule *rule)
-{
-    sk_watched_rule *turn = self->turn;
-    if (!turn->measures_in) return;
-    turn->measures_in--;
-    if (!sk_rule_shares_admit(self->shares, &turn->share, turn->needs_bytes, shares_max(space))) return;
-    sk_rule_query_close(turn->query);
-    turn->query = sk_rule_query_open(rule, &turn->inputs, self->level);
-    turn->lacks_room = false;
-}
-
-static enum sk_rule_query_state look_without_room(sk_rule_watcher *self, const sk_rule *rule)
-{
-    sk_watched_rule *turn = self->turn;
-    if (!turn->measures_in) {
-        enum sk_rule_query_state state =
-            sk_rule_query_measure(turn->query, &self->look, rule, &turn->needs_bytes, &turn->error);
-        if (state != SK_QUERY_ENDED) return state;
-        turn->measures_in = LOOKS_OF_MEASURE;
-    }
-    sk_buffer_set(&turn->error, sk_slice_text("the rules read too many series for the leader's memory: select fewer, "
-                                              "or raise node-memory-max (or clients-memory-max, if that is set)"));
-    return SK_QUERY_FAILED;
-}
-
-// While memory is scarce, a rule is measured before it begins. Else each of many equal ones would displace the last.
-static enum sk_rule_query_state measure_newcomer(sk_rule_watcher *self, const sk_rule *rule)
-{
-    sk_watched_rule *turn = self->turn;
-    const sk_space *space = self->look.space;
-    turn->is_measuring = true;
-    enum sk_rule_query_state state =
-        sk_rule_query_measure(turn->query, &self->look, rule, &turn->needs_bytes, &turn->error);
-    if (state != SK_QUERY_ENDED) return state;
-    sk_rule_shares_set(self->shares, &turn->share, turn->needs_bytes);
-    turn->lacks_room = sk_rule_shares_loser(self->shares, shares_max(space)) == &turn->share;
-    sk_rule_shares_set(self->shares, &turn->share, 0);
-    turn->measures_in = LOOKS_OF_MEASURE;
-    turn->has_begun = true;
-    sk_findings_clear(&self->findings);
-    sk_look_deinit(&self->look);
-    sk_look_begin(&self->look, space, rule, &turn->inputs, &self->findings, true);
-    return SK_QUERY_GOES_ON;
-}
-
-static enum sk_rule_query_state look_at_query(sk_rule_watcher *self, const sk_rule *rule)
-{
-    sk_watched_rule *turn = self->turn;
-    turn->has_begun |= !turn->is_measuring && self->shares->bytes <= shares_max(self->look.space) / 2;
-    if (!turn->has_begun) return measure_newcomer(self, rule);
-    if (turn->lacks_room) return look_without_room(self, rule);
-    enum sk_rule_query_state state = sk_rule_query_slice(turn->query, &self->look, rule, &turn->error);
-    sk_rule_shares_set(self->shares, &turn->share, turn->inputs.bytes);
-    return state;
-}
-
 // ---- One rule's turn ----
 
 // A new leader's state may lack what the last one has written.
@@ -449,8 +348,6 @@ static bool begin_look(sk_rule_watcher *self, const sk_space *space, const sk_ru
         turn->survey_at = SK_NEVER;
         self->are_all_woken = false;
         sk_buffer_clear(&turn->error);
-        if (turn->query) describe_share(&turn->share, space, rule);
-        if (turn->lacks_room) ask_for_room(self, space, rule);
     }
     self->findings.rule = rule->id;
     self->findings.next_ms = sk_space_clock_now(&space->clock) + turn->pause / SK_MS;
@@ -494,7 +391,7 @@ static bool look_further(sk_rule_watcher *self, const sk_space *space, const sk_
         return true;
     }
     sk_look_resume(&self->look, rule);
-    enum sk_rule_query_state state = turn->query                        ? look_at_query(self, rule)
+    enum sk_rule_query_state state = turn->query ? sk_rule_query_slice(turn->query, &self->look, rule, &turn->error)
                                      : sk_look_slice(&self->look, rule) ? SK_QUERY_ENDED
                                                                         : SK_QUERY_GOES_ON;
     self->resumes = state == SK_QUERY_WAITS ? space->env->now + disk_pause : 0;
@@ -553,9 +450,7 @@ bool sk_rule_watcher_work(sk_rule_watcher *self, sk_space *space, sk_health_find
             return false;
         }
         *user = rule.user;
-        bool tells = take_turn(self, space, &rule, health, argument);
-        make_room(self->shares, space);
-        if (tells) return true;
+        if (take_turn(self, space, &rule, health, argument)) return true;
         if (self->turn || rule.watches == SK_RULE_HEALTH) break; // most other looks take only a moment
     }
     return false;

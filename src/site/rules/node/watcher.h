@@ -10,7 +10,6 @@
 #define SK_SITE_RULES_NODE_WATCHER_H
 
 #include "site/rules/node/query.h"
-#include "site/rules/node/shares.h"
 
 // Adds all that is wrong with the cluster's nodes. False: it is too early to say.
 typedef struct sk_health_finder sk_health_finder;
@@ -20,10 +19,8 @@ struct sk_health_finder {
 
 typedef struct sk_watched_rule sk_watched_rule;
 
-// Set `shares`, and zero the rest. It must not be moved.
+// Zeroed, it is ready. It must not be moved.
 typedef struct sk_rule_watcher {
-    sk_rule_shares *shares; // of all watchers of the node
-
     uint64_t serial;    // the table's, when the rules were listed
     sk_ordered rules;   // by id
     sk_ordered agenda;  // 1 for health, which waits for a busy moment, and else 0; when it is due; id
