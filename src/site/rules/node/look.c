@@ -8,6 +8,7 @@
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/node/stamping.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/outdated.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/retired.h"
@@ -413,7 +414,8 @@ static sk_ns safe_until(const sk_look *look, const sk_rule *rule, const sk_watch
     return look->space->env->now + sk_min(sk_minus(until_ms, look->wall_ms), SLEEP_MAX_MS) * SK_MS;
 }
 
-// No window of readings since the power cut has closed yet. Under a guess the first windows also have older ones.
+// No window of readings since the power cut has closed yet. Under a guess the first windows also have older ones,
+// but a rule that only starts holds only if the new ones bear it out (state/seam.h).
 static bool awaits_window(const sk_look *look, const sk_rule *rule, const sk_series *series)
 {
     sk_series_reader reader;
@@ -421,7 +423,8 @@ static bool awaits_window(const sk_look *look, const sk_rule *rule, const sk_ser
     if (!look->back_ms || !rule->window_ms) return false;
     sk_series_reader_init(&reader, series);
     uint64_t time = sk_series_first_from(&reader, look->back_ms, &first) ? first.time : look->back_ms;
-    if (!sk_site_time_is_sure(keyspace_of(look))) time = sk_rule_later(time, look->back_ms + rule->window_ms - 1);
+    if (!sk_site_time_is_sure(keyspace_of(look)) && !sk_rule_only_starts(rule))
+        time = sk_rule_later(time, look->back_ms + rule->window_ms - 1);
     return look->wall_ms <= sk_rule_window_due(rule, sk_rule_first_end(rule, time), series->newest.time);
 }
 
