@@ -153,7 +153,7 @@ static void an_outage_within_the_hold_changes_nothing(void **state)
 
 static void a_guess_waits_until_it_proves_short(void **state)
 {
-    heat("HOLD CHANGE");
+    heat("HOLD 10m");
     go_dark(2 * MINUTE, true);
     wait_ms(30000);
     assert_started(false, false);
@@ -162,17 +162,37 @@ static void a_guess_waits_until_it_proves_short(void **state)
     assert_started(true, true);
 }
 
-static void a_sensor_of_changes_leaves_nobody_cold_untold(void **state)
+static void a_start_that_waits_is_told(void **state)
 {
-    MUST("SPACE ALTER default OPTION promql sensors"); // or its windows would just run empty
-    heat("HOLD CHANGE");
+    heat("HOLD 10m");
     go_dark(8 * HOUR, false);
-    wait_ms(30 * MINUTE);
-    go_dark(2 * MINUTE, false);
-    wait_ms(MINUTE);
+    wait_ms(30000);
     assert_started(false, false);
-    for (int i = 0; i < SPELLINGS; i++) {
-        if (!is_told(i)) fail_msg("nobody is told of %s", spellings[i].condition);
+    assert_true(is_told(0) && is_told(3));
+}
+
+// Nobody reports a set-point again.
+static void a_set_point_keeps_no_heater_cold(void **state)
+{
+    MUST("SPACE ALTER default OPTION promql sensors");
+    MUST("TS.CREATE t LABELS __name__ t");
+    MUST("TS.ADD held * 5 HOLD CHANGE LABELS __name__ held");
+    MUST("TS.ADD plain * 5 LABELS __name__ plain");
+    for (int i = 0; i < 2; i++) {
+        MUST("DEVICE ADD p%d", i);
+        MUST("DEVICE ENTITY p%d switch COMMAND cmnd/p%d SEND on ON SEND off OFF", i, i);
+        MUST("MQTT LINK cmnd/p%d STREAM sent%d MAXLEN 100", i, i);
+        MUST("RULE CREATE r%d WHEN 't < on() %s' DESIRE p%d " ON " " OFF " SWITCHONLY", i, i ? "plain" : "held", i);
+    }
+    measure(3, 15);
+    for (int is_guessed = 0; is_guessed < 2; is_guessed++) {
+        MUST("DEL sent0 sent1");
+        go_dark(8 * HOUR, is_guessed);
+        measure(1, 2);
+        assert_true(is_started(0));
+        measure(7, 2);
+        assert_true(is_started(1));
+        measure(1, 15);
     }
 }
 
@@ -187,7 +207,8 @@ int main(void)
         TEST(so_it_does_under_a_guess),
         TEST(an_outage_within_the_hold_changes_nothing),
         TEST(a_guess_waits_until_it_proves_short),
-        TEST(a_sensor_of_changes_leaves_nobody_cold_untold),
+        TEST(a_start_that_waits_is_told),
+        TEST(a_set_point_keeps_no_heater_cold),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

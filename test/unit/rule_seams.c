@@ -114,12 +114,13 @@ static void heat_and_lose_power(void)
     lose_power();
 }
 
-static void fresh_readings_stop_a_heater(void **state)
+static void a_window_of_old_frost_starts_no_heater_again(void **state)
 {
     heat_and_lose_power();
     world_is.temp = 15;
-    report(5, 0);
+    report(65, 0);
     assert_each_was_sent("OFF", true);
+    assert_each_was_sent("ON", false);
 }
 
 static void a_frost_that_lasts_keeps_it_on(void **state)
@@ -129,7 +130,7 @@ static void a_frost_that_lasts_keeps_it_on(void **state)
     assert_each_was_sent("OFF", false);
 }
 
-static void a_press_from_before_the_cut_runs_no_pump(void **state)
+static void a_reboot_ends_no_alarm_and_undoes_no_stop(void **state)
 {
     begin(2);
     add_rule("'max_over_time(button[10m]) == 1'", "on", "off");
@@ -138,9 +139,15 @@ static void a_press_from_before_the_cut_runs_no_pump(void **state)
     world_is.button = 0;
     report(5, 0);
     assert_each_was_sent("ON", true);
-    lose_power();
+    MUST("DEVICE DESIRE p0 '{\"switch\":\"off\"}'");
+    MUST("DEL sent0 e0");
+    cut_power(30000, MINUTE, SK_CLOCK_FROM_CARD);
+    assert_true(guesses());
     report(3, 0);
-    assert_each_was_sent("OFF", true);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report(3, 0);
+    assert_each_was_sent("ON", false);
+    assert_string_equal(say("XLEN e0"), ":0\r\n");
 }
 
 static void burst_and_lose_power(double use)
@@ -217,9 +224,9 @@ int main(void)
         TEST(what_was_counted_in_the_dark_releases_no_cut_out),
         TEST(a_change_in_the_dark_starts_nothing),
         TEST(nor_does_it_after_a_late_confirmation),
-        TEST(fresh_readings_stop_a_heater),
+        TEST(a_window_of_old_frost_starts_no_heater_again),
         TEST(a_frost_that_lasts_keeps_it_on),
-        TEST(a_press_from_before_the_cut_runs_no_pump),
+        TEST(a_reboot_ends_no_alarm_and_undoes_no_stop),
         TEST(ordinary_use_in_the_dark_closes_no_valve),
         TEST(nor_does_it_when_the_time_is_confirmed),
         TEST(a_leak_that_goes_on_closes_it_under_a_guess),

@@ -344,6 +344,7 @@ void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *
     bool was_outdated = input->is_outdated;
     input->is_outdated = false;
     if (!look->back_ms || !series->filled || !sk_subject_is_outdated(keyspace, rule, name)) return;
+    if (input->is_unknown) return; // it may be a set-point, and if not the rule is blind
     sk_rule_input how = {series, .lookback_ms = sk_look_lookback(look, input->space)};
     bool is_heard = verdict->knowledge == SK_KNOWN && verdict->since_ms >= look->back_ms && !input->is_stale;
     input->is_outdated =
@@ -415,15 +416,18 @@ static sk_ns safe_until(const sk_look *look, const sk_rule *rule, const sk_watch
 }
 
 // No window of readings since the power cut has closed yet. Under a guess the first windows also have older ones,
-// but a rule that only starts holds only if the new ones bear it out (state/seam.h).
-static bool awaits_window(const sk_look *look, const sk_rule *rule, const sk_series *series)
+// but a rule that only starts begins only if the new ones bear it out (state/seam.h).
+static bool awaits_window(const sk_look *look, const sk_rule *rule, sk_slice key, const sk_series *series)
 {
     sk_series_reader reader;
     sk_sample first;
     if (!look->back_ms || !rule->window_ms) return false;
     sk_series_reader_init(&reader, series);
     uint64_t time = sk_series_first_from(&reader, look->back_ms, &first) ? first.time : look->back_ms;
-    if (!sk_site_time_is_sure(keyspace_of(look)) && !sk_rule_only_starts(rule))
+    uint64_t began_ms = sk_rule_holds_since(keyspace_of(look), rule->id, key);
+    bool has_held = began_ms ? began_ms < look->back_ms
+                             : sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(FIRING, .id = rule->id, .name = key));
+    if (!sk_site_time_is_sure(keyspace_of(look)) && (has_held || !sk_rule_only_starts(rule)))
         time = sk_rule_later(time, look->back_ms + rule->window_ms - 1);
     return look->wall_ms <= sk_rule_window_due(rule, sk_rule_first_end(rule, time), series->newest.time);
 }
@@ -463,7 +467,7 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     input->is_stale = track.flags & SK_TRACK_STALE;
     sk_look_at_staleness(look, rule, input, key);
     bool is_late = track.written < sk_min(track.seen, look->back_ms);
-    sk_look_at_outdating(look, rule, input, key, &series, is_late || awaits_window(look, rule, &series));
+    sk_look_at_outdating(look, rule, input, key, &series, is_late || awaits_window(look, rule, key, &series));
     input->safe_until = safe_until(look, rule, input);
     sk_look_shift(look, input->lag_ms);
     if (!look->is_survey || !(track.flags & SK_TRACK_FIRING)) return;

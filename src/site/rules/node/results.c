@@ -233,7 +233,10 @@ static bool is_among(const sk_result_diff *self, const sk_ordered *set, const he
 static void mark_outdated(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
     sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_OUTDATED};
-    if ((doubts.flags & SK_DOUBT_OUTDATED) && !is_among(self, &self->results->recent, result))
+    // Under a guess its window still has the old readings when the sensor is back.
+    bool needs_old =
+        self->look->back_ms && (self->trials & SK_TRIAL_RESUMED) && !is_among(self, &self->results->resumed, result);
+    if (needs_old || ((doubts.flags & SK_DOUBT_OUTDATED) && !is_among(self, &self->results->recent, result)))
         (void)sk_findings_add(self->look->findings, keyspace_of(self), &mark);
 }
 
@@ -376,8 +379,8 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     self->look->work += RESULT_WORK;
     if (has_clash(self, set)) return;
     sk_ordered_key key = key_of(self->moment.group, finding.name);
-    if ((self->trials & SK_TRIAL_RESUMED) && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
     bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(held_result *));
+    if (begins && (self->trials & SK_TRIAL_RESUMED) && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
     if (!begins) extend_late_row(self, result, value, may_begin);
     if (!begins && self->values->replays) result->replayed = results->evaluations;
     if (begins ? !may_begin : self->values->replays && !result->is_late) return;

@@ -240,7 +240,7 @@ void sk_evidence_merge(sk_evidence *all, const sk_evidence *more)
 
 bool sk_rule_only_starts(const sk_rule *rule)
 {
-    return !sk_rule_protects(rule) && !sk_rule_cuts_out(rule);
+    return rule->severity != SK_SEVERITY_CRITICAL && !sk_rule_protects(rule) && !sk_rule_cuts_out(rule);
 }
 
 static bool is_whole(const sk_evidence *evidence, uint64_t now_ms)

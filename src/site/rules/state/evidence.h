@@ -22,7 +22,8 @@
 //   E6  A beginning is no edge if its look-back has a gap, or a reading is late. Nor is the end of what has held only
 //       beside a gap.
 //   E7  A condition that holds again while its end is withheld is renewed, so that waiting never costs a stop or an alarm.
-//   E8  A rule that only *starts* something holds across a seam only if the readings since then say so by themselves.
+//   E8  A rule that only *starts* something begins across a seam only if the readings since then say so by themselves. It
+//       does not end for want of them: that would resolve its alarm, and its return would undo a person's stop.
 #ifndef SK_SITE_RULES_STATE_EVIDENCE_H
 #define SK_SITE_RULES_STATE_EVIDENCE_H
 
@@ -62,7 +63,7 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
 sk_evidence sk_evidence_shifted(sk_evidence evidence, uint64_t by_ms); // as a clock that is so far ahead has it
 void sk_evidence_merge(sk_evidence *all, const sk_evidence *more);
 
-bool sk_rule_only_starts(const sk_rule *rule); // E8: it neither protects nor cuts out
+bool sk_rule_only_starts(const sk_rule *rule); // E8: it is not critical, and neither protects nor cuts out
 
 enum sk_truth_cause sk_evidence_cause_of_beginning(const sk_evidence *evidence, uint64_t now_ms);
 // The condition was last seen to hold at `held_ms`.

@@ -2,7 +2,7 @@
 //
 //   1. The entry of the outage marks each wish, in the registry and in the rule's WISH row, and the rule as a whole.
 //   2. The leader's next survey ends the rule's mark. It marks the inputs for which the outage was long and which have
-//      not reported since, and the results that a query does not give without them.
+//      not reported since, until they are unknown, and the results that a query does not give without them.
 //   3. A wish loses its mark when a subject holds that has none, when no subject has one, or when its condition ends.
 //
 // Invariant: only an outage marks a wish. So a sensor that never reports delays nothing that another's reading causes.
@@ -20,7 +20,7 @@ bool sk_rule_is_outdated(const sk_keyspace *keyspace, const sk_rule *rule); // i
 bool sk_subject_is_outdated(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
 
 // Whether the site has been dark since the reading at `time` for longer than that holds, or for a time that is not known.
-// A value that holds for ever gets the lookback. It may read the series' files, so it decides nothing at apply.
+// Never for a value that holds for ever, as a set-point's does. It may read the series' files, so it decides nothing at apply.
 bool sk_darkness_has_outlasted(const sk_keyspace *keyspace, const sk_rule *rule, const sk_rule_input *input,
                                uint64_t time);
 

@@ -167,15 +167,14 @@ static double value_beside_seam(const sk_rule_view *view, sk_window window, doub
     const sk_rule *rule = view->rule;
     if (!rule->threshold || !rule->window_ms || !sk_rule_keeps_truth(rule, view->level)) return value;
     uint64_t seam_ms = sk_seam_of(view->keyspace, rule->window_ms, view->track->ahead);
-    bool firing = has(view, SK_TRACK_FIRING);
-    if (!seam_ms || seam_ms + rule->window_ms <= window.from || seam_ms >= window.end ||
-        sk_rule_crosses(view, firing, value) == firing || !sk_rule_only_starts(rule))
+    if (!seam_ms || seam_ms + rule->window_ms <= window.from || seam_ms >= window.end || has(view, SK_TRACK_FIRING) ||
+        !sk_rule_crosses(view, false, value) || !sk_rule_only_starts(rule))
         return value;
     window.from = sk_rule_later(window.from, seam_ms);
     sk_window rest = window;
     sk_aggregate since = {0};
     (void)sk_series_aggregate(view->reader, &rest, 2 * samples_max, &since); // the whole was not too large
-    if (!sk_aggregate_is_filled(&since, rule->aggregator) && !counts_empty(view)) return firing ? value : NAN;
+    if (!sk_aggregate_is_filled(&since, rule->aggregator) && !counts_empty(view)) return NAN;
     return value_of(view, window, &since, seam_ms);
 }
 
