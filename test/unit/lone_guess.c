@@ -328,6 +328,27 @@ static void a_node_that_misses_the_confirmation_goes_on_guessing(void **state)
     }
 }
 
+// It reaches the oldest node only through the third one, which must pass its readings on as they come.
+static void a_detached_node_is_not_awaited_under_the_same_guess(void **state)
+{
+    site *s = open_site(8);
+    open_boiler(s);
+    s->g.post = only_clocks;
+    start_others(s, true);
+    s->g.post = NULL;
+    run(s, 5 * SK_S);
+    s->g.post = only_clocks;
+    group_unlink(&s->g, sk_mqtt_is_oldest(&node_of(s, 1)->broker) ? 1 : 2, FIRST);
+    run(s, 20 * SK_S);
+    (void)report(s, FIRST, "90");
+    run(s, 2 * SK_S);
+    assert_hot(s);
+    assert_in_range(sk_wall_look(&node_of(s, 1)->members).now_ms -
+                        strtoull(strchr(say(s, "TS.GET t{topic=edge/t}"), ':') + 1, NULL, 10),
+                    0, 5000);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(its_readings_get_the_time_that_the_others_bring),
@@ -337,6 +358,7 @@ int main(void)
                                        cmocka_unit_test(the_guess_of_the_site_leaves_room_for_its_readings),
                                        cmocka_unit_test(old_readings_without_room_do_not_pass_for_the_present),
                                        cmocka_unit_test(another_node_leaves_them_to_their_origin),
+                                       cmocka_unit_test(a_detached_node_is_not_awaited_under_the_same_guess),
                                        cmocka_unit_test(a_node_that_misses_the_confirmation_goes_on_guessing)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

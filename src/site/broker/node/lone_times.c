@@ -18,25 +18,26 @@ static int64_t offset_of(const sk_broker *broker, uint64_t now_ms)
     return (int64_t)now_ms - (int64_t)(broker->env->now / SK_MS);
 }
 
-bool sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number)
+enum sk_mqtt_record_kind sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number)
 {
     size_t count = runs->size / sizeof(lone_run);
     // What follows a guess must keep its place behind it, even if its time is right.
     const sk_own_wall *own = &broker->members->wall;
-    if (own->is_back ? !own->is_guess : !count && !sk_wall_guesses_alone(broker->members)) return false;
+    if (own->is_back ? !own->is_guess : !count && !sk_wall_guesses_alone(broker->members)) return SK_MQTT_STEP_MERGED;
     lone_run run = {number, offset_of(broker, sk_wall_look(broker->members).now_ms)};
     lone_run *last = count ? (lone_run *)(void *)runs->data + count - 1 : NULL;
     if (last && llabs(run.offset_ms - last->offset_ms) <= SK_WALL_SET_MS) last->last = number;
     else if (count < RUNS_MAX) sk_buffer_append(runs, &run, sizeof run);
-    return !own->is_back || !broker->attachment.id;
+    return own->is_back ? SK_MQTT_STEP_GUESSED : SK_MQTT_STEP_LONE;
 }
 
-bool sk_mqtt_lone_has(const sk_buffer *runs, uint64_t number)
+void sk_mqtt_lone_assume(sk_broker *broker, sk_buffer *runs, uint64_t newest_ms)
 {
-    return runs->size && number <= ((const lone_run *)(const void *)runs->data)[runs->size / sizeof(lone_run) - 1].last;
+    if (newest_ms < SK_WALL_END_MS)
+        sk_buffer_append(runs, &(lone_run){0, offset_of(broker, newest_ms)}, sizeof(lone_run));
 }
 
-// The site's time of its arrival, by its age. One of an earlier start is at least so old. 0: that is not known.
+// The site's time of its arrival, by its age. One of number 0 is at least so old. 0: that is not known.
 static uint64_t time_by_age(sk_broker *broker, const sk_buffer *runs, uint64_t number, uint64_t lone_ms)
 {
     const lone_run *list = (const lone_run *)(const void *)runs->data;
@@ -55,9 +56,6 @@ bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t num
     bool is_exact = aged_ms && number;
     uint64_t time_ms = is_exact ? aged_ms : aged_ms ? sk_min(aged_ms, lone_ms) : lone_ms;
     sk_outage outage = sk_outage_latest(broker->keyspace);
-    // Its origin may have counted further than a site that has only just returned.
-    if (!aged_ms && sk_outage_may_move_readings(&outage, broker->keyspace->clock_ms))
-        time_ms = sk_min(time_ms, outage.dark.to_ms);
     if (outage.kind == SK_OUTAGE_GUESSED && time_ms < outage.dark.from_ms && time_ms < lone_ms)
         time_ms = sk_min(lone_ms, outage.dark.from_ms);
     time_ms = sk_min(time_ms, sk_wall_look(broker->members).now_ms);

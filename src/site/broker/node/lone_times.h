@@ -1,6 +1,6 @@
 // A node that has started without a majority stamps its spooled messages by a lone guess (node/members/wall.h), and marks
 // them. Their ages are known all the same, so it passes them on with the site's time of their arrival. It does the same
-// under the site's guess, which may be confirmed while it is cut off, but marks those messages only when it is detached.
+// under the site's guess, which may be confirmed while it is cut off. Those messages count as lone ones from then on.
 //
 // Its time may jump before it rejoins, when it hears a peer's clock or a time server. So it remembers *runs* of messages,
 // each with the difference between their times and the monotonic clock. They are in memory only.
@@ -13,9 +13,10 @@
 
 #include "site/broker/node/state.h"
 
-// The numbers are those of this node's spool, and 0 is any of an earlier start. Another node's messages have no `runs`.
-bool sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number); // true: the message is to be marked
-bool sk_mqtt_lone_has(const sk_buffer *runs, uint64_t number);               // marked or not
+// The numbers are those of this node's spool, and 0 is any of an earlier start or of another node.
+enum sk_mqtt_record_kind sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number); // returns its mark
+// Makes the only run of another node's messages, as if the newest of them had just arrived.
+void sk_mqtt_lone_assume(sk_broker *broker, sk_buffer *runs, uint64_t newest_ms);
 // False: it keeps its mark.
 bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t number, sk_mqtt_message *message);
 

@@ -11,6 +11,7 @@
 #include "site/broker/node/lone_times.h"
 #include "site/broker/node/pace.h"
 #include "site/broker/state/extension.h"
+#include "redis/keyspace/site_time.h"
 #include "redis/mergespace/mergespace.h"
 #include "site/broker/state/moved.h"
 #include "site/broker/state/waiting.h"
@@ -81,7 +82,7 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
     }
     uint64_t in_key = ++spool->last;
     sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
-    if (sk_mqtt_lone_note(broker, &spool->lone_runs, spool->last)) record.kind = SK_MQTT_STEP_LONE;
+    record.kind = sk_mqtt_lone_note(broker, &spool->lone_runs, spool->last);
     sk_buffer origin = {0}, step = {0};
     if (broker->env->level >= SK_LEVEL_4) {
         sk_mqtt_origin_write(&origin, &(sk_mqtt_origin){identity->node, spool->run, 0, spec.will});
@@ -178,23 +179,29 @@ static bool find_own(const sk_broker *broker, sk_mqtt_place after, sk_mqtt_place
     return found.boot != after.boot ? found.boot > after.boot : found.number > after.number;
 }
 
+// The time of that node's last message. 0: it has none.
+static uint64_t newest_time_of(const sk_broker *broker, sk_node_id node)
+{
+    char end[KEY_SIZE + 1];
+    spell(end, node, UINT64_MAX, UINT64_MAX);
+    uint64_t before = sk_tree_rank(&broker->spool.messages, sk_slice_make(end, KEY_SIZE));
+    sk_slice place;
+    sk_value value;
+    if (!before || !sk_tree_at(&broker->spool.messages, before - 1, &place, &value) || origin_of(place.data) != node)
+        return 0;
+    moved last = entry_of(place, &value);
+    sk_mqtt_message message;
+    return read_step(broker, &last, &(sk_mqtt_record){0}, &message) ? message.arrived_ms : 0;
+}
+
 void sk_mqtt_spool_recall_time(sk_broker *broker)
 {
     if (broker->spool.last) return;
     if (sk_wall_own_ms(broker->members) >= SK_WALL_BEGIN_MS && !sk_wall_look(broker->members).is_guess) return;
-    char end[KEY_SIZE + 1];
-    spell(end, broker->env->identity.node, UINT64_MAX, UINT64_MAX);
-    uint64_t before = sk_tree_rank(&broker->spool.messages, sk_slice_make(end, KEY_SIZE));
-    sk_slice place;
-    sk_value value;
-    if (!before || !sk_tree_at(&broker->spool.messages, before - 1, &place, &value) ||
-        origin_of(place.data) != broker->env->identity.node)
-        return;
-    moved last = entry_of(place, &value);
-    sk_mqtt_message message;
-    if (read_step(broker, &last, &(sk_mqtt_record){0}, &message) && message.arrived_ms < SK_WALL_END_MS &&
-        message.arrived_ms >= sk_wall_look(broker->members).now_ms)
-        sk_wall_logged(broker->members, (int64_t)message.arrived_ms + 1);
+    uint64_t newest_ms = newest_time_of(broker, broker->env->identity.node);
+    if (!newest_ms) return;
+    if (newest_ms < SK_WALL_END_MS && newest_ms >= sk_wall_look(broker->members).now_ms)
+        sk_wall_logged(broker->members, (int64_t)newest_ms + 1);
     sk_wall_note_mergeable_write(broker->members);
     (void)sk_mqtt_lone_note(broker, &broker->spool.lone_runs, 0);
 }
@@ -251,6 +258,12 @@ static sk_ns stuck_at(const sk_broker *broker)
 // so it gets as long as a stuck one. This row of `passed` says when that time is up.
 #define LONE_ROW(node) sk_slice_make((const sk_node_id[]){(node), 0}, 2 * sizeof(sk_node_id))
 
+static bool is_lone(const sk_broker *broker, const sk_mqtt_record *step)
+{
+    return step->kind == SK_MQTT_STEP_LONE ||
+           (step->kind == SK_MQTT_STEP_GUESSED && sk_site_time_is_sure(broker->keyspace));
+}
+
 static bool awaits_origin(const sk_broker *broker, sk_node_id node)
 {
     sk_value row;
@@ -264,7 +277,7 @@ static bool begins_to_await(sk_broker *broker, const moved *one)
     sk_mqtt_record step;
     sk_mqtt_message message;
     if (!peer || peer->linked || sk_tree_get(&broker->spool.passed, LONE_ROW(node), &(sk_value){0})) return false;
-    if (!read_step(broker, one, &step, &message) || step.kind != SK_MQTT_STEP_LONE) return false;
+    if (!read_step(broker, one, &step, &message) || !is_lone(broker, &step)) return false;
     sk_tree_put(&broker->spool.passed, LONE_ROW(node), (sk_value){.meta = stuck_at(broker)});
     return true;
 }
@@ -326,6 +339,18 @@ typedef struct move {
     size_t gaps;
 } move;
 
+// False: its true time is not known.
+static bool restamp(sk_broker *broker, const moved *one, const sk_mqtt_record *step, sk_mqtt_message *message)
+{
+    if (origin_of(one->key) == broker->env->identity.node)
+        return sk_mqtt_lone_restamp(broker, &broker->spool.lone_runs, one->ours ? step->number : 0, message);
+    sk_buffer runs = {0};
+    sk_mqtt_lone_assume(broker, &runs, newest_time_of(broker, origin_of(one->key)));
+    (void)sk_mqtt_lone_restamp(broker, &runs, 0, message);
+    sk_buffer_deinit(&runs);
+    return false;
+}
+
 // What was spooled without knowing who wants it is left out here.
 static void log_step(sk_broker *broker, moved *one, move *all)
 {
@@ -344,11 +369,8 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     all->skipped = origin.skipped + 1;
     if (!sk_mqtt_spool_wants(broker, &message)) return;
     all->skipped = 0;
-    bool is_own = origin_of(one->key) == broker->env->identity.node;
-    const sk_buffer *runs = is_own ? &broker->spool.lone_runs : &(sk_buffer){0};
-    bool is_guess = step.kind == SK_MQTT_STEP_LONE || (one->ours && sk_mqtt_lone_has(runs, step.number));
-    bool stays_lone = is_guess && broker->env->level >= SK_LEVEL_6 &&
-                      !sk_mqtt_lone_restamp(broker, runs, one->ours ? step.number : 0, &message);
+    bool stays_lone =
+        is_lone(broker, &step) && broker->env->level >= SK_LEVEL_6 && !restamp(broker, one, &step, &message);
     sk_buffer *bytes = &broker->encoded;
     sk_buffer_clear(bytes);
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);

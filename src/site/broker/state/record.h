@@ -67,6 +67,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_ADDITION = 24,   //                                       addition   addition.h; level 6
     SK_MQTT_STEP_LONE = 25,       // as MERGED, but the message's time is a guess: node/lone_times.h; level 6
     SK_MQTT_STEP_WRITTEN = 26,    // queue             sequence                       waiting.h
+    SK_MQTT_STEP_GUESSED = 27,    // as MERGED, but stamped by the site's guess. Only in a spool; level 6
     SK_MQTT_STEP_LINK_NEWS = 28,  // link              news_kind  topic    count, reason: link_health.h
     SK_MQTT_STEP_RIGHTS = 30,     // version           base                users      revoke.h
 
