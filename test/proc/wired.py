@@ -8,7 +8,7 @@ import sys
 
 from connectors import ADMIN, Machines
 from harness import SKEIND, ConnectionLost, Resp, RespError, cannot_run, wait_for
-from nodes import skein
+from nodes import DONE_BEFORE, skein
 
 FAR = "192.0.2.100"
 
@@ -71,16 +71,24 @@ class WiredSite(Machines):
         return super().skein(*words, login=self.login, **named)
 
     def call(self, host, *words):
-        """`host` is a machine's number or an address."""
-        problem = [None]
+        """`host` is a machine's number or an address. A command that may have succeeded does not fail by being done already."""
+        problems, may_be_done = [], False
 
         def reply():
+            nonlocal may_be_done
+            is_sent = False
             try:
                 with Remote(host if isinstance(host, str) else f"192.0.2.{host}", self.authorities) as client:
+                    is_sent = True
                     return [client.call(*words)]
             except (OSError, ConnectionLost, RespError) as error:
-                problem[0] = error
-        return wait_for((host, words, problem), reply, 90, 0.1)[0]
+                if may_be_done and DONE_BEFORE.match(str(error)):
+                    return ["OK"]
+                may_be_done |= is_sent and (not isinstance(error, RespError) or str(error).startswith("UNKNOWN"))
+                if str(error) not in problems:
+                    problems.append(str(error))
+                return None
+        return wait_for((host, words, problems), reply, 90, 0.1)[0]
 
     def wait_voters(self):
         wait_for("all vote", lambda: self.skein("member", "list", code=None).count("voter") == len(self.processes), 90, 0.2)
