@@ -81,7 +81,9 @@ uint64_t sk_mqtt_pace_room(sk_broker *broker)
     pace->asked_at = broker->env->now;
     if (pace->room) return pace->room;
     if (broker->env->now < pace->again_at) return 0;
-    if (broker->totals.queued_bytes > bound / 2 && !all_have_caught_up(broker)) return 0;
+    // Until the subscribers are back nothing drains, and rounds that are under way grow by the alarms that they raise.
+    uint64_t unpaced = broker->env->now < broker->attachment.since + patience(broker) ? bound / 4 : bound / 2;
+    if (broker->totals.queued_bytes > unpaced && !all_have_caught_up(broker)) return 0;
     uint64_t for_all = bound / 4, unused = sk_minus(bound, broker->totals.queued_bytes);
     if (!pace->began) for_all = sk_min(for_all, unused / 2);
     pace->room = 1 + sk_min(bound / 8, for_all / (broker->members->peer_count + 1));

@@ -6,7 +6,8 @@
 // The first round waits for nobody, so for that they share at most half of the room that is free.
 //
 // Sessions that are away, or that have acknowledged nothing for a while, are not waited for: the queues' bound is their
-// limit as for any other message. But those that are away get a moment to return after this node has attached.
+// limit as for any other message. But those that are away get a moment to return after this node has attached,
+// and during that moment the rounds begin at a quarter.
 #ifndef SK_SITE_BROKER_NODE_PACE_H
 #define SK_SITE_BROKER_NODE_PACE_H
 
