@@ -60,10 +60,10 @@ def turns(subjects: list[Subject]) -> Iterator[Subject]:
 
 
 def run(subject: Subject, seed: int) -> Result:
-    # Given a range, the simulator also reports a crash or an endless loop. Ctrl-C does not reach its session.
+    # Given a range, the simulator also reports a crash or an endless loop. Ctrl-C does not reach its process group.
     command = [*subject.command, "--seeds", f"{seed}..{seed}"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
-                          start_new_session=True) as child:
+                          process_group=0) as child:
         assert child.stdout
         output = child.stdout.read()
         _, status, used = os.wait4(child.pid, 0)
