@@ -27,12 +27,6 @@ bool sk_site_time_is_sure(const sk_keyspace *keyspace)
     return sk_metadata_counter(&keyspace->metadata, latest_row).meta != SK_OUTAGE_GUESSED;
 }
 
-sk_site_time sk_site_time_of(const sk_keyspace *keyspace, const sk_command_context *context)
-{
-    int64_t now_ms = (int64_t)context->clock_ms + context->wall_offset_ms;
-    return (sk_site_time){now_ms > 0 ? (uint64_t)now_ms : 0, sk_site_time_is_sure(keyspace)};
-}
-
 // ---- The record ----
 
 static sk_slice name_of(uint8_t room[NAME_SIZE], enum sk_time_period_kind kind, uint64_t to_ms)

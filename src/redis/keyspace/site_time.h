@@ -31,12 +31,6 @@ enum {
     SK_TIME_PERIODS_MAX = 16384, // of each kind, which is a power cut a day for 44 years; then the shortest goes
 };
 
-typedef struct sk_site_time {
-    uint64_t now_ms; // since 1970
-    bool is_sure;
-} sk_site_time;
-
-sk_site_time sk_site_time_of(const sk_keyspace *keyspace, const sk_command_context *context);
 bool sk_site_time_is_sure(const sk_keyspace *keyspace);
 
 // ---- The record. It outlasts samples and buckets, and no flush touches it ----
