@@ -15,6 +15,8 @@ static const struct spelling {
     {"WHEN 'max(t) < 4'", ON " " OFF " SAFE off REFRESH 2m", false},
     {"WHEN 'max(t) > 4'", OFF " " ON " KEEP", false},
     {"WHEN 'min_over_time(t[10m]) < 4'", ON " " OFF " KEEP", false},
+    {"WHEN 'min_over_time(t[30m]) < 4'", ON " " OFF " SAFE off KEEP", false},
+    {"WHEN 'min_over_time(t[30m]) < 4' SEVERITY critical", ON " " OFF " SAFE off KEEP", false},
     {"WHEN 'avg_over_time(t[10m]) < 4'", ON " " OFF " SAFE off REFRESH 2m", false},
     {"SERIES FILTER __name__=t WINDOW 60000 AGGREGATION min BELOW 4 SEVERITY warning", ON " " OFF " KEEP", true},
 };
@@ -133,6 +135,11 @@ static void nor_when_the_sensor_reports_at_once(void **state)
     thaws(true, 0);
 }
 
+static void nor_when_the_rule_has_gone_blind_meanwhile(void **state)
+{
+    thaws(true, 15 * MINUTE);
+}
+
 static void the_first_reading_brings_the_heat_back(void **state)
 {
     freezes_on(false);
@@ -203,6 +210,7 @@ int main(void)
         TEST(an_old_frost_starts_nothing),
         TEST(nor_does_it_under_a_guess),
         TEST(nor_when_the_sensor_reports_at_once),
+        TEST(nor_when_the_rule_has_gone_blind_meanwhile),
         TEST(the_first_reading_brings_the_heat_back),
         TEST(so_it_does_under_a_guess),
         TEST(an_outage_within_the_hold_changes_nothing),

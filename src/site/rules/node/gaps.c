@@ -164,7 +164,8 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
                     is_taken_by(gaps->condition->expr, selector->expr, sk_sample_walk_is_for_meters);
     input->gap = is_meter ? find_long_step(site, rule, &question, input) : (sk_input_gap){0};
     uint64_t resumed_ms = find_resumption(rule, &question, input->wall_ms);
-    input->gap.resumed_ms = gaps->only_starts ? sk_rule_later(input->gap.resumed_ms, resumed_ms) : 0;
+    if (gaps->only_starts) input->gap.resumed_ms = sk_rule_later(input->gap.resumed_ms, resumed_ms);
+    else input->gap.resumed_ms = gaps->protects ? 0 : resumed_ms;
     if (is_meter && !gaps->only_starts && resumed_ms && awaits_length(site, selector->look_back_ms))
         input->gap.counts_from = resumed_ms;
 }

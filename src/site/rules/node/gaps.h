@@ -14,7 +14,8 @@
 //       on, a result that begins starts nothing, and a cut-out does not end. That lasts no longer than the look-back
 //       begins in the gap.
 //   G7  A rule that only starts something is tried without what its inputs had before a seam (E8 of state/evidence.h),
-//       or a meter before a gap longer than the look-back. A result begins only if it is given both ways.
+//       or a meter before a gap longer than the look-back. A result begins only if it is given both ways. A critical
+//       rule's alarm does not wait for that, but its start does (state/outdated.h).
 //   G8  Of what a meter has used in a gap, a look-back gets only its share by time. Across a seam that share is not known.
 //       A stop then gets none while a confirmation may yet tell it, and afterwards all, if it looks back so far.
 #ifndef SK_SITE_RULES_NODE_GAPS_H

@@ -344,7 +344,6 @@ void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *
     bool was_outdated = input->is_outdated;
     input->is_outdated = false;
     if (!look->back_ms || !series->filled || !sk_subject_is_outdated(keyspace, rule, name)) return;
-    if (input->is_unknown) return; // it may be a set-point, and if not the rule is blind
     sk_rule_input how = {series, .lookback_ms = sk_look_lookback(look, input->space)};
     bool is_heard = verdict->knowledge == SK_KNOWN && verdict->since_ms >= look->back_ms && !input->is_stale;
     input->is_outdated =
@@ -470,7 +469,9 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     sk_look_at_outdating(look, rule, input, key, &series, is_late || awaits_window(look, rule, key, &series));
     input->safe_until = safe_until(look, rule, input);
     sk_look_shift(look, input->lag_ms);
-    if (!look->is_survey || !(track.flags & SK_TRACK_FIRING)) return;
+    // A gateway's alarm ends with its return, but the value behind it is not known until it is reported.
+    bool switches = rule->threshold && sk_rule_keeps_truth(rule, look->space->env->level);
+    if (!look->is_survey || !(switches || (track.flags & SK_TRACK_FIRING))) return;
     sk_finding unseen = {true, key, .value = (double)input->verdict.since_ms, .kind = SK_FOUND_UNSEEN};
     if (input->is_unknown) (void)sk_findings_add(look->findings, keyspace, &unseen);
     else if (input->verdict.knowledge == SK_WAITS) (void)sk_findings_keep(look->findings, keyspace, unseen.kind, key);

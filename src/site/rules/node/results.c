@@ -380,7 +380,8 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (has_clash(self, set)) return;
     sk_ordered_key key = key_of(self->moment.group, finding.name);
     bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(held_result *));
-    if (begins && (self->trials & SK_TRIAL_RESUMED) && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
+    bool is_tried = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED);
+    if (begins && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
     if (!begins) extend_late_row(self, result, value, may_begin);
     if (!begins && self->values->replays) result->replayed = results->evaluations;
     if (begins ? !may_begin : self->values->replays && !result->is_late) return;

@@ -2,7 +2,7 @@
 //
 //   1. The entry of the outage marks each wish, in the registry and in the rule's WISH row, and the rule as a whole.
 //   2. The leader's next survey ends the rule's mark. It marks the inputs for which the outage was long and which have
-//      not reported since, until they are unknown, and the results that a query does not give without them.
+//      not reported since, and the results that a query does not give without them.
 //   3. A wish loses its mark when a subject holds that has none, when no subject has one, or when its condition ends.
 //
 // Invariant: only an outage marks a wish. So a sensor that never reports delays nothing that another's reading causes.
