@@ -119,6 +119,14 @@ static size_t inflight_bytes_max(const sk_raft_replica *raft, const sk_raft_peer
     return raft->limits.inflight_bytes_max * (catches_up ? 2 : 1);
 }
 
+// One message may fill a whole window. A peer that catches up then gets a second, but only in a later turn, which
+// knows whether the first has crowded the link.
+static bool may_send_second(const sk_raft_replica *raft, const sk_raft_peer *peer)
+{
+    return peer->inflight.count == 1 && peer->sent < raft->now &&
+           inflight_bytes_max(raft, peer) > raft->limits.inflight_bytes_max;
+}
+
 static bool may_send(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
     if (!sk_raft_is_fed(peer) || peer->witness || peer->seat.witness) return false;
@@ -127,6 +135,7 @@ static bool may_send(const sk_raft_replica *raft, const sk_raft_peer *peer)
     if (peer->down || peer->fetching || raft->now < peer->blocked_until) return false;
     if (peer->progress == SK_RAFT_SNAPSHOT) return false;
     if (peer->progress == SK_RAFT_PROBE) return !peer->probing;
+    if (may_send_second(raft, peer)) return true;
     return peer->next <= raft->log.last && peer->inflight.count < raft->limits.inflight_count_max &&
            peer->inflight_bytes < inflight_bytes_max(raft, peer);
 }
@@ -183,7 +192,7 @@ static void replicate_to(sk_raft_replica *raft, sk_raft_peer *peer, built *share
         }
         if (peer->next <= raft->log.last && !sk_raft_log_entry(&raft->log, peer->next)) {
             // What is read and finds no room in the window has to be read again.
-            bool has_room = peer->inflight_bytes <= inflight_bytes_max(raft, peer) / 4 * 3;
+            bool has_room = peer->inflight_bytes <= inflight_bytes_max(raft, peer) / 4 * 3 || may_send_second(raft, peer);
             if (has_room && answers(raft, peer)) fetch_for(raft, peer);
             return;
         }
