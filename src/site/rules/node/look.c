@@ -431,6 +431,36 @@ static bool awaits_window(const sk_look *look, const sk_rule *rule, sk_slice key
     return look->wall_ms <= sk_rule_window_due(rule, sk_rule_first_end(rule, time), series->newest.time);
 }
 
+// The series is back after more than a window, but the rule has judged none with its new readings yet.
+static bool has_only_old_windows(const sk_look *look, const sk_rule *rule, sk_slice key, const sk_rule_track *track,
+                                 const sk_series *series)
+{
+    sk_value row;
+    sk_series_reader reader;
+    sk_sample first;
+    if (!rule->window_ms || !sk_rule_row_get(keyspace_of(look), SK_RULE_ROW(UNSEEN, .id = rule->id, .name = key), &row))
+        return false;
+    uint64_t silent_ms = (uint64_t)sk_double_of(row.meta) + SK_RULE_NEAR_MS;
+    sk_series_reader_init(&reader, series);
+    return sk_series_first_from(&reader, silent_ms, &first) && first.time > silent_ms + rule->window_ms &&
+           first.time <= look->wall_ms + SK_RULE_NEAR_MS && track->next <= sk_rule_first_end(rule, first.time);
+}
+
+// An alarm for the unknown ends when the gateway or the sensor is back. A switch has to wait for the rule's new result.
+static void note_unseen(sk_look *look, const sk_rule *rule, const sk_watched_input *input, const sk_rule_track *track,
+                        const sk_series *series)
+{
+    const sk_keyspace *keyspace = keyspace_of(look);
+    bool switches = rule->threshold && sk_rule_keeps_truth(rule, look->space->env->level);
+    if (!switches && !(track->flags & SK_TRACK_FIRING)) return;
+    sk_finding unseen = {true, input->key, .value = (double)input->verdict.since_ms, .kind = SK_FOUND_UNSEEN};
+    bool lags = switches && !input->is_unknown && has_only_old_windows(look, rule, input->key, track, series);
+    if (lags) sk_look_needs(look, SK_SURVEY_SOON);
+    if (input->is_unknown) (void)sk_findings_add(look->findings, keyspace, &unseen);
+    else if (lags || input->verdict.knowledge == SK_WAITS)
+        (void)sk_findings_keep(look->findings, keyspace, unseen.kind, input->key);
+}
+
 static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *input)
 {
     const sk_keyspace *keyspace = keyspace_of(look);
@@ -469,12 +499,7 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     sk_look_at_outdating(look, rule, input, key, &series, is_late || awaits_window(look, rule, key, &series));
     input->safe_until = safe_until(look, rule, input);
     sk_look_shift(look, input->lag_ms);
-    // A gateway's alarm ends with its return, but the value behind it is not known until it is reported.
-    bool switches = rule->threshold && sk_rule_keeps_truth(rule, look->space->env->level);
-    if (!look->is_survey || !(switches || (track.flags & SK_TRACK_FIRING))) return;
-    sk_finding unseen = {true, key, .value = (double)input->verdict.since_ms, .kind = SK_FOUND_UNSEEN};
-    if (input->is_unknown) (void)sk_findings_add(look->findings, keyspace, &unseen);
-    else if (input->verdict.knowledge == SK_WAITS) (void)sk_findings_keep(look->findings, keyspace, unseen.kind, key);
+    if (look->is_survey) note_unseen(look, rule, input, &track, &series);
 }
 
 static void look_at_due_tracks(sk_look *look, const sk_rule *rule)
