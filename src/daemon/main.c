@@ -268,6 +268,7 @@ static void node_config(const daemon_state *daemon, sk_node_config *out)
 {
     const sk_settings *settings = &daemon->options.settings;
     sk_settings_node_config(settings, out);
+    out->rules_memory = settings->node_memory_max ? settings->node_memory_max : sk_host_memory_total() / 2;
     if (daemon->identity.witness) sk_node_config_witness(out);
     out->mqtt.on = daemon->reload.port_count > 0;
     out->seed = sk_random_u64();

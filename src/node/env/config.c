@@ -44,6 +44,7 @@ void sk_node_config_default(sk_node_config *config)
         .reply_size_max = 64 * 1024 * 1024,
         .turn_work_max = 8 * 1024,
         .clients_memory_max = 1024 * 1024 * 1024,
+        .rules_memory = 1024 * 1024 * 1024,
         .password_rounds = 100 * 1000,
         .acl_log_max = 128,
         .clients_max = 10000,

@@ -1,12 +1,13 @@
 // The series that a rule reads, as the leader remembers them. A *survey* searches for all of them. Between surveys each
 // is judged alone, when it has a reading or when its value runs out.
 //
-// Invariant: an input is in `readers` and in `by_group`, and in `by_due` unless it is never due.
+// Invariant: an input is in `readers` and in `by_group`, and in `by_due` unless it is never due. While a rule's inputs are
+// *packed* (alike.h) they are in none of these, and can only be unpacked or cleared.
 #ifndef SK_SITE_RULES_NODE_INPUTS_H
 #define SK_SITE_RULES_NODE_INPUTS_H
 
 #include "base/time.h"
-#include "site/rules/node/ordered.h"
+#include "site/rules/node/texts.h"
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/unknown.h"
 
@@ -96,15 +97,17 @@ static inline uint64_t sk_input_site_time(const sk_watched_input *input, uint64_
     return input->lag_ms < 0 && own_ms <= (uint64_t)-input->lag_ms ? 1 : own_ms + (uint64_t)input->lag_ms;
 }
 
-// Set the first two, and zero the rest.
+// Set the first three, and zero the rest.
 typedef struct sk_rule_inputs {
     uint64_t rule;
-    sk_ordered *readers; // of all rules: hash of the key, rule, identity
-    sk_ordered by_group; // group, selector, identity
-    sk_buffer by_due;    // pointers, as a binary heap by due and identity
-    uint32_t survey;     // counts them
-    uint64_t found;      // by the one under way
-    uint64_t polled_ms;  // the space's clock at a time when no input had a reading that is still to be judged; 0: none
+    sk_ordered *readers;   // of all rules: hash of the key, rule, identity
+    sk_input_texts *texts; // of all rules, or NULL
+    sk_buffer packed;      // empty: they are not
+    sk_ordered by_group;   // group, selector, identity
+    sk_buffer by_due;      // pointers, as a binary heap by due and identity
+    uint32_t survey;       // counts them
+    uint64_t found;        // by the one under way
+    uint64_t polled_ms; // the space's clock at a time when no input had a reading that is still to be judged; 0: none
 } sk_rule_inputs;
 
 // The input with the identity and key of `wanted`, which is copied if there is none. It counts as found by this survey.
@@ -113,6 +116,9 @@ sk_watched_input *sk_inputs_take(sk_rule_inputs *inputs, const sk_watched_input 
 void sk_inputs_remove_unfound(sk_rule_inputs *inputs, void (*note)(sk_ordered *groups, uint64_t group),
                               sk_ordered *groups);
 void sk_inputs_clear(sk_rule_inputs *inputs);
+uint64_t sk_inputs_bytes(const sk_rule_inputs *inputs); // about what the unpacked ones take, without their texts
+void sk_inputs_pack(sk_rule_inputs *inputs);            // pointers to them become invalid
+void sk_inputs_unpack(sk_rule_inputs *inputs);
 
 // The first entry from `at` on, in either map. `at` moves behind it. NULL: there is none.
 sk_watched_input *sk_inputs_next(const sk_ordered *map, sk_ordered_key *at);

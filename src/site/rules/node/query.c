@@ -24,6 +24,7 @@ enum {
     MOMENTS_OF_LOOK = 256,    // for one group, so that a fast sensor keeps no other waiting
     BACKLOG_MAX = 100 * 1000, // of late readings, and of moments that one group takes without catching up
     EVALUATION_WORK = 64,
+    FEW_INPUTS = 16,
     RETIRED_LATELY_MS = 60 * 1000,
 };
 static const sk_ns time_max = 60 * SK_S;
@@ -114,12 +115,23 @@ void sk_rule_query_give_up(sk_rule_query *self)
     self->knows_results = false;
 }
 
-void sk_rule_query_close(sk_rule_query *self)
+uint64_t sk_rule_query_bytes(const sk_rule_query *self)
+{
+    enum { RESULT_BYTES = 400, MOMENT_BYTES = 64 };
+    return self->results.held.tree.count * RESULT_BYTES + self->moments.tree.count * MOMENT_BYTES;
+}
+
+void sk_rule_query_forget(sk_rule_query *self)
 {
     rest(self);
     sk_rule_results_clear(&self->results);
     sk_ordered_clear(&self->moments);
     sk_ordered_clear(&self->troubled);
+}
+
+void sk_rule_query_close(sk_rule_query *self)
+{
+    sk_rule_query_forget(self);
     sk_condition_deinit(&self->condition);
     sk_buffer_deinit(&self->name);
     sk_buffer_deinit(&self->labels);
@@ -229,13 +241,24 @@ static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule
     sk_inputs_plan(self->inputs, input, SK_NEVER);
 }
 
-// See step/barred.h. The first reading of an idle input may trip a cut-out before the next survey.
-static void remember_input(sk_look *look, const sk_watched_input *input, const sk_watched_input *before)
+// The rows of many broad queries would fill the space, which would then refuse readings.
+static bool has_room_for_input(const sk_look *look, const sk_rule *rule, const sk_keyspace *keyspace)
 {
+    uint64_t max = keyspace->limits.memory_max;
+    if (!max || rule->texts[SK_RULE_DEVICE].size || look->inputs->by_group.tree.count <= FEW_INPUTS) return true;
+    return sk_rule_table(keyspace)->bytes < max / 8 && sk_keyspace_bytes(keyspace) < max - max / 4;
+}
+
+// See step/barred.h. The first reading of an idle input may trip a cut-out before the next survey.
+static void remember_input(sk_look *look, const sk_rule *rule, const sk_watched_input *input,
+                           const sk_watched_input *before)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(look->space->machine);
     if (look->user == SK_USER_NODE || look->space->env->level < SK_LEVEL_6 || input->is_idle) return;
-    if (look->is_survey || before->is_idle)
-        (void)sk_findings_add(look->findings, sk_keyspace_of(look->space->machine),
-                              &(sk_finding){true, input->key, .kind = SK_FOUND_INPUT});
+    if (!look->is_survey && !before->is_idle) return;
+    if (has_room_for_input(look, rule, keyspace))
+        (void)sk_findings_add(look->findings, keyspace, &(sk_finding){true, input->key, .kind = SK_FOUND_INPUT});
+    else (void)sk_findings_keep(look->findings, keyspace, SK_FOUND_INPUT, input->key);
 }
 
 // `series` is NULL if it has gone. True: the query may give something else now.
@@ -280,7 +303,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0},
                                 sk_series_online_since(&look->hearing, series), input);
     }
-    remember_input(look, input, &before);
+    remember_input(look, rule, input, &before);
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
     sk_look_shift(look, input->lag_ms);

@@ -38,5 +38,7 @@ enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *query, sk_look *look
 bool sk_rule_query_loses_space(const sk_rule_query *query); // the look must be given up in this turn
 // The look, or its findings, have come to nothing. The next must be a survey.
 void sk_rule_query_give_up(sk_rule_query *query);
+void sk_rule_query_forget(sk_rule_query *query);          // frees its results and moments; it must not look again
+uint64_t sk_rule_query_bytes(const sk_rule_query *query); // about what those take
 
 #endif

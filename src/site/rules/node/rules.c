@@ -328,9 +328,17 @@ void sk_rules_stop(sk_rules *rules)
         sk_rule_watcher_stop(&SK_CONTAINER(at, rule_runner, link)->watcher);
 }
 
-static void close_runner(rule_runner *runner)
+// All runners have the same, and the last closes it.
+static sk_rule_budget *budget_of(const sk_rules *rules, const sk_space *space)
+{
+    if (sk_list_empty(&rules->runners)) return sk_rule_budget_open(space->env->config.rules_memory);
+    return SK_CONTAINER(rules->runners.next, rule_runner, link)->watcher.budget;
+}
+
+static void close_runner(const sk_rules *rules, rule_runner *runner)
 {
     sk_list_remove(&runner->link);
+    if (sk_list_empty(&rules->runners)) sk_rule_budget_close(runner->watcher.budget);
     sk_buffer_deinit(&runner->work.reply);
     sk_buffer_deinit(&runner->delivery.reply);
     sk_buffer_deinit(&runner->report.reply);
@@ -345,7 +353,7 @@ void sk_rules_deinit(sk_rules *rules)
     sk_outages_deinit(&rules->outages);
     for (sk_list *at = rules->runners.next, *next; at != &rules->runners; at = next) {
         next = at->next;
-        close_runner(SK_CONTAINER(at, rule_runner, link));
+        close_runner(rules, SK_CONTAINER(at, rule_runner, link));
     }
 }
 
@@ -368,6 +376,7 @@ void sk_rules_turn(sk_rules *rules)
     for (const sk_space *space; (space = find_unserved(rules));) {
         rule_runner *runner = sk_alloc_zeroed(sizeof *runner);
         runner->space = space->id;
+        runner->watcher.budget = budget_of(rules, space);
         runner->work = (sk_future){.resolved = &rules->resolved, .expires = true};
         runner->delivery = (sk_future){.resolved = &rules->resolved, .expires = true, .remote = true};
         runner->report = runner->work;
@@ -389,7 +398,7 @@ void sk_rules_turn(sk_rules *rules)
         }
         sk_rule_watcher_stop(&runner->watcher); // a space that closes is freed in a later turn
         runner->stamp = 0;
-        if (!runner->working && !runner->delivering && !runner->reporting) close_runner(runner);
+        if (!runner->working && !runner->delivering && !runner->reporting) close_runner(rules, runner);
     }
 }
 

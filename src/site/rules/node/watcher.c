@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "acl/check.h"
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/numbers.h"
@@ -13,6 +14,9 @@
 enum { TURNS_OF_CALL = 16, MARKS_HASHED_MAX = 256, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
 static const sk_ns health_pause = 1 * SK_S, look_pause = 5 * SK_S, retry_pause = 1 * SK_S, urgent_pause = 1 * SK_S;
 static const sk_ns disk_pause = 2 * SK_MS, loading_pause = 100 * SK_MS;
+static const sk_ns packed_pause = 10 * SK_S, refused_pause = 60 * SK_S;
+enum { NEWS_MAX = 64 * 1024 };
+enum { PACKED_BYTES = 96 }; // of an input, until that is known. It is ample, so that a new rule displaces no equal one
 
 struct sk_watched_rule {
     uint64_t id, digest; // the second is a hash of its definition
@@ -28,6 +32,15 @@ struct sk_watched_rule {
     sk_ns rests_until;
     sk_ns due;       // as it is on the agenda
     bool has_inputs; // a survey has found them, so they can be judged singly
+
+    // See budget.h.
+    sk_rule_watcher *watcher;
+    sk_rule_share shares[SK_RULE_POOLS];
+    uint64_t packed_bytes; // of one input
+    uint64_t news_count;   // the watcher's, when it was packed
+    sk_ns unpacks_at;
+    enum { HAS_ROOM, LACKS_ROOM, ASKS_FOR_ROOM } room;
+    sk_ns asks_at;
 };
 
 // ---- The agenda ----
@@ -80,6 +93,8 @@ static void plan(sk_rule_watcher *self, sk_watched_rule *rule)
     sk_ns due = sk_earlier(rule->survey_at, input ? input->due : SK_NEVER);
     if (rule->has_inputs && rule->query && sk_rule_query_has_work(rule->query)) due = 0;
     if (rule->has_inputs && is_polled(rule)) due = sk_earlier(rule->survey_at, rule->surveyed_at + rule->pause);
+    if (rule->inputs.packed.size)
+        due = self->news_count - rule->news_count >= NEWS_MAX / 4 ? 0 : sk_earlier(due, rule->unpacks_at);
     set_due(self, rule, sk_rule_later(due, rule->rests_until));
 }
 
@@ -89,8 +104,15 @@ static void want_survey(sk_watched_rule *rule, enum sk_survey_need need)
     if (need) rule->survey_at = sk_earlier(rule->survey_at, rule->surveyed_at + pause);
 }
 
+static void set_share(sk_watched_rule *rule, enum sk_rule_pool pool, uint64_t bytes)
+{
+    sk_rule_shares_set(&rule->watcher->budget->pools[pool], &rule->shares[pool], bytes);
+}
+
 static void end_turn(sk_rule_watcher *self)
 {
+    set_share(self->turn, SK_POOL_LOOKING, 0);
+    set_share(self->turn, SK_POOL_READY, sk_inputs_bytes(&self->turn->inputs));
     sk_look_deinit(&self->look);
     sk_findings_clear(&self->findings);
     plan(self, self->turn);
@@ -137,9 +159,11 @@ static void add_rule(sk_rule_watcher *self, const sk_keyspace *keyspace, const s
                                digest_of(keyspace, rule->name),
                                .name_size = rule->name.size,
                                .watches = rule->watches,
-                               .inputs = {rule->id, .readers = &self->readers},
+                               .inputs = {rule->id, .readers = &self->readers, .texts = &self->budget->texts},
                                .pause = look_pause,
-                               .due = SK_NEVER};
+                               .due = SK_NEVER,
+                               .watcher = self,
+                               .packed_bytes = PACKED_BYTES};
     memcpy(added->name, rule->name.data, rule->name.size);
     if (rule->watches == SK_RULE_HEALTH) added->pause = health_pause;
     if (rule->watches == SK_RULE_QUERY) {
@@ -150,13 +174,21 @@ static void add_rule(sk_rule_watcher *self, const sk_keyspace *keyspace, const s
     plan(self, added);
 }
 
+static void clear_inputs(sk_watched_rule *rule)
+{
+    rule->watcher->packed_count -= rule->inputs.packed.size != 0;
+    rule->has_inputs = false;
+    sk_inputs_clear(&rule->inputs);
+    for (enum sk_rule_pool pool = 0; pool < SK_RULE_POOLS; pool++) set_share(rule, pool, 0);
+}
+
 static void remove_rule(sk_rule_watcher *self, sk_watched_rule *rule)
 {
     if (self->turn == rule) give_up_turn(self, SK_NEVER);
     set_due(self, rule, SK_NEVER);
     sk_ordered_remove(&self->rules, SK_ORDERED_KEY(rule->id, 0, 0));
     if (rule->query) sk_rule_query_close(rule->query);
-    sk_inputs_clear(&rule->inputs);
+    clear_inputs(rule);
     sk_buffer_deinit(&rule->error);
     sk_free(rule);
 }
@@ -191,20 +223,24 @@ void sk_rule_watcher_stop(sk_rule_watcher *self)
     sk_ordered_clear(&self->rules);
     sk_ordered_clear(&self->agenda);
     sk_ordered_clear(&self->readers);
-    *self = (sk_rule_watcher){0};
+    sk_buffer_deinit(&self->news);
+    *self = (sk_rule_watcher){.budget = self->budget};
 }
 
 // ---- Waking ----
 
-static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_series_news *news)
+// Unless `unpacked` is NULL, the news is only for that rule, and has waited already.
+static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_series_news *news,
+                         const sk_watched_rule *unpacked)
 {
-    sk_ordered_key at = SK_ORDERED_KEY(news->series, 0, 0);
+    sk_ordered_key at = SK_ORDERED_KEY(news->series, unpacked ? unpacked->id : 0, 0);
     sk_ns now = space->env->now;
     bool is_valid = news->kind == SK_SAMPLES_ADDED && isfinite(news->value);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->readers, at, &cursor);
     for (sk_watched_input *input;
          sk_ordered_step(&cursor, &at, &input, sizeof(sk_watched_input *)) && at.first == news->series;) {
+        if (unpacked && at.second != unpacked->id) break;
         sk_ns safe_until = is_valid ? input->safe_until - input->safe_until % look_pause : 0;
         if (safe_until && input->due <= safe_until) continue;
         sk_watched_rule *rule = find_rule(self, at.second);
@@ -222,10 +258,25 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
         }
         // What can wait does so until a common time, so that the node wakes seldom.
         sk_ns due = rule->query ? now - now % rule->pause + rule->pause : sk_rule_later(self->plain_due, safe_until);
+        if (unpacked) due = sk_rule_later(now, safe_until);
         if (rule->query && sk_rule_query_hear(rule->query, input, news)) due = now;
         else sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, due));
         if (due < rule->due) plan(self, rule);
     }
+}
+
+static sk_series_news *news_at(const sk_rule_watcher *self, uint64_t number)
+{
+    return (sk_series_news *)(void *)self->news.data + number % NEWS_MAX;
+}
+
+static void keep_news(sk_rule_watcher *self, const sk_series_news *news)
+{
+    sk_ordered_key at = {0};
+    if (self->news_count < NEWS_MAX) sk_buffer_append(&self->news, news, sizeof *news);
+    else *news_at(self, self->news_count) = *news;
+    if (++self->news_count % (NEWS_MAX / 4)) return;
+    for (sk_watched_rule *rule; (rule = next_rule(&self->rules, &at));) plan(self, rule);
 }
 
 static void wake_rules(sk_rule_watcher *self, bool only_of_devices)
@@ -303,13 +354,111 @@ void sk_rule_watcher_listen(sk_rule_watcher *self, const sk_space *space)
     if (self->applied != space->applied || self->level != space->env->level) follow_state(self, space, keyspace);
     if (!self->rules.tree.count) return;
     sk_rule_journal journal = sk_rule_journal_take(keyspace);
-    for (size_t i = 0; i < journal.count; i++) wake_readers(self, space, &journal.news[i]);
+    for (size_t i = 0; i < journal.count; i++) wake_readers(self, space, &journal.news[i], NULL);
+    for (size_t i = 0; i < journal.count && self->packed_count; i++) keep_news(self, &journal.news[i]);
     uint64_t circumstances = circumstances_of(self, space);
     bool have_changed = !journal.is_whole || circumstances != self->circumstances;
     self->circumstances = circumstances;
     if (have_changed) plan_plain_rules(self, space->env->now);
     if (!self->are_all_woken && (have_changed || (journal.count && self->has_away_devices)))
         wake_rules(self, !have_changed);
+}
+
+// ---- Memory ----
+
+static void describe_shares(sk_watched_rule *turn, const sk_space *space, const sk_rule *rule)
+{
+    uint32_t id = rule->user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : rule->user;
+    const sk_user *user = sk_user_by_id(&space->all->users->table, id);
+    sk_key_scope scope = sk_users_scope(space->all->users, SK_SPACE_DEFAULT);
+    bool reads_all_keys = id == SK_USER_NODE || (user && sk_acl_reads_all_keys(user, &scope));
+    for (sk_rule_share *share = turn->shares; share < turn->shares + SK_RULE_POOLS; share++) {
+        share->user = id;
+        share->reads_all_keys = reads_all_keys;
+        share->is_critical = rule->severity == SK_SEVERITY_CRITICAL || rule->texts[SK_RULE_DEVICE].size;
+    }
+}
+
+static void pack(sk_watched_rule *rule, sk_ns now)
+{
+    uint64_t count = rule->inputs.by_group.tree.count;
+    SK_ASSERT(count && rule != rule->watcher->turn);
+    sk_inputs_pack(&rule->inputs);
+    rule->packed_bytes = rule->inputs.packed.size / count + 1;
+    rule->unpacks_at = now + sk_earlier(rule->pause, packed_pause);
+    rule->news_count = rule->watcher->news_count;
+    rule->watcher->packed_count++;
+    set_share(rule, SK_POOL_READY, 0);
+    if (rule->query) set_share(rule, SK_POOL_KEPT, count * rule->packed_bytes + sk_rule_query_bytes(rule->query));
+    plan(rule->watcher, rule);
+}
+
+static void unpack(sk_rule_watcher *self, const sk_space *space, sk_watched_rule *rule)
+{
+    sk_ns now = space->env->now;
+    bool is_whole = self->news_count - rule->news_count <= NEWS_MAX;
+    sk_inputs_unpack(&rule->inputs);
+    self->packed_count--;
+    for (uint64_t i = rule->news_count; is_whole && i < self->news_count; i++)
+        wake_readers(self, space, news_at(self, i), rule);
+    if (!is_whole) want_survey(rule, SK_SURVEY_SOON); // as after a gap in the journal
+    plan(self, rule);
+    // Any other look of a plain rule ends after one slice, and the rest would have to wait again.
+    if (!rule->query && rule->due <= now) rule->survey_at = now;
+}
+
+// The query says so in a look that is due at once.
+static void refuse(sk_watched_rule *rule, sk_ns now)
+{
+    if (rule->watcher->turn == rule) give_up_turn(rule->watcher, now);
+    sk_rule_query_forget(rule->query);
+    clear_inputs(rule);
+    rule->room = LACKS_ROOM;
+    rule->asks_at = now + refused_pause;
+    rule->survey_at = now;
+    plan(rule->watcher, rule);
+}
+
+// The rules that give way may be of other spaces.
+static void make_room(const sk_rule_budget *budget, sk_ns now)
+{
+    for (enum sk_rule_pool pool = 0; pool < SK_RULE_POOLS; pool++) {
+        for (sk_rule_share *share; (share = sk_rule_budget_loser(budget, pool));) {
+            sk_watched_rule *rule = SK_CONTAINER(share - pool, sk_watched_rule, shares);
+            if (pool == SK_POOL_READY) pack(rule, now);
+            else refuse(rule, now);
+        }
+    }
+}
+
+// After each slice of a query's look, and so before anything is told. It may end the turn.
+static void count_query(sk_rule_watcher *self, bool has_ended, sk_ns now)
+{
+    sk_watched_rule *turn = self->turn;
+    uint64_t bytes = turn->inputs.by_group.tree.count * turn->packed_bytes + sk_rule_query_bytes(turn->query);
+    set_share(turn, SK_POOL_LOOKING, sk_inputs_bytes(&turn->inputs));
+    if (has_ended && turn->room == ASKS_FOR_ROOM) {
+        set_share(turn, SK_POOL_KEPT, 0);
+        if (sk_rule_budget_readmits(self->budget, &turn->shares[SK_POOL_KEPT], bytes)) turn->room = HAS_ROOM;
+        else refuse(turn, now);
+    }
+    if (has_ended && turn->room == HAS_ROOM) set_share(turn, SK_POOL_KEPT, bytes);
+    make_room(self->budget, now);
+}
+
+// A query that has been refused begins again as it does with a new leader.
+static enum sk_rule_query_state look_at_query(sk_rule_watcher *self, const sk_rule *rule)
+{
+    sk_watched_rule *turn = self->turn;
+    if (turn->room == LACKS_ROOM && turn->asks_at <= self->began) {
+        sk_rule_query_close(turn->query);
+        turn->query = sk_rule_query_open(rule, &turn->inputs, self->level);
+        turn->room = ASKS_FOR_ROOM;
+    }
+    if (turn->room != LACKS_ROOM) return sk_rule_query_slice(turn->query, &self->look, rule, &turn->error);
+    sk_buffer_set(&turn->error, sk_slice_text("the rules read too many series for the leader's memory: select fewer, "
+                                              "or raise node-memory-max"));
+    return SK_QUERY_FAILED;
 }
 
 // ---- One rule's turn ----
@@ -338,6 +487,7 @@ static bool begin_look(sk_rule_watcher *self, const sk_space *space, const sk_ru
 {
     sk_watched_rule *turn = self->turn;
     sk_ns now = self->began = space->env->now;
+    if (turn->due > now) return false; // it was unpacked only to hear its news
     if (!rule->paused && must_wait(space, rule)) {
         turn->rests_until = now + loading_pause;
         return false;
@@ -348,6 +498,7 @@ static bool begin_look(sk_rule_watcher *self, const sk_space *space, const sk_ru
         turn->survey_at = SK_NEVER;
         self->are_all_woken = false;
         sk_buffer_clear(&turn->error);
+        describe_shares(turn, space, rule);
     }
     self->findings.rule = rule->id;
     self->findings.next_ms = sk_space_clock_now(&space->clock) + turn->pause / SK_MS;
@@ -391,7 +542,7 @@ static bool look_further(sk_rule_watcher *self, const sk_space *space, const sk_
         return true;
     }
     sk_look_resume(&self->look, rule);
-    enum sk_rule_query_state state = turn->query ? sk_rule_query_slice(turn->query, &self->look, rule, &turn->error)
+    enum sk_rule_query_state state = turn->query                        ? look_at_query(self, rule)
                                      : sk_look_slice(&self->look, rule) ? SK_QUERY_ENDED
                                                                         : SK_QUERY_GOES_ON;
     self->resumes = state == SK_QUERY_WAITS ? space->env->now + disk_pause : 0;
@@ -414,7 +565,9 @@ static bool take_turn(sk_rule_watcher *self, sk_space *space, const sk_rule *rul
         return false;
     }
     if (!self->is_telling) {
-        if (!look_further(self, space, rule, health)) return false;
+        bool has_ended = look_further(self, space, rule, health);
+        if (turn->query) count_query(self, has_ended, space->env->now);
+        if (!has_ended || !self->turn) return false;
         self->is_telling = true;
         turn->rests_until = space->env->now + (space->env->now - self->began); // for as long as it took
     }
@@ -444,6 +597,9 @@ bool sk_rule_watcher_work(sk_rule_watcher *self, sk_space *space, sk_health_find
     if (!can_look(space) || self->resumes > now || !self->rules.tree.count) return false;
     for (size_t i = 0; i < TURNS_OF_CALL && (self->turn || self->due <= now); i++) {
         if (!self->turn) self->turn = find_earliest(self);
+        bool was_packed = self->turn->inputs.packed.size;
+        if (was_packed) unpack(self, space, self->turn);
+        set_share(self->turn, SK_POOL_READY, 0);
         sk_slice name = name_of(self->turn);
         if (self->turn->digest != digest_of(keyspace, name) || !sk_rule_get(keyspace, name, &rule)) {
             list_rules(self, keyspace);
@@ -451,7 +607,8 @@ bool sk_rule_watcher_work(sk_rule_watcher *self, sk_space *space, sk_health_find
         }
         *user = rule.user;
         if (take_turn(self, space, &rule, health, argument)) return true;
-        if (self->turn || rule.watches == SK_RULE_HEALTH) break; // most other looks take only a moment
+        make_room(self->budget, now);
+        if (self->turn || was_packed || rule.watches == SK_RULE_HEALTH) break; // most other looks take only a moment
     }
     return false;
 }

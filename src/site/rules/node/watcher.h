@@ -9,6 +9,7 @@
 #ifndef SK_SITE_RULES_NODE_WATCHER_H
 #define SK_SITE_RULES_NODE_WATCHER_H
 
+#include "site/rules/node/budget.h"
 #include "site/rules/node/query.h"
 
 // Adds all that is wrong with the cluster's nodes. False: it is too early to say.
@@ -19,8 +20,10 @@ struct sk_health_finder {
 
 typedef struct sk_watched_rule sk_watched_rule;
 
-// Zeroed, it is ready. It must not be moved.
+// Set `budget`, and zero the rest. It must not be moved.
 typedef struct sk_rule_watcher {
+    sk_rule_budget *budget; // of all watchers of the node
+
     uint64_t serial;    // the table's, when the rules were listed
     sk_ordered rules;   // by id
     sk_ordered agenda;  // 1 for health, which waits for a busy moment, and else 0; when it is due; id
@@ -34,6 +37,10 @@ typedef struct sk_rule_watcher {
     sk_ns plain_due;       // when rules on series and devices take up what has been written; at most each five seconds
     bool are_all_woken;    // no survey has begun since the circumstances changed
     bool has_away_devices; // of which any reading may be a sign of life
+
+    // The journal's latest news, as a ring, for the rules that are packed.
+    sk_buffer news;
+    uint64_t news_count, packed_count;
 
     sk_watched_rule *turn; // whose it is, or NULL
     bool is_telling;       // its look has ended, and its findings are being ordered

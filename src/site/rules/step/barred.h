@@ -3,6 +3,7 @@
 // row for each series whose loss it must notice. The rows outlast leaders, pauses and changes of the rule.
 //
 //   - A query of a user has one for each input that is neither empty nor retired. The leader finds them (node/query.c).
+//     A broad one that switches nothing gets no more while its space is short of room.
 //   - A plain rule that protects has one for each barred series that fires, or that had one when the rule was a query.
 //     Its track then rests as in a pause, and its truth is kept, until it can be read again, is retired or has gone.
 #ifndef SK_SITE_RULES_STEP_BARRED_H
