@@ -102,7 +102,7 @@ static void spellings_agree(void **state)
         assert_non_null(strstr((const char *)plain.data, "resolved"));
         for (int rule = 1; rule < SPELLINGS; rule++) {
             list_episodes(rule, device, &other);
-            assert_string_equal(plain.data, other.data);
+            assert_string_equal((char *)plain.data, (char *)other.data);
         }
     }
     sk_buffer_deinit(&plain);

@@ -457,7 +457,7 @@ static void expect_absences(site *in, const char *uplink, const char *wanted)
             sk_buffer_printf(&hours, "%d ", (int)((strtoll((const char *)one.data + 1, NULL, 10) - START) / HOUR));
     }
     sk_buffer_append_byte(&hours, 0);
-    assert_string_equal(hours.data, wanted);
+    assert_string_equal((char *)hours.data, wanted);
     sk_buffer_deinit(&hours);
 }
 
