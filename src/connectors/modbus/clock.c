@@ -44,8 +44,10 @@ void sk_modbus_clock_hear(sk_modbus_clock *clock, const sk_resp_value *reply)
     if (is_refused || (clock->was_agreed && !is_agreed)) return;
     int64_t site_ms = sk_resp_field(reply, "site")->integer, machine_ms = sk_resp_field(reply, "machine")->integer;
     if (site_ms < 0 || machine_ms < 0) return;
+    int64_t former_ms = clock->correction_ms;
     if (llabs(site_ms - machine_ms) <= JUMP_MS) clock->correction_ms = 0;
     else if (llabs(site_ms - machine_ms - clock->correction_ms) > JUMP_MS) clock->correction_ms = site_ms - machine_ms;
+    if (clock->is_guess) clock->steps_ms += clock->correction_ms - former_ms;
     clock->is_guess = sk_resp_field(reply, "guessed")->integer;
     clock->is_told = true;
     clock->was_agreed = is_agreed;

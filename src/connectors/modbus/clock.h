@@ -6,8 +6,9 @@
 #include "client/remote.h"
 
 typedef struct sk_modbus_clock {
-    bool is_known; // as well as it can be: polling may begin
-    bool is_guess; // the site's time is, so the node must know that the samples' times are its own
+    bool is_known;    // as well as it can be: polling may begin
+    bool is_guess;    // the site's time is, so the node must know that the samples' times are its own
+    int64_t steps_ms; // the sum of all corrections to a guess, so a guessed time is off by what this has gained since
     sk_ns ask_at;
 
     // private

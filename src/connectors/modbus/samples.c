@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "resp/errors.h"
 #include "site/series/format/batch.h"
 
@@ -17,12 +18,15 @@ typedef struct command {
     size_t count;   // of batches
     bool describes; // they have no samples
     uint64_t round;
+    bool is_guessed;
+    int64_t steps_ms; // of the clock, by which its times go
 } command;
 
 void sk_modbus_samples_init(sk_modbus_samples *samples, const sk_endpoint *node, const char *prefix,
                             uint64_t retention_ms)
 {
-    *samples = (sk_modbus_samples){.node = node, .prefix = prefix, .retention_ms = retention_ms, .round = 1};
+    *samples = (sk_modbus_samples){
+        .node = node, .prefix = prefix, .retention_ms = retention_ms, .is_cut_off = true, .round = 1};
     sk_remote_init(&samples->remote);
     sk_ring_init(&samples->commands, sizeof(command));
 }
@@ -38,7 +42,8 @@ static void start_over(sk_modbus_samples *samples, sk_slice why)
     if (samples->commands.count && !samples->lost_round) say(samples, "samples wait", why);
     sk_remote_close(&samples->remote);
     samples->sent = 0;
-    samples->asked = false;
+    samples->asked = samples->probes = false;
+    samples->is_cut_off = true;
     samples->clock.ask_at = 0;
     samples->retry_at = sk_client_now() + retry_pause;
 }
@@ -58,7 +63,11 @@ static void close_command(sk_modbus_samples *samples, bool describes)
 {
     if (!samples->open_count) return;
     command *added = sk_ring_push(&samples->commands);
-    *added = (command){.count = samples->open_count, .describes = describes, .round = samples->round};
+    *added = (command){.count = samples->open_count,
+                       .describes = describes,
+                       .round = samples->round,
+                       .is_guessed = samples->clock.is_guess,
+                       .steps_ms = samples->clock.steps_ms};
     sk_buffer_append_slice(&added->words, sk_buffer_slice(&samples->open));
     samples->bytes += added->words.size + sizeof *added;
     if (!describes) samples->waiting += added->count;
@@ -120,8 +129,9 @@ void sk_modbus_samples_add(sk_modbus_samples *samples, sk_modbus_unit *unit)
     sk_buffer word = {0};
     add_descriptions(samples, unit, &word);
     for (size_t i = 0; i < unit->map->count; i++) {
-        sk_sample sample = {unit->readings[i].time_ms, unit->readings[i].value};
-        if (unit->readings[i].time_ms && !isnan(sample.value)) add_batch(samples, unit, i, &sample, &word);
+        const sk_modbus_reading *reading = &unit->readings[i];
+        sk_sample sample = {reading->time_ms + (uint64_t)(samples->clock.steps_ms - reading->steps_ms), reading->value};
+        if (reading->time_ms && !isnan(sample.value)) add_batch(samples, unit, i, &sample, &word);
     }
     sk_buffer_deinit(&word);
 }
@@ -136,7 +146,47 @@ void sk_modbus_samples_flush(sk_modbus_samples *samples, bool ends_round)
 
 static bool is_waiting(const sk_modbus_samples *samples)
 {
-    return samples->sent || samples->asked;
+    return samples->sent || samples->asked || samples->probes;
+}
+
+// Under a guess nothing moves back, since it could land among the samples from before the power cut.
+static void restamp(sk_modbus_samples *samples, command *one)
+{
+    const sk_modbus_clock *clock = &samples->clock;
+    int64_t step_ms = clock->steps_ms - one->steps_ms;
+    if (!one->is_guessed || one->describes || (clock->is_guess && step_ms <= 0)) return;
+    sk_buffer words = {0}, word = {0};
+    for (sk_reader reader = sk_reader_make(sk_buffer_slice(&one->words)); sk_reader_left(&reader);) {
+        sk_batch batch;
+        sk_sample sample;
+        sk_write_sized(&words, sk_read_sized(&reader));
+        bool is_read = sk_batch_open(&batch, sk_read_sized(&reader)) && sk_batch_next(&batch, &sample);
+        SK_ASSERT(is_read);
+        batch.head.timing.step_ms = clock->is_guess;
+        word.size = 0;
+        sk_batch_begin(&word, &batch.head);
+        sk_batch_add(&word, 0, (sk_sample){sample.time + (uint64_t)step_ms, sample.value});
+        sk_write_sized(&words, sk_buffer_slice(&word));
+    }
+    samples->bytes = samples->bytes - one->words.size + words.size;
+    sk_buffer_deinit(&word);
+    sk_buffer_deinit(&one->words);
+    one->words = words;
+    one->is_guessed = clock->is_guess;
+    one->steps_ms = clock->steps_ms;
+}
+
+// The command's first batch, without its sample.
+static void send_probe(sk_modbus_samples *samples, const command *next)
+{
+    sk_buffer word = {0};
+    sk_reader reader = sk_reader_make(sk_buffer_slice(&next->words));
+    sk_batch_begin(&word, &(sk_batch_head){.retention_ms = samples->retention_ms, .labels_in_key = true});
+    const sk_slice argv[] = {sk_slice_text("TS.INGEST"), sk_read_sized(&reader), sk_buffer_slice(&word)};
+    sk_remote_request(&samples->remote, 3, argv);
+    sk_buffer_deinit(&word);
+    samples->probes = true;
+    samples->reply_by = sk_client_now() + patience;
 }
 
 static void send_command(sk_modbus_samples *samples, const command *next)
@@ -146,6 +196,17 @@ static void send_command(sk_modbus_samples *samples, const command *next)
     for (size_t i = 1; i <= 2 * next->count; i++) argv[i] = sk_read_sized(&reader);
     sk_remote_request(&samples->remote, 1 + 2 * next->count, argv);
     if (!samples->sent++) samples->reply_by = sk_client_now() + patience;
+}
+
+static void send_commands(sk_modbus_samples *samples)
+{
+    while (samples->sent < samples->commands.count && samples->sent < SENT_MAX && !samples->probes) {
+        command *next = sk_ring_at(&samples->commands, samples->sent);
+        if (next->is_guessed && samples->is_cut_off && !is_waiting(samples)) send_probe(samples, next);
+        if (next->is_guessed && (samples->is_cut_off || samples->asked)) return;
+        restamp(samples, next);
+        send_command(samples, next);
+    }
 }
 
 struct pollfd sk_modbus_samples_prepare(sk_modbus_samples *samples, sk_ns *until)
@@ -159,8 +220,7 @@ struct pollfd sk_modbus_samples_prepare(sk_modbus_samples *samples, sk_ns *until
         samples->asked = true;
         samples->reply_by = now + patience;
     }
-    while (remote->state != SK_REMOTE_CLOSED && samples->sent < samples->commands.count && samples->sent < SENT_MAX)
-        send_command(samples, sk_ring_at(&samples->commands, samples->sent));
+    if (remote->state != SK_REMOTE_CLOSED) send_commands(samples);
     if (remote->state == SK_REMOTE_CLOSED) *until = sk_earlier(*until, samples->retry_at);
     else *until = sk_earlier(*until, is_waiting(samples) ? samples->reply_by : samples->clock.ask_at);
     return (struct pollfd){.fd = remote->socket, .events = sk_remote_events(remote)};
@@ -176,7 +236,18 @@ static void on_reply(sk_modbus_samples *samples, const sk_resp_value *reply)
     }
     if (samples->asked) {
         samples->asked = false;
-        sk_modbus_clock_hear(&samples->clock, reply);
+        sk_modbus_clock heard = samples->clock;
+        sk_modbus_clock_hear(&heard, reply);
+        if (heard.is_guess != samples->clock.is_guess || heard.steps_ms != samples->clock.steps_ms)
+            close_command(samples, false);
+        samples->clock = heard;
+        // Before the next question, which is due already if the node is slow.
+        if (samples->remote.state != SK_REMOTE_CLOSED && heard.ask_at) send_commands(samples);
+        return;
+    }
+    if (samples->probes) {
+        samples->probes = samples->is_cut_off = false;
+        samples->clock.ask_at = 0;
         return;
     }
     const command *answered = sk_ring_at(&samples->commands, 0);

@@ -2,6 +2,9 @@
 // are then sent again: a sample replaces one of the same time, so that does no harm. While the site's time is a guess
 // they go as times of arrival, which the site can correct; a repeat then lies a millisecond behind its original.
 //
+// The site corrects only what it has stored. So samples that wait follow the clock's corrections themselves. A node that
+// was cut off learns of those late, so on a new connection they wait for an empty write to pass, and then for the clock.
+//
 // What the map says of a point goes to its series with the first reading and then once an hour, in commands of their
 // own. So it costs the log little, and a cluster below level 5, which refuses it, loses no sample.
 #ifndef SK_CONNECTORS_MODBUS_SAMPLES_H
@@ -27,7 +30,9 @@ typedef struct sk_modbus_samples {
     size_t open_count;
     sk_ring commands; // the first `sent` await their replies
     size_t sent, bytes;
-    bool asked; // the next reply is for the clock
+    bool asked;      // the next reply is for the clock
+    bool probes;     // or for the empty write
+    bool is_cut_off; // the node may be
     uint64_t round, lost_round;
     sk_ns retry_at, reply_by;
     sk_ns basic_until; // the node has refused a description, so all are sent again by then, as level 5 has them

@@ -108,7 +108,8 @@ static void decode(sk_modbus_unit *unit, size_t index, int outcome, const uint16
     if (!sk_modbus_decode(point, reading->raw, &reading->value)) reading->outcome = SK_MODBUS_TOO_LARGE;
 }
 
-static void take_block(sk_modbus_unit *unit, const block *asked, int outcome, const uint16_t *values, uint64_t sent_ms)
+static void take_block(sk_modbus_unit *unit, const block *asked, int outcome, const uint16_t *values, uint64_t sent_ms,
+                       int64_t steps_ms)
 {
     bool is_ailing = !sk_modbus_is_answer(outcome) || outcome == SK_MODBUS_BUSY || outcome == SK_MODBUS_ACKNOWLEDGE;
     for (size_t i = asked->from; i < asked->end; i++) {
@@ -126,6 +127,7 @@ static void take_block(sk_modbus_unit *unit, const block *asked, int outcome, co
         uint64_t period_ms = period_of(unit, i), late_ms = sent_ms % period_ms;
         bool is_near = late_ms <= NEAR_MS || (late_ms <= period_ms / NEAR_PART && late_ms <= NEAR_MS_MAX);
         reading->time_ms = sent_ms - (is_near ? late_ms : late_ms % SECOND_MS);
+        reading->steps_ms = steps_ms;
         reading->due_ms = sent_ms - late_ms + period_ms;
         if (!unit->time_ms) unit->time_ms = reading->time_ms;
     }
@@ -246,7 +248,7 @@ static bool read_block(sk_modbus_unit *unit, sk_modbus_clock *clock)
         !(unit->misses && unit->is_proven))
         halve(unit, &asked);
     sk_ns ago = sk_client_now() - unit->line->read_at;
-    take_block(unit, &asked, outcome, values, sk_modbus_clock_ms(clock) - ago / SK_MS);
+    take_block(unit, &asked, outcome, values, sk_modbus_clock_ms(clock) - ago / SK_MS, clock->steps_ms);
     if (lacks_models(unit)) { // they have moved, as when an inverter is switched from integers to floats
         unit->has_answered = false;
         unit->failure = SK_MODBUS_NO_MODELS;

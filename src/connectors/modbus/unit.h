@@ -23,6 +23,7 @@ typedef struct sk_modbus_reading {
     char *text;        // of a text
     uint64_t due_ms;   // on the clock of samples
     uint64_t time_ms;  // of the sample that the last visit has given; 0: it has given none
+    int64_t steps_ms;  // of the clock, at that time
     sk_ns describe_at; // when its series is next told what it measures (samples.h)
     uint8_t outcome;   // of the last attempt. A set-point that the last visit has left out has no good one
     bool is_fresh;     // the last visit has asked for it
