@@ -18,17 +18,48 @@ static int64_t offset_of(const sk_broker *broker, uint64_t now_ms)
     return (int64_t)now_ms - (int64_t)(broker->env->now / SK_MS);
 }
 
+// A node counts by a new leader's time a moment before it applies the entry that says whether that is a guess.
+static bool has_unexplained_time(sk_broker *broker)
+{
+    const sk_space *home = broker->home;
+    sk_wall wall = sk_wall_look(broker->members);
+    int64_t offset_ms = offset_of(broker, wall.now_ms);
+    bool is_behind = home->clock.offsets.count || home->clock.heard_epoch > home->applied_epoch;
+    if (wall.is_counted && is_behind && llabs(offset_ms - broker->spool.offset_ms) >= SK_STEP_MIN_MS) return true;
+    broker->spool.offset_ms = offset_ms;
+    return false;
+}
+
 enum sk_mqtt_record_kind sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number)
 {
     size_t count = runs->size / sizeof(lone_run);
     // What follows a guess must keep its place behind it, even if its time is right.
     const sk_own_wall *own = &broker->members->wall;
-    if (own->is_back ? !own->is_guess : !count && !sk_wall_guesses_alone(broker->members)) return SK_MQTT_STEP_MERGED;
+    bool is_lone = own->is_back ? has_unexplained_time(broker) : count || sk_wall_guesses_alone(broker->members);
+    if (!is_lone && !(own->is_back && own->is_guess)) return SK_MQTT_STEP_MERGED;
     lone_run run = {number, offset_of(broker, sk_wall_look(broker->members).now_ms)};
     lone_run *last = count ? (lone_run *)(void *)runs->data + count - 1 : NULL;
     if (last && llabs(run.offset_ms - last->offset_ms) <= SK_WALL_SET_MS) last->last = number;
     else if (count < RUNS_MAX) sk_buffer_append(runs, &run, sizeof run);
-    return own->is_back ? SK_MQTT_STEP_GUESSED : SK_MQTT_STEP_LONE;
+    return is_lone ? SK_MQTT_STEP_LONE : SK_MQTT_STEP_GUESSED;
+}
+
+uint64_t sk_mqtt_guess_began_ms(const sk_broker *broker)
+{
+    return sk_site_time_is_sure(broker->keyspace) ? 0 : sk_outage_latest(broker->keyspace).dark.to_ms;
+}
+
+// A confirmation that moves the readings makes the dark period longer by its step.
+bool sk_mqtt_guess_restamp(sk_broker *broker, uint64_t began_ms, sk_mqtt_message *message)
+{
+    sk_time_period dark;
+    if (!sk_time_period_after(sk_time_record(broker->keyspace), SK_PERIOD_DARK, began_ms, &dark) ||
+        dark.from_ms >= began_ms)
+        return false;
+    uint64_t time_ms = message->arrived_ms + (dark.to_ms - began_ms);
+    sk_mqtt_received_restamp(broker, message, time_ms);
+    message->arrived_ms = time_ms;
+    return true;
 }
 
 void sk_mqtt_lone_assume(sk_broker *broker, sk_buffer *runs, uint64_t newest_ms)
@@ -61,5 +92,6 @@ bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t num
     time_ms = sk_min(time_ms, sk_wall_look(broker->members).now_ms);
     if (time_ms != lone_ms) sk_mqtt_received_restamp(broker, message, time_ms);
     message->arrived_ms = time_ms;
+    if (outage.kind == SK_OUTAGE_GUESSED && time_ms < outage.dark.from_ms) return false; // no confirmation will move it
     return is_exact && time_ms <= aged_ms + SK_STEP_MIN_MS;
 }

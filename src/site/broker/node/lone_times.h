@@ -20,4 +20,9 @@ void sk_mqtt_lone_assume(sk_broker *broker, sk_buffer *runs, uint64_t newest_ms)
 // False: it keeps its mark.
 bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t number, sk_mqtt_message *message);
 
+// A message that is stamped by the site's guess names it by this time. 0: the site's time is sure.
+uint64_t sk_mqtt_guess_began_ms(const sk_broker *broker);
+// Moves a message as the readings of that guess have moved, which needs no age. False: they have not.
+bool sk_mqtt_guess_restamp(sk_broker *broker, uint64_t began_ms, sk_mqtt_message *message);
+
 #endif

@@ -27,8 +27,9 @@ enum { STUCK_TIMEOUTS = 15 };
 
 typedef struct moved {
     uint32_t space;
-    bool reusable; // its origin may write the key again
-    bool ours;     // and that is this run of this node
+    bool reusable;           // its origin may write the key again
+    bool ours;               // and that is this run of this node
+    uint64_t guess_began_ms; // of a GUESSED step, which it follows in the value; read_step sets it
     uint8_t key[KEY_SIZE], place[KEY_SIZE];
 } moved;
 
@@ -96,6 +97,7 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
     char key[KEY_SIZE + 1];
     spell(key, identity->node, identity->boot, in_key);
     sk_mqtt_record_write(&step, &record);
+    if (record.kind == SK_MQTT_STEP_GUESSED) sk_write_varint(&step, sk_mqtt_guess_began_ms(broker));
     sk_mqtt_write(broker, spec, 3, (sk_slice[]){sk_slice_text("set"), sk_slice_text(key), sk_buffer_slice(&step)});
     sk_buffer_deinit(&step);
     sk_buffer_deinit(&origin);
@@ -151,7 +153,7 @@ static moved entry_of(sk_slice place, const sk_value *value)
 }
 
 // Anybody who may write the space could have made the key. The message's expiry is by the default space's clock.
-static bool read_step(const sk_broker *broker, const moved *one, sk_mqtt_record *step, sk_mqtt_message *message)
+static bool read_step(const sk_broker *broker, moved *one, sk_mqtt_record *step, sk_mqtt_message *message)
 {
     const sk_space *space = sk_spaces_find(broker->engines->spaces, one->space);
     if (!space) return false;
@@ -159,6 +161,7 @@ static bool read_step(const sk_broker *broker, const moved *one, sk_mqtt_record 
     if (!sk_mqtt_record_next(&reader, step) || !sk_mqtt_message_read(step->bytes, message) || message->qos > 1 ||
         !sk_mqtt_topic_valid(message->topic) || !sk_text_begins(message->topic, sk_buffer_slice(&space->prefix)))
         return false;
+    if (step->kind == SK_MQTT_STEP_GUESSED) one->guess_began_ms = sk_read_varint(&reader);
     message->expires_ms = sk_mqtt_expiry_after_wait(broker, message->expires_ms);
     return true;
 }
@@ -258,10 +261,10 @@ static sk_ns stuck_at(const sk_broker *broker)
 // so it gets as long as a stuck one. This row of `passed` says when that time is up.
 #define LONE_ROW(node) sk_slice_make((const sk_node_id[]){(node), 0}, 2 * sizeof(sk_node_id))
 
-static bool is_lone(const sk_broker *broker, const sk_mqtt_record *step)
+static bool is_lone(const sk_broker *broker, const moved *one, const sk_mqtt_record *step)
 {
     return step->kind == SK_MQTT_STEP_LONE ||
-           (step->kind == SK_MQTT_STEP_GUESSED && sk_site_time_is_sure(broker->keyspace));
+           (step->kind == SK_MQTT_STEP_GUESSED && one->guess_began_ms != sk_mqtt_guess_began_ms(broker));
 }
 
 static bool awaits_origin(const sk_broker *broker, sk_node_id node)
@@ -270,14 +273,14 @@ static bool awaits_origin(const sk_broker *broker, sk_node_id node)
     return sk_tree_get(&broker->spool.passed, LONE_ROW(node), &row) && broker->env->now < row.meta;
 }
 
-static bool begins_to_await(sk_broker *broker, const moved *one)
+static bool begins_to_await(sk_broker *broker, moved *one)
 {
     sk_node_id node = origin_of(one->key);
     const sk_peer *peer = sk_members_peer(broker->members, node);
     sk_mqtt_record step;
     sk_mqtt_message message;
     if (!peer || peer->linked || sk_tree_get(&broker->spool.passed, LONE_ROW(node), &(sk_value){0})) return false;
-    if (!read_step(broker, one, &step, &message) || !is_lone(broker, &step)) return false;
+    if (!read_step(broker, one, &step, &message) || !is_lone(broker, one, &step)) return false;
     sk_tree_put(&broker->spool.passed, LONE_ROW(node), (sk_value){.meta = stuck_at(broker)});
     return true;
 }
@@ -351,6 +354,19 @@ static bool restamp(sk_broker *broker, const moved *one, const sk_mqtt_record *s
     return false;
 }
 
+// Gives the message its best time. Returns the kind of step that tells the log what that time is worth.
+static enum sk_mqtt_record_kind settle_time(sk_broker *broker, const moved *one, const sk_mqtt_record *step,
+                                            sk_mqtt_message *message)
+{
+    if (broker->env->level < SK_LEVEL_6) return SK_MQTT_STEP_MERGED;
+    if (!is_lone(broker, one, step)) return step->kind == SK_MQTT_STEP_GUESSED ? step->kind : SK_MQTT_STEP_MERGED;
+    bool is_sure = sk_site_time_is_sure(broker->keyspace);
+    if (!(is_sure && one->ours) && sk_mqtt_guess_restamp(broker, one->guess_began_ms, message))
+        return SK_MQTT_STEP_MERGED;
+    if (!restamp(broker, one, step, message)) return SK_MQTT_STEP_LONE;
+    return is_sure ? SK_MQTT_STEP_MERGED : SK_MQTT_STEP_GUESSED;
+}
+
 // What was spooled without knowing who wants it is left out here.
 static void log_step(sk_broker *broker, moved *one, move *all)
 {
@@ -369,15 +385,13 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     all->skipped = origin.skipped + 1;
     if (!sk_mqtt_spool_wants(broker, &message)) return;
     all->skipped = 0;
-    bool stays_lone =
-        is_lone(broker, &step) && broker->env->level >= SK_LEVEL_6 && !restamp(broker, one, &step, &message);
+    enum sk_mqtt_record_kind kind = settle_time(broker, one, &step, &message);
     sk_buffer *bytes = &broker->encoded;
     sk_buffer_clear(bytes);
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
     size_t named = bytes->size;
     sk_mqtt_message_write(bytes, &message);
-    sk_mqtt_log_add(broker, &(sk_mqtt_record){stays_lone ? SK_MQTT_STEP_LONE : SK_MQTT_STEP_MERGED, .heard = step.heard,
-                                              .number = one->reusable ? step.number : 0,
+    sk_mqtt_log_add(broker, &(sk_mqtt_record){kind, .heard = step.heard, .number = one->reusable ? step.number : 0,
                                               .name = sk_buffer_part(bytes, 0, named),
                                               .bytes = sk_buffer_part(bytes, named, bytes->size - named)});
     broker->counts.logged++;
@@ -464,6 +478,8 @@ static bool move_is_over(const sk_broker *broker)
 
 static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
 {
+    // Our time follows a confirmation as soon as that is logged, and would be passed on as a guess until it is applied.
+    if (broker->home->clock.is_guess && broker->home->clock.offsets.count) return false;
     return broker->spool.messages.count && broker->attachment.id && !broker->attachment.leaving &&
            !sk_mqtt_waiting_is_full(broker->keyspace, &broker->totals) && !sk_mqtt_lane_is_full(broker, &broker->log) &&
            !sk_mqtt_added_is_due(broker) && seek_ours(broker, cursor);

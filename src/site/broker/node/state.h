@@ -323,6 +323,7 @@ typedef struct sk_mqtt_spool {
     bool removed;        // those writes have begun
     bool backlog;        // the spool is moved at the subscribers' pace
     sk_buffer lone_runs; // see lone_times.h
+    int64_t offset_ms;   // of its last stamp that was not lone, from the monotonic clock
 } sk_mqtt_spool;
 
 typedef struct sk_mqtt_pace {

@@ -179,6 +179,7 @@ static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
     do {
         row.write.prefix_size = prefix_size;
         row.write.timing.repeatable = one->singly;
+        if (one->singly) row.write.timing.basis = SK_ARRIVAL_UNTOLD; // such a space moves no readings
         row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
         sk_link_write_make(&row.write, command);
         if (!one->sequences.size) outcome = foresee(space, sk_buffer_slice(command));

@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "redis/keyspace/site_time.h"
+#include "site/series/format/batch.h"
 #include "site/broker/state/late_will.h"
 #include "site/broker/state/publish.h"
 
@@ -80,6 +81,14 @@ static void restate(sk_mqtt_change *change, const sk_mqtt_message *message, sk_s
                         bytes);
 }
 
+// A lone message must stay with its note, which moves only if the site still guesses.
+static enum sk_arrival_basis basis_of(const sk_keyspace *keyspace, enum sk_mqtt_record_kind kind)
+{
+    if (!sk_outage_latest(keyspace).kind) return SK_ARRIVAL_UNTOLD; // as always below level 6
+    bool is_guessed = kind == SK_MQTT_STEP_LONE ? !sk_site_time_is_sure(keyspace) : kind == SK_MQTT_STEP_GUESSED;
+    return is_guessed ? SK_ARRIVAL_GUESSED : SK_ARRIVAL_SURE;
+}
+
 void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
 {
     bool at_level_4 = change->totals.level >= SK_LEVEL_4;
@@ -94,7 +103,7 @@ void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mq
             sk_mqtt_will_is_superseded(change->keyspace, origin.will, message.topic))
             return;
         if (step->kind == SK_MQTT_STEP_LONE) sk_time_note_unplaced(change->keyspace, message.arrived_ms);
-        sk_mqtt_publish_merged(change, step->bytes, step->heard);
+        sk_mqtt_publish_merged(change, step->bytes, step->heard, basis_of(change->keyspace, step->kind));
     } else {
         return;
     }

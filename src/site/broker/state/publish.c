@@ -266,10 +266,11 @@ static bool is_replayed(const sk_mqtt_change *change, const sk_mqtt_message *mes
            sk_slice_equal(old.message.payload, message->payload);
 }
 
-static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, bool merged)
+static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, bool merged, uint8_t basis)
 {
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
+    if (message.arrived_ms) message.basis = basis;
     uint64_t sequence = ++change->totals.sequence;
     bool is_replay = is_replayed(change, &message);
     if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
@@ -293,10 +294,10 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
 
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool sent_directly)
 {
-    publish(change, bytes, sent_directly, false);
+    publish(change, bytes, sent_directly, false, SK_ARRIVAL_UNTOLD);
 }
 
-void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard)
+void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard, uint8_t basis)
 {
     sk_mqtt_message message;
     sk_mqtt_retained old;
@@ -304,5 +305,5 @@ void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t hea
     bool replaces = message.retain && sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) &&
                     old.stamp.sequence <= heard;
     if (replaces) sk_mqtt_retained_remove(change, message.topic);
-    publish(change, bytes, !replaces, true);
+    publish(change, bytes, !replaces, true, basis);
 }

@@ -9,7 +9,7 @@
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice message, bool sent_directly);
 // The same for one that another space retains and has delivered. It removes a retained message here that its origin had
 // heard of, and then goes to all subscribers, because new ones were shown that.
-void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice message, uint64_t heard);
+void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice message, uint64_t heard, uint8_t basis);
 // Keeps it for the extension (extension.h), if that wants it.
 void sk_mqtt_tell_extension(sk_mqtt_change *change, const sk_mqtt_message *message);
 

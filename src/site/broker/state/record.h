@@ -17,6 +17,7 @@ typedef struct sk_mqtt_message {
     // From level 4 on, its origin says these if it knows a link for the topic, or if a mergeable space has the topic.
     bool admitted;       // it has found room in the default space
     bool gathered;       // it follows the links to that space itself, as it does those to other spaces
+    uint8_t basis;       // of `arrived_ms`: an sk_arrival_basis. It is not encoded here, but in the kind of its step
     uint64_t heard;      // the sequence that it had heard. The log follows links with a greater number
     uint64_t arrived_ms; // wall time. 0: it says none of these
     sk_slice account;    // who pays for it (site/series/format/account.h), from level 5 on; may be empty
@@ -67,7 +68,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_ADDITION = 24,   //                                       addition   addition.h; level 6
     SK_MQTT_STEP_LONE = 25,       // as MERGED, but the message's time is a guess: node/lone_times.h; level 6
     SK_MQTT_STEP_WRITTEN = 26,    // queue             sequence                       waiting.h
-    SK_MQTT_STEP_GUESSED = 27,    // as MERGED, but stamped by the site's guess. Only in a spool; level 6
+    SK_MQTT_STEP_GUESSED = 27,    // as MERGED, but stamped by the site's guess; level 6
     SK_MQTT_STEP_LINK_NEWS = 28,  // link              news_kind  topic    count, reason: link_health.h
     SK_MQTT_STEP_RIGHTS = 30,     // version           base                users      revoke.h
 

@@ -31,7 +31,9 @@ static void read_row(uint64_t queue, uint64_t sequence, const sk_value *row, sk_
     *out = (sk_mqtt_waiting){(uint32_t)queue, sequence,
                              .write = {.bound = row->meta, .timing.step_ms = 1, .level = SK_LEVEL_4}};
     out->write.time_ms = sk_read_varint(&reader);
-    out->admitted = sk_read_varint(&reader) != 0;
+    uint64_t flags = sk_read_varint(&reader);
+    out->admitted = flags & 1;
+    out->write.timing.basis = (uint8_t)(flags >> 1);
     out->write.link = sk_mqtt_route_parse(sk_read_sized(&reader));
     out->write.topic = sk_read_sized(&reader);
     out->write.payload = sk_read_bytes(&reader, sk_reader_left(&reader));
@@ -76,7 +78,7 @@ static void add_row(sk_mqtt_change *change, uint32_t queue, const sk_link_write 
     if (write->link.kind == SK_MQTT_ROUTE_FOREIGN_SERIES) time_ms = distinct_time(change, queue, time_ms);
     sk_buffer_clear(value);
     sk_write_varint(value, time_ms);
-    sk_write_varint(value, admitted);
+    sk_write_varint(value, (uint64_t)write->timing.basis << 1 | admitted);
     sk_write_sized(value, sk_mqtt_route_spell(&change->key, &write->link));
     sk_write_sized(value, write->topic);
     sk_buffer_append_slice(value, write->payload);
@@ -186,7 +188,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
                            .time_ms = message->arrived_ms ? message->arrived_ms
                                       : now_ms > 0        ? (uint64_t)now_ms
                                                           : 0,
-                           .timing.step_ms = 1,
+                           .timing = {.step_ms = 1, .basis = message->basis},
                            .level = level_of(change),
                            .keyspace = sk_link_is_foreign(route->kind) ? NULL : keyspace,
                            .home = keyspace,

@@ -68,6 +68,10 @@ static void write_flags(sk_buffer *out, uint8_t flags, const sk_batch_head *head
     sk_batch_stamp stamp = head->stamp;
     sk_batch_twin twin = head->twin;
     sk_write_u8(out, flags | (timing.step_ms || twin.other_ms ? FLAG_TIMING : 0));
+    if (timing.step_ms && timing.basis) {
+        sk_write_u8(out, TIMING_TWIN);
+        sk_write_u8(out, timing.basis);
+    }
     if (twin.other_ms) {
         sk_write_u8(out, TIMING_TWIN);
         sk_write_varint(out, sk_zigzag((uint64_t)twin.other_ms) << 2 | (twin.is_live ? 2u : 0) | (timing.step_ms != 0));
@@ -94,17 +98,21 @@ static bool read_stamp(sk_reader *reader, sk_batch_stamp *out)
 // False: it is malformed.
 static bool read_timing(sk_reader *reader, sk_batch_head *out)
 {
-    uint8_t timing = sk_read_u8(reader);
+    uint8_t timing = sk_read_u8(reader), basis = SK_ARRIVAL_UNTOLD;
+    if (timing == TIMING_TWIN && sk_reader_left(reader) && *reader->at && *reader->at <= SK_ARRIVAL_GUESSED) {
+        basis = sk_read_u8(reader);
+        timing = sk_read_u8(reader);
+    }
     if (timing == TIMING_TWIN) {
         uint64_t code = sk_read_varint(reader);
         if (!(code >> 2) || code >> 2 > UINT32_MAX) return false;
         out->twin = (sk_batch_twin){(int32_t)(int64_t)sk_unzigzag(code >> 2), code & 2};
-        if (!(code & 1)) return true;
+        if (!(code & 1)) return !basis;
         timing = sk_read_u8(reader);
     } else if (timing == TIMING_STAMPED && read_stamp(reader, &out->stamp)) {
         timing = sk_read_u8(reader);
     }
-    out->timing = (sk_batch_timing){timing & (TIMING_REPEATABLE - 1), timing & TIMING_REPEATABLE};
+    out->timing = (sk_batch_timing){timing & (TIMING_REPEATABLE - 1), timing & TIMING_REPEATABLE, basis};
     return out->timing.step_ms != 0;
 }
 

@@ -7,7 +7,8 @@
 //     then for each sample: its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
 //     A value that is no such decimal has 7 there, and then its eight bytes. A stamp comes before the timing: a zero
 //     byte, its time in a varint, and a varint of 2 * its run, + 1 if it forgets, + 2^63 for a danger. In its
-//     place may be the byte 0x80 and a varint of 4 * `other_ms`, zigzagged, + 2 if it is live, + 1 if a timing follows
+//     place may be the byte 0x80 and a varint of 4 * `other_ms`, zigzagged, + 2 if it is live, + 1 if a timing follows.
+//     Before all these may be the byte 0x80 and a byte with the timing's basis, which is less than any such varint
 //
 // The reply is an array: the number of samples that were stored, then for each batch that was not stored whole its
 // index, how many of its samples were refused, and the first error as a string.
@@ -21,10 +22,14 @@ enum { SK_INGEST_SAMPLES = 5000 }; // a command with more runs in slices (redis/
 
 enum { SK_BATCH_STEP_MAX = 127 };
 
+// What the node that has stamped an arrival knows of that time (site/series/state/restamp.h). The numbers are stored.
+enum sk_arrival_basis { SK_ARRIVAL_UNTOLD, SK_ARRIVAL_SURE, SK_ARRIVAL_GUESSED };
+
 // From level 4 on. Zeroed: the samples have brought their times.
 typedef struct sk_batch_timing {
     uint8_t step_ms; // they are those of arrival, and move on by such steps where they are taken
     bool repeatable; // in a mergeable space: a sample that is there already, with its time and value, is a repeat
+    uint8_t basis;   // an sk_arrival_basis, from level 6 on
 } sk_batch_timing;
 
 // From level 6 on, and only with a timing: what a gateway says of its samples' age (site/series/state/stamps.h).

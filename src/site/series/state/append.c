@@ -167,14 +167,18 @@ static const char *append_sample(appending *in, const sk_batch_head *head, sk_sl
 {
     sk_series_writer *writer = &in->writes.writer;
     if (head->twin.other_ms) sample.time = sk_repeated_hour_choose(writer, head->twin, sample);
-    if (in->outage.kind && head->timing.step_ms) sample.time = sk_restamp_arrival(&in->outage, writer, sample.time);
-    sample.time = sk_free_time(&in->times, writer, sample.time);
+    sk_placed placed = {sample.time, .source = head->timing.step_ms ? SK_TIME_STAMPED : SK_TIME_BROUGHT};
+    if (in->outage.kind && head->timing.step_ms)
+        placed = sk_restamp_arrival(&in->outage, writer, sample.time, head->timing.basis);
+    if (placed.has_own_clock) writer->has_arrival_times = false;
+    sample.time = placed.time = sk_free_time(&in->times, writer, placed.time);
     const char *refusal = words.size ? renumber(&in->writes, words, &sample) : NULL;
     if (refusal || (head->stamp.time_ms && !sk_stamp_admit(writer, head->stamp, sample))) return refusal;
     bool may_replace = sample.time <= writer->series.newest.time;
     refusal = sk_series_writer_put(writer, sample, SK_DUPLICATES_LAST);
     if (may_replace && words.size && !refusal) sk_deleted_replace(&in->writes, sample.time); // as a sender's TS.ADD
-    if (sample.time >= in->movable_ms && !refusal) sk_restamp_note(writer, sample.time, head->timing.step_ms);
+    if ((sample.time >= in->movable_ms || placed.source == SK_TIME_SURE || placed.lead_ms) && !refusal)
+        sk_restamp_note(writer, placed);
     return refusal;
 }
 

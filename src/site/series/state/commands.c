@@ -68,7 +68,8 @@ static void note_time(const sk_series_writes *writes, sk_slice asked, uint64_t t
     if (!sk_time_record(writes->keyspace)->count) return;
     sk_outage outage = sk_outage_latest(writes->keyspace);
     if (time < sk_time_movable_from(writes->keyspace, &outage, writes->wall_ms)) return;
-    sk_restamp_note(&writes->writer, time, !asked.size || sk_slice_equal(asked, sk_slice_text("*")));
+    bool is_stamped = !asked.size || sk_slice_equal(asked, sk_slice_text("*"));
+    sk_restamp_note(&writes->writer, (sk_placed){time, .source = is_stamped ? SK_TIME_STAMPED : SK_TIME_BROUGHT});
 }
 
 static const sk_description_change no_change;

@@ -18,41 +18,86 @@ enum {
     SERIES_WORK = 32,
 };
 
+static const uint64_t lead_max_ms =
+    (uint64_t)30 * 24 * 60 * 60 * 1000; // a clock that is further ahead is more likely wrong
+
 typedef struct guessed_times {
-    sk_window stamped, brought;
+    sk_window stamped, brought; // sure stamps count as brought
+    uint64_t floor;             // later stamps lie at or after it; 0: there are no sure ones
+    uint64_t lead_ms;           // of those
 } guessed_times;
 
-static guessed_times times_in(sk_slice bytes)
+static guessed_times times_of(const sk_keyspace *keyspace, sk_slice key)
 {
-    if (bytes.size != 4 * 8) return (guessed_times){0};
-    return (guessed_times){{sk_get_u64(bytes.data), sk_get_u64(bytes.data + 8)},
-                           {sk_get_u64(bytes.data + 16), sk_get_u64(bytes.data + 24)}};
+    sk_value row;
+    uint64_t numbers[6] = {0};
+    if (!sk_series_row_get(keyspace, SK_SERIES_ROW_GUESSED, key, &row)) return (guessed_times){0};
+    for (size_t i = 0; i < sk_min(row.bytes.size, sizeof numbers) / 8; i++)
+        numbers[i] = sk_get_u64(row.bytes.data + 8 * i);
+    return (guessed_times){{numbers[0], numbers[1]}, {numbers[2], numbers[3]}, numbers[4], numbers[5]};
 }
 
-uint64_t sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time)
+static void put_times(sk_keyspace *keyspace, sk_slice key, guessed_times times)
 {
-    if (!latest->moves_readings || writer->wall_ms > latest->now_ms + UNDER_WAY_MS) return time;
-    if (time < latest->dark.from_ms || time > writer->wall_ms - (uint64_t)latest->step_ms + AHEAD_MS) return time;
-    if (latest->step_ms > 0 && time + AHEAD_MS >= latest->now_ms) return time;
-    int64_t age_ms = (int64_t)writer->wall_ms - (int64_t)time, age_if_guessed_ms = age_ms - latest->step_ms;
-    bool is_guessed = age_if_guessed_ms < UNDER_WAY_MS && llabs(age_if_guessed_ms) < llabs(age_ms);
-    return is_guessed ? sk_min(time + (uint64_t)latest->step_ms, SK_TIME_MAX) : time;
+    uint8_t bytes[6 * 8], *at = sk_put_u64(sk_put_u64(bytes, times.stamped.from), times.stamped.end);
+    at = sk_put_u64(sk_put_u64(at, times.brought.from), times.brought.end);
+    if (times.floor) at = sk_put_u64(sk_put_u64(at, times.floor), times.lead_ms);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_GUESSED, key, sk_slice_make(bytes, (size_t)(at - bytes)), 0);
 }
 
-void sk_restamp_note(const sk_series_writer *writer, uint64_t time, bool is_stamped)
+// The lead that its stamps have got. The first one after the floor fixes it.
+static uint64_t lead_of(guessed_times times)
 {
-    sk_value row = {0};
-    (void)sk_series_row_get(writer->keyspace, SK_SERIES_ROW_GUESSED, writer->key, &row);
-    guessed_times times = times_in(row.bytes);
+    return times.stamped.end > times.floor ? times.lead_ms : 0;
+}
+
+// Whether the stamp is from before the step. One without a basis has not waited long, so its age shows that. So must
+// any stamp's after a leap, which its node took for the true time.
+static bool is_overtaken(const sk_outage *latest, uint64_t wall_ms, uint64_t time, enum sk_arrival_basis basis)
+{
+    if (!latest->moves_readings || time < latest->dark.from_ms) return false;
+    if (time > sk_min(wall_ms, latest->now_ms + UNDER_WAY_MS) - (uint64_t)latest->step_ms + AHEAD_MS) return false;
+    if (basis && latest->dark.from_ms != latest->dark.to_ms) return basis == SK_ARRIVAL_GUESSED;
+    if (wall_ms > latest->now_ms + UNDER_WAY_MS || (latest->step_ms > 0 && time + AHEAD_MS >= latest->now_ms))
+        return false;
+    int64_t age_ms = (int64_t)wall_ms - (int64_t)time, age_if_guessed_ms = age_ms - latest->step_ms;
+    return age_if_guessed_ms < UNDER_WAY_MS && llabs(age_if_guessed_ms) < llabs(age_ms);
+}
+
+sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time,
+                             enum sk_arrival_basis basis)
+{
+    sk_placed placed = {time, .source = SK_TIME_STAMPED};
+    if (is_overtaken(latest, writer->wall_ms, time, basis))
+        placed.time = sk_min(time + (uint64_t)latest->step_ms, SK_TIME_MAX);
+    if (latest->kind != SK_OUTAGE_GUESSED || time < latest->dark.from_ms) return placed;
+    if (basis == SK_ARRIVAL_SURE) return (sk_placed){time, SK_TIME_SURE, .has_own_clock = time >= latest->dark.to_ms};
+    guessed_times times = times_of(writer->keyspace, writer->key);
+    if (!times.floor || time > writer->wall_ms + UNDER_WAY_MS) return placed;
+    uint64_t missing_ms = sk_minus(times.floor, time + times.lead_ms);
+    placed.time = time + times.lead_ms + missing_ms;
+    placed.lead_ms = times.lead_ms + (times.stamped.end > times.floor ? 0 : missing_ms);
+    placed.has_own_clock = placed.lead_ms > AHEAD_MS;
+    return placed;
+}
+
+void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)
+{
+    guessed_times times = times_of(writer->keyspace, writer->key);
+    uint64_t time = placed.time, ahead_ms = sk_minus(time, writer->wall_ms + placed.lead_ms);
     // A stamp far beyond a guess is by a clock that is right. After a leap, it is one that was under way when this space
     // followed the clocks back, a moment before it learns of the step.
-    is_stamped &= time <= writer->wall_ms + UNDER_WAY_MS || sk_site_time_is_sure(writer->keyspace);
+    bool is_stamped =
+        placed.source == SK_TIME_STAMPED && (ahead_ms <= UNDER_WAY_MS || sk_site_time_is_sure(writer->keyspace));
     sk_window *window = is_stamped ? &times.stamped : &times.brought;
     if (!window->end || time < window->from) window->from = time;
     if (time >= window->end) window->end = time + 1;
-    uint8_t bytes[4 * 8], *at = sk_put_u64(sk_put_u64(bytes, times.stamped.from), times.stamped.end);
-    (void)sk_put_u64(sk_put_u64(at, times.brought.from), times.brought.end);
-    sk_series_row_put(writer->keyspace, SK_SERIES_ROW_GUESSED, writer->key, sk_slice_make(bytes, sizeof bytes), 0);
+    if (placed.lead_ms) times.lead_ms = placed.lead_ms;
+    if (placed.source == SK_TIME_SURE && time >= times.floor && ahead_ms <= lead_max_ms) {
+        times.floor = time + 1;
+        if (ahead_ms > times.lead_ms) times.lead_ms = ahead_ms;
+    }
+    put_times(writer->keyspace, writer->key, times);
 }
 
 static bool are_mixed(guessed_times times)
@@ -62,9 +107,8 @@ static bool are_mixed(guessed_times times)
 
 bool sk_restamp_keeps(const sk_keyspace *keyspace, sk_slice key, uint64_t time)
 {
-    sk_value row = {0};
-    (void)sk_series_row_get(keyspace, SK_SERIES_ROW_GUESSED, key, &row);
-    guessed_times times = times_in(row.bytes);
+    guessed_times times = times_of(keyspace, key);
+    if (lead_of(times) > AHEAD_MS && time >= times.floor) return true; // the whole step would take it into the future
     if (!times.brought.end) return false;
     return !times.stamped.end || are_mixed(times) || (times.brought.from <= time && time < times.brought.end);
 }
@@ -133,6 +177,9 @@ static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice
     if (!sk_series_get(&store, key, &series) || sk_keyspace_is_locked(keyspace, key)) return false;
     if (may_have_left(keyspace, outage, key, &series)) return false;
     if (window.from < series.horizon || are_mixed(times)) return false;
+    sk_outage rest = *outage;
+    rest.step_ms -= (int64_t)lead_of(times);
+    if (rest.step_ms <= 0 && rest.step_ms > -SK_STEP_MIN_MS) return true;
     // What the site itself has added behind them, such as the mark of a lost device, goes along.
     uint64_t guess_end = outage->now_ms - (uint64_t)outage->step_ms + 1;
     if (!times.brought.end && guess_end > window.end) window.end = guess_end;
@@ -142,7 +189,7 @@ static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice
     sk_buffer samples = {0};
     bool is_read = copy_samples(&series, window, &samples);
     if (is_read && samples.size)
-        move_samples(keyspace, outage, key, (const sk_sample *)(void *)samples.data, samples.size / sizeof(sk_sample));
+        move_samples(keyspace, &rest, key, (const sk_sample *)(void *)samples.data, samples.size / sizeof(sk_sample));
     sk_buffer_deinit(&samples);
     return is_read;
 }
@@ -173,17 +220,31 @@ static void recover_horizons(sk_keyspace *keyspace, const sk_outage *outage, uin
     sk_buffer_deinit(&keys);
 }
 
+// After another power cut the series is still ahead of the guess. False: it needs no row.
+static bool keep_lead(sk_keyspace *keyspace, const sk_outage *outage, sk_slice key, guessed_times times)
+{
+    uint64_t floor = lead_of(times) ? times.stamped.end : times.floor;
+    if (outage->kind != SK_OUTAGE_GUESSED || floor <= outage->dark.from_ms) return false;
+    put_times(keyspace, key,
+              (guessed_times){.brought = {outage->dark.from_ms, floor}, floor, sk_minus(floor, outage->now_ms)});
+    return true;
+}
+
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_buffer key = {0};
     sk_slice name;
     uint64_t work = 0;
     if (sk_outage_keeps_notes(outage)) return;
-    for (sk_value row; sk_series_row_at(keyspace, SK_SERIES_ROW_GUESSED, 0, &name, &row);) {
-        guessed_times times = times_in(row.bytes);
-        if (times.stamped.from < outage->dark.from_ms) times.stamped.from = outage->dark.from_ms; // an earlier leap's
+    uint64_t kept = 0;
+    for (sk_value row; sk_series_row_at(keyspace, SK_SERIES_ROW_GUESSED, kept, &name, &row);) {
+        guessed_times times = times_of(keyspace, name);
         sk_buffer_set(&key, name);
         sk_series_row_remove(keyspace, SK_SERIES_ROW_GUESSED, name);
+        if (lead_of(times) && !outage->moves_readings) // they lie beyond the period of the guess
+            sk_time_note_guessed(keyspace, outage, (sk_time_period){times.stamped.from, times.stamped.end});
+        kept += keep_lead(keyspace, outage, sk_buffer_slice(&key), times);
+        if (times.stamped.from < outage->dark.from_ms) times.stamped.from = outage->dark.from_ms; // an earlier leap's
         if (!outage->moves_readings || sk_window_is_empty(times.stamped)) continue;
         if (!move_series(keyspace, outage, sk_buffer_slice(&key), times, &work))
             sk_time_note_guessed(keyspace, outage,

@@ -3,16 +3,30 @@
 // While a guess or a leap is young, each series that is written notes which of its times the site has chosen, and which its writers
 // have brought. The confirming entry moves the former, all at once, so that no rule or query sees the site half moved.
 // Readings stay, and their period counts as guessed, where both kinds of times lie among each other.
+//
+// A gateway that has outlasted the others passes on *sure* stamps, which stay. They may lie ahead of the guess. The series'
+// later stamps then get a *lead* that keeps them in order, and the confirmation moves them by the rest of its step.
 #ifndef SK_SITE_SERIES_STATE_RESTAMP_H
 #define SK_SITE_SERIES_STATE_RESTAMP_H
 
 #include "redis/keyspace/outage.h"
+#include "site/series/format/batch.h"
 #include "site/series/state/writer.h"
 
-// The time of arrival that a node has given a reading, corrected if the confirmation has overtaken that reading.
-uint64_t sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time);
-// After a sample was put at or after sk_time_movable_from. `is_stamped`: the site has chosen its time.
-void sk_restamp_note(const sk_series_writer *writer, uint64_t time, bool is_stamped);
+enum sk_time_source { SK_TIME_BROUGHT, SK_TIME_STAMPED, SK_TIME_SURE };
+
+typedef struct sk_placed {
+    uint64_t time;
+    enum sk_time_source source;
+    uint64_t lead_ms;   // which `time` includes
+    bool has_own_clock; // the guess says nothing of its age, so rules must take it as they take a device's time
+} sk_placed;
+
+// Where a reading belongs, to which a node has given this time of arrival.
+sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time,
+                             enum sk_arrival_basis basis);
+// After a sample was put that is sure, has a lead, or lies at or after sk_time_movable_from.
+void sk_restamp_note(const sk_series_writer *writer, sk_placed placed);
 // Whether a time that was taken from the series' readings stays, since its writers have brought such times.
 bool sk_restamp_keeps(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
 // After a step back it also shows the samples that the wrong date has hidden.
