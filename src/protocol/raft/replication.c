@@ -192,7 +192,8 @@ static void replicate_to(sk_raft_replica *raft, sk_raft_peer *peer, built *share
         }
         if (peer->next <= raft->log.last && !sk_raft_log_entry(&raft->log, peer->next)) {
             // What is read and finds no room in the window has to be read again.
-            bool has_room = peer->inflight_bytes <= inflight_bytes_max(raft, peer) / 4 * 3 || may_send_second(raft, peer);
+            bool has_room =
+                peer->inflight_bytes <= inflight_bytes_max(raft, peer) / 4 * 3 || may_send_second(raft, peer);
             if (has_room && answers(raft, peer)) fetch_for(raft, peer);
             return;
         }
