@@ -226,6 +226,7 @@ sk_rehearsal *sk_rehearsal_begin(sk_machine *machine, const sk_command_context *
     sk_rehearsal *self = begin(machine, context, command, apply);
     if (with_notices) self->run.fork->machine.notices = &self->notices;
     self->run.fork->part_events = &self->part_events;
+    if (self->run.keyspace->journal.capacity) (void)sk_buffer_reserve(&self->run.fork->journal, 1);
     return self;
 }
 
@@ -234,12 +235,20 @@ bool sk_rehearsal_slice(sk_rehearsal *rehearsal, uint64_t units)
     return sk_long_run_slice(&rehearsal->run, units);
 }
 
+// A journal without capacity has overflowed. One that nobody takes must not grow, and the exchange ends `keeps_journal`.
+static void take_journal(sk_keyspace *keyspace, const sk_buffer *news)
+{
+    if (!news->capacity || (news->size && !keyspace->keeps_journal)) sk_buffer_deinit(&keyspace->journal);
+    else if (news->size) sk_buffer_append_slice(&keyspace->journal, sk_buffer_slice(news));
+}
+
 void sk_rehearsal_take(sk_rehearsal *rehearsal, const sk_command_context *context, sk_buffer *reply)
 {
     const sk_command_context *own = &rehearsal->context;
     SK_ASSERT(own->clock_ms == context->clock_ms && own->wall_offset_ms == context->wall_offset_ms);
     SK_ASSERT(own->seed == context->seed && !sk_fiber_run(rehearsal->run.fork->fiber, 0));
     sk_keyspace *keyspace = rehearsal->run.keyspace, *fork = rehearsal->run.fork;
+    take_journal(keyspace, &fork->journal);
     sk_keyspace_exchange(keyspace, fork);
     sk_flash_failures failed = rehearsal->run.failures;
     failed.count += sk_flash_failure_count(keyspace->flash);
