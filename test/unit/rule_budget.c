@@ -77,6 +77,41 @@ static void packed_rules_miss_no_peak_and_no_silence(void **state)
     assert_non_null(strstr(say("ALARM LIST"), "dying"));
 }
 
+// One entry with `count` other writes. `readings` are a script's calls of add(key, age_ms, value).
+static void flood(int count, const char *readings)
+{
+    MUST("EVAL 'local function add(key, age, value) redis.call(\"TS.ADD\", key, %" PRId64 " - age, value) end %s "
+         "for i = %d, 1, -1 do add(\"flood\", i, 1) end' 0",
+         true_ms(), readings, count);
+}
+
+static void check_peaks_among(int count)
+{
+    const char *queries[] = {"t{n=\"7\"} + 0 > 5", "t{n=\"8\"} + 0 > 5", "max_over_time(t{n=\"9\"}[1m]) + 0 > 5",
+                             "min(t) < 1", "t{n=~\"7|10.*\"} + 0 > 5"};
+    MUST("TS.CREATE flood");
+    for (int i = 0; i < 5; i++) MUST("RULE CREATE r%d WHEN '%s' UNKNOWN off TO events%d", i, queries[i], i);
+    pass_s(15 * 60);
+    flood(count, "add(\"ann:t7\", 2, 9) add(\"ann:t7\", 1, 1) add(\"ann:t8\", 1, 1) add(\"ann:t8\", 300000, 9) "
+                 "add(\"ann:t9\", 300000, 9) add(\"ann:t9\", 1, 1) add(\"ann:t6\", 2, 0) add(\"ann:t6\", 1, 1)");
+    MUST("TS.ADD ann:t7 * 2");
+    for (int round = 0; round < 2; round++) { // the second gap repeats no alarm
+        pass_s(60);
+        for (int i = 0; i < 5; i++) assert_string_equal(say("XLEN events%d", i), ":2\r\n");
+        if (!round) flood(count, "");
+    }
+}
+
+static void a_long_entry_hides_no_peak(void **state)
+{
+    check_peaks_among(10 * 1000);
+}
+
+static void a_gap_in_the_journal_hides_no_peak(void **state)
+{
+    check_peaks_among(30 * 1000);
+}
+
 static void the_greedy_users_rules_fail_and_recover(void **state)
 {
     bool has_failed[TOO_MANY];
@@ -141,6 +176,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(packing_loses_nothing),
         cmocka_unit_test_setup_teardown(packed_rules_miss_no_peak_and_no_silence, open_small, site_close),
+        cmocka_unit_test_setup_teardown(a_long_entry_hides_no_peak, open_small, site_close),
+        cmocka_unit_test_setup_teardown(a_gap_in_the_journal_hides_no_peak, open_small, site_close),
         cmocka_unit_test_setup_teardown(the_greedy_users_rules_fail_and_recover, open_small, site_close),
         cmocka_unit_test_setup_teardown(a_cut_out_without_memory_holds, open_small, site_close),
         cmocka_unit_test_setup_teardown(queries_do_not_fill_their_space, open_small, site_close)};

@@ -78,14 +78,14 @@ static bool is_followed(const sk_rule_backlog *self, const sk_condition *conditi
     return self->step_ms && window_of(&condition->selectors[input->selector]);
 }
 
-// Of samples in this look's snapshot.
+// Of samples in this look's snapshot, unless they are of its own space.
 static void hear_found(sk_rule_backlog *self, const sk_condition *condition, const sk_look *look,
                        sk_watched_input *input, sk_series_news news)
 {
     uint64_t last_look = input->backlog_look;
     if (self->moments) sk_moments_add(self->moments, input, news.from, news.to, news.kind == SK_SAMPLES_LATE);
     else sk_backlog_hear(self, condition, input, &news, look->wall_ms);
-    input->backlog_look = last_look;
+    if (input->space != look->space->id || self->is_current) input->backlog_look = last_look;
     // It leaves the stored holes, so the place must have it until it is judged.
     if (!input->holes || (news.kind != SK_SAMPLES_LATE && input->heard_time == SK_TIME_MAX)) return;
     input->owes_place = self->owes = true;
@@ -220,7 +220,7 @@ void sk_backlog_follow_runs(sk_rule_backlog *self, const sk_condition *condition
                             const sk_keyspace *keyspace, sk_look *look)
 {
     const sk_keyspace *own = sk_keyspace_of(look->space->machine);
-    bool is_own = input->space == look->space->id;
+    bool is_told = input->space == look->space->id && !sk_input_lacks_news(look->inputs, input);
     if (!is_followed(self, condition, look, input)) return;
     sk_late_runs runs = sk_stamping_runs(look->space, input, keyspace);
     bool is_first = !input->knows_place;
@@ -238,7 +238,7 @@ void sk_backlog_follow_runs(sk_rule_backlog *self, const sk_condition *condition
             input->owes_place = self->owes = self->is_urgent = true;
         }
         if (run->number > input->heard_run || run->to > input->heard_time)
-            hear_run(self, condition, look, input, run, is_first || run->was_deferred || (!is_own && run->is_behind));
+            hear_run(self, condition, look, input, run, is_first || run->was_deferred || (!is_told && run->is_behind));
     }
 }
 

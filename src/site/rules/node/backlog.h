@@ -34,7 +34,7 @@ typedef struct sk_rule_backlog {
 sk_rule_backlog sk_rule_backlog_of(const sk_condition *condition, uint64_t every_ms);
 void sk_backlog_hear(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                      const sk_series_news *news, uint64_t wall_ms);
-// For an input of another space, of which no journal tells. `before` is the input as the last look has left it.
+// For an input of another space, or one that lacks news. `before` is the input as the last look has left it.
 void sk_backlog_find(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                      const sk_series *series, const sk_watched_input *before, const sk_look *look);
 // For an input of a mergeable space, in place of sk_backlog_follow_runs.

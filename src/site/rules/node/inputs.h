@@ -60,6 +60,8 @@ typedef struct sk_watched_input {
     sk_slice labels; // a set
     uint64_t group;
     uint64_t unjudged_to; // 1 + the time of the last reading that waits to be evaluated (moments.h); 0: none does
+    uint64_t losses;      // its rule's, when it was last judged
+    uint64_t idle_to;     // 1 + the time of its newest sample, when it was last passed by; 0: it had none
 
     int64_t lag_ms; // of its time behind the site's (stamping.h)
     sk_input_guess guess;
@@ -108,7 +110,14 @@ typedef struct sk_rule_inputs {
     uint32_t survey;       // counts them
     uint64_t found;        // by the one under way
     uint64_t polled_ms; // the space's clock at a time when no input had a reading that is still to be judged; 0: none
+    uint64_t losses;    // how often news of readings has been lost
 } sk_rule_inputs;
+
+// Of a query's input. Its next judgement must find its readings in the series, as it does for another space.
+static inline bool sk_input_lacks_news(const sk_rule_inputs *inputs, const sk_watched_input *input)
+{
+    return input->wall_ms && input->losses != inputs->losses;
+}
 
 // The input with the identity and key of `wanted`, which is copied if there is none. It counts as found by this survey.
 sk_watched_input *sk_inputs_take(sk_rule_inputs *inputs, const sk_watched_input *wanted);

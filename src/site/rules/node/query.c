@@ -166,6 +166,10 @@ bool sk_rule_query_hear(sk_rule_query *self, sk_watched_input *input, const sk_s
     bool toggles = (news->value == 0 || news->value == 1) && input->verdict.reading.value == 1 - news->value;
     if (!self->is_woken || news->kind == SK_SAMPLES_CHANGED) return false;
     if (sk_moments_are_spared(self->inputs, input) && (is_late || !(toggles || input->unjudged_to))) return false;
+    if (!is_late && sk_input_lacks_news(self->inputs, input)) { // the earlier readings must come first
+        sk_inputs_plan(self->inputs, input, 0);
+        return true;
+    }
     if (is_late && news->to + SK_LATE_MAX_MS < input->verdict.reading.time) return false;
     if (is_late && self->moments.tree.count > self->inputs->by_group.tree.count + BACKLOG_MAX) self->has_skipped = true;
     else sk_moments_add(&self->moments, input, news->from, news->to, is_late);
@@ -261,6 +265,31 @@ static void remember_input(sk_look *look, const sk_rule *rule, const sk_watched_
     else (void)sk_findings_keep(look->findings, keyspace, SK_FOUND_INPUT, input->key);
 }
 
+static bool has_toggled(const sk_watched_input *before, const sk_series *series)
+{
+    sk_sample sample = before->verdict.reading;
+    double other = 1 - sample.value;
+    sk_series_reader reader;
+    if (other != 0 && other != 1) return false;
+    sk_series_reader_init(&reader, series);
+    while (sk_series_first_from(&reader, sample.time + 1, &sample)) {
+        if (sample.value == other) return true;
+    }
+    return false;
+}
+
+// Those that came behind a newer one are found by their late runs.
+static void find_lost_readings(sk_rule_query *self, const sk_look *look, sk_watched_input *input,
+                               const sk_series *series, sk_watched_input before)
+{
+    if (before.is_idle) {
+        before.memory.newest = before.idle_to;
+        before.verdict.reading.time = sk_minus(before.idle_to, 1);
+    }
+    if (self->is_woken && sk_moments_are_spared(self->inputs, input) && !has_toggled(&before, series)) return;
+    sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
+}
+
 // `series` is NULL if it has gone. True: the query may give something else now.
 static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input,
                         const sk_series *series)
@@ -279,6 +308,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     sk_look_shift(look, -input->lag_ms);
     if (retired_ms || is_empty || (is_barred && input->is_idle)) {
         sk_look_past_input(look, input);
+        input->idle_to = is_empty ? 0 : series->newest.time + 1;
         // The reading that revives it must not make a backlog of its past.
         if (!is_empty && input->space != look->space->id) {
             input->verdict.reading.time = sk_min(series->newest.time, look->wall_ms);
@@ -291,6 +321,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         judge_live_input(self, look, rule, input, series);
         if (input->space != look->space->id && before.wall_ms)
             sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
+        else if (sk_input_lacks_news(self->inputs, &before)) find_lost_readings(self, look, input, series, before);
         if (keyspace) sk_backlog_follow_guess(&self->replay, input, &before, keyspace, series, look);
         follow_staleness(look, rule, input, &before);
         sk_ns settles = look->space->env->now + input->guess.settles_in_ms * SK_MS;
@@ -306,6 +337,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     remember_input(look, rule, input, &before);
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
+    input->losses = self->inputs->losses;
     sk_look_shift(look, input->lag_ms);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back
@@ -346,7 +378,7 @@ static void recover_readings(sk_rule_query *self, const sk_look *look, sk_watche
     uint64_t from = sk_rule_later(input->memory.newest, sk_minus(look->wall_ms, 2 * SK_RULE_QUERY_EVERY_MS));
     if (!self->is_woken || !self->knows_results || input->space != look->space->id || input->unjudged_to ||
         input->due <= look->space->env->now || !series->filled || series->newest.time < from ||
-        sk_moments_are_spared(self->inputs, input))
+        sk_moments_are_spared(self->inputs, input) || sk_input_lacks_news(self->inputs, input))
         return;
     sk_series_reader reader;
     sk_sample first;

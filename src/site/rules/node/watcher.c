@@ -279,6 +279,13 @@ static void keep_news(sk_rule_watcher *self, const sk_series_news *news)
     for (sk_watched_rule *rule; (rule = next_rule(&self->rules, &at));) plan(self, rule);
 }
 
+static void lose_news(sk_rule_watcher *self, sk_watched_rule *rule)
+{
+    rule->inputs.losses++;
+    want_survey(rule, SK_SURVEY_SOON);
+    plan(self, rule);
+}
+
 static void wake_rules(sk_rule_watcher *self, bool only_of_devices)
 {
     sk_ordered_key at = {0};
@@ -354,6 +361,8 @@ void sk_rule_watcher_listen(sk_rule_watcher *self, const sk_space *space)
     if (self->applied != space->applied || self->level != space->env->level) follow_state(self, space, keyspace);
     if (!self->rules.tree.count) return;
     sk_rule_journal journal = sk_rule_journal_take(keyspace);
+    sk_ordered_key at = {0};
+    for (sk_watched_rule *rule; journal.has_overflowed && (rule = next_rule(&self->rules, &at));) lose_news(self, rule);
     for (size_t i = 0; i < journal.count; i++) wake_readers(self, space, &journal.news[i], NULL);
     for (size_t i = 0; i < journal.count && self->packed_count; i++) keep_news(self, &journal.news[i]);
     uint64_t circumstances = circumstances_of(self, space);
@@ -401,7 +410,7 @@ static void unpack(sk_rule_watcher *self, const sk_space *space, sk_watched_rule
     self->packed_count--;
     for (uint64_t i = rule->news_count; is_whole && i < self->news_count; i++)
         wake_readers(self, space, news_at(self, i), rule);
-    if (!is_whole) want_survey(rule, SK_SURVEY_SOON); // as after a gap in the journal
+    if (!is_whole) lose_news(self, rule);
     plan(self, rule);
     // Any other look of a plain rule ends after one slice, and the rest would have to wait again.
     if (!rule->query && rule->due <= now) rule->survey_at = now;

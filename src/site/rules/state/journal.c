@@ -47,8 +47,10 @@ void sk_rule_journal_note(sk_keyspace *keyspace, const sk_series_event *event)
 sk_rule_journal sk_rule_journal_take(sk_keyspace *keyspace)
 {
     sk_buffer *all = &keyspace->journal;
-    if (!all->capacity) (void)sk_buffer_reserve(all, sizeof(sk_series_news));
-    sk_rule_journal journal = {(const void *)all->data, all->size / sizeof(sk_series_news), keyspace->keeps_journal};
+    bool has_overflowed = !all->capacity;
+    if (has_overflowed) (void)sk_buffer_reserve(all, sizeof(sk_series_news));
+    sk_rule_journal journal = {(const void *)all->data, all->size / sizeof(sk_series_news), keyspace->keeps_journal,
+                               has_overflowed};
     all->size = 0;
     keyspace->keeps_journal = true;
     return journal;

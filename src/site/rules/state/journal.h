@@ -18,7 +18,8 @@ void sk_rule_journal_note(sk_keyspace *keyspace, const sk_series_event *event);
 typedef struct sk_rule_journal {
     const sk_series_news *news; // borrowed until the space is written
     size_t count;
-    bool is_whole; // else anything more may have happened, to any series
+    bool is_whole;       // else anything more may have happened, to any series
+    bool has_overflowed; // so even readings are missing
 } sk_rule_journal;
 
 sk_rule_journal sk_rule_journal_take(sk_keyspace *keyspace); // and begins the next
