@@ -41,6 +41,7 @@ typedef struct sk_own_wall {
     uint64_t lone_from_ms, lone_to_ms; // it has written to mergeable spaces by a lone guess, and has yet to say so
     uint64_t guessed_from_ms, guessed_to_ms; // likewise by the site's guess, whose end it may miss
     int64_t guessed_logged_ms;               // `logged_ms` at the last of those writes
+    int64_t spaces_ms; // as `logged_ms`, by the latest of the other ordered spaces, until it is back; 0: none
 } sk_own_wall;
 
 typedef struct sk_peer_wall {

@@ -174,6 +174,8 @@ static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint
     uint64_t logged_ms = logged_now_ms(members);
     clock_tally tally = {.floor_ms = floor_ms, .guess_ms = logged_ms, .limit_ms = logged_ms + SK_WALL_LEAP_MAX_MS};
     add_clock(&tally, own_ms, sk_clock_watch_verdict(&members->wall.watch), sk_member_is_voting(members->self));
+    if (members->wall.spaces_ms)
+        raise_guess(&tally, (uint64_t)(members->wall.spaces_ms + (int64_t)(members->env->now / SK_MS)));
     for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
         int64_t ms = (int64_t)own_ms + peer->wall.ahead_ms;
         if (peer->wall.known && peer->votes && peer->linked)
@@ -310,7 +312,8 @@ void sk_wall_end_guess(sk_members *members)
 
 uint64_t sk_wall_lone_ms(sk_members *members)
 {
-    return members->wall.lone_to_ms && sk_wall_guesses_alone(members) ? sk_wall_look(members).now_ms : 0;
+    bool has_written = members->wall.lone_to_ms || members->wall.spaces_ms;
+    return has_written && sk_wall_guesses_alone(members) ? sk_wall_look(members).now_ms : 0;
 }
 
 // The log from which a start takes its time may have followed the leap already, but the deadlines still show it.

@@ -326,6 +326,7 @@ static void look_at_offset(sk_space_clock *clock)
     bool runs_slow = clock->members->wall.runs_slow;
     if ((agreed || runs_slow) && clock->env->now < clock->look_again) return;
     clock->look_again = clock->env->now + look_pause;
+    if (clock->offset_checked_at == clock->env->now) return;
     bool matters = runs_slow ? clock->id == SK_SPACE_DEFAULT : counts(clock);
     if (matters && is_offset_wrong(clock, sk_space_clock_now(clock), &offset)) clock->entry_wanted = true;
 }

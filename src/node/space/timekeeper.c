@@ -32,6 +32,11 @@ static bool has_site(const sk_space *space)
     return space->clock.is_guess || sk_part_below(keyspace_of(space), NULL);
 }
 
+static bool may_have_site(const sk_space *space)
+{
+    return keyspace_of(space) && (has_site(space) || space->applied < space->recovered);
+}
+
 static uint64_t plus(uint64_t ms, int64_t more)
 {
     return more < 0 ? sk_minus(ms, (uint64_t)-more) : ms + (uint64_t)more;
@@ -40,6 +45,11 @@ static uint64_t plus(uint64_t ms, int64_t more)
 static uint64_t logged_now_ms(const sk_space *space)
 {
     return plus(sk_space_clock_now(&space->clock), space->clock.offset.ms);
+}
+
+static uint64_t stored_until_ms(const sk_space *space)
+{
+    return plus(space->clock.applied_ms, space->clock.offset.ms) + 1;
 }
 
 // ---- What is due ----
@@ -118,7 +128,7 @@ static bool is_long(sk_time_period dark)
 static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     sk_space_clock *clock = &space->clock;
-    uint64_t cut_ms = clock->whole ? clock->keeper.found.dark.from_ms : plus(clock->applied_ms, clock->offset.ms) + 1;
+    uint64_t cut_ms = clock->whole ? clock->keeper.found.dark.from_ms : stored_until_ms(space);
     uint64_t counted_ms = logged_now_ms(space);
     uint64_t now_ms = wall->true_ms ? wall->true_ms : wall->earliest_ms;
     sk_outage outage = {SK_OUTAGE_MEASURED, {cut_ms, now_ms}, sk_space_clock_now(clock), .now_ms = now_ms};
@@ -260,21 +270,129 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
     return outage.kind ? outage : find_dark_future(space, wall, latest);
 }
 
-static sk_outage find_copy(const sk_space *space, const sk_outage *latest)
+// ---- What is due in other spaces ----
+
+static const sk_space *home_of(const sk_space *space)
 {
-    const sk_space *home = space->all->list[SK_SPACE_DEFAULT];
-    if (!home->clock.whole || home->applied_epoch != home->status.epoch || !keyspace_of(home)) return (sk_outage){0};
+    return space->all->list[SK_SPACE_DEFAULT];
+}
+
+// A new leader's count comes before the entry that says whether its time is a guess.
+static bool is_catching_up(const sk_space *home)
+{
+    return home->applied_epoch < home->clock.heard_epoch || home->clock.offsets.count;
+}
+
+static uint64_t uptime_ms(const sk_space *space)
+{
+    return (space->env->now - space->env->started) / SK_MS;
+}
+
+// The space has had no entry since about our start, so nobody has counted how long it was off.
+static bool was_off(const sk_space *space)
+{
+    uint64_t idle_ms = sk_space_clock_now(&space->clock) - space->clock.applied_ms, up_ms = uptime_ms(space);
+    return space->clock.astray && idle_ms + lag_max_ms(space, up_ms) + DARK_MIN_MS >= up_ms;
+}
+
+void sk_timekeeper_note_spaces(const sk_space *home)
+{
+    sk_own_wall *own = &home->members->wall;
+    uint64_t latest_ms = 0;
+    for (size_t i = SK_SPACE_DEFAULT + 1; !own->is_back && i < home->all->count; i++) {
+        const sk_space *space = home->all->list[i];
+        if (!may_keep_time(space) || !may_have_site(space) || !sk_protocol_trusts_leader(space->protocol)) continue;
+        uint64_t ms =
+            plus(sk_space_clock_now(&space->clock), sk_space_clock_offset_ms(&space->clock, &(sk_envelope){0}));
+        if (ms >= SK_WALL_BEGIN_MS && ms > latest_ms) latest_ms = ms;
+    }
+    own->spaces_ms = latest_ms ? (int64_t)latest_ms - (int64_t)(home->env->now / SK_MS) : 0;
+}
+
+// The space has run through the site's outage, and has stored sure times beyond its guess. So it can end that guess.
+static bool has_kept_time(const sk_space *space)
+{
+    const sk_space *home = home_of(space);
+    if (!home->clock.is_guess || !home->clock.whole || !home->status.leader || is_catching_up(home)) return false;
+    if (!keeps_time(space) || !has_site(space) || space->clock.astray || space->clock.is_guess) return false;
+    uint64_t started_ms = sk_minus(logged_now_ms(space), uptime_ms(space));
+    return stored_until_ms(space) > logged_now_ms(home) + SK_WALL_APART_MS &&
+           (started_ms < sk_outage_latest(keyspace_of(home)).dark.from_ms || sk_wall_look(space->members).true_ms);
+}
+
+void sk_timekeeper_hold_offset(sk_space *space)
+{
+    if (space->id <= SK_SPACE_DEFAULT || !(home_of(space)->clock.is_guess || is_catching_up(home_of(space)))) return;
+    if (keeps_time(space) && has_site(space) && !space->clock.astray && sk_wall_look(space->members).is_counted)
+        space->clock.offset_checked_at = space->env->now;
+}
+
+// The default space's latest outage, by this space's clock.
+static sk_outage sites_outage(const sk_space *space)
+{
+    const sk_space *home = home_of(space);
     sk_outage outage = sk_outage_latest(keyspace_of(home));
-    if (outage.number <= latest->number) return (sk_outage){0};
     uint64_t age_ms = sk_minus(sk_space_clock_now(&home->clock), outage.back_clock_ms);
     outage.back_clock_ms = sk_minus(sk_space_clock_now(&space->clock), age_ms);
     outage.now_ms = logged_now_ms(home);
-    if (outage.kind == SK_OUTAGE_GUESSED) return outage;
-    if (space->clock.is_guess) {
-        sk_outage confirmed = confirmation_of(*latest, logged_now_ms(space), outage.now_ms);
-        confirmed.number++;
-        return confirmed;
+    return outage;
+}
+
+// Nothing that the space has stored so far will move with it. What an earlier guess has stamped keeps its note.
+static sk_outage guess_of(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
+{
+    const sk_space_clock *clock = &space->clock;
+    uint64_t cut_ms = stored_until_ms(space);
+    sk_outage guess = {SK_OUTAGE_GUESSED, {cut_ms, wall->now_ms}, sk_space_clock_now(clock), .number = latest->number};
+    guess.leap_ms = sk_minus(wall->now_ms, logged_now_ms(space)) + (clock->is_guess ? latest->leap_ms : 0);
+    // Its first readings have made it part of the site, and were stamped by the guess already.
+    if (!clock->astray && !clock->is_guess) guess.dark.to_ms = sk_minus(wall->now_ms, uptime_ms(space));
+    if (space->members->wall.is_back && wall->is_guess) guess = sites_outage(space);
+    if (guess.dark.from_ms < cut_ms) guess.dark.from_ms = cut_ms;
+    guess.now_ms = wall->now_ms;
+    return guess;
+}
+
+// Links and rules go by the node's guess. But a right clock raises a lone one for a moment, before it is believed.
+static bool guesses_apart(sk_space *space, const sk_wall *wall)
+{
+    const sk_ns patience = 5 * SK_S;
+    sk_ns *since = &space->clock.keeper.apart_at;
+    if (llabs((int64_t)wall->now_ms - (int64_t)logged_now_ms(space)) <= SK_WALL_APART_MS) *since = 0;
+    else if (!*since) *since = space->env->now;
+    return *since && (space->members->wall.is_back || space->env->now >= *since + patience);
+}
+
+static sk_outage find_guess_or_end(sk_space *space, const sk_wall *wall, const sk_outage *latest)
+{
+    bool is_back = space->members->wall.is_back, is_guess = space->clock.is_guess;
+    if (is_guess && was_off(space)) return guess_of(space, wall, latest);
+    if (is_back && is_catching_up(home_of(space))) return (sk_outage){0};
+    if (wall->is_guess) {
+        bool is_due = is_guess ? guesses_apart(space, wall) : !has_kept_time(space);
+        return is_due ? guess_of(space, wall, latest) : (sk_outage){0};
     }
+    if (!is_back && !wall->true_ms && !wall->is_set) return (sk_outage){0};
+    sk_outage confirmed = confirmation_of(*latest, logged_now_ms(space), wall->now_ms), sites = sites_outage(space);
+    if (is_back && sites.kind == SK_OUTAGE_CONFIRMED) confirmed.number = sites.number;
+    return confirmed;
+}
+
+static sk_outage find_copy(sk_space *space, const sk_outage *latest)
+{
+    const sk_space *home = home_of(space);
+    if (!keyspace_of(home)) return (sk_outage){0};
+    sk_timekeeper_note_spaces(home);
+    sk_wall wall = sk_wall_look(space->members);
+    if (wall.is_guess || space->clock.is_guess) return find_guess_or_end(space, &wall, latest);
+    if (!home->clock.whole || home->applied_epoch != home->status.epoch) return (sk_outage){0};
+    sk_outage outage = sites_outage(space);
+    if (outage.number <= latest->number || outage.kind == SK_OUTAGE_GUESSED) return (sk_outage){0};
+    // It may have confirmed the same outage by itself, and deadlines must not lose that twice.
+    bool is_second_step = outage.kind == SK_OUTAGE_CONFIRMED && outage.leap_ms;
+    if (latest->kind == SK_OUTAGE_CONFIRMED && !is_second_step &&
+        outage.dark.from_ms < plus(latest->dark.to_ms, latest->step_ms))
+        outage.lost_ms = sk_minus(outage.lost_ms, latest->lost_ms);
     // This space has missed the guess, if there was one.
     if (outage.dark.from_ms == outage.dark.to_ms) return outage;
     outage.kind = SK_OUTAGE_MEASURED;
@@ -300,9 +418,10 @@ static sk_outage find_due(sk_space *space)
 void sk_timekeeper_office(sk_space *space)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
-    bool may_have_site = keeps_time(space) && (has_site(space) || space->applied < space->recovered);
-    keeper->returns = may_have_site && space->id == SK_SPACE_DEFAULT && !space->clock.whole;
-    keeper->pauses = keeper->returns || (may_have_site && space->clock.offsets.count);
+    bool is_wanted = keeps_time(space) && may_have_site(space), is_home = space->id == SK_SPACE_DEFAULT;
+    bool may_guess = is_wanted && !is_home && (space->clock.is_guess || sk_wall_look(space->members).is_guess);
+    keeper->returns = is_wanted && is_home && !space->clock.whole;
+    keeper->pauses = keeper->returns || may_guess || (is_wanted && space->clock.offsets.count);
     keeper->found.kind = SK_OUTAGE_NONE;
     keeper->look_at = 0;
 }
@@ -316,8 +435,8 @@ static bool has_just_stepped(const sk_space *space)
 void sk_timekeeper_watch_clock(sk_space *space)
 {
     (void)sk_wall_own_ms(space->members);
-    bool may_have_site = keyspace_of(space) && (has_site(space) || space->applied < space->recovered);
-    space->members->wall.is_bare = !may_have_site || !sk_protocol_trusts_leader(space->protocol);
+    sk_timekeeper_note_spaces(space);
+    space->members->wall.is_bare = !may_have_site(space) || !sk_protocol_trusts_leader(space->protocol);
     sk_outage *presumed = &space->clock.keeper.presumed;
     if (presumed->leap_ms && !space->clock.keeper.returns && is_vouched_for(space)) presumed->leap_ms = 0;
     if (!may_keep_time(space)) return;
@@ -335,6 +454,7 @@ void sk_timekeeper_watch_clock(sk_space *space)
 void sk_timekeeper_turn(sk_space *space)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
+    sk_timekeeper_hold_offset(space);
     if ((space->env->now < keeper->look_at && !has_just_stepped(space)) || keeper->pauses || !keeps_time(space)) return;
     keeper->pauses = find_due(space).kind != SK_OUTAGE_NONE;
     if (!keeper->pauses) keeper->look_at = space->env->now + look_pause;
@@ -343,7 +463,9 @@ void sk_timekeeper_turn(sk_space *space)
 // Nothing else wakes an idle node when its clock is set.
 sk_ns sk_timekeeper_deadline(const sk_space *space)
 {
-    bool waits = space->clock.is_guess || space->members->wall.runs_slow;
+    const sk_own_wall *own = &space->members->wall;
+    bool may_guess = own->is_back ? own->is_guess : own->watch.trust == SK_TRUST_DOUBTFUL;
+    bool waits = space->clock.is_guess || own->runs_slow || (may_guess && may_have_site(space));
     return waits && !space->clock.keeper.pauses && keeps_time(space) ? space->clock.keeper.look_at : SK_NEVER;
 }
 
@@ -421,6 +543,19 @@ void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms)
     sk_write_varint(order, now_ms);
 }
 
+// It is the owner's order, followed by the guessed time and the number of its outage. So it may come late, or twice.
+bool sk_timekeeper_write_kept_time(const sk_space *home, sk_buffer *order)
+{
+    for (size_t i = SK_SPACE_DEFAULT + 1; home->clock.is_guess && i < home->all->count; i++) {
+        if (!has_kept_time(home->all->list[i])) continue;
+        sk_timekeeper_write_owners_time(order, logged_now_ms(home->all->list[i]));
+        sk_write_varint(order, logged_now_ms(home));
+        sk_write_varint(order, sk_outage_latest(keyspace_of(home)).number);
+        return true;
+    }
+    return false;
+}
+
 bool sk_timekeeper_write_lone_guess(sk_space *home, sk_buffer *order)
 {
     sk_own_wall *own = &home->members->wall;
@@ -446,11 +581,16 @@ static void on_lone_guess(sk_space *space, sk_reader *reader)
 }
 
 // It changes no state, since only a leader can give the log a new offset.
-static void on_owners_time(sk_space_clock *clock, sk_reader *reader)
+static void on_owners_time(sk_space *space, sk_reader *reader)
 {
-    uint64_t now_ms = sk_read_varint(reader);
+    sk_space_clock *clock = &space->clock;
+    uint64_t now_ms = sk_read_varint(reader), believed_ms = plus(clock->applied_ms, clock->offset.ms);
+    if (sk_reader_left(reader)) {
+        believed_ms = sk_read_varint(reader);
+        if (sk_read_varint(reader) != sk_outage_latest(keyspace_of(space)).number || believed_ms > now_ms) return;
+    }
     if (!sk_reader_done(reader) || now_ms >= SK_WALL_END_MS) return;
-    clock->keeper.owners_step_ms = (int64_t)now_ms - (int64_t)plus(clock->applied_ms, clock->offset.ms);
+    clock->keeper.owners_step_ms = (int64_t)now_ms - (int64_t)believed_ms;
     clock->keeper.has_owners_step = true;
     clock->keeper.look_at = 0;
 }
@@ -494,7 +634,7 @@ void sk_timekeeper_apply(sk_space *space, sk_slice order)
     sk_outage outage;
     uint8_t kind = sk_read_u8(&reader);
     if (!keyspace_of(space)) return;
-    if (kind == SK_CONTROL_OWNERS_TIME) on_owners_time(&space->clock, &reader);
+    if (kind == SK_CONTROL_OWNERS_TIME) on_owners_time(space, &reader);
     if (kind == SK_CONTROL_LONE_GUESS) on_lone_guess(space, &reader);
     if (kind != SK_CONTROL_OUTAGE && kind != SK_CONTROL_PRESUMED) return;
     if (!sk_outage_read(sk_read_bytes(&reader, sk_reader_left(&reader)), &outage)) return;

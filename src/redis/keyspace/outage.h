@@ -18,6 +18,7 @@ enum sk_outage_kind {
     SK_OUTAGE_CONFIRMED, // the guess is over
 };
 
+// Outside the default space a guess may begin among what is stored. Then `dark` ends before it begins.
 typedef struct sk_outage {
     enum sk_outage_kind kind;
     sk_time_period dark;    // as the site believed at its return; the true end is `step_ms` later

@@ -302,7 +302,9 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     bool is_early = !sk_site_time_is_sure(keyspace) && keyspace->clock_ms < outage->back_clock_ms + SK_GUESS_WAIT_MS;
     // Readings never move among those from before the outage.
     outage->moves_readings = !was_right && is_early && back_ms > outage->dark.from_ms;
-    end_guess(keyspace, was_right || outage->moves_readings ? outage->dark.from_ms : guess.from_ms);
+    bool began_among_stored = guess.from_ms < outage->dark.from_ms; // that part stays, and so does its note
+    end_guess(keyspace,
+              was_right || outage->moves_readings || began_among_stored ? outage->dark.from_ms : guess.from_ms);
     keep_unplaced(keyspace, outage);
     if (was_right) return;
     if (outage->step_ms < 0 && back_ms < outage->dark.from_ms) // the site was ahead before it went off

@@ -107,6 +107,7 @@ void sk_outage_start(sk_node *node)
 {
     const sk_own_wall *wall = &node->members.wall;
     sk_wall_start(&node->members);
+    sk_timekeeper_note_spaces(node->spaces.list[SK_SPACE_DEFAULT]);
     node->gap = (sk_gap){.began = node->env.started, .is_first = true};
     if (wall->is_logged) node->gap.last_write_ms = (uint64_t)(wall->logged_ms + (int64_t)(node->env.now / SK_MS));
     write_vitals(node);
@@ -154,11 +155,12 @@ static sk_ns last_stored_at(const sk_node *node)
 }
 
 // It is proposed at each look until the record has it, since a change of leader may lose it.
-static void report_lone_guess(sk_space *home)
+static void report_own_time(sk_space *home)
 {
     sk_proposals *proposals = &sk_engine_of(home)->pending.proposals;
     sk_buffer order = {0};
-    if (!sk_proposals_full(proposals) && sk_timekeeper_write_lone_guess(home, &order)) {
+    if (!sk_proposals_full(proposals) &&
+        (sk_timekeeper_write_kept_time(home, &order) || sk_timekeeper_write_lone_guess(home, &order))) {
         sk_proposal proposal = {.task = {.command = sk_buffer_slice(&order), .resp = 2}, .control = true};
         (void)sk_proposals_add(proposals, &proposal, NULL);
         sk_space_touch(home);
@@ -182,7 +184,7 @@ bool sk_outage_turn(sk_node *node)
     if (gap->stores && gap->is_first) shorten_first_gap(node);
     write_vitals(node);
     sk_timekeeper_watch_clock(node->spaces.list[SK_SPACE_DEFAULT]);
-    if (gap->stores) report_lone_guess(node->spaces.list[SK_SPACE_DEFAULT]);
+    if (gap->stores) report_own_time(node->spaces.list[SK_SPACE_DEFAULT]);
     sk_darkness dark;
     if (sk_outage_find_darkness(node, &dark))
         sk_timekeeper_found_dark(node->spaces.list[SK_SPACE_DEFAULT], dark.length / SK_MS, dark.age / SK_MS);

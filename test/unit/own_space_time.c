@@ -1,0 +1,149 @@
+// A gateway's own space takes readings while it is cut off, whoever has lost power. They are checked against true times.
+#include <inttypes.h>
+#include <stdlib.h>
+#include "test/support/mqtt_site.h"
+
+enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
+
+// A story has a letter for each event:
+//
+//     g, o   the gateway, or the others, lose power        G, O   they start with an old date
+//     x, X   the gateway's link fails, or returns          T, U   a time server sets the gateway, or the others
+//     w, W   20 seconds pass, or an hour                   H      the owner confirms the time
+//     =      a reading that must end at its true time      ?      one that may have the note instead
+//     !      a rule must raise its alarm                   ~      one at its true time, even if it has the note
+//     m      as =, but the others take it by MQTT
+static const char *const stories[][2] = {
+    {"all return together", "= goW GO =!= TU =!"},
+    {"the link returns after the confirmation", "= goWx GO =!= U = X = T =!"},
+    {"the link returns after the owner's word", "= goWx GO = H = X =!"},
+    {"the link returns before the confirmation", "= goWx GO = X =! TU ="},
+    {"the gateway is back first", "= goW G =w= O =! H ="},
+    {"the site's guess is behind the gateway's", "= goWx G ?w? O X ?!w= H =!"},
+    {"the site's guess is ahead of the gateway's", "= goWx Ow G ? X =! H ="},
+    {"only the gateway loses power", "= gxww G =!= X =!"},
+    {"only the gateway loses power, without a time server", "= goW GOH = gxww G = X =!"},
+    {"the others keep readings for it", "= gx mwmwm G m=wm X m="},
+    {"the gateway has a time server of its own", "= goWx G = T = O X =!"},
+    {"the gateway loses power twice", "= goWx G ? gW G = OU X ="},
+    {"the gateway is off at the confirmation", "= goW GO ? g Uw G ="},
+    {"the gateway is cut off at the confirmation", "= goW GO = x H = X ="},
+    {"the confirmation is late", "= goWx G ?W? OU X =!"},
+    {"nobody confirms", "= goWx GO ? X ?!"},
+    {"the first reading comes under the guess", "goWx G ? = OU X ="},
+    {"the gateway has stored later times than the site", "= w=w= goW GO =!= H ="},
+    {"the gateway keeps its power and its time server", "= goW GOTU = ox ==w=w= O = X =!= U ="},
+    {"the gateway keeps its power and the owner's time", "= goW GOH = ox ======w= O = X ==!= H ="},
+    {"the gateway keeps its power, and is idle", "= goW GOH ~ oxww O X =! H ="},
+};
+
+typedef struct story {
+    site *s;
+    bool is_cut;
+    size_t count;
+    int64_t true_ms[READINGS_MAX];
+    char kinds[READINGS_MAX];
+} story;
+
+static const char *say(site *s, sk_node_id node, const char *command)
+{
+    static char reply[4096];
+    connection owner = {0};
+    group_connect(&s->g, node, &owner);
+    snprintf(reply, sizeof reply, "%s", group_ask(&s->g, node, &owner, command));
+    group_disconnect(&s->g, node, &owner);
+    if (reply[0] == '-') fail_msg("%s: %s", command, reply);
+    return reply;
+}
+
+static void set_link(story *self, bool is_cut)
+{
+    self->is_cut = is_cut;
+    for (sk_node_id id = 1; id < GATEWAY; id++) (is_cut ? group_unlink : group_link)(&self->s->g, id, GATEWAY);
+}
+
+static void befall(story *self, sk_node_id id, char event)
+{
+    group *g = &self->s->g;
+    bool is_gateway = id == GATEWAY;
+    if (event == (is_gateway ? 'g' : 'o')) group_stop(g, id);
+    if (event == (is_gateway ? 'T' : 'U')) g->nodes[id].wall_error_ms = 0;
+    if (event != (is_gateway ? 'G' : 'O')) return;
+    g->nodes[id].wall_error_ms = -9 * HOUR_MS;
+    group_start(g, id);
+    if (self->is_cut) set_link(self, true);
+}
+
+static void assert_alarms(site *s)
+{
+    for (int is_hot = 1; is_hot >= 0; is_hot--) {
+        (void)say(s, GATEWAY, is_hot ? "TS.ADD gw/boiler * 90" : "TS.ADD gw/boiler * 20");
+        group_run(&s->g, 2 * SK_S);
+        assert_int_equal(strstr(say(s, GATEWAY, "ALARM LIST gw/hot"), "firing") != NULL, is_hot);
+    }
+}
+
+static void play(story *self, const char *event)
+{
+    group *g = &self->s->g;
+    char line[100];
+    for (sk_node_id id = 1; id <= NODES; id++) befall(self, id, *event);
+    if (*event == 'x' || *event == 'X') set_link(self, *event == 'x');
+    if (*event == 'w') group_run(g, 20 * SK_S);
+    if (*event == 'W') g->now += (sk_ns)HOUR_MS * SK_MS;
+    if (*event == '!') assert_alarms(self->s);
+    if (*event == 'H') {
+        snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(g));
+        (void)say(self->s, 1, line);
+    }
+    if (strchr("=?~m", *event)) {
+        self->true_ms[self->count] = group_wall_ms(g);
+        self->kinds[self->count] = *event;
+        snprintf(line, sizeof line, "%s %zu", *event == 'm' ? "MQTT PUBLISH far" : "TS.ADD gw/t *", self->count++);
+        (void)say(self->s, *event == 'm' ? 1 : GATEWAY, line);
+    }
+    if (strchr("GOXTUWH=?~m", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
+}
+
+static void check_reading(const story *self, size_t index)
+{
+    char line[100], kind = self->kinds[index];
+    const char *key = kind == 'm' ? "gw/far{topic=far}" : "gw/t";
+    snprintf(line, sizeof line, "TS.RANGE %s - + FILTER_BY_VALUE %zu %zu", key, index, index);
+    const char *reply = say(self->s, GATEWAY, line);
+    assert_memory_equal(reply, "*1\r", 3);
+    int64_t time_ms = strtoll(strchr(reply, ':') + 1, NULL, 10), error_ms = time_ms - self->true_ms[index];
+    snprintf(line, sizeof line, "TS.RANGE %s %" PRId64 " %" PRId64 " NOTES", key, time_ms, time_ms);
+    bool has_note = strstr(say(self->s, GATEWAY, line), "not sure of the time");
+    if (has_note && kind == '?') return;
+    if (llabs(error_ms) > 1000 || (has_note && kind != '~'))
+        fail_msg("reading %zu is off by %" PRId64 " ms, %s the note", index, error_ms, has_note ? "with" : "without");
+}
+
+static void tell(void **state)
+{
+    const char *events = *state;
+    story self = {.s = open_site(8)};
+    (void)say(self.s, 1, "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 3 failover manual");
+    group_run(&self.s->g, 3 * SK_S);
+    (void)say(self.s, 1, "TS.ADD t * 1");
+    (void)say(self.s, 1, "MQTT LINK far SERIES gw/far");
+    if (strchr(events, '!')) {
+        (void)say(self.s, GATEWAY, "TS.ADD gw/boiler * 20 LABELS __name__ boiler");
+        (void)say(self.s, GATEWAY, "RULE CREATE gw/hot WHEN 'boiler > 60'");
+    }
+    (void)say(self.s, GATEWAY, "SET gw/lock me EX 1800");
+    for (const char *event = events; *event; event++) play(&self, event);
+    for (size_t i = 0; i < self.count; i++) check_reading(&self, i);
+    // No step of the time ends it, only an hour in which the gateway runs.
+    if (!strstr(events, "?W")) assert_string_equal(say(self.s, GATEWAY, "EXISTS gw/lock"), ":1\r\n");
+    close_site(self.s);
+}
+
+int main(void)
+{
+    struct CMUnitTest tests[sizeof stories / sizeof *stories];
+    for (size_t i = 0; i < sizeof tests / sizeof *tests; i++)
+        tests[i] = (struct CMUnitTest){stories[i][0], tell, .initial_state = (void *)stories[i][1]};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
