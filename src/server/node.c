@@ -371,7 +371,9 @@ int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t w
     if (!node->cluster.lineage.record.is_replaced && sk_handshake_table(&node->members, founding(node), hello, &table))
         take_members(node, &table);
     sk_node_meet(node, hello);
-    int error = sk_handshake_judge(&node->members, founding(node), hello, why, why_size);
+    bool has_seat = hello->mark && sk_peer_linked(&node->members, hello->node) &&
+                    sk_seats_holder(&node->cluster, hello->node) == hello->mark;
+    int error = sk_handshake_judge(&node->members, founding(node), hello, has_seat, why, why_size);
     return error ? error : sk_lineage_judge(&node->cluster.lineage, hello, why, why_size);
 }
 

@@ -100,6 +100,7 @@ void sk_unlisted_in_snapshots(sk_cluster *cluster, bool replayed);
 void sk_membership_turn(sk_cluster *cluster);
 bool sk_membership_drive(sk_cluster *cluster, const sk_catalogue *catalogue); // true: somebody is joining or leaving
 void sk_driver_turn(sk_cluster *cluster);
+sk_mark sk_seats_holder(const sk_cluster *cluster, sk_node_id id); // by the system space's log; 0: none yet
 sk_ns sk_seats_drive(sk_cluster *cluster); // returns when to call it again; SK_NEVER: when something changes
 void sk_drop_reports_turn(sk_cluster *cluster);
 

@@ -10,8 +10,7 @@
 #include "base/hash.h"
 #include "node/catalogue/catalogue_machine.h"
 
-// The seat's holder according to the system space's log; 0: none yet.
-static sk_mark seat_of(const sk_cluster *cluster, sk_node_id id)
+sk_mark sk_seats_holder(const sk_cluster *cluster, sk_node_id id)
 {
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
     return system->protocol->peer_status(system->replica, id).seat;
@@ -21,7 +20,7 @@ static sk_mark seat_of(const sk_cluster *cluster, sk_node_id id)
 // holder that is only restarting from a machine that was given its number by mistake. Safety does not depend on it.
 static sk_ns due(const sk_cluster *cluster, const sk_peer *peer)
 {
-    sk_mark seat = peer->linked ? seat_of(cluster, peer->id) : 0;
+    sk_mark seat = peer->linked ? sk_seats_holder(cluster, peer->id) : 0;
     if (!seat || seat == peer->mark) return SK_NEVER;
     return peer->others_until + cluster->env->config.seat_timeout / (seat == peer->displaced ? 10 : 1);
 }
@@ -31,7 +30,7 @@ static bool write_down(sk_cluster *cluster, sk_node_id id)
 {
     sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
     const sk_seat *known = sk_catalogue_seat(sk_catalogue_machine_get(system->machine, NULL), id);
-    sk_mark seat = seat_of(cluster, id);
+    sk_mark seat = sk_seats_holder(cluster, id);
     if (!seat || (known && known->mark == seat)) return false;
     sk_buffer what = {0};
     sk_catalogue_write_seat(&what, id, seat);
@@ -47,7 +46,7 @@ static bool seats_are_committed(sk_cluster *cluster)
     sk_status status = system->protocol->status(system->replica);
     uint64_t hash = status.epoch;
     for (uint32_t i = 0; i < cluster->members->count; i++)
-        hash = sk_hash_mix(hash, seat_of(cluster, cluster->members->list[i].id));
+        hash = sk_hash_mix(hash, sk_seats_holder(cluster, cluster->members->list[i].id));
     if (hash != cluster->seats_hash) cluster->seats_position = status.last;
     cluster->seats_hash = hash;
     return status.committed >= cluster->seats_position;

@@ -51,7 +51,8 @@ static void say_foreign(const sk_members *members, uint64_t founding, const sk_h
              hello->node, id);
 }
 
-int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_hello *hello, char *why, size_t why_size)
+int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_hello *hello, bool has_seat, char *why,
+                       size_t why_size)
 {
     if (memcmp(hello->cluster, members->env->identity.cluster.bytes, sizeof hello->cluster) != 0) {
         say_foreign(members, founding, hello, why, why_size);
@@ -87,7 +88,8 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
                  hello->node, hello->feature_level, members->pledge.level);
         return SK_EPROTOCOL;
     }
-    if (peer->linked && hello->mark != peer->mark) {
+    // A copy that has linked first cannot vote, and must not keep out the directory that can.
+    if (peer->linked && hello->mark != peer->mark && !has_seat) {
         snprintf(why, why_size, "node %u is already running from another directory (clients: %s): stop one of the two",
                  hello->node, peer->client_address);
         return SK_EFOREIGN;
