@@ -804,6 +804,7 @@ static void a_writers_old_date_erases_no_reading(void **state)
     int64_t peak_ms = true_ms();
     bring(peak_ms, -3);
     wait_ms(10 * MINUTE);
+    bring(peak_ms + MINUTE, -18);
     bring(true_ms(), -18);
     cut_power(8 * HOUR, 10 * MINUTE, SK_CLOCK_FROM_CARD);
     bring(peak_ms, -3);
@@ -815,6 +816,19 @@ static void a_writers_old_date_erases_no_reading(void **state)
     assert_true(is_recorded(SK_PERIOD_GUESSED, peak_ms + 1) && !is_recorded(SK_PERIOD_GUESSED, peak_ms + 5 * MINUTE));
     bring(peak_ms, -4);
     assert_null(strstr(say("TS.RANGE pi_v{topic=pi} - +"), "-3\r"));
+}
+
+static void totals_are_replaced_under_a_guess(void **state)
+{
+    MUST("MQTT LINK pi SERIES pi FIELD v TIME t");
+    int64_t hour_ms = true_ms() - 10 * MINUTE;
+    for (int i = 1; i >= 0; i--) bring(hour_ms - i * HOUR, 10);
+    cut_power(MINUTE, 10 * MINUTE, SK_CLOCK_FROM_CARD);
+    for (int i = 1; i >= 0; i--) bring(hour_ms - i * HOUR, 11);
+    set_clock(served_pi);
+    bring(hour_ms, 500);
+    assert_int_equal(count_near("pi_v{topic=pi}", hour_ms - HOUR), 1);
+    assert_int_equal(count_near("pi_v{topic=pi}", hour_ms), 1);
 }
 
 int main(void)
@@ -861,6 +875,7 @@ int main(void)
         TEST(a_date_far_ahead_leaves_nothing_behind),
         TEST(a_corrected_year_shows_what_it_had_hidden),
         TEST(a_writers_old_date_erases_no_reading),
+        TEST(totals_are_replaced_under_a_guess),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
