@@ -12,7 +12,8 @@ enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
 //     w, W   20 seconds pass, or an hour                   H      the owner confirms the time
 //     =      a reading that must end at its true time      ?      one that may have the note instead
 //     !      a rule must raise its alarm                   ~      one at its true time, even if it has the note
-//     m      as =, but the others take it by MQTT
+//     m      as =, but the others take it by MQTT    A      the gateway starts with a clock that is ahead
+//     s      the gateway stores something else
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
     {"the link returns after the confirmation", "= goWx GO =!= U = X = T =!"},
@@ -35,6 +36,7 @@ static const char *const stories[][2] = {
     {"the gateway keeps its power and its time server", "= goW GOTU = ox ==w=w= O = X =!= U ="},
     {"the gateway keeps its power and the owner's time", "= goW GOH = ox ======w= O = X ==!= H ="},
     {"the gateway keeps its power, and is idle", "= goW GOH ~ oxww O X =! H ="},
+    {"the gateway's own clock confirms nothing", "= gx Awwwwwws owws O X H ~"},
 };
 
 typedef struct story {
@@ -68,8 +70,8 @@ static void befall(story *self, sk_node_id id, char event)
     bool is_gateway = id == GATEWAY;
     if (event == (is_gateway ? 'g' : 'o')) group_stop(g, id);
     if (event == (is_gateway ? 'T' : 'U')) g->nodes[id].wall_error_ms = 0;
-    if (event != (is_gateway ? 'G' : 'O')) return;
-    g->nodes[id].wall_error_ms = -9 * HOUR_MS;
+    if (!strchr(is_gateway ? "GA" : "O", event)) return;
+    g->nodes[id].wall_error_ms = event == 'A' ? 60 * 1000 : -9 * HOUR_MS;
     group_start(g, id);
     if (self->is_cut) set_link(self, true);
 }
@@ -91,6 +93,7 @@ static void play(story *self, const char *event)
     if (*event == 'x' || *event == 'X') set_link(self, *event == 'x');
     if (*event == 'w') group_run(g, 20 * SK_S);
     if (*event == 'W') g->now += (sk_ns)HOUR_MS * SK_MS;
+    if (*event == 's') (void)say(self->s, GATEWAY, "TS.ADD gw/other * 1");
     if (*event == '!') assert_alarms(self->s);
     if (*event == 'H') {
         snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(g));

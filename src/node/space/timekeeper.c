@@ -315,9 +315,17 @@ static bool has_kept_time(const sk_space *space)
     const sk_space *home = home_of(space);
     if (!home->clock.is_guess || !home->clock.whole || !home->status.leader || is_catching_up(home)) return false;
     if (!keeps_time(space) || !has_site(space) || space->clock.astray || space->clock.is_guess) return false;
-    uint64_t started_ms = sk_minus(logged_now_ms(space), uptime_ms(space));
+    // A gateway that has started alone goes by its own clock, which may be wrong.
     return stored_until_ms(space) > logged_now_ms(home) + SK_WALL_APART_MS &&
-           (started_ms < sk_outage_latest(keyspace_of(home)).dark.from_ms || sk_wall_look(space->members).true_ms);
+           (space->clock.keeper.has_matched || sk_wall_look(space->members).true_ms);
+}
+
+static void note_match(sk_space *space)
+{
+    const sk_space *home = home_of(space);
+    if (!space->members->wall.is_back || home->clock.is_guess || is_catching_up(home)) return;
+    space->clock.keeper.has_matched |=
+        llabs((int64_t)logged_now_ms(space) - (int64_t)logged_now_ms(home)) <= SK_WALL_APART_MS;
 }
 
 void sk_timekeeper_hold_offset(sk_space *space)
@@ -436,6 +444,7 @@ void sk_timekeeper_watch_clock(sk_space *space)
 {
     (void)sk_wall_own_ms(space->members);
     sk_timekeeper_note_spaces(space);
+    for (size_t i = SK_SPACE_DEFAULT + 1; i < space->all->count; i++) note_match(space->all->list[i]);
     space->members->wall.is_bare = !may_have_site(space) || !sk_protocol_trusts_leader(space->protocol);
     sk_outage *presumed = &space->clock.keeper.presumed;
     if (presumed->leap_ms && !space->clock.keeper.returns && is_vouched_for(space)) presumed->leap_ms = 0;
