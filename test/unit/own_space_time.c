@@ -13,7 +13,7 @@ enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
 //     =      a reading that must end at its true time      ?      one that may have the note instead
 //     !      a rule must raise its alarm                   ~      one at its true time, even if it has the note
 //     m      as =, but the others take it by MQTT    A      the gateway starts with a clock that is ahead
-//     s      the gateway stores something else
+//     s      the gateway stores something else       n      as ?, but the others take it by MQTT
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
     {"the link returns after the confirmation", "= goWx GO =!= U = X = T =!"},
@@ -37,6 +37,8 @@ static const char *const stories[][2] = {
     {"the gateway keeps its power and the owner's time", "= goW GOH = ox ======w= O = X ==!= H ="},
     {"the gateway keeps its power, and is idle", "= goW GOH ~ oxww O X =! H ="},
     {"the gateway's own clock confirms nothing", "= gx Awwwwwws owws O X H ~"},
+    {"guessed readings wait through the confirmation", "= goW GO x mwmwmwmwm U Xw m"},
+    {"guessed readings reach a gateway that is sure", "= oxwwwws O nwn Xw m U m"},
 };
 
 typedef struct story {
@@ -99,26 +101,26 @@ static void play(story *self, const char *event)
         snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(g));
         (void)say(self->s, 1, line);
     }
-    if (strchr("=?~m", *event)) {
+    if (strchr("=?~mn", *event)) {
         self->true_ms[self->count] = group_wall_ms(g);
         self->kinds[self->count] = *event;
-        snprintf(line, sizeof line, "%s %zu", *event == 'm' ? "MQTT PUBLISH far" : "TS.ADD gw/t *", self->count++);
-        (void)say(self->s, *event == 'm' ? 1 : GATEWAY, line);
+        snprintf(line, sizeof line, "%s %zu", strchr("mn", *event) ? "MQTT PUBLISH far" : "TS.ADD gw/t *", self->count++);
+        (void)say(self->s, strchr("mn", *event) ? 1 : GATEWAY, line);
     }
-    if (strchr("GOXTUWH=?~m", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
+    if (strchr("GOXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
 }
 
 static void check_reading(const story *self, size_t index)
 {
     char line[100], kind = self->kinds[index];
-    const char *key = kind == 'm' ? "gw/far{topic=far}" : "gw/t";
+    const char *key = strchr("mn", kind) ? "gw/far{topic=far}" : "gw/t";
     snprintf(line, sizeof line, "TS.RANGE %s - + FILTER_BY_VALUE %zu %zu", key, index, index);
     const char *reply = say(self->s, GATEWAY, line);
     assert_memory_equal(reply, "*1\r", 3);
     int64_t time_ms = strtoll(strchr(reply, ':') + 1, NULL, 10), error_ms = time_ms - self->true_ms[index];
     snprintf(line, sizeof line, "TS.RANGE %s %" PRId64 " %" PRId64 " NOTES", key, time_ms, time_ms);
     bool has_note = strstr(say(self->s, GATEWAY, line), "not sure of the time");
-    if (has_note && kind == '?') return;
+    if (has_note && strchr("?n", kind)) return;
     if (llabs(error_ms) > 1000 || (has_note && kind != '~'))
         fail_msg("reading %zu is off by %" PRId64 " ms, %s the note", index, error_ms, has_note ? "with" : "without");
 }

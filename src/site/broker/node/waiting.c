@@ -1,6 +1,7 @@
 #include "site/broker/node/waiting.h"
 
 #include "base/alloc.h"
+#include "redis/keyspace/site_time.h"
 #include "site/broker/node/link_queue.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_entry.h"
@@ -166,6 +167,17 @@ static enum sk_link_outcome foresee(const sk_space *space, sk_slice command)
     return copy ? sk_link_write_check(copy, command) : SK_LINK_WRITTEN;
 }
 
+// A write that has waited through the site's confirmation moves as the site's readings did.
+static sk_link_write with_true_time(const sk_broker *broker, sk_link_write write)
+{
+    if (write.timing.basis != SK_ARRIVAL_GUESSED) return write;
+    sk_outage back = sk_outage_last_return(broker->keyspace);
+    if (!back.moves_readings || write.time_ms < back.dark.from_ms) return write;
+    write.time_ms += (uint64_t)back.step_ms;
+    write.timing.basis = SK_ARRIVAL_SURE;
+    return write;
+}
+
 static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
 {
     size_t prefix_size;
@@ -181,7 +193,8 @@ static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
         row.write.timing.repeatable = one->singly;
         if (one->singly) row.write.timing.basis = SK_ARRIVAL_UNTOLD; // such a space moves no readings
         row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
-        sk_link_write_make(&row.write, command);
+        sk_link_write write = with_true_time(broker, row.write);
+        sk_link_write_make(&write, command);
         if (!one->sequences.size) outcome = foresee(space, sk_buffer_slice(command));
         sk_buffer_append(&one->sequences, &row.sequence, sizeof row.sequence);
         sk_link_entry_add_waiting(&entry, row.sequence, row.write.time_ms, sk_buffer_slice(command));

@@ -194,10 +194,9 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
                            .home = keyspace,
                            .publisher = &message->publisher,
                            .present = present_of(change)};
-    // The row may wait for a gateway that is off, and must not pass for a stamp of that one's guess.
-    if (sk_link_is_foreign(route->kind) && write.level >= SK_LEVEL_6 && !message->arrived_ms &&
-        sk_site_time_is_sure(keyspace))
-        write.timing.basis = SK_ARRIVAL_SURE;
+    // The row may wait for a gateway that is off, and that one's guess is not the site's.
+    if (sk_link_is_foreign(route->kind) && write.level >= SK_LEVEL_6 && !message->arrived_ms)
+        write.timing.basis = sk_site_time_is_sure(keyspace) ? SK_ARRIVAL_SURE : SK_ARRIVAL_GUESSED;
     uint32_t queue = queue_for(write.link, message->admitted);
     bool behind = change->totals.waiting_bytes && sk_mqtt_waiting_after(keyspace, queue, 0, &(sk_mqtt_waiting){0});
     bool owed = message->arrived_ms && message->qos;

@@ -168,7 +168,7 @@ static const char *append_sample(appending *in, const sk_batch_head *head, sk_sl
     sk_series_writer *writer = &in->writes.writer;
     if (head->twin.other_ms) sample.time = sk_repeated_hour_choose(writer, head->twin, sample);
     sk_placed placed = {sample.time, .source = head->timing.step_ms ? SK_TIME_STAMPED : SK_TIME_BROUGHT};
-    if (in->outage.kind && head->timing.step_ms)
+    if ((in->outage.kind || head->timing.basis) && head->timing.step_ms)
         placed = sk_restamp_arrival(&in->outage, writer, sample.time, head->timing.basis);
     if (placed.has_own_clock) writer->has_arrival_times = false;
     sample.time = placed.time = sk_free_time(&in->times, writer, placed.time);

@@ -68,12 +68,20 @@ static bool is_overtaken(const sk_outage *latest, uint64_t wall_ms, uint64_t tim
     return age_if_guessed_ms < UNDER_WAY_MS && llabs(age_if_guessed_ms) < llabs(age_ms);
 }
 
+// A guessed stamp has reached a space that does not guess, so no confirmation will move it.
+static bool is_stranded(const sk_outage *latest, uint64_t wall_ms, uint64_t time)
+{
+    return latest->kind != SK_OUTAGE_GUESSED && time + SK_STEP_MIN_MS < wall_ms;
+}
+
 sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time,
                              enum sk_arrival_basis basis)
 {
     sk_placed placed = {time, .source = SK_TIME_STAMPED};
     if (is_overtaken(latest, writer->wall_ms, time, basis))
         placed.time = sk_min(time + (uint64_t)latest->step_ms, SK_TIME_MAX);
+    else if (basis == SK_ARRIVAL_GUESSED && is_stranded(latest, writer->wall_ms, time))
+        sk_time_note_unplaced(writer->keyspace, time);
     if (latest->kind != SK_OUTAGE_GUESSED || time < latest->dark.from_ms) return placed;
     if (basis == SK_ARRIVAL_SURE) return (sk_placed){time, SK_TIME_SURE, .has_own_clock = time >= latest->dark.to_ms};
     guessed_times times = times_of(writer->keyspace, writer->key);
