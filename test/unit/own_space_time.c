@@ -104,7 +104,8 @@ static void play(story *self, const char *event)
     if (strchr("=?~mn", *event)) {
         self->true_ms[self->count] = group_wall_ms(g);
         self->kinds[self->count] = *event;
-        snprintf(line, sizeof line, "%s %zu", strchr("mn", *event) ? "MQTT PUBLISH far" : "TS.ADD gw/t *", self->count++);
+        snprintf(line, sizeof line, "%s %zu", strchr("mn", *event) ? "MQTT PUBLISH far" : "TS.ADD gw/t *",
+                 self->count++);
         (void)say(self->s, strchr("mn", *event) ? 1 : GATEWAY, line);
     }
     if (strchr("GOXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
