@@ -39,6 +39,7 @@ static const char *const stories[][2] = {
     {"the gateway's own clock confirms nothing", "= gx Awwwwwws owws O X H ~"},
     {"guessed readings wait through the confirmation", "= goW GO x mwmwmwmwm U Xw m"},
     {"guessed readings reach a gateway that is sure", "= oxwwwws O nwn Xw m U m"},
+    {"the gateway restarts under the guess", "=m goW GO ?n g w G =m H =m"},
 };
 
 typedef struct story {
