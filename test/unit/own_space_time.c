@@ -14,6 +14,7 @@ enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
 //     !      a rule must raise its alarm                   ~      one at its true time, even if it has the note
 //     m      as =, but the others take it by MQTT    A      the gateway starts with a clock that is ahead
 //     s      the gateway stores something else       n      as ?, but the others take it by MQTT
+//     d      as n, but from a device
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
     {"the link returns after the confirmation", "= goWx GO =!= U = X = T =!"},
@@ -40,6 +41,7 @@ static const char *const stories[][2] = {
     {"guessed readings wait through the confirmation", "= goW GO x mwmwmwmwm U Xw m"},
     {"guessed readings reach a gateway that is sure", "= oxwwwws O nwn Xw m U m"},
     {"the gateway restarts under the guess", "=m goW GO ?n g w G =m H =m"},
+    {"a device's guessed reading reaches such a gateway", "= oxwwwws Ows d Xw U m"},
 };
 
 typedef struct story {
@@ -88,6 +90,18 @@ static void assert_alarms(site *s)
     }
 }
 
+static void send_from_device(story *self)
+{
+    char value[24];
+    device *probe = &self->s->devices[0];
+    join(self->s, probe, 1, false, 0);
+    self->true_ms[self->count] = group_wall_ms(&self->s->g);
+    self->kinds[self->count] = 'n';
+    snprintf(value, sizeof value, "%zu", self->count++);
+    publish(probe, (sk_mqtt_publish){sk_slice_text("far"), sk_slice_text(value), .qos = 1});
+    step(self->s);
+}
+
 static void play(story *self, const char *event)
 {
     group *g = &self->s->g;
@@ -97,6 +111,7 @@ static void play(story *self, const char *event)
     if (*event == 'w') group_run(g, 20 * SK_S);
     if (*event == 'W') g->now += (sk_ns)HOUR_MS * SK_MS;
     if (*event == 's') (void)say(self->s, GATEWAY, "TS.ADD gw/other * 1");
+    if (*event == 'd') send_from_device(self);
     if (*event == '!') assert_alarms(self->s);
     if (*event == 'H') {
         snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(g));

@@ -62,6 +62,10 @@ static linked linked_of(sk_broker *broker, const sk_mqtt_message *message, sk_mq
     one.space = sk_mqtt_link_space(broker, link, &one.write.prefix_size);
     if (one.space) one.write.keyspace = sk_mqtt_link_copy(one.space);
     if (one.space && !one.space->machine->mergeable) one.write.account = message->account;
+    // Another space may not share the guess. Our time follows a confirmation as soon as that is logged.
+    bool is_guessed = wall.is_guess && wall.is_counted && !broker->home->clock.offsets.count;
+    if (is_guessed && one.space && one.space != broker->home && sk_mqtt_takes_link_entries(one.space))
+        one.write.timing.basis = SK_ARRIVAL_GUESSED;
     if (one.space && one.space->machine->mergeable && one.write.level >= SK_LEVEL_4) {
         uint64_t step = broker->members->count, own = (uint64_t)(broker->members->self - broker->members->list);
         one.write.timing.step_ms = (uint8_t)step;
