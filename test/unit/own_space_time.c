@@ -37,7 +37,7 @@ static const char *const stories[][2] = {
     {"the gateway keeps its power and its time server", "= goW GOTU = ox ==w=w= O = X =!= U ="},
     {"the gateway keeps its power and the owner's time", "= goW GOH = ox ======w= O = X ==!= H ="},
     {"the gateway keeps its power, and is idle", "= goW GOH ~ oxww O X =! H ="},
-    {"the gateway's own clock confirms nothing", "= gx Awwwwwws owws O X H ~"},
+    {"the gateway's own clock confirms nothing", "= gx Awwwwwws n owws O X ? H ~"},
     {"guessed readings wait through the confirmation", "= goW GO x mwmwmwmwm U Xw m"},
     {"guessed readings reach a gateway that is sure", "= oxwwwws O nwn Xw m U m"},
     {"the gateway restarts under the guess", "=m goW GO ?n g w G =m H =m"},
