@@ -21,24 +21,20 @@ static void bring(int64_t time_ms, int value)
     wait_ms(2000);
 }
 
-static void a_writers_old_date_erases_no_reading(void **state)
+static void a_writers_old_date_replaces_nothing_in_silence(void **state)
 {
     MUST("MQTT LINK pi SERIES pi FIELD v TIME t");
     int64_t peak_ms = true_ms();
     bring(peak_ms, -3);
     wait_ms(10 * MINUTE);
-    bring(peak_ms + MINUTE, -18);
     bring(true_ms(), -18);
     cut_power(8 * HOUR, 10 * MINUTE, SK_CLOCK_FROM_CARD);
     bring(peak_ms, -3);
-    assert_false(has_note(peak_ms + 1));
+    assert_false(has_note(peak_ms));
     for (int i = 0; i < 2; i++) bring(peak_ms, -19);
     set_clock(SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER);
-    assert_int_equal(count_near(peak_ms), 2);
-    assert_non_null(strstr(say("TS.RANGE pi_v{topic=pi} - +"), "-3\r"));
-    assert_true(has_note(peak_ms + 1) && !has_note(peak_ms + 5 * MINUTE));
-    bring(peak_ms, -4);
-    assert_null(strstr(say("TS.RANGE pi_v{topic=pi} - +"), "-3\r"));
+    assert_int_equal(count_near(peak_ms), 1);
+    assert_true(has_note(peak_ms) && !has_note(peak_ms + 5 * MINUTE));
 }
 
 static void totals_are_replaced_under_a_guess(void **state)
@@ -57,7 +53,7 @@ static void totals_are_replaced_under_a_guess(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_writers_old_date_erases_no_reading, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_writers_old_date_replaces_nothing_in_silence, site_open, site_close),
         cmocka_unit_test_setup_teardown(totals_are_replaced_under_a_guess, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

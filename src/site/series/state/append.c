@@ -175,7 +175,7 @@ static const char *append_sample(appending *in, const sk_batch_head *head, sk_sl
     const char *refusal = words.size ? renumber(&in->writes, words, &sample) : NULL;
     if (refusal || (head->stamp.time_ms && !sk_stamp_admit(writer, head->stamp, sample))) return refusal;
     if (in->outage.kind == SK_OUTAGE_GUESSED && !head->timing.step_ms && !head->is_history)
-        sample.time = placed.time = sk_restamp_beside(&in->outage, writer, sample);
+        sk_restamp_note_replacement(&in->outage, writer, sample);
     bool may_replace = sample.time <= writer->series.newest.time;
     refusal = sk_series_writer_put(writer, sample, SK_DUPLICATES_LAST);
     if (may_replace && words.size && !refusal) sk_deleted_replace(&in->writes, sample.time); // as a sender's TS.ADD

@@ -18,8 +18,6 @@ enum {
     WORK_MAX = 2 * 1000 * 1000, // in samples, of the confirming entry: ten minutes of 3,000 readings a second
     SERIES_WORK = 32,
     OLD_DATE_MS = 24 * 60 * 60 * 1000, // what is further behind a guess is a correction
-    GRID_MAX_MS = 60 * 1000,           // between the readings of a writer that stamps as it measures
-    BESIDE_MAX = 16,                   // power cuts in a row, after each of which a board has the same date
 };
 
 static const uint64_t lead_max_ms =
@@ -93,20 +91,15 @@ sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *wr
     return placed;
 }
 
-uint64_t sk_restamp_beside(const sk_outage *guess, sk_series_writer *writer, sk_sample sample)
+void sk_restamp_note_replacement(const sk_outage *guess, sk_series_writer *writer, sk_sample sample)
 {
     uint64_t time = sample.time, cut_ms = guess->dark.from_ms;
-    if (time >= cut_ms || time > writer->series.newest.time || time + OLD_DATE_MS < writer->wall_ms) return time;
-    if (sk_labels_are_of_copy(writer->series.labels)) return time; // its own site has decided
-    // The newest value and a sparse one, such as a day's total or a price, are written again on purpose.
-    sk_sample next;
-    if (!sk_series_writer_last_until(writer, time + GRID_MAX_MS, &next) || next.time <= time) return time;
-    for (sk_sample old; time < sample.time + BESIDE_MAX && sk_series_writer_last_until(writer, time, &old); time++) {
-        if (old.time != time || sk_bits_of(old.value) == sk_bits_of(sample.value)) break;
-    }
-    if (time != sample.time)
+    sk_sample old;
+    if (time >= cut_ms || time >= writer->series.newest.time || time + OLD_DATE_MS < writer->wall_ms) return;
+    if (sk_labels_are_of_copy(writer->series.labels)) return; // its own site has decided
+    if (sk_series_writer_last_until(writer, time, &old) && old.time == time &&
+        sk_bits_of(old.value) != sk_bits_of(sample.value))
         sk_time_note_guessed(writer->keyspace, guess, (sk_time_period){time, sk_min(time + UNDER_WAY_MS, cut_ms - 1)});
-    return time;
 }
 
 void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)
