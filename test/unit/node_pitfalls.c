@@ -195,28 +195,6 @@ static void R18_an_older_life_is_no_peer(void **state)
     group_close(&g);
 }
 
-static void R18_a_copy_that_links_first_yields_to_the_original(void **state)
-{
-    group g;
-    char why[200];
-    sk_hello original;
-    group_prepare(&g, 3);
-    group_open(&g);
-    GROUP_UNTIL(&g, group_leader(&g) == 1);
-    group_run(&g, SK_S);
-    sk_node *node = g.nodes[1].w.node;
-    sk_node_hello(g.nodes[3].w.node, &original);
-    sk_hello copy = original, second_copy = original;
-    copy.mark += 1;
-    second_copy.mark += 2;
-    sk_node_peer_up(node, &copy);
-    assert_int_equal(sk_node_peer_judge(node, &second_copy, why, sizeof why), SK_EFOREIGN);
-    assert_int_equal(sk_node_peer_judge(node, &original, why, sizeof why), 0);
-    sk_node_peer_up(node, &original);
-    assert_int_equal(sk_node_peer_judge(node, &copy, why, sizeof why), SK_EFOREIGN);
-    group_close(&g);
-}
-
 // Node 2 runs, and is put back to how it was before that start. It numbers its requests from 1 in both lives: what the
 // second asks for is not taken for what the first has asked.
 static void R18_a_copy_of_one_start_ago_is_another_life(void **state)
@@ -850,7 +828,6 @@ int main(void)
         cmocka_unit_test(D22_a_node_of_another_cluster_is_no_peer),
         cmocka_unit_test(A04_a_removed_node_cannot_list_itself_again),
         cmocka_unit_test(R18_an_older_life_is_no_peer),
-        cmocka_unit_test(R18_a_copy_that_links_first_yields_to_the_original),
         cmocka_unit_test(R18_a_copy_of_one_start_ago_is_another_life),
         cmocka_unit_test(R27_a_retry_after_a_failover_applies_once),
         cmocka_unit_test(R27_unknown_is_not_called_failed),

@@ -194,6 +194,28 @@ static void a_seat_moves_sooner_to_a_machine_that_joins_in_its_holders_place(voi
     assert_true(holder_keeps_seat_for("10.0.0.9:7380", TOKEN_BUT_HOLDER_RETURNS) >= 2 * SK_S);
 }
 
+static void R18_a_copy_that_links_first_yields_to_the_original(void **state)
+{
+    group g;
+    char why[200];
+    sk_hello original;
+    group_prepare(&g, 3);
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g) == 1);
+    group_run(&g, SK_S);
+    sk_node *node = g.nodes[1].w.node;
+    sk_node_hello(g.nodes[3].w.node, &original);
+    sk_hello copy = original, second_copy = original;
+    copy.mark += 1;
+    second_copy.mark += 2;
+    sk_node_peer_up(node, &copy);
+    assert_int_equal(sk_node_peer_judge(node, &second_copy, why, sizeof why), SK_EFOREIGN);
+    assert_int_equal(sk_node_peer_judge(node, &original, why, sizeof why), 0);
+    sk_node_peer_up(node, &original);
+    assert_int_equal(sk_node_peer_judge(node, &copy, why, sizeof why), SK_EFOREIGN);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -203,6 +225,7 @@ int main(void)
         cmocka_unit_test(a_new_cluster_waits_for_no_timeout),
         cmocka_unit_test(a_seat_moves_sooner_at_the_holders_own_address),
         cmocka_unit_test(a_seat_moves_sooner_to_a_machine_that_joins_in_its_holders_place),
+        cmocka_unit_test(R18_a_copy_that_links_first_yields_to_the_original),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
