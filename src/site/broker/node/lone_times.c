@@ -19,23 +19,24 @@ static int64_t offset_of(const sk_broker *broker, uint64_t now_ms)
 }
 
 // A node counts by a new leader's time a moment before it applies the entry that says whether that is a guess.
-static bool has_unexplained_time(sk_broker *broker)
+static bool has_unexplained_time(sk_broker *broker, int64_t *last_offset_ms)
 {
     const sk_space *home = broker->home;
     sk_wall wall = sk_wall_look(broker->members);
     int64_t offset_ms = offset_of(broker, wall.now_ms);
     bool is_behind = home->clock.offsets.count || home->clock.heard_epoch > home->applied_epoch;
-    if (wall.is_counted && is_behind && llabs(offset_ms - broker->spool.offset_ms) >= SK_STEP_MIN_MS) return true;
-    broker->spool.offset_ms = offset_ms;
+    if (wall.is_counted && is_behind && llabs(offset_ms - *last_offset_ms) >= SK_STEP_MIN_MS) return true;
+    *last_offset_ms = offset_ms;
     return false;
 }
 
-enum sk_mqtt_record_kind sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number)
+enum sk_mqtt_record_kind sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, int64_t *last_offset_ms, uint64_t number)
 {
     size_t count = runs->size / sizeof(lone_run);
     // What follows a guess must keep its place behind it, even if its time is right.
     const sk_own_wall *own = &broker->members->wall;
-    bool is_lone = own->is_back ? has_unexplained_time(broker) : count || sk_wall_guesses_alone(broker->members);
+    bool is_lone =
+        own->is_back ? has_unexplained_time(broker, last_offset_ms) : count || sk_wall_guesses_alone(broker->members);
     if (!is_lone && !(own->is_back && own->is_guess)) return SK_MQTT_STEP_MERGED;
     lone_run run = {number, offset_of(broker, sk_wall_look(broker->members).now_ms)};
     lone_run *last = count ? (lone_run *)(void *)runs->data + count - 1 : NULL;

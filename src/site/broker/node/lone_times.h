@@ -14,7 +14,8 @@
 #include "site/broker/node/state.h"
 
 // The numbers are those of this node's spool, and 0 is any of an earlier start or of another node.
-enum sk_mqtt_record_kind sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, uint64_t number); // returns its mark
+enum sk_mqtt_record_kind sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, int64_t *last_offset_ms,
+                                           uint64_t number); // returns its mark
 // Makes the only run of another node's messages, as if the newest of them had just arrived.
 void sk_mqtt_lone_assume(sk_broker *broker, sk_buffer *runs, uint64_t newest_ms);
 // False: it keeps its mark.

@@ -83,7 +83,7 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
     }
     uint64_t in_key = ++spool->last;
     sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
-    record.kind = sk_mqtt_lone_note(broker, &spool->lone_runs, spool->last);
+    record.kind = sk_mqtt_lone_note(broker, &spool->lone_runs, &spool->offset_ms, spool->last);
     sk_buffer origin = {0}, step = {0};
     if (broker->env->level >= SK_LEVEL_4) {
         sk_mqtt_origin_write(&origin, &(sk_mqtt_origin){identity->node, spool->run, 0, spec.will});
@@ -206,7 +206,7 @@ void sk_mqtt_spool_recall_time(sk_broker *broker)
     if (newest_ms < SK_WALL_END_MS && newest_ms >= sk_wall_look(broker->members).now_ms)
         sk_wall_logged(broker->members, (int64_t)newest_ms + 1);
     sk_wall_note_mergeable_write(broker->members);
-    (void)sk_mqtt_lone_note(broker, &broker->spool.lone_runs, 0);
+    (void)sk_mqtt_lone_note(broker, &broker->spool.lone_runs, &broker->spool.offset_ms, 0);
 }
 
 bool sk_mqtt_spool_has_passed(const sk_broker *broker, uint64_t number)

@@ -103,7 +103,7 @@ void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mq
             sk_mqtt_will_is_superseded(change->keyspace, origin.will, message.topic))
             return;
         if (step->kind == SK_MQTT_STEP_LONE) sk_time_note_unplaced(change->keyspace, message.arrived_ms);
-        sk_mqtt_publish_merged(change, step->bytes, step->heard, basis_of(change->keyspace, step->kind));
+        sk_mqtt_publish_merged(change, step->bytes, step->heard, (uint8_t)basis_of(change->keyspace, step->kind));
     } else {
         return;
     }
