@@ -14,7 +14,7 @@ enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
 //     !      a rule must raise its alarm                   ~      one at its true time, even if it has the note
 //     m      as =, but the others take it by MQTT    A      the gateway starts with a clock that is ahead
 //     s      the gateway stores something else       n      as ?, but the others take it by MQTT
-//     d      as n, but from a device
+//     d      as n, but from a device                 P, R   the gateway starts half an hour behind, or right
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
     {"the link returns after the confirmation", "= goWx GO =!= U = X = T =!"},
@@ -42,6 +42,9 @@ static const char *const stories[][2] = {
     {"guessed readings reach a gateway that is sure", "= oxwwwws O nwn Xw m U m"},
     {"the gateway restarts under the guess", "=m goW GO ?n g w G =m H =m"},
     {"a device's guessed reading reaches such a gateway", "= oxwwwws Ows d Xw U m"},
+    {"a plausible date is corrected while the gateway is alone", "= gxW P ?w? T w= X =!"},
+    {"the others refute a plausible date", "= gxW P ?w? Xw =!"},
+    {"the gateway starts alone with a right clock", "= gxW R =w= Xw =!"},
 };
 
 typedef struct story {
@@ -75,8 +78,11 @@ static void befall(story *self, sk_node_id id, char event)
     bool is_gateway = id == GATEWAY;
     if (event == (is_gateway ? 'g' : 'o')) group_stop(g, id);
     if (event == (is_gateway ? 'T' : 'U')) g->nodes[id].wall_error_ms = 0;
-    if (!strchr(is_gateway ? "GA" : "O", event)) return;
-    g->nodes[id].wall_error_ms = event == 'A' ? 60 * 1000 : -9 * HOUR_MS;
+    if (!strchr(is_gateway ? "GAPR" : "O", event)) return;
+    g->nodes[id].wall_error_ms = event == 'A'   ? 60 * 1000
+                                 : event == 'P' ? -HOUR_MS / 2
+                                 : event == 'R' ? 0
+                                                : -9 * HOUR_MS;
     group_start(g, id);
     if (self->is_cut) set_link(self, true);
 }
@@ -124,7 +130,7 @@ static void play(story *self, const char *event)
                  self->count++);
         (void)say(self->s, strchr("mn", *event) ? 1 : GATEWAY, line);
     }
-    if (strchr("GOXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
+    if (strchr("GPROXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
 }
 
 static void check_reading(const story *self, size_t index)

@@ -37,13 +37,16 @@ typedef struct sk_timekeeper {
     bool pauses;
     bool returns; // this leader ends an outage of all nodes
     bool has_owners_step;
-    int64_t owners_step_ms; // the owner's time minus the log's
-    sk_outage found;        // by the members' gaps, and not entered yet
-    sk_outage presumed;     // the last return, if it went by clocks that no time server had set
-    bool is_served;         // a time server had set our clock when it last ran steadily
-    sk_outage skipped;      // the last step forward of such a clock
-    bool has_matched;       // since our start, this space's time has agreed with the site's sure one
-    sk_ns apart_at;         // since when our node guesses another time than this space; 0: it does not
+    int64_t owners_step_ms;   // the owner's time minus the log's
+    sk_outage found;          // by the members' gaps, and not entered yet
+    sk_outage presumed;       // the last return, if it went by clocks that no time server had set
+    bool is_served;           // a time server had set our clock when it last ran steadily
+    sk_outage skipped;        // the last step forward of such a clock
+    bool has_matched;         // since our start, this space's time has agreed with the site's sure one
+    sk_ns apart_at;           // since when our node guesses another time than this space; 0: it does not
+    sk_time_period unchecked; // of its writes by our own clock, before our node was back with the site
+    int64_t unchecked_ms;     // that clock, less the monotonic one
+    sk_time_period refuted;   // such writes whose clock has proved wrong, until the record has them
     sk_ns look_at;
 } sk_timekeeper;
 

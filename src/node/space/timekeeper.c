@@ -567,28 +567,71 @@ bool sk_timekeeper_write_kept_time(const sk_space *home, sk_buffer *order)
     return false;
 }
 
+// False: the record has it.
+static bool write_period(const sk_space *space, enum sk_time_period_kind kind, sk_time_period period, sk_buffer *order)
+{
+    sk_time_period known;
+    if (sk_time_period_after(sk_time_record(keyspace_of(space)), kind, period.from_ms, &known) &&
+        known.from_ms <= period.from_ms && known.to_ms >= period.to_ms)
+        return false;
+    sk_write_u8(order, SK_CONTROL_LONE_GUESS);
+    sk_write_varint(order, period.from_ms);
+    sk_write_varint(order, period.to_ms);
+    return true;
+}
+
 bool sk_timekeeper_write_lone_guess(sk_space *home, sk_buffer *order)
 {
     sk_own_wall *own = &home->members->wall;
-    sk_time_period known;
     sk_wall_end_guess(home->members);
     if (!own->lone_to_ms || !own->is_back || !may_keep_time(home)) return false;
-    if (sk_time_period_after(sk_time_record(keyspace_of(home)), SK_PERIOD_UNMOVED, own->lone_from_ms, &known) &&
-        known.from_ms <= own->lone_from_ms && known.to_ms >= own->lone_to_ms) {
+    if (!write_period(home, SK_PERIOD_UNMOVED, (sk_time_period){own->lone_from_ms, own->lone_to_ms}, order))
         own->lone_to_ms = 0;
-        return false;
-    }
-    sk_write_u8(order, SK_CONTROL_LONE_GUESS);
-    sk_write_varint(order, own->lone_from_ms);
-    sk_write_varint(order, own->lone_to_ms);
-    return true;
+    return own->lone_to_ms != 0;
+}
+
+// Returns our node's time, or 0 if that is not sure.
+static uint64_t check_own_clock(sk_space *space)
+{
+    sk_timekeeper *keeper = &space->clock.keeper;
+    sk_wall wall = sk_wall_look(space->members);
+    bool is_back = space->members->wall.is_back;
+    if (wall.is_guess || space->clock.is_guess || (is_back && is_catching_up(home_of(space)))) return 0;
+    int64_t offset_ms = (int64_t)wall.now_ms - (int64_t)(space->env->now / SK_MS);
+    bool is_refuted = keeper->unchecked.to_ms && llabs(offset_ms - keeper->unchecked_ms) >= SECOND_STEP_MIN_MS;
+    if (is_refuted) keeper->refuted = keeper->unchecked;
+    if (is_refuted || is_back) keeper->unchecked = (sk_time_period){0};
+    keeper->unchecked_ms = offset_ms;
+    return wall.now_ms;
+}
+
+void sk_timekeeper_note_write(sk_space *space)
+{
+    sk_time_period *unchecked = &space->clock.keeper.unchecked;
+    if (space->id <= SK_SPACE_DEFAULT || space->members->wall.is_back || !may_keep_time(space)) return;
+    uint64_t now_ms = check_own_clock(space);
+    if (now_ms < SK_WALL_BEGIN_MS) return;
+    if (!unchecked->to_ms) unchecked->from_ms = now_ms - SK_WALL_APART_MS;
+    if (now_ms + SK_WALL_SET_MS > unchecked->to_ms) unchecked->to_ms = now_ms + SK_WALL_SET_MS;
+}
+
+bool sk_timekeeper_write_refuted(sk_space *space, sk_buffer *order)
+{
+    sk_timekeeper *keeper = &space->clock.keeper;
+    if (keeper->unchecked.to_ms) (void)check_own_clock(space);
+    if (!keeper->refuted.to_ms || space->closing || !keeps_time(space)) return false;
+    if (!has_site(space) || !write_period(space, SK_PERIOD_GUESSED, keeper->refuted, order)) keeper->refuted.to_ms = 0;
+    return keeper->refuted.to_ms != 0;
 }
 
 static void on_lone_guess(sk_space *space, sk_reader *reader)
 {
+    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
     sk_time_period period = {.from_ms = sk_read_varint(reader)};
     period.to_ms = sk_read_varint(reader);
-    if (sk_reader_done(reader)) sk_time_note_lone_guess(SK_CONTAINER(space->machine, sk_keyspace, machine), period);
+    if (!sk_reader_done(reader)) return;
+    if (space->id == SK_SPACE_DEFAULT) sk_time_note_lone_guess(keyspace, period);
+    else sk_time_note_guessed(keyspace, &(sk_outage){.now_ms = stored_until_ms(space)}, period);
 }
 
 // It changes no state, since only a leader can give the log a new offset.

@@ -41,6 +41,10 @@ void sk_timekeeper_note_lead(sk_space *space, uint32_t lead_ms);
 
 // The order by which the owner says what time it is.
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms);
+// A gateway that starts alone believes a clock against which nothing speaks, such as one that a router has given an old
+// date. If that proves wrong, what its own space has stored meanwhile gets the note. The first is for each write.
+void sk_timekeeper_note_write(sk_space *space);
+bool sk_timekeeper_write_refuted(sk_space *space, sk_buffer *order); // false: no order is due
 // The order that records this node's lone guess (members/wall.h). False: there is none, or the record has it.
 bool sk_timekeeper_write_lone_guess(sk_space *home, sk_buffer *order);
 // The order that confirms the site's guess by a space that this node has led through the outage. False: there is none.

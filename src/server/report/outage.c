@@ -154,16 +154,21 @@ static sk_ns last_stored_at(const sk_node *node)
     return at > node->env.started ? at : node->env.started + 1; // only the first gap begins at the start
 }
 
-// It is proposed at each look until the record has it, since a change of leader may lose it.
-static void report_own_time(sk_space *home)
+static bool write_own_time(sk_space *space, sk_buffer *order)
 {
-    sk_proposals *proposals = &sk_engine_of(home)->pending.proposals;
+    if (space->id != SK_SPACE_DEFAULT) return sk_timekeeper_write_refuted(space, order);
+    return sk_timekeeper_write_kept_time(space, order) || sk_timekeeper_write_lone_guess(space, order);
+}
+
+// It is proposed at each look until the record has it, since a change of leader may lose it.
+static void report_own_time(sk_space *space)
+{
+    sk_proposals *proposals = &sk_engine_of(space)->pending.proposals;
     sk_buffer order = {0};
-    if (!sk_proposals_full(proposals) &&
-        (sk_timekeeper_write_kept_time(home, &order) || sk_timekeeper_write_lone_guess(home, &order))) {
+    if (write_own_time(space, &order) && !sk_proposals_full(proposals)) {
         sk_proposal proposal = {.task = {.command = sk_buffer_slice(&order), .resp = 2}, .control = true};
         (void)sk_proposals_add(proposals, &proposal, NULL);
-        sk_space_touch(home);
+        sk_space_touch(space);
     }
     sk_buffer_deinit(&order);
 }
@@ -184,6 +189,7 @@ bool sk_outage_turn(sk_node *node)
     if (gap->stores && gap->is_first) shorten_first_gap(node);
     write_vitals(node);
     sk_timekeeper_watch_clock(node->spaces.list[SK_SPACE_DEFAULT]);
+    for (size_t i = SK_SPACE_DEFAULT + 1; i < node->spaces.count; i++) report_own_time(node->spaces.list[i]);
     if (gap->stores) report_own_time(node->spaces.list[SK_SPACE_DEFAULT]);
     sk_darkness dark;
     if (sk_outage_find_darkness(node, &dark))
