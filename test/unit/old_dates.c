@@ -50,11 +50,26 @@ static void totals_are_replaced_under_a_guess(void **state)
     assert_int_equal(count_near(hour_ms), 1);
 }
 
+// As in a gateway's space that has guessed a year ahead, and then joins the site's guess.
+static void a_guess_behind_another_notes_no_time_between(void **state)
+{
+    sk_keyspace *keyspace = (sk_keyspace *)site.w.node->broker.keyspace;
+    const uint64_t now_ms = (uint64_t)true_ms(), ahead_ms = now_ms + 365 * DAY;
+    sk_outage_apply(keyspace, (sk_outage){SK_OUTAGE_GUESSED, {now_ms - MINUTE, ahead_ms}, .now_ms = ahead_ms});
+    sk_outage second = {SK_OUTAGE_GUESSED, {ahead_ms + MINUTE, now_ms}, .now_ms = now_ms};
+    sk_outage_apply(keyspace, second);
+    second.kind = SK_OUTAGE_CONFIRMED;
+    sk_outage_apply(keyspace, second);
+    assert_true(has_note((int64_t)ahead_ms));
+    assert_false(has_note(true_ms() + DAY));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_writers_old_date_replaces_nothing_in_silence, site_open, site_close),
         cmocka_unit_test_setup_teardown(totals_are_replaced_under_a_guess, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_guess_behind_another_notes_no_time_between, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -352,7 +352,7 @@ static sk_outage guess_of(const sk_space *space, const sk_wall *wall, const sk_o
     const sk_space_clock *clock = &space->clock;
     uint64_t cut_ms = stored_until_ms(space);
     // Another node's stamp may be a little ahead of its entry, and needs the note too.
-    if (clock->is_guess) cut_ms += sk_min(sk_minus(wall->now_ms, cut_ms) / 2, SK_WALL_APART_MS);
+    if (clock->is_guess) cut_ms += sk_min((uint64_t)llabs((int64_t)(wall->now_ms - cut_ms)) / 2, SK_WALL_APART_MS);
     sk_outage guess = {SK_OUTAGE_GUESSED, {cut_ms, wall->now_ms}, sk_space_clock_now(clock), .number = latest->number};
     guess.leap_ms = sk_minus(wall->now_ms, logged_now_ms(space)) + (clock->is_guess ? latest->leap_ms : 0);
     // Its first readings have made it part of the site, and were stamped by the guess already.

@@ -140,6 +140,16 @@ static void keep_unplaced(sk_keyspace *keyspace, const sk_outage *outage)
     (void)sk_metadata_remove(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(unplaced_row));
 }
 
+// One of another space may begin before what an earlier guess has stored, whose note must outlast it.
+static void begin_guess(sk_keyspace *keyspace, sk_time_period dark)
+{
+    for (sk_time_period one = {0, dark.to_ms};
+         one.to_ms < dark.from_ms &&
+         sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_GUESSED, one.to_ms, &one);)
+        add_period(keyspace, SK_PERIOD_AHEAD, (sk_time_period){one.from_ms, sk_min(one.to_ms, dark.from_ms)});
+    add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){dark.to_ms, UINT64_MAX});
+}
+
 // A guess that lasts has swallowed all later periods.
 static void end_guess(sk_keyspace *keyspace, uint64_t from_ms)
 {
@@ -303,8 +313,8 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     // Readings never move among those from before the outage.
     outage->moves_readings = !was_right && is_early && back_ms > outage->dark.from_ms;
     bool began_among_stored = guess.from_ms < outage->dark.from_ms; // that part stays, and so does its note
-    end_guess(keyspace,
-              was_right || outage->moves_readings || began_among_stored ? outage->dark.from_ms : guess.from_ms);
+    uint64_t kept_ms = was_right || outage->moves_readings ? outage->dark.from_ms : guess.from_ms;
+    end_guess(keyspace, began_among_stored ? sk_min(outage->dark.from_ms, guess.to_ms + 1) : kept_ms);
     keep_unplaced(keyspace, outage);
     if (was_right) return;
     if (outage->step_ms < 0 && back_ms < outage->dark.from_ms) // the site was ahead before it went off
@@ -348,8 +358,7 @@ void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage)
     if (outage.kind != SK_OUTAGE_CONFIRMED) add_period(keyspace, SK_PERIOD_DARK, outage.dark);
     else if (outage.step_ms <= -SK_STEP_MIN_MS && sk_site_time_is_sure(keyspace)) record_step_back(keyspace, &outage);
     else record_confirmation(keyspace, &outage);
-    if (outage.kind == SK_OUTAGE_GUESSED)
-        add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){outage.dark.to_ms, UINT64_MAX});
+    if (outage.kind == SK_OUTAGE_GUESSED) begin_guess(keyspace, outage.dark);
     uint64_t landed_ms = outage.kind == SK_OUTAGE_CONFIRMED ? outage.now_ms : outage.dark.to_ms;
     sk_time_note_leap(keyspace, (sk_time_period){sk_minus(landed_ms, outage.leap_ms), landed_ms});
     if (!sk_outage_keeps_notes(&outage))
