@@ -143,7 +143,7 @@ typedef struct clock_tally {
     size_t doubtful, sound;
     uint64_t least_ms, most_ms;  // of the sound ones
     uint64_t set_ms;             // of one that has been set; 0: none has
-    uint64_t guess_ms, limit_ms; // the latest of the log, all clocks and lone guesses, up to that limit
+    uint64_t guess_ms, limit_ms; // the latest time that there is evidence of, up to that limit
 } clock_tally;
 
 static bool is_possible(uint64_t ms)
@@ -156,32 +156,43 @@ static void raise_guess(clock_tally *tally, uint64_t ms)
     if (ms > tally->guess_ms && ms <= tally->limit_ms) tally->guess_ms = ms;
 }
 
-static void add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust, bool votes)
+// Returns whether it counts among the sound ones.
+static bool add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust, bool votes)
 {
     if (trust & SK_TRUST_FALLEN) trust = ms < tally->floor_ms ? SK_TRUST_DOUBTFUL : trust ^ SK_TRUST_FALLEN;
-    raise_guess(tally, ms);
-    if (trust == SK_TRUST_DOUBTFUL || !is_possible(ms)) {
-        tally->doubtful++;
-    } else if (votes) {
-        tally->least_ms = tally->sound++ ? sk_min(tally->least_ms, ms) : ms;
-        if (ms > tally->most_ms) tally->most_ms = ms;
-        if (trust == SK_TRUST_SET) tally->set_ms = ms;
+    bool is_doubtful = trust == SK_TRUST_DOUBTFUL || !is_possible(ms);
+    tally->doubtful += is_doubtful;
+    if (is_doubtful || !votes) {
+        raise_guess(tally, ms);
+        return false;
     }
+    tally->least_ms = tally->sound++ ? sk_min(tally->least_ms, ms) : ms;
+    if (ms > tally->most_ms) tally->most_ms = ms;
+    if (trust == SK_TRUST_SET) tally->set_ms = ms;
+    return true;
 }
 
+// A saved date lies in the past, so the latest is the best. But of two sound clocks that are apart, one may be ahead. It
+// would end the others' deadlines, so neither it nor what its node has guessed by it counts.
 static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint64_t floor_ms)
 {
-    uint64_t logged_ms = logged_now_ms(members);
+    uint64_t logged_ms = logged_now_ms(members), sound_lone_ms = 0;
+    int64_t running_ms = (int64_t)(members->env->now / SK_MS);
     clock_tally tally = {.floor_ms = floor_ms, .guess_ms = logged_ms, .limit_ms = logged_ms + SK_WALL_LEAP_MAX_MS};
     add_clock(&tally, own_ms, sk_clock_watch_verdict(&members->wall.watch), sk_member_is_voting(members->self));
-    if (members->wall.spaces_ms)
-        raise_guess(&tally, (uint64_t)(members->wall.spaces_ms + (int64_t)(members->env->now / SK_MS)));
+    if (members->wall.spaces_ms) raise_guess(&tally, (uint64_t)(members->wall.spaces_ms + running_ms));
     for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
         int64_t ms = (int64_t)own_ms + peer->wall.ahead_ms;
-        if (peer->wall.known && peer->votes && peer->linked)
-            add_clock(&tally, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
-        if (peer->wall.lone_ms)
-            raise_guess(&tally, (uint64_t)(peer->wall.lone_ms + (int64_t)(members->env->now / SK_MS)));
+        uint64_t lone_ms = peer->wall.lone_ms ? (uint64_t)(peer->wall.lone_ms + running_ms) : 0;
+        bool is_sound = peer->wall.known && peer->votes && peer->linked &&
+                        add_clock(&tally, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
+        if (!is_sound) raise_guess(&tally, lone_ms);
+        else if (lone_ms > sound_lone_ms) sound_lone_ms = lone_ms;
+    }
+    raise_guess(&tally, tally.least_ms);
+    if (tally.most_ms - tally.least_ms <= SK_WALL_APART_MS) {
+        raise_guess(&tally, tally.most_ms);
+        raise_guess(&tally, sound_lone_ms);
     }
     return tally;
 }
@@ -238,7 +249,8 @@ static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
     bool fit = wall->agreed && wall->most_ms <= now_ms + SK_WALL_SET_MS && now_ms <= wall->most_ms + SK_WALL_SET_MS;
     if (fit && !wall->is_guess && !wall->runs_slow) return;
     wall->now_ms = wall->earliest_ms = now_ms;
-    if (own_ms > now_ms && is_possible(own_ms) && own->watch.trust != SK_TRUST_DOUBTFUL && wall->is_guess)
+    if (wall->is_guess && !own->is_back && own_ms > now_ms && own_ms <= tally.limit_ms) wall->now_ms = own_ms;
+    if (own_ms > wall->now_ms && is_possible(own_ms) && own->watch.trust != SK_TRUST_DOUBTFUL && wall->is_guess)
         wall->later_ms = own_ms;
     wall->most_ms = wall->sure_ms = sk_min(wall->sure_ms, now_ms);
     wall->agreed = wall->own_wrong = false;

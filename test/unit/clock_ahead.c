@@ -1,0 +1,66 @@
+// Three of five machines start: one with a right clock, one with an old date, and one whose clock is an hour ahead.
+#include <stdlib.h>
+#include "node/members/wall.h"
+#include "test/support/group.h"
+
+enum { RIGHT = 1, OLD, AHEAD, NODES = 5, HOUR_MS = 3600 * 1000 };
+
+static const char *say(group *g, sk_node_id id, const char *command)
+{
+    static char reply[200];
+    connection client = {0};
+    group_connect(g, id, &client);
+    snprintf(reply, sizeof reply, "%s", group_ask(g, id, &client, command));
+    group_disconnect(g, id, &client);
+    return reply;
+}
+
+static void cut_power(group *g)
+{
+    group_prepare(g, NODES);
+    group_open(g);
+    GROUP_UNTIL(g, group_leader(g));
+    group_run(g, SK_S);
+    assert_int_equal(say(g, RIGHT, "TS.ADD s * 1")[0], ':');
+    assert_string_equal(say(g, RIGHT, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt"), "+OK\r\n");
+    assert_string_equal(say(g, RIGHT, "SPACE CREATE locks PREFIX locks/ PROTOCOL paxos"), "+OK\r\n");
+    group_run(g, SK_S);
+    assert_string_equal(say(g, RIGHT, "SET edge/k v EX 600"), "+OK\r\n");
+    group_run(g, SK_S);
+    for (sk_node_id id = 1; id <= NODES; id++) group_stop(g, id);
+    g->nodes[OLD].wall_error_ms = -HOUR_MS;
+    g->nodes[AHEAD].wall_error_ms = HOUR_MS;
+    for (sk_node_id id = RIGHT; id <= AHEAD; id++) group_start(g, id);
+}
+
+static void it_does_not_take_the_others_along(void **state)
+{
+    group g;
+    cut_power(&g);
+    for (sk_ns end = g.now + 5 * SK_S; g.now < end; group_turn(&g))
+        assert_true((int64_t)sk_wall_look(&g.nodes[RIGHT].w.node->members).now_ms <= group_wall_ms(&g) + 1000);
+    assert_true(group_space(&g, RIGHT)->clock.is_guess);
+    group_close(&g);
+}
+
+static void it_ends_no_key_early(void **state)
+{
+    group g;
+    cut_power(&g);
+    group_run(&g, 5 * SK_S);
+    char command[80];
+    snprintf(command, sizeof command, "SET locks/k v PXAT %lld", (long long)group_wall_ms(&g) + 600 * 1000);
+    assert_string_equal(say(&g, AHEAD, command), "+OK\r\n");
+    for (sk_node_id id = RIGHT; id <= AHEAD; id++) {
+        assert_in_range(strtoll(say(&g, id, "TTL edge/k") + 1, NULL, 10), 590, 600);
+        assert_in_range(strtoll(say(&g, id, "TTL locks/k") + 1, NULL, 10), 595, 605);
+    }
+    group_close(&g);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(it_does_not_take_the_others_along),
+                                       cmocka_unit_test(it_ends_no_key_early)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
