@@ -59,7 +59,36 @@ def reads_as_the_connectors_do(site: Machines, vault: str) -> None:
     expect(os.stat(f"{own}/identity").st_uid, 901)
 
 
+def disks_take_turns() -> None:
+    """A disk that was away learns what has ended meanwhile, at the connector's next look and without a new backup."""
+    with Machines(1) as site:
+        vault, passphrase = site.path("vault"), ("--passphrase-file", site.write("passphrase", "four plain words"))
+
+        def swap(out: str, back: str) -> None:
+            site.kill_runner(1)
+            os.rename(vault, site.path(out))
+            os.rename(site.path(back), vault)
+
+        os.mkdir(vault)
+        os.mkdir(site.path("second"))
+        site.skein("user", "add", "leaver")
+        site.skein("connector", "add", "nightly", "backup", "--to", vault, *passphrase)
+        saved(site, "nightly", 1)
+        swap("first", "second")
+        site.start_runner(1)
+        wait_for("a backup on the second disk", lambda: glob.glob(f"{vault}/*.backup"))
+        noted(vault, lambda: site.skein("user", "remove", "leaver"))
+        said = skein("restore", site.path("first"), "--dir", site.path("unaware"), *passphrase)
+        check("shut anybody out after that" in said and "can log in: leaver" in said, said)
+        swap("second", "first")
+        oldest, = glob.glob(f"{vault}/*.backup")
+        noted(vault, lambda: site.start_runner(1))
+        said = skein("restore", oldest, "--dir", site.path("aware"), *passphrase)
+        check("user leaver: removed" in said, said)
+
+
 def main():
+    disks_take_turns()
     port = free_port()
     with Machines(1, lambda number: ("--mqtt-port", port)) as site:
         vault, passphrase = site.path("vault"), ("--passphrase-file", site.write("passphrase", "four plain words"))
