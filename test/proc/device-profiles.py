@@ -97,6 +97,36 @@ def tasmota(site):
     return dual
 
 
+def unlisted_sensors(site):
+    def stored(device, name):
+        keys = site.call(1, "TS.QUERYINDEX", f"device={device}", f"__name__={name}")
+        return {key.decode().split("=")[-1][:-1]: float(site.call(1, "TS.GET", key)[1]) for key in keys}
+
+    cellar = add(site, "cellar", "tasmota", [])
+    shell(site, "rule", "add", "thaw", 'temperature{device="cellar"} > 25')
+    report = {"SCD40": {"Temperature": 86, "Humidity": 40}, "DS18B20-5": {"Temperature": 41}, "DS18B20-1": {"Temperature": 50},
+              "BMP180": {"Pressure": 750.1}, "VEML7700": {"Illuminance": 7}, "ESP32": {"Temperature": 140}, "ANALOG": {"Temperature1": 140},
+              "TempUnit": "F", "PressureUnit": "mmHg"}
+    send(cellar, "tele/cellar/SENSOR", report)
+    send(cellar, "tele/cellar/SENSOR", {"ZbReceived": {"Back door": {"Temperature": 3, "Pressure": 990}}})
+    expect(stored("cellar", "temperature"),
+           {"scd40_temperature": 30, "ds18b20_5_temperature": 5, "temperature_DS18B20_1": 10, "zbreceived_back_door_temperature": 3})
+    expect([sorted(stored("cellar", name).values()) for name in ("humidity", "pressure", "illuminance")], [[40], [990, 1000], [7]])
+    expect(stored("cellar", "scd40_temperature"), {"others": 86})
+    wait_for("the alarm", lambda: "scd40_temperature" in str(site.call(1, "ALARM", "LIST")), 20)
+    for unit, chip in ("F", "lm75ad"), ("C", "mcp9808"):  # One that is broken from the start gets a series for the rule to miss.
+        send(cellar, "tele/cellar/SENSOR", {chip.upper(): {"Temperature": None}, "TempUnit": unit})
+        expect(site.call(1, "TS.RANGE", f"temperature{{device=cellar,entity={chip}_temperature}}", "-", "+"), [])
+    site.call(1, "RULE", "DROP", "thaw")
+    # An upgrade alone gives no rule a new input.
+    older = add(site, "older", save(site, "older", shell(site, "device", "profile", "tasmota").replace("sensors=tasmota", "")), [])
+    send(older, "tele/older/SENSOR", report)
+    expect(stored("older", "temperature"), {"temperature_DS18B20_1": 10})
+    shell(site, "device", "set", "older", "--profile", save(site, "older", shell(site, "device", "profile", "tasmota")))
+    send(older, "tele/older/SENSOR", report)
+    expect(len(stored("older", "temperature")), 3)
+
+
 def shelly(site):
     heater = add(site, "heater", "shelly", ["heater/rpc", "heater/command", "heater/command/switch:0", "shellies/command"], "name", "Heater")
     send(heater, "heater/online", "true")
@@ -207,6 +237,7 @@ def main():
         announced(site)
         mistakes(site)
         copies(site)
+        unlisted_sensors(site)
 
 
 run(main)

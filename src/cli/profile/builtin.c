@@ -52,7 +52,7 @@ static const char *const tasmota[] = {
     "end",
     "reading illuminance path BH1750.Illuminance path TSL2561.Illuminance",
     "# Any other value is stored by its path, but for these, which follow from the readings above.",
-    "others Today Yesterday Period ApparentPower ReactivePower Factor DewPoint",
+    "others sensors=tasmota Today Yesterday Period ApparentPower ReactivePower Factor DewPoint",
     NULL,
 };
 

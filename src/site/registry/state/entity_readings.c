@@ -14,6 +14,7 @@
 #include "site/broker/state/payload.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/format/danger.h"
+#include "site/registry/format/tasmota.h"
 #include "site/registry/format/template.h"
 #include "site/registry/state/availability.h"
 #include "site/registry/state/zigbee2mqtt.h"
@@ -348,6 +349,17 @@ typedef struct others_walk {
     sk_buffer named, title, template, name, items;
 } others_walk;
 
+// So that a rule on `temperature` watches every sensor. The series by its path goes on, for whatever names that.
+static void read_as_sensor(entity_walk *all, others_walk *in, sk_slice title)
+{
+    if (all->link->level < SK_LEVEL_6 || !is(in->entity->fields[SK_ENTITY_CLASS], "tasmota")) return;
+    sk_slice value = sk_slice_make(in->template.data + strlen("{{"), in->template.size - strlen("{{}}"));
+    if (!sk_tasmota_sensor(all->topic, title, value, &in->items) || is_spent(all, true)) return;
+    (void)sk_entity_put(&in->items, SK_ENTITY_HOLD, in->entity->fields[SK_ENTITY_HOLD], (sk_slice){0});
+    sk_entity entity = sk_entity_read(sk_buffer_slice(&in->items));
+    read_entity(all, in->id, sk_buffer_slice(&in->name), &entity);
+}
+
 // As an entity that is named by its path. Other texts than on and off are mostly dates and serial numbers.
 static void read_other(entity_walk *all, others_walk *in, sk_slice value)
 {
@@ -365,6 +377,7 @@ static void read_other(entity_walk *all, others_walk *in, sk_slice value)
         all->loss = "a member's name is too long, or has a backslash";
     sk_entity entity = sk_entity_read(sk_buffer_slice(&in->items));
     read_entity(all, in->id, in->key, &entity);
+    read_as_sensor(all, in, title);
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): at most SK_JSON_DEPTH_MAX deep
