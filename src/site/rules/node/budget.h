@@ -6,7 +6,7 @@
 //     KEPT      all queries, as if they were packed       forgets all, and fails until it fits
 //     LOOKING   the queries whose turn it is              likewise
 //
-// A plain rule never fails for this. Each of its inputs has a track, which is larger and counts in its space's memory.
+// A plain rule never fails for this. Each of its inputs has a track, which is larger, and which state/room.h bounds.
 #ifndef SK_SITE_RULES_NODE_BUDGET_H
 #define SK_SITE_RULES_NODE_BUDGET_H
 

@@ -12,6 +12,7 @@
 #include "site/rules/state/outdated.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/room.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/step/reach.h"
 #include "site/series/state/slices.h"
@@ -528,7 +529,9 @@ static bool look_at_tracks(sk_look *look, const sk_rule *rule)
     if (more) sk_buffer_set(&look->cursor, key);
     else sk_inputs_remove_unfound(look->inputs, NULL, NULL);
     if (!more && look->has_matched && !look->has_live_series) sk_look_note_all_retired(look);
-    if (!more && !look->has_matched && !sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(SCAN, .id = rule->id)))
+    if (!more && sk_rule_is_short(keyspace_of(look), rule))
+        sk_look_complain(look, rule, SK_SUBJECT_RULE, SK_RULE_IS_SHORT, (sk_slice){0});
+    else if (!more && !look->has_matched && !sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(SCAN, .id = rule->id)))
         sk_look_complain(look, rule, SK_SUBJECT_RULE, why_unmatched(rule), (sk_slice){0});
     return !more;
 }

@@ -6,12 +6,15 @@
 #include "resp/number.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/index.h"
+#include "site/rules/state/room.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/step/wishes.h"
 
 enum { PAUSE_MIN_MS = 10, PAUSE_MAX_MS = 5000, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
 // A space's jobs take turns: these, and then a step of each rule, by its index. Telling of an outage comes before all.
 enum { JOB_OUTAGE, JOB_SWEEP, JOB_SENT, JOB_GONE, JOB_FIRST_RULE };
+
+enum { ROOM_POLL_MS = 10 * 1000 }; // room that comes free changes no stamp
 
 typedef struct order_pause {
     sk_ns until;
@@ -156,7 +159,9 @@ static sk_ns step_due(const sk_space *space, const sk_keyspace *keyspace, const 
 {
     if (sk_wishes_are_due(keyspace, rule, space->env->level, space->all->users->table.version)) return 0;
     if (rule->paused) return SK_NEVER;
+    if (sk_rule_should_scan_again(keyspace, rule)) return 0;
     uint64_t timer_ms = sk_rule_timer_first(keyspace, rule->id, &(sk_slice){0});
+    if (sk_rule_is_short(keyspace, rule)) timer_ms = sk_min(timer_ms, sk_space_clock_now(&space->clock) + ROOM_POLL_MS);
     if (rule->severity) timer_ms = sk_min(timer_ms, sk_alarm_timer_first(keyspace, rule->id));
     return sk_earlier(time_of(space, sk_rule_due(keyspace, rule), space->clock.offset.ms), time_of(space, timer_ms, 0));
 }

@@ -6,6 +6,7 @@
 #include "site/rules/state/help_level5.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/outbox_counts.h"
+#include "site/rules/state/room.h"
 #include "site/rules/state/silence.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/format/text.h"
@@ -180,6 +181,7 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
         sk_pair_integer(reply, counts[i], sk_rule_count(keyspace, rule->name, i));
     sk_value error;
     (void)sk_rule_row_get(keyspace, SK_RULE_ROW(ERROR, .name = rule->name), &error);
+    if (!error.meta && sk_rule_is_short(keyspace, rule)) error.bytes = sk_slice_text("OOM the rule " SK_RULE_IS_SHORT);
     reply_text(reply, "error", error.bytes);
     reply_text(reply, "keys", rule->keys);
     reply_alarm_options(reply, rule);

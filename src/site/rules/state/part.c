@@ -19,6 +19,7 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/review_row.h"
+#include "site/rules/state/room.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/state/index.h"
@@ -118,6 +119,10 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
         track.due = 0;
     } else if (!had || (track.flags & SK_TRACK_GONE)) {
         if (had && !appeared) return; // its labels match no longer
+        if (!had && !sk_rule_has_room_for_track(keyspace, rule, event->level)) {
+            sk_rule_fall_short(editor, rule);
+            return;
+        }
         track = sk_rule_track_fresh(newest_before(event));
         track.flags |= before->flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT);
     } else if (!appeared && !follows && !(track.flags & SK_TRACK_FRESH)) {

@@ -19,6 +19,7 @@
 //   unknown.h      series whose value is not known, and whose fault that is
 //   retired.h      series that rules pass by
 //   silence.h      shelves and quiet times; coverage.h says which alarms they cover
+//   room.h         how much of the space plain rules may take
 //   index.h        the rules of one series, among a thousand
 //
 // Replicas note that there is work, and pass what makes no event. The leader does the rest (site/rules/step), and orders
@@ -26,7 +27,7 @@
 //
 // Invariants
 //   R1  An input's effects and the progress beyond it are in one entry.
-//   R2  Once a rule has no SCAN row, every series that it matches has a TRACK.
+//   R2  Once a rule has neither a SCAN nor a SHORT row, every series that it matches has a TRACK.
 //   R3  A track has an AGENDA row exactly if it has a due time, and a TIMER row if it has a timer. The earlier
 //       of the two is never later than its next event, unless the rule's QUEUE holds a sample of the series.
 //   R4  An id is never used again. Rows of an id that no rule or receiver has are listed as GARBAGE.
@@ -62,6 +63,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_WISHER = 'f',     //             rule     its space     (it has delivered wishes under this name)
     SK_RULE_ROW_OUTRANKED = 'j',  //             series   its newest    see outranked.h
     SK_RULE_ROW_LATE = 'b',       //             series                 see late_runs.h
+    SK_RULE_ROW_BOUNDED = 'd',    //                                    see room.h
     // With an id:
     SK_RULE_ROW_NAME = 'R',       //                                    the rule's; see index.h
     SK_RULE_ROW_REVIEW = 'W',     //                      its reasons   the last row that it has seen (step/review.h)
@@ -77,6 +79,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_TIMER = 'U',      // timer       series
     SK_RULE_ROW_WISH = 'O',       //             device   what it has told the registry (step/wishes.h); from level 6 on
     SK_RULE_ROW_USER = '_',       //                      its user      that one's name; from level 6 on
+    SK_RULE_ROW_SHORT = 's',      //                      see room.h; from level 6 on
     // Of a rule with SEVERITY:
     SK_RULE_ROW_ALARM = 'A',          // cause       subject  its id    sk_alarm
     SK_RULE_ROW_ALARM_FIRING = 'I',   // its id               cause     subject; likewise the next three

@@ -206,7 +206,8 @@ uint64_t sk_rule_due(const sk_keyspace *keyspace, const sk_rule *rule)
 
 bool sk_rule_is_failing(const sk_keyspace *keyspace, const sk_rule *rule)
 {
-    return !rule->paused && sk_rule_row_number(keyspace, SK_RULE_ROW(ERROR, .name = rule->name));
+    return !rule->paused && (sk_rule_row_number(keyspace, SK_RULE_ROW(ERROR, .name = rule->name)) ||
+                             sk_rule_row_exists(keyspace, SK_RULE_ROW(SHORT, .id = rule->id)));
 }
 
 void sk_rule_forget(sk_rule_editor *editor, const sk_rule *rule)

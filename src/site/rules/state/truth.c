@@ -155,12 +155,13 @@ bool sk_rule_is_judged(const sk_keyspace *keyspace, const sk_rule *rule)
 unsigned sk_rule_truth_of_whole(const sk_keyspace *keyspace, const sk_rule *rule)
 {
     if (rule->paused || is_active(keyspace, rule, SK_ALARM_ABSENCE, SK_SUBJECT_RULE)) return SK_TRUTH_UNKNOWN;
+    unsigned unwatched = has_any(keyspace, rule, SK_RULE_ROW_SHORT) ? SK_TRUTH_UNKNOWN : 0;
     if (has_any(keyspace, rule, SK_RULE_ROW_SCAN) || has_any(keyspace, rule, SK_RULE_ROW_CHANGED) ||
         sk_rule_agenda_first(keyspace, rule->id, &(sk_slice){0}) == 0)
-        return SK_TRUTH_UNJUDGED;
+        return unwatched | SK_TRUTH_UNJUDGED;
     bool is_empty = has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, SK_SUBJECT_RULE) ||
                     (rule->watches == SK_RULE_SERIES && !has_live_series(keyspace, rule));
-    return is_empty ? SK_TRUTH_PENDING : 0;
+    return unwatched | (is_empty ? SK_TRUTH_PENDING : 0);
 }
 
 // ---- Causes ----

@@ -5,6 +5,7 @@
 #include "site/rules/state/index.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/room.h"
 #include "site/rules/state/unknown.h"
 #include "site/rules/step/alarms.h"
 #include "site/rules/step/define.h"
@@ -46,6 +47,7 @@ static void run_pause(sk_eval_run *run, const sk_request *request, sk_reply *rep
     if (was_paused && rule.watches == SK_RULE_QUERY && run->setup->context.level >= SK_LEVEL_6)
         sk_late_places_begin(&step.editor, rule.id, step.now_ms);
     if (rule.paused && sk_rule_unsettle(&step.editor, rule.id, SK_BY_DEFINITION)) sk_wishes_update(&step);
+    if (!rule.paused && sk_rule_is_short(run->keyspace, &rule)) sk_rule_scan_again(&step.editor, &rule);
     step.tally.recovered = true;
     (void)sk_rule_step_end(&step);
     run->admitted = admitted;

@@ -158,6 +158,7 @@ static void define(sk_rule_step *step, sk_rule *rule, const sk_rule *old, enum s
     sk_rule_index_define(editor, rule, is_new);
     sk_wishes_follow_definition(step, rule, old, cause);
     sk_rule_row_discard(editor, SK_RULE_ROW(ERROR, .name = rule->name));
+    sk_rule_row_discard(editor, SK_RULE_ROW(SHORT, .id = rule->id));
     sk_rule_row_discard(editor, SK_RULE_ROW(JUDGED, .id = rule->id));
     if (rule->watches == SK_RULE_QUERY && step->run->setup->context.level >= SK_LEVEL_6)
         sk_late_places_begin(editor, rule->id, step->now_ms);

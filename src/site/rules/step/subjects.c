@@ -8,6 +8,7 @@
 #include "site/rules/state/findings.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/review_row.h"
+#include "site/rules/state/room.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
 #include "site/rules/state/stale.h"
@@ -146,6 +147,14 @@ static void note_end_of_unknown(sk_rule_step *step, sk_slice name)
         sk_rule_review_begin(&step->editor, step->rule->id, SK_REVIEW_ROUTES);
 }
 
+static bool lacks_room(const sk_rule_step *step, const sk_finding *finding)
+{
+    sk_rule_track track;
+    return finding->holds && finding->kind == SK_FOUND_UNKNOWN &&
+           sk_rule_track_get(step->run->keyspace, step->rule->id, finding->name, &track) &&
+           !sk_rule_has_room_for_alarm(step->run->keyspace, step->rule, &track, SK_RULE_ROW_UNKNOWN);
+}
+
 void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
 {
     sk_finding finding;
@@ -156,6 +165,10 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
         }
         const sk_rule_row row = {.kind = sk_finding_row(finding.kind), .id = step->rule->id, .name = finding.name};
         bool held = sk_rule_row_exists(step->run->keyspace, &row);
+        if (!held && lacks_room(step, &finding)) {
+            sk_rule_give_up_track(&step->editor, step->rule, finding.name);
+            continue;
+        }
         if (finding.holds) sk_rule_row_put(&step->editor, &row, finding.bytes, sk_bits_of(finding.value));
         else if (held) sk_rule_row_remove(&step->editor, &row);
         const sk_rule_row *late = SK_RULE_ROW(BEGUN_LATE, .id = row.id, .name = row.name);

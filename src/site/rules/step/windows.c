@@ -8,6 +8,7 @@
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/room.h"
 #include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/when.h"
@@ -33,6 +34,7 @@ typedef struct series_visit {
     sk_rule_view view;
     uint64_t flags_before; // the track's, as the visit has found it
     uint64_t silent_at;    // not 0: its silence does not count before then
+    bool lacks_room;       // for an alarm, which ends the visit as if the step were held
 } series_visit;
 
 // False: there is no such series. It must be ended either way.
@@ -72,6 +74,10 @@ static bool emit(series_visit *visit, sk_rule_event event)
 static bool emit_change(series_visit *visit, sk_rule_event event, enum sk_alarm_cause cause, bool holds)
 {
     if (!visit->rule->severity || visit->step->trial) return emit(visit, event);
+    enum sk_rule_row_kind list = cause == SK_ALARM_VALUE ? SK_RULE_ROW_FIRING : SK_RULE_ROW_ABSENT;
+    visit->lacks_room =
+        holds && !sk_rule_has_room_for_alarm(visit->step->run->keyspace, visit->rule, &visit->track, list);
+    if (visit->lacks_room) return false;
     event = about(visit, event);
     return sk_alarm_follow(visit->step, &event, cause, holds);
 }
@@ -340,6 +346,7 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
     bool exists = visit_begin(&visit, step, key), dequeued = arrival;
     bool is_retired = exists && sk_series_retired_since(step->run->keyspace, key, &visit.series);
     visit.silent_at = 0;
+    visit.lacks_room = false;
     (void)sk_rule_track_get(step->run->keyspace, step->rule->id, key, track);
     visit.flags_before = track->flags;
     bool is_live = exists && !(track->flags & SK_TRACK_GONE) && !is_retired;
@@ -358,7 +365,8 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
         if (arrival) dequeued = take_arrival(&visit, arrival);
         else advance(&visit);
         step->takes_late_sample = false;
-        plan(&visit, dequeued);
+        if (visit.lacks_room) sk_rule_give_up_track(&step->editor, step->rule, key);
+        else plan(&visit, dequeued);
     } else if (!(track->flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT)) || emit_dropped(&visit)) {
         // One that is retired, or that the user may not read, is looked at again with its next sample.
         sk_rule_track hidden = {.next = sk_rule_first_end(step->rule, step->now_ms), .seen = step->now_ms};
@@ -441,6 +449,11 @@ static void scan(sk_rule_step *step, const sk_value *position)
     while ((more = walk_next(&walk, step))) {
         sk_rule_track track;
         if (search->matches && !sk_rule_track_get(step->run->keyspace, id, search->key, &track)) {
+            more = sk_rule_has_room_for_track(step->run->keyspace, step->rule, step->run->setup->context.level);
+            if (!more) {
+                sk_rule_fall_short(&step->editor, step->rule);
+                break;
+            }
             track = sk_rule_track_fresh(search->series.filled ? search->series.newest.time : 0);
             sk_rule_claim(&step->editor, step->rule, search->series.labels, false, &track);
             sk_rule_track_put(&step->editor, id, search->key, &track);
@@ -448,8 +461,7 @@ static void scan(sk_rule_step *step, const sk_value *position)
         if (!sk_rule_step_goes_on(step)) break;
     }
     if (more) sk_rule_row_put(&step->editor, SK_RULE_ROW(SCAN, .id = id), search->key, 1);
-    else sk_rule_row_remove(&step->editor, SK_RULE_ROW(SCAN, .id = id));
-    if (!more) sk_rule_index_scanned(&step->editor, step->rule);
+    else sk_rule_scan_end(&step->editor, step->rule);
     walk_end(&walk);
 }
 
@@ -458,6 +470,8 @@ void sk_rule_windows_step(sk_rule_step *step)
     const sk_keyspace *keyspace = step->run->keyspace;
     sk_value position;
     sk_buffer key = {0};
+    sk_rule_room_begin(&step->editor, step->run->setup->context.level);
+    if (sk_rule_should_scan_again(keyspace, step->rule)) sk_rule_scan_again(&step->editor, step->rule);
     if (sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = step->rule->id), &position)) scan(step, &position);
     sk_barred_follow_rights(step);
     while (sk_rule_step_goes_on(step)) {
