@@ -82,7 +82,7 @@ static json_t *describe(sk_server *server, const json_t *deletion)
     long long series = sk_ask_number(deletion, "series"), devices = sk_ask_number(deletion, "devices");
     bool has_boards = sk_ask_number(deletion, "boards");
     sk_buffer text = {0};
-    long long streams = sk_ask_number(deletion, "streams");
+    long long streams = sk_ask_number(deletion, "streams"), samples = sk_ask_number(deletion, "samples");
     if (streams)
         sk_buffer_printf(&text, "%lld stream%s%s", streams, streams > 1 ? "s" : "",
                          has_boards || series + devices ? ", " : "");
@@ -93,6 +93,9 @@ static json_t *describe(sk_server *server, const json_t *deletion)
     if (series + devices)
         sk_buffer_printf(&text, "%s %s", series + devices > 1 ? ", such as" : ":", sk_ask_text(deletion, "first"));
     else if (sk_ask_number(deletion, "rules")) sk_buffer_printf(&text, "the rule %s", sk_ask_text(deletion, "first"));
+    else if (samples)
+        sk_buffer_printf(&text, "%lld overwritten reading%s of %s", samples, samples > 1 ? "s, such as those" : "",
+                         sk_ask_text(deletion, "first"));
     else if (!has_boards && !streams) sk_buffer_append_text(&text, "nothing");
     if (sk_ask_number(deletion, "lost"))
         sk_buffer_printf(&text, "; %lld had to make room, and are gone", sk_ask_number(deletion, "lost"));
@@ -250,6 +253,10 @@ static int choose_and_undo(sk_server *server, const sk_arguments *arguments, jso
                                        : "the newest deletion may be in that space: name one of skein undo --list";
     for (size_t i = 0; i < json_array_size(all); i++) {
         json_t *one = json_array_get(all, i);
+        if (!arguments->count && is_of_cause(one, "old-date")) { // no slip of the user's, and perhaps corrections
+            if (is_whole) why = "overwritten readings come back only by name: see skein undo --list";
+            continue;
+        }
         if (arguments->count ? !strcmp(arguments->list[0], sk_ask_text(one, "name")) : is_whole)
             return undo(server, arguments, one);
     }
@@ -276,7 +283,7 @@ static int run(const sk_arguments *arguments)
 static const sk_flag flags[] = {
     {"--list", NULL, NULL, "list the deletions that can be taken back"},
     {"--forget", NULL, NULL, "give all of them up, which frees their room at once"},
-    {"--force", NULL, NULL, "also bring back series whose buckets have taken an import since, and lose that"},
+    {"--force", NULL, NULL, "also bring back what an import or a correction has changed since, and lose that change"},
     {"--dry-run", NULL, NULL, "only say what it would do"},
     {"--yes", NULL, NULL, "do not ask; only a terminal is asked"},
     SK_FLAG_JSON,

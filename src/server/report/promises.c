@@ -10,6 +10,7 @@
 #include "server/report/promise_connectors.h"
 #include "server/report/promise_copies.h"
 #include "server/report/promise_orders.h"
+#include "server/report/promise_overwritten.h"
 #include "server/report/promise_programs.h"
 #include "server/report/promise_spaces.h"
 #include "server/report/shares.h"
@@ -378,5 +379,6 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
     sk_promises_judge_programs(node, out);
     sk_promises_judge_spaces(node, out);
     sk_promises_judge_copies(node, out);
+    sk_promises_judge_overwritten(node, out);
     judge_certificates(&self);
 }

@@ -6,6 +6,7 @@
 //   promise_copies.h      copies/SPACE, deleted/SPACE, restored/SITE/UPLINK
 //   promise_gateways.h    gateways/SETTING, in reports only
 //   promise_orders.h      orders
+//   promise_overwritten.h overwritten/SPACE
 //   promise_programs.h    service/NAME, programs/SPACE
 //   promise_spaces.h      unwatched/SPACE/RULE, unsent/SPACE/UPLINK
 //   verdict.h             whether all is well, for NODE REPORT

@@ -17,6 +17,7 @@
 #include "site/series/state/free_time.h"
 #include "site/series/state/opening.h"
 #include "site/series/state/original.h"
+#include "site/series/state/overwritten.h"
 #include "site/series/state/receipts.h"
 #include "site/series/state/repeated_hour.h"
 #include "site/series/state/restamp.h"
@@ -174,8 +175,8 @@ static const char *append_sample(appending *in, const sk_batch_head *head, sk_sl
     sample.time = placed.time = sk_free_time(&in->times, writer, placed.time);
     const char *refusal = words.size ? renumber(&in->writes, words, &sample) : NULL;
     if (refusal || (head->stamp.time_ms && !sk_stamp_admit(writer, head->stamp, sample))) return refusal;
-    if (in->outage.kind == SK_OUTAGE_GUESSED && !head->timing.step_ms && !head->is_history)
-        sk_restamp_note_replacement(&in->outage, writer, sample);
+    if (sample.time < in->outage.dark.from_ms && !head->timing.step_ms && !head->is_history)
+        sk_overwritten_keep(&in->outage, writer, sample);
     bool may_replace = sample.time <= writer->series.newest.time;
     refusal = sk_series_writer_put(writer, sample, SK_DUPLICATES_LAST);
     if (may_replace && words.size && !refusal) sk_deleted_replace(&in->writes, sample.time); // as a sender's TS.ADD

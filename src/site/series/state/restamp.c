@@ -4,7 +4,6 @@
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
-#include "site/series/format/origin.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/index.h"
 #include "site/series/state/retention.h"
@@ -17,7 +16,6 @@ enum {
     UNDER_WAY_MS = 60 * 1000,   // and so far behind
     WORK_MAX = 2 * 1000 * 1000, // in samples, of the confirming entry: ten minutes of 3,000 readings a second
     SERIES_WORK = 32,
-    OLD_DATE_MS = 24 * 60 * 60 * 1000, // what is further behind a guess is a correction
 };
 
 static const uint64_t lead_max_ms =
@@ -89,17 +87,6 @@ sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *wr
     placed.lead_ms = times.lead_ms + (times.stamped.end > times.floor ? 0 : missing_ms);
     placed.has_own_clock = placed.lead_ms > AHEAD_MS;
     return placed;
-}
-
-void sk_restamp_note_replacement(const sk_outage *guess, sk_series_writer *writer, sk_sample sample)
-{
-    uint64_t time = sample.time, cut_ms = guess->dark.from_ms;
-    sk_sample old;
-    if (time >= cut_ms || time >= writer->series.newest.time || time + OLD_DATE_MS < writer->wall_ms) return;
-    if (sk_labels_are_of_copy(writer->series.labels)) return; // its own site has decided
-    if (sk_series_writer_last_until(writer, time, &old) && old.time == time &&
-        sk_bits_of(old.value) != sk_bits_of(sample.value))
-        sk_time_note_guessed(writer->keyspace, guess, (sk_time_period){time, sk_min(time + UNDER_WAY_MS, cut_ms - 1)});
 }
 
 void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)

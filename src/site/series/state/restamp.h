@@ -25,9 +25,6 @@ typedef struct sk_placed {
 // Where a reading belongs, to which a node has given this time of arrival.
 sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time,
                              enum sk_arrival_basis basis);
-// For a time that is brought under a guess. Its writer may go by a board's old date, and stamp on the same grid as before
-// the cut. A correction looks the same and must take effect, so the value is replaced, but its minute gets the note.
-void sk_restamp_note_replacement(const sk_outage *guess, sk_series_writer *writer, sk_sample sample);
 // After a sample was put that is sure, has a lead, or lies at or after sk_time_movable_from.
 void sk_restamp_note(const sk_series_writer *writer, sk_placed placed);
 // Whether a time that was taken from the series' readings stays, since its writers have brought such times.

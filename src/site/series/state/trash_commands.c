@@ -3,6 +3,7 @@
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/series/state/copies.h"
+#include "site/series/state/overwritten.h"
 #include "site/series/state/tiers.h"
 
 enum { LISTED_MAX = 1000, LOOKED_AT_MAX = 16 * LISTED_MAX };
@@ -32,8 +33,8 @@ void sk_run_ts_remove(sk_command_call *call)
 
 static void reply_deletion(sk_command_call *call, const sk_deletion *one, uint64_t devices)
 {
-    static const char *const causes[SK_DELETION_CAUSES] = {"removal", "retention", "link",       "policy",
-                                                           "bound",   "period",    "replacement"};
+    static const char *const causes[SK_DELETION_CAUSES] = {"removal", "retention", "link",        "policy",
+                                                           "bound",   "period",    "replacement", "old-date"};
     sk_reply *reply = &call->reply;
     sk_trash_item first = {.name = sk_slice_text("")};
     (void)sk_trash_at(call->keyspace, one->id, devices ? SK_ITEM_DEVICE : SK_ITEM_SERIES, 0, &first);
@@ -41,7 +42,8 @@ static void reply_deletion(sk_command_call *call, const sk_deletion *one, uint64
     bool has_rule = sk_deletion_count(call->keyspace, one->id, SK_ITEM_RULE);
     if (has_rule) (void)sk_trash_at(call->keyspace, one->id, SK_ITEM_RULE, 0, &first);
     uint64_t streams = sk_deletion_count(call->keyspace, one->id, SK_ITEM_STREAM);
-    sk_reply_map(reply, (one->cause == SK_BY_BOUND ? 11U : 9U) + has_boards + has_rule + (streams > 0));
+    uint64_t samples = sk_overwritten_count(call->keyspace, one->id, &first.name);
+    sk_reply_map(reply, (one->cause == SK_BY_BOUND ? 11U : 9U) + has_boards + has_rule + (streams > 0) + (samples > 0));
     sk_pair_integer(reply, "id", one->id);
     sk_pair_text(reply, "cause", causes[one->cause]);
     sk_pair_integer(reply, "time", (uint64_t)sk_call_wall_of(call, one->began_ms));
@@ -54,6 +56,7 @@ static void reply_deletion(sk_command_call *call, const sk_deletion *one, uint64
     if (has_boards) sk_pair_integer(reply, "boards", 1);
     if (has_rule) sk_pair_integer(reply, "rules", 1);
     if (streams) sk_pair_integer(reply, "streams", streams);
+    if (samples) sk_pair_integer(reply, "samples", samples);
     if (one->cause != SK_BY_BOUND) return;
     sk_pair_integer(reply, "history-max", sk_deletion_former_bounds(one).history);
     sk_pair_integer(reply, "memory-max", sk_deletion_former_bounds(one).memory);
@@ -70,7 +73,8 @@ void sk_run_trash_list(sk_command_call *call)
         call->steps += SK_WORK_STEPS;
         if (!one.copies && !devices && !one.lost && !sk_deletion_count(call->keyspace, one.id, SK_ITEM_BOARDS) &&
             !sk_deletion_count(call->keyspace, one.id, SK_ITEM_RULE) &&
-            !sk_deletion_count(call->keyspace, one.id, SK_ITEM_STREAM))
+            !sk_deletion_count(call->keyspace, one.id, SK_ITEM_STREAM) &&
+            !sk_overwritten_count(call->keyspace, one.id, &(sk_slice){0}))
             continue;
         reply_deletion(call, &one, devices);
         listed++;

@@ -9,6 +9,7 @@
 #include "site/series/format/description.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/events.h"
+#include "site/series/state/overwritten.h"
 #include "site/series/state/policy_changes.h"
 #include "site/series/state/removed_boards.h"
 #include "site/series/state/table.h"
@@ -261,6 +262,10 @@ void sk_run_ts_undo(sk_command_call *call)
                     .wall_ms = sk_call_wall_ms(call) > 0 ? (uint64_t)sk_call_wall_ms(call) : 0};
     int64_t skipped = 0;
     if (!parse(call, &self, &skipped)) return;
+    if (self.cause == SK_BY_OLD_DATE) {
+        sk_overwritten_undo(call, self.id, (uint64_t)skipped, self.forces);
+        return;
+    }
     if (self.cause == SK_BY_POLICY) self.has_newer_policy = !sk_policy_change_undo(call->keyspace, self.id);
     sk_deletion open;
     if (sk_deletion_find_open(call->keyspace, self.cause, (sk_slice){0}, &open) && open.id == self.id)
