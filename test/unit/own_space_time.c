@@ -15,6 +15,7 @@ enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
 //     m      as =, but the others take it by MQTT    A      the gateway starts with a clock that is ahead
 //     s      the gateway stores something else       n      as ?, but the others take it by MQTT
 //     d      as n, but from a device                 P, R   the gateway starts half an hour behind, or right
+//     f      as ?, but stamped by a node whose guess is three seconds ahead of the space's
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
     {"the link returns after the confirmation", "= goWx GO =!= U = X = T =!"},
@@ -22,6 +23,7 @@ static const char *const stories[][2] = {
     {"the link returns before the confirmation", "= goWx GO = X =! TU ="},
     {"the gateway is back first", "= goW G =w= O =! H ="},
     {"the site's guess is behind the gateway's", "= goWx G ?w? O X ?!w= H =!"},
+    {"a stamp is ahead of its entry when a lower guess comes", "= goWx G ?ww O f X H ="},
     {"the site's guess is ahead of the gateway's", "= goWx Ow G ? X =! H ="},
     {"only the gateway loses power", "= gxww G =!= X =!"},
     {"only the gateway loses power, without a time server", "= goW GOH = gxww G = X =!"},
@@ -108,6 +110,16 @@ static void send_from_device(story *self)
     step(self->s);
 }
 
+static void add_ahead(story *self)
+{
+    char line[100];
+    long long stamp_ms = strtoll(say(self->s, GATEWAY, "TS.ADD gw/other * 1") + 1, NULL, 10) + 3000;
+    self->true_ms[self->count] = group_wall_ms(&self->s->g);
+    self->kinds[self->count] = '?';
+    snprintf(line, sizeof line, "TS.ADD gw/t %lld %zu", stamp_ms, self->count++);
+    (void)say(self->s, GATEWAY, line);
+}
+
 static void play(story *self, const char *event)
 {
     group *g = &self->s->g;
@@ -118,6 +130,7 @@ static void play(story *self, const char *event)
     if (*event == 'W') g->now += (sk_ns)HOUR_MS * SK_MS;
     if (*event == 's') (void)say(self->s, GATEWAY, "TS.ADD gw/other * 1");
     if (*event == 'd') send_from_device(self);
+    if (*event == 'f') add_ahead(self);
     if (*event == '!') assert_alarms(self->s);
     if (*event == 'H') {
         snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(g));
