@@ -194,6 +194,51 @@ static void Y43_many_small_series_of_one_device_push_out_no_other(void **state)
     assert_false(has_trouble("over_share"));
 }
 
+static const char *field(const char *device, int number, int index)
+{
+    static char key[60];
+    snprintf(key, sizeof key, "f%d{device=%s%d}", index, device, number);
+    return key;
+}
+
+static void add_to_each(const char *device, int devices, int fields)
+{
+    for (int i = 0; i < devices * fields; i++) assert_int_equal(add(field(device, i % devices, i / devices), 1), 1);
+}
+
+static void expect_room_beside(int gateways)
+{
+    bound(gateways * BOUND, "drop");
+    add("cold{device=freezer}", 16);
+    for (int i = 0; i < 4; i++) add_to_each("gateway", gateways, 40);
+    assert_int_equal(samples("cold{device=freezer}"), 16 * BATCH);
+    add("shake{device=pump}", 60); // a chatty series is not spared at their cost
+    assert_in_range(info("shake{device=pump}", "memoryUsage"), BOUND / 4, BOUND * 2 / 3);
+    bound(gateways * BOUND / 8, "drop");
+    assert_false(has_trouble("history_full"));
+}
+
+static void nor_do_those_of_two_devices(void **state)
+{
+    expect_room_beside(2);
+}
+
+static void nor_do_those_of_twelve(void **state)
+{
+    expect_room_beside(12);
+}
+
+static void ordinary_devices_keep_as_much_of_each_field(void **state)
+{
+    bound(8 * BOUND, "drop");
+    for (int i = 0; i < 30; i++) {
+        add_to_each("meter", 3, 12);
+        add_to_each("probe", 4, 1);
+    }
+    for (int i = 0; i < 12; i++) assert_in_range(samples(field("meter", 0, i)), 10 * BATCH, 20 * BATCH);
+    assert_in_range(samples(field("probe", 0, 0)), 10 * BATCH, 20 * BATCH);
+}
+
 static void series_of_one_run_lose_their_oldest_too(void **state)
 {
     enum { SERIES = 8, EACH = 256, ROUNDS = 30 }; // whole chunks, so that no sample is in a tail
@@ -236,6 +281,9 @@ int main(void)
         TEST(a_backlog_is_spared_only_up_to_half),
         TEST(a_small_series_does_not_pay_for_one_that_is_being_downsampled),
         TEST(Y43_many_small_series_of_one_device_push_out_no_other),
+        TEST(nor_do_those_of_two_devices),
+        TEST(nor_do_those_of_twelve),
+        TEST(ordinary_devices_keep_as_much_of_each_field),
         TEST(series_of_one_run_lose_their_oldest_too),
         TEST(with_nothing_to_drop_it_refuses_and_rests),
     };

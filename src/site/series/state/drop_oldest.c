@@ -7,6 +7,7 @@
 #include "site/series/state/index.h"
 #include "site/series/state/table.h"
 #include "site/series/state/tiers.h"
+#include "site/series/state/wide_accounts.h"
 #include "site/series/state/write.h"
 #include "wire/codec.h"
 
@@ -120,10 +121,10 @@ static enum drop_verdict judge(sk_keyspace *keyspace, sk_slice key, const sk_ser
     return stage == STAGE_BACKLOG ? KEEP : waits ? WAIT : DROP;
 }
 
-static bool may_split_run(const drop_state *state, const sk_series *series)
+static bool may_split_run(const sk_keyspace *keyspace, const drop_state *state, const sk_series *series)
 {
     return state->stage == STAGE_LAST || (state->stage != STAGE_BACKLOG && !series->resolutions.size &&
-                                          sk_history_share_is_exceeded_by(&state->share, series));
+                                          sk_history_share_is_exceeded_by(&state->share, keyspace, series));
 }
 
 // For a quarter of the chunks of a series that can lose no whole run. They are read only once its turn has come.
@@ -201,7 +202,7 @@ static bool visit(sk_keyspace *keyspace, drop_state *state, sk_slice key)
     if (!sk_series_get(&store, key, &series)) return false;
     enum drop_verdict verdict =
         judge(keyspace, key, &series, state->stage, sk_chunks_run_end(series.branch, 0), &horizon);
-    bool splits_run = verdict == KEEP && may_split_run(state, &series);
+    bool splits_run = verdict == KEEP && may_split_run(keyspace, state, &series);
     if (splits_run) verdict = judge_chunks(keyspace, key, &series, state, &horizon);
     if (verdict == KEEP && state->stage == STAGE_ALL) verdict = judge_buckets(keyspace, key, &series, &horizon, &index);
     if (verdict == KEEP) return false;
@@ -216,10 +217,12 @@ static bool visit(sk_keyspace *keyspace, drop_state *state, sk_slice key)
         if (bytes > state->largest) state->largest = bytes;
         return false;
     }
+    uint64_t account = sk_history_share_account(&series);
     sk_history_share_note_drop(&state->share, keyspace, key, &series);
     sk_copies_note_dropping(keyspace, key, horizon);
     if (index == SIZE_MAX) drop(keyspace, key, &series, horizon, splits_run);
     else drop_buckets(keyspace, key, index, horizon);
+    sk_wide_accounts_note_freed(keyspace, account, sk_minus(before, keyspace->history.bytes));
     state->is_exhausted = false;
     announce(keyspace, state);
     state->dropped_under = keyspace->limits.history_max;
@@ -236,7 +239,7 @@ static uint64_t next_level(const sk_keyspace *keyspace, uint64_t largest)
     return largest / 16 * (sixteenths < 15 ? sixteenths + 1 : 15);
 }
 
-static void end_pass(const sk_keyspace *keyspace, drop_state *state)
+static void end_pass(sk_keyspace *keyspace, drop_state *state)
 {
     state->level = state->largest ? next_level(keyspace, state->largest) : UINT64_MAX;
     bool is_greedy = is_level_5(keyspace) && state->backlog > sk_history_limit(keyspace) / 2;
@@ -255,7 +258,7 @@ static void end_pass(const sk_keyspace *keyspace, drop_state *state)
         state->is_exhausted = true;
         state->rests_until = keyspace->clock_ms + EXHAUSTED_REST_MS;
     } else if (!state->largest) {
-        sk_history_share_next_stage(&state->share);
+        sk_history_share_next_stage(&state->share, keyspace);
     }
     state->largest = state->is_blocked = state->has_key = state->backlog = 0;
 }
@@ -280,7 +283,7 @@ static void step(sk_keyspace *keyspace, drop_state *state, sk_buffer *last, sk_b
     }
     sk_series series;
     store = sk_series_store_of(keyspace);
-    if (sk_series_get(&store, sk_buffer_slice(key), &series)) sk_history_share_count(&state->share, &series);
+    if (sk_series_get(&store, sk_buffer_slice(key), &series)) sk_history_share_count(&state->share, keyspace, &series);
     sk_buffer_set(last, sk_buffer_slice(key));
     state->has_key = true;
 }
@@ -312,6 +315,7 @@ void sk_drop_oldest_advance(sk_keyspace *keyspace, uint64_t budget)
                              .begun_under = state.begun_under,
                              .begun_until = state.begun_until,
                              .share.named = state.share.named};
+    if (!state.in_round) sk_wide_accounts_forget(keyspace);
     write_state(keyspace, &state, sk_buffer_slice(&last));
     keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
     sk_buffer_deinit(&last);

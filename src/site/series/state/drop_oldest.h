@@ -11,7 +11,7 @@
 //     LAST      from level 5 on: the older chunks of a series' last run, which has to be read for that
 //
 // From level 5 on, SENT spares the uplinks' backlog only up to half of the bound. Beyond that the stage BACKLOG comes
-// in between, in which only those series lose. And each stage begins with the account that is over its share
+// in between, in which only those series lose. And each stage begins with the accounts that are over their share
 // (history_share.h), whose last runs are not spared either unless they are downsampled.
 //
 // A series keeps its newest chunk, and the samples of buckets that are not calculated yet. Dropping moves its horizon, as

@@ -20,11 +20,12 @@
 //     SKIPPED   a policy's name                  -> the last series that it could not be applied to; their number
 //     STAMP     a series' key                    -> see stamps.c; from level 6 on
 //     DOUBTED   a series' key                    -> nothing                           a held danger (stamps.h)
+//     WEIGHT    an account's hash, or nothing    -> see wide_accounts.h; from level 6 on
 //     EXCESS    a resource in a byte, an account -> an example; the space's clock. See excess.h; from level 5 on
 //     DROPPING  nothing                          -> see drop_oldest.c and redis/keyspace/data.h
 //
 // Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
-// eight rows for each series.
+// nine rows for each series.
 #ifndef SK_SITE_SERIES_STATE_TABLE_H
 #define SK_SITE_SERIES_STATE_TABLE_H
 
@@ -51,6 +52,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_POLICY = 'p',
     SK_SERIES_ROW_SKIPPED = 's',
     SK_SERIES_ROW_STAMP = 't',
+    SK_SERIES_ROW_WEIGHT = 'w',
     SK_SERIES_ROW_EXCESS = 'x',
     SK_SERIES_ROW_DROPPING = 'z', // SK_HISTORY_ROW
 };
