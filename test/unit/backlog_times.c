@@ -2,7 +2,7 @@
 // greater values, so they show the readings' order. It becomes hot while the gateway is cut off.
 #include <inttypes.h>
 #include <stdlib.h>
-#include "test/support/mqtt_site.h"
+#include "test/support/site_owner.h"
 
 enum { GATEWAY = 3, READINGS_MAX = 256, HOT = 1000, HOUR_MS = 3600 * 1000 };
 
@@ -64,17 +64,6 @@ typedef struct boiler {
 static void run(site *s, sk_ns time)
 {
     for (sk_ns end = s->g.now + time; s->g.now < end; s->g.now += 10 * SK_MS) step(s);
-}
-
-static const char *say(site *s, const char *command)
-{
-    static char reply[16 * 1024];
-    connection owner = {0};
-    group_connect(&s->g, 1, &owner);
-    snprintf(reply, sizeof reply, "%s", group_ask(&s->g, 1, &owner, command));
-    group_disconnect(&s->g, 1, &owner);
-    if (reply[0] == '-') fail_msg("%s: %s", command, reply);
-    return reply;
 }
 
 static void report(boiler *b, int count)

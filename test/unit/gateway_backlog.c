@@ -1,22 +1,11 @@
 // A gateway has been cut off, and passes its readings on in their order. Only the last says how warm the boiler is.
-#include "test/support/mqtt_site.h"
+#include "test/support/site_owner.h"
 
 enum { GATEWAY = 3 };
 
 static void run(site *s, sk_ns time)
 {
     for (sk_ns end = s->g.now + time; s->g.now < end; s->g.now += 9 * SK_MS) step(s);
-}
-
-static const char *say(site *s, const char *command)
-{
-    static char reply[4096];
-    connection owner = {0};
-    group_connect(&s->g, 1, &owner);
-    snprintf(reply, sizeof reply, "%s", group_ask(&s->g, 1, &owner, command));
-    group_disconnect(&s->g, 1, &owner);
-    if (reply[0] == '-') fail_msg("%s: %s", command, reply);
-    return reply;
 }
 
 static void report(site *s, const char *value, int count)

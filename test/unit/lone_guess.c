@@ -2,24 +2,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include "site/broker/node/spool.h"
-#include "test/support/mqtt_site.h"
+#include "test/support/site_owner.h"
 
 enum { FIRST = 3, HOUR_MS = 3600 * 1000 };
 
 static void run(site *s, sk_ns time)
 {
     for (sk_ns end = s->g.now + time; s->g.now < end;) step(s);
-}
-
-static const char *say(site *s, const char *command)
-{
-    static char reply[4096];
-    connection owner = {0};
-    group_connect(&s->g, 1, &owner);
-    snprintf(reply, sizeof reply, "%s", group_ask(&s->g, 1, &owner, command));
-    group_disconnect(&s->g, 1, &owner);
-    if (reply[0] == '-') fail_msg("%s: %s", command, reply);
-    return reply;
 }
 
 // Returns its true time.

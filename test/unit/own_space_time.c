@@ -1,7 +1,7 @@
 // A gateway's own space takes readings while it is cut off, whoever has lost power. They are checked against true times.
 #include <inttypes.h>
 #include <stdlib.h>
-#include "test/support/mqtt_site.h"
+#include "test/support/site_owner.h"
 
 enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
 
@@ -57,17 +57,6 @@ typedef struct story {
     char kinds[READINGS_MAX];
 } story;
 
-static const char *say(site *s, sk_node_id node, const char *command)
-{
-    static char reply[4096];
-    connection owner = {0};
-    group_connect(&s->g, node, &owner);
-    snprintf(reply, sizeof reply, "%s", group_ask(&s->g, node, &owner, command));
-    group_disconnect(&s->g, node, &owner);
-    if (reply[0] == '-') fail_msg("%s: %s", command, reply);
-    return reply;
-}
-
 static void set_link(story *self, bool is_cut)
 {
     self->is_cut = is_cut;
@@ -92,9 +81,9 @@ static void befall(story *self, sk_node_id id, char event)
 static void assert_alarms(site *s)
 {
     for (int is_hot = 1; is_hot >= 0; is_hot--) {
-        (void)say(s, GATEWAY, is_hot ? "TS.ADD gw/boiler * 90" : "TS.ADD gw/boiler * 20");
+        (void)say_to(s, GATEWAY, is_hot ? "TS.ADD gw/boiler * 90" : "TS.ADD gw/boiler * 20");
         group_run(&s->g, 2 * SK_S);
-        assert_int_equal(strstr(say(s, GATEWAY, "ALARM LIST gw/hot"), "firing") != NULL, is_hot);
+        assert_int_equal(strstr(say_to(s, GATEWAY, "ALARM LIST gw/hot"), "firing") != NULL, is_hot);
     }
 }
 
@@ -113,11 +102,11 @@ static void send_from_device(story *self)
 static void add_ahead(story *self)
 {
     char line[100];
-    long long stamp_ms = strtoll(say(self->s, GATEWAY, "TS.ADD gw/other * 1") + 1, NULL, 10) + 3000;
+    long long stamp_ms = strtoll(say_to(self->s, GATEWAY, "TS.ADD gw/other * 1") + 1, NULL, 10) + 3000;
     self->true_ms[self->count] = group_wall_ms(&self->s->g);
     self->kinds[self->count] = '?';
     snprintf(line, sizeof line, "TS.ADD gw/t %lld %zu", stamp_ms, self->count++);
-    (void)say(self->s, GATEWAY, line);
+    (void)say_to(self->s, GATEWAY, line);
 }
 
 static void play(story *self, const char *event)
@@ -128,20 +117,20 @@ static void play(story *self, const char *event)
     if (*event == 'x' || *event == 'X') set_link(self, *event == 'x');
     if (*event == 'w') group_run(g, 20 * SK_S);
     if (*event == 'W') g->now += (sk_ns)HOUR_MS * SK_MS;
-    if (*event == 's') (void)say(self->s, GATEWAY, "TS.ADD gw/other * 1");
+    if (*event == 's') (void)say_to(self->s, GATEWAY, "TS.ADD gw/other * 1");
     if (*event == 'd') send_from_device(self);
     if (*event == 'f') add_ahead(self);
     if (*event == '!') assert_alarms(self->s);
     if (*event == 'H') {
         snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(g));
-        (void)say(self->s, 1, line);
+        (void)say_to(self->s, 1, line);
     }
     if (strchr("=?~mn", *event)) {
         self->true_ms[self->count] = group_wall_ms(g);
         self->kinds[self->count] = *event;
         snprintf(line, sizeof line, "%s %zu", strchr("mn", *event) ? "MQTT PUBLISH far" : "TS.ADD gw/t *",
                  self->count++);
-        (void)say(self->s, strchr("mn", *event) ? 1 : GATEWAY, line);
+        (void)say_to(self->s, strchr("mn", *event) ? 1 : GATEWAY, line);
     }
     if (strchr("GPROXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
 }
@@ -151,11 +140,11 @@ static void check_reading(const story *self, size_t index)
     char line[100], kind = self->kinds[index];
     const char *key = strchr("mn", kind) ? "gw/far{topic=far}" : "gw/t";
     snprintf(line, sizeof line, "TS.RANGE %s - + FILTER_BY_VALUE %zu %zu", key, index, index);
-    const char *reply = say(self->s, GATEWAY, line);
+    const char *reply = say_to(self->s, GATEWAY, line);
     assert_memory_equal(reply, "*1\r", 3);
     int64_t time_ms = strtoll(strchr(reply, ':') + 1, NULL, 10), error_ms = time_ms - self->true_ms[index];
     snprintf(line, sizeof line, "TS.RANGE %s %" PRId64 " %" PRId64 " NOTES", key, time_ms, time_ms);
-    bool has_note = strstr(say(self->s, GATEWAY, line), "not sure of the time");
+    bool has_note = strstr(say_to(self->s, GATEWAY, line), "not sure of the time");
     if (has_note && strchr("?n", kind)) return;
     if (llabs(error_ms) > 1000 || (has_note && kind != '~'))
         fail_msg("reading %zu is off by %" PRId64 " ms, %s the note", index, error_ms, has_note ? "with" : "without");
@@ -165,19 +154,19 @@ static void tell(void **state)
 {
     const char *events = *state;
     story self = {.s = open_site(8)};
-    (void)say(self.s, 1, "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 3 failover manual");
+    (void)say_to(self.s, 1, "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 3 failover manual");
     group_run(&self.s->g, 3 * SK_S);
-    (void)say(self.s, 1, "TS.ADD t * 1");
-    (void)say(self.s, 1, "MQTT LINK far SERIES gw/far");
+    (void)say_to(self.s, 1, "TS.ADD t * 1");
+    (void)say_to(self.s, 1, "MQTT LINK far SERIES gw/far");
     if (strchr(events, '!')) {
-        (void)say(self.s, GATEWAY, "TS.ADD gw/boiler * 20 LABELS __name__ boiler");
-        (void)say(self.s, GATEWAY, "RULE CREATE gw/hot WHEN 'boiler > 60'");
+        (void)say_to(self.s, GATEWAY, "TS.ADD gw/boiler * 20 LABELS __name__ boiler");
+        (void)say_to(self.s, GATEWAY, "RULE CREATE gw/hot WHEN 'boiler > 60'");
     }
-    (void)say(self.s, GATEWAY, "SET gw/lock me EX 1800");
+    (void)say_to(self.s, GATEWAY, "SET gw/lock me EX 1800");
     for (const char *event = events; *event; event++) play(&self, event);
     for (size_t i = 0; i < self.count; i++) check_reading(&self, i);
     // No step of the time ends it, only an hour in which the gateway runs.
-    if (!strstr(events, "?W")) assert_string_equal(say(self.s, GATEWAY, "EXISTS gw/lock"), ":1\r\n");
+    if (!strstr(events, "?W")) assert_string_equal(say_to(self.s, GATEWAY, "EXISTS gw/lock"), ":1\r\n");
     close_site(self.s);
 }
 
