@@ -631,7 +631,7 @@ static void on_lone_guess(sk_space *space, sk_reader *reader)
     period.to_ms = sk_read_varint(reader);
     if (!sk_reader_done(reader)) return;
     if (space->id == SK_SPACE_DEFAULT) sk_time_note_lone_guess(keyspace, period);
-    else sk_time_note_guessed(keyspace, &(sk_outage){.now_ms = stored_until_ms(space)}, period);
+    else sk_time_note_guessed(keyspace, stored_until_ms(space), period);
 }
 
 // It changes no state, since only a leader can give the log a new offset.

@@ -103,10 +103,10 @@ static void end_periods_at(sk_keyspace *keyspace, enum sk_time_period_kind kind,
     }
 }
 
-void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_time_period period)
+void sk_time_note_guessed(sk_keyspace *keyspace, uint64_t now_ms, sk_time_period period)
 {
     add_period(keyspace, SK_PERIOD_GUESSED, period);
-    if (period.to_ms > outage->now_ms) add_period(keyspace, SK_PERIOD_AHEAD, period);
+    if (period.to_ms > now_ms) add_period(keyspace, SK_PERIOD_AHEAD, period);
 }
 
 void sk_time_note_lone_guess(sk_keyspace *keyspace, sk_time_period period)
@@ -329,7 +329,7 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
         add_period(keyspace, SK_PERIOD_UNMOVED, guess);
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){outage->dark.from_ms, back_ms});
     } else {
-        sk_time_note_guessed(keyspace, outage, guess);
+        sk_time_note_guessed(keyspace, outage->now_ms, guess);
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){guess.to_ms, outage->now_ms});
     }
 }
@@ -348,7 +348,7 @@ static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
     end_periods_at(keyspace, SK_PERIOD_LEAPT, step.undoes_leaps ? back_ms : outage->now_ms);
     if (ahead.from_ms < ahead.to_ms) ahead.to_ms++; // a reading may have come in the same millisecond
     if (outage->moves_readings) add_period(keyspace, SK_PERIOD_UNMOVED, ahead);
-    else sk_time_note_guessed(keyspace, outage, ahead);
+    else sk_time_note_guessed(keyspace, outage->now_ms, ahead);
 }
 
 void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage)

@@ -55,8 +55,8 @@ bool sk_time_period_after(const sk_tree *record, enum sk_time_period_kind kind, 
 // The last that has ended by then.
 bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out);
 
-// Readings that `outage` should move have stayed there.
-void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_time_period period);
+// Readings with guessed times stay in that period, which may reach beyond the present.
+void sk_time_note_guessed(sk_keyspace *keyspace, uint64_t now_ms, sk_time_period period);
 // A node has stamped writes by a guess of its own (node/members/wall.h).
 void sk_time_note_lone_guess(sk_keyspace *keyspace, sk_time_period period);
 // A message of such a node has got this time in place of a true one, so its note must outlast a confirmation.

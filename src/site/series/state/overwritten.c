@@ -88,7 +88,8 @@ void sk_overwritten_keep(const sk_outage *latest, sk_series_writer *writer, sk_s
     if (sk_labels_are_of_copy(writer->series.labels)) return; // its own site has decided
     if (!sample_at(writer, time, &old) || sk_bits_of(old.value) == sk_bits_of(sample.value)) return;
     if (is_running_total(writer, time)) return;
-    sk_time_note_guessed(writer->keyspace, latest, (sk_time_period){time, sk_min(time + MINUTE_MS, cut_ms - 1)});
+    sk_time_note_guessed(writer->keyspace, latest->now_ms,
+                         (sk_time_period){time, sk_min(time + MINUTE_MS, cut_ms - 1)});
     store(writer->keyspace, cut_ms, (kept_value){writer->key, time, sk_bits_of(old.value), sk_bits_of(sample.value)});
 }
 

@@ -250,12 +250,12 @@ void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
         sk_buffer_set(&key, name);
         sk_series_row_remove(keyspace, SK_SERIES_ROW_GUESSED, name);
         if (lead_of(times) && !outage->moves_readings) // they lie beyond the period of the guess
-            sk_time_note_guessed(keyspace, outage, (sk_time_period){times.stamped.from, times.stamped.end});
+            sk_time_note_guessed(keyspace, outage->now_ms, (sk_time_period){times.stamped.from, times.stamped.end});
         kept += keep_lead(keyspace, outage, sk_buffer_slice(&key), times);
         if (times.stamped.from < outage->dark.from_ms) times.stamped.from = outage->dark.from_ms; // an earlier leap's
         if (!outage->moves_readings || sk_window_is_empty(times.stamped)) continue;
         if (!move_series(keyspace, outage, sk_buffer_slice(&key), times, &work))
-            sk_time_note_guessed(keyspace, outage,
+            sk_time_note_guessed(keyspace, outage->now_ms,
                                  (sk_time_period){sk_min(outage->dark.to_ms, times.stamped.from), times.stamped.end});
     }
     sk_buffer_deinit(&key);
