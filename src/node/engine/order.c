@@ -13,6 +13,7 @@
 #include "node/engine/step.h"
 #include "node/members/wall.h"
 #include "node/space/rights.h"
+#include "node/space/other_times.h"
 #include "node/space/timekeeper.h"
 #include "protocol/byzantine.h"
 #include "redis/transaction.h"
@@ -177,8 +178,8 @@ static void stamp(sk_engine *engine, sk_envelope *envelope)
         envelope->flags |= SK_ENVELOPE_GROWN | SK_ENVELOPE_TYPES;
     envelope->level = envelope->command.size ? engine->env->level : SK_LEVEL_FIRST;
     if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
-    sk_timekeeper_hold_offset(&engine->space);
-    if (!engine->byzantine && envelope->command.size) sk_timekeeper_note_write(&engine->space);
+    sk_other_times_hold_offset(&engine->space);
+    if (!engine->byzantine && envelope->command.size) sk_other_times_note_write(&engine->space);
     if (!engine->byzantine) sk_space_clock_stamp(&engine->space.clock, envelope);
     // Even an empty entry may show a leap of the clocks.
     if (engine->env->level >= SK_LEVEL_6 && sk_timekeeper_may_leap(&engine->space, envelope))

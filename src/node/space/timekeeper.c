@@ -1,75 +1,18 @@
 #include "node/space/timekeeper.h"
 
 #include <stdlib.h>
-#include "base/numbers.h"
-#include "redis/keyspace/site_time.h"
-#include "redis/part.h"
-
-enum {
-    DARK_MIN_MS = 10 * 1000,        // an election or a restart is no outage
-    SECOND_STEP_MIN_MS = 60 * 1000, // a smaller one may be drift
-};
+#include "node/space/logged_time.h"
+#include "node/space/other_times.h"
 
 static const sk_ns look_pause = 500 * SK_MS;
 
-static const sk_keyspace *keyspace_of(const sk_space *space)
-{
-    return sk_keyspace_of(space->machine);
-}
-
-static bool may_keep_time(const sk_space *space)
-{
-    return space->env->level >= SK_LEVEL_6 && keyspace_of(space);
-}
-
-static bool keeps_time(const sk_space *space)
-{
-    return space->clock.leading && may_keep_time(space);
-}
-
-static bool has_site(const sk_space *space)
-{
-    return space->clock.is_guess || sk_part_below(keyspace_of(space), NULL);
-}
-
-static bool may_have_site(const sk_space *space)
-{
-    return keyspace_of(space) && (has_site(space) || space->applied < space->recovered);
-}
-
-static uint64_t plus(uint64_t ms, int64_t more)
-{
-    return more < 0 ? sk_minus(ms, (uint64_t)-more) : ms + (uint64_t)more;
-}
-
-static uint64_t logged_now_ms(const sk_space *space)
-{
-    return plus(sk_space_clock_now(&space->clock), space->clock.offset.ms);
-}
-
-static uint64_t stored_until_ms(const sk_space *space)
-{
-    return plus(space->clock.applied_ms, space->clock.offset.ms) + 1;
-}
-
 // ---- What is due ----
-
-static sk_outage confirmation_of(sk_outage guess, uint64_t guessed_ms, uint64_t true_ms)
-{
-    guess.kind = SK_OUTAGE_CONFIRMED;
-    guess.now_ms = true_ms;
-    guess.step_ms = (int64_t)true_ms - (int64_t)guessed_ms;
-    guess.lost_ms = plus(guess.leap_ms, guess.step_ms);
-    guess.leap_ms = 0;
-    guess.may_be_pause = false;
-    return guess;
-}
 
 // The time was wrong, but none has been lost.
 static sk_outage correction_of(const sk_space *space, uint64_t wrong_ms, uint64_t true_ms)
 {
     sk_outage none = {.dark = {wrong_ms, wrong_ms}, .back_clock_ms = sk_space_clock_now(&space->clock)};
-    none = confirmation_of(none, wrong_ms, true_ms);
+    none = sk_confirmation_of(none, wrong_ms, true_ms);
     none.lost_ms = 0;
     return none;
 }
@@ -78,7 +21,7 @@ static sk_outage correction_of(const sk_space *space, uint64_t wrong_ms, uint64_
 static uint64_t unproven_ms(const sk_space *space)
 {
     const sk_outage *presumed = &space->clock.keeper.presumed;
-    if (space->clock.is_guess) return sk_outage_latest(keyspace_of(space)).leap_ms;
+    if (space->clock.is_guess) return sk_outage_latest(sk_keyspace_in(space)).leap_ms;
     bool is_recent = sk_space_clock_now(&space->clock) <= presumed->back_clock_ms + SK_PRESUMPTION_MS;
     return presumed->kind && is_recent ? presumed->leap_ms : 0;
 }
@@ -99,7 +42,7 @@ static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t tru
 {
     sk_outage outage = correction_of(space, wrong_ms, true_ms);
     if (true_ms + SK_STEP_MIN_MS >= wrong_ms) return outage;
-    sk_step_back step = sk_time_step_back(keyspace_of(space), wrong_ms, true_ms);
+    sk_step_back step = sk_time_step_back(sk_keyspace_in(space), wrong_ms, true_ms);
     if (step.since_ms < true_ms && !is_undoing(space, step, wrong_ms, true_ms)) step.since_ms = true_ms;
     outage.dark.from_ms = outage.dark.to_ms = step.since_ms;
     return outage;
@@ -108,28 +51,28 @@ static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t tru
 // The time of fallen clocks, if they merely undo what the site has taken from clocks before. Else 0.
 static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
 {
-    uint64_t now_ms = logged_now_ms(space);
+    uint64_t now_ms = sk_logged_now_ms(space);
     if (!wall->fallen_ms) return 0;
-    sk_step_back step = sk_time_step_back(keyspace_of(space), now_ms, wall->fallen_ms);
+    sk_step_back step = sk_time_step_back(sk_keyspace_in(space), now_ms, wall->fallen_ms);
     return is_undoing(space, step, now_ms, wall->fallen_ms) ? wall->fallen_ms : 0;
 }
 
 bool sk_timekeeper_refuses_clocks(const sk_space *home)
 {
     sk_wall wall = sk_wall_look(home->members);
-    return wall.is_counted && wall.fallen_ms && !wall.runs_slow && keyspace_of(home) && !excused_ms(home, &wall);
+    return wall.is_counted && wall.fallen_ms && !wall.runs_slow && sk_keyspace_in(home) && !excused_ms(home, &wall);
 }
 
 static bool is_long(sk_time_period dark)
 {
-    return dark.to_ms >= dark.from_ms + DARK_MIN_MS;
+    return dark.to_ms >= dark.from_ms + SK_DARK_MIN_MS;
 }
 
 static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     sk_space_clock *clock = &space->clock;
-    uint64_t cut_ms = clock->whole ? clock->keeper.found.dark.from_ms : stored_until_ms(space);
-    uint64_t counted_ms = logged_now_ms(space);
+    uint64_t cut_ms = clock->whole ? clock->keeper.found.dark.from_ms : sk_stored_until_ms(space);
+    uint64_t counted_ms = sk_logged_now_ms(space);
     uint64_t now_ms = wall->true_ms ? wall->true_ms : wall->earliest_ms;
     sk_outage outage = {SK_OUTAGE_MEASURED, {cut_ms, now_ms}, sk_space_clock_now(clock), .now_ms = now_ms};
     if (cut_ms < SK_WALL_BEGIN_MS || cut_ms >= SK_WALL_END_MS || now_ms >= SK_WALL_END_MS) return (sk_outage){0};
@@ -148,22 +91,17 @@ static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outa
     return is_long(outage.dark) ? outage : (sk_outage){0};
 }
 
-// How far the space's clock may have fallen behind in so long, if it was counted without a leader.
-static uint64_t lag_max_ms(const sk_space *space, uint64_t age_ms)
-{
-    return age_ms * 2 * space->env->config.lease.drift_ppm / 1000000;
-}
-
 // Nothing spoke against the clocks at the return, but now a time server has put them forward.
 static sk_outage find_refutation(const sk_space *space, const sk_wall *wall)
 {
     const sk_outage *presumed = &space->clock.keeper.presumed;
     uint64_t age_ms = sk_space_clock_now(&space->clock) - presumed->back_clock_ms;
     if (!presumed->kind || !wall->is_set || age_ms > SK_PRESUMPTION_MS) return (sk_outage){0};
-    if (wall->true_ms < presumed->now_ms + age_ms + lag_max_ms(space, age_ms) + DARK_MIN_MS) return (sk_outage){0};
+    if (wall->true_ms < presumed->now_ms + age_ms + sk_lag_max_ms(space, age_ms) + SK_DARK_MIN_MS)
+        return (sk_outage){0};
     sk_outage guess = *presumed;
     guess.leap_ms = 0; // the deadlines have lost it already
-    return confirmation_of(guess, presumed->now_ms + age_ms, wall->true_ms);
+    return sk_confirmation_of(guess, presumed->now_ms + age_ms, wall->true_ms);
 }
 
 static int64_t offset_after(const sk_outage *outage)
@@ -174,9 +112,9 @@ static int64_t offset_after(const sk_outage *outage)
 // The one that a step may belong to. A time without a majority was measured, and has kept the date of the return before it.
 static sk_outage outage_in_question(const sk_space *space, const sk_outage *latest)
 {
-    sk_outage back = sk_outage_last_return(keyspace_of(space));
+    sk_outage back = sk_outage_last_return(sk_keyspace_in(space));
     bool is_recent = sk_space_clock_now(&space->clock) <= back.back_clock_ms + SK_PRESUMPTION_MS;
-    bool has_kept_date = llabs(offset_after(latest) - offset_after(&back)) < DARK_MIN_MS;
+    bool has_kept_date = llabs(offset_after(latest) - offset_after(&back)) < SK_DARK_MIN_MS;
     return back.dark.from_ms < back.dark.to_ms && is_recent && has_kept_date ? back : *latest;
 }
 
@@ -187,15 +125,15 @@ static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk
     uint64_t age_ms = sk_minus(sk_space_clock_now(&space->clock), latest.back_clock_ms);
     if (space->clock.is_guess || latest.dark.from_ms == latest.dark.to_ms || age_ms > SK_PRESUMPTION_MS)
         return (sk_outage){0};
-    latest.dark.to_ms = plus(latest.dark.to_ms, latest.step_ms);
+    latest.dark.to_ms = sk_shifted_ms(latest.dark.to_ms, latest.step_ms);
     latest.leap_ms = 0; // the deadlines have lost it already
     uint64_t believed_ms = latest.dark.to_ms + age_ms, step_ms = sk_minus(wall->true_ms, believed_ms);
-    uint64_t least_ms = SECOND_STEP_MIN_MS + lag_max_ms(space, age_ms);
+    uint64_t least_ms = SK_SECOND_STEP_MIN_MS + sk_lag_max_ms(space, age_ms);
     if (!wall->is_set || step_ms < least_ms || step_ms > SK_WALL_LEAP_MAX_MS) return (sk_outage){0};
     // A clock that has never been in doubt more likely leaps because its machine has slept.
     if (latest.kind != SK_OUTAGE_CONFIRMED && !sk_wall_is_from(space->members, SK_CLOCK_FROM_CARD))
         return (sk_outage){0};
-    latest = confirmation_of(latest, believed_ms, wall->true_ms);
+    latest = sk_confirmation_of(latest, believed_ms, wall->true_ms);
     latest.leap_ms = step_ms; // the first date may have been the true one
     return latest;
 }
@@ -204,7 +142,7 @@ static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk
 static bool is_vouched_for(const sk_space *space)
 {
     if (!sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER)) return false;
-    return sk_wall_own_ms(space->members) + SK_LEAP_MIN_MS >= logged_now_ms(space);
+    return sk_wall_own_ms(space->members) + SK_LEAP_MIN_MS >= sk_logged_now_ms(space);
 }
 
 // A clock that a time server has borne out before and after its step forward has stood still, as a paused virtual
@@ -214,7 +152,7 @@ static sk_outage find_standstill(const sk_space *space)
     sk_outage skipped = space->clock.keeper.skipped;
     uint64_t age_ms = sk_minus(sk_space_clock_now(&space->clock), skipped.back_clock_ms);
     if (!skipped.kind || skipped.lost_ms > SK_WALL_LEAP_MAX_MS || age_ms > SK_GUESS_WAIT_MS) return (sk_outage){0};
-    return logged_now_ms(space) >= skipped.dark.to_ms && is_vouched_for(space) ? skipped : (sk_outage){0};
+    return sk_logged_now_ms(space) >= skipped.dark.to_ms && is_vouched_for(space) ? skipped : (sk_outage){0};
 }
 
 // Clocks that were ahead at a return have made the outage reach into the future.
@@ -222,7 +160,8 @@ static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, co
 {
     sk_time_period dark;
     if (wall->runs_slow || wall->true_ms <= latest->dark.from_ms ||
-        !sk_time_period_after(sk_time_record(keyspace_of(space)), SK_PERIOD_DARK, wall->true_ms + DARK_MIN_MS, &dark))
+        !sk_time_period_after(sk_time_record(sk_keyspace_in(space)), SK_PERIOD_DARK, wall->true_ms + SK_DARK_MIN_MS,
+                              &dark))
         return (sk_outage){0};
     return correction_of(space, dark.to_ms, wall->true_ms);
 }
@@ -230,7 +169,7 @@ static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, co
 // If the step undoes a leap, the readings since then move or are marked, as when the site had refused the clocks at first.
 static sk_outage step_back_of(const sk_space *space, uint64_t wrong_ms, uint64_t true_ms)
 {
-    sk_step_back step = sk_time_step_back(keyspace_of(space), wrong_ms, true_ms);
+    sk_step_back step = sk_time_step_back(sk_keyspace_in(space), wrong_ms, true_ms);
     return (is_undoing(space, step, wrong_ms, true_ms) ? way_back : correction_of)(space, wrong_ms, true_ms);
 }
 
@@ -239,10 +178,10 @@ static sk_outage step_back_of(const sk_space *space, uint64_t wrong_ms, uint64_t
 static sk_outage find_step_back(const sk_space *space, const sk_wall *wall)
 {
     const sk_outage *found = &space->clock.keeper.found;
-    uint64_t now_ms = logged_now_ms(space);
+    uint64_t now_ms = sk_logged_now_ms(space);
     if (space->clock.is_guess || wall->runs_slow) return (sk_outage){0};
     if (found->kind == SK_OUTAGE_CONFIRMED && found->step_ms < -SK_CLOCK_FALL_MS)
-        return step_back_of(space, plus(now_ms, -found->step_ms), now_ms);
+        return step_back_of(space, sk_shifted_ms(now_ms, -found->step_ms), now_ms);
     if (!wall->true_ms || wall->true_ms + SK_CLOCK_FALL_MS >= now_ms) return (sk_outage){0};
     return step_back_of(space, now_ms, wall->true_ms);
 }
@@ -250,13 +189,13 @@ static sk_outage find_step_back(const sk_space *space, const sk_wall *wall)
 static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     const sk_timekeeper *keeper = &space->clock.keeper;
-    uint64_t now_ms = logged_now_ms(space), owners_ms = plus(now_ms, keeper->owners_step_ms);
+    uint64_t now_ms = sk_logged_now_ms(space), owners_ms = sk_shifted_ms(now_ms, keeper->owners_step_ms);
     if (keeper->returns) return find_return(space, wall, latest);
     uint64_t said_ms = keeper->has_owners_step ? owners_ms : excused_ms(space, wall);
     // Clocks that are only a little behind the guess bear it out, and the site then waits for them.
     uint64_t true_ms = wall->true_ms < now_ms && now_ms <= wall->true_ms + SK_WALL_SLOW_MAX_MS ? now_ms : wall->true_ms;
     if (space->clock.is_guess && (true_ms || said_ms))
-        return confirmation_of(*latest, now_ms, true_ms ? true_ms : said_ms);
+        return sk_confirmation_of(*latest, now_ms, true_ms ? true_ms : said_ms);
     if (said_ms) return way_back(space, now_ms, said_ms);
     sk_outage outage = find_refutation(space, wall);
     if (!outage.kind) outage = find_second_step(space, wall, outage_in_question(space, latest));
@@ -270,153 +209,12 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
     return outage.kind ? outage : find_dark_future(space, wall, latest);
 }
 
-// ---- What is due in other spaces ----
-
-static const sk_space *home_of(const sk_space *space)
-{
-    return space->all->list[SK_SPACE_DEFAULT];
-}
-
-// A new leader's count comes before the entry that says whether its time is a guess.
-static bool is_catching_up(const sk_space *home)
-{
-    return home->applied_epoch < home->clock.heard_epoch || home->clock.offsets.count;
-}
-
-static uint64_t uptime_ms(const sk_space *space)
-{
-    return (space->env->now - space->env->started) / SK_MS;
-}
-
-// The space has had no entry since about our start, so nobody has counted how long it was off.
-static bool was_off(const sk_space *space)
-{
-    uint64_t idle_ms = sk_space_clock_now(&space->clock) - space->clock.applied_ms, up_ms = uptime_ms(space);
-    return space->clock.astray && idle_ms + lag_max_ms(space, up_ms) + DARK_MIN_MS >= up_ms;
-}
-
-void sk_timekeeper_note_spaces(const sk_space *home)
-{
-    sk_own_wall *own = &home->members->wall;
-    uint64_t latest_ms = 0;
-    for (size_t i = SK_SPACE_DEFAULT + 1; !own->is_back && i < home->all->count; i++) {
-        const sk_space *space = home->all->list[i];
-        if (!may_keep_time(space) || !may_have_site(space) || !sk_protocol_trusts_leader(space->protocol)) continue;
-        uint64_t ms =
-            plus(sk_space_clock_now(&space->clock), sk_space_clock_offset_ms(&space->clock, &(sk_envelope){0}));
-        if (ms >= SK_WALL_BEGIN_MS && ms > latest_ms) latest_ms = ms;
-    }
-    own->spaces_ms = latest_ms ? (int64_t)latest_ms - (int64_t)(home->env->now / SK_MS) : 0;
-}
-
-// The space has run through the site's outage, and has stored sure times beyond its guess. So it can end that guess.
-static bool has_kept_time(const sk_space *space)
-{
-    const sk_space *home = home_of(space);
-    if (!home->clock.is_guess || !home->clock.whole || !home->status.leader || is_catching_up(home)) return false;
-    if (!keeps_time(space) || !has_site(space) || space->clock.astray || space->clock.is_guess) return false;
-    // A gateway that has started alone goes by its own clock, which may be wrong.
-    return stored_until_ms(space) > logged_now_ms(home) + SK_WALL_APART_MS &&
-           (space->clock.keeper.has_matched || sk_wall_look(space->members).true_ms);
-}
-
-static void note_match(sk_space *space)
-{
-    const sk_space *home = home_of(space);
-    if (!space->members->wall.is_back || home->clock.is_guess || is_catching_up(home)) return;
-    space->clock.keeper.has_matched |=
-        llabs((int64_t)logged_now_ms(space) - (int64_t)logged_now_ms(home)) <= SK_WALL_APART_MS;
-}
-
-void sk_timekeeper_hold_offset(sk_space *space)
-{
-    if (space->id <= SK_SPACE_DEFAULT || !(home_of(space)->clock.is_guess || is_catching_up(home_of(space)))) return;
-    if (keeps_time(space) && has_site(space) && !space->clock.astray && sk_wall_look(space->members).is_counted)
-        space->clock.offset_checked_at = space->env->now;
-}
-
-// The default space's latest outage, by this space's clock.
-static sk_outage sites_outage(const sk_space *space)
-{
-    const sk_space *home = home_of(space);
-    sk_outage outage = sk_outage_latest(keyspace_of(home));
-    uint64_t age_ms = sk_minus(sk_space_clock_now(&home->clock), outage.back_clock_ms);
-    outage.back_clock_ms = sk_minus(sk_space_clock_now(&space->clock), age_ms);
-    outage.now_ms = logged_now_ms(home);
-    return outage;
-}
-
-// Nothing that the space has stored so far will move with it. What an earlier guess has stamped keeps its note.
-static sk_outage guess_of(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
-{
-    const sk_space_clock *clock = &space->clock;
-    uint64_t cut_ms = stored_until_ms(space);
-    // Another node's stamp may be a little ahead of its entry, and needs the note too.
-    if (clock->is_guess) cut_ms += sk_min((uint64_t)llabs((int64_t)(wall->now_ms - cut_ms)) / 2, SK_WALL_APART_MS);
-    sk_outage guess = {SK_OUTAGE_GUESSED, {cut_ms, wall->now_ms}, sk_space_clock_now(clock), .number = latest->number};
-    guess.leap_ms = sk_minus(wall->now_ms, logged_now_ms(space)) + (clock->is_guess ? latest->leap_ms : 0);
-    // Its first readings have made it part of the site, and were stamped by the guess already.
-    if (!clock->astray && !clock->is_guess) guess.dark.to_ms = sk_minus(wall->now_ms, uptime_ms(space));
-    if (space->members->wall.is_back && wall->is_guess) guess = sites_outage(space);
-    if (guess.dark.from_ms < cut_ms) guess.dark.from_ms = cut_ms;
-    guess.now_ms = wall->now_ms;
-    return guess;
-}
-
-// Links and rules go by the node's guess. But a right clock raises a lone one for a moment, before it is believed.
-static bool guesses_apart(sk_space *space, const sk_wall *wall)
-{
-    const sk_ns patience = 5 * SK_S;
-    sk_ns *since = &space->clock.keeper.apart_at;
-    if (llabs((int64_t)wall->now_ms - (int64_t)logged_now_ms(space)) <= SK_WALL_APART_MS) *since = 0;
-    else if (!*since) *since = space->env->now;
-    return *since && (space->members->wall.is_back || space->env->now >= *since + patience);
-}
-
-static sk_outage find_guess_or_end(sk_space *space, const sk_wall *wall, const sk_outage *latest)
-{
-    bool is_back = space->members->wall.is_back, is_guess = space->clock.is_guess;
-    if (is_guess && was_off(space)) return guess_of(space, wall, latest);
-    if (is_back && is_catching_up(home_of(space))) return (sk_outage){0};
-    if (wall->is_guess) {
-        bool is_due = is_guess ? guesses_apart(space, wall) : !has_kept_time(space);
-        return is_due ? guess_of(space, wall, latest) : (sk_outage){0};
-    }
-    if (!is_back && !wall->true_ms && !wall->is_set) return (sk_outage){0};
-    sk_outage confirmed = confirmation_of(*latest, logged_now_ms(space), wall->now_ms), sites = sites_outage(space);
-    if (is_back && sites.kind == SK_OUTAGE_CONFIRMED) confirmed.number = sites.number;
-    return confirmed;
-}
-
-static sk_outage find_copy(sk_space *space, const sk_outage *latest)
-{
-    const sk_space *home = home_of(space);
-    if (!keyspace_of(home)) return (sk_outage){0};
-    sk_timekeeper_note_spaces(home);
-    sk_wall wall = sk_wall_look(space->members);
-    if (wall.is_guess || space->clock.is_guess) return find_guess_or_end(space, &wall, latest);
-    if (!home->clock.whole || home->applied_epoch != home->status.epoch) return (sk_outage){0};
-    sk_outage outage = sites_outage(space);
-    if (outage.number <= latest->number || outage.kind == SK_OUTAGE_GUESSED) return (sk_outage){0};
-    // It may have confirmed the same outage by itself, and deadlines must not lose that twice.
-    bool is_second_step = outage.kind == SK_OUTAGE_CONFIRMED && outage.leap_ms;
-    if (latest->kind == SK_OUTAGE_CONFIRMED && !is_second_step &&
-        outage.dark.from_ms < plus(latest->dark.to_ms, latest->step_ms))
-        outage.lost_ms = sk_minus(outage.lost_ms, latest->lost_ms);
-    // This space has missed the guess, if there was one.
-    if (outage.dark.from_ms == outage.dark.to_ms) return outage;
-    outage.kind = SK_OUTAGE_MEASURED;
-    outage.dark.to_ms = plus(outage.dark.to_ms, outage.step_ms);
-    outage.step_ms = 0;
-    return outage;
-}
-
 static sk_outage find_due(sk_space *space)
 {
-    bool is_wanted = has_site(space) || space->clock.keeper.has_owners_step;
+    bool is_wanted = sk_has_site(space) || space->clock.keeper.has_owners_step;
     if (!is_wanted || space->clock.offset.source == SK_OFFSET_NONE) return (sk_outage){0};
-    sk_outage latest = sk_outage_latest(keyspace_of(space));
-    if (space->id != SK_SPACE_DEFAULT) return find_copy(space, &latest);
+    sk_outage latest = sk_outage_latest(sk_keyspace_in(space));
+    if (space->id != SK_SPACE_DEFAULT) return sk_other_times_find_due(space, &latest);
     sk_wall wall = sk_wall_look(space->members);
     sk_outage outage = find_own(space, &wall, &latest);
     outage.number = latest.number + 1;
@@ -428,7 +226,7 @@ static sk_outage find_due(sk_space *space)
 void sk_timekeeper_office(sk_space *space)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
-    bool is_wanted = keeps_time(space) && may_have_site(space), is_home = space->id == SK_SPACE_DEFAULT;
+    bool is_wanted = sk_keeps_time(space) && sk_may_have_site(space), is_home = space->id == SK_SPACE_DEFAULT;
     bool may_guess = is_wanted && !is_home && (space->clock.is_guess || sk_wall_look(space->members).is_guess);
     keeper->returns = is_wanted && is_home && !space->clock.whole;
     keeper->pauses = keeper->returns || may_guess || (is_wanted && space->clock.offsets.count);
@@ -445,19 +243,19 @@ static bool has_just_stepped(const sk_space *space)
 void sk_timekeeper_watch_clock(sk_space *space)
 {
     (void)sk_wall_own_ms(space->members);
-    sk_timekeeper_note_spaces(space);
-    for (size_t i = SK_SPACE_DEFAULT + 1; i < space->all->count; i++) note_match(space->all->list[i]);
-    space->members->wall.is_bare = !may_have_site(space) || !sk_protocol_trusts_leader(space->protocol);
+    sk_other_times_note_spaces(space);
+    for (size_t i = SK_SPACE_DEFAULT + 1; i < space->all->count; i++) sk_other_times_note_match(space->all->list[i]);
+    space->members->wall.is_bare = !sk_may_have_site(space) || !sk_protocol_trusts_leader(space->protocol);
     sk_outage *presumed = &space->clock.keeper.presumed;
     if (presumed->leap_ms && !space->clock.keeper.returns && is_vouched_for(space)) presumed->leap_ms = 0;
-    if (!may_keep_time(space)) return;
+    if (!sk_may_keep_time(space)) return;
     bool is_served = sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER);
     // It must tell of the time before a step until an entry has taken that. A follower may lead by then.
     // Without a leader the count lags little by little. That clears it before the lag is as long as a leap.
-    uint64_t ahead_ms = sk_minus(sk_wall_own_ms(space->members), logged_now_ms(space));
+    uint64_t ahead_ms = sk_minus(sk_wall_own_ms(space->members), sk_logged_now_ms(space));
     if (!has_just_stepped(space) && ahead_ms < SK_LEAP_MIN_MS)
         space->clock.keeper.is_served = is_served && !space->clock.is_guess && ahead_ms < SK_LEAP_MIN_MS / 2;
-    if (!keeps_time(space)) return;
+    if (!sk_keeps_time(space)) return;
     sk_wall wall = sk_wall_look(space->members);
     if (has_just_stepped(space) || wall.fallen_ms || wall.runs_slow) sk_space_touch(space);
 }
@@ -465,8 +263,9 @@ void sk_timekeeper_watch_clock(sk_space *space)
 void sk_timekeeper_turn(sk_space *space)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
-    sk_timekeeper_hold_offset(space);
-    if ((space->env->now < keeper->look_at && !has_just_stepped(space)) || keeper->pauses || !keeps_time(space)) return;
+    sk_other_times_hold_offset(space);
+    if ((space->env->now < keeper->look_at && !has_just_stepped(space)) || keeper->pauses || !sk_keeps_time(space))
+        return;
     keeper->pauses = find_due(space).kind != SK_OUTAGE_NONE;
     if (!keeper->pauses) keeper->look_at = space->env->now + look_pause;
 }
@@ -476,8 +275,8 @@ sk_ns sk_timekeeper_deadline(const sk_space *space)
 {
     const sk_own_wall *own = &space->members->wall;
     bool may_guess = own->is_back ? own->is_guess : own->watch.trust == SK_TRUST_DOUBTFUL;
-    bool waits = space->clock.is_guess || own->runs_slow || (may_guess && may_have_site(space));
-    return waits && !space->clock.keeper.pauses && keeps_time(space) ? space->clock.keeper.look_at : SK_NEVER;
+    bool waits = space->clock.is_guess || own->runs_slow || (may_guess && sk_may_have_site(space));
+    return waits && !space->clock.keeper.pauses && sk_keeps_time(space) ? space->clock.keeper.look_at : SK_NEVER;
 }
 
 bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope)
@@ -491,7 +290,7 @@ bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope
     if (presumes && !outage.kind) outage = *presumed;
     if (!outage.kind) {
         // Only an entry shows the followers that the site is back.
-        clock->entry_wanted |= clock->keeper.returns && has_site(space) && space->members->peer_count;
+        clock->entry_wanted |= clock->keeper.returns && sk_has_site(space) && space->members->peer_count;
         clock->keeper.pauses = clock->keeper.returns = clock->keeper.has_owners_step = false;
         return false;
     }
@@ -507,14 +306,14 @@ bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope
 void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_ms)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
-    if (!keeps_time(space) || keeper->pauses || !has_site(space)) return;
+    if (!sk_keeps_time(space) || keeper->pauses || !sk_has_site(space)) return;
     uint64_t now_ms = sk_wall_look(space->members).now_ms, to_ms = sk_minus(now_ms, age_ms);
     uint64_t back_ms = sk_minus(sk_space_clock_now(&space->clock), age_ms), middle_ms = sk_minus(to_ms, length_ms / 2);
-    sk_outage latest = sk_outage_latest(keyspace_of(space));
+    sk_outage latest = sk_outage_latest(sk_keyspace_in(space));
     sk_time_period known;
     if (has_just_stepped(space)) return; // it may be a refutation
-    if (latest.kind && back_ms < latest.back_clock_ms + DARK_MIN_MS) return;
-    if (sk_time_period_after(sk_time_record(keyspace_of(space)), SK_PERIOD_DARK, middle_ms, &known)) return;
+    if (latest.kind && back_ms < latest.back_clock_ms + SK_DARK_MIN_MS) return;
+    if (sk_time_period_after(sk_time_record(sk_keyspace_in(space)), SK_PERIOD_DARK, middle_ms, &known)) return;
     keeper->found = (sk_outage){SK_OUTAGE_MEASURED, {sk_minus(to_ms, length_ms), to_ms}, back_ms, .now_ms = now_ms};
     keeper->look_at = 0;
     sk_space_touch(space);
@@ -525,24 +324,25 @@ void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_
 sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *envelope)
 {
     const sk_space_clock *clock = &space->clock;
-    if (envelope->level < SK_LEVEL_6 || !keyspace_of(space) || !sk_part_below(keyspace_of(space), NULL))
+    if (envelope->level < SK_LEVEL_6 || !sk_keyspace_in(space) || !sk_part_below(sk_keyspace_in(space), NULL))
         return (sk_time_period){0};
     uint64_t clock_ms = envelope->clock_ms > clock->applied_ms ? envelope->clock_ms : clock->applied_ms;
     int64_t offset_ms = envelope->flags & SK_ENVELOPE_OFFSET ? envelope->wall_offset_ms : clock->offset.ms;
-    sk_time_period leap = {plus(clock->applied_ms, clock->offset.ms), plus(clock_ms, offset_ms)};
+    sk_time_period leap = {sk_shifted_ms(clock->applied_ms, clock->offset.ms), sk_shifted_ms(clock_ms, offset_ms)};
     if (leap.from_ms < SK_WALL_BEGIN_MS) return (sk_time_period){0};
     if (leap.to_ms > leap.from_ms + SK_WALL_LEAP_MAX_MS) return leap;
     uint8_t control = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size ? envelope->command.data[0] : 0;
     bool is_outage = control == SK_CONTROL_OUTAGE || control == SK_CONTROL_PRESUMED; // it says itself what is unproven
-    leap.from_ms = plus(clock_ms, clock->offset.ms);
+    leap.from_ms = sk_shifted_ms(clock_ms, clock->offset.ms);
     return !is_outage && leap.to_ms > leap.from_ms ? leap : (sk_time_period){0};
 }
 
 void sk_timekeeper_note_lead(sk_space *space, uint32_t lead_ms)
 {
-    if (space->id != SK_SPACE_DEFAULT || !keyspace_of(space)) return;
+    if (space->id != SK_SPACE_DEFAULT || !sk_keyspace_in(space)) return;
     sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
-    uint64_t until_ms = plus(space->clock.applied_ms, space->clock.offset.ms) + (uint64_t)lead_ms * SK_WALL_SLOW_PART;
+    uint64_t until_ms =
+        sk_shifted_ms(space->clock.applied_ms, space->clock.offset.ms) + (uint64_t)lead_ms * SK_WALL_SLOW_PART;
     if (until_ms <= sk_time_slow_until(keyspace)) return;
     sk_time_note_slow(keyspace, until_ms);
     sk_space_clock_follow_guess(&space->clock);
@@ -554,74 +354,14 @@ void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms)
     sk_write_varint(order, now_ms);
 }
 
-// It is the owner's order, followed by the guessed time and the number of its outage. So it may come late, or twice.
-bool sk_timekeeper_write_kept_time(const sk_space *home, sk_buffer *order)
-{
-    for (size_t i = SK_SPACE_DEFAULT + 1; home->clock.is_guess && i < home->all->count; i++) {
-        if (!has_kept_time(home->all->list[i])) continue;
-        sk_timekeeper_write_owners_time(order, logged_now_ms(home->all->list[i]));
-        sk_write_varint(order, logged_now_ms(home));
-        sk_write_varint(order, sk_outage_latest(keyspace_of(home)).number);
-        return true;
-    }
-    return false;
-}
-
-// False: the record has it.
-static bool write_period(const sk_space *space, enum sk_time_period_kind kind, sk_time_period period, sk_buffer *order)
-{
-    sk_time_period known;
-    if (sk_time_period_after(sk_time_record(keyspace_of(space)), kind, period.from_ms, &known) &&
-        known.from_ms <= period.from_ms && known.to_ms >= period.to_ms)
-        return false;
-    sk_write_u8(order, SK_CONTROL_LONE_GUESS);
-    sk_write_varint(order, period.from_ms);
-    sk_write_varint(order, period.to_ms);
-    return true;
-}
-
 bool sk_timekeeper_write_lone_guess(sk_space *home, sk_buffer *order)
 {
     sk_own_wall *own = &home->members->wall;
     sk_wall_end_guess(home->members);
-    if (!own->lone_to_ms || !own->is_back || !may_keep_time(home)) return false;
-    if (!write_period(home, SK_PERIOD_UNMOVED, (sk_time_period){own->lone_from_ms, own->lone_to_ms}, order))
+    if (!own->lone_to_ms || !own->is_back || !sk_may_keep_time(home)) return false;
+    if (!sk_write_guessed_period(home, SK_PERIOD_UNMOVED, (sk_time_period){own->lone_from_ms, own->lone_to_ms}, order))
         own->lone_to_ms = 0;
     return own->lone_to_ms != 0;
-}
-
-// Returns our node's time, or 0 if that is not sure.
-static uint64_t check_own_clock(sk_space *space)
-{
-    sk_timekeeper *keeper = &space->clock.keeper;
-    sk_wall wall = sk_wall_look(space->members);
-    bool is_back = space->members->wall.is_back;
-    if (wall.is_guess || space->clock.is_guess || (is_back && is_catching_up(home_of(space)))) return 0;
-    int64_t offset_ms = (int64_t)wall.now_ms - (int64_t)(space->env->now / SK_MS);
-    bool is_refuted = keeper->unchecked.to_ms && llabs(offset_ms - keeper->unchecked_ms) >= SECOND_STEP_MIN_MS;
-    if (is_refuted) keeper->refuted = keeper->unchecked;
-    if (is_refuted || is_back) keeper->unchecked = (sk_time_period){0};
-    keeper->unchecked_ms = offset_ms;
-    return wall.now_ms;
-}
-
-void sk_timekeeper_note_write(sk_space *space)
-{
-    sk_time_period *unchecked = &space->clock.keeper.unchecked;
-    if (space->id <= SK_SPACE_DEFAULT || space->members->wall.is_back || !may_keep_time(space)) return;
-    uint64_t now_ms = check_own_clock(space);
-    if (now_ms < SK_WALL_BEGIN_MS) return;
-    if (!unchecked->to_ms) unchecked->from_ms = now_ms - SK_WALL_APART_MS;
-    if (now_ms + SK_WALL_SET_MS > unchecked->to_ms) unchecked->to_ms = now_ms + SK_WALL_SET_MS;
-}
-
-bool sk_timekeeper_write_refuted(sk_space *space, sk_buffer *order)
-{
-    sk_timekeeper *keeper = &space->clock.keeper;
-    if (keeper->unchecked.to_ms) (void)check_own_clock(space);
-    if (!keeper->refuted.to_ms || space->closing || !keeps_time(space)) return false;
-    if (!has_site(space) || !write_period(space, SK_PERIOD_GUESSED, keeper->refuted, order)) keeper->refuted.to_ms = 0;
-    return keeper->refuted.to_ms != 0;
 }
 
 static void on_lone_guess(sk_space *space, sk_reader *reader)
@@ -631,17 +371,17 @@ static void on_lone_guess(sk_space *space, sk_reader *reader)
     period.to_ms = sk_read_varint(reader);
     if (!sk_reader_done(reader)) return;
     if (space->id == SK_SPACE_DEFAULT) sk_time_note_lone_guess(keyspace, period);
-    else sk_time_note_guessed(keyspace, stored_until_ms(space), period);
+    else sk_time_note_guessed(keyspace, sk_stored_until_ms(space), period);
 }
 
 // It changes no state, since only a leader can give the log a new offset.
 static void on_owners_time(sk_space *space, sk_reader *reader)
 {
     sk_space_clock *clock = &space->clock;
-    uint64_t now_ms = sk_read_varint(reader), believed_ms = plus(clock->applied_ms, clock->offset.ms);
+    uint64_t now_ms = sk_read_varint(reader), believed_ms = sk_shifted_ms(clock->applied_ms, clock->offset.ms);
     if (sk_reader_left(reader)) {
         believed_ms = sk_read_varint(reader);
-        if (sk_read_varint(reader) != sk_outage_latest(keyspace_of(space)).number || believed_ms > now_ms) return;
+        if (sk_read_varint(reader) != sk_outage_latest(sk_keyspace_in(space)).number || believed_ms > now_ms) return;
     }
     if (!sk_reader_done(reader) || now_ms >= SK_WALL_END_MS) return;
     clock->keeper.owners_step_ms = (int64_t)now_ms - (int64_t)believed_ms;
@@ -687,7 +427,7 @@ void sk_timekeeper_apply(sk_space *space, sk_slice order)
     sk_reader reader = sk_reader_make(order);
     sk_outage outage;
     uint8_t kind = sk_read_u8(&reader);
-    if (!keyspace_of(space)) return;
+    if (!sk_keyspace_in(space)) return;
     if (kind == SK_CONTROL_OWNERS_TIME) on_owners_time(space, &reader);
     if (kind == SK_CONTROL_LONE_GUESS) on_lone_guess(space, &reader);
     if (kind != SK_CONTROL_OUTAGE && kind != SK_CONTROL_PRESUMED) return;

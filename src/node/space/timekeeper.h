@@ -1,6 +1,6 @@
 // Decides which outages a leader enters in its space's log (redis/keyspace/site_time.h). It compares the space's state with
-// what the clocks say, so a new leader goes on where the old one was. The default space decides, and the others copy it.
-// But they may take writes without it. So they guess whenever their leader's node does, and by the same time.
+// what the clocks say, so a new leader goes on where the old one was. The default space decides, and the others copy it
+// (other_times.h).
 //
 // An outage's entry changes the time of all later ones. So the leader *pauses*: it orders nothing else until it has applied
 // its whole log, and that entry too. After an outage of all nodes that is its first act, so that no order is delivered and
@@ -23,11 +23,6 @@ void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_
 // The clocks agree on a time before the site's, and no leap explains that. So only the owner can say which is right.
 bool sk_timekeeper_refuses_clocks(const sk_space *home);
 
-// Tells this node how far the other spaces' logs reach, since its guess must not lie before that.
-void sk_timekeeper_note_spaces(const sk_space *home);
-// Before an entry is stamped. The site's time may be a guess, which no other space must take by an ordinary entry.
-void sk_timekeeper_hold_offset(sk_space *space);
-
 // Of an entry that has not been applied yet. No time server proves a step of a month, so that is a leap whatever brings it.
 static inline bool sk_timekeeper_may_leap(const sk_space *space, const sk_envelope *envelope)
 {
@@ -41,14 +36,8 @@ void sk_timekeeper_note_lead(sk_space *space, uint32_t lead_ms);
 
 // The order by which the owner says what time it is.
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms);
-// A gateway that starts alone believes a clock against which nothing speaks, such as one that a router has given an old
-// date. If that proves wrong, what its own space has stored meanwhile gets the note. The first is for each write.
-void sk_timekeeper_note_write(sk_space *space);
-bool sk_timekeeper_write_refuted(sk_space *space, sk_buffer *order); // false: no order is due
 // The order that records this node's lone guess (members/wall.h). False: there is none, or the record has it.
 bool sk_timekeeper_write_lone_guess(sk_space *home, sk_buffer *order);
-// The order that confirms the site's guess by a space that this node has led through the outage. False: there is none.
-bool sk_timekeeper_write_kept_time(const sk_space *home, sk_buffer *order);
 // Applies the command of a control entry, if it is one of the timekeeper's.
 void sk_timekeeper_apply(sk_space *space, sk_slice order);
 

@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "node/cluster/voters.h"
 #include "node/members/wall.h"
+#include "node/space/other_times.h"
 #include "node/space/timekeeper.h"
 #include "server/report/trouble.h"
 #include "site/rules/state/definition.h"
@@ -107,7 +108,7 @@ void sk_outage_start(sk_node *node)
 {
     const sk_own_wall *wall = &node->members.wall;
     sk_wall_start(&node->members);
-    sk_timekeeper_note_spaces(node->spaces.list[SK_SPACE_DEFAULT]);
+    sk_other_times_note_spaces(node->spaces.list[SK_SPACE_DEFAULT]);
     node->gap = (sk_gap){.began = node->env.started, .is_first = true};
     if (wall->is_logged) node->gap.last_write_ms = (uint64_t)(wall->logged_ms + (int64_t)(node->env.now / SK_MS));
     write_vitals(node);
@@ -156,8 +157,8 @@ static sk_ns last_stored_at(const sk_node *node)
 
 static bool write_own_time(sk_space *space, sk_buffer *order)
 {
-    if (space->id != SK_SPACE_DEFAULT) return sk_timekeeper_write_refuted(space, order);
-    return sk_timekeeper_write_kept_time(space, order) || sk_timekeeper_write_lone_guess(space, order);
+    if (space->id != SK_SPACE_DEFAULT) return sk_other_times_write_refuted(space, order);
+    return sk_other_times_write_kept_time(space, order) || sk_timekeeper_write_lone_guess(space, order);
 }
 
 // It is proposed at each look until the record has it, since a change of leader may lose it.

@@ -1,0 +1,197 @@
+#include "node/space/other_times.h"
+
+#include <stdlib.h>
+#include "node/members/wall.h"
+#include "node/space/logged_time.h"
+
+static const sk_space *home_of(const sk_space *space)
+{
+    return space->all->list[SK_SPACE_DEFAULT];
+}
+
+// A new leader's count comes before the entry that says whether its time is a guess.
+static bool is_catching_up(const sk_space *home)
+{
+    return home->applied_epoch < home->clock.heard_epoch || home->clock.offsets.count;
+}
+
+static uint64_t uptime_ms(const sk_space *space)
+{
+    return (space->env->now - space->env->started) / SK_MS;
+}
+
+// The space has had no entry since about our start, so nobody has counted how long it was off.
+static bool was_off(const sk_space *space)
+{
+    uint64_t idle_ms = sk_space_clock_now(&space->clock) - space->clock.applied_ms, up_ms = uptime_ms(space);
+    return space->clock.astray && idle_ms + sk_lag_max_ms(space, up_ms) + SK_DARK_MIN_MS >= up_ms;
+}
+
+void sk_other_times_note_spaces(const sk_space *home)
+{
+    sk_own_wall *own = &home->members->wall;
+    uint64_t latest_ms = 0;
+    for (size_t i = SK_SPACE_DEFAULT + 1; !own->is_back && i < home->all->count; i++) {
+        const sk_space *space = home->all->list[i];
+        if (!sk_may_keep_time(space) || !sk_may_have_site(space) || !sk_protocol_trusts_leader(space->protocol))
+            continue;
+        uint64_t ms = sk_shifted_ms(sk_space_clock_now(&space->clock),
+                                    sk_space_clock_offset_ms(&space->clock, &(sk_envelope){0}));
+        if (ms >= SK_WALL_BEGIN_MS && ms > latest_ms) latest_ms = ms;
+    }
+    own->spaces_ms = latest_ms ? (int64_t)latest_ms - (int64_t)(home->env->now / SK_MS) : 0;
+}
+
+// The space has run through the site's outage, and has stored sure times beyond its guess. So it can end that guess.
+static bool has_kept_time(const sk_space *space)
+{
+    const sk_space *home = home_of(space);
+    if (!home->clock.is_guess || !home->clock.whole || !home->status.leader || is_catching_up(home)) return false;
+    if (!sk_keeps_time(space) || !sk_has_site(space) || space->clock.astray || space->clock.is_guess) return false;
+    // A gateway that has started alone goes by its own clock, which may be wrong.
+    return sk_stored_until_ms(space) > sk_logged_now_ms(home) + SK_WALL_APART_MS &&
+           (space->clock.keeper.has_matched || sk_wall_look(space->members).true_ms);
+}
+
+void sk_other_times_note_match(sk_space *space)
+{
+    const sk_space *home = home_of(space);
+    if (!space->members->wall.is_back || home->clock.is_guess || is_catching_up(home)) return;
+    space->clock.keeper.has_matched |=
+        llabs((int64_t)sk_logged_now_ms(space) - (int64_t)sk_logged_now_ms(home)) <= SK_WALL_APART_MS;
+}
+
+void sk_other_times_hold_offset(sk_space *space)
+{
+    if (space->id <= SK_SPACE_DEFAULT || !(home_of(space)->clock.is_guess || is_catching_up(home_of(space)))) return;
+    if (sk_keeps_time(space) && sk_has_site(space) && !space->clock.astray && sk_wall_look(space->members).is_counted)
+        space->clock.offset_checked_at = space->env->now;
+}
+
+// The default space's latest outage, by this space's clock.
+static sk_outage sites_outage(const sk_space *space)
+{
+    const sk_space *home = home_of(space);
+    sk_outage outage = sk_outage_latest(sk_keyspace_in(home));
+    uint64_t age_ms = sk_minus(sk_space_clock_now(&home->clock), outage.back_clock_ms);
+    outage.back_clock_ms = sk_minus(sk_space_clock_now(&space->clock), age_ms);
+    outage.now_ms = sk_logged_now_ms(home);
+    return outage;
+}
+
+// Nothing that the space has stored so far will move with it. What an earlier guess has stamped keeps its note.
+static sk_outage guess_of(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
+{
+    const sk_space_clock *clock = &space->clock;
+    uint64_t cut_ms = sk_stored_until_ms(space);
+    // Another node's stamp may be a little ahead of its entry, and needs the note too.
+    if (clock->is_guess) cut_ms += sk_min((uint64_t)llabs((int64_t)(wall->now_ms - cut_ms)) / 2, SK_WALL_APART_MS);
+    sk_outage guess = {SK_OUTAGE_GUESSED, {cut_ms, wall->now_ms}, sk_space_clock_now(clock), .number = latest->number};
+    guess.leap_ms = sk_minus(wall->now_ms, sk_logged_now_ms(space)) + (clock->is_guess ? latest->leap_ms : 0);
+    // Its first readings have made it part of the site, and were stamped by the guess already.
+    if (!clock->astray && !clock->is_guess) guess.dark.to_ms = sk_minus(wall->now_ms, uptime_ms(space));
+    if (space->members->wall.is_back && wall->is_guess) guess = sites_outage(space);
+    if (guess.dark.from_ms < cut_ms) guess.dark.from_ms = cut_ms;
+    guess.now_ms = wall->now_ms;
+    return guess;
+}
+
+// Links and rules go by the node's guess. But a right clock raises a lone one for a moment, before it is believed.
+static bool guesses_apart(sk_space *space, const sk_wall *wall)
+{
+    const sk_ns patience = 5 * SK_S;
+    sk_ns *since = &space->clock.keeper.apart_at;
+    if (llabs((int64_t)wall->now_ms - (int64_t)sk_logged_now_ms(space)) <= SK_WALL_APART_MS) *since = 0;
+    else if (!*since) *since = space->env->now;
+    return *since && (space->members->wall.is_back || space->env->now >= *since + patience);
+}
+
+static sk_outage find_guess_or_end(sk_space *space, const sk_wall *wall, const sk_outage *latest)
+{
+    bool is_back = space->members->wall.is_back, is_guess = space->clock.is_guess;
+    if (is_guess && was_off(space)) return guess_of(space, wall, latest);
+    if (is_back && is_catching_up(home_of(space))) return (sk_outage){0};
+    if (wall->is_guess) {
+        bool is_due = is_guess ? guesses_apart(space, wall) : !has_kept_time(space);
+        return is_due ? guess_of(space, wall, latest) : (sk_outage){0};
+    }
+    if (!is_back && !wall->true_ms && !wall->is_set) return (sk_outage){0};
+    sk_outage confirmed = sk_confirmation_of(*latest, sk_logged_now_ms(space), wall->now_ms),
+              sites = sites_outage(space);
+    if (is_back && sites.kind == SK_OUTAGE_CONFIRMED) confirmed.number = sites.number;
+    return confirmed;
+}
+
+sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
+{
+    const sk_space *home = home_of(space);
+    if (!sk_keyspace_in(home)) return (sk_outage){0};
+    sk_other_times_note_spaces(home);
+    sk_wall wall = sk_wall_look(space->members);
+    if (wall.is_guess || space->clock.is_guess) return find_guess_or_end(space, &wall, latest);
+    if (!home->clock.whole || home->applied_epoch != home->status.epoch) return (sk_outage){0};
+    sk_outage outage = sites_outage(space);
+    if (outage.number <= latest->number || outage.kind == SK_OUTAGE_GUESSED) return (sk_outage){0};
+    // It may have confirmed the same outage by itself, and deadlines must not lose that twice.
+    bool is_second_step = outage.kind == SK_OUTAGE_CONFIRMED && outage.leap_ms;
+    if (latest->kind == SK_OUTAGE_CONFIRMED && !is_second_step &&
+        outage.dark.from_ms < sk_shifted_ms(latest->dark.to_ms, latest->step_ms))
+        outage.lost_ms = sk_minus(outage.lost_ms, latest->lost_ms);
+    // This space has missed the guess, if there was one.
+    if (outage.dark.from_ms == outage.dark.to_ms) return outage;
+    outage.kind = SK_OUTAGE_MEASURED;
+    outage.dark.to_ms = sk_shifted_ms(outage.dark.to_ms, outage.step_ms);
+    outage.step_ms = 0;
+    return outage;
+}
+
+// ---- Orders that a gateway proposes ----
+
+// It is the owner's order, followed by the guessed time and the number of its outage. So it may come late, or twice.
+bool sk_other_times_write_kept_time(const sk_space *home, sk_buffer *order)
+{
+    for (size_t i = SK_SPACE_DEFAULT + 1; home->clock.is_guess && i < home->all->count; i++) {
+        if (!has_kept_time(home->all->list[i])) continue;
+        sk_write_u8(order, SK_CONTROL_OWNERS_TIME);
+        sk_write_varint(order, sk_logged_now_ms(home->all->list[i]));
+        sk_write_varint(order, sk_logged_now_ms(home));
+        sk_write_varint(order, sk_outage_latest(sk_keyspace_in(home)).number);
+        return true;
+    }
+    return false;
+}
+
+// Returns our node's time, or 0 if that is not sure.
+static uint64_t check_own_clock(sk_space *space)
+{
+    sk_timekeeper *keeper = &space->clock.keeper;
+    sk_wall wall = sk_wall_look(space->members);
+    bool is_back = space->members->wall.is_back;
+    if (wall.is_guess || space->clock.is_guess || (is_back && is_catching_up(home_of(space)))) return 0;
+    int64_t offset_ms = (int64_t)wall.now_ms - (int64_t)(space->env->now / SK_MS);
+    bool is_refuted = keeper->unchecked.to_ms && llabs(offset_ms - keeper->unchecked_ms) >= SK_SECOND_STEP_MIN_MS;
+    if (is_refuted) keeper->refuted = keeper->unchecked;
+    if (is_refuted || is_back) keeper->unchecked = (sk_time_period){0};
+    keeper->unchecked_ms = offset_ms;
+    return wall.now_ms;
+}
+
+void sk_other_times_note_write(sk_space *space)
+{
+    sk_time_period *unchecked = &space->clock.keeper.unchecked;
+    if (space->id <= SK_SPACE_DEFAULT || space->members->wall.is_back || !sk_may_keep_time(space)) return;
+    uint64_t now_ms = check_own_clock(space);
+    if (now_ms < SK_WALL_BEGIN_MS) return;
+    if (!unchecked->to_ms) unchecked->from_ms = now_ms - SK_WALL_APART_MS;
+    if (now_ms + SK_WALL_SET_MS > unchecked->to_ms) unchecked->to_ms = now_ms + SK_WALL_SET_MS;
+}
+
+bool sk_other_times_write_refuted(sk_space *space, sk_buffer *order)
+{
+    sk_timekeeper *keeper = &space->clock.keeper;
+    if (keeper->unchecked.to_ms) (void)check_own_clock(space);
+    if (!keeper->refuted.to_ms || space->closing || !sk_keeps_time(space)) return false;
+    if (!sk_has_site(space) || !sk_write_guessed_period(space, SK_PERIOD_GUESSED, keeper->refuted, order))
+        keeper->refuted.to_ms = 0;
+    return keeper->refuted.to_ms != 0;
+}

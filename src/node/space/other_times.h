@@ -1,0 +1,23 @@
+// The time of the spaces other than the default one, which is called `home`. They copy its outages (timekeeper.h).
+// But they may take writes without it. So they guess whenever their leader's node does, and by the same time.
+#ifndef SK_NODE_SPACE_OTHER_TIMES_H
+#define SK_NODE_SPACE_OTHER_TIMES_H
+
+#include "node/space/space.h"
+
+sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest); // the entry that is due; all zero: none
+void sk_other_times_note_match(sk_space *space); // whether its time agrees with the site's sure one
+
+// Tells this node how far the other spaces' logs reach, since its guess must not lie before that.
+void sk_other_times_note_spaces(const sk_space *home);
+// Before an entry is stamped. The site's time may be a guess, which no other space must take by an ordinary entry.
+void sk_other_times_hold_offset(sk_space *space);
+
+// A gateway that starts alone believes a clock against which nothing speaks, such as one that a router has given an old
+// date. If that proves wrong, what its own space has stored meanwhile gets the note. The first is for each write.
+void sk_other_times_note_write(sk_space *space);
+bool sk_other_times_write_refuted(sk_space *space, sk_buffer *order); // false: no order is due
+// The order that confirms the site's guess by a space that this node has led through the outage. False: there is none.
+bool sk_other_times_write_kept_time(const sk_space *home, sk_buffer *order);
+
+#endif
