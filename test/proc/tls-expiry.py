@@ -114,6 +114,20 @@ def only_the_clock_is_ahead():
         wait_for("each trusts the other", lambda: lets_in(site, pair), 60, 0.1)
 
 
+def a_devices_days_count_from_the_sites_time():
+    """As after `skein time confirm`, the site is ahead of the clock by which `skein` runs. Then it is level, and behind."""
+    with Site() as site:
+        site.start(1, environment=clock_at(site, 60)[1])
+        wait_for("it serves", lambda: serves(site, 1))
+        for day, last_day in (0, 90), (60, 90), (100, 130):
+            out = site.path(f"meter{day}")
+            subprocess.run([SKEIN, "device", "certificate", "meter", "--days", "30", "--dir", site.path("1/tls"), "--out", out,
+                            "-p", str(site.port(1))], env={**os.environ, **clock_at(site, day, f"clock{day}")[1]},
+                           check=True, timeout=60, stdout=subprocess.DEVNULL)
+            made = x509.load_pem_x509_certificate(Path(out, "client.crt").read_bytes())
+            expect((made.not_valid_after - made.not_valid_before).days - 1 + day, last_day)
+
+
 def fresh_card():
     with Site() as site:
         site.start_all()
@@ -143,7 +157,7 @@ def alerts():
 
 
 def main():
-    for part in years_pass, decades_ahead, only_the_clock_is_ahead, fresh_card, alerts:
+    for part in years_pass, decades_ahead, only_the_clock_is_ahead, a_devices_days_count_from_the_sites_time, fresh_card, alerts:
         part()
 
 

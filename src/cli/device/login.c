@@ -8,8 +8,10 @@
 #include "cli/device/print.h"
 #include "cli/device/profiles.h"
 #include "cli/device/words.h"
+#include "kit/duration.h"
 #include "kit/optional.h"
 #include "kit/output.h"
+#include "kit/site_clock.h"
 #include "site/registry/state/record.h"
 #include "tls/pki.h"
 
@@ -263,6 +265,14 @@ static int pin(sk_device_session *session, const char *command, const char *valu
     return may_exist ? sk_device_call_expecting(session, SK_ERROR_EXISTS) : sk_device_call(session);
 }
 
+// Nodes judge a certificate by the site's time, but it is dated by this machine's clock, which `skein time confirm` does
+// not set.
+static int days_behind_site(sk_device_session *session)
+{
+    int64_t days = (sk_site_now_ms(&session->server) / 1000 - sk_wall_ms() / 1000 + SK_TLS_DAY_S / 2) / SK_TLS_DAY_S;
+    return days > 0 && days < SK_PKI_AUTHORITY_DAYS ? (int)days : 0;
+}
+
 static int issue(sk_device_session *session, const char *out, int days, sk_certificate *made)
 {
     char dir[PATH_MAX], name[SK_TLS_NAME_MAX];
@@ -281,6 +291,7 @@ static int issue(sk_device_session *session, const char *out, int days, sk_certi
                 "skein device: %s has certificates already: remove them, or name another directory with --out\n", out);
         return SK_EXIT_CANNOT_CREATE;
     }
+    days += days_behind_site(session);
     if (sk_pki_issue(dir, &(sk_pki_subject){.user = name, .is_device = true, .days = days}, out, &problem) &&
         sk_pki_describe(out, "client.crt", made, &(size_t){1}, &problem))
         return 0;
