@@ -1,5 +1,5 @@
 // When a filter of a stored device may be in effect after its UNSUBSCRIBE. A node that was asked for the filter while it
-// was cut off hands it over later, by an entry (site/broker/node/added.h). That brings the filter back until the next
+// was cut off hands it over later, by an entry (site/broker/node/added_subscriptions.h). That brings the filter back until the next
 // UNSUBSCRIBE, unless the clocks show that the device has unsubscribed more than 5 s after the grant.
 #ifndef SIM_INVARIANTS_HANDOVERS_H
 #define SIM_INVARIANTS_HANDOVERS_H

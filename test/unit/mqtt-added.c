@@ -1,6 +1,6 @@
 // What a stored session subscribes to on a cut-off node becomes the session's when that node has a majority again.
 #include "base/level.h"
-#include "site/broker/node/added.h"
+#include "site/broker/node/added_subscriptions.h"
 #include "test/support/mqtt_site.h"
 
 enum { GATEWAY = 3 };

@@ -16,7 +16,7 @@
 #include "site/broker/node/peers.h"
 #include "site/broker/node/rebalance.h"
 #include "site/broker/node/recent.h"
-#include "site/broker/node/restate.h"
+#include "site/broker/node/restate_retained.h"
 #include "site/broker/node/stall.h"
 #include "site/broker/node/status.h"
 #include "site/broker/node/subscribe.h"

@@ -6,7 +6,7 @@
 #include "node/client/admission.h"
 #include "node/env/secret.h"
 #include "site/broker/node/accounts.h"
-#include "site/broker/node/added.h"
+#include "site/broker/node/added_subscriptions.h"
 #include "site/broker/node/budget.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/cut_off.h"

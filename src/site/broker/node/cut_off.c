@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/level.h"
 #include "node/members/wall.h"
-#include "site/broker/node/added.h"
+#include "site/broker/node/added_subscriptions.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/items.h"
 #include "site/broker/node/merged.h"

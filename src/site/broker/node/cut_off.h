@@ -1,6 +1,6 @@
 // Connections to a node that is not attached. It takes them only if a mergeable space has topics (merged.h), and closes
 // them when it attaches. They have no row: their will ends with them. One that asks for a stored session is told
-// that there is none, but gets its subscriptions, reads the spool (replay.h), and may add to them (added.h).
+// that there is none, but gets its subscriptions, reads the spool (replay.h), and may add to them (added_subscriptions.h).
 //
 // A spooled message comes twice if its client sends it again. So one whose answers are pending then is *ending*:
 // it is read no further and gets no more messages, and is closed when it has those answers.

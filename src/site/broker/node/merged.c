@@ -5,13 +5,13 @@
 #include "mqtt/topic.h"
 #include "redis/mergespace/mergespace.h"
 #include "resp/number.h"
-#include "site/broker/node/added.h"
+#include "site/broker/node/added_subscriptions.h"
 #include "site/broker/node/deliver.h"
 #include "site/broker/node/expiry.h"
 #include "site/broker/node/last_word.h"
 #include "site/broker/node/links.h"
 #include "site/broker/node/replay.h"
-#include "site/broker/node/restate.h"
+#include "site/broker/node/restate_retained.h"
 #include "site/broker/node/spool.h"
 #include "site/broker/node/unrouted.h"
 #include "site/broker/state/late_will.h"
@@ -242,7 +242,7 @@ static void retain(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_message s
     sk_buffer_deinit(&key);
 }
 
-// They are not spooled again, since links and groups have had them. Stored sessions are the job of restate.h.
+// They are not spooled again, since links and groups have had them. Stored sessions are the job of restate_retained.h.
 static void repeat_last_words(sk_broker *broker)
 {
     broker->merged.shows_new_will = false;

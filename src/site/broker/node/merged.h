@@ -3,7 +3,7 @@
 //
 //   #retained/TOPIC           a message. Writing it is what publishes it: each node delivers what its replica shows
 //   #spool/NODE/BOOT/COUNT    a step for the default space's log, for stored sessions, groups and links (spool.h)
-//   #spool/NODE/added/HASHES  a subscription that this node has granted while it was cut off (added.h)
+//   #spool/NODE/added/HASHES  a subscription that this node has granted while it was cut off (added_subscriptions.h)
 //   #links                    the links to streams, for a node that has restarted and cannot apply that log
 //
 // What is stored takes one way, through the spool. These deal with its being later than the space:
@@ -11,8 +11,8 @@
 //   cut_off.h    connections to a node that is not attached
 //   unrouted.h   a subscription that this node has not heard of yet
 //   replay.h     stored sessions on a node that is cut off; received.h, so that they do not get the same again
-//   added.h      what they subscribe to there
-//   restate.h    a retained message that has lost by the time it is logged
+//   added_subscriptions.h      what they subscribe to there
+//   restate_retained.h    a retained message that has lost by the time it is logged
 //   last_word.h  a retained will that has won although its client is back
 //   pace.h       more than the queues can hold
 //   expiry.h     a message that has waited through an outage

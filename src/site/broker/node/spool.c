@@ -5,7 +5,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "mqtt/topic.h"
-#include "site/broker/node/added.h"
+#include "site/broker/node/added_subscriptions.h"
 #include "site/broker/node/expiry.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/lone_times.h"

@@ -457,8 +457,8 @@ struct sk_broker {
     sk_mqtt_spool spool;                 // spool.c, and writes.c reports on removals
     sk_mqtt_pace pace;                   // pace.c
     sk_mqtt_unrouted unrouted;           // unrouted.c
-    sk_mqtt_restate restate;             // restate.c
-    sk_mqtt_added added;                 // added.c
+    sk_mqtt_restate restate;             // restate_retained.c
+    sk_mqtt_added added;                 // added_subscriptions.c
     sk_list replaying;                   // replay.c: readers that are behind the spool
     sk_mqtt_status status;               // status.c
     struct {                             // broker.c, and attachment.c gives the key space its address

@@ -3,7 +3,7 @@
 #include "base/level.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
-#include "site/broker/node/added.h"
+#include "site/broker/node/added_subscriptions.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/owner.h"

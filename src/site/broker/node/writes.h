@@ -14,7 +14,7 @@ typedef struct sk_mqtt_write_spec {
     bool removes;             // keys of the spool, which tries again if it fails
     bool linked;              // to a link's key, whose wrong type is a failure too
     bool unawaited;           // no answer waits for it
-    bool subscribes;          // it carries an addition, and no message (added.h)
+    bool subscribes;          // it carries an addition, and no message (added_subscriptions.h)
     sk_slice will;            // the source of its message, if that is a will (site/broker/state/late_will.h)
 } sk_mqtt_write_spec;
 

@@ -1,4 +1,4 @@
-// An *addition* is a subscription that a cut-off node has granted to a stored session (site/broker/node/added.h). From
+// An *addition* is a subscription that a cut-off node has granted to a stored session (site/broker/node/added_subscriptions.h). From
 // level 6 on it comes into the log later, by a step that needs no connection of that session.
 //
 // The client may have been at other nodes meanwhile, and nothing but clocks says whether that was before or after. A

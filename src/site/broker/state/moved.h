@@ -1,4 +1,4 @@
-// Steps that bring messages of mergeable spaces into the log (site/broker/node/spool.h, site/broker/node/restate.h).
+// Steps that bring messages of mergeable spaces into the log (site/broker/node/spool.h, site/broker/node/restate_retained.h).
 //
 // A node that dies or is detached during a move cannot know whether its entry counted, so the messages are moved
 // again. From level 4 on each has an *origin*: a node, one run of that node, and a number that counts up in the run.

@@ -13,7 +13,7 @@
 #include "site/broker/state/payload.h"
 #include "site/series/format/batcher.h"
 #include "site/series/format/text.h"
-#include "site/series/state/namesake.h"
+#include "site/series/state/expected_series.h"
 #include "site/series/state/series.h"
 #include "resp/number.h"
 

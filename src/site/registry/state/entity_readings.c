@@ -19,7 +19,7 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/description.h"
-#include "site/series/state/namesake.h"
+#include "site/series/state/expected_series.h"
 #include "site/series/state/series.h"
 #include "site/series/state/stamps.h"
 

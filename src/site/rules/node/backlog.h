@@ -11,7 +11,7 @@
 #ifndef SK_SITE_RULES_NODE_BACKLOG_H
 #define SK_SITE_RULES_NODE_BACKLOG_H
 
-#include "site/rules/node/look.h"
+#include "site/rules/node/look_for_unknown.h"
 #include "site/rules/node/moments.h"
 #include "site/rules/state/condition.h"
 #include "site/rules/state/journal.h"

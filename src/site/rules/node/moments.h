@@ -3,7 +3,7 @@
 #ifndef SK_SITE_RULES_NODE_MOMENTS_H
 #define SK_SITE_RULES_NODE_MOMENTS_H
 
-#include "site/rules/node/look.h"
+#include "site/rules/node/look_for_unknown.h"
 
 #define SK_MOMENT_PRESENT UINT64_MAX
 

@@ -1,4 +1,4 @@
-// A rule's query at the leader, for as long as its definition stays. Each look (look.h) brings the inputs up to date, and
+// A rule's query at the leader, for as long as its definition stays. Each look (look_for_unknown.h) brings the inputs up to date, and
 // evaluates the groups for which something has changed.
 //
 //     survey.h, inputs.h     which series it reads     moments.h   for which times it must be evaluated
@@ -12,7 +12,7 @@
 #ifndef SK_SITE_RULES_NODE_QUERY_H
 #define SK_SITE_RULES_NODE_QUERY_H
 
-#include "site/rules/node/look.h"
+#include "site/rules/node/look_for_unknown.h"
 #include "site/rules/state/journal.h"
 
 typedef struct sk_rule_query sk_rule_query;

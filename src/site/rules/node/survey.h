@@ -4,7 +4,7 @@
 #ifndef SK_SITE_RULES_NODE_SURVEY_H
 #define SK_SITE_RULES_NODE_SURVEY_H
 
-#include "site/rules/node/look.h"
+#include "site/rules/node/look_for_unknown.h"
 #include "site/rules/state/condition.h"
 
 typedef struct sk_input_survey sk_input_survey;

@@ -5,7 +5,7 @@
 
 #include "site/rules/node/gaps.h"
 #include "site/rules/node/moments.h"
-#include "site/rules/node/look.h"
+#include "site/rules/node/look_for_unknown.h"
 #include "site/rules/state/condition.h"
 
 // A query that switches is also evaluated with other values than it has (gaps.h). These are bits.

@@ -1,5 +1,5 @@
 // Looks, for the space that this node leads, at what no entry announces: PromQL queries (query.h), the nodes' health, and
-// series or devices that have become unknown (look.h). Each such rule has its turn, one at a time, and what has changed
+// series or devices that have become unknown (look_for_unknown.h). Each such rule has its turn, one at a time, and what has changed
 // becomes orders (site/rules/state/findings.h).
 //
 // A reading or a deadline wakes only its own inputs. All rules survey their inputs anew when the *circumstances* change:

@@ -1,4 +1,4 @@
-#include "site/broker/node/restate.h"
+#include "site/broker/node/restate_retained.h"
 
 #include "base/hash.h"
 #include "base/level.h"

@@ -9,8 +9,8 @@
 // When the node attaches it *hands over* all additions to the log, ahead of its spool, and forgets them once they are
 // applied. Below level 6 the log has no step for that. An addition then waits for an hour, and is handed over only if
 // its session is resumed here.
-#ifndef SK_SITE_BROKER_NODE_ADDED_H
-#define SK_SITE_BROKER_NODE_ADDED_H
+#ifndef SK_SITE_BROKER_NODE_ADDED_SUBSCRIPTIONS_H
+#define SK_SITE_BROKER_NODE_ADDED_SUBSCRIPTIONS_H
 
 #include "site/broker/node/state.h"
 

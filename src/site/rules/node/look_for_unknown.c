@@ -1,4 +1,4 @@
-#include "site/rules/node/look.h"
+#include "site/rules/node/look_for_unknown.h"
 
 #include "base/hash.h"
 #include "base/numbers.h"

@@ -1,4 +1,4 @@
-#include "site/broker/node/added.h"
+#include "site/broker/node/added_subscriptions.h"
 
 #include <inttypes.h>
 #include <stdio.h>

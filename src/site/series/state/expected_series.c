@@ -1,4 +1,4 @@
-#include "site/series/state/namesake.h"
+#include "site/series/state/expected_series.h"
 
 #include "redis/keyspace/data.h"
 #include "site/series/state/index.h"

@@ -7,8 +7,8 @@
 //
 // That node may die first, or miss the event of its own move. So the others remember each move too. When the mover's
 // attachment has ended, they restate a message that the log has had already and that is later than the one logged last.
-#ifndef SK_SITE_BROKER_NODE_RESTATE_H
-#define SK_SITE_BROKER_NODE_RESTATE_H
+#ifndef SK_SITE_BROKER_NODE_RESTATE_RETAINED_H
+#define SK_SITE_BROKER_NODE_RESTATE_RETAINED_H
 
 #include "site/broker/node/state.h"
 

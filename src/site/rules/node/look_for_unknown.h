@@ -3,8 +3,8 @@
 //
 // An alarm for the unknown begins only when its subject is overdue and the site could have heard it. It ends only when
 // the subject is known again, or is no longer watched: an outage or a new leader never ends one.
-#ifndef SK_SITE_RULES_NODE_LOOK_H
-#define SK_SITE_RULES_NODE_LOOK_H
+#ifndef SK_SITE_RULES_NODE_LOOK_FOR_UNKNOWN_H
+#define SK_SITE_RULES_NODE_LOOK_FOR_UNKNOWN_H
 
 #include "node/engine/engine.h"
 #include "site/rules/node/inputs.h"
