@@ -47,7 +47,7 @@ static uint64_t choose(sk_free_times *times, const time_search *in, uint64_t tim
 
 static bool is_taken_ordered(void *writer, uint64_t time)
 {
-    return sk_series_writer_has(writer, time);
+    return sk_series_writer_get(writer, time, &(sk_sample){0});
 }
 
 uint64_t sk_free_time(sk_free_times *times, sk_series_writer *writer, uint64_t time)

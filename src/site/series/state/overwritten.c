@@ -35,7 +35,7 @@ static kept_value value_of(const sk_trash_item *item)
 
 static bool sample_at(sk_series_writer *writer, uint64_t time, sk_sample *out)
 {
-    return sk_series_writer_last_until(writer, time, out) && out->time == time;
+    return time >= writer->series.horizon && sk_series_writer_get(writer, time, out);
 }
 
 // ---- Keeping ----

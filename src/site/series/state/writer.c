@@ -326,13 +326,15 @@ static const char *put_late(sk_series_writer *writer, sk_sample sample, enum sk_
     return NULL;
 }
 
-bool sk_series_writer_has(sk_series_writer *writer, uint64_t time)
+bool sk_series_writer_get(sk_series_writer *writer, uint64_t time, sk_sample *out)
 {
     bool in_tail = time >= writer->series.sealed_end;
     if (!in_tail && !open_chunk_for(writer, time)) return false;
     const sk_sample *samples = in_tail ? writer->tail : writer->chunk;
     size_t count = in_tail ? writer->tail_count : writer->chunk_count, at = sk_samples_find(samples, count, time);
-    return at < count && samples[at].time == time;
+    if (at == count || samples[at].time != time) return false;
+    *out = samples[at];
+    return true;
 }
 
 bool sk_series_writer_last_until(sk_series_writer *writer, uint64_t time, sk_sample *out)

@@ -47,8 +47,9 @@ const char *sk_series_writer_put(sk_series_writer *writer, sk_sample sample, enu
 // After a batch of history: merges the samples that only sealed buckets can take. Returns how many of them were refused
 // although they were put; then *error is the reason.
 size_t sk_series_writer_backfill(sk_series_writer *writer, const char **error);
-bool sk_series_writer_has(sk_series_writer *writer, uint64_t time);                        // a sample with that time
-bool sk_series_writer_last_until(sk_series_writer *writer, uint64_t time, sk_sample *out); // at or before it
+bool sk_series_writer_get(sk_series_writer *writer, uint64_t time, sk_sample *out);
+// The sample at or before that time. This stores the open chunk, so it is too dear for each sample of a batch.
+bool sk_series_writer_last_until(sk_series_writer *writer, uint64_t time, sk_sample *out);
 // The times must be those of the first and the last sample to go, or enclose them. Returns how many were visible.
 uint64_t sk_series_writer_delete(sk_series_writer *writer, uint64_t from, uint64_t to);
 // Afterwards, for a series with buckets: what they and the samples before the horizon have of these times goes too.
