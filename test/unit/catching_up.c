@@ -163,6 +163,21 @@ static void O27_what_found_no_room_is_sent_again_at_once(void **state)
     site_close(&s);
 }
 
+static void O27_a_small_window_takes_a_whole_message_for_each_sync(void **state)
+{
+    site s;
+    site_open_with(&s, 1, 500, false);
+    group *g = &s.g;
+    for (sk_node_id id = 1; id <= 2; id++) group_unlink(g, id, 3);
+    for (int i = 0; i < 200; i++) assert_string_equal(group_ask(g, 1, s.writers, "SET k v"), "+OK\r\n");
+    uint64_t last = group_space(g, 3)->status.last;
+    for (sk_node_id id = 1; id <= 2; id++) group_link(g, id, 3);
+    GROUP_UNTIL(g, group_space(g, 3)->status.last > last);
+    group_run(g, 50 * SK_MS);
+    assert_true(is_near(&s));
+    site_close(&s);
+}
+
 static enum post silence_3(group *g, const letter *l)
 {
     return l->from == 3 || l->to == 3 ? POST_LOSE : POST_DELIVER;
@@ -295,6 +310,7 @@ int main(void)
         cmocka_unit_test(O27_it_gains_where_one_value_fills_the_window),
         cmocka_unit_test(O27_a_slow_follower_gets_two_windows_at_most),
         cmocka_unit_test(O27_what_found_no_room_is_sent_again_at_once),
+        cmocka_unit_test(O27_a_small_window_takes_a_whole_message_for_each_sync),
         cmocka_unit_test(O27_no_log_is_kept_for_a_silent_follower),
         cmocka_unit_test(O27_a_snapshot_travels_faster_than_the_log_grows),
         cmocka_unit_test(O27_many_spaces_do_not_overflow_a_link),

@@ -150,6 +150,8 @@ static void show_life(sk_raft_replica *raft, const sk_raft_peer *leader)
 void sk_raft_on_heartbeat(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     SK_ASSERT(raft->leader == from->id);
+    // The last append may have been larger than the window.
+    sk_raft_log_trim(&raft->log, sk_raft_earlier(raft->applied, raft->log.durable), raft->log.bytes_max);
     sk_raft_measure_heartbeat(raft, from, message->trip_us);
     sk_raft_lease_grant(raft, from->id, message->lease_ms);
     if (message->boot == raft->boot) {

@@ -16,7 +16,7 @@
 //   L3  record numbers rise along the window
 //   L4  bytes is the sum of the costs of the window's entries
 //
-// `bytes` exceeds bytes_max by at most one entry. Call sk_raft_log_make_room before appending.
+// `bytes` exceeds bytes_max by at most one message. Call sk_raft_log_make_room before appending.
 #ifndef SK_PROTOCOL_RAFT_LOG_H
 #define SK_PROTOCOL_RAFT_LOG_H
 

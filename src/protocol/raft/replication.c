@@ -429,8 +429,11 @@ void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_
         }
         sk_raft_sent_entry entry;
         sk_slice rest = entries;
+        // A sync takes at least one whole message, or a window smaller than that would keep us behind for good (O27).
+        bool takes_all = log->durable == log->last;
         while (sk_raft_entries_next(&rest, &entry)) {
-            if (!sk_raft_log_make_room(log, raft->applied, entry.payload.size)) break; // the rest comes again
+            bool has_room = sk_raft_log_make_room(log, raft->applied, entry.payload.size);
+            if (!has_room && !takes_all) break; // the rest comes again
             append_entry(raft, &entry);
             index++;
         }
