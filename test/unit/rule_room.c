@@ -115,6 +115,36 @@ static void nor_does_the_silence_of_all(void **state)
     make_room();
 }
 
+static void a_rule_that_is_narrow_again_needs_no_room(void **state)
+{
+    add_rules();
+    write_all(1);
+    MUST("RULE CREATE narrow WHEN 'air > 50' SEVERITY warning");
+    for (int i = 0; i < 30; i++) MUST("TS.ADD air-%d * %d HOLD 1h LABELS __name__ air", i, i == 29 ? 60 : 1);
+    pass_s(30);
+    assert_non_null(strstr(say("RULE INFO narrow"), "failing"));
+    for (int i = 0; i < 20; i++) MUST("DEL air-%d", i);
+    pass_s(30);
+    assert_null(strstr(say("RULE INFO narrow"), "failing"));
+    assert_int_equal(field_of("RULE INFO narrow", "firing"), 1);
+}
+
+static void a_rule_that_has_given_up_its_tracks_rests(void **state)
+{
+    add_rules();
+    write_all(1);
+    MUST("RULE CREATE wide WHEN 'air > 50' SEVERITY warning");
+    for (int i = 0; i < 30; i++) MUST("TS.ADD air-%d * 1 HOLD 1h LABELS __name__ air", i);
+    MUST("SPACE ALTER default OPTION memory-max 860kb");
+    pass_s(1);
+    for (int i = 0; i < 30; i++) MUST("TS.ADD air-%d * 60", i);
+    pass_s(15 * 60);
+    assert_int_equal(field_of("RULE INFO wide", "series"), 4);
+    uint64_t applied = space()->applied;
+    pass_s(120);
+    assert_int_equal(space()->applied, applied);
+}
+
 static void add_cut_out(void)
 {
     MUST("DEVICE ADD heater");
@@ -170,6 +200,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(rules_come_first, open_small, site_close),
         cmocka_unit_test_setup_teardown(a_storm_of_alarms_stops_no_readings, open_small, site_close),
         cmocka_unit_test_setup_teardown(nor_does_the_silence_of_all, open_small, site_close),
+        cmocka_unit_test_setup_teardown(a_rule_that_is_narrow_again_needs_no_room, open_small, site_close),
+        cmocka_unit_test_setup_teardown(a_rule_that_has_given_up_its_tracks_rests, open_small, site_close),
         cmocka_unit_test_setup_teardown(a_cut_out_goes_first, open_small, site_close),
         cmocka_unit_test_setup_teardown(a_short_cut_out_still_trips, open_small, site_close),
         cmocka_unit_test_setup_teardown(level_5_has_no_bound_and_its_tracks_stay, open_small, site_close)};

@@ -100,11 +100,20 @@ bool sk_rule_is_short(const sk_keyspace *keyspace, const sk_rule *rule)
     return sk_rule_row_exists(keyspace, SHORT_ROW(rule));
 }
 
+// Whether a scan would get it tracks however full the space is, and it would not give them up at once.
+static bool is_owed_tracks(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    if (count_of(keyspace, rule, SK_RULE_ROW_TRACK) >= FEW_TRACKS) return false;
+    return is_vital(rule) || (count_of(keyspace, rule, SK_RULE_ROW_FIRING) < FEW_ALARMS &&
+                              count_of(keyspace, rule, SK_RULE_ROW_ABSENT) < FEW_ALARMS &&
+                              count_of(keyspace, rule, SK_RULE_ROW_UNKNOWN) < FEW_ALARMS);
+}
+
 // It waits for some room to spare, or each few bytes that come free would cost a scan.
 bool sk_rule_should_scan_again(const sk_keyspace *keyspace, const sk_rule *rule)
 {
     return sk_rule_is_short(keyspace, rule) && !sk_rule_row_exists(keyspace, SCAN_ROW(rule)) &&
-           tracks_fit(keyspace, rule, keyspace->limits.memory_max / 32);
+           (tracks_fit(keyspace, rule, keyspace->limits.memory_max / 32) || is_owed_tracks(keyspace, rule));
 }
 
 void sk_rule_scan_again(sk_rule_editor *editor, const sk_rule *rule)
