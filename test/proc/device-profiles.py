@@ -118,6 +118,12 @@ def unlisted_sensors(site):
         send(cellar, "tele/cellar/SENSOR", {chip.upper(): {"Temperature": None}, "TempUnit": unit})
         expect(site.call(1, "TS.RANGE", f"temperature{{device=cellar,entity={chip}_temperature}}", "-", "+"), [])
     site.call(1, "RULE", "DROP", "thaw")
+    hall = add(site, "hall", "tasmota", [])
+    send(hall, "tele/hall/SENSOR", {"TuyaSNS": {"Temperature": 68}, "MHZ19B": {"Temperature": 32}, "TempUnit": "F"})
+    send(hall, "tele/hall/SENSOR", {"TuyaSNS": {"Temperature": 69}})
+    send(hall, "tele/hall/SENSOR", {"TuyaSNS": {"Humidity": 40}})
+    send(hall, "tele/hall/SENSOR", {"ZbInfo": {"0x7E20": {"Temperature": 15, "LastSeen": 353}}})
+    expect([stored("hall", "temperature"), stored("hall", "humidity")], [{"tuyasns_temperature": 20}, {"tuyasns_humidity": 40}])
     # An upgrade alone gives no rule a new input.
     older = add(site, "older", save(site, "older", shell(site, "device", "profile", "tasmota").replace("sensors=tasmota", "")), [])
     send(older, "tele/older/SENSOR", report)

@@ -4,12 +4,16 @@
 #include "site/registry/format/entity.h"
 
 // These have the heat of the device itself, or repeat another sensor. In many relays, ANALOG is a thermistor on the board.
-#define NO_SENSORS "ESP32 ENERGY ANALOG Global"
+// ZbInfo answers a command once, with remembered values.
+#define NO_SENSORS "ESP32 ENERGY ANALOG MHZ19 MHZ19B MPU6050 Global ZbInfo"
 
 static const struct quantity {
     const char *member, *name, *unit, *conversion;
 } quantities[] = {
-    {"Temperature", "temperature", "°C", "((v - 32) / 1.8) | round(2) if value_json.TempUnit == 'F' else v"},
+    // TuyaSNS also sends each change by itself, in either unit, and does not say in which.
+    {"Temperature", "temperature", "°C",
+     "'' if 'TuyaSNS' in value_json and 'TempUnit' not in value_json else "
+     "((v - 32) / 1.8) | round(2) if value_json.TempUnit == 'F' else v"},
     {"Humidity", "humidity", "%", "v"},
     {"Pressure", "pressure", "hPa",
      "(v * {'mmHg': 1.33322, 'inHg': 33.8639}.get(value_json.PressureUnit, 1)) | round(1)"},
