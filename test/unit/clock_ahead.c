@@ -58,9 +58,34 @@ static void it_ends_no_key_early(void **state)
     group_close(&g);
 }
 
+// The opposite: two of three return after two hours, and the later clock is the right one.
+static void a_time_to_live_counts_from_the_later_clock(void **state)
+{
+    group g;
+    group_prepare(&g, 3);
+    for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].wall_error_ms = -2 * HOUR_MS;
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g));
+    group_run(&g, SK_S);
+    assert_int_equal(say(&g, RIGHT, "TS.ADD s * 1")[0], ':');
+    assert_string_equal(say(&g, RIGHT, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt"), "+OK\r\n");
+    group_run(&g, SK_S);
+    for (sk_node_id id = 1; id <= 3; id++) group_stop(&g, id);
+    g.nodes[RIGHT].wall_error_ms = 0;
+    g.nodes[OLD].wall_error_ms = -HOUR_MS;
+    for (sk_node_id id = RIGHT; id <= OLD; id++) group_start(&g, id);
+    group_run(&g, 5 * SK_S);
+    assert_string_equal(say(&g, RIGHT, "SET edge/k v EX 600"), "+OK\r\n");
+    g.nodes[OLD].wall_error_ms = 0;
+    group_run(&g, 5 * SK_S);
+    assert_in_range(strtoll(say(&g, RIGHT, "TTL edge/k") + 1, NULL, 10), 590, 600);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_does_not_take_the_others_along),
-                                       cmocka_unit_test(it_ends_no_key_early)};
+                                       cmocka_unit_test(it_ends_no_key_early),
+                                       cmocka_unit_test(a_time_to_live_counts_from_the_later_clock)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -52,7 +52,7 @@ typedef struct sk_wall {
     bool agreed;          // a majority is known, and sure_ms and most_ms are close and in range
     bool own_wrong;       // a majority contradicts our clock
     bool is_guess;        // now_ms is one
-    uint64_t later_ms;    // our own clock, if nothing speaks against it and it lies beyond that guess; else 0
+    uint64_t later_ms;    // our own clock, if nothing speaks against it and it lies beyond an unsure now_ms; else 0
     bool is_counted;      // now_ms is the running site's, and no majority of clocks confirms it
 
     // What the clocks are worth.
