@@ -1,13 +1,18 @@
 #include "site/rules/state/room.h"
 
-#include "base/numbers.h"
-#include "redis/keyspace/eviction.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/truth.h"
+#include "site/series/state/share.h"
 
 // All numbers in this file decide outcomes.
-enum { FEW_TRACKS = 16, FEW_ALARMS = 4 }; // so many are refused to no rule
-enum { WAITS = 1, SCANS_AGAIN = 2 };      // the number of a SHORT row
+enum { FEW = 16 };                   // so many tracks, and alarms of each kind, are refused to no rule
+enum { WAITS = 1, SCANS_AGAIN = 2 }; // the number of a SHORT row
+
+// In sixteenths of memory-max. The first leaves room for the tracks of the last series that the space has admitted.
+// A track grows by a third while it has work, which must not use up the room for alarms.
+enum { TRACKS_END = 17, VITAL_TRACKS_END = 20, ALARMS_END = 24, VITAL_ALARMS_END = 28 };
+
+_Static_assert((int)SK_RULE_ROW_BOUNDED == (int)SK_RULES_ARE_BOUNDED, "the reserve reads this row");
 
 #define SHORT_ROW(rule) SK_RULE_ROW(SHORT, .id = (rule)->id)
 #define SCAN_ROW(rule)  SK_RULE_ROW(SCAN, .id = (rule)->id)
@@ -25,21 +30,11 @@ void sk_rule_room_begin(sk_rule_editor *editor, unsigned level)
 
 // ---- The bounds ----
 
-// The rules may take one `part` of the space however full it is, and else so many `times` what is free.
-typedef struct rules_bound {
-    uint64_t part, times;
-} rules_bound;
-
-// A track grows by a third while it has work, so the first leaves room for all to have some.
-static const rules_bound ordinary = {16, 3}, utmost = {4, 7};
-
-static bool is_within(const sk_keyspace *keyspace, rules_bound bound, uint64_t more)
+// Where other data has filled the space, rules are not held to any bound.
+static bool is_within(const sk_keyspace *keyspace, uint64_t sixteenths, uint64_t more)
 {
-    uint64_t max = keyspace->limits.memory_max, taken = sk_rule_table(keyspace)->bytes + more;
-    if (!max || taken <= max / bound.part) return true;
-    // A space that evicts keys is meant to be full.
-    uint64_t used = sk_eviction_makes_room(keyspace) ? taken : sk_keyspace_bytes(keyspace) + more;
-    return taken / bound.times <= sk_minus(max, used);
+    uint64_t max = keyspace->limits.memory_max, used = sk_keyspace_bytes(keyspace) + more;
+    return !max || used / sixteenths <= max / 16 || sk_rule_table(keyspace)->bytes + more <= used / 3;
 }
 
 static bool is_vital(const sk_rule *rule)
@@ -54,22 +49,22 @@ static uint64_t count_of(const sk_keyspace *keyspace, const sk_rule *rule, enum 
 
 static bool tracks_fit(const sk_keyspace *keyspace, const sk_rule *rule, uint64_t more)
 {
-    return is_within(keyspace, is_vital(rule) ? utmost : ordinary, more);
+    return is_within(keyspace, is_vital(rule) ? VITAL_TRACKS_END : TRACKS_END, more) ||
+           count_of(keyspace, rule, SK_RULE_ROW_TRACK) < FEW;
 }
 
 bool sk_rule_has_room_for_track(const sk_keyspace *keyspace, const sk_rule *rule, unsigned level)
 {
-    return tracks_fit(keyspace, rule, 0) || (level < SK_LEVEL_6 && !has_begun(keyspace)) ||
-           count_of(keyspace, rule, SK_RULE_ROW_TRACK) < FEW_TRACKS;
+    return tracks_fit(keyspace, rule, 0) || (level < SK_LEVEL_6 && !has_begun(keyspace));
 }
 
 bool sk_rule_has_room_for_alarm(const sk_keyspace *keyspace, const sk_rule *rule, const sk_rule_track *track,
                                 enum sk_rule_row_kind list)
 {
-    if (!rule->severity || is_vital(rule) || is_within(keyspace, utmost, 0) || !has_begun(keyspace)) return true;
+    if (!rule->severity || rule->texts[SK_RULE_DEVICE].size) return true;
+    if (is_within(keyspace, is_vital(rule) ? VITAL_ALARMS_END : ALARMS_END, 0) || !has_begun(keyspace)) return true;
     if (track->flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT)) return true; // it needs its track to end that alarm
-    bool is_narrow = count_of(keyspace, rule, SK_RULE_ROW_TRACK) <= FEW_TRACKS && !sk_rule_is_short(keyspace, rule);
-    return is_narrow || count_of(keyspace, rule, list) < FEW_ALARMS;
+    return count_of(keyspace, rule, SK_RULE_ROW_TRACK) <= FEW || count_of(keyspace, rule, list) < FEW;
 }
 
 // ---- A rule that is short ----
@@ -100,20 +95,11 @@ bool sk_rule_is_short(const sk_keyspace *keyspace, const sk_rule *rule)
     return sk_rule_row_exists(keyspace, SHORT_ROW(rule));
 }
 
-// Whether a scan would get it tracks however full the space is, and it would not give them up at once.
-static bool is_owed_tracks(const sk_keyspace *keyspace, const sk_rule *rule)
-{
-    if (count_of(keyspace, rule, SK_RULE_ROW_TRACK) >= FEW_TRACKS) return false;
-    return is_vital(rule) || (count_of(keyspace, rule, SK_RULE_ROW_FIRING) < FEW_ALARMS &&
-                              count_of(keyspace, rule, SK_RULE_ROW_ABSENT) < FEW_ALARMS &&
-                              count_of(keyspace, rule, SK_RULE_ROW_UNKNOWN) < FEW_ALARMS);
-}
-
 // It waits for some room to spare, or each few bytes that come free would cost a scan.
 bool sk_rule_should_scan_again(const sk_keyspace *keyspace, const sk_rule *rule)
 {
     return sk_rule_is_short(keyspace, rule) && !sk_rule_row_exists(keyspace, SCAN_ROW(rule)) &&
-           (tracks_fit(keyspace, rule, keyspace->limits.memory_max / 32) || is_owed_tracks(keyspace, rule));
+           tracks_fit(keyspace, rule, keyspace->limits.memory_max / 16);
 }
 
 void sk_rule_scan_again(sk_rule_editor *editor, const sk_rule *rule)

@@ -1,6 +1,6 @@
-// How much of a space's memory-max its plain rules may take (docs/programming/spaces.md). A full space
-// refuses readings, which blinds every rule. So from level 6 on a broad rule stops short of that: it leaves series
-// without a track, has a SHORT row, and counts as failing. It scans again when there is room.
+// How far plain rules may take their space beyond its memory-max (docs/programming/spaces.md). Below that nothing here
+// applies. From level 6 on a broad rule that reaches a bound leaves series without a track, has a SHORT row, and counts
+// as failing. It scans again when there is room.
 //
 // Replicas ask this too, so it goes by the state alone.
 #ifndef SK_SITE_RULES_STATE_ROOM_H

@@ -104,12 +104,22 @@ sk_slice sk_series_payer_over_share(const sk_keyspace *keyspace, const sk_series
     return sk_series_exceed_share(keyspace, payers->maker, coming) ? payers->maker : (sk_slice){0};
 }
 
+// Rules grow with each reading that gives them work, and would use up the reserve. So once they have a bound of their
+// own, they count for at most half of memory-max.
+static uint64_t excess_of_rules(const sk_keyspace *keyspace)
+{
+    const sk_tree *rules = &keyspace->metadata.tables[SK_TABLE_RULES];
+    const uint8_t key = SK_RULES_ARE_BOUNDED;
+    uint64_t excess = sk_minus(rules->bytes, keyspace->limits.memory_max / 2);
+    return excess && sk_tree_get(rules, sk_slice_make(&key, 1), &(sk_value){0}) ? excess : 0;
+}
+
 // The reserve is one of memory. A history that refuses writes has none.
 static bool is_within(const sk_keyspace *keyspace, uint64_t coming, uint64_t sixteenths)
 {
     uint64_t most = keyspace->limits.memory_max;
     return !sk_history_is_full(keyspace) &&
-           sk_minus(sk_keyspace_bytes(keyspace) + coming, most) <= most / 16 * sixteenths;
+           sk_minus(sk_keyspace_bytes(keyspace) + coming, most + excess_of_rules(keyspace)) <= most / 16 * sixteenths;
 }
 
 bool sk_series_reserve_takes_all(const sk_keyspace *keyspace, uint64_t coming)

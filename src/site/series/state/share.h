@@ -20,6 +20,9 @@
 // other series.
 #define SK_ERR_RATIONED SK_ERR_NO_ROOM_FOR ": the space is full; remove series, or raise its memory-max"
 
+// The key of a row of the rules' table, from level 6 on. See site/rules/state/room.h.
+enum { SK_RULES_ARE_BOUNDED = 'd' };
+
 // Either may be empty. `device` lies in `room`, so the struct must not be copied.
 typedef struct sk_series_payers {
     sk_slice device, maker;
