@@ -53,7 +53,8 @@ static void come(sim_connections *connections, uint32_t client, sk_node_id to, s
 void sim_greedy_check(sim_connections *connections, const sim_computer *computer)
 {
     enum { UNIT = 1024, BEGUN = 2 * 1024 * 1024 };
-    size_t held = 0, made = 2 * connections->world->swarm.turn_work_max * UNIT + BEGUN;
+    // A turn has two rounds, and the last reply of each may exceed its quota (node/client/quota.c).
+    size_t held = 0, made = 2 * (connections->world->swarm.turn_work_max * UNIT + BEGUN);
     sk_list *buffered = &connections->buffered[computer->id];
     for (sk_list *at = buffered->next, *next; at != buffered; at = next) {
         next = at->next;
