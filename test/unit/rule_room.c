@@ -166,6 +166,19 @@ static void nor_does_a_critical_one(void **state)
     check_storm("WHEN 't > 50' SEVERITY critical");
 }
 
+static void nor_does_one_beside_much_other_data(void **state)
+{
+    MUST("SETRANGE other 600000 x");
+    write_some(SERIES, 1);
+    add_rules(WARNS);
+    write_some(SERIES, 60);
+    write_some(SERIES, 61);
+    assert_true(used() < 2 * MIB);
+    MUST("SPACE ALTER default OPTION memory-max 600kb"); // now the other data alone is beyond the reserve
+    pass_s(1);
+    assert_int_equal(say("TS.ADD temperature-0 * 1")[0], '-');
+}
+
 static void nor_does_the_silence_of_all(void **state)
 {
     write_some(SERIES, 1);
@@ -266,6 +279,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(nor_does_one_that_other_data_has_filled, open_small, site_close),
         cmocka_unit_test_setup_teardown(a_storm_of_alarms_stops_no_readings, open_small, site_close),
         cmocka_unit_test_setup_teardown(nor_does_a_critical_one, open_small, site_close),
+        cmocka_unit_test_setup_teardown(nor_does_one_beside_much_other_data, open_small, site_close),
         cmocka_unit_test_setup_teardown(nor_does_the_silence_of_all, open_small, site_close),
         cmocka_unit_test_setup_teardown(a_rule_that_is_narrow_again_needs_no_room, open_small, site_close),
         cmocka_unit_test_setup_teardown(a_new_sensor_applies_no_safe_word, open_small, site_close),

@@ -105,12 +105,14 @@ sk_slice sk_series_payer_over_share(const sk_keyspace *keyspace, const sk_series
 }
 
 // Rules grow with each reading that gives them work, and would use up the reserve. So once they have a bound of their
-// own, they count for at most half of memory-max.
+// own, three quarters of memory-max are free for them, as far as that bound lets them go. They never count for more than
+// half of it.
 static uint64_t excess_of_rules(const sk_keyspace *keyspace)
 {
     const sk_tree *rules = &keyspace->metadata.tables[SK_TABLE_RULES];
     const uint8_t key = SK_RULES_ARE_BOUNDED;
-    uint64_t excess = sk_minus(rules->bytes, keyspace->limits.memory_max / 2);
+    uint64_t most = keyspace->limits.memory_max;
+    uint64_t excess = rules->bytes - sk_min(sk_minus(rules->bytes, most / 4 * 3), most / 2);
     return excess && sk_tree_get(rules, sk_slice_make(&key, 1), &(sk_value){0}) ? excess : 0;
 }
 
