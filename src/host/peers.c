@@ -167,10 +167,7 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
         other->peer = 0;
         sk_link_cut(other, quietly);
     }
-    if (!link->relayed) {
-        peer->trying = NULL;
-        uv_timer_stop(&peer->retry);
-    }
+    if (!link->relayed) peer->trying = NULL;
     peer->link = link;
     link->peer = peer->id;
     link->boot = hello->boot;
@@ -364,8 +361,11 @@ static void on_retry(uv_timer_t *timer)
 static void schedule(sk_host_peer *peer)
 {
     if (peer->peers->closing || has_direct(peer) || peer->trying) return;
-    uint64_t half = peer->backoff_ms / 2;
-    uv_timer_start(&peer->retry, on_retry, half + sk_prng_below(&peer->peers->prng, half + 1), 0);
+    uint64_t half = peer->backoff_ms / 2, delay_ms = half + sk_prng_below(&peer->peers->prng, half + 1);
+    // Never put off an attempt. A peer that looks for another node at our address links and hangs up every second, and
+    // only our own call can tell it where we are.
+    if (!uv_is_active((uv_handle_t *)&peer->retry) || delay_ms < uv_timer_get_due_in(&peer->retry))
+        uv_timer_start(&peer->retry, on_retry, delay_ms, 0);
     uint32_t longest = backoff_max_ms(peer);
     peer->backoff_ms = peer->backoff_ms * 2 < longest ? peer->backoff_ms * 2 : longest;
 }
