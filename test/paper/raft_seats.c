@@ -133,6 +133,28 @@ static void O01_no_seat_is_vacated_for_a_directory_that_does_not_answer(void **s
     cluster_close(c);
 }
 
+// Node 3 has only just gone, so its last answer is recent. Once node 2's seat is vacant, nothing commits without node 3.
+static void O01_no_seat_is_vacated_on_the_last_answer_of_a_dead_node(void **state)
+{
+    cluster *c = founded(3, 1);
+    lead(c, 1);
+    write_all(c, 1, "a");
+    sk_mark original = c->nodes[2].mark;
+    stop(c, 2);
+    c->nodes[2].mark = ++c->mark_last;
+    cluster_start(c, 2, false);
+    write_all(c, 1, "with a copy of 2");
+    cluster_kill(c, 3);
+    give_seat(c, 2);
+    cluster_run(c, 5 * SK_S);
+    assert_int_equal(sk_raft.peer_status(c->nodes[1].replica, 2).seat, original);
+    stop(c, 2);
+    c->nodes[2].mark = original;
+    cluster_start(c, 2, false);
+    write_all(c, cluster_elect(c), "with the original");
+    cluster_close(c);
+}
+
 // A backup of node 2 is put back: it lacks what 1 and 2 acknowledged, and remembers that the seat was its own.
 static void O01_an_old_backup_put_back_loses_nothing(void **state)
 {
@@ -506,6 +528,7 @@ int main(void)
         cmocka_unit_test(O01_directories_are_counted_along_the_log),
         cmocka_unit_test(O01_no_seat_is_taken_that_a_majority_needs),
         cmocka_unit_test(O01_no_seat_is_vacated_for_a_directory_that_does_not_answer),
+        cmocka_unit_test(O01_no_seat_is_vacated_on_the_last_answer_of_a_dead_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

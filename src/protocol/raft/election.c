@@ -132,7 +132,7 @@ static void become_leader(sk_raft_replica *raft)
         peer->held = 0;
         sk_raft_peer_restart(raft, peer, raft->log.last + 1);
     }
-    raft->round = 0;
+    raft->round = raft->seating_round = 0;
     raft->passes = raft->wary_attempts = 0;
     raft->unreadable = raft->witness_refuses = false;
     sk_raft_term_begin(raft);

@@ -224,7 +224,7 @@ bool sk_raft_heard(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_mess
     sk_raft_peer_recovering(raft, from, message->flags & SK_RAFT_RECOVERING);
     from->answered = raft->now;
     from->asked = 0;
-    if (raft->transfer.until || sk_raft_members_changing(raft)) raft->flush = true;
+    if (raft->transfer.until || raft->seating_round || sk_raft_members_changing(raft)) raft->flush = true;
     from->eager = message->flags & SK_RAFT_EAGER;
     if (from->eager && from->commit_told < raft->commit) raft->flush = true;
     sk_ns contact = sk_raft_majority(raft, answered_at);

@@ -259,6 +259,7 @@ typedef struct sk_raft_replica {
     sk_ns active_until;
     sk_ns quorum_until; // steps down then, unless a majority answers before
     uint64_t round;
+    uint64_t seating_round; // a seat is vacated once a majority has answered this round; 0: none waits
     sk_raft_transfer transfer;
     sk_node_id resting; // the follower that is fed lazily now; 0: none
     uint64_t batch_end; // it may be sent entries up to here

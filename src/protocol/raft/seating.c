@@ -124,8 +124,21 @@ static uint64_t answers(const sk_raft_replica *raft, const sk_raft_peer *peer)
     return (peer->boot || sk_raft_is_self(raft, peer)) && sk_raft_answers(raft, peer);
 }
 
+// A node that died a moment ago still seems to answer. Were a seat vacated on its word, the holder could not make a
+// majority in its place. So a majority must answer a new round first. `round` is 0 if none has been asked for.
+static bool confirm_majority(sk_raft_replica *raft, uint64_t round)
+{
+    if (!sk_raft_majority(raft, answers)) return false;
+    if (round && sk_raft_round_answered(raft, round)) return true;
+    raft->seating_round = round ? round : raft->round + 1;
+    if (!round) raft->heartbeat_at = raft->now;
+    return false;
+}
+
 void sk_raft_seating_tick(sk_raft_replica *raft)
 {
+    uint64_t round = raft->seating_round;
+    raft->seating_round = 0; // it lapses unless a seat still waits for it
     const sk_raft_configuration *now = current_configuration(raft);
     if (!raft->mark || !sk_raft_may_configure(raft)) return;
     if (!now->known) {
@@ -135,7 +148,7 @@ void sk_raft_seating_tick(sk_raft_replica *raft)
     for (size_t i = 0; i < raft->peer_count; i++) {
         const sk_raft_peer *peer = &raft->peers[i];
         if (peer->seated || !peer->seat.id || !peer->mark || !peer->linked || !answers(raft, peer)) continue;
-        if (peer->seat.mark && peer->successor == peer->mark && sk_raft_majority(raft, answers)) {
+        if (peer->seat.mark && peer->successor == peer->mark && confirm_majority(raft, round)) {
             assign_one(raft, peer->id, 0);
             return;
         }
