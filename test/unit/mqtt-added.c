@@ -465,9 +465,33 @@ static void below_level_6_it_waits_for_the_session_here(void **state)
     close_site(s);
 }
 
+static void late_packets_of_an_earlier_connection_do_not_undo_it(void **state)
+{
+    site *s = open_with_edge();
+    device *earlier = pager_with_session(s), *later = &s->devices[2];
+    memcpy(later->id, earlier->id, sizeof later->id);
+    join(s, earlier, 1, true, 0);
+    group_run(&s->g, SK_S);
+    cut(s);
+    subscribe_cut_off(s, later, "edge/new");
+    heal(s);
+    subscribe(s, earlier, "edge/new", 0, 0);
+    unsubscribe(s, earlier, "edge/new");
+    unsubscribe(s, earlier, "edge/old");
+    assert_int_equal(qos_of(s, earlier, "edge/new"), 1);
+    assert_int_equal(qos_of(s, earlier, "edge/old"), -1);
+    publish_at(s, 2, "edge/new");
+    leave(s, earlier);
+    join(s, later, 1, true, 0);
+    unsubscribe(s, later, "edge/new");
+    assert_int_equal(qos_of(s, later, "edge/new"), -1);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(late_packets_of_an_earlier_connection_do_not_undo_it),
         cmocka_unit_test(it_is_in_effect_on_another_node),
         cmocka_unit_test(it_is_on_disk_before_its_suback),
         cmocka_unit_test(the_gateways_messages_wait_for_it),

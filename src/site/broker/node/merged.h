@@ -8,14 +8,14 @@
 //
 // What is stored takes one way, through the spool. These deal with its being later than the space:
 //
-//   cut_off.h    connections to a node that is not attached
-//   unrouted.h   a subscription that this node has not heard of yet
-//   replay.h     stored sessions on a node that is cut off; received.h, so that they do not get the same again
-//   added_subscriptions.h      what they subscribe to there
-//   restate_retained.h    a retained message that has lost by the time it is logged
-//   last_word.h  a retained will that has won although its client is back
-//   pace.h       more than the queues can hold
-//   expiry.h     a message that has waited through an outage
+//   cut_off.h              connections to a node that is not attached
+//   unrouted.h             a subscription that this node has not heard of yet
+//   replay.h               stored sessions on a node that is cut off; received.h, so that they do not get the same again
+//   added_subscriptions.h  what they subscribe to there
+//   restate_retained.h     a retained message that has lost by the time it is logged
+//   last_word.h            a retained will that has won although its client is back
+//   pace.h                 more than the queues can hold
+//   expiry.h               a message that has waited through an outage
 //
 // Other messages go by the space's broadcast. Wills of attached connections and MQTT PUBLISH stay in the default space.
 // A retained one there hides the key, until a step from a publisher that knew of it removes it.

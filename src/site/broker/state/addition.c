@@ -95,6 +95,28 @@ static bool is_withdrawn(const sk_keyspace *keyspace, const sk_mqtt_addition *ad
            (addition->session && came_later(keyspace, addition, session, BEGUN));
 }
 
+// ---- The connection that the client has left ----
+
+// Its node may still bring steps that the client has sent before it went to the cut-off one.
+static void note_overtaken(sk_mqtt_change *change, const sk_mqtt_session *session, const sk_mqtt_addition *addition)
+{
+    if (!session->attachment || session->generation > addition->heard) return;
+    const sk_mqtt_key *key = SK_MQTT_KEY2(WITHDRAWN, session->number, hash_of(addition->filter));
+    sk_mqtt_put_number(change, key, session->generation, 0);
+}
+
+bool sk_mqtt_addition_has_overtaken(const sk_keyspace *keyspace, const sk_mqtt_session *session,
+                                    const sk_mqtt_record *step)
+{
+    sk_value row;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY2(WITHDRAWN, session->number, hash_of(step->name)), &row) || row.meta ||
+        sk_mqtt_value_number(&row) != session->generation)
+        return false;
+    if (step->kind == SK_MQTT_STEP_UNSUBSCRIBE) return true;
+    return sk_mqtt_get(keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session->number, step->name), &row) &&
+           (step->options & SK_MQTT_OPTION_QOS) < (sk_mqtt_value_number(&row) & SK_MQTT_OPTION_QOS);
+}
+
 // ---- Taking one ----
 
 bool sk_mqtt_addition_is_news(const sk_keyspace *keyspace, const sk_mqtt_addition *addition, uint64_t session,
@@ -135,9 +157,10 @@ void sk_mqtt_addition_take(sk_mqtt_change *change, sk_slice bytes)
     if (change->totals.level < SK_LEVEL_6 || !sk_mqtt_addition_read(bytes, &addition)) return;
     sk_mqtt_loaded loaded = {0};
     const sk_mqtt_session *session = &loaded.session;
-    if ((sk_mqtt_session_load(keyspace, addition.id, &loaded) || begin_session(change, &addition, &loaded)) &&
-        is_for(&addition, session) && !is_withdrawn(keyspace, &addition, session->number) &&
-        sk_mqtt_addition_is_news(keyspace, &addition, session->number, session->generation)) {
+    bool counts = (sk_mqtt_session_load(keyspace, addition.id, &loaded) || begin_session(change, &addition, &loaded)) &&
+                  is_for(&addition, session) && !is_withdrawn(keyspace, &addition, session->number);
+    if (counts) note_overtaken(change, session, &addition);
+    if (counts && sk_mqtt_addition_is_news(keyspace, &addition, session->number, session->generation)) {
         sk_mqtt_session_subscribe(change, &loaded, addition.filter, addition.options);
         if (session->attachment)
             sk_mqtt_tell(change,

@@ -5,6 +5,7 @@
 // filter too many costs messages, while a missing one can cost an alarm. So an addition never removes a subscription or
 // lowers its QoS, and it counts unless the client has surely *withdrawn* it since: by unsubscribing from the filter, or
 // by beginning another session. A session's WITHDRAWN rows have the times of those, and only the last few are kept.
+// A row without a time names an earlier connection, whose late steps must not undo the addition.
 #ifndef SK_SITE_BROKER_STATE_ADDITION_H
 #define SK_SITE_BROKER_STATE_ADDITION_H
 
@@ -30,6 +31,9 @@ bool sk_mqtt_addition_is_news(const sk_keyspace *keyspace, const sk_mqtt_additio
                               uint64_t generation);
 
 void sk_mqtt_addition_take(sk_mqtt_change *change, sk_slice bytes);
+// Whether a SUBSCRIBE or UNSUBSCRIBE is void, since it would take away what the client has asked for later.
+bool sk_mqtt_addition_has_overtaken(const sk_keyspace *keyspace, const sk_mqtt_session *session,
+                                    const sk_mqtt_record *step);
 // These follow a CONNECT or an UNSUBSCRIBE that has the flag SK_MQTT_DATED.
 void sk_mqtt_addition_on_connect(sk_mqtt_change *change, const sk_mqtt_record *step, uint64_t sequence_before);
 void sk_mqtt_addition_on_unsubscribe(sk_mqtt_change *change, const sk_mqtt_session *session, sk_slice filter);

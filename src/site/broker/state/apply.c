@@ -254,6 +254,8 @@ static void step_of_session(run *in, const sk_mqtt_record *step)
 {
     sk_mqtt_change *change = &in->change;
     sk_mqtt_session *session = &in->actor.session;
+    bool names_filter = step->kind == SK_MQTT_STEP_SUBSCRIBE || step->kind == SK_MQTT_STEP_UNSUBSCRIBE;
+    if (names_filter && sk_mqtt_addition_has_overtaken(change->keyspace, session, step)) return;
     switch (step->kind) {
     case SK_MQTT_STEP_RELEASE:
         sk_mqtt_remove(change, SK_MQTT_KEY2(UNRELEASED, session->number, step->packet_id));
