@@ -81,7 +81,8 @@ static uint64_t time_by_age(sk_broker *broker, const sk_buffer *runs, uint64_t n
     return time_ms > 0 ? (uint64_t)time_ms : 1;
 }
 
-bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t number, sk_mqtt_message *message)
+bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t number, sk_ns age_min,
+                          sk_mqtt_message *message)
 {
     if (!message->arrived_ms) return true;
     uint64_t lone_ms = message->arrived_ms, aged_ms = time_by_age(broker, runs, number, lone_ms);
@@ -90,7 +91,9 @@ bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t num
     sk_outage outage = sk_outage_latest(broker->keyspace);
     if (outage.kind == SK_OUTAGE_GUESSED && time_ms < outage.dark.from_ms && time_ms < lone_ms)
         time_ms = sk_min(lone_ms, outage.dark.from_ms);
-    time_ms = sk_min(time_ms, sk_wall_look(broker->members).now_ms);
+    // A guess may leave no room for its age.
+    uint64_t age_ms = outage.kind == SK_OUTAGE_GUESSED ? 0 : age_min / SK_MS;
+    time_ms = sk_min(time_ms, sk_minus(sk_wall_look(broker->members).now_ms, age_ms));
     if (time_ms != lone_ms) sk_mqtt_received_restamp(broker, message, time_ms);
     message->arrived_ms = time_ms;
     if (outage.kind == SK_OUTAGE_GUESSED && time_ms < outage.dark.from_ms) return false; // no confirmation will move it

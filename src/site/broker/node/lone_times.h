@@ -18,8 +18,9 @@ enum sk_mqtt_record_kind sk_mqtt_lone_note(sk_broker *broker, sk_buffer *runs, i
                                            uint64_t number); // returns its mark
 // Makes the only run of another node's messages, as if the newest of them had just arrived.
 void sk_mqtt_lone_assume(sk_broker *broker, sk_buffer *runs, uint64_t newest_ms);
-// False: it keeps its mark.
-bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t number, sk_mqtt_message *message);
+// The message is known to be at least `age_min` old. False: it keeps its mark.
+bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t number, sk_ns age_min,
+                          sk_mqtt_message *message);
 
 // A message that is stamped by the site's guess names it by this time. 0: the site's time is sure.
 uint64_t sk_mqtt_guess_began_ms(const sk_broker *broker);

@@ -345,11 +345,13 @@ typedef struct move {
 // False: its true time is not known.
 static bool restamp(sk_broker *broker, const moved *one, const sk_mqtt_record *step, sk_mqtt_message *message)
 {
-    if (origin_of(one->key) == broker->env->identity.node)
-        return sk_mqtt_lone_restamp(broker, &broker->spool.lone_runs, one->ours ? step->number : 0, message);
+    if (origin_of(one->key) == broker->env->identity.node) {
+        sk_ns age_min = one->ours ? 0 : broker->env->now - broker->env->started;
+        return sk_mqtt_lone_restamp(broker, &broker->spool.lone_runs, one->ours ? step->number : 0, age_min, message);
+    }
     sk_buffer runs = {0};
     sk_mqtt_lone_assume(broker, &runs, newest_time_of(broker, origin_of(one->key)));
-    (void)sk_mqtt_lone_restamp(broker, &runs, 0, message);
+    (void)sk_mqtt_lone_restamp(broker, &runs, 0, 0, message);
     sk_buffer_deinit(&runs);
     return false;
 }
