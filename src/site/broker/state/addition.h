@@ -5,7 +5,7 @@
 // filter too many costs messages, while a missing one can cost an alarm. So an addition never removes a subscription or
 // lowers its QoS, and it counts unless the client has surely *withdrawn* it since: by unsubscribing from the filter, or
 // by beginning another session. A session's WITHDRAWN rows have the times of those, and only the last few are kept.
-// A row without a time names an earlier connection, whose late steps must not undo the addition.
+// An addition may leave a row without a time. That names an earlier connection, whose late steps must not undo it.
 #ifndef SK_SITE_BROKER_STATE_ADDITION_H
 #define SK_SITE_BROKER_STATE_ADDITION_H
 
