@@ -34,7 +34,7 @@ struct sim_conservation {
     sk_ns subscribed_at;
     const char *waits[SIM_ROGUE_CLIENT + 1];
     uint32_t cool[SIM_SENSORS + 1][2];           // acknowledged since the last hot one, by sensor and zone
-    uint32_t raised_by[SIM_PLACES][SIM_SENSORS]; // the edge reading whose alarm stands, by the events read so far
+    uint32_t raised_by[SIM_PLACES][SIM_SENSOR_PROGRAM + 1]; // a late reading whose alarm stands, by the events read so far
     uint64_t stamp_ms;
     uint32_t online[SIM_PLACES]; // a bit for each sensor, as last heard there
     uint32_t overflowed;         // a bit for each place
@@ -156,11 +156,17 @@ static bool lies_in_gap(const sim_conservation *books, const sim_reading *readin
            (far && sim_risk_lost_between(risk, SK_SPACE_FIRST_ID, reading->sent_ms, reading->acknowledged_ms));
 }
 
+// Unless it is an edge's, a reading is out of order only as the first of two sendings, which fires once more when it comes late.
+static bool may_fire_out_of_order(const sim_reading *reading, enum sim_place place)
+{
+    return reading->kind == SIM_READING_EDGE || reading->copies[place] > 1;
+}
+
 // The cool readings between two hot ones may wait on a node that is cut off. The rule then sees one excursion, and the
 // second hot reading has its alarm if the first one's lasts beyond it. One alarm stands for one such reading.
 static bool shares_alarm(const sim_conservation *books, const sim_reading *reading, enum sim_place place)
 {
-    for (const sim_reading *at = reading - 1; reading->kind == SIM_READING_EDGE && at > books->list; at--) {
+    for (const sim_reading *at = reading - 1; at > books->list; at--) {
         if (!at->hot || at->kind != reading->kind || at->sensor != reading->sensor) continue;
         if (at->ended_by[place == SIM_PLACE_FAR_ALARMS] > reading->number) return true;
         if (!at->copies[place]) return false;
@@ -171,7 +177,7 @@ static bool shares_alarm(const sim_conservation *books, const sim_reading *readi
 // Likewise, but the first hot reading's alarm has not ended, since the second is the sensor's last.
 static bool has_standing_alarm(const sim_conservation *books, const sim_reading *reading, enum sim_place place)
 {
-    uint32_t raised_by = reading->kind == SIM_READING_EDGE ? books->raised_by[place][reading->sensor] : 0;
+    uint32_t raised_by = books->raised_by[place][reading->sensor];
     if (!raised_by || raised_by > reading->number) return false;
     enum sim_place series = place == SIM_PLACE_ALARMS ? SIM_PLACE_SERIES : SIM_PLACE_FAR_SERIES;
     for (const sim_reading *later = reading + 1; later <= books->list + books->count; later++) {
@@ -383,7 +389,7 @@ void sim_conservation_event(sim_conservation *books, enum sim_place place, uint6
     if (!reading) return;
     sim_world_reach(books->world, SIM_SOMETIMES_SITE_ALARM);
     if (firing) count_copy(books, place, reading);
-    if (reading->kind != SIM_READING_EDGE) return;
+    if (firing && !may_fire_out_of_order(reading, place)) return;
     uint32_t *raised_by = &books->raised_by[place][reading->sensor];
     if (firing && *raised_by) return; // a late peak, beside the alarm that stands
     uint32_t *ended_by = &books->list[*raised_by].ended_by[place == SIM_PLACE_FAR_ALARMS];
