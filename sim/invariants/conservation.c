@@ -33,8 +33,9 @@ struct sim_conservation {
     bool set_up, begun;
     sk_ns subscribed_at;
     const char *waits[SIM_ROGUE_CLIENT + 1];
-    uint32_t cool[SIM_SENSORS + 1][2];           // acknowledged since the last hot one, by sensor and zone
-    uint32_t raised_by[SIM_PLACES][SIM_SENSOR_PROGRAM + 1]; // a late reading whose alarm stands, by the events read so far
+    uint32_t cool[SIM_SENSORS + 1][2]; // acknowledged since the last hot one, by sensor and zone
+    uint32_t raised_by[SIM_PLACES]
+                      [SIM_SENSOR_PROGRAM + 1]; // a late reading whose alarm stands, by the events read so far
     uint64_t stamp_ms;
     uint32_t online[SIM_PLACES]; // a bit for each sensor, as last heard there
     uint32_t overflowed;         // a bit for each place

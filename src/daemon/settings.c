@@ -254,7 +254,7 @@ static const sk_setting rows[] = {
     {"peer-inflight-max", SK_SETTING_SIZE, FIELD(peer_inflight_max), "4mb", 64 * KB, GB, NULL,
      "bytes of a space sent to one peer and not yet acknowledged; twice that to a raft follower that catches up"},
     {"peer-inflight-messages", SK_SETTING_NUMBER, FIELD(peer_inflight_messages), "256", 1, 65536, NULL,
-     "messages of a space sent to one peer and not yet acknowledged; a raft follower that catches up may have two"},
+     "messages of a space sent to one peer and not yet acknowledged; twice that to a raft follower that catches up"},
     {"peer-output-max", SK_SETTING_SIZE, FIELD(peer_output_max), "64mb", 64 * KB, 64 * GB, NULL,
      "a link with more unsent bytes is closed and dialled again"},
 };

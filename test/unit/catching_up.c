@@ -12,15 +12,15 @@ typedef struct site {
     unsigned written;
 } site;
 
-static void site_open_with(site *s, size_t writers, size_t window_of_3, bool one_at_a_time)
+static void site_open_with(site *s, size_t writers, size_t window_of_3, uint32_t messages)
 {
     group *g = &s->g;
     group_prepare(g, 3);
     for (sk_node_id id = 1; id <= 3; id++) {
         sk_limits *limits = &g->nodes[id].config.limits;
         limits->message_bytes_max = VALUE;
-        limits->inflight_bytes_max = one_at_a_time ? VALUE / 4 : INFLIGHT;
-        if (one_at_a_time) limits->inflight_count_max = 1;
+        limits->inflight_bytes_max = messages == 1 ? VALUE / 4 : INFLIGHT;
+        if (messages) limits->inflight_count_max = messages;
         limits->window_bytes_max = id == 3 ? window_of_3 : WINDOW;
         limits->log_bytes_max = 3 * WINDOW;
     }
@@ -40,7 +40,7 @@ static void site_open_with(site *s, size_t writers, size_t window_of_3, bool one
 
 static void site_open(site *s, size_t writers)
 {
-    site_open_with(s, writers, WINDOW, false);
+    site_open_with(s, writers, WINDOW, 0);
 }
 
 static void site_close(site *s)
@@ -117,16 +117,18 @@ static void O27_a_follower_gains_on_a_full_load(void **state)
     }
 }
 
-static void O27_it_gains_where_one_value_fills_the_window(void **state)
+static void O27_it_gains_where_few_values_fill_the_window(void **state)
 {
-    site s;
-    site_open_with(&s, 4, WINDOW, true);
-    load(&s, 300 * SK_MS);
-    s.g.nodes[3].disk_stopped = true;
-    load(&s, 300 * SK_MS);
-    s.g.nodes[3].disk_stopped = false;
-    load_until_near(&s);
-    site_close(&s);
+    for (uint32_t messages = 1; messages <= 2; messages++) {
+        site s;
+        site_open_with(&s, 4, WINDOW, messages);
+        load(&s, 300 * SK_MS);
+        s.g.nodes[3].disk_stopped = true;
+        load(&s, 300 * SK_MS);
+        s.g.nodes[3].disk_stopped = false;
+        load_until_near(&s);
+        site_close(&s);
+    }
 }
 
 static void O27_a_slow_follower_gets_two_windows_at_most(void **state)
@@ -154,7 +156,7 @@ static void O27_a_slow_follower_gets_two_windows_at_most(void **state)
 static void O27_what_found_no_room_is_sent_again_at_once(void **state)
 {
     site s;
-    site_open_with(&s, 2, VALUE, false);
+    site_open_with(&s, 2, VALUE, 0);
     group *g = &s.g;
     group_run(g, SK_S);
     assert_int_equal(load(&s, 1), 2);
@@ -166,7 +168,7 @@ static void O27_what_found_no_room_is_sent_again_at_once(void **state)
 static void O27_a_small_window_takes_a_whole_message_for_each_sync(void **state)
 {
     site s;
-    site_open_with(&s, 1, 500, false);
+    site_open_with(&s, 1, 500, 0);
     group *g = &s.g;
     for (sk_node_id id = 1; id <= 2; id++) group_unlink(g, id, 3);
     for (int i = 0; i < 200; i++) assert_string_equal(group_ask(g, 1, s.writers, "SET k v"), "+OK\r\n");
@@ -307,7 +309,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(O27_a_follower_gains_on_a_full_load),
-        cmocka_unit_test(O27_it_gains_where_one_value_fills_the_window),
+        cmocka_unit_test(O27_it_gains_where_few_values_fill_the_window),
         cmocka_unit_test(O27_a_slow_follower_gets_two_windows_at_most),
         cmocka_unit_test(O27_what_found_no_room_is_sent_again_at_once),
         cmocka_unit_test(O27_a_small_window_takes_a_whole_message_for_each_sync),

@@ -10,7 +10,7 @@ static void check_peers(const sk_raft_replica *raft)
         if (i == raft->self_slot) continue;
         SK_ASSERT(peer->matched < peer->next && peer->next <= raft->log.last + 1); // I6
         SK_ASSERT(peer->round <= raft->round && peer->lease_from <= raft->now);
-        SK_ASSERT(peer->inflight.count <= sk_raft_later(raft->limits.inflight_count_max, 2));
+        SK_ASSERT(peer->inflight.count <= (size_t)raft->limits.inflight_count_max * 2);
         SK_ASSERT(peer->progress == SK_RAFT_REPLICATE || peer->inflight.count == 0);
         SK_ASSERT(!peer->lost || peer->recovering);
         size_t bytes = 0;

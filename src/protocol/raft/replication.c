@@ -119,12 +119,16 @@ static size_t inflight_bytes_max(const sk_raft_replica *raft, const sk_raft_peer
     return raft->limits.inflight_bytes_max * (catches_up ? 2 : 1);
 }
 
+static bool has_two_windows(const sk_raft_replica *raft, const sk_raft_peer *peer)
+{
+    return inflight_bytes_max(raft, peer) > raft->limits.inflight_bytes_max;
+}
+
 // One message may fill a whole window. A peer that catches up then gets a second, but only in a later turn, which
 // knows whether the first has crowded the link.
 static bool may_send_second(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
-    return peer->inflight.count == 1 && peer->sent < raft->now &&
-           inflight_bytes_max(raft, peer) > raft->limits.inflight_bytes_max;
+    return peer->inflight.count == 1 && peer->sent < raft->now && has_two_windows(raft, peer);
 }
 
 static bool may_send(const sk_raft_replica *raft, const sk_raft_peer *peer)
@@ -136,7 +140,8 @@ static bool may_send(const sk_raft_replica *raft, const sk_raft_peer *peer)
     if (peer->progress == SK_RAFT_SNAPSHOT) return false;
     if (peer->progress == SK_RAFT_PROBE) return !peer->probing;
     if (may_send_second(raft, peer)) return true;
-    return peer->next <= raft->log.last && peer->inflight.count < raft->limits.inflight_count_max &&
+    size_t count_max = (size_t)raft->limits.inflight_count_max * (has_two_windows(raft, peer) ? 2 : 1);
+    return peer->next <= raft->log.last && peer->inflight.count < count_max &&
            peer->inflight_bytes < inflight_bytes_max(raft, peer);
 }
 
