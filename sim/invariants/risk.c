@@ -21,8 +21,9 @@ struct sim_risk {
     sim_world *world;
     memory_commit *list; // those that are undecided or lost, oldest first
     size_t count;
-    uint64_t delicate_term, delicate_index;               // the last that were called so
-    sk_raft_position noted[SK_NODES_MAX + 1][SPACES_MAX]; // each leader's latest
+    uint64_t delicate_term, delicate_index;                // the last that were called so
+    sk_raft_position noted[SK_NODES_MAX + 1][SPACES_MAX];  // each leader's latest
+    sk_raft_position synced[SK_NODES_MAX + 1][SPACES_MAX]; // the end of each log on disk, when last seen
     uint64_t crashed_ms[SK_NODES_MAX + 1];
 };
 
@@ -51,10 +52,24 @@ void sim_risk_stopped(sim_risk *risk, const sim_computer *computer)
     risk->crashed_ms[computer->id] = sim_world_wall_ms(risk->world);
 }
 
+// A node may sync an entry and stop before the others' memories commit it.
+static uint64_t disks_with(const sim_risk *risk, uint32_t space, sk_raft_position entry)
+{
+    uint64_t disks = 0;
+    for (sk_node_id id = 1; id <= risk->world->computer_count; id++) {
+        sk_raft_position synced = risk->synced[id][space];
+        if (synced.term == entry.term && synced.index >= entry.index) disks |= (uint64_t)1 << id;
+    }
+    return disks;
+}
+
 // A leader is the first to know of its commits.
 static void note(sim_risk *risk, const sk_space *space)
 {
     const sk_raft_replica *raft = raft_of(space);
+    const sk_raft_log *log = &raft->log;
+    if (space->id < SPACES_MAX)
+        risk->synced[raft->self][space->id] = (sk_raft_position){log->durable, sk_raft_log_term(log, log->durable)};
     if (raft->commit == raft->stable || raft->role != SK_RAFT_LEADER) return;
     uint64_t term = sk_raft_log_term(&raft->log, raft->commit);
     SK_ASSERT(space->id < SPACES_MAX);
@@ -63,8 +78,12 @@ static void note(sim_risk *risk, const sk_space *space)
     *noted = (sk_raft_position){raft->commit, term};
     sim_world_reach(risk->world, SIM_SOMETIMES_FROM_MEMORY);
     risk->list = sk_realloc(risk->list, (risk->count + 1) * sizeof *risk->list);
-    risk->list[risk->count++] = (memory_commit){
-        space->id, raft->commit, term, sk_gaps_of(space->machine).count, sim_world_wall_ms(risk->world), false, 0};
+    risk->list[risk->count++] = (memory_commit){space->id,
+                                                raft->commit,
+                                                term,
+                                                sk_gaps_of(space->machine).count,
+                                                sim_world_wall_ms(risk->world),
+                                                .disks = disks_with(risk, space->id, *noted)};
 }
 
 // Two intervals by the slowest clock.
