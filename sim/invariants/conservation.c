@@ -34,8 +34,8 @@ struct sim_conservation {
     sk_ns subscribed_at;
     const char *waits[SIM_ROGUE_CLIENT + 1];
     uint32_t cool[SIM_SENSORS + 1][2]; // acknowledged since the last hot one, by sensor and zone
-    uint32_t raised_by[SIM_PLACES]
-                      [SIM_SENSOR_PROGRAM + 1]; // a late reading whose alarm stands, by the events read so far
+    // A late reading whose alarm stands, by the events read so far. A sensor's edge readings have their own series.
+    uint32_t raised_by[SIM_PLACES][SIM_SENSOR_PROGRAM + 1][2];
     uint64_t stamp_ms;
     uint32_t online[SIM_PLACES]; // a bit for each sensor, as last heard there
     uint32_t overflowed;         // a bit for each place
@@ -178,7 +178,7 @@ static bool shares_alarm(const sim_conservation *books, const sim_reading *readi
 // Likewise, but the first hot reading's alarm has not ended, since the second is the sensor's last.
 static bool has_standing_alarm(const sim_conservation *books, const sim_reading *reading, enum sim_place place)
 {
-    uint32_t raised_by = books->raised_by[place][reading->sensor];
+    uint32_t raised_by = books->raised_by[place][reading->sensor][reading->kind == SIM_READING_EDGE];
     if (!raised_by || raised_by > reading->number) return false;
     enum sim_place series = place == SIM_PLACE_ALARMS ? SIM_PLACE_SERIES : SIM_PLACE_FAR_SERIES;
     for (const sim_reading *later = reading + 1; later <= books->list + books->count; later++) {
@@ -391,7 +391,7 @@ void sim_conservation_event(sim_conservation *books, enum sim_place place, uint6
     sim_world_reach(books->world, SIM_SOMETIMES_SITE_ALARM);
     if (firing) count_copy(books, place, reading);
     if (firing && !may_fire_out_of_order(reading, place)) return;
-    uint32_t *raised_by = &books->raised_by[place][reading->sensor];
+    uint32_t *raised_by = &books->raised_by[place][reading->sensor][reading->kind == SIM_READING_EDGE];
     if (firing && *raised_by) return; // a late peak, beside the alarm that stands
     uint32_t *ended_by = &books->list[*raised_by].ended_by[place == SIM_PLACE_FAR_ALARMS];
     if (*raised_by && reading->number > *ended_by) *ended_by = reading->number;
