@@ -338,6 +338,38 @@ static void a_detached_node_is_not_awaited_under_the_same_guess(void **state)
     close_site(s);
 }
 
+// Reports at the first machine, and returns the time that its mergeable series has got.
+static int64_t stamp_copy(site *s)
+{
+    (void)report(s, FIRST, "21");
+    return strtoll(strchr(say_to(s, FIRST, "TS.GET edge/copy{topic=edge/t}"), ':') + 1, NULL, 10);
+}
+
+static void later_writes_do_not_hide_a_missed_confirmation(void **state)
+{
+    site *s = open_site(8);
+    char line[100];
+    open_boiler(s);
+    start_others(s, true);
+    s->g.post = only_clocks;
+    for (sk_node_id id = 1; id < FIRST; id++) group_unlink(&s->g, id, FIRST);
+    run(s, 5 * SK_S);
+    snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(&s->g));
+    (void)say(s, line);
+    run(s, 15 * SK_S);
+    int64_t time_ms = stamp_copy(s);
+    for (sk_node_id id = 1; id < FIRST; id++) group_link(&s->g, id, FIRST);
+    for (int i = 0; i < 200; i++) {
+        if (i == 15) s->g.post = NULL;
+        (void)say_to(s, FIRST, "SET edge/k v");
+        run(s, 20 * SK_MS);
+    }
+    run(s, 5 * SK_S);
+    snprintf(line, sizeof line, "TS.RANGE edge/copy{topic=edge/t} %" PRId64 " %" PRId64 " NOTES", time_ms, time_ms);
+    assert_non_null(strstr(say(s, line), "not sure of the time"));
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(its_readings_get_the_time_that_the_others_bring),
@@ -348,6 +380,7 @@ int main(void)
                                        cmocka_unit_test(old_readings_without_room_do_not_pass_for_the_present),
                                        cmocka_unit_test(another_node_leaves_them_to_their_origin),
                                        cmocka_unit_test(a_detached_node_is_not_awaited_under_the_same_guess),
-                                       cmocka_unit_test(a_node_that_misses_the_confirmation_goes_on_guessing)};
+                                       cmocka_unit_test(a_node_that_misses_the_confirmation_goes_on_guessing),
+                                       cmocka_unit_test(later_writes_do_not_hide_a_missed_confirmation)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

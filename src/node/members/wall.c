@@ -296,11 +296,19 @@ bool sk_wall_guesses_alone(sk_members *members)
     return !members->wall.is_back && sk_wall_look(members).is_guess;
 }
 
+// A time that the site counts on against fallen clocks may prove wrong just as a guess may.
+static bool may_step_back(sk_members *members)
+{
+    if (!members->wall.watch.has_fallen) return false;
+    sk_wall wall = sk_wall_look(members);
+    return wall.in_doubt && !wall.runs_slow;
+}
+
 void sk_wall_note_mergeable_write(sk_members *members)
 {
     sk_own_wall *own = &members->wall;
-    // A time that the site counts on against fallen clocks may prove wrong just as a guess may.
-    if (own->is_back && (own->is_guess || (own->watch.has_fallen && sk_wall_look(members).is_counted))) {
+    sk_wall_end_guess(members); // or this write would hide a step since the last one
+    if (own->is_back && (own->is_guess || (may_step_back(members) && sk_wall_look(members).is_counted))) {
         if (!own->guessed_to_ms) own->guessed_from_ms = logged_now_ms(members) - SK_WALL_SET_MS;
         own->guessed_to_ms = logged_now_ms(members) + SK_WALL_SET_MS;
         own->guessed_logged_ms = own->logged_ms;
@@ -318,7 +326,7 @@ void sk_wall_end_guess(sk_members *members)
     sk_own_wall *own = &members->wall;
     if (own->is_guess || !own->guessed_to_ms) return;
     bool has_stepped = llabs(own->logged_ms - own->guessed_logged_ms) > SK_WALL_APART_MS;
-    if (!has_stepped && own->watch.has_fallen && sk_wall_look(members).in_doubt) return; // the step may still come
+    if (!has_stepped && may_step_back(members)) return;
     if (has_stepped) {
         if (!own->lone_to_ms) own->lone_from_ms = own->guessed_from_ms;
         own->lone_to_ms = own->guessed_to_ms;
