@@ -133,6 +133,28 @@ static void O01_no_seat_is_vacated_for_a_directory_that_does_not_answer(void **s
     cluster_close(c);
 }
 
+// Node 3 answers the leader's round, and is cut off before the entry. It may then elect the old holder.
+static void O01_a_newcomer_does_not_commit_its_own_seat(void **state)
+{
+    cluster *c = founded(3, 1);
+    lead(c, 1);
+    write_all(c, 1, "a");
+    sk_mark original = c->nodes[2].mark;
+    stop(c, 2);
+    c->nodes[2].mark = ++c->mark_last;
+    cluster_start(c, 2, false);
+    write_all(c, 1, "with a copy of 2");
+    give_seat(c, 2);
+    for (int i = 0; i < 10000 && sk_raft.peer_status(c->nodes[1].replica, 2).seat == original; i++)
+        cluster_run(c, SK_MS / 4);
+    stop(c, 3);
+    assert_int_equal(sk_raft.peer_status(c->nodes[1].replica, 2).seat, 0);
+    uint64_t write = cluster_submit(c, 1, "without 3");
+    cluster_run(c, 5 * SK_S);
+    assert_int_not_equal(c->ends[write].kind, END_APPLIED);
+    cluster_close(c);
+}
+
 // Node 3 has only just gone, so its last answer is recent. Once node 2's seat is vacant, nothing commits without node 3.
 static void O01_no_seat_is_vacated_on_the_last_answer_of_a_dead_node(void **state)
 {
@@ -527,7 +549,9 @@ int main(void)
         cmocka_unit_test(O01_snapshots_carry_the_seats),
         cmocka_unit_test(O01_directories_are_counted_along_the_log),
         cmocka_unit_test(O01_no_seat_is_taken_that_a_majority_needs),
+        cmocka_unit_test(O01_a_newcomer_does_not_commit_its_own_seat),
         cmocka_unit_test(O01_no_seat_is_vacated_for_a_directory_that_does_not_answer),
+        cmocka_unit_test(O01_a_newcomer_does_not_commit_its_own_seat),
         cmocka_unit_test(O01_no_seat_is_vacated_on_the_last_answer_of_a_dead_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
