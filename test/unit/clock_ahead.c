@@ -82,10 +82,75 @@ static void a_time_to_live_counts_from_the_later_clock(void **state)
     group_close(&g);
 }
 
+// The machine with the right clock starts two hours after a power cut, and then others whose clocks are behind.
+static void start_alone(group *g, size_t count)
+{
+    group_prepare(g, count);
+    for (sk_node_id id = 1; id <= count; id++) g->nodes[id].wall_error_ms = -2 * HOUR_MS;
+    group_open(g);
+    GROUP_UNTIL(g, group_leader(g));
+    group_run(g, SK_S);
+    assert_int_equal(say(g, RIGHT, "TS.ADD s * 1")[0], ':');
+    (void)say(g, RIGHT, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt");
+    (void)say(g, RIGHT, "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 1 failover manual");
+    group_run(g, 3 * SK_S);
+    for (sk_node_id id = 1; id <= count; id++) group_stop(g, id);
+    g->nodes[RIGHT].wall_error_ms = 0;
+    g->nodes[2].wall_error_ms = -HOUR_MS;
+    g->nodes[3].wall_error_ms = -3 * HOUR_MS;
+    group_start(g, RIGHT);
+    group_run(g, 3 * SK_S);
+}
+
+static long long stamp(group *g, const char *command)
+{
+    const char *reply = strchr(say(g, RIGHT, command), ':');
+    assert_non_null(reply);
+    return strtoll(reply + 1, NULL, 10);
+}
+
+static void a_mergeable_series_does_not_go_back(void **state)
+{
+    for (size_t count = 3; count <= NODES; count++) {
+        group g;
+        start_alone(&g, count);
+        (void)stamp(&g, "TS.ADD edge/t * 1");
+        for (sk_node_id id = 2; id <= count / 2 + 1; id++) {
+            group_start(&g, id);
+            group_run(&g, 5 * SK_S);
+            assert_true(llabs(stamp(&g, "TS.ADD edge/t * 2") - group_wall_ms(&g)) < 1000);
+            assert_true(llabs(stamp(&g, "TS.MADD edge/t * 3") - group_wall_ms(&g)) < 1000);
+        }
+        char command[80];
+        long long brought_ms = group_wall_ms(&g) - HOUR_MS;
+        snprintf(command, sizeof command, "TS.ADD edge/t %lld 4", brought_ms);
+        assert_int_equal(stamp(&g, command), brought_ms);
+        group_close(&g);
+    }
+}
+
+static void a_stamp_by_a_peers_wrong_clock_has_the_note(void **state)
+{
+    group g;
+    start_alone(&g, NODES);
+    (void)stamp(&g, "TS.ADD gw/t * 1");
+    group_start(&g, 2);
+    group_run(&g, 20 * SK_S);
+    long long time_ms = stamp(&g, "TS.ADD gw/t * 2");
+    g.nodes[2].wall_error_ms = 0;
+    group_run(&g, 10 * SK_S);
+    char command[80];
+    snprintf(command, sizeof command, "TS.RANGE gw/t %lld %lld NOTES", time_ms, time_ms);
+    assert_non_null(strstr(say(&g, RIGHT, command), "guess"));
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_does_not_take_the_others_along),
                                        cmocka_unit_test(it_ends_no_key_early),
-                                       cmocka_unit_test(a_time_to_live_counts_from_the_later_clock)};
+                                       cmocka_unit_test(a_time_to_live_counts_from_the_later_clock),
+                                       cmocka_unit_test(a_mergeable_series_does_not_go_back),
+                                       cmocka_unit_test(a_stamp_by_a_peers_wrong_clock_has_the_note)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -161,19 +161,20 @@ bool sk_other_times_write_kept_time(const sk_space *home, sk_buffer *order)
     return false;
 }
 
-// Returns our node's time, or 0 if that is not sure.
+// Returns the time by which the space stamps, or 0 if that is not sure.
 static uint64_t check_own_clock(sk_space *space)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
     sk_wall wall = sk_wall_look(space->members);
     bool is_back = space->members->wall.is_back;
     if (wall.is_guess || space->clock.is_guess || (is_back && is_catching_up(home_of(space)))) return 0;
-    int64_t offset_ms = (int64_t)wall.now_ms - (int64_t)(space->env->now / SK_MS);
+    uint64_t now_ms = wall.agreed ? wall.now_ms : wall.earliest_ms;
+    int64_t offset_ms = (int64_t)now_ms - (int64_t)(space->env->now / SK_MS);
     bool is_refuted = keeper->unchecked.to_ms && llabs(offset_ms - keeper->unchecked_ms) >= SK_SECOND_STEP_MIN_MS;
     if (is_refuted) keeper->refuted = keeper->unchecked;
     if (is_refuted || is_back) keeper->unchecked = (sk_time_period){0};
     keeper->unchecked_ms = offset_ms;
-    return wall.now_ms;
+    return now_ms;
 }
 
 void sk_other_times_note_write(sk_space *space)

@@ -13,6 +13,7 @@
 enum { VERSION_PLAIN = 0, VERSION_WITH_SAMPLE = 1 };
 enum { COUNTED_EXACTLY_MAX = 256 * 1024, SLICE_OVERHEAD = 256, SLICE_WORK = 8 };
 enum { SLICES_CHANGED_MAX = 16384, DEADLINE_GRAIN_MS = 10 * 60 * 1000 };
+enum { JUST_NOW_MS = 5000 };
 
 static sk_series_store store_of(const sk_command_call *call)
 {
@@ -190,6 +191,24 @@ static const char *add(adder *self, sk_sample sample)
     return NULL;
 }
 
+// While the clocks are apart, the site may take up a time before what this node has stamped by its own clock. The series
+// then stays with that clock, so that its newest sample is the latest. Returns what to add to a time of arrival.
+static uint64_t own_clock_lead_ms(const adder *self, uint64_t arrived_ms, uint64_t step_ms)
+{
+    uint64_t site_ms = sk_merge_wall_ms(self->call), own_ms = self->call->context->later_ms;
+    if (!own_ms || !self->count || arrived_ms + JUST_NOW_MS < site_ms || arrived_ms > site_ms + JUST_NOW_MS) return 0;
+    uint64_t newest_ms = self->tail[self->count - 1].time;
+    if (newest_ms <= site_ms + JUST_NOW_MS || newest_ms > own_ms + JUST_NOW_MS) return 0;
+    return (own_ms - site_ms) / step_ms * step_ms;
+}
+
+// `asked` is the time as the command has it.
+static const char *add_as_asked(adder *self, sk_slice asked, sk_sample *sample)
+{
+    if (sk_slice_equal(asked, sk_slice_text("*"))) sample->time += own_clock_lead_ms(self, sample->time, 1);
+    return add(self, *sample);
+}
+
 static void reply_time(sk_command_call *call, const char *error, uint64_t time)
 {
     if (error) sk_reply_error(&call->reply, error);
@@ -205,7 +224,7 @@ void sk_merge_ts_add(sk_command_call *call)
     if (!error) error = parse_options(call, 4, &options);
     sk_series_card card = card_of(&options, call->argc > 4 ? VERSION_WITH_SAMPLE : VERSION_PLAIN);
     if (!error) error = open_series(&all, call->argv[1], &card);
-    if (!error) error = add(&all, sample);
+    if (!error) error = add_as_asked(&all, call->argv[2], &sample);
     close_series(&all);
     if (!error) describe_as_writer(call, call->argv[1], &options.description);
     reply_time(call, error, sample.time);
@@ -222,7 +241,7 @@ void sk_merge_ts_madd(sk_command_call *call)
         const char *error =
             sk_sample_of(call->argv[i + 1], call->argv[i + 2], (int64_t)sk_merge_wall_ms(call), &sample);
         if (!error) error = open_series(&all, call->argv[i], NULL);
-        if (!error) error = add(&all, sample);
+        if (!error) error = add_as_asked(&all, call->argv[i + 1], &sample);
         reply_time(call, error, sample.time);
     }
     close_series(&all);
@@ -256,6 +275,8 @@ void sk_merge_ts_ingest(sk_command_call *call)
         sk_free_times_next_batch(&times, batch.head.timing);
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample);) {
             sk_series_store store = store_of(call);
+            if (times.timing.step_ms && !times.timing.repeatable) // a repeat is known by its time
+                sample.time += own_clock_lead_ms(&all, sample.time, times.timing.step_ms);
             if (!sk_free_time_merged(&times, &store, all.key, all.tail, all.count, &sample)) continue;
             if (times.timing.step_ms) all.series.horizon = 0; // a reading is kept, since our clock may be ahead
             const char *refusal = add(&all, sample);
