@@ -115,8 +115,8 @@ static void face_tls_facts(sk_node_host *interface, sk_tls_facts *out)
 static bool face_certify(sk_node_host *interface, sk_node_id node, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities)
 {
-    return sk_security_certify(&host_of(interface)->security, node, SK_PKI_NODE_DAYS, public_key, hosts, certificate,
-                               authorities);
+    sk_pki_subject subject = {.node = node, .days = SK_PKI_NODE_DAYS};
+    return sk_security_certify(&host_of(interface)->security, subject, public_key, hosts, certificate, authorities);
 }
 
 static uint64_t face_seal_authority(sk_node_host *interface, const uint8_t *public_key, sk_buffer *box)

@@ -5,14 +5,22 @@
 #include "wire/codec.h"
 #include "wire/frame.h"
 
-enum renewal_message { OFFER = 1, WANT, KEY, ASK, ANSWER };
+enum renewal_message { OFFER = 1, WANT, KEY, ASK, ANSWER, STRETCH };
 enum { CLOCKS_APART_MAX_S = SK_TLS_DAY_S / 2 }; // a certificate begins a day before it is made
+// Before the alarm, but no sooner than needed, since Apple's systems refuse a certificate that is stretched.
+enum { STRETCH_AT_S = 35 * SK_TLS_DAY_S };
+enum { LIFE_MAX_S = SK_PKI_NODE_LIFE_DAYS_MAX * SK_TLS_DAY_S };
 
 static const sk_ns renewal_pause = 2 * SK_S; // for the other peers' answers to the same question
 
 static int64_t wall_s(void)
 {
     return (int64_t)(sk_clock_wall_us() / 1000000);
+}
+
+static int64_t site_s(const sk_security *security)
+{
+    return wall_s() + security->site_ahead_s;
 }
 
 static void send_message(sk_renewal *renewal, sk_node_id peer, enum renewal_message kind, sk_slice body)
@@ -101,6 +109,35 @@ static void list_kept(const char *dir, sk_buffer *out)
     sk_buffer_deinit(&all);
 }
 
+// It is about to end, or was made by a time that has been taken back since.
+static bool misfits_site(const sk_security *security)
+{
+    const sk_certificate *own = &security->tls->own;
+    int64_t now = site_s(security), left = own->not_after - now;
+    return left < STRETCH_AT_S || left > LIFE_MAX_S || now < own->not_before;
+}
+
+// Whether the next certificate is a stretched one. That stays so until the clock is set.
+static bool stretches(const sk_security *security)
+{
+    const sk_certificate *own = &security->tls->own;
+    return security->site_ahead_s >= SK_TLS_DAY_S &&
+           (misfits_site(security) || own->not_after - own->not_before > LIFE_MAX_S);
+}
+
+static int64_t first_day_kept(const sk_security *security)
+{
+    const sk_tls *tls = security->tls;
+    return tls->own.not_before <= site_s(security) ? tls->own.not_before : tls->authority.not_before;
+}
+
+static void stretch(sk_pki_subject *subject, int64_t first_day, int64_t now)
+{
+    subject->now = now;
+    subject->days = SK_PKI_NODE_DAYS;
+    subject->days_back = first_day >= 0 && first_day < now ? (int)((now - first_day) / SK_TLS_DAY_S) : 0;
+}
+
 // If so, `hosts` gets those of the next one, and a zero byte.
 static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
 {
@@ -111,10 +148,13 @@ static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
     if (strcmp(own->name, name) != 0 || now >= own->not_after) return false; // another's work, or a clock to doubt
     if (sk_security_clock_may_be_ahead(renewal->security))
         return false; // devices that have the site's time would refuse it
+    // Peers whose clocks have that date keep their certificates, which would then seem to have ended.
+    if (sk_pki_is_absurd(own, site_s(renewal->security))) return false;
     if (renewal->renewed_at && sk_clock_boot() < renewal->renewed_at + renewal_pause) return false;
     list_missing(renewal->security, hosts);
-    bool due = renewal->hurries || hosts->size || sk_pki_is_aging(own, now) || now < own->not_before ||
-               life > (int64_t)SK_PKI_NODE_LIFE_DAYS_MAX * SK_TLS_DAY_S;
+    bool misfits_clock = sk_pki_is_aging(own, now) || now < own->not_before || life > LIFE_MAX_S;
+    bool misfits = stretches(renewal->security) ? misfits_site(renewal->security) : misfits_clock;
+    bool due = renewal->hurries || hosts->size || misfits;
     list_kept(renewal->security->config.tls_dir, hosts);
     sk_buffer_append_byte(hosts, 0);
     return due;
@@ -136,7 +176,9 @@ static void install(sk_renewal *renewal, sk_slice certificate)
 {
     sk_security *security = renewal->security;
     sk_tls_problem problem;
-    if (!sk_pki_take_certificate(security->config.tls_dir, security->self, certificate, renewal->hurries, &problem)) {
+    int64_t now = site_s(security);
+    if (!sk_pki_take_certificate(security->config.tls_dir, security->self, certificate, now, renewal->hurries,
+                                 &problem)) {
         say_failed(security, &problem);
         return;
     }
@@ -152,6 +194,7 @@ static void sign_own(sk_renewal *renewal, const sk_buffer *hosts)
     const char *dir = security->config.tls_dir;
     sk_pki_subject subject = {
         .node = security->self, .hosts = (const char *)hosts->data, .days = (int)next_days(security)};
+    if (stretches(security)) stretch(&subject, first_day_kept(security), site_s(security));
     sk_pki_bundle bundle = {0};
     sk_tls_problem problem;
     if (sk_pki_own_public_key(dir, &bundle, &problem) && sk_pki_sign(dir, &subject, &bundle, &problem))
@@ -166,11 +209,13 @@ static void ask(sk_renewal *renewal, sk_node_id peer, const sk_buffer *hosts)
     sk_buffer body = {0};
     sk_tls_problem problem;
     if (sk_pki_own_public_key(renewal->security->config.tls_dir, &bundle, &problem)) {
-        sk_write_u64(&body, (uint64_t)wall_s());
+        bool by_site = stretches(renewal->security);
+        sk_write_u64(&body, (uint64_t)(by_site ? site_s(renewal->security) : wall_s()));
         sk_write_u32(&body, next_days(renewal->security));
         sk_write_sized(&body, sk_buffer_slice(&bundle.public_key));
         sk_write_sized(&body, sk_slice_make(hosts->data, hosts->size - 1));
-        send_message(renewal, peer, ASK, sk_buffer_slice(&body));
+        if (by_site) sk_write_u64(&body, (uint64_t)first_day_kept(renewal->security));
+        send_message(renewal, peer, by_site ? STRETCH : ASK, sk_buffer_slice(&body));
     } else {
         say_failed(renewal->security, &problem);
     }
@@ -178,16 +223,18 @@ static void ask(sk_renewal *renewal, sk_node_id peer, const sk_buffer *hosts)
     sk_pki_bundle_deinit(&bundle);
 }
 
-static void on_ask(sk_renewal *renewal, sk_node_id peer, sk_reader *reader)
+static void on_ask(sk_renewal *renewal, sk_node_id peer, bool by_site, sk_reader *reader)
 {
-    uint64_t theirs = sk_read_u64(reader), ours = (uint64_t)wall_s();
+    uint64_t theirs = sk_read_u64(reader), ours = (uint64_t)(by_site ? site_s(renewal->security) : wall_s());
     uint32_t days = sk_read_u32(reader);
     sk_slice public_key = sk_read_sized(reader), hosts = sk_read_sized(reader);
+    sk_pki_subject subject = {.node = peer, .days = (int)days};
+    if (by_site) stretch(&subject, (int64_t)sk_read_u64(reader), (int64_t)ours);
     if (reader->bad || !days || days > SK_PKI_NODE_DAYS) return;
     if ((theirs > ours ? theirs - ours : ours - theirs) > CLOCKS_APART_MAX_S) return;
     sk_buffer certificate = {0}, authorities = {0};
     if (renewal->security->issues)
-        (void)sk_security_certify(renewal->security, peer, (int)days, public_key, hosts, &certificate, &authorities);
+        (void)sk_security_certify(renewal->security, subject, public_key, hosts, &certificate, &authorities);
     send_message(renewal, peer, ANSWER, sk_buffer_slice(&certificate));
     sk_buffer_deinit(&certificate);
     sk_buffer_deinit(&authorities);
@@ -239,7 +286,8 @@ void sk_renewal_receive(sk_renewal *renewal, sk_node_id peer, sk_slice payload)
     case OFFER: want_key(renewal, peer); break;
     case WANT: on_want(renewal, peer, sk_read_u8(&reader)); break;
     case KEY: on_key(renewal, peer, sk_read_bytes(&reader, sk_reader_left(&reader))); break;
-    case ASK: on_ask(renewal, peer, &reader); break;
+    case ASK: on_ask(renewal, peer, false, &reader); break;
+    case STRETCH: on_ask(renewal, peer, true, &reader); break;
     case ANSWER: on_answer(renewal, sk_read_bytes(&reader, sk_reader_left(&reader))); break;
     default: break;
     }

@@ -5,11 +5,15 @@
 //     WANT    rank                   send it, if it is of a newer authority than mine
 //     KEY     PEM
 //     ASK     time, public key, hosts    my certificate is due. Ignored unless our clocks agree
+//     STRETCH the same, and a first day  likewise, but the time is the site's. Ignored unless we agree on that
 //     ANSWER  PEM, or nothing            nothing: your clock is right, but I have no key
 //
 // A certificate is due when it is aging (tls/pki.h), if it lasts too long or has not begun, and if it lacks an address
 // of this node. The node's key stays, so one rename replaces it. A node that has peers signs for itself only once one
 // has confirmed its clock: a certificate from a wrong date would lock it out.
+//
+// A clock may stay so far behind the site's time that renewing by it does not help. The certificate is then *stretched*:
+// it keeps its first day, and its end counts from the site's time. So it is valid whichever of the two is right.
 #ifndef SK_HOST_RENEWAL_H
 #define SK_HOST_RENEWAL_H
 

@@ -12,7 +12,7 @@
 #include "tls/pki.h"
 #include "wire/codec.h"
 
-enum { REVIEW_MS = 3600 * 1000, OTHER_HANDSHAKE_PERCENT = 10 };
+enum { REVIEW_MS = 3600 * 1000, OTHER_HANDSHAKE_PERCENT = 10, CLOCK_LAG_MIN_S = 60 };
 
 static const sk_ns look_pause = 3 * SK_S, aging_pause = 60 * SK_S;
 
@@ -172,7 +172,7 @@ void sk_security_reload(sk_security *security)
     on_review(&security->review);
 }
 
-bool sk_security_certify(sk_security *security, sk_node_id node, int days, sk_slice public_key, sk_slice hosts,
+bool sk_security_certify(sk_security *security, sk_pki_subject subject, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities)
 {
     sk_tls_problem problem;
@@ -181,7 +181,8 @@ bool sk_security_certify(sk_security *security, sk_node_id node, int days, sk_sl
     sk_buffer_append_slice(&bundle.public_key, public_key);
     sk_buffer_append_slice(&names, hosts);
     sk_buffer_append_byte(&names, 0);
-    sk_pki_subject subject = {.node = node, .hosts = (const char *)names.data, .days = days};
+    subject.hosts = (const char *)names.data;
+    sk_node_id node = subject.node;
     bool ok = sk_pki_sign(security->config.tls_dir, &subject, &bundle, &problem);
     if (ok) sk_log(security->sink, SK_LOG_INFO, "msg=\"certificate issued\" node=%u hosts=%s", node, subject.hosts);
     else sk_log(security->sink, SK_LOG_ERROR, "msg=\"no certificate issued\" node=%u why=\"%s\"", node, problem.text);
@@ -271,11 +272,16 @@ bool sk_security_clock_may_be_ahead(const sk_security *security)
 
 void sk_security_follow_site(sk_security *security, sk_members *members)
 {
-    if (!security->tls || (security->site_seen_at && members->env->now < security->site_seen_at + SK_S)) return;
+    if (!security->tls && !security->ports_have_tls) return;
+    bool is_fresh = security->site_seen_at && members->env->now < security->site_seen_at + SK_S;
+    if (is_fresh && security->clock_sets == members->wall.sets) return;
     bool waited = sk_security_clock_may_be_ahead(security);
     security->site_seen_at = members->env->now;
     int64_t ahead_s = (int64_t)(sk_wall_look(members).now_ms / 1000) - wall_s();
-    if (ahead_s > -SK_TLS_DAY_S && ahead_s < SK_TLS_DAY_S) ahead_s = 0;
+    if (ahead_s > -SK_TLS_DAY_S && ahead_s < CLOCK_LAG_MIN_S) ahead_s = 0;
+    // Certificates may have ended by this step. The pause lets the peers learn of it, since one must bear it out.
+    if (imaxabs(ahead_s - security->site_ahead_s) >= SK_TLS_DAY_S)
+        uv_timer_start(&security->review, on_review, look_pause / SK_MS, 0);
     security->site_ahead_s = ahead_s;
     bool was_set = security->clock_sets != members->wall.sets; // so the peers may confirm it now
     security->clock_sets = members->wall.sets;
@@ -299,7 +305,7 @@ void sk_security_notice(sk_security *security, int fd)
 {
     if (!security->tls) return;
     const sk_certificate *own = &security->tls->own;
-    int64_t date = wall_s();
+    int64_t date = wall_s() + (security->site_ahead_s > 0 ? security->site_ahead_s : 0);
     sk_ns now = sk_clock_boot();
     // One that is not valid yet was made while the clock was ahead.
     bool is_invalid = date >= own->not_after || (date < own->not_before && date >= security->tls->authority.not_before);

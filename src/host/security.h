@@ -30,6 +30,8 @@ typedef struct sk_security_config {
     sk_budget_limits mqtt;    // of all ports for MQTT together
 } sk_security_config;
 
+struct sk_pki_subject;
+
 typedef struct sk_security {
     sk_security_config config;
     sk_node_id self;
@@ -39,7 +41,7 @@ typedef struct sk_security {
     bool reload_failed, issues, ports_have_tls;
     sk_buffer copies[SK_SECURITY_FILES]; // of the files that a start needs, as they were loaded
     const char *lacks;                   // the name of a deleted file that could not be put back; NULL: none
-    int64_t site_ahead_s;                // the site's time minus this machine's clock; 0 if that is less than a day
+    int64_t site_ahead_s; // the site's time minus this machine's clock; 0 from a day less to a minute more
     sk_ns site_seen_at;
     uint64_t clock_sets;               // how often the clock had been set by then
     int key_rank;                      // sk_pki_key_rank
@@ -83,7 +85,7 @@ bool sk_security_port_has_tls(const sk_security *security, const sk_port_config 
 bool sk_security_load_port(sk_security *security, const sk_port_config *config, sk_tls **tls, sk_tls_problem *problem);
 
 // The node's calls (node/env/host.h).
-bool sk_security_certify(sk_security *security, sk_node_id node, int days, sk_slice public_key, sk_slice hosts,
+bool sk_security_certify(sk_security *security, struct sk_pki_subject subject, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities);
 uint64_t sk_security_seal_authority(const sk_security *security, const uint8_t *public_key, sk_buffer *box);
 void sk_security_describe(const sk_security *security, sk_tls_facts *out);

@@ -9,11 +9,11 @@ static int64_t not_before_time_min(const sk_tls *tls, int64_t now)
     return now < tls->time_min ? tls->time_min : 0;
 }
 
-// 0: it agrees with the clock, or the node's certificate contradicts it.
+// 0: it agrees with the clock, or lies before a day that is known to have passed.
 static int64_t site_time(const sk_tls *tls, int64_t now)
 {
     int64_t site = now + (tls->site_ahead_s ? *tls->site_ahead_s : 0);
-    return site != now && site >= tls->time_min && site < sk_tls_valid_until(tls) ? site : 0;
+    return site != now && site >= tls->time_min ? site : 0;
 }
 
 // Until a peer confirms the clock, one that sk_pki_extend has made lasts longer than any other of the site's authority.
@@ -34,7 +34,10 @@ int64_t sk_dates_of_peer(const sk_tls *tls)
 int64_t sk_dates_of_client(const sk_tls *tls)
 {
     int64_t now = time(NULL), site = site_time(tls, now);
-    if (site) return site;
+    // A saved login lasts as long as the authority, to within a day. The owner needs it to correct a mistyped year.
+    int64_t last = tls->own.node ? tls->authority.not_after - 2 * (int64_t)SK_TLS_DAY_S : INT64_MAX;
+    if (site > last && now < last) return last;
+    if (site && site <= last) return site;
     if (tls->own.node && sk_pki_is_absurd(&tls->own, now)) return sk_tls_valid_until(tls) - 1;
     return not_before_time_min(tls, now);
 }

@@ -1,7 +1,7 @@
 // By which time the dates of a certificate are judged, since a machine's clock may be wrong by decades. For src/tls only.
 //
 // A node's own certificate is the evidence: its first day has passed, and its end has hardly passed by many years.
-// Between the two, the site's time goes before the clock. Each function gives the `time` of verify.h.
+// From that day on, the site's time goes before the clock. Each function gives the `time` of verify.h.
 #ifndef SK_TLS_DATES_H
 #define SK_TLS_DATES_H
 

@@ -160,6 +160,7 @@ typedef struct authority {
 typedef struct profile {
     const char *name;
     int days, days_back;
+    int64_t now;                                                 // 0: the clock's
     const char *constraints, *usage, *purposes, *names, *limits; // extensions in OpenSSL's notation; NULL: left out
     X509_EXTENSION *inherited;
 } profile;
@@ -167,10 +168,11 @@ typedef struct profile {
 // Appends a certificate for `key`, self-signed if by->issuer is NULL. It starts a day ago, since clocks differ.
 static bool certify(const authority *by, const profile *what, EVP_PKEY *key, sk_buffer *out, sk_tls_problem *problem)
 {
-    if (time(NULL) < (by->issuer ? sk_x509_describe(by->issuer).not_before : SK_TLS_CLOCK_MIN))
+    time_t now = what->now ? (time_t)what->now : time(NULL);
+    if (now < (by->issuer ? sk_x509_describe(by->issuer).not_before : SK_TLS_CLOCK_MIN))
         return sk_tls_fail(problem, "set this machine's clock before it issues certificates");
     // It would never be valid, and might replace one that is.
-    if (by->issuer && time(NULL) - (int64_t)what->days_back * SK_TLS_DAY_S >= sk_x509_describe(by->issuer).not_after)
+    if (by->issuer && now - (int64_t)what->days_back * SK_TLS_DAY_S >= sk_x509_describe(by->issuer).not_after)
         return sk_tls_fail(problem, "the authority has expired, if this machine's clock is right");
     X509 *made = sk_ssl.X509_new();
     X509 *issuer = by->issuer ? by->issuer : made;
@@ -178,8 +180,8 @@ static bool certify(const authority *by, const profile *what, EVP_PKEY *key, sk_
     bool ok = made && sk_ssl.X509_set_version(made, X509_VERSION_3) && sk_ssl.X509_set_pubkey(made, key) &&
               sk_ssl.RAND_bytes((uint8_t *)&serial, sizeof serial) == 1 &&
               sk_ssl.ASN1_INTEGER_set_uint64(sk_ssl.X509_get_serialNumber(made), serial) &&
-              sk_ssl.X509_time_adj_ex(sk_ssl.X509_getm_notBefore(made), -1 - what->days_back, 0, NULL) &&
-              sk_ssl.X509_time_adj_ex(sk_ssl.X509_getm_notAfter(made), what->days, 0, NULL) &&
+              sk_ssl.X509_time_adj_ex(sk_ssl.X509_getm_notBefore(made), -1 - what->days_back, 0, &now) &&
+              sk_ssl.X509_time_adj_ex(sk_ssl.X509_getm_notAfter(made), what->days, 0, &now) &&
               sk_ssl.X509_NAME_add_entry_by_NID(sk_ssl.X509_get_subject_name(made), NID_commonName, MBSTRING_ASC,
                                                 (const uint8_t *)what->name, -1, -1, 0) &&
               sk_ssl.X509_set_issuer_name(made, sk_ssl.X509_get_subject_name(issuer));
@@ -424,6 +426,7 @@ bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *
     profile what = {.name = subject->node ? node : subject->user,
                     .days = subject->node && subject->days > SK_PKI_NODE_DAYS ? SK_PKI_NODE_DAYS : subject->days,
                     .days_back = subject->days_back,
+                    .now = subject->now,
                     .constraints = "critical,CA:FALSE",
                     .usage = "critical,digitalSignature",
                     .purposes = subject->node ? "serverAuth,clientAuth" : "clientAuth",
@@ -549,7 +552,7 @@ static bool may_follow(const sk_x509_list *trusted, X509 *present, X509 *next, b
                                 "skein pki node does not wait");
 }
 
-bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, bool wants_newest,
+bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, int64_t now, bool wants_newest,
                              sk_tls_problem *problem)
 {
     char path[PATH_MAX];
@@ -560,7 +563,7 @@ bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificat
     BIO *bio = open_text(certificate);
     X509 *next = bio ? sk_ssl.PEM_read_bio_X509(bio, NULL, NULL, "") : NULL;
     sk_certificate facts = next ? sk_x509_describe(next) : (sk_certificate){0};
-    bool fits = facts.node == node && facts.not_before <= time(NULL) && time(NULL) < facts.not_after &&
+    bool fits = facts.node == node && facts.not_before <= now && now < facts.not_after &&
                 sk_ssl.X509_check_private_key(next, key);
     bool ok = present && (fits || sk_tls_fail(problem, "the new one is not for this node, its key and this time")) &&
               may_follow(trusted, sk_x509_at(present, 0), next, wants_newest, problem) &&
@@ -591,7 +594,7 @@ bool sk_pki_extend(const char *dir, uint32_t node, sk_tls_problem *problem)
                               .days_back = (int)((now - own.not_before) / SK_TLS_DAY_S)};
     sk_pki_bundle bundle = {0};
     bool ok = sk_pki_own_public_key(dir, &bundle, problem) && sk_pki_sign(dir, &subject, &bundle, problem) &&
-              sk_pki_take_certificate(dir, node, sk_buffer_slice(&bundle.certificate), false, problem);
+              sk_pki_take_certificate(dir, node, sk_buffer_slice(&bundle.certificate), now, false, problem);
     sk_pki_bundle_deinit(&bundle);
     sk_buffer_deinit(&hosts);
     return ok;

@@ -26,6 +26,7 @@ typedef struct sk_pki_subject {
     const char *hosts;  // of a node: its names and addresses, separated by commas; loopback is always added
     int days;           // for a node, at most SK_PKI_NODE_DAYS are given
     int days_back;      // it begins so much earlier than usual
+    int64_t now;        // the time from which both count; 0: the clock's
     bool is_device;     // `user` is a device's name in its certificate, which the caller has checked
     const char *limits; // sk_pki_init: as for sk_pki_add_authority
 } sk_pki_subject;
@@ -79,10 +80,10 @@ void sk_pki_bundle_deinit(sk_pki_bundle *bundle); // wipes the key
 // ---- Renewing, and moving the authority ----
 
 bool sk_pki_own_public_key(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem);
-// Replaces the node's certificate, if this one is for its number and key. One from another authority is taken only once
-// the operator has had a week to spread that, unless the present one is about to end. With `wants_newest`, only one of
-// the newest authority is taken, and at once.
-bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, bool wants_newest,
+// Replaces the node's certificate, if this one is for its number, its key and `now`.
+// One from another authority is taken only once the operator has had a week to spread that, unless the present one is
+// about to end. With `wants_newest`, only one of the newest authority is taken, and at once.
+bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, int64_t now, bool wants_newest,
                              sk_tls_problem *problem);
 // Gives the node's certificate, which has expired, another month. It keeps its first day, so it is valid whether or not
 // the clock is right, and is due for a proper renewal. False with an empty `problem`: it is no such certificate of ours,

@@ -9,7 +9,7 @@ from pathlib import Path
 from cryptography import x509
 
 from harness import BUILD, ROOT, SKEIN, ConnectionLost, Resp, check, expect, run, wait_for
-from secure import Site, TlsResp, context, skein, works
+from secure import Site, TlsResp, connect, context, skein, works
 
 sys.path.insert(0, os.path.join(ROOT, "test", "nemesis"))
 import control  # noqa: E402
@@ -128,6 +128,59 @@ def a_devices_days_count_from_the_sites_time():
             expect((made.not_valid_after - made.not_valid_before).days - 1 + day, last_day)
 
 
+def the_clocks_stay_behind():
+    """The owner confirms the time, and nobody sets the clocks. Node 2 lacks the key, and its clock is older still."""
+    with Site(2) as site:
+        lives = 30, 1800, 7300  # the last is that of a saved login
+        for days in lives:
+            site.pki("client", "ann", "--days", days, "--out", site.path(days))
+
+        def start(number):
+            site.start(number, "--clock-battery", "no", "--tls-share-key", "no",
+                       "--mqtt-listeners", f"mqtts://127.0.0.1:{site.port(5 + number)} ca={site.authorities}",
+                       environment=clock_at(site, 3 - 3 * number, f"clock{number}")[1])
+
+        def admitted():
+            return [days for days in lives if lets_in(site, site.path(f"{days}/client"))]
+
+        def passes_listener(days):
+            try:
+                with connect(site.port(6), context(site.authorities, site.path(f"{days}/client"))) as device:
+                    device.sendall(b"\x10\x0d\0\4MQTT\4\2\0\0\0\1d")  # CONNECT
+                    return bool(device.recv(4))
+            except OSError:
+                return False
+
+        def confirm(day, made_on):
+            wait_for("it serves", lambda: serves(site, 1), 60, 0.1)
+            skein("time", "confirm", time.strftime("%Y-%m-%d %H:%M", time.localtime(time.time() + day * DAY)), "--force",
+                  "-p", site.port(1))
+            for number in 1, 2:
+                await_certificate(site, number, made_on)
+
+        start(1)
+        start(2)
+        with Resp(site.port(1), 30) as client:
+            wait_for("its catalogue has the level", lambda: works(client, "NODE", "LEVEL", "RAISE"))
+            wait_for("it stores", lambda: works(client, "TS.ADD", "s", "*", 1))
+        with site.client(1, site.path("30/client")) as client:
+            expect(client.call("PING"), "PONG")
+            confirm(830, 830)
+            wait_for("an open connection ends", lambda: not works(client, "PING"), 60, 0.1)
+        expect(admitted(), [1800, 7300])
+        expect([passes_listener(30), passes_listener(1800)], [False, True])
+        await_trouble(site, "certificate_expiring", False)
+        expect([site.stop(1), site.stop(2)], [0, 0])
+        for number in 1, 2:
+            start(number)
+            expect(admitted(), [1800, 7300])
+        for day, made_on in (2500, 2500), (13000, 831):  # mistyped years; the second is past the authority's end
+            confirm(day, made_on)
+            wait_for("only the owner gets in", lambda: admitted() == [7300], 60, 0.1)
+            confirm(831, 831)
+            wait_for("the device is back", lambda: admitted() == [1800, 7300], 60, 0.1)
+
+
 def fresh_card():
     with Site() as site:
         site.start_all()
@@ -157,7 +210,8 @@ def alerts():
 
 
 def main():
-    for part in years_pass, decades_ahead, only_the_clock_is_ahead, a_devices_days_count_from_the_sites_time, fresh_card, alerts:
+    for part in (years_pass, decades_ahead, only_the_clock_is_ahead, a_devices_days_count_from_the_sites_time,
+                 the_clocks_stay_behind, fresh_card, alerts):
         part()
 
 
