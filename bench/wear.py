@@ -69,7 +69,7 @@ def measure_races(keys: list[str], directory: str, arguments: argparse.Namespace
 def measure_journey(directory: str, mosquitto: str, arguments: argparse.Namespace) -> Iterator[float]:
     for _ in range(arguments.rounds):
         with Directory(directory) as home:
-            rates = journey.skein(home, arguments)["all"], journey.others(home, mosquitto, arguments)["all"]
+            rates = journey.skein(home, len(NODES), arguments)["all"], journey.others(home, mosquitto, arguments)["all"]
         say("journey: Skein {:,.0f}, the others {:,.0f}".format(*rates))
         yield rates[0] / rates[1]
 
