@@ -13,6 +13,13 @@ enum {
     STATE_TEXT_MAX = 80,
 };
 
+static sk_check_limits quick_limits(const sk_check_limits *limits)
+{
+    sk_check_limits quick = *limits;
+    if (!limits->steps || limits->steps > QUICK_STEPS) quick.steps = QUICK_STEPS;
+    return quick;
+}
+
 // ---- For people ----
 
 void sk_check_write_state(sk_slice state, sk_buffer *out)
@@ -84,6 +91,7 @@ static void report_violation(sk_report *report, const sk_stepper *stepper, const
     sk_slice states[SK_LINEAR_STATES_MAX];
     for (uint32_t i = 0; i < result->state_count; i++) {
         states[i] = stepper->states.texts[result->states[i]];
+        if (result->states[i] == stepper->unread) states[i] = sk_slice_text("a text that nobody read");
         sk_check_write_state(states[i], &report->states);
         sk_buffer_append_byte(&report->states, '\n');
     }
@@ -100,6 +108,23 @@ static void report_violation(sk_report *report, const sk_stepper *stepper, const
     sk_buffer_deinit(&before);
 }
 
+// A report says more if it spells out the unread texts. This searches again with each as a state of its own, and
+// returns false, with nothing reported, if there are too many.
+static bool report_every_text(sk_report *report, const sk_model *model, const sk_check_operation *const *list,
+                              uint32_t count, const sk_check_limits *limits)
+{
+    sk_check_budget budget = {.limits = quick_limits(limits)};
+    sk_stepper stepper;
+    sk_linear_result result;
+    sk_stepper_init(&stepper, model);
+    sk_linear_search(&stepper, list, count, &budget, &result);
+    bool found = result.verdict == SK_VERDICT_VIOLATED;
+    if (found) report_violation(report, &stepper, list, count, &result);
+    sk_linear_result_deinit(&result);
+    sk_stepper_deinit(&stepper);
+    return found;
+}
+
 // ---- One key, all keys ----
 
 static sk_verdict check_part(const sk_parts *parts, uint32_t part, const sk_model *model, sk_check_budget *budget,
@@ -110,16 +135,26 @@ static sk_verdict check_part(const sk_parts *parts, uint32_t part, const sk_mode
     sk_stepper stepper;
     sk_linear_result result;
     sk_stepper_init(&stepper, model);
+    sk_read_texts read_texts = {0};
+    if (model->appends) {
+        sk_read_texts_init(&read_texts, model, list, count);
+        stepper.read_texts = &read_texts;
+    }
     sk_linear_search(&stepper, list, count, budget, &result);
     sk_verdict verdict = result.verdict;
-    if (verdict == SK_VERDICT_VIOLATED) report_violation(report, &stepper, list, count, &result);
-    else if (stepper.misfit) sk_report_misfit(report, model->name, stepper.misfit);
+    if (verdict == SK_VERDICT_VIOLATED) {
+        if (stepper.unread == SK_STATE_NONE || !report_every_text(report, model, list, count, &budget->limits))
+            report_violation(report, &stepper, list, count, &result);
+    } else if (stepper.misfit) {
+        sk_report_misfit(report, model->name, stepper.misfit);
+    }
     if (parts->count == 1 && verdict == SK_VERDICT_HOLDS) {
         for (uint32_t i = 0; i < result.order_count; i++)
             sk_report_add(report, list[result.order[i]], SK_MARK_PLACED, i + 1);
     }
     sk_linear_result_deinit(&result);
     sk_stepper_deinit(&stepper);
+    sk_read_texts_deinit(&read_texts);
     return verdict;
 }
 
@@ -139,8 +174,7 @@ static sk_verdict check_with(const sk_parts *parts, uint32_t part, const sk_mode
 static sk_verdict check_parts(const sk_parts *parts, const sk_model *model, const sk_check_limits *limits,
                               sk_report *report)
 {
-    sk_check_limits quick = *limits;
-    if (!limits->steps || limits->steps > QUICK_STEPS) quick.steps = QUICK_STEPS;
+    sk_check_limits quick = quick_limits(limits);
     bool *open = sk_alloc_zeroed(parts->count + 1);
     memset(open, true, parts->count);
     sk_verdict verdict = SK_VERDICT_HOLDS;

@@ -311,14 +311,14 @@ static sk_step_result step_kv(sk_slice state, const sk_check_operation *operatio
 }
 
 static const sk_model models[] = {
-    {"register", "nil", true, step_register, looks},
-    {"cas-register", "nil", true, step_cas_register, cas_register_reads_only},
-    {"multi-register", "", false, step_multi_register, multi_register_reads_only},
-    {"counter", "0", true, step_counter, looks},
-    {"set", "", true, step_set, looks},
-    {"queue", "", true, step_queue, queue_reads_only},
-    {"mutex", "free", true, step_mutex, mutex_reads_only},
-    {"kv", "nil", true, step_kv, looks},
+    {"register", "nil", true, step_register, looks, false},
+    {"cas-register", "nil", true, step_cas_register, cas_register_reads_only, false},
+    {"multi-register", "", false, step_multi_register, multi_register_reads_only, false},
+    {"counter", "0", true, step_counter, looks, false},
+    {"set", "", true, step_set, looks, false},
+    {"queue", "", true, step_queue, queue_reads_only, false},
+    {"mutex", "free", true, step_mutex, mutex_reads_only, false},
+    {"kv", "nil", true, step_kv, looks, true},
 };
 
 const sk_model *sk_model_find(const char *name)

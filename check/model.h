@@ -27,6 +27,7 @@ typedef struct sk_model {
     sk_step_result (*step)(sk_slice state, const sk_check_operation *operation, sk_buffer *next);
     // True for a completed operation that only reads, so that the search may take it as soon as it fits.
     bool (*reads_only)(const sk_check_operation *operation);
+    bool appends; // a text is only read whole, appended to or replaced, as check/read_texts.h requires
 } sk_model;
 
 const sk_model *sk_model_find(const char *name); // NULL: none

@@ -5,7 +5,7 @@
 
 void sk_stepper_init(sk_stepper *stepper, const sk_model *model)
 {
-    *stepper = (sk_stepper){.model = model};
+    *stepper = (sk_stepper){.model = model, .unread = SK_STATE_NONE};
     sk_intern_put(&stepper->states, sk_slice_text(model->initial));
 }
 
@@ -71,11 +71,20 @@ static void grow_memo(sk_stepper *stepper)
     sk_free(old_next);
 }
 
+// The first unread text stands for all of them.
+static uint32_t number_state(sk_stepper *stepper, sk_slice state)
+{
+    if (!stepper->read_texts || !sk_read_texts_is_unread(stepper->read_texts, state))
+        return sk_intern_put(&stepper->states, state);
+    if (stepper->unread == SK_STATE_NONE) stepper->unread = sk_intern_put(&stepper->states, state);
+    return stepper->unread;
+}
+
 static uint32_t try(sk_stepper *stepper, uint32_t state, uint32_t class)
 {
     sk_buffer_clear(&stepper->scratch);
     switch (stepper->model->step(stepper->states.texts[state], stepper->samples[class], &stepper->scratch)) {
-    case SK_STEP_YES: return sk_intern_put(&stepper->states, sk_buffer_slice(&stepper->scratch));
+    case SK_STEP_YES: return number_state(stepper, sk_buffer_slice(&stepper->scratch));
     case SK_STEP_UNKNOWN_OPERATION: stepper->misfit = stepper->samples[class]; break;
     case SK_STEP_NO: break;
     }

@@ -5,6 +5,7 @@
 
 #include "check/intern.h"
 #include "check/model.h"
+#include "check/read_texts.h"
 
 enum { SK_STATE_NONE = UINT32_MAX };
 
@@ -20,6 +21,8 @@ typedef struct sk_stepper {
     size_t memo_count, memo_size;
     sk_buffer scratch;
     const sk_check_operation *misfit; // set when the model does not know an operation: the verdict is unknown
+    const sk_read_texts *read_texts;  // if set before the first step, all unread texts are one state
+    uint32_t unread;                  // that state, or SK_STATE_NONE until a step has led to it
 } sk_stepper;
 
 void sk_stepper_init(sk_stepper *stepper, const sk_model *model);

@@ -368,7 +368,7 @@ class Append(Workload):
     """APPEND of words that nobody writes twice, and GET of the whole list; the lengths that APPEND answers are judged too."""
     model = "kv"
     per_key = 80
-    width = 4  # appends that nobody reads between may have come in any order: more than a checker can try
+    width = 4
 
     def __init__(self):
         super().__init__()
