@@ -109,6 +109,13 @@ static long long stamp(group *g, const char *command)
     return strtoll(reply + 1, NULL, 10);
 }
 
+static bool has_note(group *g, const char *key, long long time_ms)
+{
+    char command[80];
+    snprintf(command, sizeof command, "TS.RANGE %s %lld %lld NOTES", key, time_ms, time_ms);
+    return strstr(say(g, RIGHT, command), "guess");
+}
+
 static void a_mergeable_series_does_not_go_back(void **state)
 {
     for (size_t count = 3; count <= NODES; count++) {
@@ -129,6 +136,23 @@ static void a_mergeable_series_does_not_go_back(void **state)
     }
 }
 
+// The later clock may be the wrong one just as well.
+static void its_samples_have_the_note_only_if_that_clock_was_ahead(void **state)
+{
+    for (int true_hour = -1; true_hour <= 0; true_hour++) {
+        group g;
+        start_alone(&g, 3);
+        long long times_ms[2] = {stamp(&g, "TS.ADD edge/t * 1")};
+        group_start(&g, 2);
+        group_run(&g, 20 * SK_S);
+        times_ms[1] = stamp(&g, "TS.ADD edge/t * 2");
+        g.nodes[1].wall_error_ms = g.nodes[2].wall_error_ms = (int64_t)true_hour * HOUR_MS;
+        group_run(&g, 10 * SK_S);
+        for (size_t i = 0; i < 2; i++) assert_int_equal(has_note(&g, "edge/t", times_ms[i]), true_hour != 0);
+        group_close(&g);
+    }
+}
+
 static void a_stamp_by_a_peers_wrong_clock_has_the_note(void **state)
 {
     group g;
@@ -139,9 +163,7 @@ static void a_stamp_by_a_peers_wrong_clock_has_the_note(void **state)
     long long time_ms = stamp(&g, "TS.ADD gw/t * 2");
     g.nodes[2].wall_error_ms = 0;
     group_run(&g, 10 * SK_S);
-    char command[80];
-    snprintf(command, sizeof command, "TS.RANGE gw/t %lld %lld NOTES", time_ms, time_ms);
-    assert_non_null(strstr(say(&g, RIGHT, command), "guess"));
+    assert_true(has_note(&g, "gw/t", time_ms));
     group_close(&g);
 }
 
@@ -151,6 +173,7 @@ int main(void)
                                        cmocka_unit_test(it_ends_no_key_early),
                                        cmocka_unit_test(a_time_to_live_counts_from_the_later_clock),
                                        cmocka_unit_test(a_mergeable_series_does_not_go_back),
+                                       cmocka_unit_test(its_samples_have_the_note_only_if_that_clock_was_ahead),
                                        cmocka_unit_test(a_stamp_by_a_peers_wrong_clock_has_the_note)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -161,27 +161,32 @@ bool sk_other_times_write_kept_time(const sk_space *home, sk_buffer *order)
     return false;
 }
 
-// Returns the time by which the space stamps, or 0 if that is not sure.
+// Returns the time of a stamp that the site has not borne out, or 0. The default space stands for the mergeable ones,
+// whose notes it keeps.
 static uint64_t check_own_clock(sk_space *space)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
     sk_wall wall = sk_wall_look(space->members);
-    bool is_back = space->members->wall.is_back;
-    if (wall.is_guess || space->clock.is_guess || (is_back && is_catching_up(home_of(space)))) return 0;
-    uint64_t now_ms = wall.agreed ? wall.now_ms : wall.earliest_ms;
+    bool is_back = space->members->wall.is_back, is_mergeable = space->id == SK_SPACE_DEFAULT;
+    uint64_t now_ms = wall.agreed || is_mergeable ? wall.now_ms : wall.earliest_ms;
+    bool keeps_own = is_mergeable && wall.later_ms > now_ms + SK_WALL_APART_MS;
+    if (keeps_own) now_ms = wall.later_ms;
+    else if (wall.is_guess || space->clock.is_guess || (is_back && is_catching_up(home_of(space)))) return 0;
+    bool is_checked = is_back && !keeps_own;
     int64_t offset_ms = (int64_t)now_ms - (int64_t)(space->env->now / SK_MS);
     bool is_refuted = keeper->unchecked.to_ms && llabs(offset_ms - keeper->unchecked_ms) >= SK_SECOND_STEP_MIN_MS;
     if (is_refuted) keeper->refuted = keeper->unchecked;
-    if (is_refuted || is_back) keeper->unchecked = (sk_time_period){0};
+    if (is_refuted || is_checked) keeper->unchecked = (sk_time_period){0};
     keeper->unchecked_ms = offset_ms;
-    return now_ms;
+    return is_checked ? 0 : now_ms;
 }
 
 void sk_other_times_note_write(sk_space *space)
 {
+    if (space->protocol->mergeable) space = space->all->list[SK_SPACE_DEFAULT];
+    else if (space->id <= SK_SPACE_DEFAULT || space->members->wall.is_back) return;
     sk_time_period *unchecked = &space->clock.keeper.unchecked;
-    if (space->id <= SK_SPACE_DEFAULT || space->members->wall.is_back || !sk_may_keep_time(space)) return;
-    uint64_t now_ms = check_own_clock(space);
+    uint64_t now_ms = sk_may_keep_time(space) ? check_own_clock(space) : 0;
     if (now_ms < SK_WALL_BEGIN_MS) return;
     if (!unchecked->to_ms) unchecked->from_ms = now_ms - SK_WALL_APART_MS;
     if (now_ms + SK_WALL_SET_MS > unchecked->to_ms) unchecked->to_ms = now_ms + SK_WALL_SET_MS;
@@ -190,9 +195,10 @@ void sk_other_times_note_write(sk_space *space)
 bool sk_other_times_write_refuted(sk_space *space, sk_buffer *order)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
+    bool is_mergeable = space->id == SK_SPACE_DEFAULT;
     if (keeper->unchecked.to_ms) (void)check_own_clock(space);
-    if (!keeper->refuted.to_ms || space->closing || !sk_keeps_time(space)) return false;
-    if (!sk_has_site(space) || !sk_write_guessed_period(space, SK_PERIOD_GUESSED, keeper->refuted, order))
-        keeper->refuted.to_ms = 0;
+    if (!keeper->refuted.to_ms || space->closing || !(is_mergeable || sk_keeps_time(space))) return false;
+    enum sk_time_period_kind kind = is_mergeable ? SK_PERIOD_UNMOVED : SK_PERIOD_GUESSED;
+    if (!sk_has_site(space) || !sk_write_guessed_period(space, kind, keeper->refuted, order)) keeper->refuted.to_ms = 0;
     return keeper->refuted.to_ms != 0;
 }

@@ -157,7 +157,8 @@ static sk_ns last_stored_at(const sk_node *node)
 
 static bool write_own_time(sk_space *space, sk_buffer *order)
 {
-    if (space->id != SK_SPACE_DEFAULT) return sk_other_times_write_refuted(space, order);
+    if (sk_other_times_write_refuted(space, order)) return true;
+    if (space->id != SK_SPACE_DEFAULT) return false;
     return sk_other_times_write_kept_time(space, order) || sk_timekeeper_write_lone_guess(space, order);
 }
 
