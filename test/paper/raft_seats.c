@@ -551,7 +551,6 @@ int main(void)
         cmocka_unit_test(O01_no_seat_is_taken_that_a_majority_needs),
         cmocka_unit_test(O01_a_newcomer_does_not_commit_its_own_seat),
         cmocka_unit_test(O01_no_seat_is_vacated_for_a_directory_that_does_not_answer),
-        cmocka_unit_test(O01_a_newcomer_does_not_commit_its_own_seat),
         cmocka_unit_test(O01_no_seat_is_vacated_on_the_last_answer_of_a_dead_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
