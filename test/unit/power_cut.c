@@ -399,6 +399,20 @@ static void a_clock_that_has_stood_still_makes_an_outage(void **state)
     }
 }
 
+// A time service may call the clock unsynchronised before it steps it. But after days without a server, it has drifted.
+static void a_pause_counts_although_the_time_server_was_lost(void **state)
+{
+    site.ops.clock_source = clock_source;
+    for (int is_drift = 0; is_drift < 2; is_drift++) {
+        source = SK_CLOCK_FROM_SERVER;
+        wait_ms(20000);
+        (void)report(1);
+        source = SK_CLOCK_FROM_BATTERY;
+        wait_ms(is_drift ? 25 * HOUR : 20000);
+        assert_int_equal(loses_order_by_step(), !is_drift);
+    }
+}
+
 static void a_pause_soon_after_an_outage_ends_orders_too(void **state)
 {
     report(1);
@@ -812,6 +826,7 @@ int main(void)
         TEST(a_lost_majority_does_not_take_the_second_step),
         TEST(a_refutation_marks_the_readings_of_earlier_presumptions),
         TEST(a_clock_that_has_stood_still_makes_an_outage),
+        TEST(a_pause_counts_although_the_time_server_was_lost),
         TEST(a_pause_soon_after_an_outage_ends_orders_too),
         TEST(a_pause_is_no_sensors_silence),
         TEST(the_owners_word_outlasts_an_old_date),

@@ -41,6 +41,7 @@ typedef struct sk_timekeeper {
     sk_outage found;          // by the members' gaps, and not entered yet
     sk_outage presumed;       // the last return, if it went by clocks that no time server had set
     bool is_served;           // a time server had set our clock when it last ran steadily
+    sk_ns served_at;          // when one last vouched for it; 0: never
     sk_outage skipped;        // the last step forward of such a clock
     bool has_matched;         // since our start, this space's time has agreed with the site's sure one
     sk_ns apart_at;           // since when our node guesses another time than this space; 0: it does not

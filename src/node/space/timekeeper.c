@@ -240,6 +240,15 @@ static bool has_just_stepped(const sk_space *space)
     return stepped_at && space->env->now < stepped_at + SK_CLOCK_STEP_SETTLES;
 }
 
+// A time service may call a clock unsynchronised before it steps it. So its word holds until the clock may have drifted.
+static bool was_served_lately(sk_space *space)
+{
+    sk_ns now = space->env->now, *served_at = &space->clock.keeper.served_at;
+    if (sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER)) *served_at = now;
+    return *served_at && *served_at >= space->members->wall.watch.stepped_at &&
+           now - *served_at <= (sk_ns)SK_PRESUMPTION_MS * SK_MS;
+}
+
 void sk_timekeeper_watch_clock(sk_space *space)
 {
     (void)sk_wall_own_ms(space->members);
@@ -249,7 +258,7 @@ void sk_timekeeper_watch_clock(sk_space *space)
     sk_outage *presumed = &space->clock.keeper.presumed;
     if (presumed->leap_ms && !space->clock.keeper.returns && is_vouched_for(space)) presumed->leap_ms = 0;
     if (!sk_may_keep_time(space)) return;
-    bool is_served = sk_wall_is_from(space->members, SK_CLOCK_FROM_SERVER);
+    bool is_served = was_served_lately(space);
     // It must tell of the time before a step until an entry has taken that. A follower may lead by then.
     // Without a leader the count lags little by little. That clears it before the lag is as long as a leap.
     uint64_t ahead_ms = sk_minus(sk_wall_own_ms(space->members), sk_logged_now_ms(space));
