@@ -182,7 +182,7 @@ foreach file : run_command(sources, 'src/kit', 'src/import', 'src/connectors', '
     endif
 endforeach
 cli = static_library('cli', cli_parts, include_directories: include, dependencies: [jansson, zlib])
-cli_dep = declare_dependency(link_with: cli, include_directories: include, dependencies: [library_dep, client_dep, check_dep, core_dep, jansson, zlib])
+cli_dep = declare_dependency(link_with: [cli, host], include_directories: include, dependencies: [library_dep, client_dep, check_dep, core_dep, jansson, zlib])
 skein = executable('skein', cli_main, install: true, link_args: packed, include_directories: include, dependencies: cli_dep)
 # The load generator over other systems' wires, for script/bench compare.
 if not get_option('fuzz')

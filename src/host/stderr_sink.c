@@ -60,7 +60,7 @@ bool sk_stderr_sink_admit(sk_stderr_sink *sink, enum sk_log_level level, const c
 
 // ---- Handing over ----
 
-static void hand_over(sk_stderr_sink *sink, const char *line, size_t size)
+void sk_stderr_sink_pass(sk_stderr_sink *sink, const char *line, size_t size)
 {
     pthread_mutex_lock(&sink->lock);
     if (size <= sizeof sink->waiting - sink->waiting_size) {
@@ -99,7 +99,7 @@ static size_t format_line(const sk_stderr_sink *sink, enum sk_log_level level, c
 static void write_line(sk_stderr_sink *sink, enum sk_log_level level, const char *text, size_t size, sk_ns now)
 {
     char line[LINE_MAX_SIZE];
-    hand_over(sink, line, format_line(sink, level, text, size, now, line));
+    sk_stderr_sink_pass(sink, line, format_line(sink, level, text, size, now, line));
 }
 
 static void sink_write(sk_log_sink *base, enum sk_log_level level, const char *line)
@@ -158,6 +158,7 @@ static bool tell_lost(const sk_stderr_sink *sink, uint64_t lost)
     char text[120], line[LINE_MAX_SIZE];
     int size = snprintf(text, sizeof text,
                         "msg=\"log lines were lost: standard error was not read in time\" lost=%" PRIu64, lost);
+    if (sink->plain) return write_out(sink->fd, line, (size_t)snprintf(line, sizeof line, "skein: %s\n", text));
     return write_out(sink->fd, line, format_line(sink, SK_LOG_WARN, text, (size_t)size, sk_clock_boot(), line));
 }
 
@@ -186,21 +187,26 @@ static void *work(void *argument)
 
 // ---- Open, close ----
 
-int sk_stderr_sink_open(sk_stderr_sink *sink, int fd, enum sk_log_level level, bool journal)
+int sk_stderr_sink_start_thread(pthread_t *thread, void *(*run)(void *), void *argument)
 {
-    *sink = (sk_stderr_sink){.base = {.write = sink_write, .level = level}, .fd = fd, .journal = journal};
     sigset_t all, old;
     pthread_attr_t attributes;
     sigfillset(&all);
-    pthread_mutex_init(&sink->lock, NULL);
-    pthread_cond_init(&sink->more, NULL);
     pthread_attr_init(&attributes);
     (void)pthread_attr_setstacksize(&attributes, STACK_SIZE); // on failure the default applies
     pthread_sigmask(SIG_SETMASK, &all, &old);                 // signals are the loop's
-    int error = pthread_create(&sink->thread, &attributes, work, sink);
+    int error = pthread_create(thread, &attributes, run, argument);
     pthread_sigmask(SIG_SETMASK, &old, NULL);
     pthread_attr_destroy(&attributes);
     return error ? SK_ENOMEM : 0;
+}
+
+int sk_stderr_sink_open(sk_stderr_sink *sink, int fd, enum sk_log_level level, bool journal)
+{
+    *sink = (sk_stderr_sink){.base = {.write = sink_write, .level = level}, .fd = fd, .journal = journal};
+    pthread_mutex_init(&sink->lock, NULL);
+    pthread_cond_init(&sink->more, NULL);
+    return sk_stderr_sink_start_thread(&sink->thread, work, sink);
 }
 
 bool sk_stderr_sink_drain(sk_stderr_sink *sink, sk_ns within)

@@ -34,6 +34,7 @@ typedef struct sk_stderr_sink {
     sk_log_sink base; // first: a pointer to it is a pointer to this
     int fd;
     bool journal;
+    bool plain; // losses are told without the time: gmtime_r takes a lock, which a fork would copy
     sk_sink_slot slots[SK_SINK_SLOTS];
     sk_log_history history; // of the lines that the rate limit admitted
 
@@ -51,6 +52,10 @@ typedef struct sk_stderr_sink {
 // `journal`: begin lines with a priority (when JOURNAL_STREAM says that stderr is the journal). 0, or SK_ENOMEM: no
 // thread can be started.
 int sk_stderr_sink_open(sk_stderr_sink *sink, int fd, enum sk_log_level level, bool journal);
+// Queues one finished line, which ends with a newline, as it is. No rate limit applies.
+void sk_stderr_sink_pass(sk_stderr_sink *sink, const char *line, size_t size);
+// A thread like the sink's own, with a small stack and no signals, for feeding it. 0, or SK_ENOMEM.
+int sk_stderr_sink_start_thread(pthread_t *thread, void *(*run)(void *), void *argument);
 // Waits until everything is written, `within` at most. May be called by a signal handler.
 bool sk_stderr_sink_drain(sk_stderr_sink *sink, sk_ns within);
 // Stops the thread. False if it is still blocked after `within`; the sink must then not be freed.

@@ -16,6 +16,7 @@
 #include "agent/service/board.h"
 #include "agent/service/machine.h"
 #include "agent/service/supervisor.h"
+#include "kit/service_log.h"
 
 enum { SUPERVISORS_MAX = 256 };
 
@@ -327,6 +328,7 @@ static int run_agent(service_agent *agent, const sk_arguments *arguments)
     if (code) return code;
     sk_lease_init(&agent->setup.nodes, arguments);
     agent->link = agent->setup.nodes;
+    sk_service_log_start();
     serve(agent, sk_client_now() + alone_s * SK_S);
     sk_remote_deinit(&agent->link.remote);
     sk_own_machine_deinit(&agent->machine);

@@ -14,6 +14,7 @@
 #include "kit/cli.h"
 #include "agent/service/descendants.h"
 #include "agent/service/results.h"
+#include "kit/service_log.h"
 
 typedef struct guard {
     int holder;  // -1: it has died
@@ -34,9 +35,10 @@ static _Noreturn void become(const sk_program *program, pid_t parent, int output
     if (program->output && dup2(output, STDOUT_FILENO) < 0) _exit(SK_EXIT_SOFTWARE);
     signal(SIGPIPE, SIG_DFL);
     sigprocmask(SIG_SETMASK, &none, NULL);
+    sk_service_log_leave();
     execvpe(program->command[0], program->command, program->environment);
     int error = errno;
-    fprintf(stderr, "skein: %s: %s\n", program->command[0], strerror(error));
+    sk_print_last_line("skein: %s: %s", program->command[0], strerror(error));
     _exit(error == ENOENT ? SK_EXIT_NOT_FOUND : SK_EXIT_CANNOT_RUN);
 }
 

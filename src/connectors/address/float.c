@@ -6,6 +6,7 @@
 
 #include "connectors/address/tenure.h"
 #include "kit/claim.h"
+#include "kit/service_log.h"
 
 enum { LEFTOVER_LOOKS = 50, CARRIER_LOOK_MS = 500 };
 
@@ -101,6 +102,7 @@ static int run(const sk_arguments *arguments)
     char key[sizeof "float:" + sizeof job.text];
     (void)snprintf(key, sizeof key, "float:%s", job.text);
     int code = sk_claim_init(&job.claim, arguments, key, &sk_claim_quick);
+    sk_service_log_start();
     sk_claim_catch_signals();
     if (!code) code = follow(&job);
     sk_claim_deinit(&job.claim);

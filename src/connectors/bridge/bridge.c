@@ -11,6 +11,7 @@
 #include "connectors/bridge/sections.h"
 #include "kit/claim.h"
 #include "kit/process.h"
+#include "kit/service_log.h"
 
 enum { PLAIN_PORT = 1883, TLS_PORT = 8883 };
 
@@ -57,6 +58,7 @@ static int run_keeper(bridge_keeper *job, const sk_arguments *arguments, unsigne
 // All end when one does.
 static int run_keepers(bridge_keeper *jobs, size_t count, const sk_arguments *arguments, unsigned long port)
 {
+    sk_service_log_start();
     sigset_t ends;
     sigemptyset(&ends);
     sigaddset(&ends, SIGTERM);

@@ -18,6 +18,7 @@
 #include "connectors/runner/keepers.h"
 #include "client/text_file.h"
 #include "kit/errors.h"
+#include "kit/service_log.h"
 
 enum { LOGIN_SIZE_MAX = 1024, TICK_MS = 1000, SYNC_HEAD = 7 };
 
@@ -231,6 +232,7 @@ int sk_connector_run(const sk_arguments *arguments)
 {
     prctl(PR_SET_DUMPABLE, 0); // the connectors run as the same user, and must not read its memory
     signal(SIGPIPE, SIG_IGN);
+    sk_service_log_start();
     runner job = {.folder = sk_cli_value(arguments, "--state")};
     const char *files = sk_cli_value(arguments, "--files");
     sk_connector_machine *machine = &job.keepers.machine;

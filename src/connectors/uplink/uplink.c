@@ -7,6 +7,7 @@
 #include "connectors/uplink/options.h"
 #include "connectors/uplink/sender.h"
 #include "resp/number.h"
+#include "kit/service_log.h"
 
 static int run_sender(const sk_arguments *arguments, sk_server *node)
 {
@@ -19,6 +20,7 @@ static int run_sender(const sk_arguments *arguments, sk_server *node)
     sk_receiver receiver = {.name = arguments->list[1], .timeout = seconds * SK_S};
     receiver.site = sk_cli_value(arguments, "--site");
     receiver.sends_place = receiver.site != NULL;
+    if (!sk_cli_value(arguments, "--drain")) sk_service_log_start();
     int code = SK_EXIT_FAILED;
     if (!sk_receiver_parse(&receiver, NULL, url, sk_cli_value(arguments, "--credentials"),
                            sk_cli_value(arguments, "--compression")))
