@@ -115,7 +115,7 @@ static void face_tls_facts(sk_node_host *interface, sk_tls_facts *out)
 static bool face_certify(sk_node_host *interface, sk_node_id node, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities)
 {
-    sk_pki_subject subject = {.node = node, .days = SK_PKI_NODE_DAYS};
+    sk_pki_subject subject = sk_renewal_first_subject(&host_of(interface)->security, node);
     return sk_security_certify(&host_of(interface)->security, subject, public_key, hosts, certificate, authorities);
 }
 

@@ -114,7 +114,9 @@ static bool misfits_site(const sk_security *security)
 {
     const sk_certificate *own = &security->tls->own;
     int64_t now = site_s(security), left = own->not_after - now;
-    return left < STRETCH_AT_S || left > LIFE_MAX_S || now < own->not_before;
+    // A short one is first due by the clock, with a third of its life left.
+    bool ends_soon = left < STRETCH_AT_S && left < (own->not_after - own->not_before) / 6;
+    return ends_soon || left > LIFE_MAX_S || now < own->not_before;
 }
 
 // Whether the next certificate is a stretched one. That stays so until the clock is set.
@@ -136,6 +138,14 @@ static void stretch(sk_pki_subject *subject, int64_t first_day, int64_t now)
     subject->now = now;
     subject->days = SK_PKI_NODE_DAYS;
     subject->days_back = first_day >= 0 && first_day < now ? (int)((now - first_day) / SK_TLS_DAY_S) : 0;
+}
+
+sk_pki_subject sk_renewal_first_subject(const sk_security *security, sk_node_id node)
+{
+    sk_pki_subject subject = {.node = node, .days = SK_PKI_NODE_DAYS};
+    if (security->tls && stretches(security) && !sk_pki_is_absurd(&security->tls->own, site_s(security)))
+        stretch(&subject, first_day_kept(security), site_s(security));
+    return subject;
 }
 
 // If so, `hosts` gets those of the next one, and a zero byte.

@@ -39,6 +39,8 @@ struct sk_renewal {
 void sk_renewal_look(sk_renewal *renewal);
 void sk_renewal_link_up(sk_renewal *renewal, sk_node_id peer);
 void sk_renewal_receive(sk_renewal *renewal, sk_node_id peer, sk_slice payload);
+// For a node that joins. Its certificate is stretched if this node's is.
+struct sk_pki_subject sk_renewal_first_subject(const sk_security *security, sk_node_id node);
 
 // The two steps by which `skein ca replace` moves a node to another authority. They give the node no input.
 bool sk_renewal_trust(sk_renewal *renewal, sk_slice authorities, sk_buffer *why);

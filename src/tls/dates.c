@@ -31,15 +31,31 @@ int64_t sk_dates_of_peer(const sk_tls *tls)
     return site && site < now ? site : now;
 }
 
-int64_t sk_dates_of_client(const sk_tls *tls)
+// The time that takes the place of a clock which is shown to be wrong; 0: it is not.
+static int64_t instead_of_clock(const sk_tls *tls, int64_t now, int64_t site)
 {
-    int64_t now = time(NULL), site = site_time(tls, now);
+    if (!tls->own.node) return not_before_time_min(tls, now);
+    // A stretched certificate was made by the site's time, and so is no evidence for it.
+    bool is_far = site < now || (site - now >= SK_TLS_DAY_S && !is_extended(tls));
+    if (site && is_far && site < sk_tls_valid_until(tls)) return site;
+    return sk_pki_is_absurd(&tls->own, now) ? sk_tls_valid_until(tls) - 1 : not_before_time_min(tls, now);
+}
+
+static int64_t believable(const sk_tls *tls, int64_t site)
+{
+    if (!tls->own.node) return site;
+    if (sk_pki_is_absurd(&tls->own, site)) site = sk_tls_valid_until(tls) - 1;
     // A saved login lasts as long as the authority, to within a day. The owner needs it to correct a mistyped year.
-    int64_t last = tls->own.node ? tls->authority.not_after - 2 * (int64_t)SK_TLS_DAY_S : INT64_MAX;
-    if (site > last && now < last) return last;
-    if (site && site <= last) return site;
-    if (tls->own.node && sk_pki_is_absurd(&tls->own, now)) return sk_tls_valid_until(tls) - 1;
-    return not_before_time_min(tls, now);
+    int64_t last = tls->authority.not_after - 2 * (int64_t)SK_TLS_DAY_S;
+    return site < last ? site : last;
+}
+
+int64_t sk_dates_of_client(const sk_tls *tls, bool *must_have_begun)
+{
+    int64_t now = time(NULL), site = site_time(tls, now), instead = instead_of_clock(tls, now, site);
+    int64_t earliest = instead ? instead : now, by_site = believable(tls, site);
+    *must_have_begun = !instead;
+    return by_site > earliest ? by_site : earliest;
 }
 
 int64_t sk_dates_of_server(const sk_tls *tls, const char *host, X509 *leaf)

@@ -1,7 +1,7 @@
 // By which time the dates of a certificate are judged, since a machine's clock may be wrong by decades. For src/tls only.
 //
 // A node's own certificate is the evidence: its first day has passed, and its end has hardly passed by many years.
-// From that day on, the site's time goes before the clock. Each function gives the `time` of verify.h.
+// Between the two, the site's time goes before the clock. Each function gives the `time` of verify.h.
 #ifndef SK_TLS_DATES_H
 #define SK_TLS_DATES_H
 
@@ -12,7 +12,8 @@
 // ended by its first day. None is too new: one that was made under a date ahead is renewed over that very link.
 int64_t sk_dates_of_peer(const sk_tls *tls);
 // Of a client. If the clock is absurd, the latest time that may be true counts, so that none gets in after its end.
-int64_t sk_dates_of_client(const sk_tls *tls);
+// Unless the clock is shown to be wrong, the later of it and the site's time counts, for the first day too.
+int64_t sk_dates_of_client(const sk_tls *tls, bool *must_have_begun);
 // Of a server. A program on a node's own machine shares that node's clock, and must reach it to tell of the trouble.
 int64_t sk_dates_of_server(const sk_tls *tls, const char *host, X509 *leaf);
 

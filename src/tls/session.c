@@ -67,10 +67,10 @@ static int verify(const sk_tls_session *session, X509 *leaf, sk_x509_list *other
                             .node = between_nodes(session) || tls->pin,
                             .revokes = tls->revokes,
                             .host = tls->pin ? NULL : session->host,
-                            .common_name = tls->common_name,
-                            .time = between_nodes(session) ? sk_dates_of_peer(tls)
-                                    : dials(session)       ? sk_dates_of_server(tls, session->host, leaf)
-                                                           : sk_dates_of_client(tls)};
+                            .common_name = tls->common_name};
+    rules.time = between_nodes(session) ? sk_dates_of_peer(tls)
+                 : dials(session)       ? sk_dates_of_server(tls, session->host, leaf)
+                                        : sk_dates_of_client(tls, &rules.must_have_begun);
     return sk_verify_chain(&rules, leaf, others, NULL);
 }
 

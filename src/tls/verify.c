@@ -36,7 +36,7 @@ static bool set_rules(X509_STORE_CTX *context, const sk_trust_rules *rules, cons
     if (rules->revokes) sk_ssl.X509_VERIFY_PARAM_set_flags(parameters, X509_V_FLAG_CRL_CHECK);
     if (rules->time) {
         sk_ssl.X509_VERIFY_PARAM_set_time(parameters, (time_t)rules->time);
-        sk_ssl.X509_STORE_CTX_set_verify_cb(context, allow_too_new);
+        if (!rules->must_have_begun) sk_ssl.X509_STORE_CTX_set_verify_cb(context, allow_too_new);
     }
     // A fresh card has the date of its image, which may be before the site was made. The token vouches for the present.
     if (rules->pin) sk_ssl.X509_STORE_CTX_set_verify_cb(context, allow_too_new);

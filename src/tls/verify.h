@@ -15,6 +15,7 @@ typedef struct sk_trust_rules {
     bool common_name; // which may be its common name, if it has no alternative names
     // From dates.h. 0: the clock judges. Else expiry is judged by this time instead, and no certificate is too new.
     int64_t time;
+    bool must_have_begun; // `time` judges first days after all, also those of revocation lists
 } sk_trust_rules;
 
 // X509_V_OK or the error. If `path` is given, success stores there the chain from `leaf` to its root, for the caller to

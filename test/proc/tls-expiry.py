@@ -128,10 +128,50 @@ def a_devices_days_count_from_the_sites_time():
             expect((made.not_valid_after - made.not_valid_before).days - 1 + day, last_day)
 
 
+def passes_listener(site, pair):
+    try:
+        with connect(site.port(6), context(site.authorities, pair)) as device:
+            device.sendall(b"\x10\x0d\0\4MQTT\4\2\0\0\0\1d")  # CONNECT
+            return bool(device.recv(4))
+    except OSError:
+        return False
+
+
+def confirm_day(site, day):
+    wait_for("it serves", lambda: serves(site, 1), 60, 0.1)
+    skein("time", "confirm", time.strftime("%Y-%m-%d %H:%M", time.localtime(time.time() + day * DAY)), "--force",
+          "-p", site.port(1))
+
+
+def the_site_and_the_clock_differ():
+    """The clock shows day 100. The listener has `ca=`, so the node's certificate is no evidence there."""
+    with Site() as site:
+        lives = {"ended": (0, 90), "ending": (0.1, 100), "good": (0, 200), "new": (110, 90)}
+        for name, (day, days) in lives.items():
+            subprocess.run([SKEIN, "pki", "client", "ann", "--days", str(days), "--dir", site.path("1/tls"),
+                            "--out", site.path(name)], env={**os.environ, **clock_at(site, day, f"clock-{name}")[1]},
+                           check=True, timeout=60, stdout=subprocess.DEVNULL)
+        site.start(1, "--clock-battery", "no", "--mqtt-listeners", f"mqtts://127.0.0.1:{site.port(6)} ca={site.authorities}",
+                   environment=clock_at(site, 100)[1])
+        with Resp(site.port(1), 30) as client:
+            wait_for("its catalogue has the level", lambda: works(client, "NODE", "LEVEL", "RAISE"))
+            wait_for("it stores", lambda: works(client, "TS.ADD", "s", "*", 1))
+
+        def admitted(passes):
+            return [name for name in lives if passes(site, site.path(f"{name}/client"))]
+
+        for day, at_port, at_listener in ((100.5, ["good"], ["good"]),
+                                          (103, ["good", "new"], ["good"]),  # "new" may have been issued in an outage
+                                          (50, list(lives), ["ending", "good"])):
+            confirm_day(site, day)
+            wait_for(f"{at_port} get in on day {day}", lambda: admitted(lets_in) == at_port, 60, 0.1)
+            expect(admitted(passes_listener), at_listener)
+
+
 def the_clocks_stay_behind():
     """The owner confirms the time, and nobody sets the clocks. Node 2 lacks the key, and its clock is older still."""
     with Site(2) as site:
-        lives = 30, 1800, 7300  # the last is that of a saved login
+        lives = 30, 1000, 1800, 7300  # the last is that of a saved login
         for days in lives:
             site.pki("client", "ann", "--days", days, "--out", site.path(days))
 
@@ -143,18 +183,8 @@ def the_clocks_stay_behind():
         def admitted():
             return [days for days in lives if lets_in(site, site.path(f"{days}/client"))]
 
-        def passes_listener(days):
-            try:
-                with connect(site.port(6), context(site.authorities, site.path(f"{days}/client"))) as device:
-                    device.sendall(b"\x10\x0d\0\4MQTT\4\2\0\0\0\1d")  # CONNECT
-                    return bool(device.recv(4))
-            except OSError:
-                return False
-
         def confirm(day, made_on):
-            wait_for("it serves", lambda: serves(site, 1), 60, 0.1)
-            skein("time", "confirm", time.strftime("%Y-%m-%d %H:%M", time.localtime(time.time() + day * DAY)), "--force",
-                  "-p", site.port(1))
+            confirm_day(site, day)
             for number in 1, 2:
                 await_certificate(site, number, made_on)
 
@@ -167,18 +197,44 @@ def the_clocks_stay_behind():
             expect(client.call("PING"), "PONG")
             confirm(830, 830)
             wait_for("an open connection ends", lambda: not works(client, "PING"), 60, 0.1)
-        expect(admitted(), [1800, 7300])
-        expect([passes_listener(30), passes_listener(1800)], [False, True])
+        expect(admitted(), [1000, 1800, 7300])
+        expect([passes_listener(site, site.path(f"{days}/client")) for days in (30, 1800)], [False, True])
         await_trouble(site, "certificate_expiring", False)
         expect([site.stop(1), site.stop(2)], [0, 0])
         for number in 1, 2:
             start(number)
-            expect(admitted(), [1800, 7300])
-        for day, made_on in (2500, 2500), (13000, 831):  # mistyped years; the second is past the authority's end
+            expect(admitted(), [1000, 1800, 7300])
+        # Mistyped years. The second is absurd, so the end of the node's certificate counts, which is day 1654.
+        for day, made_on, left in (2500, 2500, [7300]), (13000, 831, [1800, 7300]):
             confirm(day, made_on)
-            wait_for("only the owner gets in", lambda: admitted() == [7300], 60, 0.1)
+            wait_for(f"only {left} get in", lambda: admitted() == left, 60, 0.1)
             confirm(831, 831)
-            wait_for("the device is back", lambda: admitted() == [1800, 7300], 60, 0.1)
+            wait_for("the device is back", lambda: admitted() == [1000, 1800, 7300], 60, 0.1)
+
+
+def what_is_stretched():
+    """Not a short certificate after a short lag, but that of a node which joins after a long one."""
+    with Site() as site:
+        site.renew(1, "--days", 30)
+        site.pki("client", "ann", "--days", 7300, "--out", site.path("login"))
+        site.start_all("--clock-battery", "no")
+        with Resp(site.port(1), 30) as client:
+            wait_for("its catalogue has the level", lambda: works(client, "NODE", "LEVEL", "RAISE"))
+            wait_for("it stores", lambda: works(client, "TS.ADD", "s", "*", 1))
+        confirm_day(site, 2)
+        time.sleep(6)  # it looks at its certificate three seconds after such a step
+        check("certificate renewed" not in site.log(1), "a short certificate is stretched")
+        for day in 830, 3000, 5500:
+            confirm_day(site, day)
+            await_certificate(site, 1, day)
+        token = skein("member", "token", "-p", site.port(1)).strip()
+        site.start(2, "--clock-battery", "no", "--join", f"127.0.0.1:{site.port(1)}", "--token", token)
+        site.wait_log(2, 'msg="ready"')
+        await_certificate(site, 2, 5500)
+        check("certificate renewed" not in site.log(2), "its first certificate had ended")
+        confirm_day(site, 7400)  # past the authority's end, yet not absurd
+        await_certificate(site, 1, 7400)
+        check(lets_in(site, site.path("login/client")), "the owner cannot correct the year")
 
 
 def fresh_card():
@@ -211,7 +267,7 @@ def alerts():
 
 def main():
     for part in (years_pass, decades_ahead, only_the_clock_is_ahead, a_devices_days_count_from_the_sites_time,
-                 the_clocks_stay_behind, fresh_card, alerts):
+                 the_site_and_the_clock_differ, the_clocks_stay_behind, what_is_stretched, fresh_card, alerts):
         part()
 
 
