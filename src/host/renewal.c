@@ -140,11 +140,15 @@ static void stretch(sk_pki_subject *subject, int64_t first_day, int64_t now)
     subject->days_back = first_day >= 0 && first_day < now ? (int)((now - first_day) / SK_TLS_DAY_S) : 0;
 }
 
+static bool stretches_others(const sk_security *security)
+{
+    return security->tls && stretches(security) && !sk_pki_is_absurd(&security->tls->own, site_s(security));
+}
+
 sk_pki_subject sk_renewal_first_subject(const sk_security *security, sk_node_id node)
 {
     sk_pki_subject subject = {.node = node, .days = SK_PKI_NODE_DAYS};
-    if (security->tls && stretches(security) && !sk_pki_is_absurd(&security->tls->own, site_s(security)))
-        stretch(&subject, first_day_kept(security), site_s(security));
+    if (stretches_others(security)) stretch(&subject, first_day_kept(security), site_s(security));
     return subject;
 }
 
@@ -242,6 +246,9 @@ static void on_ask(sk_renewal *renewal, sk_node_id peer, bool by_site, sk_reader
     if (by_site) stretch(&subject, (int64_t)sk_read_u64(reader), (int64_t)ours);
     if (reader->bad || !days || days > SK_PKI_NODE_DAYS) return;
     if ((theirs > ours ? theirs - ours : ours - theirs) > CLOCKS_APART_MAX_S) return;
+    // A node that has just joined does not know the site's time yet, and would swap a good one for one that has ended.
+    bool has_ended = !by_site && renewal->security->site_ahead_s >= (int64_t)days * SK_TLS_DAY_S;
+    if (has_ended && stretches_others(renewal->security)) return;
     sk_buffer certificate = {0}, authorities = {0};
     if (renewal->security->issues)
         (void)sk_security_certify(renewal->security, subject, public_key, hosts, &certificate, &authorities);
