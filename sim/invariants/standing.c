@@ -1,6 +1,7 @@
 #include "sim/invariants/standing.h"
 
 #include "server/command/command.h"
+#include "sim/world/computer.h"
 
 void sim_standing_check(sim_computer *computer)
 {
@@ -12,4 +13,6 @@ void sim_standing_check(sim_computer *computer)
     // It becomes a new directory, so the nemesis must leave a majority of the others whole.
     computer->damaged_boot = computer->boots + 1;
     computer->replaced = true;
+    // Until then it must refuse its clients, since the refill would lose their writes.
+    sim_computer_trouble(computer, computer->world->now);
 }

@@ -124,6 +124,11 @@ static bool restore(sim_nemesis *nemesis)
     }
     sim_computer *computer = &world->computers[backup->of];
     if (further_logs(computer) != backup->further) return false;
+    // Its peers may find it outdated, and it then counts as a new directory. A majority must stay whole.
+    uint32_t damaged = 0;
+    for (sk_node_id id = 1; id <= world->computer_count; id++)
+        damaged += id != computer->id && world->computers[id].damaged_boot;
+    if (damaged && damaged + 1 > (world->computer_count - 1) / 2) return false;
     sim_clients_doubt(world->clients, computer->id, backup->taken);
     computer->restored_boot = sk_node_identity(computer->node)->boot;
     computer->amnesia++;
