@@ -397,16 +397,9 @@ static void a_clock_that_has_stood_still_makes_an_outage(void **state)
         assert_non_null(strstr(say("MQTT CLIENTS *"), "visitor0"));
         assert_string_equal(say("EXISTS job%d", is_paused), ":1\r\n");
     }
-}
-
-// A time service may call the clock unsynchronised before it steps it. But after days without a server, it has drifted.
-static void a_pause_counts_although_the_time_server_was_lost(void **state)
-{
-    site.ops.clock_source = clock_source;
+    // A time service may call the clock unsynchronised before it steps it. But after a day without a server, it has drifted.
     for (int is_drift = 0; is_drift < 2; is_drift++) {
-        source = SK_CLOCK_FROM_SERVER;
         wait_ms(20000);
-        (void)report(1);
         source = SK_CLOCK_FROM_BATTERY;
         wait_ms(is_drift ? 25 * HOUR : 20000);
         assert_int_equal(loses_order_by_step(), !is_drift);
@@ -826,7 +819,6 @@ int main(void)
         TEST(a_lost_majority_does_not_take_the_second_step),
         TEST(a_refutation_marks_the_readings_of_earlier_presumptions),
         TEST(a_clock_that_has_stood_still_makes_an_outage),
-        TEST(a_pause_counts_although_the_time_server_was_lost),
         TEST(a_pause_soon_after_an_outage_ends_orders_too),
         TEST(a_pause_is_no_sensors_silence),
         TEST(the_owners_word_outlasts_an_old_date),

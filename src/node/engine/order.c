@@ -66,10 +66,7 @@ static void run_here(sk_engine *engine, const sk_envelope *envelope)
         sk_answers_hold(engine, 0, envelope->number, sk_buffer_slice(&space->reply));
         return;
     }
-    if (space->protocol->mergeable) {
-        sk_wall_note_mergeable_write(engine->members);
-        sk_other_times_note_write(space);
-    }
+    if (space->protocol->mergeable) sk_other_times_note_mergeable_write(space);
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SUBMIT,
                                       .submit = {.request = sk_submit_id(envelope),
                                                  .command = envelope->command,

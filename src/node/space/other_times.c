@@ -181,15 +181,24 @@ static uint64_t check_own_clock(sk_space *space)
     return is_checked ? 0 : now_ms;
 }
 
-void sk_other_times_note_write(sk_space *space)
+static void note_stamp(sk_space *space)
 {
-    if (space->protocol->mergeable) space = space->all->list[SK_SPACE_DEFAULT];
-    else if (space->id <= SK_SPACE_DEFAULT || space->members->wall.is_back) return;
     sk_time_period *unchecked = &space->clock.keeper.unchecked;
     uint64_t now_ms = sk_may_keep_time(space) ? check_own_clock(space) : 0;
     if (now_ms < SK_WALL_BEGIN_MS) return;
     if (!unchecked->to_ms) unchecked->from_ms = now_ms - SK_WALL_APART_MS;
     if (now_ms + SK_WALL_SET_MS > unchecked->to_ms) unchecked->to_ms = now_ms + SK_WALL_SET_MS;
+}
+
+void sk_other_times_note_write(sk_space *space)
+{
+    if (space->id > SK_SPACE_DEFAULT && !space->members->wall.is_back) note_stamp(space);
+}
+
+void sk_other_times_note_mergeable_write(sk_space *space)
+{
+    sk_wall_note_mergeable_write(space->members);
+    note_stamp(space->all->list[SK_SPACE_DEFAULT]);
 }
 
 bool sk_other_times_write_refuted(sk_space *space, sk_buffer *order)

@@ -14,9 +14,9 @@ void sk_other_times_note_spaces(const sk_space *home);
 void sk_other_times_hold_offset(sk_space *space);
 
 // A gateway that starts alone believes a clock against which nothing speaks, such as one that a router has given an old
-// date. If that proves wrong, what it has stored meanwhile in its own or a mergeable space gets the note. The first is
-// for each write.
+// date. If that proves wrong, what it has stored meanwhile in its own or a mergeable space gets the note.
 void sk_other_times_note_write(sk_space *space);
+void sk_other_times_note_mergeable_write(sk_space *space);
 bool sk_other_times_write_refuted(sk_space *space, sk_buffer *order); // false: no order is due
 // The order that confirms the site's guess by a space that this node has led through the outage. False: there is none.
 bool sk_other_times_write_kept_time(const sk_space *home, sk_buffer *order);
