@@ -4,7 +4,8 @@
 //     descriptor 2, here and in all descendants -> a pipe of our own -> thread -> host/stderr_sink.h -> the real one
 //
 // Children need no thread, and what they wrote outlives them. The threads take no lock that a forked child needs. The
-// real descriptor keeps its flags, which others share.
+// real descriptor keeps its flags, which others share. A child that keeps the pipe's reading end is spared SIGPIPE if
+// the first process dies.
 #ifndef SK_KIT_SERVICE_LOG_H
 #define SK_KIT_SERVICE_LOG_H
 
