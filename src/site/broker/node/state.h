@@ -119,6 +119,7 @@ typedef struct sk_mqtt_connection {
     bool won : 1;              // its CONNECT has taken effect, so its will is in the table or published
     bool loaded : 1;           // its sender has its session's progress
     bool changing : 1;         // a SUBSCRIBE or UNSUBSCRIBE is under way, and input waits
+    bool change_failed : 1;    // one of its writes has failed, and not for lack of room
     bool cut_off : 1;          // the node was detached when it accepted the connection (cut_off.h)
     bool holding : 1;          // input waits for a lane
     bool may_all : 1;          // its user may read and write all topics

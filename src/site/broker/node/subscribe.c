@@ -170,6 +170,7 @@ bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *
         return true;
     }
     connection->changing = true;
+    connection->change_failed = false;
     sk_mqtt_request_begin(connection, whole);
     if (judge_all(connection, packet)) {
         if (connection->generation) sk_mqtt_subscribe_log(connection);
@@ -188,16 +189,22 @@ bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *
     return true;
 }
 
-// Nothing is undone until all are judged, because a packet may have a filter twice.
-static void refuse_unkept(sk_mqtt_connection *connection, sk_slice filters, uint8_t *verdict)
+// Nothing is undone until all are judged, because a packet may have a filter twice. False: it has been closed.
+static bool refuse_unkept(sk_mqtt_connection *connection, sk_slice filters, uint8_t *verdict)
 {
     sk_mqtt_subscription one;
     for (sk_slice rest = filters; sk_mqtt_subscription_next(&rest, SK_MQTT_SUBSCRIBE, &one); verdict++) {
         if (sk_mqtt_failed(*verdict) || !sk_mqtt_added_is_unkept(connection, one.filter)) continue;
+        // The log has taken the filter from the session while its repetition was being written.
+        if (connection->change_failed) {
+            sk_mqtt_close(connection, SK_MQTT_SERVER_BUSY, "its subscription cannot be stored");
+            return false;
+        }
         sk_mqtt_refused(connection, SK_MQTT_ACT_FILTER, one.text, "the space that would keep it is full");
         *verdict = SK_MQTT_QUOTA_EXCEEDED;
     }
     while (sk_mqtt_subscription_next(&filters, SK_MQTT_SUBSCRIBE, &one)) sk_mqtt_added_undo(connection, one.text);
+    return true;
 }
 
 static void answer(sk_mqtt_connection *connection, sk_mqtt_packet packet, const uint8_t *verdict)
@@ -257,8 +264,9 @@ void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
     sk_mqtt_packet packet;
     size_t count = sk_mqtt_request(connection, &packet).size;
     uint8_t *verdict = connection->request->data + connection->request->size - count;
-    if (connection->cut_off && packet.type == SK_MQTT_SUBSCRIBE)
-        refuse_unkept(connection, packet.filters.rest, verdict);
+    if (connection->cut_off && packet.type == SK_MQTT_SUBSCRIBE &&
+        !refuse_unkept(connection, packet.filters.rest, verdict))
+        return;
     answer(connection, packet, verdict);
     if (packet.type == SK_MQTT_SUBSCRIBE) greet(connection, packet.filters.rest, verdict);
     for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {

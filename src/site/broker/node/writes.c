@@ -85,8 +85,9 @@ static void judge(sk_broker *broker, const sk_mqtt_write_state *write)
     enum sk_link_outcome outcome = sk_link_outcome_of(sk_buffer_slice(&write->future.reply));
     if (outcome == SK_LINK_WRITTEN) return;
     if (write->subscribes) {
-        if (write->needs_ack && outcome != SK_LINK_FULL)
-            sk_mqtt_close(write->from, SK_MQTT_SERVER_BUSY, "its subscription cannot be stored");
+        if (!write->from || outcome == SK_LINK_FULL) return;
+        write->from->change_failed = true;
+        if (write->needs_ack) sk_mqtt_close(write->from, SK_MQTT_SERVER_BUSY, "its subscription cannot be stored");
         return;
     }
     bool hopeless = outcome == SK_LINK_REFUSED || (outcome == SK_LINK_WRONG_TYPE && !write->linked);
