@@ -267,14 +267,14 @@ static void any_login_of_a_person_can_ask_the_time(void **state)
 
 static void a_sound_clock_is_believed_until_a_server_refutes_it(void **state)
 {
+    MUST("MQTT RESTORE \"\" SESSION visitor 32400");
     int64_t before_ms = report(1);
     cut_power(8 * HOUR, -8 * HOUR, SK_CLOCK_FROM_BATTERY);
     assert_true(!guesses() && is_recorded(SK_PERIOD_DARK, before_ms + HOUR));
     assert_non_null(strstr(say("NODE SETTIME %" PRId64, true_ms() + HOUR), "set those"));
-    MUST("MQTT RESTORE \"\" SESSION visitor 3600");
     cut_power(8 * HOUR, 0, SK_CLOCK_FROM_BATTERY);
     int64_t stamp_ms = site_ms();
-    assert_false(guesses());
+    assert_true(!guesses() && strstr(say("MQTT CLIENTS *"), "visitor"));
     set_clock(SK_CLOCK_FROM_SERVER);
     assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms) && !strstr(say("MQTT CLIENTS *"), "visitor"));
 }

@@ -31,6 +31,7 @@ typedef struct sk_outage {
     bool may_be_pause;      // a time server had borne out the clocks before their step, so they may have stood still
     uint64_t leap_ms;       // not of CONFIRMED: how far unsure clocks have put the time ahead of the log's count
     uint64_t number;        // the default space counts them, so that other spaces know which they have copied
+    uint64_t first_back_clock_ms; // of the first of several outages, if any of them may have lost that time; not stored
 } sk_outage;
 
 enum { SK_OUTAGE_BRIEF_MS = 60 * 1000 }; // it decides outcomes
@@ -49,6 +50,15 @@ static inline uint64_t sk_outage_deadline(const sk_outage *outage, uint64_t set_
     if (set_clock_ms >= outage->back_clock_ms || deadline_ms <= set_clock_ms || deadline_ms == UINT64_MAX)
         return deadline_ms;
     return deadline_ms - set_clock_ms > outage->lost_ms ? deadline_ms - outage->lost_ms : set_clock_ms + 1;
+}
+
+// The same for a deadline that must not come early. It loses only what has surely passed since it was set, and a pause
+// looks just like a time server's slip.
+static inline uint64_t sk_outage_late_deadline(const sk_outage *outage, uint64_t set_clock_ms, uint64_t deadline_ms)
+{
+    bool may_be_slip = outage->kind == SK_OUTAGE_MEASURED && outage->may_be_pause;
+    if (may_be_slip || (outage->first_back_clock_ms && set_clock_ms >= outage->first_back_clock_ms)) return deadline_ms;
+    return sk_outage_deadline(outage, set_clock_ms, deadline_ms);
 }
 
 #endif

@@ -17,6 +17,7 @@
 
 static const char latest_row[] = "outage", presumed_row[] = "presumed", watch_row[] = "leapt", slow_row[] = "slow";
 static const char return_row[] = "return", unproven_row[] = "unproven", unplaced_row[] = "unplaced";
+static const char first_return_row[] = "first-return";
 
 enum { PREFIX_SIZE = 5, NAME_SIZE = PREFIX_SIZE + 8 };
 enum { UNDER_WAY_MS = 5000 };   // readings are stamped before the entry that shows a leap; it decides outcomes
@@ -286,6 +287,14 @@ static uint64_t first_unproven_return(const sk_keyspace *keyspace, const sk_outa
     return back_ms + SK_PRESUMPTION_MS >= outage->dark.from_ms ? back_ms : 0;
 }
 
+// A step may belong to any outage since the time was last known.
+static void note_first_return(sk_keyspace *keyspace, const sk_outage *outage)
+{
+    if (!sk_site_time_is_sure(keyspace) || first_unproven_return(keyspace, outage)) return;
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(first_return_row), (sk_slice){0},
+                    outage->back_clock_ms);
+}
+
 sk_outage sk_outage_presumed(const sk_keyspace *keyspace)
 {
     return get_outage(keyspace, presumed_row);
@@ -298,6 +307,7 @@ void sk_outage_presume(sk_keyspace *keyspace, const sk_outage *outage)
         return;
     }
     put_outage(keyspace, presumed_row, outage);
+    note_first_return(keyspace, outage);
     if (!first_unproven_return(keyspace, outage))
         sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(unproven_row), (sk_slice){0},
                         outage->dark.to_ms);
@@ -355,6 +365,9 @@ void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage)
 {
     outage.moves_readings = false;
     outage.ends_guess = outage.kind == SK_OUTAGE_CONFIRMED && !sk_site_time_is_sure(keyspace);
+    if (outage.kind == SK_OUTAGE_CONFIRMED)
+        outage.first_back_clock_ms = sk_metadata_counter(&keyspace->metadata, first_return_row).meta;
+    else if (outage.kind == SK_OUTAGE_GUESSED || outage.lost_ms) note_first_return(keyspace, &outage);
     if (outage.kind != SK_OUTAGE_CONFIRMED) add_period(keyspace, SK_PERIOD_DARK, outage.dark);
     else if (outage.step_ms <= -SK_STEP_MIN_MS && sk_site_time_is_sure(keyspace)) record_step_back(keyspace, &outage);
     else record_confirmation(keyspace, &outage);

@@ -31,13 +31,11 @@ void sk_mqtt_session_follow_outage(sk_mqtt_change *change, sk_slice id, enum sk_
 {
     sk_mqtt_loaded loaded = {0};
     sk_mqtt_session *session = &loaded.session;
-    // A time server's slip looks the same, and must not cost a session its messages.
-    if (outage->kind == SK_OUTAGE_MEASURED && outage->may_be_pause) return;
     if (sk_mqtt_session_load(change->keyspace, id, &loaded)) {
         uint64_t *deadline_ms = task == SK_MQTT_TASK_WILL ? &session->will_ms : &session->ends_ms,
                  old_ms = *deadline_ms;
         uint64_t length_s = task == SK_MQTT_TASK_WILL ? session->will_delay_s : session->expiry_s;
-        *deadline_ms = sk_outage_deadline(outage, sk_minus(old_ms, length_s * 1000), old_ms);
+        *deadline_ms = sk_outage_late_deadline(outage, sk_minus(old_ms, length_s * 1000), old_ms);
         sk_mqtt_plan(change, task, id, old_ms, *deadline_ms);
         store(change, id, session);
     }

@@ -654,9 +654,10 @@ static void amend_for_outage(sk_mqtt_change *change, sk_slice id, sk_slice key, 
         output->is_vouched_for = false;
     }
     if (!output->person_ends_ms || output->person_began_ms >= outage->back_clock_ms) return;
-    bool ends = outage->kind == SK_OUTAGE_GUESSED && !sk_word_stops(output->person);
-    output->person_ends_ms = ends ? output->person_began_ms + 1
-                                  : sk_outage_deadline(outage, output->person_began_ms, output->person_ends_ms);
+    uint64_t began_ms = output->person_began_ms, *ends_ms = &output->person_ends_ms;
+    if (sk_word_stops(output->person)) *ends_ms = sk_outage_late_deadline(outage, began_ms, *ends_ms);
+    else if (outage->kind == SK_OUTAGE_GUESSED) *ends_ms = began_ms + 1;
+    else *ends_ms = sk_outage_deadline(outage, began_ms, *ends_ms);
 }
 
 void sk_outputs_follow_outage(sk_mqtt_change *change, const sk_outage *outage)
