@@ -8,6 +8,7 @@
 #include "site/registry/format/entity.h"
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/entities.h"
+#include "site/registry/state/motors.h"
 
 // These decide outcomes.
 enum {
@@ -186,6 +187,8 @@ static void yield_to_device(output_look *look)
     sk_device_output *output = look->output;
     const sk_wanted *wanted = &look->wanted;
     if (!differs(look) || output->person_ends_ms) return;
+    // Whoever stands in for a blind rule that refreshes must hear that the device has stopped.
+    if (*output->person && !sk_word_stops(output->person) && wanted->refresh_ms && *wanted->blind_rule) return;
     if (*output->person) *output->person = 0;
     else if (wanted->ruled.reason == SK_WISH_LATCHED && wanted->rule_count == 1 && !wanted->keeps && !is_cut_out(look))
         *output->latch = *output->ruled = 0;
@@ -247,11 +250,19 @@ static bool writes_back(output_look *look)
     return true;
 }
 
+// U7. A repair's stop is due for as long as the repair lasts, unless it would move a door or a blind.
+static bool halts_for_repair(const output_look *look)
+{
+    const sk_keyspace *keyspace = look->change->keyspace;
+    return sk_output_is_repaired(keyspace, look->output) &&
+           sk_motor_word_halts(keyspace, look->id, look->key, look->wanted.word);
+}
+
 // A set-point's map bounds the writes, so only an order that has never reached the device is given again.
 static bool is_unwritten(const output_look *look)
 {
     return look->order.state == SK_ORDER_EXPIRED && !look->order.writes && !look->output->is_passive &&
-           (is_kept(look) ||
+           (is_kept(look) || halts_for_repair(look) ||
             (sk_word_protects(&look->wanted.ruled) && sk_words_agree(look->wanted.word, look->wanted.ruled.word)));
 }
 
@@ -260,7 +271,8 @@ static bool is_due_again(output_look *look)
     sk_device_output *output = look->output;
     if (!has_failed(look)) return writes_back(look);
     if (look->is_set_point) return is_unwritten(look) && has_come(look, output->sent_ms + RETRY_MS);
-    if (!is_kept(look) && (!look->order.is_wished || look->order.is_spent)) return false; // U3
+    bool lasts = look->order.is_wished || halts_for_repair(look);
+    if (!is_kept(look) && (!lasts || look->order.is_spent)) return false; // U3
     if (look->has_returned) return true;
     if ((is_cut_out(look) || is_kept(look)) && has_come(look, output->sent_ms + RETRY_MS)) return true;
     output->awaits_report = !sk_switch_has_answered(&look->report, &look->order);

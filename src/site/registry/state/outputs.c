@@ -77,16 +77,16 @@ static void review_latch(sk_device_output *output, sk_slice key, const wish_news
         *output->latch = 0;
 }
 
-// Nothing starts what somebody has stopped for a repair, but a cut-out stops what somebody has started, even if
-// that was at the device and during the repair.
+// Nothing starts what somebody has stopped for a repair, but a cut-out stops what somebody has started. Any rule stops
+// what was started at the device during the repair.
 static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool ends_stop, bool is_shown)
 {
     bool is_timed = output->person_ends_ms;
     if (ends_stop) output->hides_stop = output->is_stopped = false;
     if (sk_word_stops(output->person) ? !is_timed && ends_stop : !is_timed || wanted->ruled.is_cut_out)
         end_person(output);
-    output->is_owed =
-        !*output->person || (wanted->ruled.is_cut_out && !is_shown && sk_words_agree(output->person, output->ruled));
+    output->is_owed = !*output->person ||
+                      (sk_word_protects(&wanted->ruled) && !is_shown && sk_words_agree(output->person, output->ruled));
     output->is_passive = output->is_restored = output->is_overridden = false;
 }
 
@@ -286,6 +286,10 @@ static void look_without_rules(sk_mqtt_change *change, sk_slice id, sk_slice key
         rest.is_automatic = output->is_automatic;
         rest.hides_stop = output->hides_stop;
         rest.differs_since_ms = output->differs_since_ms;
+        rest.online_since_ms = output->online_since_ms;
+        rest.sent_ms = output->sent_ms;
+        rest.write_backs = output->write_backs;
+        rest.budget_ends_ms = output->budget_ends_ms;
         if (exists) sk_output_steer(change, id, key, &rest);
     } else if (output->person_ends_ms && exists) {
         (void)undo_start(change, id, key, output->person, false);

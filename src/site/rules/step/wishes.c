@@ -300,8 +300,11 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
 {
     bool comes_to_rest =
         (state & RESTS) && ((last ^ state) & (HOLDS | RESTS)) && !((state & IS_BLIND) && rule->extras.safe.size);
+    // A heater that went on running would keep the remaining sensors from ever making an edge.
+    bool must_stop = !(state & IS_BLIND) && sk_rule_rests_stopped(rule);
     if (!wishing.has_begun) return "quietly";
-    if (comes_to_rest && (last & HOLDS ? wishing.cause == SK_BY_REMOVAL : wishing.is_inherited)) return "quietly";
+    if (comes_to_rest && (last & HOLDS ? wishing.cause == SK_BY_REMOVAL && !must_stop : wishing.is_inherited))
+        return "quietly";
     if (wishing.cause == SK_BY_RESTORE && (state & ~last & HOLDS)) return "restored";
     if (wishing.cause == SK_BY_ADDITION) return state & HOLDS ? "begins" : "";
     if (comes_to_rest && wishing.cause == SK_BY_GAP && !(last & IS_UNSETTLED)) return "gently";

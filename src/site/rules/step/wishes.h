@@ -6,7 +6,8 @@
 //   W1  Only a live input makes a rule hold. What it cannot tell leaves the truth as it is. If it has lost track of the
 //       subject that held, or a subject begins without such an input, it is in doubt, and then only stops things.
 //   W2  A change of the truth is told as an *edge* only if a reading has made it, or the rule has just been added.
-//       Any other is told AGAIN, or QUIETLY if a series was removed. An end near a gap is told GENTLY.
+//       Any other is told AGAIN, or QUIETLY if a series was removed, unless the rule still sees and now stops its device.
+//       An end near a gap is told GENTLY.
 //       The first reading since a restore that keeps the truth up is told STILL.
 //   W3  After another cause than a reading, no change is an edge until the subjects bear out the stored truth, or a live
 //       reading begins the condition of a rule that is not in doubt.
