@@ -65,6 +65,12 @@ static double counting_ms(const sk_meter_terms *terms, const sk_counter_move *st
     return restarts ? (double)step->after_zero_ms : ms_of(step);
 }
 
+// Only the owner's word rules that out (meter_terms.h).
+static bool may_be_lifelong(const sk_meter_terms *terms)
+{
+    return terms->falls == SK_FALLS_UNDECLARED || (terms->falls == SK_FALLS_RESTART && !terms->zeros_restart);
+}
+
 static bool is_long(const sk_counter_move *step)
 {
     return !step->bucket && ms_of(step) > SK_METER_LONG_STEP_MS;
@@ -188,6 +194,7 @@ static sk_counter_use book_without_wrap(const sk_meter_terms *terms, const sk_co
     if (terms->zeros_restart) return (sk_counter_use){before > 0 && after < kept ? after : use.amount, false};
     use = sk_counter_step(before, after, step->over_zero);
     use.is_guess |= before > 0 && ms_of(step) > WATCHED_MS;
+    restarts &= !is_long(step) || after < before / 16; // else it may have repeated an old reading
     use.is_guess &= (before < 0 || use.amount != after - before) && !(restarts && use.amount == after);
     return use;
 }
@@ -399,7 +406,7 @@ static void remember_usual(sk_meter_judge *judge, const sk_counter_move *step, d
 // Nor may a run take a rise that could lead back from a misreading.
 static void learn_usual(sk_meter_judge *judge, const sk_counter_move *step, double usual)
 {
-    bool may_be_misread = judge->terms->falls == SK_FALLS_UNDECLARED && is_long(step);
+    bool may_be_misread = may_be_lifelong(judge->terms) && is_long(step);
     remember_usual(judge, step, may_be_misread ? fmin(usual, fabs(step->after.value) / 10) : usual);
 }
 
@@ -413,7 +420,7 @@ static bool is_vouched_for(sk_meter_judge *judge, const sk_counter_move *step)
 // A meter that is read rarely could count its whole reading in one step, so no speed betrays a digit that was left out.
 static bool may_lead_back(const sk_meter_judge *judge, const sk_counter_move *step)
 {
-    return judge->terms->falls == SK_FALLS_UNDECLARED && is_long(step) && step->before.value > 0 &&
+    return may_be_lifelong(judge->terms) && is_long(step) && step->before.value > 0 &&
            step->before.value < 0.9 * step->after.value;
 }
 
@@ -524,7 +531,7 @@ bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const 
         diagnose(judge, step, use);
     }
     // A step of days could fall by a tenth of the reading at a usual speed.
-    if (judge->booked.amount < 0 && is_long(step) && judge->terms->falls == SK_FALLS_UNDECLARED && !judge->is_quiet)
+    if (judge->booked.amount < 0 && is_long(step) && may_be_lifelong(judge->terms) && !judge->is_quiet)
         doubt(use, step, SK_DOUBT_FALL, 0);
     use->amount += judge->booked.amount;
     return sk_finished(&judge->line);

@@ -268,6 +268,15 @@ def calibrations_have_dates(site):
     site.call(1, "DEL", "probe1", "ratio1", "ratio2", *phases)
 
 
+def an_export_passes_on_only_the_owners_restart(site):
+    site.call(1, "TS.ADD", "gas", "*", 5, "FALLS", "restart", "MOST", "9/h")
+    for is_owners in False, True:
+        advice = shell(site, "series", "export", "gas")
+        check("--most" in advice and ("--falls" in advice) == is_owners, advice)
+        site.call(1, "TS.ALTER", "gas", "FALLS", "restart")
+    site.call(1, "DEL", "gas")
+
+
 def main():
     with Site(3) as site:
         site.wait_all_serve()
@@ -279,6 +288,7 @@ def main():
         links_describe(site)
         patterns_reach_present_and_future_series(site)
         calibrations_have_dates(site)
+        an_export_passes_on_only_the_owners_restart(site)
         presence_is_a_series(site)
         queries_know_words(site)
         a_change_holds_while_the_device_is_there(site)

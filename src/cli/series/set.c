@@ -43,7 +43,11 @@ void sk_series_pattern_spell(sk_word_list *out, const char *prefix, const sk_res
 
 void sk_series_corrections_spell(sk_word_list *out, const sk_resp_value *description)
 {
-    spell_fields(out, description, SK_FIELD_VALID, SK_FIELD_BEGAN);
+    // From the owner, `restart` would mean more than from a device: that each false zero begins a new count.
+    bool restarts = sk_slice_equal(sk_resp_field(description, "falls")->text, sk_slice_text("restart"));
+    spell_fields(out, description, SK_FIELD_VALID, SK_FIELD_FALLS);
+    spell_fields(out, restarts ? sk_resp_field(description, "owner") : description, SK_FIELD_FALLS, SK_FIELD_FALLS + 1);
+    spell_fields(out, description, SK_FIELD_FALLS + 1, SK_FIELD_BEGAN);
 }
 
 typedef struct setting {
