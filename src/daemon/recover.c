@@ -379,6 +379,26 @@ static void advise_on_certificates(recovery *job)
                          node, dir, dir);
 }
 
+// A machine retires only on a peer's hello, which needs a peer port and the same CA. A site of one has no such port.
+// A second restore with --succeed is no remedy: it would take this site's first backup, and so succeed this site.
+static void advise_on_old_machines(recovery *job)
+{
+    const sk_options *options = job->options;
+    if (job->restore.has_succeeded && job->restore.old_members.count > 1)
+        sk_buffer_printf(&job->text,
+                         "Old machines that reach this site retire, %s newer data.\n"
+                         "Once you replace the CA they cannot: then keep each off until it has a fresh card.\n",
+                         job->restore.is_same_machine ? "or raise an alarm if they have"
+                                                      : "and keep their files with any");
+    else if (options->succeed && !job->restore.has_succeeded)
+        sk_buffer_append_text(&job->text,
+                              "This backup is from before level 6, so its machines cannot retire: keep them off.\n");
+    else if (options->succeed || (options->for_setup && options->verb == SK_VERB_RESTORE && !options->rehearse))
+        sk_buffer_append_text(&job->text,
+                              "Any other machine of the old site will NOT retire, and would go on as a second site.\n"
+                              "Keep it off until it has a fresh card, even if you only want to add it.\n");
+}
+
 static int found_cluster(recovery *job, const char *path, const char *event)
 {
     const char *dir = job->options->settings.dir;
@@ -399,18 +419,7 @@ static int found_cluster(recovery *job, const char *path, const char *event)
             "Next: start it, without the settings peers and cluster-id. Then add the other machines, with empty\n"
             "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
             dir, job->restore.node);
-    if (job->restore.has_succeeded)
-        sk_buffer_printf(&job->text, "Old machines that reach this site retire, %s newer data.\n",
-                         job->restore.is_same_machine ? "or raise an alarm if they have"
-                                                      : "and keep their files with any");
-    else if (job->options->succeed)
-        sk_buffer_append_text(&job->text,
-                              "This backup is from before level 6, so its machines cannot retire: keep them off.\n");
-    else if (job->options->for_setup && !job->options->rehearse && job->restore.level >= SK_LEVEL_6 &&
-             job->restore.old_members.count > 1)
-        sk_buffer_append_text(&job->text,
-                              "Old machines would go on as a second site. Before you switch one on, even to "
-                              "add it,\nrepeat this with --anew --succeed.\n");
+    advise_on_old_machines(job);
     if (job->untold_alarms)
         sk_buffer_printf(&job->text,
                          "Alarms that were open then (%" PRIu64

@@ -5,8 +5,9 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 
-from harness import check, expect, run, wait_for
+from harness import SKEIND, check, expect, run, wait_for
 from nodes import Nodes, skein
 
 
@@ -47,6 +48,24 @@ def only_a_restore_that_says_so_succeeds(site):
     site.start(2)
     expect(site.call(2, "GET", "k"), b"v")
     expect(info(site, 2)["site_epoch"], "1")
+
+
+def a_restore_promises_only_what_holds(site):
+    def restore(backup, number, *options):
+        return subprocess.run([SKEIND, "restore", site.path(backup), "--dir", site.path(number), "--for-setup", *options],
+                              capture_output=True, text=True, check=True).stdout
+
+    skein("backup", site.path("three"), "--addr", site.address(1))
+    plain = restore("three", 4)
+    site.start(4)
+    site.call(4, "SET", "k", "v")
+    skein("backup", site.path("one"), "--addr", site.address(4))
+    for said in plain, restore("one", 5), restore("one", 6, "--succeed"):
+        check("will NOT retire" in said and "--succeed" not in said, said)
+    said = restore("three", 7, "--succeed")
+    check("this site retire" in said and "replace the CA" in said, said)
+    said = restore("three", 8, "--rehearse")
+    check("retire" not in said, said)
 
 
 def a_write_without_a_leader_counts(site):
@@ -109,7 +128,8 @@ def an_image_wins_no_tie() -> None:
 
 def main():
     an_image_wins_no_tie()
-    for part in (only_a_restore_that_says_so_succeeds, a_write_without_a_leader_counts, a_recovered_copy_ends_no_site, a_replaced_card_stays_out):
+    for part in (only_a_restore_that_says_so_succeeds, a_restore_promises_only_what_holds, a_write_without_a_leader_counts,
+                 a_recovered_copy_ends_no_site, a_replaced_card_stays_out):
         with Nodes() as site:
             fill(site)
             part(site)

@@ -143,7 +143,7 @@ static const sk_flag restore_flags[] = {
     {"--passphrase-file", NULL, "FILE", "for an encrypted backup"},
     {"--credentials", NULL, "FILE", "for SFTP or S3, as for the connector backup"},
     {"--rehearse", NULL, NULL, "leave out all connectors, so that it can run beside the site"},
-    {"--succeed", NULL, NULL, "take the place of the backup's site, whose machines retire if they come back"},
+    {"--succeed", NULL, NULL, "take the place of the backup's site; if that had several machines, they retire"},
     {"--if-gone", NULL, NULL, "refuse while a machine of the backup's site answers, unless it is a rehearsal"},
     {"--revive-logins", NULL, NULL, "keep the backup's logins that have ended since, as after a removal by mistake"},
     {"--as", NULL, "USER", "for root: read the backup as root, and write DIR as this user"},
