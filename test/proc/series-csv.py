@@ -1,4 +1,6 @@
 """CSV as loggers and other stores write it: what a file says is used, what it leaves open gets a question, and an option wins."""
+import os
+import re
 import subprocess
 import time
 
@@ -144,9 +146,24 @@ def a_file_that_is_cut(tool):
         expect(len(tool.site.call(1, "TS.RANGE", f"cut{cut}", "-", "+")), count)
 
 
+def a_file_under_the_wrong_key(tool):
+    def store(path, text=None):
+        return subprocess.run(tool.command("import", "flat", path), input=text, capture_output=True, text=True, check=True, timeout=120).stderr
+
+    own = "".join(f"{T0 + i * 1000},{i}.125\n" for i in range(18000))
+    check("other values" not in store("-", own) + store("-", own), "nothing has changed")
+    before = tool.exported("flat")
+    said = store("-", "".join(f"{T0 + i * 3000},7\n" for i in reversed(range(6000))))
+    check("6000 stored readings of flat had other values" in said and tool.exported("flat") != before, said)
+    store(re.search(r"import (\S+\.csv)", said)[1])
+    check(tool.exported("flat") == before, "they are not back")
+
+
 def main():
     with Nodes(1) as site:
-        for part in files, repeated_titles, the_repeated_hour, patterns_and_terminals, a_file_that_is_cut, old_samples_raise_no_alarm:
+        os.environ["TMPDIR"] = site.folder
+        for part in (files, repeated_titles, a_file_under_the_wrong_key, the_repeated_hour, patterns_and_terminals, a_file_that_is_cut,
+                     old_samples_raise_no_alarm):
             part(Tool(site))
 
 

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/text.h"
 #include "import/sheets/keys.h"
+#include "import/sheets/replaced.h"
 #include "import/sheets/report.h"
 #include "import/sheets/import.h"
 #include "import/sheets/sources.h"
@@ -28,6 +29,7 @@ typedef struct target {
     size_t namesakes;     // the number of the first of the columns that have its name; 0: no other has it
     size_t cell_size_min; // 0: it has had no number
     sk_series_tally tally;
+    sk_replaced_readings replaced;
     // The comparison with what is stored.
     int64_t stored_from, stored_end;
     uint64_t former; // bit k: a series has its name, and the number of the column that is k + 1 further right
@@ -120,6 +122,9 @@ static int ingest_history(import *job, target *to, const sk_resp_value **reply)
 static int send_batch(import *job, target *to)
 {
     const sk_resp_value *reply = NULL;
+    if (to->count && !job->is_dry)
+        sk_replaced_readings_save(&to->replaced, &job->session->server, sk_buffer_slice(&to->key),
+                                  sk_buffer_slice(&to->batch));
     int code = !to->count || job->is_dry ? 0 : (to->is_history ? ingest_history : ingest)(job, to, &reply);
     if (code || !to->count) return code;
     job->stored += reply ? (uint64_t)sk_resp_item(reply, 0)->integer : to->count;
@@ -257,6 +262,7 @@ static int end_source(import *job, int code)
         if (!code) code = send_batch(job, to);
         if (!code && to->tally.count) sk_report_series(&job->report, sk_buffer_slice(&to->key), to->tally);
         to->tally = (sk_series_tally){0};
+        sk_replaced_readings_finish(&to->replaced, &job->report, sk_buffer_slice(&to->key));
     }
     stamp *stamps = (stamp *)(void *)job->stamps.data;
     size_t count = job->stamps.size / sizeof *stamps;

@@ -1,0 +1,21 @@
+// Saves the stored readings that an import is about to replace. A correction looks just like a file under the wrong key,
+// so the import goes on, and the owner gets a file that undoes it.
+#ifndef SK_IMPORT_SHEETS_REPLACED_H
+#define SK_IMPORT_SHEETS_REPLACED_H
+
+#include "import/sheets/report.h"
+#include "kit/ask.h"
+
+// Of one series. Zeroed: none so far.
+typedef struct sk_replaced_readings {
+    size_t count;
+    sk_buffer path; // with its zero byte
+    int error;      // why the file lacks some; 0: it has all
+} sk_replaced_readings;
+
+// Before the batch (site/series/format/batch.h) is sent. It finds nothing for a user who may not read the series.
+void sk_replaced_readings_save(sk_replaced_readings *replaced, sk_server *server, sk_slice key, sk_slice batch);
+// Tells the owner, and leaves it zeroed.
+void sk_replaced_readings_finish(sk_replaced_readings *replaced, sk_import_report *report, sk_slice key);
+
+#endif
