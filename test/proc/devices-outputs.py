@@ -71,11 +71,22 @@ def restoring(site):
     is_sent(site, "OFF")
 
 
+def words_and_numbers(site):
+    for name, word in ("button", "single"), ("smoke", "off"):
+        site.call(1, "TS.ADD", name, "*", word, "TYPE", "state", "LABELS", "__name__", name)
+    deaf = "button == 1", "max_over_time(button[10m]) == 1", "smoke == 1 or 1 == button"
+    for condition in *deaf, "button > 0", 'button{__state__="single"} == 1', "changes(button[1m]) == 1", "smoke == 1", "air == 1":
+        said = shell(site, "rule", "add", "help", condition, "--replace")
+        expect((condition, 'NAME{__state__="single"}' in said, "never fire" in said), (condition, condition in deaf, condition in deaf))
+    check("third word" not in shell(site, "rule", "add", "fire", "smoke == 1", "--switch", "heater=on,off", "--until-ack"), "it suggests silence")
+
+
 def main():
     with Brokers(1) as site:
         site.wait_all_serve()
         sharing(site)
         restoring(site)
+        words_and_numbers(site)
 
 
 run(main)

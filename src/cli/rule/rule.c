@@ -9,6 +9,7 @@
 #include "cli/rule/replace.h"
 #include "cli/rule/set.h"
 #include "cli/rule/show.h"
+#include "cli/rule/state_words.h"
 #include "cli/rule/switch.h"
 #include "kit/action.h"
 #include "kit/errors.h"
@@ -193,6 +194,7 @@ static int add(sk_server *server, const sk_arguments *arguments)
     if (!code && !sk_output_wants_json(arguments)) {
         print_added(rule, arguments->list[1], replaces);
         sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
+        sk_rule_warn_of_state_words(server, rule);
         sk_rule_switch_remark(server, rule);
         warn_of_space(server, arguments->list[1]);
         server->code = 0; // the user may lack the rights for these remarks
@@ -230,6 +232,7 @@ static int show(sk_server *server, const sk_arguments *arguments)
     else sk_rule_print(server, rule, alarms);
     if (!sk_output_wants_json(arguments)) sk_silences_print_of_rule(server, rule, arguments->list[1]);
     if (!sk_output_wants_json(arguments)) sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
+    if (!sk_output_wants_json(arguments)) sk_rule_warn_of_state_words(server, rule);
     json_decref(rule);
     json_decref(alarms);
     return code;
@@ -248,6 +251,7 @@ static int set(sk_server *server, const sk_arguments *arguments)
     warn_if_unmatched(rule);
     if (named_user(rule)) fprintf(stderr, "skein rule: it watches only what the user %s may read\n", named_user(rule));
     sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
+    sk_rule_warn_of_state_words(server, rule);
     json_decref(rule);
     sk_arena_deinit(&arena);
     return server->code = 0; // the user may lack the right for this remark

@@ -125,21 +125,21 @@ static const char *device_of(sk_server *server, const json_t *rule, char out[SHO
     return out;
 }
 
-// A site below level 6 has no safe words, and no field for them.
+static bool has_flag(const json_t *rule, const char *field)
+{
+    return json_is_true(json_object_get(rule, field)) || sk_ask_number(rule, field);
+}
+
+// A site below level 6 has no safe words, and no field for them. What sounds until somebody knows has no safe state.
 void sk_rule_switch_remark(sk_server *server, const json_t *rule)
 {
     char device[SHOWN_SIZE];
     if (!json_object_get(rule, "safe") || json_string_length(json_object_get(rule, "safe")) ||
-        strlen(desired_text(rule, RESOLVED)) <= strlen("{}"))
+        strlen(desired_text(rule, RESOLVED)) <= strlen("{}") || has_flag(rule, "untilack"))
         return;
     fflush(stdout);
     fprintf(stderr, "skein rule: if its sensor fails, %s stays as it is; a third word of --switch names a safe state\n",
             device_of(server, rule, device));
-}
-
-static bool has_flag(const json_t *rule, const char *field)
-{
-    return json_is_true(json_object_get(rule, field)) || sk_ask_number(rule, field);
 }
 
 static void print_time(const char *title, json_int_t ms)

@@ -269,3 +269,24 @@ void sk_when_visit_selectors(sk_slice text, void (*visit)(void *context, const c
     sk_buffer_deinit(&why);
     sk_arena_deinit(&syntax.arena);
 }
+
+static bool passes_value_on(const sk_expr *expr)
+{
+    if (expr->kind != SK_EXPR_CALL) return false;
+    enum sk_function_code code = expr->function->code;
+    return code == SK_FN_MIN || code == SK_FN_MAX || code == SK_FN_MIN_OVER_TIME || code == SK_FN_MAX_OVER_TIME ||
+           code == SK_FN_LAST_OVER_TIME;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
+void sk_when_visit_equated(const sk_expr *expr, void (*visit)(void *context, const char *selector), void *context)
+{
+    for (size_t i = 0; i < expr->argument_count; i++) {
+        const sk_expr *side = expr->arguments[i];
+        sk_when_visit_equated(side, visit, context);
+        if (expr->kind != SK_EXPR_BINARY || expr->binary != SK_BINARY_EQUAL) continue;
+        while (passes_value_on(side)) side = side->arguments[0];
+        if (side->kind == SK_EXPR_SELECTOR && expr->arguments[1 - i]->kind == SK_EXPR_NUMBER)
+            visit_selectors(side, visit, context);
+    }
+}

@@ -20,6 +20,8 @@ bool sk_when_needs_level_5(sk_slice text); // it calls a function that older mem
 void sk_when_visit_labels(sk_slice text, void (*visit)(void *context, sk_slice name), void *context); // promql/named.h
 // Each as a text of its own, without its window or offset.
 void sk_when_visit_selectors(sk_slice text, void (*visit)(void *context, const char *selector), void *context);
+// Likewise, but only those whose own value has to equal a number.
+void sk_when_visit_equated(const sk_expr *expr, void (*visit)(void *context, const char *selector), void *context);
 // The part of a plain text that is WORD in NAME{__state__="WORD"}. Empty: its selector has another form.
 sk_slice sk_when_word(sk_slice text);
 // Of a plain text, and that word or none. `labels` are as stored. This decides outcomes.
