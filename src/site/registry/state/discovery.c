@@ -7,6 +7,7 @@
 #include "site/broker/state/link_health.h"
 #include "site/broker/state/readers.h"
 #include "site/registry/state/announcers.h"
+#include "site/registry/state/detector_names.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/home_assistant.h"
 #include "site/registry/state/homie.h"
@@ -277,6 +278,7 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
     if (in->joins) sk_thermostat_drop_doubles(in->change, in->id, key, &in->items);
     bool is_level_6 = in->change->totals.level >= SK_LEVEL_6;
     if (is_level_6) sk_meter_name_choose(keyspace, in->id, key, &in->items);
+    if (is_level_6) sk_detector_name_choose(keyspace, in->id, key, &in->items);
     if (is_level_6) sk_unit_keep(keyspace, in->id, key, &in->items);
     sk_entity_save(in->change, in->id, key, sk_buffer_slice(&in->items));
     if (is_level_6) sk_meter_name_parts(in->change, in->id, key);

@@ -1,0 +1,35 @@
+#include "site/registry/state/detector_names.h"
+
+#include "base/text.h"
+#include "site/registry/state/units.h"
+
+// These decide outcomes. A maker may use either of a Zigbee zone's two alarms.
+static const struct detector {
+    const char *announced, *class, *name;
+} detectors[] = {
+    {"water_leak_alarm_1 water_leak_alarm_2", "moisture", "water_leak"},
+    {"smoke_alarm_1 smoke_alarm_2", "smoke", "smoke"},
+    {"gas_alarm_1 gas_alarm_2", "gas", "gas_detected"},
+    {"carbon_monoxide_alarm_1 carbon_monoxide_alarm_2", "carbon_monoxide", "carbon_monoxide_detected"},
+};
+
+static bool is_name_in_use(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity)
+{
+    sk_entity old;
+    if (!sk_entity_get(keyspace, id, key, &old)) return sk_unit_of_series(keyspace, id, key, entity, &(sk_slice){0});
+    return sk_slice_equal(old.fields[SK_ENTITY_NAME], entity->fields[SK_ENTITY_NAME]);
+}
+
+void sk_detector_name_choose(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_buffer *items)
+{
+    sk_entity entity = sk_entity_read(sk_buffer_slice(items));
+    if (entity.fields[SK_ENTITY_CLASS].size || !sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "binary_sensor"))
+        return;
+    for (size_t i = 0; i < sizeof detectors / sizeof *detectors; i++) {
+        if (!sk_text_is_among(entity.fields[SK_ENTITY_NAME], detectors[i].announced)) continue;
+        if (!is_name_in_use(keyspace, id, key, &entity))
+            (void)sk_entity_put(items, SK_ENTITY_NAME, sk_slice_text(detectors[i].name), (sk_slice){0});
+        (void)sk_entity_put(items, SK_ENTITY_CLASS, sk_slice_text(detectors[i].class), (sk_slice){0});
+        return;
+    }
+}
