@@ -63,7 +63,8 @@ static void follow(sk_device_session *session, const char *id, const char *calle
     if (is_stopped_without_rules(server, key))
         fprintf(stderr, "%s: no rule works %s, so none will start it when the time is over\n", called, key);
     const char *wait = is_in(order, "given") && !is_set_point
-                           ? "the device is away, so the order waits for ten minutes: see skein device orders"
+                           ? "the device is away, so the order waits for ten minutes, or 30 s if it opens a door: "
+                             "see skein device orders"
                            : "the device has not followed yet: see skein device orders";
     if (is_in(order, "given writing")) sk_server_fail(server, SK_EXIT_TRY_LATER, sk_slice_text(wait));
     else if (is_in(order, "failed expired")) sk_server_fail(server, SK_EXIT_FAILED, sk_resp_field(order, "why")->text);

@@ -66,6 +66,15 @@ bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice k
     return !is_valve(key, &entity) || !order->is_wished || !sk_word_stops(order->value);
 }
 
+bool sk_motor_opens_door(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
+{
+    sk_entity entity;
+    if (change->totals.level < SK_LEVEL_6 || !sk_entity_get(change->keyspace, id, key, &entity)) return false;
+    if (sk_words_agree(word, "unlock") || sk_words_agree(word, "unlocked")) return true;
+    return sk_words_agree(word, "open") && (sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "lock") ||
+                                            sk_text_is_among(entity.fields[SK_ENTITY_CLASS], "door garage gate"));
+}
+
 static bool has_changed(const sk_series *series, uint64_t since_wall_ms)
 {
     enum { RECENT_MAX = 64 }; // a change that is undone again shows only among so many reports

@@ -19,6 +19,8 @@ bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
 // A motor that was stopped can look like one that never got its command, so that is sent once, and not while the device
 // is away. Only a rule's order to close a valve is repeated, since water may be running.
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order);
+// The word unlocks a lock, or opens a door, a gate or a garage. Such a command must not arrive late.
+bool sk_motor_opens_door(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
 // Whether it has changed its value since that time of the space's clock; whether another entity of the appliance has.
 bool sk_entity_has_changed(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms);
 bool sk_motor_has_moved(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms);

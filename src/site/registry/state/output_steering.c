@@ -5,17 +5,18 @@
 #include "base/json_read.h"
 #include "base/words.h"
 #include "redis/keyspace/outage.h"
-#include "site/registry/format/entity.h"
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/motors.h"
 
 // These decide outcomes.
 enum {
-    SETTLE_MS = 3000,     // a report may have crossed a command, and a device that has restarted has yet to subscribe
-    CONFLICT_MS = 300000, // longer than the rule `health` waits
-    RETRY_MS = 600000,    // of a failed order that protects or is kept, even without a sign of life
-    MEMBERS_MS = 30000,   // between looks at a group's members; shorter than the rule `health` waits
+    SETTLE_MS = 3000,       // a report may have crossed a command, and a device that has restarted has yet to subscribe
+    CONFLICT_MS = 300000,   // longer than the rule `health` waits
+    RETRY_MS = 600000,      // of a failed order that protects or is kept, even without a sign of life
+    MEMBERS_MS = 30000,     // between looks at a group's members; shorter than the rule `health` waits
+    SIREN_PAUSE_MS = 10000, // before the first repetition
+    SIREN_REPEATS_MS = 120000, // a gateway whose node has died may take a minute to find another
 };
 
 typedef struct output_look {
@@ -71,9 +72,15 @@ static bool is_cut_out(const output_look *look)
 
 static bool is_siren(const output_look *look)
 {
-    sk_entity entity;
-    return sk_entity_get(look->change->keyspace, look->id, look->key, &entity) &&
-           sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "siren");
+    return sk_output_is_siren(look->change->keyspace, look->id, look->key);
+}
+
+// A latch may outlast its cause by days, and by then nobody need be at home.
+static bool opens_without_cause(const output_look *look)
+{
+    const sk_wanted *wanted = &look->wanted;
+    return wanted->ruled.reason == SK_WISH_LATCHED && !wanted->keeps &&
+           sk_motor_opens_door(look->change, look->id, look->key, wanted->word);
 }
 
 // A latch would not take its word back anyway, and the fire that a siren is to tell of may be what has silenced the
@@ -128,7 +135,7 @@ static void adopt_order(output_look *look)
     const sk_wished_word *ruled = &look->wanted.ruled;
     if (look->is_set_point || order->is_wished || order->is_spent || !sk_order_is_under_way(order) ||
         look->output->is_passive || !sk_word_protects(ruled) || !sk_words_agree(order->value, ruled->word) ||
-        !sk_words_agree(order->value, look->wanted.word))
+        !sk_words_agree(order->value, look->wanted.word) || opens_without_cause(look))
         return;
     order->is_wished = true;
     sk_order_put(look->change, look->id, look->key, order);
@@ -154,8 +161,9 @@ static void follow_order(output_look *look)
 static void withdraw_order(output_look *look)
 {
     sk_device_order *order = &look->order;
-    if (!order->is_wished || !sk_order_is_under_way(order) || sk_words_agree(order->value, look->wanted.word)) return;
-    if (*look->wanted.word) sk_actuator_give(look->change, look->id, look->key, SK_WORD_NULL, true);
+    bool is_wanted = sk_words_agree(order->value, look->wanted.word);
+    if (!order->is_wished || !sk_order_is_under_way(order) || (is_wanted && !opens_without_cause(look))) return;
+    if (*look->wanted.word && !is_wanted) sk_actuator_give(look->change, look->id, look->key, SK_WORD_NULL, true);
     else sk_switch_disown(look->change, look->id, look->key);
     sk_order_get(look->change->keyspace, look->id, look->key, order);
 }
@@ -273,6 +281,7 @@ static bool is_due_again(output_look *look)
     if (look->is_set_point) return is_unwritten(look) && has_come(look, output->sent_ms + RETRY_MS);
     bool lasts = look->order.is_wished || halts_for_repair(look);
     if (!is_kept(look) && (!lasts || look->order.is_spent)) return false; // U3
+    if (opens_without_cause(look)) return false;
     if (look->has_returned) return true;
     if ((is_cut_out(look) || is_kept(look)) && has_come(look, output->sent_ms + RETRY_MS)) return true;
     output->awaits_report = !sk_switch_has_answered(&look->report, &look->order);
@@ -313,17 +322,40 @@ static void refresh(output_look *look)
     (void)has_come(look, look->now_ms + period_ms);
 }
 
+// Each repetition doubles the time since the order was sent.
+static bool is_siren_due(output_look *look)
+{
+    uint64_t first_ms = look->order.sent_ms, last_ms = look->output->sent_ms, end_ms = first_ms + SIREN_REPEATS_MS;
+    uint64_t due_ms = last_ms < first_ms + SIREN_PAUSE_MS ? first_ms + SIREN_PAUSE_MS : 2 * last_ms - first_ms;
+    return due_ms < end_ms && look->now_ms < end_ms && has_come(look, due_ms);
+}
+
+// Most sirens report nothing, so a lost command would go unnoticed. A lesser rule may mean a single chime.
+static void repeat_to_siren(output_look *look)
+{
+    const char *word = look->wanted.word;
+    if (look->order.state != SK_ORDER_DELIVERED || !is_critical(look) || *look->output->person ||
+        look->output->is_passive || look->report.is_toggle || sk_word_stops(word) ||
+        !sk_words_agree(look->order.value, word) || !is_siren(look) || !is_siren_due(look))
+        return;
+    sk_switch_repeat(look->change, look->id, look->key, word);
+    look->output->sent_ms = look->now_ms;
+    (void)is_siren_due(look);
+}
+
 static void command(output_look *look)
 {
     sk_device_output *output = look->output;
     if (!sk_actuator_can_order(look->change->keyspace, look->id, look->key, look->wanted.word)) {
         // It is sent when the switch is back.
         output->is_owed |= !output->is_passive && (is_cut_out(look) || (look->order.is_wished && has_failed(look)));
+        output->is_owed &= !opens_without_cause(look);
         return;
     }
     if (!output->is_owed) output->is_owed = is_due_again(look);
     if (output->is_owed) give(look);
     if (!look->is_set_point) refresh(look);
+    repeat_to_siren(look);
 }
 
 // ---- Troubles ----

@@ -24,6 +24,7 @@ enum {
     SETTLED_MS = 3000, // a device that has had the value already may not answer
     REPEAT_MS = 10000,
     PATIENCE_MS = 120000,   // for a shutter to arrive, or a broken connection to be noticed
+    DOOR_MS = 30000,        // after that, whoever wanted a door opened may have left
     SENDS_MAX = 20,         // however often the device comes and goes
     LOOK_SELDOM_MS = 60000, // for a rule's order, once a person's would have expired
     SAMPLES_AT_ONCE = 64,
@@ -435,6 +436,8 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         order->state = SK_ORDER_FAILED;
         SAY(order->why, "the device was told %s, and has not reported it", order->value);
     } else {
+        if (!order->is_wished && now_ms >= order->expires_ms && sk_motor_opens_door(change, id, key, order->value))
+            return false;
         // To the end, since a device whose node has died may take a minute to find another, and is never seen away.
         uint64_t pauses = order->tries > 2 ? 2 * (order->tries - 1) : order->tries;
         return !order->is_spent && now_ms >= order->sent_ms + pauses * REPEAT_MS;
@@ -475,6 +478,8 @@ void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const cha
                                   .given_ms = now_ms,
                                   .expires_ms = now_ms + (uint64_t)SK_ORDER_ONCE_WITHIN_S * 1000};
     snprintf(order.value, sizeof order.value, "%s", word);
+    bool opens_door = sk_motor_opens_door(change, id, key, word);
+    if (opens_door && !is_wished) order.expires_ms = now_ms + DOOR_MS;
     if (sk_switch_can_send(change->keyspace, id, key, word)) sk_motor_end_other_orders(change, id, key, is_wished);
     if (!sk_orders_are_of_switches(change->keyspace, id))
         sk_device_row_put(change->keyspace, SK_DEVICE_KEY(DECLARED, id), (sk_slice){0}, SK_ORDERS_OF_SWITCHES);
@@ -483,6 +488,7 @@ void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const cha
         !strcmp(old.value, order.value)) {
         old.tries = 0; // so it is sent at once
         old.is_wished |= is_wished;
+        if (opens_door) old.expires_ms = order.expires_ms;
         sk_switch_look(change, id, key, &old);
         if (old.state != SK_ORDER_CONFIRMED) return;
     }
@@ -509,6 +515,7 @@ void sk_switch_disown(sk_mqtt_change *change, sk_slice id, sk_slice key)
     sk_device_order order;
     if (!sk_order_get(change->keyspace, id, key, &order) || !order.is_wished) return;
     order.is_wished = false;
+    if (sk_motor_opens_door(change, id, key, order.value)) order.expires_ms = order.given_ms + DOOR_MS;
     sk_order_put(change, id, key, &order);
 }
 

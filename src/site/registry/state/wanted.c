@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include "base/json_read.h"
 #include "base/words.h"
+#include "site/registry/state/entities.h"
 
 bool sk_word_is_active(const sk_wished_word *said)
 {
@@ -117,6 +118,12 @@ static void share_outdating(sk_wished_word *one, sk_wished_word *other)
         one->is_outdated = other->is_outdated |= one->is_outdated;
 }
 
+bool sk_output_is_siren(const sk_keyspace *keyspace, sk_slice id, sk_slice key)
+{
+    sk_entity entity;
+    return sk_entity_get(keyspace, id, key, &entity) && sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "siren");
+}
+
 sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
 {
     sk_wanted wanted = {0};
@@ -126,6 +133,11 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
     if (*output->latch && !output->latch_has_yielded) take_latch(&wanted, output);
     for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &since_ms);) {
         if (!sk_wish_word(&wish, key, &said)) continue;
+        // Silence protects nobody, so one rule's dead sensor must not outrank another rule's fire.
+        if (said.reason == SK_WISH_SAFE && sk_word_stops(said.word) && sk_output_is_siren(keyspace, id, key)) {
+            said.reason = SK_WISH_RESTS;
+            said.is_cut_out = false;
+        }
         said.since_ms = since_ms;
         wanted.rule_count++;
         take_terms(&wanted, &wish);

@@ -4,7 +4,7 @@
 //   2. The first word of a rule that holds, the safe word of one that is blind, or the latch. The highest severity wins.
 //      In a tie `off` does, then the latch, and then the rule that began last.
 //   3. The second word of a rule that is known not to hold. `off` wins whatever the severities are, and then the rule
-//      that ended last.
+//      that ended last. A safe word that silences a siren ranks here too.
 //   4. Nothing: the device stays as it is.
 //
 // The *latch* is the word of a rule that has no second one. It outlasts the rule's condition, and blocks rules of lower
@@ -54,5 +54,6 @@ bool sk_latch_is_cut_out(const sk_device_output *output);
 bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word);          // so that no machine may order it
 bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands
 bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output);
+bool sk_output_is_siren(const sk_keyspace *keyspace, sk_slice id, sk_slice key);
 
 #endif
