@@ -17,6 +17,7 @@ void sk_sample_hold_open(sk_sample_hold *hold, sk_evaluation *evaluation, int64_
     hold->reception = sk_reception_clear();
     hold->scale = 1;
     hold->short_count_max = 0;
+    hold->unheard_ms = NULL;
     hold->has_presence = has_presence;
     if (has_presence) sk_sample_cursor_open(&hold->presence, evaluation, SK_TRACK_PRESENCE);
     sk_pace_init(&hold->pace, declared_ms, least_ms);
@@ -39,6 +40,8 @@ static bool collect_intervals(sk_sample_hold *hold, const sk_sample_cursor *curs
         const sk_rollup *bucket = block->closes ? block->closes[at] : NULL;
         int64_t time = block->samples[at].time, start = bucket ? bucket->first.time : time;
         if (hold->short_count_max && passes_over(hold, time)) hold->lesson.later.time = INT64_MIN;
+        if (hold->unheard_ms && hold->lesson.later.time > time)
+            hold->lesson.later.time -= hold->unheard_ms(hold->evaluation->source, time, hold->lesson.later.time);
         sk_pace_lesson_add(&hold->lesson, block->samples[at], bucket);
         if (time == hold->paced_until) return true;
         hold->back_at = start - 1;

@@ -33,6 +33,8 @@ typedef struct sk_sample_hold {
     size_t short_count;
     size_t
         short_count_max; // may be set after opening: so many short intervals are passed over, once they fill half of it
+    // May be set after opening: the part of an interval that sk_sample_hold_learn does not count.
+    int64_t (*unheard_ms)(const sk_promql_source *source, int64_t from, int64_t to);
     sk_pace_lesson lesson;
     sk_pace pace;
 } sk_sample_hold;

@@ -120,6 +120,38 @@ static void freezes_on(bool is_guessed)
     assert_started(true, true);
 }
 
+static void earlier_outages_make_none_seem_short(void **state)
+{
+    heat("");
+    for (int i = 0; i < 2; i++) {
+        go_dark(4 * HOUR, false);
+        measure(4, 2);
+    }
+    report_plugs("ON");
+    wait_ms(5000);
+    for (int i = 0; i < SPELLINGS; i++) MUST("XTRIM sent%d MAXLEN 0", i);
+    go_dark(8 * HOUR, false);
+    wait_ms(150000);
+    assert_started(false, false);
+}
+
+// One guess is confirmed early, one late, and one never.
+static void guesses_only_pause_the_wait_for_a_probe(void **state)
+{
+    heat("HOLD 2h");
+    MUST("RULE CREATE warm WHEN 't > 10' TO events");
+    for (int cut = 0; cut < 3; cut++) {
+        go_dark(8 * HOUR, true);
+        for (int minute = 0; minute < 50; minute++) {
+            if (minute == 3 + 30 * cut) set_clock(SK_CLOCK_FROM_SERVER);
+            if (minute == 15) assert_int_equal(field_of("RULE INFO warm", "unknown"), 0);
+            MUST("TS.ADD busy * 1");
+            wait_ms(MINUTE);
+        }
+    }
+    assert_int_equal(field_of("RULE INFO warm", "unknown"), 1);
+}
+
 static void an_old_frost_starts_nothing(void **state)
 {
     thaws(false, 150000);
@@ -208,6 +240,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
     const struct CMUnitTest tests[] = {
         TEST(an_old_frost_starts_nothing),
+        TEST(earlier_outages_make_none_seem_short),
+        TEST(guesses_only_pause_the_wait_for_a_probe),
         TEST(nor_does_it_under_a_guess),
         TEST(nor_when_the_sensor_reports_at_once),
         TEST(nor_when_the_rule_has_gone_blind_meanwhile),

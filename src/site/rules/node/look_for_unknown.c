@@ -162,6 +162,14 @@ static void count_wait(const sk_look *look, const sk_reading_route *route, sk_wa
 
 // ---- Findings ----
 
+static bool is_alarmed(const sk_look *look, const sk_rule *rule, sk_slice id, unsigned flags)
+{
+    sk_alarm alarm;
+    bool found = sk_alarm_get(keyspace_of(look), rule->id, SK_ALARM_ABSENCE, id, &alarm);
+    sk_alarm_deinit(&alarm);
+    return found && (alarm.flags & flags);
+}
+
 static void add_unknown(sk_look *look, sk_slice name, uint64_t since_ms)
 {
     sk_finding finding = {true, name, sk_buffer_slice(&look->text), (double)since_ms, .kind = SK_FOUND_UNKNOWN};
@@ -247,7 +255,7 @@ static void report_input(sk_look *look, const sk_rule *rule, sk_slice name, sk_i
                          const sk_series *series, const sk_reading_route *route)
 {
     // With IDLE a step makes the series' own alarm, but it knows only of the route's last return.
-    bool is_own = !rule->idle_ms || verdict.spans_breaks;
+    bool is_own = !rule->idle_ms || (verdict.spans_breaks && !is_alarmed(look, rule, name, SK_ALARM_ACTIVE));
     if (is_known(&verdict, series)) add_known(look, name);
     else if (sk_findings_keep(look->findings, keyspace_of(look), SK_FOUND_UNKNOWN, name))
         verdict.knowledge = SK_UNKNOWN;
@@ -538,14 +546,6 @@ static bool look_at_tracks(sk_look *look, const sk_rule *rule)
 
 // ---- Devices ----
 
-static bool is_alarmed(const sk_look *look, const sk_rule *rule, sk_slice id)
-{
-    sk_alarm alarm;
-    bool found = sk_alarm_get(keyspace_of(look), rule->id, SK_ALARM_ABSENCE, id, &alarm);
-    sk_alarm_deinit(&alarm);
-    return found && (alarm.flags & SK_ALARM_ACTIVE);
-}
-
 // A step sees by itself that a device is lost, unless a gateway may be the cause.
 static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
 {
@@ -555,13 +555,15 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     if (!route.device.size || route.is_disabled || !sk_device_get(keyspace_of(look), id, &device) ||
         (kind.size && !sk_slice_equal(kind, device.fields[SK_DEVICE_KIND])))
         return;
-    bool is_lost = route.presence.state == SK_PRESENCE_LOST, has_alarm = is_alarmed(look, rule, id);
+    bool is_lost = route.presence.state == SK_PRESENCE_LOST, has_alarm = is_alarmed(look, rule, id, SK_ALARM_ACTIVE);
     if (is_lost && !sk_gateway_of(keyspace_of(look), id, &device).size) return;
-    if (has_alarm || route.broken.size) route.since_ms = 0;
+    bool is_overdue = !is_lost && is_alarmed(look, rule, id, SK_ALARM_WAITING); // an outage must not begin FOR anew
+    if (has_alarm || is_overdue || route.broken.size) route.since_ms = 0;
     uint64_t due_ms = !is_lost ? sk_device_away_at(&look->hearing, rule, &route, &look->work) : 0;
     // It has its period to show itself after its gateway's return.
     if (is_lost && route.presence.since_ms < route.since_ms)
-        due_ms = route.since_ms + (uint64_t)sk_device_every_s(&device) * 2500;
+        due_ms = route.since_ms + sk_hearing_wait_left_ms(&look->hearing, &route, route.presence.since_ms,
+                                                          (uint64_t)sk_device_every_s(&device) * 2500);
     if (due_ms > look->wall_ms) {
         look->next_ms = sk_min(look->next_ms, due_ms);
         return;

@@ -66,7 +66,7 @@ static bool reports_only_changes(const sk_series *series, uint64_t time, const s
     sk_description description = sk_description_of(series->description);
     bool is_contact = rhythm->has_zero && rhythm->has_one && !rhythm->has_other;
     if (!rhythm->is_regular && (is_contact || sk_description_hold_ms(&description) >= LONG_HOLD_MS)) return true;
-    return sk_series_pace_ms(series, time, 0) == UINT64_MAX;
+    return sk_series_pace_ms(NULL, series, time, 0) == UINT64_MAX;
 }
 
 // E5.

@@ -58,7 +58,8 @@ bool sk_subject_is_outdated(const sk_keyspace *keyspace, const sk_rule *rule, sk
 bool sk_darkness_has_outlasted(const sk_keyspace *keyspace, const sk_rule *rule, const sk_rule_input *input,
                                uint64_t time)
 {
-    uint64_t hold_ms = rule->idle_ms ? rule->idle_ms : sk_series_pace_ms(input->series, time, input->lookback_ms);
+    uint64_t hold_ms =
+        rule->idle_ms ? rule->idle_ms : sk_series_pace_ms(keyspace, input->series, time, input->lookback_ms);
     if (hold_ms == UINT64_MAX) return false;
     if (!sk_site_time_is_sure(keyspace)) return true;
     sk_time_period dark = {.to_ms = sk_min(time, sk_outage_latest(keyspace).dark.from_ms)};

@@ -8,10 +8,12 @@
 #include "site/rules/state/readings.h"
 #include "site/series/format/description.h"
 #include "site/series/format/origin.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
 
-enum { GATEWAYS_MAX = 4, DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
+enum { DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
+enum { OUTAGES_MAX = 1024 }; // a wait is followed through so many; it decides outcomes
 enum { AHEAD_MS = 60 * 1000, NEAR_MS = 5000 };
 enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
 #define FOR_EVER ((uint64_t)1 << 60)         // sums of it do not overflow
@@ -21,6 +23,7 @@ enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone expl
 void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t clock_ms, uint64_t now_ms)
 {
     uint64_t resumed_ms = sk_rule_row_number(keyspace, SK_RULE_ROW(HEARD, .id = 0));
+    hearing->own = keyspace;
     hearing->now_ms = now_ms;
     hearing->since_ms = resumed_ms ? sk_minus(now_ms, sk_minus(clock_ms, resumed_ms)) : 0;
     hearing->is_full = sk_keyspace_is_full(keyspace, 0) && !sk_series_reserve_takes_all(keyspace, 0);
@@ -49,17 +52,18 @@ sk_reading_route sk_reading_route_of_device(const sk_hearing *hearing, sk_slice 
     sk_reading_route route = {.since_ms = hearing->since_ms};
     sk_device device = {0};
     if (find_device(hearing, id, &device)) {
-        route.device = id;
+        route.device = route.links[route.link_count++] = id;
         route.presence = sk_presence_of(hearing->registry, id);
         route.is_disabled = device.fields[SK_DEVICE_DISABLED].size > 0;
         note_return(hearing, &route, route.presence);
     }
     sk_slice via = id;
-    for (size_t i = 0; route.device.size && i < GATEWAYS_MAX; i++) {
+    for (size_t i = 0; route.device.size && i < SK_ROUTE_GATEWAYS_MAX; i++) {
         via = sk_gateway_of(hearing->registry, via, &device);
         // Nobody is told of a gateway that is disabled, so it excuses nothing.
         if (sk_slice_equal(via, id) || !find_device(hearing, via, &device) || device.fields[SK_DEVICE_DISABLED].size)
             break;
+        route.links[route.link_count++] = via;
         sk_presence presence = sk_presence_of(hearing->registry, via);
         note_return(hearing, &route, presence);
         if (presence.state != SK_PRESENCE_LOST && presence.state != SK_PRESENCE_OFFLINE) continue;
@@ -82,6 +86,31 @@ uint64_t sk_series_online_since(const sk_hearing *hearing, const sk_series *seri
     return route.presence.state == SK_PRESENCE_ONLINE && !route.broken.size ? sk_rule_later(route.since_ms, 1) : 0;
 }
 
+static const sk_keyspace *site_of(const sk_hearing *hearing)
+{
+    return hearing->registry ? hearing->registry : hearing->own;
+}
+
+uint64_t sk_hearing_wait_left_ms(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
+                                 uint64_t wait_ms)
+{
+    const sk_tree *record = sk_time_record(site_of(hearing));
+    uint64_t least_ms = sk_min(wait_ms, SK_PROMQL_LOOKBACK_MS); // for a device to find the site again
+    sk_time_period dark;
+    if (!sk_time_period_before(record, SK_PERIOD_DARK, hearing->now_ms + NEAR_MS, &dark)) return wait_ms;
+    // The space has been full, and no record says since when.
+    if (hearing->since_ms > dark.to_ms + SK_GUESS_WAIT_MS + NEAR_MS) return wait_ms;
+    for (size_t i = 0; i < OUTAGES_MAX && wait_ms > least_ms && dark.from_ms > from_ms; i++) {
+        uint64_t cut_ms = dark.from_ms, away_ms = 0;
+        if (!sk_time_period_before(record, SK_PERIOD_DARK, cut_ms, &dark) || dark.to_ms <= from_ms) break;
+        for (size_t link = 0; route && link < route->link_count; link++)
+            away_ms +=
+                sk_absence_ms_within(hearing->registry, route->links[link], (sk_time_period){dark.to_ms, cut_ms});
+        wait_ms = sk_minus(wait_ms, sk_minus(cut_ms - dark.to_ms, away_ms));
+    }
+    return sk_rule_later(wait_ms, least_ms);
+}
+
 // ---- Holds ----
 
 // The newest valid sample up to `until`, among a bounded number. `first_invalid` gets the time of the sample behind it.
@@ -97,9 +126,9 @@ static bool find_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t u
     return false;
 }
 
-static uint64_t pace_of(const sk_series *series, uint64_t time, uint64_t least_ms)
+static uint64_t pace_of(const sk_hearing *hearing, const sk_series *series, uint64_t time, uint64_t least_ms)
 {
-    return sk_min(sk_series_pace_ms(series, time, sk_rule_later(least_ms, 1)), FOR_EVER);
+    return sk_min(sk_series_pace_ms(site_of(hearing), series, time, sk_rule_later(least_ms, 1)), FOR_EVER);
 }
 
 static uint64_t declared_hold(const sk_series *series)
@@ -234,7 +263,7 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
     if (!input->memory->pace_ms && facts->heard_ms + least_ms > hearing->now_ms + input->memory->lag_ms)
         return least_ms;
     if (!input->memory->pace_ms || facts->invalid_ms)
-        input->memory->pace_ms = pace_of(input->series, facts->valid_time, least_ms);
+        input->memory->pace_ms = pace_of(hearing, input->series, facts->valid_time, least_ms);
     // For so long IGNORE may drop every reading.
     const sk_series_settings *settings = &input->series->settings;
     uint64_t ignored_ms = settings->duplicates == SK_DUPLICATES_LAST ? settings->ignore_ms : 0;
@@ -299,9 +328,11 @@ static uint64_t find_end(const sk_hearing *hearing, const sk_rule_input *input, 
 
 // When the wait that began with the route's first return ends. A device gets the lookback to find the route again.
 static uint64_t end_of_wait(const sk_hearing *hearing, const sk_rule_input *input, const sk_reading_route *route,
-                            uint64_t wait_ms)
+                            uint64_t heard_ms, uint64_t wait_ms)
 {
     uint64_t end_ms = hearing->now_ms + sk_minus(wait_ms, input->memory->waited_ms);
+    if (route->since_ms > heard_ms) // no leader's memory outlasts a power cut
+        end_ms = sk_min(end_ms, route->since_ms + sk_hearing_wait_left_ms(hearing, route, heard_ms, wait_ms));
     return sk_min(sk_rule_later(end_ms, route->since_ms + input->lookback_ms), route->since_ms + wait_ms);
 }
 
@@ -322,12 +353,15 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
     uint64_t due_ms = end_ms + delay_ms;
     uint64_t wait_ms = (verdict.holds_on ? 0 : hold_ms) + delay_ms;
     if (blames_route && !route->broken.size) {
-        due_ms = sk_rule_later(due_ms, end_of_wait(hearing, input, route, wait_ms));
+        due_ms = sk_rule_later(due_ms, end_of_wait(hearing, input, route, facts.heard_ms, wait_ms));
         verdict.spans_breaks = due_ms <= now_ms && now_ms + NEAR_MS < route->since_ms + wait_ms;
     }
     // While the site was dark, no gateway could come back, and no valid reading could follow an invalid one.
-    if (blames_route && route->broken.size) due_ms = sk_rule_later(due_ms, hearing->since_ms + delay_ms);
-    if (verdict.reason == SK_IS_INVALID) due_ms = sk_rule_later(due_ms, hearing->since_ms + wait_ms);
+    if (blames_route ? route->broken.size > 0 : verdict.reason == SK_IS_INVALID) {
+        uint64_t from_ms = blames_route ? sk_rule_later(facts.heard_ms, route->of_broken.since_ms) : facts.invalid_ms;
+        uint64_t left_ms = sk_hearing_wait_left_ms(hearing, route, from_ms, blames_route ? delay_ms : wait_ms);
+        due_ms = sk_rule_later(due_ms, hearing->since_ms + left_ms);
+    }
     verdict.knowledge = now_ms < end_ms                      ? SK_KNOWN
                         : now_ms < due_ms                    ? SK_WAITS
                         : blames_route && route->broken.size ? SK_BEHIND
@@ -356,12 +390,20 @@ void sk_input_verdict_explain(const sk_input_verdict *verdict, const sk_reading_
 
 // ---- Devices ----
 
+static uint64_t end_of_patience(const sk_hearing *hearing, const sk_reading_route *route, uint64_t heard_ms,
+                                uint64_t patience_ms)
+{
+    return sk_rule_later(heard_ms + patience_ms,
+                         route->since_ms + sk_hearing_wait_left_ms(hearing, route, heard_ms, patience_ms));
+}
+
 uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
                            uint64_t *work)
 {
-    uint64_t heard_ms = sk_rule_later(route->presence.since_ms, route->since_ms), pace_ms = FOR_EVER;
+    uint64_t heard_ms = route->presence.since_ms, pace_ms = FOR_EVER;
     uint64_t patience_ms = rule->idle_ms ? rule->idle_ms : SK_AWAY_MS;
-    if (heard_ms + patience_ms > hearing->now_ms) return heard_ms + patience_ms;
+    uint64_t earliest_ms = end_of_patience(hearing, route, heard_ms, patience_ms);
+    if (earliest_ms > hearing->now_ms) return earliest_ms;
     sk_filter filter = {.count = 1, .matchers = {{.name = sk_slice_text("device"), .values = route->device}}};
     sk_series_store store = sk_series_store_of(hearing->registry);
     sk_series_search search;
@@ -372,10 +414,11 @@ uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const
         // A connection may have been too short for the registry to note it.
         if (series->newest.time <= hearing->now_ms) heard_ms = sk_rule_later(heard_ms, series->newest.time);
         if (rule->idle_ms || pace_ms <= patience_ms) continue;
-        pace_ms = sk_min(pace_ms, pace_of(series, series->newest.time, SK_PROMQL_LOOKBACK_MS));
+        pace_ms = sk_min(pace_ms, pace_of(hearing, series, series->newest.time, SK_PROMQL_LOOKBACK_MS));
         *work += PACE_WORK;
     }
-    return heard_ms + (pace_ms == FOR_EVER ? patience_ms : sk_rule_later(pace_ms, patience_ms));
+    return end_of_patience(hearing, route, heard_ms,
+                           pace_ms == FOR_EVER ? patience_ms : sk_rule_later(pace_ms, patience_ms));
 }
 
 uint64_t sk_rule_unknown_count(const sk_keyspace *keyspace, const sk_rule *rule)

@@ -1,4 +1,4 @@
-// When a rule does not know a series' value, and whose fault that is. Nothing here writes, or decides at apply.
+// When a rule does not know a series' value, and whose fault that is. Nothing here writes.
 //
 //     the last valid reading                  its hold ends        the rule's delay has passed
 //       |------------- KNOWN ---------------------|------ WAITS ------|------ UNKNOWN, or BEHIND ------
@@ -27,6 +27,7 @@ typedef struct sk_hearing sk_hearing;
 struct sk_hearing {
     const sk_keyspace *registry; // NULL: devices are not known here
     bool (*may_see)(const sk_hearing *hearing, sk_slice device);
+    const sk_keyspace *own; // the rule's space
     uint64_t now_ms;
     uint64_t since_ms; // the end of the space's last outage
     bool is_full;
@@ -36,19 +37,27 @@ struct sk_hearing {
 void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t clock_ms, uint64_t now_ms);
 void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms); // an outage has ended
 
+enum { SK_ROUTE_GATEWAYS_MAX = 4 };
+
 typedef struct sk_reading_route {
     sk_slice device; // empty: it is not registered
     sk_presence presence;
     bool is_disabled;
     sk_slice broken; // the link nearest to the site that is down: a gateway, or SK_SUBJECT_SPACE. Empty: none
     sk_presence of_broken;
-    uint64_t since_ms; // it has been whole since then
+    uint64_t since_ms;                         // it has been whole since then
+    sk_slice links[1 + SK_ROUTE_GATEWAYS_MAX]; // the device and its gateways
+    size_t link_count;
 } sk_reading_route;
 
 // It borrows from `device` and from the registry.
 sk_reading_route sk_reading_route_of_device(const sk_hearing *hearing, sk_slice device);
 sk_reading_route sk_reading_route_of_series(const sk_hearing *hearing, const sk_series *series);
 uint64_t sk_series_online_since(const sk_hearing *hearing, const sk_series *series); // 0: its device is not known to be
+// What was left, at the last return, of a wait for something that has been missing since `from_ms`. The time between
+// outages has counted, unless a link of `route` was away. That may be NULL. It reads only replicated state.
+uint64_t sk_hearing_wait_left_ms(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
+                                 uint64_t wait_ms);
 
 // ---- One series ----
 

@@ -348,14 +348,17 @@ static void note_lasting(sk_rule_step *step, sk_alarm *alarm, sk_rule_event even
 }
 
 // A node that stops publishes its clients' wills, and they cannot come back while the site is dark. So a lost device
-// has its whole time again after an outage. So has a rule that waits for its first series.
+// has its whole time again after an outage, and further ones pause it. So has a rule that waits for its first series.
 static uint64_t heard_enough_at(const sk_rule_step *step, const sk_alarm *alarm)
 {
     uint64_t resumed_ms = sk_rule_row_number(step->run->keyspace, SK_RULE_ROW(HEARD, .id = 0));
     bool is_unmatched =
         alarm->cause == SK_ALARM_ABSENCE && sk_slice_equal(sk_buffer_slice(&alarm->subject), SK_SUBJECT_RULE);
     bool waits = (step->rule->watches == SK_RULE_DEVICES || is_unmatched) && is_level_6(step) && resumed_ms;
-    return waits ? resumed_ms + sk_alarm_wait_ms(step, alarm) : 1;
+    if (!waits) return 1;
+    sk_hearing hearing = {0};
+    sk_hearing_init(&hearing, step->run->keyspace, clock_of(step), step->now_ms);
+    return resumed_ms + sk_hearing_wait_left_ms(&hearing, NULL, alarm->began, sk_alarm_wait_ms(step, alarm));
 }
 
 // One thing of those that may be due together; the alarm's timer brings the next.

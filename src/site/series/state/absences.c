@@ -264,7 +264,7 @@ static bool take(const sk_series_absences *absences, sk_absence absence, int64_t
     return true;
 }
 
-static void take_past(const sk_series_absences *absences, sk_slice row, int64_t time, sk_reception *out)
+static size_t count_begun(sk_slice row, int64_t time)
 {
     size_t low = 0, high = count_of(row);
     while (low < high) {
@@ -272,6 +272,25 @@ static void take_past(const sk_series_absences *absences, sk_slice row, int64_t 
         if (item_at(row, middle).from <= time) low = middle + 1;
         else high = middle;
     }
+    return low;
+}
+
+uint64_t sk_absence_ms_within(const sk_keyspace *keyspace, sk_slice device, sk_time_period period)
+{
+    sk_slice row = row_of(sk_series_table(keyspace), device);
+    uint64_t sum_ms = 0;
+    for (size_t i = count_begun(row, (int64_t)period.to_ms); i--;) {
+        sk_absence one = item_at(row, i);
+        if (one.end <= (int64_t)period.from_ms) break;
+        uint64_t from_ms = one.from > (int64_t)period.from_ms ? (uint64_t)one.from : period.from_ms;
+        sum_ms += sk_minus(sk_min((uint64_t)one.end, period.to_ms), from_ms);
+    }
+    return sum_ms;
+}
+
+static void take_past(const sk_series_absences *absences, sk_slice row, int64_t time, sk_reception *out)
+{
+    size_t low = count_begun(row, time), high = low;
     while (low && !take(absences, item_at(row, low - 1), time, out)) low--;
     while (high < count_of(row) && !take(absences, item_at(row, high), time, out)) high++;
 }

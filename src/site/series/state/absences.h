@@ -36,6 +36,9 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out);  // all that were heard, each after a blank
 sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id); // the next that has a row; empty: none
 
+// How much of the period lies in those absences of the device that have ended.
+uint64_t sk_absence_ms_within(const sk_keyspace *keyspace, sk_slice device, sk_time_period period);
+
 // Borrowed until a space is written. Zeroed, they have no absences.
 typedef struct sk_absence_records {
     sk_tree rows, devices, time, rules;

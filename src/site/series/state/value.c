@@ -138,15 +138,41 @@ sk_series_value sk_series_value_at(const sk_value_setup *setup, const sk_series 
     return value;
 }
 
-uint64_t sk_series_pace_ms(const sk_series *series, uint64_t time, uint64_t lookback_ms)
+static int64_t dark_ms_between(const sk_promql_source *base, int64_t from, int64_t to)
+{
+    const sk_tree *record = sk_time_record(((const one_series *)base)->setup->site);
+    sk_time_period dark = {.to_ms = (uint64_t)from};
+    uint64_t sum_ms = 0;
+    while (sk_time_period_after(record, SK_PERIOD_DARK, dark.to_ms, &dark) && dark.from_ms < (uint64_t)to)
+        sum_ms += sk_min(dark.to_ms, (uint64_t)to) - (dark.from_ms > (uint64_t)from ? dark.from_ms : (uint64_t)from);
+    return (int64_t)sum_ms;
+}
+
+// `first` gets a time before the samples that it has read.
+static sk_held learn_hold(const sk_value_setup *setup, const sk_series *series, uint64_t time, int64_t *first)
 {
     one_series one;
-    sk_value_setup setup = {.lookback_ms = lookback_ms};
-    open_series(&one, &setup, series);
+    open_series(&one, setup, series);
     one.hold.short_count_max = FLOOD_SAMPLES_MAX;
+    if (setup->site) one.hold.unheard_ms = dark_ms_between;
     if (one.hold.pace.declared_ms == SK_HOLD_OBSERVED)
         (void)sk_sample_hold_learn(&one.hold, &one.cursor, (int64_t)time);
-    int64_t held_ms = sk_pace_held(&one.hold.pace, INT64_MAX).held_ms;
+    sk_held held = sk_pace_held(&one.hold.pace, INT64_MAX);
+    *first = one.hold.back_at;
     close_series(&one);
-    return held_ms == INT64_MAX ? UINT64_MAX : (uint64_t)held_ms;
+    return held;
+}
+
+uint64_t sk_series_pace_ms(const sk_keyspace *site, const sk_series *series, uint64_t time, uint64_t lookback_ms)
+{
+    int64_t first;
+    sk_time_period dark;
+    sk_held held = learn_hold(&(sk_value_setup){.lookback_ms = lookback_ms}, series, time, &first);
+    if (held.held_ms == INT64_MAX) return UINT64_MAX;
+    if (!site || held.held_ms == held.sure_ms ||
+        !sk_time_period_after(sk_time_record(site), SK_PERIOD_DARK, (uint64_t)(first + 1), &dark))
+        return (uint64_t)held.held_ms;
+    // The usual interval counts whole: a daily sensor is no faster because the site is dark each night.
+    sk_held lit = learn_hold(&(sk_value_setup){.site = site, .lookback_ms = lookback_ms}, series, time, &first);
+    return sk_min((uint64_t)(lit.held_ms > held.sure_ms ? lit.held_ms : held.sure_ms), (uint64_t)held.held_ms);
 }

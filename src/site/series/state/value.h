@@ -42,7 +42,7 @@ static inline bool sk_series_value_holds(const sk_series_value *value)
 
 // For how long to wait for the reading behind the one at `time`, by the series' declared hold or else its pace, and at
 // least `lookback_ms`. UINT64_MAX: it reports only changes, or has shown no pace. This looks past a device that has
-// emptied its buffer, which leaves a value only the lookback.
-uint64_t sk_series_pace_ms(const sk_series *series, uint64_t time, uint64_t lookback_ms);
+// emptied its buffer, which leaves a value only the lookback, and past the outages that `site` has recorded, if not NULL.
+uint64_t sk_series_pace_ms(const sk_keyspace *site, const sk_series *series, uint64_t time, uint64_t lookback_ms);
 
 #endif
