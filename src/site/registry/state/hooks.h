@@ -10,7 +10,8 @@ typedef struct sk_registry_hooks {
     void (*labels_change)(sk_keyspace *keyspace, sk_slice id); // its kind, name or place is another now, or gone
     // A device is disabled or removed. From level 5 on, and even if the part has no state yet.
     void (*retires)(sk_keyspace *keyspace, sk_slice id, uint64_t wall_ms);
-    void (*returns)(sk_keyspace *keyspace, sk_slice id); // its removal is undone
+    // It is enabled, or its removal is undone. What was retired before `left_ms` stays so.
+    void (*returns)(sk_keyspace *keyspace, sk_slice id, uint64_t left_ms);
 } sk_registry_hooks;
 
 #endif

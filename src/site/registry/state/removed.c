@@ -73,7 +73,7 @@ static void restore_record(sk_mqtt_change *change, sk_slice id, sk_device old)
     sk_adoption_review(change, id);
     if (old.fields[SK_DEVICE_DISABLED].size) return;
     SK_EACH_PART (part, change->keyspace, hooks[SK_PART_registry])
-        ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(change->keyspace, id);
+        ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(change->keyspace, id, 0);
 }
 
 // They wait, as a backup's do, until their desired state is back. So none that has ended is given again.

@@ -167,7 +167,7 @@ static void exchange(sk_mqtt_change *change, sk_slice old, sk_slice fresh, bool 
     announce_as(change, fresh, &of_old);
     if (of_fresh.size) {
         SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
-            ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(keyspace, old);
+            ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(keyspace, old, 0);
     }
     take_states(change, old, &fresh_states);
     take_states(change, fresh, &old_states);

@@ -170,6 +170,21 @@ static void retire(sk_mqtt_change *change, sk_slice id)
         ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->retires(change->keyspace, id, wall_ms);
 }
 
+// A probe that has broken in its season off sends no reading that would revive its series.
+static void change_service(sk_mqtt_change *change, sk_slice id, bool is_disabled)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    if (is_disabled) retire(change, id);
+    if (change->totals.level < SK_LEVEL_6) return;
+    sk_value last;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(SERVICE, id), &last)) last.meta = 0;
+    uint64_t wall_ms = keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(SERVICE, id), (sk_slice){0}, wall_ms);
+    if (is_disabled) return;
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
+        ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(keyspace, id, last.meta);
+}
+
 static void visit_presence(const listing *in, sk_presence presence)
 {
     char digits[SK_DEVICE_DIGITS];
@@ -237,7 +252,8 @@ static void replace(sk_mqtt_change *change, sk_slice id, sk_slice old_bytes, sk_
     if (!sk_orders_apply_to(&device)) sk_orders_suspend(change, id);
     else if (sk_orders_are_of_switches(keyspace, id)) sk_orders_forget(change, id);
     if (sk_presence_of(keyspace, id).state == SK_PRESENCE_LOST) tell_parts(keyspace, id);
-    if (device.fields[SK_DEVICE_DISABLED].size && !old.fields[SK_DEVICE_DISABLED].size) retire(change, id);
+    bool is_disabled = device.fields[SK_DEVICE_DISABLED].size;
+    if (is_disabled != (old.fields[SK_DEVICE_DISABLED].size > 0)) change_service(change, id, is_disabled);
     // Nothing would ever end this sleep.
     if (!sk_device_every_s(&device) && !device.fields[SK_DEVICE_TOLD].size &&
         sk_presence_of(keyspace, id).state == SK_PRESENCE_SLEEPING)
@@ -304,6 +320,7 @@ static bool remove_device(sk_mqtt_change *change, sk_slice id, bool retires)
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(RESTORED, id));
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(DEFERRED, id));
     }
+    if (change->totals.level >= SK_LEVEL_6) sk_device_row_remove(keyspace, SK_DEVICE_KEY(SERVICE, id));
     keep_labels(change, id, &old, !retires);
     tell_labels(change, id, &old, NULL);
     tell_nodes(change, id);

@@ -67,6 +67,7 @@ enum sk_device_row {
     SK_DEVICE_ROW_OUTPUT = 'u',       // id         key                         sk_device_output
     SK_DEVICE_ROW_TROUBLED = 'z',     // trouble    id/key
     SK_DEVICE_ROW_REPORTER = 'q',     // series     id/key    a mark of its value, or 0 if any sample is news
+    SK_DEVICE_ROW_SERVICE = 'v',      //            id        the time when it was last disabled or enabled
 };
 // clang-format on
 

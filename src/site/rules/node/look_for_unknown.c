@@ -131,7 +131,8 @@ static sk_series_memory recall(const sk_look *look, const sk_watched_input *inpu
 {
     uint64_t time = series->newest.time, now_ms = look->wall_ms;
     sk_series_memory memory = {.newest = series->filled ? time + 1 : 0};
-    if (!input->wall_ms || (input->is_idle && !series->filled)) {
+    // A series that comes back with its device has brought no reading.
+    if (!input->wall_ms || (input->is_idle && (!series->filled || input->idle_to == memory.newest))) {
         memory.heard_ms = series->filled ? sk_min(time, now_ms) : now_ms;
         return memory;
     }

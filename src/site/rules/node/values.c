@@ -158,7 +158,7 @@ void sk_rule_values_distrust(sk_rule_values *self, const sk_watched_input *input
 static bool can_fill(const sk_rule_values *self, const sk_watched_input *input)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    return selector->reads_present && !input->is_idle && !isnan(input->last_value);
+    return selector->reads_present && !input->is_idle && !input->verdict.is_bygone && !isnan(input->last_value);
 }
 
 static void note_gap(const sk_rule_values *self, const sk_watched_input *input, bool is_missing,
@@ -224,7 +224,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     note_doubts(self, rule, input, is_missing, look->wall_ms);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
-        (is_missing && !self->is_lasting))
+        (is_missing && (!self->is_lasting || input->verdict.is_bygone)))
         return;
     known_value value = {input,
                          {(int64_t)sk_min(sk_input_site_time(input, reading.time), look->wall_ms), reading.value}};

@@ -242,9 +242,9 @@ static void device_retires(sk_keyspace *keyspace, sk_slice id, uint64_t now_ms)
     sk_series_retire_device(&(sk_rule_editor){.keyspace = keyspace}, id, now_ms);
 }
 
-static void device_returns(sk_keyspace *keyspace, sk_slice id)
+static void device_returns(sk_keyspace *keyspace, sk_slice id, uint64_t left_ms)
 {
-    sk_series_revive_device(&(sk_rule_editor){.keyspace = keyspace}, id);
+    sk_series_revive_device(&(sk_rule_editor){.keyspace = keyspace}, id, left_ms);
 }
 
 // ---- Sources that go ----

@@ -64,7 +64,7 @@ bool sk_series_retire(sk_rule_editor *editor, sk_slice key, const sk_series *ser
     return true;
 }
 
-static void mark_device(sk_rule_editor *editor, sk_slice device, bool retires, uint64_t now_ms)
+static void mark_device(sk_rule_editor *editor, sk_slice device, bool retires, uint64_t since_ms)
 {
     sk_filter filter = {.count = 1, .matchers = {{.name = sk_slice_text("device"), .values = device}}};
     sk_series_store store = sk_series_store_of(editor->keyspace);
@@ -72,8 +72,9 @@ static void mark_device(sk_rule_editor *editor, sk_slice device, bool retires, u
     sk_series_search_begin(&search, &store, &filter, NULL);
     for (size_t i = 0; i < DEVICE_SERIES_MAX && sk_series_search_next(&search); i++) {
         if (!search.matches || sk_labels_are_of_copy(search.series.labels)) continue;
-        if (retires) (void)sk_series_retire(editor, search.key, &search.series, now_ms);
-        else sk_rule_row_discard(editor, SK_RULE_ROW(RETIRED, .name = search.key));
+        if (retires) (void)sk_series_retire(editor, search.key, &search.series, since_ms);
+        else if (sk_series_retired_since(editor->keyspace, search.key, &search.series) >= since_ms)
+            sk_rule_row_discard(editor, SK_RULE_ROW(RETIRED, .name = search.key));
     }
     editor->keyspace->machine.work += search.work;
 }
@@ -83,9 +84,9 @@ void sk_series_retire_device(sk_rule_editor *editor, sk_slice device, uint64_t n
     mark_device(editor, device, true, now_ms);
 }
 
-void sk_series_revive_device(sk_rule_editor *editor, sk_slice device)
+void sk_series_revive_device(sk_rule_editor *editor, sk_slice device, uint64_t since_ms)
 {
-    mark_device(editor, device, false, 0);
+    mark_device(editor, device, false, since_ms);
     sk_rule_stamp_change(editor);
 }
 

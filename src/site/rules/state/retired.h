@@ -15,8 +15,8 @@ uint64_t sk_series_unread_since(const sk_keyspace *keyspace, sk_slice key, const
 
 // False: it was retired already. `key` is not borrowed from the table.
 bool sk_series_retire(sk_rule_editor *editor, sk_slice key, const sk_series *series, uint64_t now_ms);
-void sk_series_retire_device(sk_rule_editor *editor, sk_slice device, uint64_t now_ms); // by their label `device`
-void sk_series_revive_device(sk_rule_editor *editor, sk_slice device);
+void sk_series_retire_device(sk_rule_editor *editor, sk_slice device, uint64_t now_ms);   // by their label `device`
+void sk_series_revive_device(sk_rule_editor *editor, sk_slice device, uint64_t since_ms); // those retired since then
 void sk_series_note_unread(sk_rule_editor *editor, sk_slice key, const sk_series *series, uint64_t now_ms);
 // A sample has come that is not the newest, as each does behind one from a clock that was ahead. It ends older marks.
 void sk_series_note_late(sk_rule_editor *editor, sk_slice key, const sk_series *series, uint64_t time);

@@ -56,6 +56,11 @@ sk_reading_route sk_reading_route_of_device(const sk_hearing *hearing, sk_slice 
         route.presence = sk_presence_of(hearing->registry, id);
         route.is_disabled = device.fields[SK_DEVICE_DISABLED].size > 0;
         note_return(hearing, &route, route.presence);
+        sk_value enabled;
+        if (sk_device_row_get(hearing->registry, SK_DEVICE_KEY(SERVICE, id), &enabled) && !route.is_disabled &&
+            enabled.meta <= hearing->now_ms + NEAR_MS)
+            route.enabled_ms = enabled.meta;
+        route.since_ms = sk_rule_later(route.since_ms, route.enabled_ms);
     }
     sk_slice via = id;
     for (size_t i = 0; route.device.size && i < SK_ROUTE_GATEWAYS_MAX; i++) {
@@ -368,6 +373,7 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                                                              : SK_UNKNOWN;
     verdict.next_ms = now_ms < due_ms && due_ms < FOR_EVER ? due_ms : SK_RULE_NEVER;
     if (verdict.holds_on) verdict.next_ms = sk_min(verdict.next_ms, value.until_ms);
+    verdict.is_bygone = verdict.knowledge != SK_KNOWN && facts.heard_ms < route->enabled_ms;
     verdict.reading = (sk_sample){value.time, value.value};
     // For as long as the rule excuses a silence, as after a burst or with IGNORE, its query must not lose the value.
     verdict.holds = verdict.knowledge == SK_KNOWN && (sk_series_value_holds(&value) || value.state == SK_VALUE_SILENT);

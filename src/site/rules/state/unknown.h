@@ -43,7 +43,8 @@ typedef struct sk_reading_route {
     sk_slice device; // empty: it is not registered
     sk_presence presence;
     bool is_disabled;
-    sk_slice broken; // the link nearest to the site that is down: a gateway, or SK_SUBJECT_SPACE. Empty: none
+    uint64_t enabled_ms; // when it last stopped being so; 0: never
+    sk_slice broken;     // the link nearest to the site that is down: a gateway, or SK_SUBJECT_SPACE. Empty: none
     sk_presence of_broken;
     uint64_t since_ms;                         // it has been whole since then
     sk_slice links[1 + SK_ROUTE_GATEWAYS_MAX]; // the device and its gateways
@@ -101,6 +102,7 @@ typedef struct sk_input_verdict {
     enum { SK_IS_SILENT, SK_IS_INVALID, SK_IS_AHEAD, SK_IS_LAGGING } reason; // why it is, or will be, unknown
     bool holds_on;                                                           // its value has no hold that ends
     bool spans_breaks; // its wait has ended, though its route has not been whole for a hold
+    bool is_bygone;    // its last reading is from before its device was enabled again, so it stands in for no other
     uint64_t since_ms; // of its last valid reading; never 0
     uint64_t next_ms;  // time alone does not change the verdict before then
 
