@@ -10,12 +10,14 @@
 #include "base/assert.h"
 #include "base/phrases.h"
 #include "base/version.h"
+#include "base/numbers.h"
 #include "daemon/signing_key.h"
 #include "daemon/directory.h"
 #include "daemon/found.h"
 #include "daemon/join.h"
 #include "daemon/identity_copy.h"
 #include "daemon/node_config.h"
+#include "node/client/dialect.h"
 #include "daemon/notify.h"
 #include "daemon/operator.h"
 #include "daemon/options.h"
@@ -395,6 +397,17 @@ static void allow_descriptors(daemon_state *daemon)
     settings->clients_max = possible;
 }
 
+// Raises the soft limit once more, and returns how many spare connections it allows.
+static uint32_t allow_spare_clients(const sk_settings *settings)
+{
+    rlim_t used = settings->clients_max + descriptors_reserved(settings);
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) || limit.rlim_max <= used) return 0;
+    rlim_t spare = sk_min(settings->clients_max / SK_CLIENTS_SPARE_PART, limit.rlim_max - used);
+    if (limit.rlim_cur < used + spare) limit.rlim_cur = used + spare;
+    return setrlimit(RLIMIT_NOFILE, &limit) ? 0 : (uint32_t)spare;
+}
+
 static void say_start(const daemon_state *daemon)
 {
     const sk_settings *settings = &daemon->options.settings;
@@ -460,6 +473,7 @@ static int listen_ports(daemon_state *daemon)
                              .lacks_clock_battery = lacks_clock_battery(settings),
                              .security = sk_settings_security_config(settings),
                              .clients_max = (uint32_t)settings->clients_max,
+                             .clients_spare = allow_spare_clients(settings),
                              .peer_output_max = sk_setting_size(settings->peer_output_max),
                              .stop_timeout = settings->stop_timeout};
     int error = sk_settings_founders(settings->peers, config.addresses, &config.address_count, daemon->problem,

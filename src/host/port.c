@@ -309,6 +309,21 @@ static const sk_handle_ops handle_ops = {.output = on_output, .close = on_close,
 
 // ---- Accepting ----
 
+static bool node_is_full_for(const sk_client_port *port)
+{
+    const sk_host *host = port->host;
+    bool gets_spare = is_for_mqtt(port) && host->clients.connection_count > host->config.clients_max / 2;
+    return host->connection_count >= host->config.clients_max + (gets_spare ? host->config.clients_spare : 0);
+}
+
+// Programs that hold most places displace no waiting device.
+static bool makes_room_for(const sk_client_port *port)
+{
+    sk_host *host = port->host;
+    return (is_for_mqtt(port) || host->clients.connection_count <= host->config.clients_max / 2) &&
+           sk_stream_close_queued(&host->security.budgets[SK_PORT_MQTT]);
+}
+
 static void on_accepted(void *owner, int fd, const sk_socket_address *from)
 {
     sk_client_port *port = owner;
@@ -320,8 +335,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     char address[SK_ADDRESS_TEXT_MAX];
     sk_address_format(from, address);
     bool port_is_full = port->config->clients_max > 0 && port->connection_count >= port->config->clients_max;
-    if (port_is_full || (host->connection_count >= host->config.clients_max &&
-                         !sk_stream_close_queued(&host->security.budgets[SK_PORT_MQTT]))) {
+    if (port_is_full || (node_is_full_for(port) && !makes_room_for(port))) {
         sk_buffer words = {0};
         if (port->config->websocket) sk_http_write_refusal(&words, 503, SK_PHRASE_TOO_MANY_CLIENTS);
         else port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, SK_PHRASE_TOO_MANY_CLIENTS);

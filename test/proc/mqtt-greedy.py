@@ -13,7 +13,7 @@ import struct
 import sys
 import threading
 
-from harness import check, expect, figure, memory_kib, run, wait_for
+from harness import check, ConnectionLost, expect, figure, memory_kib, RespError, run, wait_for
 from mqtt import Brokers, Client, Closed, packet, PINGREQ, PINGRESP, PUBACK, PUBREC, sized, SUBACK, SUBSCRIBE, UNSUBACK, UNSUBSCRIBE
 
 MB = 1 << 20
@@ -338,7 +338,19 @@ def one_setting_sizes_a_node():
         expect(client.reason(), 0x95)
 
 
+def leaked_connections_shut_no_device_out():
+    with Brokers(1, ("--clients-max", 80)) as site, contextlib.ExitStack() as leaked:
+        site.wait_all_serve()
+        with contextlib.suppress(RespError, ConnectionLost):
+            for _ in range(81):
+                leaked.enter_context(site.client(1)).call("PING")
+            check(False, "programs get no spare connections")
+        for device in [site.connect(1, f"sensor{i}") for i in range(10)]:
+            device.quiet()
+
+
 def main():
+    leaked_connections_shut_no_device_out()
     one_setting_sizes_a_node()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 65536), most))

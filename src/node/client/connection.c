@@ -67,7 +67,9 @@ static void init_slots(sk_client *client)
 
 sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address)
 {
-    if (clients->count >= clients->env->config.clients_max || clients->env->stopping) {
+    uint32_t most = clients->env->config.clients_max;
+    if (dialect->slotless) most += most / SK_CLIENTS_SPARE_PART; // the host says when MQTT may use these
+    if (clients->count >= most || clients->env->stopping) {
         clients->rejected++;
         return NULL;
     }
