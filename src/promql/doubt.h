@@ -24,6 +24,7 @@ typedef struct sk_doubt {
     enum sk_doubt_reason reason;
     int64_t time;
     double before, after, figure;
+    bool hides_use; // a JUMP or MISFIT counts negatively, though the meter cannot run backwards
 } sk_doubt;
 
 // Appends sentences that end with the likeliest command. The key may be empty if it is not known.

@@ -88,7 +88,7 @@ static double round_figure(double number)
 static void doubt(sk_meter_use *use, const sk_counter_move *step, enum sk_doubt_reason reason, double figure)
 {
     if (use->doubt.reason) return;
-    use->doubt = (sk_doubt){reason, step->after.time, step->before.value, step->after.value, figure};
+    use->doubt = (sk_doubt){reason, step->after.time, step->before.value, step->after.value, .figure = figure};
     const sk_rollup *bucket = step->bucket;
     if (reason == SK_DOUBT_ZEROS) use->doubt.after = 0;
     else if (bucket && sk_bucket_surplus(bucket) != 0 && !bucket->missing)
@@ -115,6 +115,7 @@ static void doubt_speed(const sk_meter_judge *judge, sk_meter_use *use, const sk
 {
     if (use->doubt.reason) return;
     doubt(use, step, reason, 10 * round_figure(fabs(amount) / hours_of(counting_ms(judge->terms, step, amount))));
+    use->doubt.hides_use = amount < 0 && judge->terms->falls != SK_FALLS_NET;
     if (!is_exchanged(judge->terms, step)) return;
     use->doubt.reason = SK_DOUBT_MISFIT;
     use->doubt.time = sk_meter_next_exchange(judge->terms, step->before.time);
@@ -155,9 +156,9 @@ static double book_exchanges(const sk_meter_terms *terms, sk_promql_source *sour
     if (isnan(from) && shows) from = bucket->min;
     if ((bucket || is_long(step)) && (lacks || isnan(from))) {
         use->is_unsettled = true;
-        use->doubt = (sk_doubt){SK_DOUBT_UNSETTLED, time, step->before.value, step->after.value, 0};
+        use->doubt = (sk_doubt){SK_DOUBT_UNSETTLED, time, step->before.value, step->after.value, .figure = 0};
     } else if (is_long(step) && (falls || step->after.value < from) && terms->falls != SK_FALLS_NET) {
-        use->doubt = (sk_doubt){SK_DOUBT_MISFIT, time, step->before.value, step->after.value, 0};
+        use->doubt = (sk_doubt){SK_DOUBT_MISFIT, time, step->before.value, step->after.value, .figure = 0};
     }
     return isnan(from) ? amount : amount + (step->after.value - from);
 }
@@ -231,7 +232,7 @@ static void doubt_scale(sk_promql_source *source, const sk_counter_move *step, s
         double scale = 1;
         int64_t end = source->reception(source, time, &scale).end;
         if (scale != first) {
-            use->doubt = (sk_doubt){SK_DOUBT_UNSETTLED, time, step->before.value, step->after.value, 0};
+            use->doubt = (sk_doubt){SK_DOUBT_UNSETTLED, time, step->before.value, step->after.value, .figure = 0};
             return;
         }
         time = end;

@@ -12,6 +12,7 @@ static void join(sk_notes *notes, size_t at)
     if (next->end > note->end) note->end = next->end;
     note->fields |= next->fields;
     if (!note->doubt.reason) note->doubt = next->doubt;
+    note->doubt.hides_use |= next->doubt.hides_use;
     memmove(next, next + 1, (--notes->count - at - 1) * sizeof *next);
 }
 

@@ -11,7 +11,7 @@ enum { SHORTEST_DAY_MS = 23 * 60 * 60 * 1000, LONGEST_DAY_MS = 25 * 60 * 60 * 10
 static bool leaves_out_use(const sk_rule *rule, const sk_doubt *doubt)
 {
     if (doubt->reason == SK_DOUBT_ZEROS) return !rule->extras.safe.size;
-    return doubt->reason == SK_DOUBT_DISCARDED || doubt->reason == SK_DOUBT_FALL;
+    return doubt->reason == SK_DOUBT_DISCARDED || doubt->reason == SK_DOUBT_FALL || doubt->hides_use;
 }
 
 // Zeros that go on have no step yet, and so no time. They leave out nothing if the meter also fell a day before they began.
