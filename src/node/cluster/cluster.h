@@ -2,6 +2,7 @@
 //
 //   recovery.c       start: boot number, snapshots, log replay
 //   unlisted.c       start: spaces that have data here but are missing from the cached catalogue
+//   lost_snapshot.c  keeps a site that has lost data away from its backups
 //   spaces.c         opens, alters and closes spaces as the catalogue says
 //   driver.c         the leader's next step of a SPACE CREATE or SPACE DROP
 //   membership.c     the steps by which members join, rest, move and leave
@@ -51,6 +52,7 @@ typedef struct sk_cluster {
     sk_ns waiting_since;     // and since when
     sk_drop_report report;   // the last one that this node proposed
     sk_ns reported_at, report_again_at;
+    sk_ns disown_at; // lost_snapshot.c proposes nothing before this
 
     bool resting; // sk_cluster_rest
     uint32_t voters_min;
@@ -103,5 +105,6 @@ void sk_driver_turn(sk_cluster *cluster);
 sk_mark sk_seats_holder(const sk_cluster *cluster, sk_node_id id); // by the system space's log; 0: none yet
 sk_ns sk_seats_drive(sk_cluster *cluster); // returns when to call it again; SK_NEVER: when something changes
 void sk_drop_reports_turn(sk_cluster *cluster);
+void sk_lost_snapshot_turn(sk_cluster *cluster);
 
 #endif

@@ -95,6 +95,7 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
     cluster->spaces->cache.damaged |= cluster->spaces->cache.absent && cluster->engines->found.damaged;
     sk_unlisted_forget_dropped(cluster);
     sk_unlisted_in_snapshots(cluster, true);
+    bool lacks_snapshot = lost;
     for (size_t i = 0; i < cluster->spaces->count; i++) {
         bool found = cluster->spaces->cache.damaged && cluster->spaces->list[i]->id >= SK_SPACE_FIRST_ID;
         bool gone = misses_snapshot(cluster, cluster->spaces->list[i]);
@@ -102,8 +103,11 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
                         cluster->engines->found.damaged || lost || found || gone);
         sk_engine_tell_options(sk_engine_of(cluster->spaces->list[i]));
         sk_engine_tell_seats(sk_engine_of(cluster->spaces->list[i]));
+        lacks_snapshot |= gone;
     }
     if (cluster->engines->loss && can_be_refilled(cluster)) cluster->engines->loss = SK_LOST_NOTHING;
+    if (cluster->engines->loss && lacks_snapshot && cluster->env->identity.level >= SK_LEVEL_6)
+        cluster->lineage.record.loss_boot = cluster->env->identity.boot;
     cluster->engines->healing = cluster->engines->found.damaged || cluster->spaces->cache.damaged;
     return 0;
 }

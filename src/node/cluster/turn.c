@@ -69,6 +69,7 @@ void sk_cluster_turn(sk_cluster *cluster)
         cluster->parking->look = true;
     }
     sk_drop_reports_turn(cluster);
+    sk_lost_snapshot_turn(cluster);
     sk_membership_turn(cluster);
     notice_changes(cluster);
     sk_driver_turn(cluster);

@@ -17,6 +17,7 @@ void sk_lineage_record_write(const sk_lineage_record *record, sk_buffer *out)
     sk_successor_write(&record->successor, out);
     sk_write_varint(out, record->unordered.term);
     sk_write_varint(out, record->unordered.position);
+    if (record->loss_boot) sk_write_varint(out, record->loss_boot);
 }
 
 void sk_lineage_record_read(sk_slice bytes, sk_lineage_record *out)
@@ -32,6 +33,7 @@ void sk_lineage_record_read(sk_slice bytes, sk_lineage_record *out)
     }
     out->unordered.term = sk_read_varint(&reader);
     out->unordered.position = sk_read_varint(&reader);
+    out->loss_boot = sk_read_varint(&reader);
 }
 
 void sk_lineage_hello_write(const sk_lineage_hello *hello, sk_buffer *out)

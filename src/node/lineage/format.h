@@ -16,6 +16,7 @@ typedef struct sk_lineage_record {
     sk_sightings sightings;
     sk_successor successor;
     sk_fork_point unordered; // the last write to a leaderless space, as a term and position of the default space
+    uint64_t loss_boot;      // the start that lost a snapshot, until the backups are disowned; else 0
 } sk_lineage_record;
 
 typedef struct sk_lineage_hello {

@@ -80,6 +80,10 @@ void sk_node_run_backup_lineage(sk_node_call *call)
 {
     const sk_node *node = call->node;
     if (!sk_call_names_connector(call)) return;
+    if (node->cluster.lineage.record.loss_boot) {
+        sk_reply_error(&call->reply, "TRYAGAIN this node has lost data, and has not yet recorded that");
+        return;
+    }
     sk_reply_map(&call->reply, 8);
     sk_pair_integer(&call->reply, "position", node->spaces.list[SK_SPACE_SYSTEM]->applied);
     sk_pair_integer(&call->reply, "adopted", sk_backups_adopted(system_keys(node), call->argv[2], cluster_of(node)));
