@@ -31,6 +31,9 @@ enum {
     SK_CONNECTOR_SECRET "recipient" // hidden, since guesses of the passphrase can be tried on it
 #define SK_BACKUP_NO_CA "no-ca"     // the state of a connector whose newest backup lacks the certificate authority
 
+// A backup connector's words begin with this if it has found a successor's backup.
+#define SK_BACKUP_SUCCEEDED "a restore or a recovery has replaced this site: "
+
 enum { SK_BACKUP_EVERY_S = 86400 }; // without --every
 
 // A backup is too old once the next one is late by half a period, and by a minute.

@@ -46,11 +46,12 @@ def takes_over_from_level_5(site, vault, passphrase):
     check(all(map(os.path.exists, others)), "another file was deleted")
 
 
-def wait_until_behind(site, vault):
+def wait_until_behind(site, vault, is_replaced=False):
     before = set(os.listdir(vault))
     site.boot(1)
     site.wait_state("nightly", "says so", lambda state: "newer than this site" in state["words"] and state["success_age_ms"] is None)
     check("newer than this site" in site.skein("connector", "test", "nightly", code=1), "the test passes")
+    expect("old site" in " ".join(site.skein("promise", "list").split()), is_replaced)
     expect(set(os.listdir(vault)), before)
 
 
@@ -109,7 +110,9 @@ def a_successor_comes_first(site, vault, passphrase):
     said = skein("restore", vault, "--check", *passphrase)
     check(re.search(r"Taking nightly-\w+-e2-000001-", said), said)
     write_back(site, abandoned)
-    wait_until_behind(site, vault)
+    wait_until_behind(site, vault, is_replaced=True)
+    site.skein("rule", "add", "prompt", "--health", "--for", "1s")
+    wait_for("the alarm", lambda: re.search("critical.*old site", site.skein("alarm", "list")), 60, 0.5)
 
 
 def an_old_machine_was_on_again(site: Machines, vault: str, passphrase: tuple[str, str]) -> None:

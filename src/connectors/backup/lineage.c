@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "kit/optional.h"
+#include "wire/connectors.h"
 
 // ---- The store ----
 
@@ -57,12 +58,22 @@ static bool is_newer(const sk_backup_lineage *lineage, sk_store *store, const sk
     return sk_text_is_among(own, head.ancestors);
 }
 
+// Of a tip that is newer. A plain restore begins at epoch 1, so its parent's epoch may be higher too.
+static bool is_of_successor(const sk_backup_lineage *lineage, const sk_backup_tip *tip)
+{
+    sk_backup_origin origin = sk_backup_tip_origin(tip);
+    return lineage->epoch && origin.epoch > lineage->epoch && !sk_slice_equal(origin.cluster, sk_slice_text(lineage->parent));
+}
+
+// A successor's comes first.
 static const sk_backup_tip *find_newer(const sk_backup_lineage *lineage, sk_store *store, const sk_ring *tips)
 {
+    const sk_backup_tip *found = NULL;
     for (size_t i = 0; i < tips->count; i++) {
-        if (is_newer(lineage, store, sk_ring_at(tips, i))) return sk_ring_at(tips, i);
+        const sk_backup_tip *tip = sk_ring_at(tips, i);
+        if ((!found || is_of_successor(lineage, tip)) && is_newer(lineage, store, tip)) found = tip;
     }
-    return NULL;
+    return found;
 }
 
 // ---- The node ----
@@ -120,9 +131,9 @@ bool sk_backup_lineage_judge(sk_backup_lineage *lineage, sk_store *store, sk_sli
     if (newer && good)
         good =
             sk_store_fail(store, false,
-                          "the backups are newer than this site, so it neither saves nor deletes there. Restore %s, or "
+                          "%sthe backups are newer than this site, so it neither saves nor deletes there. Restore %s, or "
                           "go on with this older data: skein connector set %s --to ANOTHER-PLACE",
-                          newer->name, store->connector->name);
+                          is_of_successor(lineage, newer) ? SK_BACKUP_SUCCEEDED : "", newer->name, store->connector->name);
     sk_ring_deinit(&tips);
     return good;
 }

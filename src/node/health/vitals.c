@@ -5,7 +5,7 @@
 enum { HAS_BATTERY = 1, CHARGING = 2, STOPPING = 4, DISK_FAILS = 8, DISK_LOW = 16, STRANDED = 32 };
 enum { TAG_RISK = 2, RISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
 enum { TAG_TROUBLES = 3, TROUBLES_SIZE_MAX = 2 + SK_VARINT_SIZE_MAX };
-enum { TAG_SITE = 4, SITE_FIELDS = 10, SITE_SIZE_MAX = 2 + SITE_FIELDS * SK_VARINT_SIZE_MAX };
+enum { TAG_SITE = 4, SITE_FIELDS = 10, SITE_SIZE_MAX = 3 + SITE_FIELDS * SK_VARINT_SIZE_MAX };
 enum { TAG_DISK = 8, DISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
 enum { TAG_ADDRESS = 9, ADDRESS_SIZE_MAX = 2 + (1 + SK_VITALS_PORTS_MAX) * SK_VARINT_SIZE_MAX };
 enum { HYSTERESIS = SK_PROFILE_FULL / 10, FORECAST_MINUTES = 5 };
@@ -43,12 +43,13 @@ static uint8_t *put_site(uint8_t *start, const sk_site_vitals *site)
     _Static_assert(SITE_SIZE_MAX < 128, "its size takes one byte");
     const uint64_t fields[SITE_FIELDS] = {site->version, site->holding, site->working, site->failing,   site->fresh,
                                           site->sending, site->alarmed, site->gap_s,   site->gap_age_s, site->no_ca};
-    uint64_t any = 0;
+    uint64_t any = site->is_succeeded;
     uint8_t *at = start + 2;
     for (size_t i = 0; i < SITE_FIELDS; i++) {
         any |= fields[i];
         at = sk_put_varint(at, fields[i]);
     }
+    if (site->is_succeeded) *at++ = 1;
     start[0] = TAG_SITE;
     start[1] = (uint8_t)(at - start - 2);
     return any ? at : start;
@@ -129,7 +130,9 @@ static bool read_site(sk_slice field, sk_site_vitals *out)
     out->gap_s = read_up_to(&reader, UINT32_MAX);
     out->gap_age_s = read_up_to(&reader, UINT32_MAX);
     out->no_ca = sk_read_varint(&reader);
-    return !reader.bad;
+    if (reader.bad) return false;
+    out->is_succeeded = sk_read_u8(&reader) != 0; // absent if false
+    return true;
 }
 
 static bool read_address(sk_slice field, sk_address_vitals *out)

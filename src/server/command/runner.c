@@ -110,6 +110,7 @@ void sk_runner_tell(sk_node *node, sk_vitals *own)
     site->failing = link->failing & known;
     site->fresh = link->fresh & known;
     site->no_ca = link->no_ca & site->fresh;
+    site->is_succeeded = known && link->is_succeeded;
     own->address = (sk_address_vitals){.ready = link->ready & known};
     if (own->address.ready) memcpy(own->address.ports, link->login->ports, sizeof own->address.ports);
     site->sending = 0;
@@ -203,6 +204,7 @@ static void keep_sets(sk_node *node, const sk_slice *words, size_t count)
     size_t defined = get_definitions(node, all);
     link->states_version = link->version;
     link->holding = link->working = link->failing = link->fresh = link->no_ca = link->ready = 0;
+    link->is_succeeded = false;
     for (const sk_slice *one = words; one < words + count * STATE_SIZE; one += STATE_SIZE) {
         size_t index = index_of(all, defined, one[NAME]);
         if (index == defined) continue;
@@ -213,6 +215,8 @@ static void keep_sets(sk_node *node, const sk_slice *words, size_t count)
         if (sk_text_is_among(one[KIND], "backup") && is_backup_fresh(all[index], number_of(one[SUCCESS])))
             link->fresh |= bit;
         if (link->fresh & bit && lacks_authority(node, all[index], one[STATE])) link->no_ca |= bit;
+        if (sk_text_is_among(one[KIND], "backup") && sk_text_begins(one[WORDS], sk_slice_text(SK_BACKUP_SUCCEEDED)))
+            link->is_succeeded = true;
         if (sk_text_is_among(one[KIND], "address") && sk_text_is_among(one[STATE], "standby starting holding") &&
             !one[WORDS].size)
             link->ready |= bit;

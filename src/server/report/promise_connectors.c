@@ -6,6 +6,7 @@
 #include "node/catalogue/connectors.h"
 #include "node/catalogue/kind.h"
 #include "resp/number.h"
+#include "site/rules/state/alarm.h"
 #include "site/rules/state/track.h"
 #include "site/uplinks/node/status.h"
 
@@ -58,6 +59,7 @@ static sk_site_vitals gather(const sk_node *node)
         all.failing |= one.failing;
         all.fresh |= one.fresh;
         all.no_ca |= one.no_ca;
+        all.is_succeeded |= one.is_succeeded;
     }
     return all;
 }
@@ -162,6 +164,16 @@ static void judge_backup(const connector_judgement *self)
     else
         add(self, SK_PROMISE_NOTED, "backup", "No backup yet",
             "The site makes no backups: see skein connector add NAME backup, or say skein promise waive backup");
+}
+
+// The site does not retire on this evidence: a file cannot say that the successor still runs.
+static void judge_successor(const connector_judgement *self)
+{
+    if (self->site.is_succeeded && self->node->env.level >= SK_LEVEL_6)
+        add(self, SK_PROMISE_BROKEN, SK_ALARM_REPLACED, "Old machines run again",
+            PRINT("Node %u (%s) is of an old site, which a restore or a recovery has replaced. It may take the new "
+                  "site's devices and readings: switch the old machines off",
+                  self->node->env.identity.node, self->node->env.config.client_address));
 }
 
 // ---- delivery ----
@@ -305,5 +317,6 @@ void sk_promises_judge_connectors(const sk_node *node, uint64_t vouched, uint64_
         if (sk_text_is_among(kind, "notify")) self.receivers[self.receiver_count++] = read_receiver(all[i], bit);
     }
     judge_backup(&self);
+    judge_successor(&self);
     judge_delivery(&self);
 }

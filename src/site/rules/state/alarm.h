@@ -67,6 +67,8 @@ static inline enum sk_alarm_cause sk_alarm_cause_of_subjects(const sk_rule *rule
 #define SK_ALARM_DARK  "dark/"
 // A switching against a critical rule is critical itself, and fires without waiting.
 #define SK_ALARM_AGAINST "outputs/against"
+// An old site that runs beside its successor is critical too.
+#define SK_ALARM_REPLACED "replaced"
 
 enum sk_severity sk_alarm_severity(const sk_rule *rule, sk_slice subject);
 bool sk_alarm_has_cause(const sk_rule *rule, enum sk_alarm_cause cause);
