@@ -20,6 +20,14 @@ def stays_away(site: Machines, vault: pathlib.Path) -> None:
     expect(set(os.listdir(vault)), before)
 
 
+def spoil_snapshot(site: Machines) -> None:
+    site.kill(1)
+    for path in pathlib.Path(site.path(1)).glob("snap/00000001-*.snap"):
+        data = bytearray(path.read_bytes())
+        data[len(data) // 2] ^= 1
+        path.write_bytes(data)
+
+
 def main() -> None:
     with Machines(1) as site:
         vault, other, card = (pathlib.Path(site.path(name)) for name in ("vault", "other", 1))
@@ -35,11 +43,7 @@ def main() -> None:
         site.boot(1)
         saves(vault)
 
-        site.kill(1)
-        for path in card.glob("snap/00000001-*.snap"):
-            data = bytearray(path.read_bytes())
-            data[len(data) // 2] ^= 1
-            path.write_bytes(data)
+        spoil_snapshot(site)
         stays_away(site, vault)
         snapshot(site, 1)
         site.kill(1)
@@ -56,6 +60,10 @@ def main() -> None:
         site.boot(1)
         expect(site.call(1, "GET", "season"), b"summer")
         saves(vault)
+
+        spoil_snapshot(site)
+        skein("recover", "--dir", card, "--force")
+        stays_away(site, vault)
 
 
 run(main)

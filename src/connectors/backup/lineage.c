@@ -62,7 +62,8 @@ static bool is_newer(const sk_backup_lineage *lineage, sk_store *store, const sk
 static bool is_of_successor(const sk_backup_lineage *lineage, const sk_backup_tip *tip)
 {
     sk_backup_origin origin = sk_backup_tip_origin(tip);
-    return lineage->epoch && origin.epoch > lineage->epoch && !sk_slice_equal(origin.cluster, sk_slice_text(lineage->parent));
+    return lineage->epoch && origin.epoch > lineage->epoch &&
+           !sk_slice_equal(origin.cluster, sk_slice_text(lineage->parent));
 }
 
 // A successor's comes first.
@@ -129,11 +130,11 @@ bool sk_backup_lineage_judge(sk_backup_lineage *lineage, sk_store *store, sk_sli
     if (newer && good) newer = find_newer(lineage, store, &tips);
     lineage->is_behind = newer;
     if (newer && good)
-        good =
-            sk_store_fail(store, false,
-                          "%sthe backups are newer than this site, so it neither saves nor deletes there. Restore %s, or "
-                          "go on with this older data: skein connector set %s --to ANOTHER-PLACE",
-                          is_of_successor(lineage, newer) ? SK_BACKUP_SUCCEEDED : "", newer->name, store->connector->name);
+        good = sk_store_fail(
+            store, false,
+            "%sthe backups are newer than this site, so it neither saves nor deletes there. Restore %s, or "
+            "go on with this older data: skein connector set %s --to ANOTHER-PLACE",
+            is_of_successor(lineage, newer) ? SK_BACKUP_SUCCEEDED : "", newer->name, store->connector->name);
     sk_ring_deinit(&tips);
     return good;
 }

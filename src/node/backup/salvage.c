@@ -1,5 +1,6 @@
 #include "node/backup/salvage.h"
 
+#include "node/catalogue/backups.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/engine/byzantine.h"
 #include "node/engine/step.h"
@@ -88,8 +89,19 @@ static void record_gap(sk_space *space, sk_buffer *warnings)
                      space->name);
 }
 
+// The backups may be the only copy of a space of which nothing is left here.
+static void disown_backups(sk_space *system)
+{
+    sk_buffer command = {0};
+    sk_backups_write_disown(&command, system->env->identity.boot);
+    sk_command_context context = {.clock_ms = system->clock.applied_ms, .resp = 2, .level = SK_LEVEL_6};
+    system->machine->ops->apply(system->machine, &context, sk_buffer_slice(&command), &system->reply);
+    sk_buffer_deinit(&command);
+}
+
 void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
 {
+    bool has_lost_space = false;
     sk_serial_disk_drain(disk);
     for (size_t i = 0; i < engines->spaces->count; i++) {
         sk_space *space = engines->spaces->list[i];
@@ -104,7 +116,10 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
         if (space->protocol->failover_may_lose) warn_of_copy(space, warnings);
         if (space->status.unsure) record_gap(space, warnings);
         warn_of_history(space, disk, warnings);
-        if (read.error || engines->found.damaged || space->status.recovering)
+        bool is_damaged = read.error || engines->found.damaged || space->status.recovering;
+        bool has_log = sk_protocol_trusts_leader(space->protocol) && !space->status.remote;
+        has_lost_space |= (is_damaged || engines->loss) && has_log && !space->applied;
+        if (is_damaged)
             sk_buffer_printf(warnings, "WARNING: this directory is damaged, and may have lost data of %s\n",
                              space->name);
     }
@@ -112,4 +127,5 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
     sk_space *system = engines->spaces->list[SK_SPACE_SYSTEM];
     if (!system->applied) apply(system, &(sk_record){.position = 1, .epoch = 1});
     keep_users(system);
+    if (has_lost_space && engines->env->identity.level >= SK_LEVEL_6) disown_backups(system);
 }
