@@ -277,6 +277,16 @@ def an_export_passes_on_only_the_owners_restart(site):
     site.call(1, "DEL", "gas")
 
 
+def a_pattern_keeps_no_old_list_of_exchanges(site, space):
+    key = f"{space}gas"
+    site.call(1, "TS.ADD", key, "*", 5)
+    shell(site, "series", "set", key, "--exchanges", "1770000000000:9:1")
+    shell(site, "series", "exchange", key, "--at", "1780000000000", "--old", 7, "--new", 2)
+    check("1780000000000:7:2" in repr(site.call(1, "TS.DESCRIBE", "LIST", key)), "the site's file would lack it")
+    shell(site, "series", "set", key, "--drop")
+    site.call(1, "DEL", key)
+
+
 def main():
     with Site(3) as site:
         site.wait_all_serve()
@@ -289,6 +299,8 @@ def main():
         patterns_reach_present_and_future_series(site)
         calibrations_have_dates(site)
         an_export_passes_on_only_the_owners_restart(site)
+        for space in "", "far:":
+            a_pattern_keeps_no_old_list_of_exchanges(site, space)
         presence_is_a_series(site)
         queries_know_words(site)
         a_change_holds_while_the_device_is_there(site)

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/series/json.h"
 #include "cli/series/periods.h"
 #include "kit/output.h"
@@ -31,6 +32,23 @@ static void print_exchange(const sk_meter_exchange *one, bool as_json)
 }
 
 // It takes the place of an exchange at the same time.
+// `series set --exchanges` has put the list into the series' pattern too, from where the site's file would bring it back.
+static int update_pattern(sk_series_session *session, sk_slice key, sk_slice list)
+{
+    sk_server *server = &session->server;
+    sk_slice argv[] = {sk_slice_text("TS.DESCRIBE"), sk_slice_text("LIST"), key, sk_slice_text("EXCHANGES"), list};
+    if (sk_server_call(server, 3, argv)) return 0; // its space has no patterns
+    for (size_t i = 0; i < server->reply->count; i++) {
+        const sk_resp_value *row = &server->reply->items[i], *reply;
+        sk_slice pattern = sk_resp_item(row, 0)->text; // without its space's prefix
+        bool is_own = pattern.size <= key.size && sk_slice_equal(pattern, sk_text_after(key, key.size - pattern.size));
+        if (!is_own || !sk_resp_field(sk_resp_item(row, 1), "exchanges")->text.size) continue;
+        argv[1] = sk_slice_text("SET");
+        return sk_series_call(session, sizeof argv / sizeof *argv, argv, &reply);
+    }
+    return 0;
+}
+
 static int record(sk_series_session *session, sk_slice key, const sk_meter_exchange *given, sk_meter_terms *terms)
 {
     bool drops = sk_cli_value(session->arguments, "--drop");
@@ -50,6 +68,7 @@ static int record(sk_series_session *session, sk_slice key, const sk_meter_excha
     sk_slice argv[] = {sk_slice_text("TS.ALTER"), key, sk_slice_text("EXCHANGES"),
                        text.size ? sk_buffer_slice(&text) : sk_slice_text("")};
     int code = sk_series_call(session, sizeof argv / sizeof *argv, argv, &reply);
+    if (!code) code = update_pattern(session, key, argv[3]);
     (void)sk_meter_exchanges_read(argv[3], terms);
     sk_buffer_deinit(&text);
     return code;
