@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/rests.h"
 #include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
@@ -91,6 +92,9 @@ uint64_t sk_rule_first_judged(const sk_rule_view *view, uint64_t time)
         sk_series_last_until(view->reader, time, &last) && !sk_rule_is_valid(rule, last.value) &&
         sk_rule_last_valid(view->reader, rule, time, &valid))
         time = valid.time;
+    // The last change may be long ago, and is no news then.
+    if (time && time < view->wall_ms && sk_rule_counts_rests(view))
+        time = sk_min(time + rule->window_ms + rule->late_ms, view->wall_ms);
     return sk_rule_first_end(rule, sk_minus(time, rule->late_ms));
 }
 
@@ -122,7 +126,8 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
     const sk_rule *rule = view->rule;
     sk_sample sample;
     bool has_begun = next > sk_rule_every(rule);
-    if (counts_empty(view) && has_begun && sk_rule_crosses(view, has(view, SK_TRACK_FIRING), 0)) return next;
+    bool rests = sk_rule_counts_rests(view) && sk_rest_has_value(view, sk_rule_window(rule, next));
+    if ((counts_empty(view) || rests) && has_begun && sk_rule_crosses(view, has(view, SK_TRACK_FIRING), 0)) return next;
     if (!sk_rule_has_windows(rule) || !sk_series_first_from(view->reader, sk_rule_window(rule, next).from, &sample))
         return SK_RULE_NEVER;
     uint64_t end = sk_rule_first_end(rule, sample.time);
@@ -141,6 +146,7 @@ uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
     // The clock has been there already, and may be set back before the leader's step.
     if (view->level >= SK_LEVEL_4 && closes <= newest && closes <= track->seen) return 0;
     if (closes <= newest) return sk_minus(closes, track->ahead);
+    if (sk_rule_counts_rests(view)) return sk_rest_closes(view, end);
     if (!sk_rule_patience(view) || track->silent_at > view->clock_ms) return SK_RULE_NEVER;
     if (set_back && sk_minus(sk_rule_window(rule, end).from, sk_rule_every(rule)) > newest) return SK_RULE_NEVER;
     return sk_minus(end + (rule->idle_ms ? rule->idle_ms : rule->late_ms), track->ahead);
@@ -156,9 +162,11 @@ static double value_of(const sk_rule_view *view, sk_window window, const sk_aggr
     sk_sample before;
     bool has_before = window.from && sk_series_last_until(view->reader, window.from - 1, &before) &&
                       !isnan(before.value) && before.time >= seam_ms;
-    if (rule->of_change)
-        return value - (has_before && before.time + rule->window_ms >= window.from ? before.value : first);
-    return value > 0 ? value : has_before ? fabs(first - before.value) : NAN;
+    if (!rule->of_change) return value > 0 ? value : has_before ? fabs(first - before.value) : NAN;
+    if (!has_before) return value - first;
+    bool is_recent = before.time + rule->window_ms >= window.from;
+    double share = is_recent ? 1 : sk_rule_share_of_step(view, before, aggregate->count);
+    return share > 0 ? (value - before.value) * share : value - first;
 }
 
 // E8 of evidence.h. `value` is that of the whole window, and the result is the one that counts.
@@ -188,8 +196,11 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     bool whole = sk_series_aggregate(view->reader, &rest, 2 * samples_max, &aggregate);
     *work += aggregate.count + aggregate.nans;
     if (!whole || aggregate.count > samples_max) return SK_RULE_TOO_LARGE;
-    if (!sk_aggregate_is_filled(&aggregate, rule->aggregator) && !counts_empty(view)) return SK_RULE_QUIET;
-    *value = value_beside_seam(view, window, value_of(view, window, &aggregate, 0), samples_max);
+    bool is_empty = !sk_aggregate_is_filled(&aggregate, rule->aggregator) && !counts_empty(view);
+    bool rests = sk_rule_counts_rests(view);
+    if (is_empty && (!rests || aggregate.nans || !sk_rest_has_value(view, window))) return SK_RULE_QUIET;
+    if (rests && !sk_rest_is_heard(view, window)) return SK_RULE_QUIET;
+    *value = value_beside_seam(view, window, is_empty ? 0 : value_of(view, window, &aggregate, 0), samples_max);
     return !rule->threshold || sk_rule_crosses(view, has(view, SK_TRACK_FIRING), *value) ? SK_RULE_EVENT
                                                                                          : SK_RULE_QUIET;
 }
@@ -203,6 +214,7 @@ static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t 
     sk_rule_track *track = view->track;
     uint64_t end = track->pending, due, work_end = *work + QUIET_WORK_MAX;
     for (; (due = sk_rule_closes(view, end)) != SK_RULE_NEVER && *work < work_end; *work += WINDOW_WORK) {
+        if (due > view->wall_ms && sk_rule_counts_rests(view) && !sk_rest_has_begun(view)) break;
         if (sk_rule_judge(view, end, QUIET_WORK_MAX, &(double){0}, work) != SK_RULE_QUIET) break;
         uint64_t next = end + sk_rule_every(view->rule);
         bool passes = due <= view->wall_ms && end == track->pending;

@@ -64,7 +64,7 @@ static void review_progress(const sk_rule_step *step, const sk_series *series, s
     sk_rule_readings room;
     sk_series_reader reader;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
-    sk_rule_view view = {.rule = rule, .reader = &reader, .level = step->run->setup->context.level};
+    sk_rule_view view = {rule, track, &reader, step->now_ms, .level = step->run->setup->context.level};
     uint64_t next = sk_rule_first_judged(&view, track->seen), patience = sk_rule_patience(&view);
     // An older reading must not end a cut-out whose present one is invalid, perhaps by the new range.
     if ((track->flags & SK_TRACK_FIRING) && sk_rule_protects(rule))
