@@ -465,6 +465,11 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     bool is_known = sk_output_get(keyspace, id, key, &output);
     sk_switch_word(value, word);
     enum sk_order_verdict verdict = sk_precedence_of(change, id, key, &output, word, giving);
+    // Else a repeat would pass for a new start once the latch's cause has lasted for long enough.
+    if (verdict == SK_VERDICT_LEFT_OUT && giving.giver == SK_GIVER_PROGRAM && *output.latch) {
+        note_giver(keyspace, &output, word, sk_motor_word_halts(keyspace, id, key, word), giving);
+        sk_output_put(change, id, key, &output);
+    }
     // A slip must not clear a latch.
     sk_order_get(keyspace, id, key, &order);
     if (verdict == SK_VERDICT_LEFT_OUT ||

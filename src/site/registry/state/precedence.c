@@ -1,6 +1,7 @@
 #include "site/registry/state/precedence.h"
 
 #include "base/json_read.h"
+#include "base/level.h"
 #include "base/numbers.h"
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/motors.h"
@@ -31,6 +32,17 @@ static bool is_overtaken(const sk_mqtt_change *change, sk_slice id, sk_slice key
            !(*order->value && sk_actuator_report_of(change, id, key, order->value).shows);
 }
 
+// A person's stop stands, or another has yet to reach the device. A machine's null would withdraw it.
+static bool has_others_stop(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
+{
+    sk_device_order order;
+    sk_order_get(keyspace, id, key, &order);
+    if (sk_word_stops(order.value) && order.stopped_ms > SK_STOPPED_LONG_AGO_MS) return true;
+    if (sk_word_stops(output->person)) return !output->is_automatic;
+    return (output->is_owed && sk_word_stops(output->ruled)) ||
+           (sk_word_stops(order.value) && sk_order_is_under_way(&order));
+}
+
 enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id, sk_slice key,
                                        const sk_device_output *output, const char *word, sk_giving giving)
 {
@@ -46,7 +58,9 @@ enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
     if (sk_word_opposes_cut_out(&wanted.ruled, word)) // one that holds has its own alarm
         return giving.is_late && !stops && !sk_word_is_active(&wanted.ruled) ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
-    if (halts || sk_words_agree(word, SK_WORD_NULL)) return SK_VERDICT_TAKEN;
+    if (halts) return SK_VERDICT_TAKEN;
+    if (sk_words_agree(word, SK_WORD_NULL))
+        return !changes_own && has_others_stop(keyspace, id, key, output) ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
     sk_siblings others = sk_siblings_of(change, id, key, word);
     if (others.is_cut_out) return SK_VERDICT_LEFT_OUT;
     sk_device_order order;
@@ -64,11 +78,11 @@ enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id
         return SK_VERDICT_LEFT_OUT;
     // A program's start may only repeat one from before the stop, however new the message is.
     bool follows_stop = giving.giver != SK_GIVER_PROGRAM && is_newer(keyspace, giving, order.stopped_ms);
-    bool is_stopped =
-        (order.stopped_ms && !follows_stop) || (wanted.ruled.is_cut_out && !sk_words_agree(word, wanted.ruled.word));
+    bool is_latched = wanted.ruled.is_cut_out && !sk_words_agree(word, wanted.ruled.word);
+    bool is_stopped = (order.stopped_ms && !follows_stop) || is_latched;
     bool may_be_older = giving.is_replay ||
                         (giving.is_late && (is_stopped || is_overtaken(change, id, key, word, giving, &order, others)));
-    return (repeats && is_vetoed) || may_be_older ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
+    return (repeats && (is_vetoed || is_latched)) || may_be_older ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
 }
 
 bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
@@ -95,7 +109,9 @@ const char *sk_precedence_sift(const sk_mqtt_change *change, sk_slice id, sk_sli
 {
     const sk_keyspace *keyspace = change->keyspace;
     sk_slice rest;
-    if (!sk_device_is_word(id) || (!giving.is_late && !sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id))) ||
+    // A machine also yields to the order of a switch that has no row as an output.
+    bool may_yield = giving.is_late || (giving.giver != SK_GIVER_PERSON && change->totals.level >= SK_LEVEL_6);
+    if (!sk_device_is_word(id) || (!may_yield && !sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id))) ||
         patch->size > SK_TWIN_SIZE_MAX || !sk_json_read(*patch, &rest) || sk_json_type_of(rest) != SK_JSON_OBJECT)
         return NULL;
     sk_buffer key_room = {0};

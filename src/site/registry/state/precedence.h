@@ -5,6 +5,7 @@
 //   a start with a time                       does anything               stops, or changes its own with a time
 //   a cut-out that holds, a critical latch    does anything               agrees with it
 //   a person's stop without a time            does anything               starts, unless it only repeats itself
+//   a lesser latch that stops                 does anything               likewise
 //
 // A late order, which a bridge has brought after a break, is a machine's. It overrides only what it is known to be newer
 // than. Where it may be older, the device stands still and the owner is told: a start is left out, and a stop is given.
