@@ -176,3 +176,9 @@ uint64_t sk_series_pace_ms(const sk_keyspace *site, const sk_series *series, uin
     sk_held lit = learn_hold(&(sk_value_setup){.site = site, .lookback_ms = lookback_ms}, series, time, &first);
     return sk_min((uint64_t)(lit.held_ms > held.sure_ms ? lit.held_ms : held.sure_ms), (uint64_t)held.held_ms);
 }
+
+uint64_t sk_series_usual_pace_ms(const sk_series *series, uint64_t time)
+{
+    sk_held held = learn_hold(&(sk_value_setup){.lookback_ms = 1}, series, time, &(int64_t){0});
+    return held.held_ms == INT64_MAX ? UINT64_MAX : (uint64_t)held.sure_ms;
+}

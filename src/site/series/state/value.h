@@ -44,5 +44,7 @@ static inline bool sk_series_value_holds(const sk_series_value *value)
 // least `lookback_ms`. UINT64_MAX: it reports only changes, or has shown no pace. This looks past a device that has
 // emptied its buffer, which leaves a value only the lookback, and past the outages that `site` has recorded, if not NULL.
 uint64_t sk_series_pace_ms(const sk_keyspace *site, const sk_series *series, uint64_t time, uint64_t lookback_ms);
+uint64_t sk_series_usual_pace_ms(const sk_series *series,
+                                 uint64_t time); // the same by its usual interval, not its longest
 
 #endif
