@@ -12,12 +12,14 @@ struct sk_long_script {
     sk_eval_setup setup;
     sk_script_engine *engine;
     sk_buffer request, prefix, entry;
+    bool was_stopped;
 };
 
 static void work(sk_long_run *run)
 {
     sk_long_script *script = SK_CONTAINER(run, sk_long_script, run);
-    if (!run->abandoned) (void)sk_eval(&script->setup, sk_buffer_slice(&script->request), &script->entry);
+    if (!run->abandoned)
+        script->was_stopped = !sk_eval(&script->setup, sk_buffer_slice(&script->request), &script->entry);
 }
 
 static void close_script(sk_long_run *run)
@@ -57,6 +59,11 @@ sk_long_script *sk_long_script_begin(const sk_eval_setup *setup, sk_slice reques
 bool sk_long_script_slice(sk_long_script *script, uint64_t units)
 {
     return sk_long_run_slice(&script->run, units);
+}
+
+bool sk_long_script_was_stopped(const sk_long_script *script)
+{
+    return script->was_stopped;
 }
 
 sk_slice sk_long_script_entry(const sk_long_script *script)

@@ -19,6 +19,7 @@ typedef struct sk_long_script sk_long_script;
 sk_long_script *sk_long_script_begin(const sk_eval_setup *setup, sk_slice request, size_t memory_max);
 bool sk_long_script_slice(sk_long_script *script, uint64_t units); // false: it is complete
 sk_slice sk_long_script_entry(const sk_long_script *script);       // what is to be ordered, once it is complete
-void sk_long_script_end(sk_long_script *script);                   // at any time; NULL is allowed
+bool sk_long_script_was_stopped(const sk_long_script *script);
+void sk_long_script_end(sk_long_script *script); // at any time; NULL is allowed
 
 #endif

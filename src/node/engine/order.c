@@ -146,6 +146,14 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
     return setup;
 }
 
+// The entry is in space->reply.
+static void take_result(sk_space *space, sk_envelope *envelope, bool was_stopped)
+{
+    sk_slice entry = sk_buffer_slice(&space->reply);
+    sk_runaways_end(&space->scripts.runaways, space->env, envelope, was_stopped ? entry : (sk_slice){0});
+    envelope->command = entry;
+}
+
 // Replaces the command by what it wrote and replies. One that the dedup table or a fence will keep from being executed
 // stays as it is, and so does one for which scripts.first_is_long is set.
 static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *envelope)
@@ -153,13 +161,19 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     sk_space *space = &engine->space;
     if (envelope->origin && !sk_script_batch_takes(batch, &space->dedup, envelope)) return;
     if (envelope->command.size && sk_space_turns_away(space, envelope->routing, envelope->command)) return;
+    sk_slice last_stop = sk_runaways_begin(&space->scripts.runaways, engine->env, envelope);
+    if (last_stop.size) {
+        envelope->command = last_stop;
+        sk_script_batch_end(batch);
+        return;
+    }
     sk_script_owner owner = {space, envelope};
     sk_eval_setup setup = setup_of(space, &owner, batch->machine);
     if (envelope->level >= SK_LEVEL_3) setup.too_large = &space->scripts.first_is_long;
     uint64_t work = batch->machine->work;
     bool reusable = sk_eval(&setup, envelope->command, &space->reply);
     engine->all->ordered_work += batch->machine->work - work;
-    if (!space->scripts.first_is_long) envelope->command = sk_buffer_slice(&space->reply);
+    if (!space->scripts.first_is_long) take_result(space, envelope, !reusable);
     if (!reusable) sk_script_batch_end(batch);
 }
 
@@ -325,7 +339,7 @@ static void order_long(sk_engine *engine)
     sk_envelope envelope = scripts->stamped, taken;
     sk_buffer_clear(&space->reply);
     sk_buffer_append_slice(&space->reply, sk_long_script_entry(scripts->running));
-    envelope.command = sk_buffer_slice(&space->reply);
+    take_result(space, &envelope, sk_long_script_was_stopped(scripts->running));
     sk_scripts_take(scripts, &taken);
     sk_free((void *)(uintptr_t)taken.command.data);
     if (hand_over(engine, &envelope)) return;

@@ -16,6 +16,7 @@
 #include "base/ring.h"
 #include "node/space/envelope.h"
 #include "node/space/dedup.h"
+#include "node/space/runaways.h"
 #include "protocol/machine.h"
 #include "protocol/protocol.h"
 #include "eval/long_script.h"
@@ -32,6 +33,7 @@ typedef struct sk_scripts {
     sk_long_script *running;  // that attempt; NULL: not begun
     sk_script_owner owner;    // of `running`
     sk_envelope stamped;      // its envelope, with the clock that it sees
+    sk_runaways runaways;
 } sk_scripts;
 
 void sk_scripts_init(sk_scripts *scripts);
