@@ -36,12 +36,13 @@ typedef struct sk_outage {
 
 enum { SK_OUTAGE_BRIEF_MS = 60 * 1000 }; // it decides outcomes
 
-// The site was off, for more than a moment or for a time that is not known. A time without a majority is no such outage.
+// The site heard nothing, for more than a moment or for a time that is not known. One machine with a battery hears nothing
+// either, so a time without a majority counts too.
 static inline bool sk_outage_may_outdate(const sk_outage *outage)
 {
     int64_t length_ms = (int64_t)(outage->dark.to_ms - outage->dark.from_ms) + outage->step_ms;
-    return outage->kind == SK_OUTAGE_GUESSED ||
-           (outage->lost_ms && !outage->ends_guess && length_ms > SK_OUTAGE_BRIEF_MS);
+    return outage->kind == SK_OUTAGE_GUESSED || ((outage->lost_ms || outage->kind == SK_OUTAGE_MEASURED) &&
+                                                 !outage->ends_guess && length_ms > SK_OUTAGE_BRIEF_MS);
 }
 
 // What becomes of a deadline that was set at `set_clock_ms`. Both are by the space's clock. It may then be overdue.
