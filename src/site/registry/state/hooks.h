@@ -10,7 +10,7 @@ typedef struct sk_registry_hooks {
     void (*labels_change)(sk_keyspace *keyspace, sk_slice id); // its kind, name or place is another now, or gone
     // A device is disabled or removed. From level 5 on, and even if the part has no state yet.
     void (*retires)(sk_keyspace *keyspace, sk_slice id, uint64_t wall_ms);
-    // It is enabled, or its removal is undone. What was retired before `left_ms` stays so.
+    // It is enabled, and what was retired before `left_ms` stays so. With 0, its removal is undone.
     void (*returns)(sk_keyspace *keyspace, sk_slice id, uint64_t left_ms);
 } sk_registry_hooks;
 

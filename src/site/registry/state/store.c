@@ -177,7 +177,7 @@ static void change_service(sk_mqtt_change *change, sk_slice id, bool is_disabled
     if (is_disabled) retire(change, id);
     if (change->totals.level < SK_LEVEL_6) return;
     sk_value last;
-    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(SERVICE, id), &last)) last.meta = 0;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(SERVICE, id), &last)) last.meta = 1; // disabled below level 6
     uint64_t wall_ms = keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
     sk_device_row_put(keyspace, SK_DEVICE_KEY(SERVICE, id), (sk_slice){0}, wall_ms);
     if (is_disabled) return;

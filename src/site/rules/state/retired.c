@@ -1,7 +1,9 @@
 #include "site/rules/state/retired.h"
 
+#include "promql/pace.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/search.h"
+#include "site/series/format/description.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/index.h"
 #include "wire/codec.h"
@@ -64,6 +66,17 @@ bool sk_series_retire(sk_rule_editor *editor, sk_slice key, const sk_series *ser
     return true;
 }
 
+// Whether a reading is due once its device is enabled. A value that holds until it changes would be last season's.
+static bool is_expected(const sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t left_ms)
+{
+    sk_description description = sk_description_of(series->description);
+    int64_t hold_ms = sk_description_hold_ms(&description);
+    // As promql/pace.h, but without the history, since every replica asks at apply.
+    bool may_rest = series->stored < 3 || series->newest.value == 0 || series->newest.value == 1;
+    if (hold_ms == SK_HOLD_CHANGE || (hold_ms == SK_HOLD_OBSERVED && may_rest)) return false;
+    return sk_series_retired_since(keyspace, key, series) >= left_ms;
+}
+
 static void mark_device(sk_rule_editor *editor, sk_slice device, bool retires, uint64_t since_ms)
 {
     sk_filter filter = {.count = 1, .matchers = {{.name = sk_slice_text("device"), .values = device}}};
@@ -73,7 +86,7 @@ static void mark_device(sk_rule_editor *editor, sk_slice device, bool retires, u
     for (size_t i = 0; i < DEVICE_SERIES_MAX && sk_series_search_next(&search); i++) {
         if (!search.matches || sk_labels_are_of_copy(search.series.labels)) continue;
         if (retires) (void)sk_series_retire(editor, search.key, &search.series, since_ms);
-        else if (sk_series_retired_since(editor->keyspace, search.key, &search.series) >= since_ms)
+        else if (!since_ms || is_expected(editor->keyspace, search.key, &search.series, since_ms))
             sk_rule_row_discard(editor, SK_RULE_ROW(RETIRED, .name = search.key));
     }
     editor->keyspace->machine.work += search.work;

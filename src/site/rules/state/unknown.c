@@ -267,9 +267,11 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
     if (!input->series->filled) return input->lookback_ms;
     if (!input->memory->pace_ms && facts->heard_ms + least_ms > hearing->now_ms + input->memory->lag_ms)
         return least_ms;
-    if (facts->invalid_ms) // its earlier pauses excuse only a silence
+    // Earlier pauses excuse a silence, but no run of invalid readings.
+    uint64_t last_ms = facts->heard_ms + sk_minus(facts->newest_time, facts->valid_time);
+    if (facts->invalid_ms && last_ms >= facts->invalid_ms + input->lookback_ms)
         input->memory->pace_ms = sk_min(sk_series_usual_pace_ms(input->series, facts->valid_time), FOR_EVER);
-    else if (!input->memory->pace_ms)
+    else if (!input->memory->pace_ms || facts->invalid_ms)
         input->memory->pace_ms = pace_of(hearing, input->series, facts->valid_time, least_ms);
     // For so long IGNORE may drop every reading.
     const sk_series_settings *settings = &input->series->settings;

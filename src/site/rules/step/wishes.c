@@ -301,7 +301,8 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
     bool comes_to_rest =
         (state & RESTS) && ((last ^ state) & (HOLDS | RESTS)) && !((state & IS_BLIND) && rule->extras.safe.size);
     // A heater that went on running would keep the remaining sensors from ever making an edge.
-    bool must_stop = !(state & IS_BLIND) && sk_rule_rests_stopped(rule);
+    bool sees = !(state & IS_BLIND) && (sk_rule_is_of_series(rule) || sk_rule_tells_unknown(rule));
+    bool must_stop = sees && sk_rule_rests_stopped(rule);
     if (!wishing.has_begun) return "quietly";
     if (comes_to_rest && (last & HOLDS ? wishing.cause == SK_BY_REMOVAL && !must_stop : wishing.is_inherited))
         return "quietly";
