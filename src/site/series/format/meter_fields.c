@@ -17,7 +17,8 @@ static bool read_number(sk_slice text, double *out)
 bool sk_meter_falls_read(sk_slice text, sk_meter_terms *out)
 {
     sk_slice wrap = sk_slice_text("wrap:");
-    if (sk_slice_equal_nocase(text, "restart")) out->falls = SK_FALLS_RESTART;
+    out->zeros_restart = sk_slice_equal_nocase(text, SK_FALLS_OWNERS_RESTART);
+    if (out->zeros_restart || sk_slice_equal_nocase(text, "restart")) out->falls = SK_FALLS_RESTART;
     else if (sk_slice_equal_nocase(text, "net")) out->falls = SK_FALLS_NET;
     else if (sk_text_begins(text, wrap) && read_number(sk_text_after(text, wrap.size), &out->wrap) && out->wrap > 0)
         out->falls = SK_FALLS_WRAP;

@@ -20,4 +20,7 @@ bool sk_meter_most_read(sk_slice text, double *out);
 bool sk_meter_exchanges_read(sk_slice text, sk_meter_terms *out);
 void sk_meter_exchange_append(sk_buffer *text, const sk_meter_exchange *exchange);
 
+// An uplink is a writer at its receiver, so it spells out what `restart` means from the owner.
+#define SK_FALLS_OWNERS_RESTART "restart:zeros"
+
 #endif

@@ -194,7 +194,7 @@ static void read_meter_terms(sk_slice description, sk_meter_terms *out)
     (void)sk_meter_falls_read(sk_description_get(&all, SK_FIELD_FALLS), out);
     (void)sk_meter_most_read(sk_description_get(&all, SK_FIELD_MOST), &out->most);
     (void)sk_meter_exchanges_read(sk_description_get(&all, SK_FIELD_EXCHANGES), out);
-    out->zeros_restart = out->falls == SK_FALLS_RESTART && all.given[SK_FIELD_FALLS][SK_AUTHOR_OWNER].size;
+    out->zeros_restart |= out->falls == SK_FALLS_RESTART && all.given[SK_FIELD_FALLS][SK_AUTHOR_OWNER].size;
 }
 
 // Below level 6, only a hole tells that samples were given up.

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "redis/arguments.h"
 #include "resp/pairs.h"
+#include "site/series/format/meter_fields.h"
 #include "site/series/format/origin.h"
 #include "site/series/format/description.h"
 #include "site/series/state/device_labels.h"
@@ -51,6 +52,8 @@ static size_t reply_description(sk_reply *reply, sk_slice stored, int64_t began,
         if (field == SK_FIELD_TYPE && (stored.size || began < INT64_MAX))
             text = sk_slice_text(sk_quantity_name(sk_description_type(&description)));
         if (field == SK_FIELD_BEGAN && began < sk_description_began(&description)) text = sk_slice_text(time);
+        if (field == SK_FIELD_FALLS && sk_slice_equal_nocase(description.given[field][SK_AUTHOR_OWNER], "restart"))
+            text = sk_slice_text(SK_FALLS_OWNERS_RESTART);
         if (field == SK_FIELD_DELETED) text = deleted; // what a copy has stored there is not its own deletion
         if (text.size) sk_pair_bytes(reply, sk_description_field_name(field), text);
         pairs += text.size > 0;
