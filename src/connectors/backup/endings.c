@@ -114,8 +114,15 @@ static sk_endings_file successor_of(const sk_endings_file *stored, const sk_resp
                             .generation = (uint64_t)sk_resp_field(logins, "generation")->integer};
     sk_slice live = sk_resp_field(logins, "ids")->text;
     sk_buffer_set(&next.live, live);
-    sk_login_set_subtract(sk_buffer_slice(&stored->ended), live, &next.ended);
-    sk_login_set_subtract(sk_buffer_slice(&stored->live), live, &next.ended);
+    uint64_t damage_boot = (uint64_t)sk_resp_field(logins, "damage")->integer;
+    next.damage_boot = damage_boot ? damage_boot : stored->damage_boot; // a machine that has joined since knows of none
+    sk_buffer given = {0}, valid = {0};
+    if (next.damage_boot == stored->damage_boot) sk_login_set_subtract(live, sk_buffer_slice(&stored->live), &given);
+    sk_login_set_subtract(sk_buffer_slice(&stored->ended), sk_buffer_slice(&given), &next.ended);
+    sk_login_set_subtract(sk_buffer_slice(&stored->live), sk_buffer_slice(&stored->ended), &valid);
+    sk_login_set_subtract(sk_buffer_slice(&valid), live, &next.ended);
+    sk_buffer_deinit(&given);
+    sk_buffer_deinit(&valid);
     sk_login_set_sort(&next.ended);
     return next;
 }
@@ -162,6 +169,16 @@ static bool is_behind(const sk_endings_file *next, const sk_endings_file *stored
     return next->place.users_version < stored->place.users_version || next->place.position < stored->place.position;
 }
 
+// A new login is in no backup yet, and so can wait for the next.
+static bool is_urgent(const sk_endings_file *next, const sk_endings_file *stored)
+{
+    sk_buffer gone = {0};
+    sk_login_set_subtract(sk_buffer_slice(&stored->live), sk_buffer_slice(&next->live), &gone);
+    bool changes = gone.size || !sk_slice_equal(sk_buffer_slice(&next->ended), sk_buffer_slice(&stored->ended));
+    sk_buffer_deinit(&gone);
+    return changes || next->generation > stored->generation || next->damage_boot != stored->damage_boot;
+}
+
 static bool update(sk_endings *endings, const sk_resp_value *logins)
 {
     sk_store *store = endings->archive->store;
@@ -170,7 +187,7 @@ static bool update(sk_endings *endings, const sk_resp_value *logins)
     size_t at = 0;
     bool good = list_names(store, name.stem, &names) && load(endings, &names, &at);
     sk_endings_file next = successor_of(&endings->stored, logins);
-    bool differs = at || next.generation > endings->stored.generation ||
+    bool differs = at || is_urgent(&next, &endings->stored) ||
                    !sk_slice_equal(sk_buffer_slice(&next.live), sk_buffer_slice(&endings->stored.live));
     bool writes = good && differs && !is_behind(&next, &endings->stored);
     name.number = names.size ? name_at(&names, 0)->number + 1 : 1;
@@ -195,15 +212,13 @@ bool sk_endings_save(sk_endings *endings, const sk_archive *archive)
     return !logins || update(endings, logins);
 }
 
-// A new login is in no backup yet, and so can wait for the next.
 static bool look(sk_endings *endings)
 {
     const sk_resp_value *logins = ask_for_logins(endings);
     if (!logins) return true;
     const sk_endings_file *stored = &endings->stored;
     sk_endings_file next = successor_of(stored, logins);
-    bool is_due = !stored->live.size || next.generation > stored->generation ||
-                  !sk_slice_equal(sk_buffer_slice(&next.ended), sk_buffer_slice(&stored->ended));
+    bool is_due = !stored->live.size || is_urgent(&next, stored);
     bool good = !is_due || is_behind(&next, stored) || update(endings, logins);
     if (good && !is_behind(&next, stored)) endings->stamp = (uint64_t)sk_resp_field(logins, "stamp")->integer;
     sk_store_hang_up(endings->archive->store);

@@ -7,6 +7,7 @@
 // Invariants
 //   E1  The live logins are written before each backup, so the end of any login in a backup is noticed.
 //   E2  Nothing is written from a state that is older than the file's, so a node that lags revives nothing.
+//   E3  Damage revives nothing. What is back after a start that lost writes stays ended, until it goes and comes again.
 #ifndef SK_CONNECTORS_BACKUP_ENDINGS_H
 #define SK_CONNECTORS_BACKUP_ENDINGS_H
 

@@ -24,6 +24,7 @@ void sk_endings_file_write(const sk_endings_file *file, const sk_secret *key, sk
     sk_write_sized(&plain, sk_buffer_slice(&file->live));
     sk_write_sized(&plain, sk_buffer_slice(&file->ended));
     sk_write_varint(&plain, file->place.term);
+    if (file->damage_boot) sk_write_varint(&plain, file->damage_boot);
     sk_secret_encrypt(&own, sk_buffer_slice(&plain), out);
     sk_buffer_deinit(&plain);
 }
@@ -40,6 +41,7 @@ static bool read_body(sk_endings_file *file, sk_slice plain)
     file->since_s = since_s;
     file->place = (sk_endings_place){users_version, term, position};
     file->generation = generation;
+    file->damage_boot = sk_read_varint(&reader);
     sk_buffer_set(&file->live, live);
     sk_buffer_set(&file->ended, ended);
     return true;

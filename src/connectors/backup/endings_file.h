@@ -2,7 +2,7 @@
 //
 //   magic 8, salt 16, time u64, a random u64; then encrypted, by a key that depends on all of those:
 //   `since_s`, the users' version, the default space's position and `generation` as varints;
-//   the sets `live` and `ended`, sized; that space's term as a varint
+//   the sets `live` and `ended`, sized; that space's term as a varint, and `damage_boot` unless it is 0
 #ifndef SK_CONNECTORS_BACKUP_ENDINGS_FILE_H
 #define SK_CONNECTORS_BACKUP_ENDINGS_FILE_H
 
@@ -17,13 +17,14 @@ typedef struct sk_endings_place {
     uint64_t term, position; // of the default space, which has the devices
 } sk_endings_place;
 
-// Invariant: no login is in both sets.
+// A login is in both sets if damage has brought it back.
 typedef struct sk_endings_file {
     uint8_t salt[SK_BACKUP_SALT_SIZE]; // of the site's backups
     uint64_t time_s, nonce;
     uint64_t since_s;       // when the first file was written; earlier endings are unknown
     sk_endings_place place; // of the state that had `live`
     uint64_t generation;    // the highest of users' certificates that had ended (acl/generation.h)
+    uint64_t damage_boot;   // the last start that had lost writes, as far as `live` knows; 0: none
     sk_buffer live, ended;
 } sk_endings_file;
 

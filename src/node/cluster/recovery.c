@@ -106,8 +106,10 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
         lacks_snapshot |= gone;
     }
     if (cluster->engines->loss && can_be_refilled(cluster)) cluster->engines->loss = SK_LOST_NOTHING;
-    if (cluster->engines->loss && lacks_snapshot && cluster->env->identity.level >= SK_LEVEL_6)
-        cluster->lineage.record.loss_boot = cluster->env->identity.boot;
+    if (cluster->engines->loss && cluster->env->identity.level >= SK_LEVEL_6) {
+        cluster->lineage.record.damage_boot = cluster->env->identity.boot;
+        if (lacks_snapshot) cluster->lineage.record.loss_boot = cluster->env->identity.boot;
+    }
     cluster->engines->healing = cluster->engines->found.damaged || cluster->spaces->cache.damaged;
     return 0;
 }

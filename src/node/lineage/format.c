@@ -17,7 +17,8 @@ void sk_lineage_record_write(const sk_lineage_record *record, sk_buffer *out)
     sk_successor_write(&record->successor, out);
     sk_write_varint(out, record->unordered.term);
     sk_write_varint(out, record->unordered.position);
-    if (record->loss_boot) sk_write_varint(out, record->loss_boot);
+    if (record->loss_boot || record->damage_boot) sk_write_varint(out, record->loss_boot);
+    if (record->damage_boot) sk_write_varint(out, record->damage_boot);
 }
 
 void sk_lineage_record_read(sk_slice bytes, sk_lineage_record *out)
@@ -34,6 +35,7 @@ void sk_lineage_record_read(sk_slice bytes, sk_lineage_record *out)
     out->unordered.term = sk_read_varint(&reader);
     out->unordered.position = sk_read_varint(&reader);
     out->loss_boot = sk_read_varint(&reader);
+    out->damage_boot = sk_read_varint(&reader);
 }
 
 void sk_lineage_hello_write(const sk_lineage_hello *hello, sk_buffer *out)

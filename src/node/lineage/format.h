@@ -17,6 +17,7 @@ typedef struct sk_lineage_record {
     sk_successor successor;
     sk_fork_point unordered; // the last write to a leaderless space, as a term and position of the default space
     uint64_t loss_boot;      // the start that lost a snapshot, until the backups are disowned; else 0
+    uint64_t damage_boot;    // the last start that lost any writes for good; 0: none
 } sk_lineage_record;
 
 typedef struct sk_lineage_hello {

@@ -166,12 +166,13 @@ void sk_node_run_backup_logins(sk_node_call *call)
     } else {
         sk_buffer ids = {0};
         sk_login_list(&node->users.table, node->broker.keyspace, &ids);
-        sk_reply_map(&call->reply, 6);
+        sk_reply_map(&call->reply, 7);
         sk_pair_integer(&call->reply, "stamp", stamp_of_logins(node));
         sk_pair_integer(&call->reply, "users", node->users.table.version);
         sk_pair_integer(&call->reply, "term", node->broker.home->applied_epoch);
         sk_pair_integer(&call->reply, "position", node->broker.home->applied);
         sk_pair_integer(&call->reply, "generation", sk_user_table_ended_generation(&node->users.table));
+        sk_pair_integer(&call->reply, "damage", node->cluster.lineage.record.damage_boot);
         sk_pair_bytes(&call->reply, "ids", sk_buffer_slice(&ids));
         sk_buffer_deinit(&ids);
     }

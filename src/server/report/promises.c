@@ -124,7 +124,8 @@ static void judge_loss(const judgement *self)
     bool has_begin = node->engines.loss == SK_LOST_END_OF_LOG && node->gap.last_write_ms;
     self->list->loss =
         PRINT("Node %u started with a damaged file, and no other machine could refill it. Readings, rules and other "
-              "writes %s may be lost: see 'A damaged card' in docs/manual/recovery.md",
+              "writes %s may be lost, and removed devices may be back: see 'A damaged card' in "
+              "docs/manual/recovery.md",
               node->env.identity.node,
               has_begin ? PRINT("since %s UTC", sk_date_minute_text(node->gap.last_write_ms, date)) : "of any age");
     add(self, broken_if_new(self), "loss", "Stored data may be lost", self->list->loss);
