@@ -134,7 +134,8 @@ def unlisted_sensors(site):
 
 
 def shelly(site):
-    heater = add(site, "heater", "shelly", ["heater/rpc", "heater/command", "heater/command/switch:0", "shellies/command"], "name", "Heater")
+    heater = add(site, "heater", "shelly", ["heater/rpc", "heater/command/switch:0", "shellies/command", "heater/command"], "name", "Heater")
+    gets(heater, "heater/command", "status_update")
     send(heater, "heater/online", "true")
     relay = {"id": 0, "output": True, "apower": 12.5, "aenergy": {"total": 1234, "by_minute": [1, 0, 0]}, "temperature": {"tC": 41.2, "tF": 106.2}}
     send(heater, "heater/events/rpc", {"method": "NotifyFullStatus", "params": {"ts": 5.01, "switch:0": relay, "input:0": {"id": 0, "state": None}}})
@@ -172,6 +173,26 @@ def shelly(site):
     send(dimmer, "dimmer/events/rpc", {"params": {"light:0": {"output": False}}})
     shell(site, "rule", "add", "warn", "power > 800", "--switch", "dimmer=on")
     gets(dimmer, "dimmer/rpc", '{"id":1,"src":"dimmer/skein","method":"Light.Set","params":{"id":0,"on":true}}')
+
+
+def shelly_is_asked(site):
+    """What has changed while it was away is in its answer. Nobody else gets the question."""
+    watcher = site.connect(1, "watcher")
+    watcher.subscribe("sump/command", 0)
+    other = add(site, "other", save(site, "other.profile", "allow {id}/#\nreading level topic {id}/status\n"), ["other/command"])
+    sump = add(site, "sump", "shelly", ["sump/rpc"])
+    send(sump, "sump/events/rpc", {"params": {"input:0": {"state": False}, "rgbw:0": {"apower": 7}}})
+    has(site, "sump", input="0", power="7 W")
+    expect(site.call(1, "TS.QUERYINDEX", "entity=others", "device=sump"), [])
+    for one in "sump/command", "sump/command/#":
+        sump.subscribe(one, 0)
+        gets(sump, "sump/command", "status_update")
+    send(sump, "sump/status", {"input:0": {"state": True}, "input:1": {"state": None}, "temperature:100": {"tC": 4},
+                               "switch:0": {"output": False, "apower": 0, "aenergy": {"total": 5}}})
+    has(site, "sump", input="1", probe_1="4 °C", switch="0", power="0 W")
+    for client, topic in (watcher, "sump/command"), (other, "other/command"):
+        site.call(1, "MQTT", "PUBLISH", topic, "end")
+        gets(client, topic, "end")
 
 
 def own(site):
@@ -236,6 +257,7 @@ def main():
         site.wait_all_serve()
         dual = tasmota(site)
         shelly(site)
+        shelly_is_asked(site)
         own(site)
         add(site, "attic", "esphome", ["esphome/discover", "esphome/ping/attic", "attic/switch/fan/command"])
         expect(site.call(1, "NODE", "REFUSALS"), [1, []])

@@ -223,9 +223,9 @@ static void answer(sk_mqtt_connection *connection, sk_mqtt_packet packet, const 
     sk_client_touch(connection->client);
 }
 
-static void send_greeting(sk_mqtt_connection *connection, sk_slice topic)
+static void send_greeting(sk_mqtt_connection *connection, sk_slice topic, const char *payload)
 {
-    sk_mqtt_outgoing greeting = {.message = {.topic = topic, .payload = sk_slice_text("online")}};
+    sk_mqtt_outgoing greeting = {.message = {.topic = topic, .payload = sk_slice_text(payload)}};
     if (sk_mqtt_topic_valid(topic)) sk_mqtt_offer(connection, &greeting, &(sk_mqtt_options){0}, 1);
     sk_mqtt_outgoing_end(&greeting);
 }
@@ -236,12 +236,19 @@ void sk_mqtt_greet(sk_broker *broker, uint64_t publisher, sk_slice topic)
     for (uint64_t i = 0; sk_tree_at(&broker->local.ids, i, &id, &(sk_value){0}); i++) {
         if (sk_mqtt_publisher(id) != publisher) continue;
         sk_mqtt_connection *connection = sk_mqtt_find(broker, id);
-        if (connection && sk_mqtt_subscriber_find(connection, topic)) send_greeting(connection, topic);
+        if (connection && sk_mqtt_subscriber_find(connection, topic)) send_greeting(connection, topic, "online");
         return;
     }
 }
 
-// A gateway that subscribes has just connected, and may have dropped reports meanwhile. The greeting asks for its states.
+// A wider filter is not the one by which a client takes commands.
+static bool is_filter_for(sk_slice filter, sk_slice topic)
+{
+    if (!sk_text_begins(filter, topic)) return false;
+    return filter.size == topic.size || sk_slice_equal(sk_text_after(filter, topic.size), sk_slice_text("/#"));
+}
+
+// A client that subscribes has just connected, and may have dropped reports meanwhile. The greeting asks for its states.
 // It goes to that client alone, since the repetitions of others would pass for measurements.
 static void greet(sk_mqtt_connection *connection, sk_slice filters, const uint8_t *verdict)
 {
@@ -249,12 +256,13 @@ static void greet(sk_mqtt_connection *connection, sk_slice filters, const uint8_
     const sk_mqtt_extension *extension = broker->keyspace ? sk_mqtt_extension_in(broker->keyspace) : NULL;
     if (!extension || broker->env->level < SK_LEVEL_6) return;
     sk_buffer topic = {0};
-    extension->greeting_topic(broker->keyspace, connection->publisher, &topic);
+    sk_slice id = connection->credential ? connection->id : (sk_slice){0};
+    const char *payload = extension->greeting(broker->keyspace, id, connection->publisher, &topic);
     bool listens = false;
     for (sk_mqtt_subscription one; topic.size && sk_mqtt_subscription_next(&filters, SK_MQTT_SUBSCRIBE, &one);
          verdict++)
-        listens |= !sk_mqtt_failed(*verdict) && sk_slice_equal(one.text, sk_buffer_slice(&topic));
-    if (listens) send_greeting(connection, sk_buffer_slice(&topic));
+        listens |= !sk_mqtt_failed(*verdict) && is_filter_for(one.text, sk_buffer_slice(&topic));
+    if (listens) send_greeting(connection, sk_buffer_slice(&topic), payload);
     sk_buffer_deinit(&topic);
 }
 

@@ -28,9 +28,9 @@ typedef struct sk_mqtt_extension {
                           const struct sk_readings_link *link, const sk_mqtt_message *message, uint64_t now_ms);
     bool (*has_entities)(const sk_keyspace *keyspace);                                  // that link has topics
     bool (*is_report)(const sk_keyspace *keyspace, sk_slice topic, uint64_t publisher); // a link with OWN stores it
-    // From level 6 on. Appends the topic on which "online" makes this client repeat its states, but only if the
-    // extension can tell those from measurements.
-    void (*greeting_topic)(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out);
+    // From level 6 on. Returns the payload that makes this client repeat its states, and appends its topic. It appends
+    // nothing if old states could pass for measurements. `id` is empty unless it is a login of its own.
+    const char *(*greeting)(const sk_keyspace *keyspace, sk_slice id, uint64_t publisher, sk_buffer *topic);
     // From level 6 on. A client is back so soon that its will on this topic is not published.
     void (*will_spared)(sk_keyspace *keyspace, sk_slice topic);
 } sk_mqtt_extension;

@@ -9,12 +9,12 @@
 #include "site/registry/state/announcers.h"
 #include "site/registry/state/availability.h"
 #include "site/registry/state/entity_readings.h"
+#include "site/registry/state/greeting.h"
 #include "site/registry/state/orders.h"
 #include "site/registry/state/output_commands.h"
 #include "site/registry/state/outputs.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin_patch.h"
-#include "site/registry/state/zigbee2mqtt.h"
 #include "redis/keyspace/collection.h"
 #include "site/broker/state/extension.h"
 #include "site/series/state/events.h"
@@ -274,7 +274,7 @@ static const sk_mqtt_extension extension = {is_reserved,
                                             sk_entities_read,
                                             sk_entities_have_topics,
                                             sk_devices_report,
-                                            sk_zigbee_greeting_topic,
+                                            sk_greeting_for,
                                             sk_availability_note_spared_will};
 
 static const char *const deleting[] = {"device|del", NULL};
