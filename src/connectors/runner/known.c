@@ -25,12 +25,13 @@ static bool take(sk_known *known, sk_buffer *bytes)
     return true;
 }
 
-static bool is_newer(const sk_known *known, const sk_resp_value *reply)
+// A node that has lost data counts some versions again. Until its first change, the lost receivers go on and tell of it.
+static bool is_current(const sk_known *known, const sk_resp_value *reply)
 {
     int64_t version;
     return !sk_slice_equal(known->words[SK_KNOWN_CLUSTER], sk_resp_field(reply, "cluster")->text) ||
            !sk_number_parse(known->words[SK_KNOWN_VERSION], &version) ||
-           sk_resp_field(reply, "version")->integer > version;
+           sk_resp_field(reply, "version")->integer >= version || sk_resp_field(reply, "latest")->integer;
 }
 
 bool sk_known_learn(sk_known *known, const sk_resp_value *reply)
@@ -40,7 +41,7 @@ bool sk_known_learn(sk_known *known, const sk_resp_value *reply)
     size_t count = known->count;
     memcpy(words, known->words, sizeof words);
     const sk_resp_value *definitions = sk_resp_field(reply, "definitions");
-    if (definitions->type == SK_RESP_ARRAY && definitions->count <= SK_CONNECTORS_MAX && is_newer(known, reply)) {
+    if (definitions->type == SK_RESP_ARRAY && definitions->count <= SK_CONNECTORS_MAX && is_current(known, reply)) {
         count = definitions->count;
         for (size_t i = 0; i < count; i++) words[SK_KNOWN_DEFINITIONS + i] = definitions->items[i].text;
         words[SK_KNOWN_VERSION] =
@@ -50,8 +51,9 @@ bool sk_known_learn(sk_known *known, const sk_resp_value *reply)
     words[SK_KNOWN_NODE] = sk_slice_make(node, sk_number_format(node, sk_resp_field(reply, "node")->integer));
     words[SK_KNOWN_LABELS] = sk_resp_field(reply, "labels")->text;
     words[SK_KNOWN_MQTT] = sk_resp_field(reply, "mqtt")->text;
-    bool same = true; // the definitions are, if the version is
-    for (size_t i = 0; i < SK_KNOWN_DEFINITIONS; i++) same &= sk_slice_equal(words[i], known->words[i]);
+    bool same = count == known->count;
+    size_t compared = SK_KNOWN_DEFINITIONS + (definitions->count ? count : 0);
+    for (size_t i = 0; same && i < compared; i++) same = sk_slice_equal(words[i], known->words[i]);
     if (same) return false;
     sk_buffer bytes = {0};
     sk_command_encode(&bytes, SK_KNOWN_DEFINITIONS + count, words);

@@ -46,11 +46,15 @@ static void forget_senders(sk_runner_link *link)
 static sk_runner_link *look(sk_node *node)
 {
     sk_runner_link *link = &node->runner;
-    uint64_t applied = node->spaces.list[SK_SPACE_SYSTEM]->applied;
-    if (applied == link->applied) return link;
+    const sk_space *system = node->spaces.list[SK_SPACE_SYSTEM];
+    if (system->applied == link->applied) return link;
     sk_slice all[SK_CONNECTORS_MAX];
-    link->applied = applied;
-    if (link->version != sk_connectors_version(system_keys(node))) forget_senders(link);
+    if (link->version != sk_connectors_version(system_keys(node))) {
+        forget_senders(link);
+        bool had_replayed = link->applied && link->applied >= system->recovered;
+        link->has_ordered |= had_replayed && system->status.leader == node->env.identity.node;
+    }
+    link->applied = system->applied;
     link->version = sk_connectors_version(system_keys(node));
     link->count = get_definitions(node, all);
     return link;
@@ -295,7 +299,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     link->probe.sent = true;
     sk_buffer cluster = {0};
     sk_text_append_hex(&cluster, node->env.identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
-    sk_reply_map(reply, changed ? 11 : 10);
+    sk_reply_map(reply, changed ? 12 : 10);
     sk_reply_text(reply, "cluster");
     sk_reply_bulk(reply, sk_buffer_slice(&cluster));
     sk_buffer_deinit(&cluster);
@@ -311,6 +315,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     if (!changed) return SK_WAIT_DONE;
     sk_slice all[SK_CONNECTORS_MAX];
     size_t count = get_definitions(node, all);
+    sk_pair_integer(reply, "latest", link->has_ordered);
     sk_reply_text(reply, "definitions");
     sk_reply_array(reply, count);
     for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, all[i]);
