@@ -423,6 +423,16 @@ static void print_clients_memory(const sk_cluster_view *cluster)
            sk_view_bytes(bound, sizeof bound, most->clients_memory_max), most->id);
 }
 
+// After a start, the table's positions stay at the snapshot until there is a leader. A recovery must choose by these.
+static void print_log_ends(const sk_cluster_view *cluster)
+{
+    for (const sk_node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
+        const sk_space_view *space = sk_view_default_space(node);
+        if (space && strcmp(space->role, "witness") != 0)
+            printf("the log of node %" PRIu32 " ends at position %" PRIu64 "\n", node->id, space->last);
+    }
+}
+
 static void print_table(const sk_cluster_view *cluster, const json_t *report, const json_t *partitions)
 {
     puts(sk_view_heading);
@@ -445,6 +455,7 @@ static void print_table(const sk_cluster_view *cluster, const json_t *report, co
         printf("\nno leader: the default space takes no writes; ");
     }
     printf("%zu of %zu nodes answer\n", answered, cluster->count);
+    if (answered > 1 && !leader_of(cluster, report)) print_log_ends(cluster);
     print_troubles(cluster, report);
     print_links(cluster);
     sk_cli_topology_print(cluster);
