@@ -386,10 +386,9 @@ static void advise_on_old_machines(recovery *job)
     const sk_options *options = job->options;
     if (job->restore.has_succeeded && job->restore.old_members.count > 1)
         sk_buffer_printf(&job->text,
-                         "Old machines that reach this site retire, %s newer data.\n"
-                         "Once you replace the CA they cannot: then keep each off until it has a fresh card.\n",
-                         job->restore.is_same_machine ? "or raise an alarm if they have"
-                                                      : "and keep their files with any");
+                         "Old machines that reach this site retire, and keep their files with any newer data.\n"
+                         "Once you replace the CA they cannot: then keep each off until it has a fresh card.\n%s",
+                         job->restore.is_same_machine ? "Do not count on an alarm about newer data on them.\n" : "");
     else if (options->succeed && !job->restore.has_succeeded)
         sk_buffer_append_text(&job->text,
                               "This backup is from before level 6, so its machines cannot retire: keep them off.\n");

@@ -220,6 +220,7 @@ static json_t *node_json(const sk_cluster_view *cluster, const sk_node_view *nod
     const sk_space_view *space = sk_view_default_space(node);
     json_t *object = json_pack("{s:i,s:s,s:s,s:b}", "id", (int)node->id, "peer_address", node->peer_address,
                                "client_address", node->client_address, "reachable", node->answered);
+    json_object_set_new(object, "self", json_boolean(node->self));
     json_t *labels = json_array();
     for (sk_slice rest = sk_slice_text(node->labels), label; rest.size && sk_text_next(&rest, ',', &label);)
         json_array_append_new(labels, json_stringn((const char *)label.data, label.size));

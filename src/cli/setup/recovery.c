@@ -7,6 +7,7 @@
 #include "cli/setup/admin.h"
 #include "cli/setup/settings.h"
 #include "cli/setup/steps.h"
+#include "kit/ask.h"
 #include "tls/pki.h"
 
 enum { CLUSTER_ID_SIZE = 16, IDENTITY_START_SIZE = 256, AUTHORITIES_MAX = 8 };
@@ -112,6 +113,61 @@ const char *sk_setup_restore(sk_setup_job *job)
 
 // ---- Recovering ----
 
+// What the status says of a node's default space. All is 0 for a witness, and for a node that does not answer.
+typedef struct survivor {
+    long long id, term, last, committed;
+    bool is_damaged, knows_committed; // after a start, only a leader can tell it what is committed
+} survivor;
+
+static survivor survivor_of(const json_t *node)
+{
+    survivor one = {0};
+    const json_t *spaces = json_object_get(node, "spaces"), *troubles = json_object_get(node, "troubles");
+    if (!strcmp(sk_ask_text(node, "role"), "witness")) return one;
+    for (size_t i = 0; i < json_array_size(spaces); i++) {
+        const json_t *space = json_array_get(spaces, i);
+        if (strcmp(sk_ask_text(space, "name"), "default") != 0) continue;
+        one.id = sk_ask_number(node, "id");
+        one.term = sk_ask_number(space, "epoch");
+        one.last = sk_ask_number(space, "last");
+        one.committed = sk_ask_number(space, "committed");
+        one.knows_committed = one.committed > sk_ask_number(space, "snapshot_position");
+    }
+    for (size_t i = 0; i < json_array_size(troubles); i++)
+        one.is_damaged |= sk_setup_matches(json_string_value(json_array_get(troubles, i)), "^it has lost records");
+    return one;
+}
+
+// A longer log alone proves nothing: a leader that was cut off ends with writes that nobody has acknowledged.
+static bool must_yield(const sk_setup_job *job, survivor own, survivor other)
+{
+    if (other.is_damaged || other.last <= own.last || other.term < own.term) return false;
+    return own.is_damaged || (!job->asked.force && (other.committed > own.last || !other.knows_committed));
+}
+
+static void compare_survivors(sk_setup_job *job, const json_t *nodes)
+{
+    survivor own = {0}, best = {0};
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        if (json_is_true(json_object_get(node, "self"))) own = survivor_of(node);
+    }
+    if (own.is_damaged) sk_setup_say(job, "THIS MACHINE HAS LOST RECORDS, and a recovery does not bring them back.");
+    for (size_t i = 0; own.id && i < json_array_size(nodes); i++) {
+        survivor other = survivor_of(json_array_get(nodes, i));
+        bool is_sounder = own.is_damaged && !other.is_damaged && other.last;
+        if (!is_sounder && other.last <= own.last) continue;
+        sk_setup_say(job, "NODE %lld MAY HAVE MORE DATA: its log is %s and ends at position %lld, this one at %lld.",
+                     other.id, other.is_damaged ? "damaged" : "sound", other.last, own.last);
+        if (must_yield(job, own, other) && other.last > best.last) best = other;
+    }
+    if (best.id)
+        sk_setup_fail(job,
+                      "nothing was changed: recover on node %lld, but if the network was split, first see 'A lost "
+                      "majority' in docs/manual/recovery.md. To give up that node's data, switch it off%s",
+                      best.id, own.is_damaged ? "" : " or add --force");
+}
+
 // A recovery beside a living majority makes two sites of one. False: the site takes writes.
 static bool check_majority_is_lost(sk_setup_job *job)
 {
@@ -121,8 +177,10 @@ static bool check_majority_is_lost(sk_setup_job *job)
     size_t count = json_array_size(nodes), answering = 0;
     for (size_t i = 0; i < count; i++)
         answering += json_is_true(json_object_get(json_array_get(nodes, i), "reachable"));
+    bool takes_writes = count && (code == SK_EXIT_OK || code == SK_EXIT_FAILED);
+    if (!takes_writes) compare_survivors(job, nodes);
     json_decref(status);
-    if (count && (code == SK_EXIT_OK || code == SK_EXIT_FAILED)) return false;
+    if (takes_writes) return false;
     if (job->asked.force) return true;
     if (!answering)
         sk_setup_fail(job, "sudo skein status fails here, so the other machines may be well. Try it on them. If they "

@@ -203,6 +203,7 @@ static void add_absence(const judgement *self, sk_node_id id)
 
 static void add_troubles(const judgement *self, const sk_member_health *member, uint64_t bits)
 {
+    if (bits & BIT(refilling)) bits &= ~BIT(no_majority); // its text advises a recovery on that very node
     for (enum sk_trouble i = 0; i < SK_TROUBLE_COUNT; i++) {
         char risk[SK_RISK_TEXT_MAX];
         if (!(bits >> i & 1)) continue;

@@ -138,6 +138,11 @@ static bool reaches_majority(const sk_node *node)
     return sk_members_reach_majority(&node->members);
 }
 
+static bool is_refilling(const sk_node *node)
+{
+    return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
+}
+
 // This directory still has its seat, so no new founding can begin, and too few others have theirs for an election.
 static bool majority_replaced(const sk_node *node)
 {
@@ -192,12 +197,11 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_history_damaged: return any_space(node, has_damaged_history);
     case SK_TROUBLE_history_unwritten: return any_space(node, has_unwritten_history);
     case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ || any_space(node, is_disputed);
-    case SK_TROUBLE_refilling:
-        return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
+    case SK_TROUBLE_refilling: return is_refilling(node);
     case SK_TROUBLE_no_majority:
         return !reaches_majority(node) && !node->troubles.address_lost && !sk_members_is_retired(&node->members) &&
                node->env.now >= node->env.started + start_patience;
-    case SK_TROUBLE_majority_replaced: return majority_replaced(node);
+    case SK_TROUBLE_majority_replaced: return majority_replaced(node) && !is_refilling(node);
     case SK_TROUBLE_voter_absent: return any_space(node, has_absent_voter);
     case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).own_wrong;
     case SK_TROUBLE_clocks_differ: return clocks_differ(node);
@@ -308,6 +312,9 @@ const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char r
                        space->name, first, last);
         return room;
     }
+    if (trouble == SK_TROUBLE_no_majority && is_refilling(node)) // a sound survivor is the one to recover on
+        return "it reaches too few of the other nodes for a majority: start them, or repair the network. If they are "
+               "dead for good, see 'A lost majority' in docs/manual/recovery.md";
     if (trouble != SK_TROUBLE_at_risk) return table[trouble].text;
     (void)snprintf(room, SK_TROUBLE_TEXT_MAX, "%s; %s", table[trouble].text,
                    sk_risk_text(node->health.list[0].vitals.risk, risk));
