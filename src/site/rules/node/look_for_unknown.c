@@ -161,6 +161,22 @@ static void count_wait(const sk_look *look, const sk_reading_route *route, sk_wa
     memory->is_awaited = !route->broken.size && route->since_ms > memory->heard_ms;
 }
 
+// Darkness counts from the last entry, so on an idle site the next cut would undo the wait for an overdue series.
+// Empty entries vouch for that time, until the wait is over. Returns when to look again.
+static uint64_t vouch_for_wait(const sk_look *look, const sk_input_verdict *verdict)
+{
+    enum { VOUCH_MS = 5 * 60 * 1000 };
+    sk_space *site = look->space->all->list[SK_SPACE_DEFAULT];
+    if (site != look->space || site->env->level < SK_LEVEL_6 || verdict->next_ms == SK_RULE_NEVER ||
+        verdict->holds_on || verdict->since_ms >= look->hearing.since_ms)
+        return SK_RULE_NEVER;
+    if (verdict->knowledge == SK_WAITS && keyspace_of(look)->clock_ms + VOUCH_MS / 2 <= look->clock_ms) {
+        site->clock.entry_wanted = true;
+        sk_space_touch(site);
+    }
+    return look->wall_ms + VOUCH_MS;
+}
+
 // ---- Findings ----
 
 static bool is_alarmed(const sk_look *look, const sk_rule *rule, sk_slice id, unsigned flags)
@@ -330,8 +346,8 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     input->verdict = verdict;
     input->is_unknown = is_unknown;
     input->is_idle = false;
-    note_judged(look, input,
-                sk_min(verdict.next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
+    uint64_t next_ms = sk_min(verdict.next_ms, has_alarm ? vouch_for_wait(look, &verdict) : SK_RULE_NEVER);
+    note_judged(look, input, sk_min(next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 
 void sk_look_at_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name)

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "promql/number.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/node/backlog.h"
 #include "site/series/format/site_scope.h"
 #include "site/series/state/promql_labels.h"
@@ -172,9 +173,21 @@ static void note_gap(const sk_rule_values *self, const sk_watched_input *input, 
     if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;
 }
 
-static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing,
-                        uint64_t wall_ms)
+// It was not overdue when the site went dark, and has not had its hold since the return.
+static bool is_cut_off(const sk_look *look, const sk_watched_input *input)
 {
+    const sk_input_verdict *verdict = &input->verdict;
+    sk_time_period dark;
+    return !input->is_idle && verdict->knowledge == SK_WAITS && verdict->reason == SK_IS_SILENT &&
+           sk_time_period_before(sk_time_record(look->hearing.own), SK_PERIOD_DARK, look->wall_ms + SK_PRESENT_SLACK_MS,
+                                 &dark) &&
+           verdict->since_ms < dark.to_ms && verdict->since_ms + sk_minus(verdict->next_ms, dark.to_ms) > dark.from_ms;
+}
+
+static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing,
+                        const sk_look *look)
+{
+    uint64_t wall_ms = look->wall_ms;
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     sk_result_doubts doubts = {
         .renewed_ms = input->renewed_ms, .renewal = input->renewal, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
@@ -184,6 +197,8 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
                                                         : 0;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
+    } else if (is_missing && rule->for_ms && selector->is_input && !selector->counts && is_cut_off(look, input)) {
+        doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut must not begin FOR anew
     }
     if (input->guess.ends_nothing && !input->is_idle) doubts.flags |= SK_DOUBT_CLOCK;
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
@@ -221,7 +236,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
         sk_look_shift(look, input->lag_ms);
     }
     if (input->lag_ms) sk_ordered_put(&self->lags, lag_key(input->key), &input->lag_ms, sizeof input->lag_ms);
-    note_doubts(self, rule, input, is_missing, look->wall_ms);
+    note_doubts(self, rule, input, is_missing, look);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
         (is_missing && (!self->is_lasting || input->verdict.is_bygone)))

@@ -11,9 +11,11 @@
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
+#include "wire/codec.h"
 
 enum { DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
 enum { OUTAGES_MAX = 1024 }; // a wait is followed through so many; it decides outcomes
+enum { RETURNS_MAX = 256, RETURN_SIZE = 8, RESTART_MS = 10 * 1000 }; // likewise
 enum { AHEAD_MS = 60 * 1000, NEAR_MS = 5000 };
 enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
 #define FOR_EVER ((uint64_t)1 << 60)         // sums of it do not overflow
@@ -29,10 +31,32 @@ void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t 
     hearing->is_full = sk_keyspace_is_full(keyspace, 0) && !sk_series_reserve_takes_all(keyspace, 0);
 }
 
+static sk_value heard_row(const sk_keyspace *keyspace)
+{
+    sk_value row;
+    (void)sk_rule_row_get(keyspace, SK_RULE_ROW(HEARD, .id = 0), &row);
+    return row;
+}
+
+// `return_ms` is 0 if there is none to add. The newest comes first.
+static void put_heard(sk_rule_editor *editor, uint64_t clock_ms, uint64_t return_ms)
+{
+    sk_slice old = heard_row(editor->keyspace).bytes;
+    uint8_t returns[RETURNS_MAX * RETURN_SIZE];
+    size_t added = return_ms ? RETURN_SIZE : 0, kept = (size_t)sk_min(old.size, sizeof returns - added);
+    (void)sk_put_u64(returns, return_ms);
+    if (kept) memcpy(returns + added, old.data, kept);
+    sk_rule_row_put(editor, SK_RULE_ROW(HEARD, .id = 0), sk_slice_make(returns, added + kept), clock_ms);
+}
+
+void sk_hearing_note_return(sk_rule_editor *editor, uint64_t wall_ms)
+{
+    put_heard(editor, heard_row(editor->keyspace).meta, wall_ms);
+}
+
 void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms)
 {
-    const sk_rule_row *row = SK_RULE_ROW(HEARD, .id = 0);
-    if (clock_ms > sk_rule_row_number(editor->keyspace, row)) sk_rule_row_put(editor, row, (sk_slice){0}, clock_ms);
+    if (clock_ms > heard_row(editor->keyspace).meta) put_heard(editor, clock_ms, 0);
 }
 
 static bool find_device(const sk_hearing *hearing, sk_slice id, sk_device *out)
@@ -96,18 +120,30 @@ static const sk_keyspace *site_of(const sk_hearing *hearing)
     return hearing->registry ? hearing->registry : hearing->own;
 }
 
+// The last dark period or brief restart that has ended by then. It uses up the `returns` that are later.
+static bool find_outage(const sk_tree *record, sk_slice *returns, uint64_t until_ms, sk_time_period *out)
+{
+    if (!sk_time_period_before(record, SK_PERIOD_DARK, until_ms, out)) *out = (sk_time_period){0};
+    while (returns->size >= RETURN_SIZE && sk_get_u64(returns->data) > until_ms)
+        *returns = sk_slice_make(returns->data + RETURN_SIZE, returns->size - RETURN_SIZE);
+    uint64_t back_ms = returns->size >= RETURN_SIZE ? sk_get_u64(returns->data) : 0;
+    if (back_ms > out->to_ms + RESTART_MS) *out = (sk_time_period){back_ms - RESTART_MS, back_ms};
+    return out->to_ms > 0;
+}
+
 uint64_t sk_hearing_wait_left_ms(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
                                  uint64_t wait_ms)
 {
     const sk_tree *record = sk_time_record(site_of(hearing));
     uint64_t least_ms = sk_min(wait_ms, SK_PROMQL_LOOKBACK_MS); // for a device to find the site again
     sk_time_period dark;
-    if (!sk_time_period_before(record, SK_PERIOD_DARK, hearing->now_ms + NEAR_MS, &dark)) return wait_ms;
+    sk_slice returns = heard_row(site_of(hearing)).bytes;
+    if (!find_outage(record, &returns, hearing->now_ms + NEAR_MS, &dark)) return wait_ms;
     // The space has been full, and no record says since when.
     if (hearing->since_ms > dark.to_ms + SK_GUESS_WAIT_MS + NEAR_MS) return wait_ms;
     for (size_t i = 0; i < OUTAGES_MAX && wait_ms > least_ms && dark.from_ms > from_ms; i++) {
         uint64_t cut_ms = dark.from_ms, away_ms = 0;
-        if (!sk_time_period_before(record, SK_PERIOD_DARK, cut_ms, &dark) || dark.to_ms <= from_ms) break;
+        if (!find_outage(record, &returns, cut_ms, &dark) || dark.to_ms <= from_ms) break;
         for (size_t link = 0; route && link < route->link_count; link++)
             away_ms +=
                 sk_absence_ms_within(hearing->registry, route->links[link], (sk_time_period){dark.to_ms, cut_ms});

@@ -36,6 +36,8 @@ struct sk_hearing {
 // Sets all but the first two.
 void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t clock_ms, uint64_t now_ms);
 void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms); // an outage has ended
+// The site's record leaves out a brief restart, so the row HEARD keeps the wall times of the last returns.
+void sk_hearing_note_return(sk_rule_editor *editor, uint64_t wall_ms);
 
 enum { SK_ROUTE_GATEWAYS_MAX = 4 };
 

@@ -236,8 +236,13 @@ static void note_outage(sk_eval_run *run, sk_slice end)
     sk_rule_step step;
     int64_t end_ms;
     sk_rule_step_init(&step, run);
-    if (run->setup->context.level >= SK_LEVEL_5 && sk_number_parse(end, &end_ms) && minds_silence(run->keyspace))
-        sk_hearing_resumes(&step.editor, sk_min((uint64_t)end_ms, run->setup->context.clock_ms));
+    if (run->setup->context.level < SK_LEVEL_5 || !sk_number_parse(end, &end_ms) || !minds_silence(run->keyspace))
+        return;
+    sk_hearing_resumes(&step.editor, sk_min((uint64_t)end_ms, run->setup->context.clock_ms));
+    // In another space, an outage that the record lacks may have been long.
+    if (run->setup->context.level >= SK_LEVEL_6 && run->keyspace->is_default)
+        sk_hearing_note_return(&step.editor,
+                               sk_minus(step.now_ms, sk_minus(run->setup->context.clock_ms, (uint64_t)end_ms)));
 }
 
 // After an outbox was full, each rule that switches gets a step, in which it tells what was refused.
