@@ -1,4 +1,5 @@
-// Three of five machines start: one with a right clock, one with an old date, and one whose clock is an hour ahead.
+// Machines start with clocks that are apart. Mostly they are three of five: one is right, one has an old date, and one is
+// an hour ahead.
 #include <stdlib.h>
 #include "node/members/wall.h"
 #include "test/support/group.h"
@@ -167,10 +168,30 @@ static void a_stamp_by_a_peers_wrong_clock_has_the_note(void **state)
     group_close(&g);
 }
 
+// One clock has always been behind, so it is not doubtful. Another comes back with the same old date.
+static void a_doubtful_clock_tips_no_vote_to_go_back(void **state)
+{
+    group g;
+    group_prepare(&g, 3);
+    g.nodes[3].wall_error_ms = -HOUR_MS;
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g));
+    group_run(&g, SK_S);
+    long long first_ms = strtoll(say(&g, RIGHT, "TS.ADD s * 1") + 1, NULL, 10);
+    group_run(&g, 2 * SK_S);
+    group_stop(&g, OLD);
+    g.nodes[OLD].wall_error_ms = -HOUR_MS;
+    group_start(&g, OLD);
+    group_run(&g, 10 * SK_S);
+    assert_in_range(strtoll(say(&g, RIGHT, "TS.ADD t * 1") + 1, NULL, 10), first_ms, group_wall_ms(&g) + 1000);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_does_not_take_the_others_along),
                                        cmocka_unit_test(it_ends_no_key_early),
+        cmocka_unit_test(a_doubtful_clock_tips_no_vote_to_go_back),
                                        cmocka_unit_test(a_time_to_live_counts_from_the_later_clock),
                                        cmocka_unit_test(a_mergeable_series_does_not_go_back),
                                        cmocka_unit_test(its_samples_have_the_note_only_if_that_clock_was_ahead),

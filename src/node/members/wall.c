@@ -141,6 +141,7 @@ static uint64_t settle(sk_members *members, uint64_t sure_ms)
 typedef struct clock_tally {
     uint64_t floor_ms; // a clock that says it has fallen is doubtful before this
     size_t doubtful, sound;
+    size_t behind;               // sound ones that lie before floor_ms, as a new machine's may
     uint64_t least_ms, most_ms;  // of the sound ones
     uint64_t set_ms;             // of one that has been set; 0: none has
     uint64_t guess_ms, limit_ms; // the latest time that there is evidence of, up to that limit
@@ -166,6 +167,7 @@ static bool add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust
         raise_guess(tally, ms);
         return false;
     }
+    tally->behind += ms < tally->floor_ms;
     tally->least_ms = tally->sound++ ? sk_min(tally->least_ms, ms) : ms;
     if (ms > tally->most_ms) tally->most_ms = ms;
     if (trust == SK_TRUST_SET) tally->set_ms = ms;
@@ -197,9 +199,11 @@ static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint
     return tally;
 }
 
+// The sound clocks alone must decide whether the site's time goes back, or a doubtful one would tip the vote.
 static bool is_in_doubt(const sk_members *members, const clock_tally *tally)
 {
-    return tally->doubtful && tally->sound < sk_members_majority(members);
+    size_t majority = sk_members_majority(members);
+    return tally->doubtful && tally->behind < majority && tally->sound - tally->behind < majority;
 }
 
 // 0: none.
