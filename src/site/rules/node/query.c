@@ -9,6 +9,7 @@
 #include "site/rules/node/stamping.h"
 #include "site/rules/node/backlog.h"
 #include "site/rules/node/meters.h"
+#include "site/rules/node/presses.h"
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
 #include "site/rules/node/unjudged.h"
@@ -340,6 +341,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     input->losses = self->inputs->losses;
     sk_look_shift(look, input->lag_ms);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
+    if (!input->renewed_ms && !is_empty && !is_barred && rule->extras.until_ack && selector->look_back_ms)
+        input->renewed_ms = sk_last_press_ms(input, series);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back
         input->renewal =
             input->renewed_ms && input->renewed_ms <= look->wall_ms + SK_STAMP_AHEAD_MS ? look->clock_ms : 0;
