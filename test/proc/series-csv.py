@@ -159,11 +159,28 @@ def a_file_under_the_wrong_key(tool):
     check(tool.exported("flat") == before, "they are not back")
 
 
+def readings_that_cannot_be_saved(tool):
+    def store(value, *more, **environment):
+        return subprocess.run(tool.command("import", "shop", "-", *more), input=f"{T0},{value}\n", env=os.environ | environment,
+                              capture_output=True, text=True, check=True, timeout=120).stderr
+
+    check("stored readings" not in store(1, "--dry-run") + store(1) + store(1, "--dry-run"), "nothing differs")
+    before = os.listdir(tool.site.folder)
+    check("1 stored readings of shop have other values" in store(2, "--dry-run"), "a dry run does not compare")
+    expect(os.listdir(tool.site.folder), before)
+    check(f"\n{T0},1\n" in store(3, TMPDIR=tool.site.path("absent")), "the former reading is lost")
+    tool.site.call(1, "ACL", "SETUSER", "clerk", "on", ">secret", "+@all", "-ts.range", "~*")
+    check("without a copy" in store(4, SKEIN_USER="clerk", SKEIN_PASS="secret"), "there is no warning")
+    expect(float(tool.site.call(1, "TS.GET", "shop")[1]), 4)
+    tool.site.end(1)
+    check("not compared" in store(5, "--dry-run"), "a dry run needs no node")
+
+
 def main():
     with Nodes(1) as site:
         os.environ["TMPDIR"] = site.folder
         for part in (files, repeated_titles, a_file_under_the_wrong_key, the_repeated_hour, patterns_and_terminals, a_file_that_is_cut,
-                     old_samples_raise_no_alarm):
+                     old_samples_raise_no_alarm, readings_that_cannot_be_saved):
             part(Tool(site))
 
 

@@ -48,7 +48,8 @@ typedef struct import {
     sk_slice typed_key; // with the quotes that `key` has lost
     sk_sheet_hints hints;
     bool labels_in_key, is_dry;
-    bool has_moved; // a column, since the last import
+    bool has_moved;              // a column, since the last import
+    bool has_unread, is_offline; // the comparison has failed for some series, or for want of a node
     size_t pending, rows, rows_in_all;
     uint64_t stored;
     uint64_t history_ms; // rules raise no alarms for samples before this
@@ -119,14 +120,31 @@ static int ingest_history(import *job, target *to, const sk_resp_value **reply)
     return ingest(job, to, reply);
 }
 
+// A dry run needs no node, and an import needs no right to read. Only a trouble that passes stops it.
+static int save_replaced(import *job, target *to)
+{
+    sk_server *server = &job->session->server;
+    if (job->is_offline) return 0;
+    int code = sk_replaced_readings_save(&to->replaced, server, sk_buffer_slice(&to->key), sk_buffer_slice(&to->batch),
+                                         job->is_dry);
+    if (!code) return 0;
+    job->is_offline = !server->reply || code == SK_EXIT_TRY_LATER;
+    if (job->is_offline && !job->is_dry) return sk_server_complain(server);
+    if (!job->has_unread)
+        sk_report_say(&job->report, "stored readings cannot be read, so those of the same times are %s: %s",
+                      job->is_dry ? "not compared" : "replaced without a copy", server->problem);
+    job->has_unread = true;
+    if (!job->is_offline) server->code = 0;
+    return 0;
+}
+
 static int send_batch(import *job, target *to)
 {
     const sk_resp_value *reply = NULL;
-    if (to->count && !job->is_dry)
-        sk_replaced_readings_save(&to->replaced, &job->session->server, sk_buffer_slice(&to->key),
-                                  sk_buffer_slice(&to->batch));
-    int code = !to->count || job->is_dry ? 0 : (to->is_history ? ingest_history : ingest)(job, to, &reply);
-    if (code || !to->count) return code;
+    if (!to->count) return 0;
+    int code = save_replaced(job, to);
+    if (!code && !job->is_dry) code = (to->is_history ? ingest_history : ingest)(job, to, &reply);
+    if (code) return code;
     job->stored += reply ? (uint64_t)sk_resp_item(reply, 0)->integer : to->count;
     if (reply && reply->count >= 4) {
         job->report.problems++;

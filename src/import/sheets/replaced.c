@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "resp/error_codes.h"
 #include "site/series/format/batch.h"
 #include "site/series/format/text.h"
 
@@ -19,7 +20,7 @@ static int compare_times(const void *left, const void *right)
     return (a->time > b->time) - (a->time < b->time);
 }
 
-// NULL: there are no samples, or none that this user may read.
+// NULL: there are no samples, or the server's code says why they cannot be read.
 static const sk_resp_value *read_page(sk_server *server, sk_slice key, uint64_t from, uint64_t to)
 {
     char numbers[3][24];
@@ -29,7 +30,9 @@ static const sk_resp_value *read_page(sk_server *server, sk_slice key, uint64_t 
     sk_slice argv[] = {sk_slice_text("TS.RANGE"), key,
                        sk_slice_text(numbers[0]), sk_slice_text(numbers[1]),
                        sk_slice_text("COUNT"),    sk_slice_text(numbers[2])};
-    return !sk_server_call(server, 6, argv) && server->reply->count ? server->reply : NULL;
+    if (!sk_server_call(server, 6, argv)) return server->reply->count ? server->reply : NULL;
+    if (server->reply && sk_error_is(server->reply->text, SK_ERROR_NO_SERIES)) server->code = 0;
+    return NULL;
 }
 
 // Each page begins at the time of a new sample, so a dense series is not read whole for a sparse file.
@@ -73,7 +76,17 @@ static int append_rows(sk_replaced_readings *replaced, sk_slice rows)
     return error;
 }
 
-void sk_replaced_readings_save(sk_replaced_readings *replaced, sk_server *server, sk_slice key, sk_slice bytes)
+// A full or read-only disk must neither stop an import nor cost the readings.
+static void keep_rows(sk_replaced_readings *replaced, sk_slice key, sk_slice rows)
+{
+    if (!replaced->error) replaced->error = append_rows(replaced, rows);
+    if (replaced->error)
+        fprintf(stderr, "# former readings of %.*s\n%.*s", (int)key.size, (const char *)key.data, (int)rows.size,
+                (const char *)rows.data);
+}
+
+int sk_replaced_readings_save(sk_replaced_readings *replaced, sk_server *server, sk_slice key, sk_slice bytes,
+                              bool is_dry)
 {
     sk_batch batch;
     sk_batch_open(&batch, bytes);
@@ -83,18 +96,24 @@ void sk_replaced_readings_save(sk_replaced_readings *replaced, sk_server *server
     sk_buffer rows = {0};
     if (!replaced->count) sk_buffer_append_text(&rows, "time,value\n");
     size_t count = find_differences(server, key, samples, end, &rows);
-    if (count && !replaced->error) replaced->error = append_rows(replaced, sk_buffer_slice(&rows));
+    if (count && !is_dry) keep_rows(replaced, key, sk_buffer_slice(&rows));
     replaced->count += count;
     sk_buffer_deinit(&rows);
     sk_free(samples);
+    return server->code;
 }
 
 void sk_replaced_readings_finish(sk_replaced_readings *replaced, sk_import_report *report, sk_slice key)
 {
     const char *name = (const char *)key.data, *path = (const char *)replaced->path.data;
     if (replaced->error)
-        sk_report_say(report, "%zu stored readings of %.*s had other values, which could not be saved in %s: %s",
-                      replaced->count, (int)key.size, name, path, strerror(replaced->error));
+        sk_report_say(
+            report,
+            "%zu stored readings of %.*s had other values. Those that could not be saved in %s (%s) are printed above",
+            replaced->count, (int)key.size, name, path, strerror(replaced->error));
+    else if (replaced->count && !path)
+        sk_report_say(report, "%zu stored readings of %.*s have other values, and would be replaced", replaced->count,
+                      (int)key.size, name);
     else if (replaced->count)
         sk_report_say(report,
                       "%zu stored readings of %.*s had other values. To bring those back, import %s under that name",
