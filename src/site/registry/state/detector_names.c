@@ -20,16 +20,32 @@ static bool is_name_in_use(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
     return sk_slice_equal(old.fields[SK_ENTITY_NAME], entity->fields[SK_ENTITY_NAME]);
 }
 
+static const struct detector *find_detector(const sk_entity *entity)
+{
+    if (entity->fields[SK_ENTITY_CLASS].size || !sk_text_is_among(entity->fields[SK_ENTITY_COMPONENT], "binary_sensor"))
+        return NULL;
+    for (size_t i = 0; i < sizeof detectors / sizeof *detectors; i++) {
+        if (sk_text_is_among(entity->fields[SK_ENTITY_NAME], detectors[i].announced)) return &detectors[i];
+    }
+    return NULL;
+}
+
 void sk_detector_name_choose(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_buffer *items)
 {
     sk_entity entity = sk_entity_read(sk_buffer_slice(items));
-    if (entity.fields[SK_ENTITY_CLASS].size || !sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "binary_sensor"))
-        return;
-    for (size_t i = 0; i < sizeof detectors / sizeof *detectors; i++) {
-        if (!sk_text_is_among(entity.fields[SK_ENTITY_NAME], detectors[i].announced)) continue;
-        if (!is_name_in_use(keyspace, id, key, &entity))
-            (void)sk_entity_put(items, SK_ENTITY_NAME, sk_slice_text(detectors[i].name), (sk_slice){0});
-        (void)sk_entity_put(items, SK_ENTITY_CLASS, sk_slice_text(detectors[i].class), (sk_slice){0});
-        return;
-    }
+    const struct detector *kind = find_detector(&entity);
+    if (!kind) return;
+    if (!is_name_in_use(keyspace, id, key, &entity))
+        (void)sk_entity_put(items, SK_ENTITY_NAME, sk_slice_text(kind->name), (sk_slice){0});
+    (void)sk_entity_put(items, SK_ENTITY_CLASS, sk_slice_text(kind->class), (sk_slice){0});
+}
+
+bool sk_detector_copy_key(const sk_keyspace *keyspace, sk_slice id, sk_slice items, sk_buffer *key)
+{
+    sk_entity entity = sk_entity_read(items);
+    if (!find_detector(&entity) || !is_name_in_use(keyspace, id, sk_buffer_slice(key), &entity) ||
+        !sk_entity_is_enabled(keyspace, id, sk_buffer_slice(key), &entity))
+        return false;
+    sk_buffer_append_text(key, "_copy"); // both have one unique id, so the original must sort first
+    return sk_entity_key_is_valid(sk_buffer_slice(key));
 }

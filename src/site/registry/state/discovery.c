@@ -288,6 +288,18 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
     sk_buffer_append_byte(&in->taken, 0);
 }
 
+static void take_with_copy(discovering *in, sk_slice wanted, sk_slice items, uint64_t place)
+{
+    size_t taken_size = in->taken.size;
+    take_entity(in, wanted, items, place);
+    if (in->taken.size == taken_size || in->change->totals.level < SK_LEVEL_6) return;
+    sk_buffer key = {0};
+    sk_buffer_set(&key, sk_buffer_slice(&in->key));
+    if (sk_detector_copy_key(in->change->keyspace, in->id, items, &key))
+        take_entity(in, sk_buffer_slice(&key), items, place);
+    sk_buffer_deinit(&key);
+}
+
 static bool has_thermostat_apart(const discovering *in, const sk_entity_drafts *drafts)
 {
     for (sk_reader list = sk_reader_make(sk_buffer_slice(&drafts->list)); sk_reader_left(&list);) {
@@ -316,7 +328,7 @@ void sk_discovery_take(sk_mqtt_change *change, const sk_discovery *heard, sk_sli
     bool is_known = sk_device_row_get(change->keyspace, SK_DEVICE_IN(ANNOUNCED, id, drafts.source), &(sk_value){0});
     for (size_t i = 0; is_known && i < drafts.count; i++) {
         sk_slice key = sk_read_sized(&list);
-        take_entity(&in, key, sk_read_sized(&list), i);
+        take_with_copy(&in, key, sk_read_sized(&list), i);
     }
     sk_entities_withdraw(change, id, drafts.source, (const char *)in.taken.data);
     sk_buffer *buffers[] = {&in.key, &in.items, &in.taken};
