@@ -277,7 +277,8 @@ void sk_rule_switch_after(sk_server *server, sk_arena *arena, const char *name, 
         differs(before, &after, "source") || !sk_slice_equal(without_limit(before), without_limit(&after));
     if (desired(before, DEVICE).size && (is_other || watches_other))
         say_device_stays(server, arena, before,
-                         is_other ? "" : " if the rule no longer watches the series that it held for");
+                         is_other ? " unless a rule stops it"
+                                  : " if the rule no longer watches the series that it held for");
     bool has_wishes = sk_resp_field(&after, "keep")->type == SK_RESP_INTEGER; // from level 6 on
     if (is_other && desired(&after, DEVICE).size && !has_wishes)
         fputs("skein rule: an alarm that holds already switches nothing until it ends\n", stderr);

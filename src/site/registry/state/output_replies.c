@@ -17,9 +17,13 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
 {
     sk_device_output output;
     char why[SK_ORDER_TEXT_SIZE];
+    sk_device_order order;
     sk_output_get(keyspace, id, key, &output);
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
-    if (trouble == SK_OUTPUT_AGAINST && (*output.person || !(output.is_restored || output.is_put_off))) {
+    sk_order_get(keyspace, id, key, &order);
+    if (trouble == SK_OUTPUT_AGAINST && !*output.person && sk_order_alarm_of(&order) == SK_ORDER_ALARM_FAILED) {
+        sk_buffer_printf(out, "it does not follow the critical rule %s, which wants it %s", wanted.rule, wanted.word);
+    } else if (trouble == SK_OUTPUT_AGAINST && (*output.person || !(output.is_restored || output.is_put_off))) {
         sk_buffer_printf(out, "it was switched against the critical rule %s, which wants it %s", wanted.rule,
                          wanted.ruled.word);
     } else if (trouble == SK_OUTPUT_MISSING) {
@@ -39,6 +43,9 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
     } else if (*output.missed && output.missed_is_late && !output.differs_since_ms) {
         sk_buffer_printf(out, "a bridge has brought the order %s, which may be old: order the state that you want",
                          output.missed);
+    } else if (*output.missed && output.is_vetoed && sk_words_agree(order.value, "on")) {
+        sk_buffer_append_text(out, "a program wants it on, but its button, its timer or a restart has stopped it: "
+                                   "order that state, or stop it with --for");
     } else if (*output.missed && output.is_vetoed && !output.differs_since_ms) {
         sk_buffer_printf(out,
                          "a program wants it %s, but somebody has stopped it: order that state, or stop it with --for",

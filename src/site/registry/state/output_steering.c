@@ -383,7 +383,15 @@ static bool misses_command(output_look *look)
     return output->is_owed || (is_kept(look) && (differs(look) || look->wanted.refresh_ms));
 }
 
-// An order that has failed is an alarm of its own, and is not told twice.
+// The device is there, and goes on running against a cut-out, as with a welded relay.
+static bool ignores_cut_out(const output_look *look)
+{
+    bool is_overdue = has_failed(look) || (look->order.is_overdue && sk_order_is_under_way(&look->order));
+    return is_cut_out(look) && is_overdue && look->report.mark && !look->report.shows &&
+           !sk_switch_is_away(look->change->keyspace, look->id);
+}
+
+// An order that has failed is an alarm of its own. That is only a warning, so a critical cut-out's is told twice.
 static uint64_t troubles_of(output_look *look)
 {
     const sk_wished_word *ruled = &look->wanted.ruled;
@@ -400,7 +408,8 @@ static uint64_t troubles_of(output_look *look)
     if (*look->wanted.waiting_rule) troubles |= 1U << SK_OUTPUT_LATCHED;
     if (is_gone || !sk_output_is_usable(keyspace, look->id, look->key, (char[SK_ORDER_TEXT_SIZE]){0}))
         troubles |= 1U << SK_OUTPUT_MISSING;
-    if (is_critical(look) && (is_wrong || is_overruled)) return troubles | 1U << SK_OUTPUT_AGAINST;
+    if (is_critical(look) && (is_wrong || is_overruled || ignores_cut_out(look)))
+        return troubles | 1U << SK_OUTPUT_AGAINST;
     return troubles |
            (is_wrong || look->output->lacks_member || look->output->is_put_off ? 1U << SK_OUTPUT_DIFFERS : 0);
 }

@@ -145,7 +145,10 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
         output->is_owed = !*output->person;
         output->is_passive = output->is_restored = false;
     }
-    if (!may_switch(output, news, &wanted.ruled)) {
+    // U2. A heater that went on running would keep the remaining rules from ever making an edge.
+    bool uncovers_stop = news->rule.size && !news->wish && is_other && !*output->person &&
+                         sk_motor_word_halts(change->keyspace, id, key, output->ruled);
+    if (!uncovers_stop && !may_switch(output, news, &wanted.ruled)) {
         if (is_other) output->is_owed = false;
         if (is_other) output->is_restored = output->is_ungiven = news->is_restored && !output->is_stopped;
         if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
@@ -304,12 +307,34 @@ static void look_without_rules(sk_mqtt_change *change, sk_slice id, sk_slice key
     sk_output_put(change, id, key, *rest.person || *rest.missed || rest.repeats_until_ms ? &rest : NULL);
 }
 
+// U2. A rule has been removed or changed, and `left` is the rules' result without its word. Nothing might stop the
+// device later, so a stop that waits for its least time is given now, and a start that has not arrived is withdrawn.
+static void settle_result(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
+                          const sk_wished_word *left)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    sk_device_order order;
+    if (*output->person || sk_word_is_active(left) || sk_words_agree(left->word, output->ruled) ||
+        sk_restored_is_held(keyspace) || !sk_actuator_exists(keyspace, id, key))
+        return;
+    sk_order_get(keyspace, id, key, &order);
+    if (output->is_owed && sk_motor_word_halts(keyspace, id, key, output->ruled)) {
+        sk_switch_report report = sk_actuator_report_of(change, id, key, output->ruled);
+        if (!report.is_toggle || !report.shows) sk_actuator_give(change, id, key, output->ruled, false);
+    } else if (order.is_wished && sk_order_is_under_way(&order) && word_that_undoes(keyspace, id, key, order.value) &&
+               !sk_words_agree(left->word, order.value)) {
+        sk_actuator_give(change, id, key, SK_WORD_NULL, true);
+    }
+}
+
 static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, const wish_news *news)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
     keyspace->machine.work += WISH_WORK * (1 + sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, id)));
     output->was_switch |= sk_actuator_exists(keyspace, id, key);
+    if (news->rule.size && (!news->wish || (news->is_restated && !*wanted.ruled.word)))
+        settle_result(change, id, key, output, &wanted.ruled);
     if (!wanted.rule_count ||
         !is_output(keyspace, id, key, wanted.needs_device, wanted.needs_switch || output->was_switch)) {
         look_without_rules(change, id, key, output);
@@ -465,6 +490,11 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     bool is_known = sk_output_get(keyspace, id, key, &output);
     sk_switch_word(value, word);
     enum sk_order_verdict verdict = sk_precedence_of(change, id, key, &output, word, giving);
+    if (verdict == SK_VERDICT_REFRESHES) {
+        if (!sk_switch_is_away(keyspace, id) && !sk_switch_report_of(change, id, key, word).is_toggle)
+            sk_switch_repeat(change, id, key, word);
+        verdict = SK_VERDICT_TAKEN;
+    }
     // Else a repeat would pass for a new start once the latch's cause has lasted for long enough.
     if (verdict == SK_VERDICT_LEFT_OUT && giving.giver == SK_GIVER_PROGRAM && *output.latch) {
         note_giver(keyspace, &output, word, sk_motor_word_halts(keyspace, id, key, word), giving);
@@ -485,8 +515,9 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     bool is_in_repair = sk_output_is_repaired(keyspace, &output);
     bool keeps_time = !has_time && (is_in_repair || (is_null && sk_output_is_timed(keyspace, &output))); // U7
     note_giver(keyspace, &output, word, sk_motor_word_halts(keyspace, id, key, word), giving);
-    output.is_vetoed |=
-        verdict == SK_VERDICT_MISSED && !is_in_repair && (order.stopped_ms || sk_motor_is_part(change, id, key));
+    output.is_vetoed |= verdict == SK_VERDICT_MISSED && !is_in_repair &&
+                        (order.stopped_ms || sk_motor_is_part(change, id, key) ||
+                         sk_precedence_is_stopped_at_device(change, id, key, &order, word));
     if (!has_time || !is_in_repair || verdict == SK_VERDICT_MISSED) *output.missed = 0; // U9
     if (is_told && !is_null) memcpy(output.missed, word, sizeof word);
     output.missed_is_late = is_told && giving.is_late && !is_in_repair;
@@ -658,6 +689,8 @@ static void amend_for_outage(sk_mqtt_change *change, sk_slice id, sk_slice key, 
                              const void *cause)
 {
     const sk_outage *outage = cause;
+    // The device has probably lost power too, and switching it back after that is no fight with anybody.
+    if (outage->kind != SK_OUTAGE_CONFIRMED) output->write_backs = sk_minus(output->write_backs, 1);
     if (sk_outage_may_outdate(outage)) {
         outdate_wishes(change->keyspace, id);
         output->is_vouched_for = false;
