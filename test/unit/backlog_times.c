@@ -50,6 +50,9 @@ static const story stories[] = {
     {"hot only in the backlog, confirmed at once", "xo...h.c..O.lwC.ah", false},
     {"cool again under the guess", "xo.=.h.O.L!c..+h!C", false},
     {"cool again under the guess, gateway off later", "xo.=.h.g=O.G.L!c..+h!C", false},
+    {"one alarm under a lead, short step", "xo.=.g_O.G.L.h!c..+C.1h", false},
+    {"one alarm under a lead, long step", "xo.=.g=O.G.L.h!c..+C.1h", false},
+    {"one alarm under a lead, which lasts", "xo.=.g=O.G.L.h!C.1", false},
     {"second cut while the backlog is ahead", "xo.=.O.L.og_GO.h!C", true},
 };
 
@@ -127,6 +130,17 @@ static void assert_running(site *s)
     (void)say(s, "DEL sent1 sent2");
 }
 
+static void assert_fired_once(site *s)
+{
+    static const char *const events[] = {"plain\r\n$5\r\nevent\r\n$6\r\nfiring",
+                                         "query\r\n$5\r\nevent\r\n$6\r\nfiring"};
+    for (size_t i = 0; i < 2; i++) {
+        const char *first = strstr(say(s, "XRANGE events - +"), events[i]);
+        assert_non_null(first);
+        if (strstr(first + 1, events[i])) fail_msg("%.5s has fired again", first);
+    }
+}
+
 static void happen(boiler *b, char event)
 {
     switch (event) {
@@ -153,6 +167,7 @@ static void happen(boiler *b, char event)
         assert_non_null(strstr(say(b->s, "XRANGE events - +"), "query"));
         (void)say(b->s, "DEL sent1 sent2");
         break;
+    case '1': assert_fired_once(b->s); break;
     case '+': assert_running(b->s); break;
     case '.': report(b, 2); break;
     case '_': b->s->g.now += 40 * SK_S; break;

@@ -570,7 +570,8 @@ static void move_place(const sk_rule_view *view, const sk_series_event *event)
 {
     sk_rule_track *track = view->track;
     bool goes_back = event->step_ms < 0;
-    if (goes_back && track->seen >= event->from && track->seen <= event->to) track->ahead = 0;
+    // Only the site's own stamps move, so a lead that was taken from one (restamp.h) is no device's, and ends here.
+    if (track->seen >= event->from && track->seen <= event->to) track->ahead = 0;
     if (track->ahead) return; // it goes by its device's clock
     bool is_back = goes_back && (track->flags & SK_TRACK_SET_BACK) && track->seen < event->from;
     if (is_back && view->rule->window_ms) return;
