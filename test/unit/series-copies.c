@@ -144,6 +144,65 @@ static void a_deletion_is_told_until_it_is_confirmed(void **state)
     assert_int_equal(uplink_rows(), 0);
 }
 
+// Each case begins with a series that the receiver has, and ends with a new sample under its key.
+static void a_series_tells_the_period_of_its_predecessor(void **state)
+{
+    static const struct {
+        const char *told, *commands[4];
+    } cases[] = {{NULL, {"TS.REMOVE a", "TS.UNDO 1"}},
+                 {"\n0-20\r", {"DEL a"}},
+                 {"\n0-20\r", {"TS.REMOVE a", "TRASH EMPTY"}},
+                 {"\n0-20\r", {"DEL a", "TS.CREATE a", "DEL a"}},
+                 {"\n10-20\r", {"TS.DEL a - +", "DEL a"}},
+                 {"\n0-20\r", {"TS.ADD ab 15 1", "COPY ab a REPLACE"}},
+                 {"\n0-20,30-30\r", {"TS.ADD ab 30 1", "TS.DEL ab 30 30", "RENAME ab a"}},
+                 {"\n0-20\r", {"RENAME a unsent"}},
+                 {NULL, {"RENAME a ab"}},
+                 {NULL, {"TS.ALTER a LABELS room hall"}},
+                 {NULL, {"PEXPIRE a 100"}}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        MUST("UPLINK CREATE up SERIES KEYS a* WITH DESCRIPTIONS");
+        MUST("TS.ADD a 10 1");
+        MUST("TS.ADD a 20 1");
+        acknowledge(next_batch());
+        for (const char *const *command = cases[i].commands; *command; command++) MUST("%s", *command);
+        wait_ms(1000);
+        MUST("TS.ADD a 16 1");
+        if (cases[i].told ? !strstr(next_batch(), cases[i].told) : strstr(next_batch(), "deleted") != NULL)
+            fail_msg("case %zu: %s", i, next_batch());
+        acknowledge(next_batch());
+        MUST("TS.ALTER a LABELS room cellar");
+        assert_null(strstr(next_batch(), "deleted"));
+        MUST("DEL a ab unsent");
+        MUST("UPLINK DROP up");
+        assert_int_equal(uplink_rows(), 0);
+    }
+}
+
+static void a_series_that_has_ended_is_not_told_as_deleted(void **state)
+{
+    MUST("UPLINK CREATE up SERIES WITH DESCRIPTIONS");
+    (void)ingest("a", (sk_batch_head){.labels_in_key = true, .retention_ms = MINUTE}, true_ms(), 1, 1, 1, 1);
+    acknowledge(next_batch());
+    wait_ms(10 * MINUTE);
+    assert_string_equal(say("EXISTS a"), ":0\r\n");
+    MUST("TS.ADD a * 1");
+    assert_null(strstr(next_batch(), "deleted"));
+}
+
+static void tombstones_are_bounded(void **state)
+{
+    MUST("SPACE ALTER default OPTION memory-max 1mb");
+    MUST("UPLINK CREATE plain SERIES");
+    for (int i = 0; i < 300; i++) {
+        if (i <= 10) assert_int_equal(uplink_rows(), 1);
+        if (i == 10) MUST("UPLINK CREATE up SERIES WITH DESCRIPTIONS");
+        MUST("TS.ADD a%d 1 1", i);
+        MUST("DEL a%d", i);
+    }
+    assert_int_equal(uplink_rows(), 2 + 128);
+}
+
 static void tell_deleted(const char *key, const char *periods)
 {
     sk_buffer stored = {0};
@@ -338,12 +397,20 @@ static void late_batches_never_cover_too_little(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(copies_do_not_use_the_devices_share),       TEST(a_copy_of_a_state_outlasts_its_retention),
-        TEST(copies_end_while_their_site_is_overdue),    TEST(only_an_uplink_with_descriptions_tells_of_changes),
-        TEST(a_deletion_is_told_until_it_is_confirmed),  TEST(a_copy_keeps_the_periods_that_it_has_readings_of),
-        TEST(deleted_periods_never_cover_too_little),    TEST(a_period_is_sent_again),
-        TEST(a_resend_reports_only_what_it_has_brought), TEST(a_resend_tells_renames_and_deletions_again),
-        TEST(only_an_unchanged_sample_is_repeated),      TEST(late_batches_never_cover_too_little)};
+    const struct CMUnitTest tests[] = {TEST(copies_do_not_use_the_devices_share),
+                                       TEST(a_copy_of_a_state_outlasts_its_retention),
+                                       TEST(copies_end_while_their_site_is_overdue),
+                                       TEST(only_an_uplink_with_descriptions_tells_of_changes),
+                                       TEST(a_deletion_is_told_until_it_is_confirmed),
+                                       TEST(a_copy_keeps_the_periods_that_it_has_readings_of),
+                                       TEST(deleted_periods_never_cover_too_little),
+                                       TEST(a_period_is_sent_again),
+                                       TEST(a_resend_reports_only_what_it_has_brought),
+                                       TEST(a_resend_tells_renames_and_deletions_again),
+                                       TEST(only_an_unchanged_sample_is_repeated),
+                                       TEST(late_batches_never_cover_too_little),
+                                       TEST(a_series_tells_the_period_of_its_predecessor),
+                                       TEST(a_series_that_has_ended_is_not_told_as_deleted),
+                                       TEST(tombstones_are_bounded)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -155,6 +155,12 @@ static uint64_t visit(sk_keyspace *keyspace, const series_sweep *state, sk_slice
     return NEVER;
 }
 
+bool sk_ending_is_due(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    return sk_minus(keyspace->clock_ms, series->written_ms) >= life_with_rules(&store, key, series);
+}
+
 // A forecast has not expired before its time has come.
 void sk_ending_renew(const sk_keyspace *keyspace, sk_series *series, uint64_t wall_ms)
 {

@@ -15,5 +15,7 @@ void sk_ending_plan(sk_keyspace *keyspace, const sk_branch *series); // it is ne
 
 void sk_ending_advance(sk_keyspace *keyspace, uint64_t budget); // in samples, as sk_series_advance
 uint64_t sk_ending_deadline(const sk_keyspace *keyspace);       // by the space's clock; UINT64_MAX: none
+// It has been silent for as long as it keeps anything.
+bool sk_ending_is_due(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 
 #endif

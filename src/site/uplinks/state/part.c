@@ -13,6 +13,7 @@
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/shortcut.h"
 #include "site/uplinks/state/source.h"
+#include "site/uplinks/state/tombstones.h"
 
 extern const sk_uplink_source_ops sk_uplink_stream, sk_uplink_series;
 
@@ -27,9 +28,11 @@ static void series_event(sk_keyspace *keyspace, const sk_series_event *event)
     if (event->kind == SK_SERIES_DROPPING) {
         sk_uplinks_settle(keyspace);
         sk_aside_series_goes(keyspace, event->key);
+        sk_tombstones_put(keyspace, event->key, event->series);
         sk_side_rows_leave(keyspace, event->key);
     }
     sk_uplinks_series_event(keyspace, event);
+    if (event->kind == SK_SERIES_APPEARED) sk_tombstones_inherit(keyspace, event->key, event->series);
 }
 
 static void reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series)
@@ -55,6 +58,7 @@ static void deleted(sk_keyspace *keyspace, sk_slice key, const sk_series *series
 static void renamed(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series)
 {
     sk_side_rows_arrive(keyspace, to, series);
+    sk_tombstones_follow_rename(keyspace, from, to, series);
     sk_uplinks_renamed(keyspace, from, to, series);
 }
 

@@ -1,6 +1,7 @@
 #include "site/uplinks/state/side_rows.h"
 
 #include "base/words.h"
+#include "site/series/format/deleted_periods.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/row.h"
 
@@ -75,6 +76,20 @@ void sk_side_rows_leave(sk_keyspace *keyspace, sk_slice key)
     }
 }
 
+// The key may have deletions already, from the tombstone of its former series.
+static void put_arriving(sk_keyspace *keyspace, uint8_t letter, const sk_uplink *uplink, sk_slice key, sk_buffer *bytes)
+{
+    sk_deleted_periods inherited, all;
+    if (letter == SK_ROW_DELETIONS &&
+        sk_deleted_periods_read(sk_side_row_get(keyspace, letter, uplink, key), &inherited)) {
+        (void)sk_deleted_periods_read(sk_buffer_slice(bytes), &all);
+        for (size_t i = 0; i < inherited.count; i++) sk_deleted_periods_add(&all, inherited.list[i]);
+        sk_buffer_clear(bytes);
+        sk_deleted_periods_write(bytes, &all);
+    }
+    sk_side_row_set(keyspace, letter, uplink, key, sk_buffer_slice(bytes));
+}
+
 void sk_side_rows_arrive(sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
     sk_uplink uplink;
@@ -83,7 +98,7 @@ void sk_side_rows_arrive(sk_keyspace *keyspace, sk_slice key, const sk_series *s
             sk_buffer bytes = {0};
             sk_side_row_take(keyspace, LAST_TO_LEAVE, &uplink, sk_slice_make(&of_series[k], 1), &bytes);
             if (sk_uplink_selects(keyspace, &uplink, key, series))
-                sk_side_row_set(keyspace, of_series[k], &uplink, key, sk_buffer_slice(&bytes));
+                put_arriving(keyspace, of_series[k], &uplink, key, &bytes);
             sk_buffer_deinit(&bytes);
         }
     }
@@ -93,5 +108,6 @@ void sk_side_rows_forget(sk_keyspace *keyspace, const sk_uplink *uplink)
 {
     if (!uplink->tells_changes) return;
     sk_side_rows_clear(keyspace, LAST_TO_LEAVE, uplink);
+    sk_side_rows_clear(keyspace, SK_ROW_TOMBSTONE, uplink);
     for (size_t k = 0; k < sizeof of_series; k++) sk_side_rows_clear(keyspace, of_series[k], uplink);
 }

@@ -10,6 +10,7 @@
 //
 //     'e', epoch, their letter -> their bytes
 enum { SK_ROW_FORMER_KEYS = 'f', SK_ROW_DELETIONS = 't', SK_ROW_CONFIRMED = 'c' };
+enum { SK_ROW_TOMBSTONE = 'z' }; // stays with the key (tombstones.h)
 
 void sk_side_rows_leave(sk_keyspace *keyspace, sk_slice key); // These two are for all uplinks.
 void sk_side_rows_arrive(sk_keyspace *keyspace, sk_slice key, const sk_series *series);
