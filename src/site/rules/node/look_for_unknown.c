@@ -163,18 +163,22 @@ static void count_wait(const sk_look *look, const sk_reading_route *route, sk_wa
 
 // Darkness counts from the last entry, so on an idle site the next cut would undo the wait for an overdue series.
 // Empty entries vouch for that time, until the wait is over. Returns when to look again.
-static uint64_t vouch_for_wait(const sk_look *look, const sk_input_verdict *verdict)
+static uint64_t vouch_for_wait(const sk_look *look, const sk_input_verdict *verdict, bool is_reported)
 {
-    enum { VOUCH_MS = 5 * 60 * 1000 };
+    enum { VOUCH_MS = 5 * 60 * 1000, EARLY_VOUCH_MS = 60 * 1000 };
     sk_space *site = look->space->all->list[SK_SPACE_DEFAULT];
     if (site != look->space || site->env->level < SK_LEVEL_6 || verdict->next_ms == SK_RULE_NEVER ||
         verdict->holds_on || verdict->since_ms >= look->hearing.since_ms)
         return SK_RULE_NEVER;
-    if (verdict->knowledge == SK_WAITS && keyspace_of(look)->clock_ms + VOUCH_MS / 2 <= look->clock_ms) {
+    // Once cuts repeat, the next may come within minutes of the return.
+    bool is_early = !is_reported && look->wall_ms < look->hearing.since_ms + VOUCH_MS &&
+                    sk_hearing_earlier_return_ms(&look->hearing) > verdict->since_ms;
+    uint64_t every_ms = is_early ? EARLY_VOUCH_MS : VOUCH_MS;
+    if (verdict->knowledge == SK_WAITS && keyspace_of(look)->clock_ms + every_ms / 2 <= look->clock_ms) {
         site->clock.entry_wanted = true;
         sk_space_touch(site);
     }
-    return look->wall_ms + VOUCH_MS;
+    return look->wall_ms + every_ms;
 }
 
 // ---- Findings ----
@@ -346,7 +350,8 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     input->verdict = verdict;
     input->is_unknown = is_unknown;
     input->is_idle = false;
-    uint64_t next_ms = sk_min(verdict.next_ms, has_alarm ? vouch_for_wait(look, &verdict) : SK_RULE_NEVER);
+    bool is_reported = has_alarm && verdict.knowledge == SK_WAITS && is_alarmed(look, rule, name, SK_ALARM_ACTIVE);
+    uint64_t next_ms = sk_min(verdict.next_ms, has_alarm ? vouch_for_wait(look, &verdict, is_reported) : SK_RULE_NEVER);
     note_judged(look, input, sk_min(next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 

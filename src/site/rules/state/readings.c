@@ -29,6 +29,11 @@ const sk_series *sk_rule_readings_of(sk_rule_readings *room, const sk_rule *rule
     return &room->series;
 }
 
+const sk_series *sk_rule_readings_source(const sk_series *readings)
+{
+    return readings->load == load ? ((const sk_rule_readings *)readings)->stored : readings;
+}
+
 sk_sample sk_rule_reading(const sk_series *readings, sk_sample stored)
 {
     return readings->load == load ? convert((const sk_rule_readings *)readings, stored) : stored;

@@ -15,6 +15,7 @@ typedef struct sk_rule_readings {
 
 // The result is `stored` itself if nothing is to be changed, and else lies in `room`. It borrows all three.
 const sk_series *sk_rule_readings_of(sk_rule_readings *room, const sk_rule *rule, const sk_series *stored);
+const sk_series *sk_rule_readings_source(const sk_series *readings); // gives `stored` back
 // A sample that has come another way, as such a series would give it.
 sk_sample sk_rule_reading(const sk_series *readings, sk_sample stored);
 // The newest valid sample up to `until`, among a bounded number. False: there is none.

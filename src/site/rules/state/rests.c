@@ -3,9 +3,12 @@
 #include <math.h>
 #include "base/level.h"
 #include "base/numbers.h"
+#include "promql/request.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 #include "site/series/state/absences.h"
+#include "site/series/state/value.h"
 
 enum { LONG_HOLD_MS = 24 * 60 * 60 * 1000 }; // who declares this expects no reading while nothing changes
 
@@ -92,29 +95,37 @@ bool sk_rest_has_begun(const sk_rule_view *view)
     return arrival_of(view) + sk_rule_every(view->rule) <= view->wall_ms && absent_since(view) == SK_RULE_NEVER;
 }
 
-// As in promql/pace.h, but from two intervals, since every replica asks at apply.
-static uint64_t observed_hold(const sk_rule_view *view, sk_sample last)
+// Whether an absence as long as the window lies between two samples, and has ended within `span_ms` before the second.
+static bool follows_absence(const sk_rule_view *view, sk_sample before, sk_sample first, uint64_t span_ms)
 {
-    uint64_t shortest_ms = UINT64_MAX;
-    for (int i = 0; i < 2; i++) {
-        uint64_t time = last.time;
-        if (!time || !sk_series_last_until(view->reader, time - 1, &last)) return 0;
-        shortest_ms = sk_min(shortest_ms, time - last.time);
-    }
-    return 2 * shortest_ms + shortest_ms / 2;
+    uint64_t from = sk_rule_later(before.time, sk_minus(first.time, span_ms));
+    return find_absence(view, from, first.time, view->rule->window_ms) != SK_RULE_NEVER;
+}
+
+// For how long after an absence this step may be the sum of lost reports. A device gets some time to send its state.
+// A value that has only drifted on as before, such as a tank's in ordinary use, gets until its next report.
+static uint64_t catch_up_ms(const sk_rule_view *view, sk_sample before, sk_sample first)
+{
+    uint64_t least_ms = sk_rule_later(view->rule->window_ms, SK_PROMQL_LOOKBACK_MS);
+    sk_sample earlier;
+    if (!before.time || !sk_series_last_until(view->reader, before.time - 1, &earlier)) return least_ms;
+    uint64_t interval_ms = before.time - earlier.time;
+    double drift = (before.value - earlier.value) * (double)(first.time - before.time) / (double)interval_ms;
+    double step = first.value - before.value;
+    return step * drift > 0 && fabs(step) <= 2 * fabs(drift) ? sk_rule_later(least_ms, 2 * interval_ms) : least_ms;
 }
 
 double sk_rule_share_of_step(const sk_rule_view *view, sk_sample before, uint64_t count)
 {
     sk_sample first;
-    if (view->level < SK_LEVEL_6 || !sk_series_first_from(view->reader, before.time + 1, &first)) return 0;
+    if (view->level < SK_LEVEL_6 || !sk_series_first_from(view->reader, before.time + 1, &first) || isnan(first.value))
+        return 0;
+    const sk_series *series = sk_rule_readings_source(view->reader->series);
     uint64_t window_ms = view->rule->window_ms, pause_ms = first.time - before.time;
-    uint64_t hold_ms = (uint64_t)declared_hold(view);
-    if (isnan(first.value) || find_absence(view, before.time, first.time, window_ms) != SK_RULE_NEVER) return 0;
-    if (hold_ms >= sk_rule_later(pause_ms, LONG_HOLD_MS) ||
-        pause_ms - window_ms <= view->reader->series->settings.ignore_ms)
-        return 1;
+    if ((uint64_t)declared_hold(view) >= sk_rule_later(pause_ms, LONG_HOLD_MS) ||
+        pause_ms - window_ms <= series->settings.ignore_ms)
+        return follows_absence(view, before, first, catch_up_ms(view, before, first)) ? 0 : 1;
+    if (count != 1 || follows_absence(view, before, first, pause_ms)) return 0;
     // A slow sensor does not say when it has changed, and an hour's ordinary use must not look like a burst.
-    bool holds = pause_ms <= (hold_ms ? hold_ms : observed_hold(view, before));
-    return holds && count == 1 ? (double)window_ms / (double)pause_ms : 0;
+    return pause_ms <= sk_series_pace_ms(NULL, series, before.time, 0) ? (double)window_ms / (double)pause_ms : 0;
 }

@@ -4,7 +4,8 @@
 // has a change of 0.
 //
 // Invariants
-//   R1  A long absence (site/series/state/absences.h) is no rest, and no change is measured across one.
+//   R1  A long absence (site/series/state/absences.h) is no rest, and no change is measured across one. A series that
+//       has rested since its return has shown that its value still held, so its next step counts.
 //   R2  A rest ends no cut-out, which may itself have caused it.
 //   R3  A rest takes a bounded number of steps. An absence takes another each time that its length doubles.
 #ifndef SK_SITE_RULES_STATE_RESTS_H

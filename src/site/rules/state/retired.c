@@ -3,9 +3,9 @@
 #include "promql/pace.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/search.h"
-#include "site/series/format/description.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/index.h"
+#include "site/series/state/value.h"
 #include "wire/codec.h"
 
 enum { DEVICE_SERIES_MAX = 4096 };    // it bounds the work of one entry, and so decides outcomes
@@ -67,14 +67,11 @@ bool sk_series_retire(sk_rule_editor *editor, sk_slice key, const sk_series *ser
 }
 
 // Whether a reading is due once its device is enabled. A value that holds until it changes would be last season's.
-static bool is_expected(const sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t left_ms)
+static bool is_expected(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t left_ms)
 {
-    sk_description description = sk_description_of(series->description);
-    int64_t hold_ms = sk_description_hold_ms(&description);
-    // As promql/pace.h, but without the history, since every replica asks at apply.
-    bool may_rest = series->stored < 3 || series->newest.value == 0 || series->newest.value == 1;
-    if (hold_ms == SK_HOLD_CHANGE || (hold_ms == SK_HOLD_OBSERVED && may_rest)) return false;
-    return sk_series_retired_since(keyspace, key, series) >= left_ms;
+    if (sk_series_retired_since(keyspace, key, series) < left_ms) return false;
+    keyspace->machine.work += SK_PACE_INTERVALS / SK_SERIES_WORK_SAMPLES;
+    return sk_series_pace_ms(NULL, series, series->newest.time, 0) != UINT64_MAX;
 }
 
 static void mark_device(sk_rule_editor *editor, sk_slice device, bool retires, uint64_t since_ms)

@@ -16,6 +16,7 @@
 enum { DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
 enum { OUTAGES_MAX = 1024 }; // a wait is followed through so many; it decides outcomes
 enum { RETURNS_MAX = 256, RETURN_SIZE = 8, RESTART_MS = 10 * 1000 }; // likewise
+enum { BRIEF_RUNS_MS = 30 * 60 * 1000 };                             // six times what a device gets to connect
 enum { AHEAD_MS = 60 * 1000, NEAR_MS = 5000 };
 enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
 #define FOR_EVER ((uint64_t)1 << 60)         // sums of it do not overflow
@@ -52,6 +53,12 @@ static void put_heard(sk_rule_editor *editor, uint64_t clock_ms, uint64_t return
 void sk_hearing_note_return(sk_rule_editor *editor, uint64_t wall_ms)
 {
     put_heard(editor, heard_row(editor->keyspace).meta, wall_ms);
+}
+
+uint64_t sk_hearing_earlier_return_ms(const sk_hearing *hearing)
+{
+    sk_slice returns = heard_row(hearing->own).bytes;
+    return returns.size / RETURN_SIZE >= 2 ? sk_get_u64(returns.data + RETURN_SIZE) : 0;
 }
 
 void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms)
@@ -381,6 +388,31 @@ static uint64_t end_of_wait(const sk_hearing *hearing, const sk_rule_input *inpu
     return sk_min(sk_rule_later(end_ms, route->since_ms + input->lookback_ms), route->since_ms + wait_ms);
 }
 
+// Whether cuts keep coming before a device's time to connect is over. That would hide a dead sensor for good, so the
+// brief runs since `from_ms` are added up. After a longer run the time is given again.
+static bool keeps_restarting(const sk_hearing *hearing, uint64_t from_ms, uint64_t lookback_ms)
+{
+    const sk_tree *record = sk_time_record(site_of(hearing));
+    sk_slice returns = heard_row(site_of(hearing)).bytes;
+    uint64_t cut_ms = hearing->now_ms, sum_ms = 0;
+    sk_time_period dark;
+    for (size_t i = 0; i < OUTAGES_MAX && sum_ms < BRIEF_RUNS_MS; i++, cut_ms = dark.from_ms) {
+        if (!find_outage(record, &returns, cut_ms, &dark) || dark.to_ms <= from_ms) return false;
+        if (cut_ms - dark.to_ms > 2 * lookback_ms) return false; // the time begins when the device is back
+        sum_ms += cut_ms - dark.to_ms;
+    }
+    return sum_ms >= BRIEF_RUNS_MS;
+}
+
+// Whether only the time to connect is left of a wait, and has been given often enough.
+static bool has_listened_enough(const sk_hearing *hearing, const sk_rule_input *input, const sk_reading_route *route,
+                                uint64_t heard_ms, uint64_t wait_ms)
+{
+    uint64_t from_ms = sk_rule_later(heard_ms, route->enabled_ms), least_ms = SK_PROMQL_LOOKBACK_MS;
+    return keeps_restarting(hearing, from_ms, input->lookback_ms) &&
+           sk_hearing_wait_left_ms(hearing, route, from_ms, wait_ms + least_ms) == least_ms;
+}
+
 sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
                                      const sk_reading_route *route)
 {
@@ -406,6 +438,11 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
         uint64_t from_ms = blames_route ? sk_rule_later(facts.heard_ms, route->of_broken.since_ms) : facts.invalid_ms;
         uint64_t left_ms = sk_hearing_wait_left_ms(hearing, route, from_ms, blames_route ? delay_ms : wait_ms);
         due_ms = sk_rule_later(due_ms, hearing->since_ms + left_ms);
+    }
+    if (end_ms + delay_ms <= now_ms && now_ms < due_ms && !verdict.holds_on && !route->broken.size &&
+        has_listened_enough(hearing, input, route, facts.heard_ms, wait_ms)) {
+        due_ms = now_ms;
+        verdict.spans_breaks = true;
     }
     verdict.knowledge = now_ms < end_ms                      ? SK_KNOWN
                         : now_ms < due_ms                    ? SK_WAITS

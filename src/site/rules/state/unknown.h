@@ -38,6 +38,7 @@ void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t 
 void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms); // an outage has ended
 // The site's record leaves out a brief restart, so the row HEARD keeps the wall times of the last returns.
 void sk_hearing_note_return(sk_rule_editor *editor, uint64_t wall_ms);
+uint64_t sk_hearing_earlier_return_ms(const sk_hearing *hearing); // the last but one; 0: there is none
 
 enum { SK_ROUTE_GATEWAYS_MAX = 4 };
 

@@ -23,6 +23,7 @@ typedef struct one_series {
     const sk_series *tracks[SK_TRACKS];
     sk_timeline *timelines[SK_TRACKS]; // once they are needed
     sk_promql_sample newest[SK_TRACKS];
+    const sk_series_absences *outages; // for learning its pace
     bool is_calibrated;
     sk_buffer calibrated;
     // The rest is not cleared.
@@ -138,23 +139,30 @@ sk_series_value sk_series_value_at(const sk_value_setup *setup, const sk_series 
     return value;
 }
 
-static int64_t dark_ms_between(const sk_promql_source *base, int64_t from, int64_t to)
+// For how long the site was dark or a gateway lost. The device's own absences are left in, since it may sleep or be
+// switched off between its uses.
+static int64_t unheard_ms_between(const sk_promql_source *base, int64_t from, int64_t to)
 {
-    const sk_tree *record = sk_time_record(((const one_series *)base)->setup->site);
-    sk_time_period dark = {.to_ms = (uint64_t)from};
-    uint64_t sum_ms = 0;
-    while (sk_time_period_after(record, SK_PERIOD_DARK, dark.to_ms, &dark) && dark.from_ms < (uint64_t)to)
-        sum_ms += sk_min(dark.to_ms, (uint64_t)to) - (dark.from_ms > (uint64_t)from ? dark.from_ms : (uint64_t)from);
-    return (int64_t)sum_ms;
+    int64_t sum_ms = 0;
+    for (int64_t time = from, end; time < to; time = end) {
+        sk_reception reception = sk_series_reception(((const one_series *)base)->outages, time);
+        end = reception.end < to ? reception.end : to;
+        if (reception.since[SK_ABSENCE_DARK] != INT64_MIN || reception.since[SK_ABSENCE_LOST] >= from)
+            sum_ms += end - time;
+    }
+    return sum_ms;
 }
 
-// `first` gets a time before the samples that it has read.
-static sk_held learn_hold(const sk_value_setup *setup, const sk_series *series, uint64_t time, int64_t *first)
+// `outages` are taken off the intervals, if not NULL. `first` gets a time before the samples that it has read.
+static sk_held learn_hold(const sk_series *series, uint64_t time, uint64_t lookback_ms,
+                          const sk_series_absences *outages, int64_t *first)
 {
     one_series one;
-    open_series(&one, setup, series);
+    sk_value_setup setup = {.lookback_ms = lookback_ms};
+    open_series(&one, &setup, series);
     one.hold.short_count_max = FLOOD_SAMPLES_MAX;
-    if (setup->site) one.hold.unheard_ms = dark_ms_between;
+    one.outages = outages;
+    if (outages) one.hold.unheard_ms = unheard_ms_between;
     if (one.hold.pace.declared_ms == SK_HOLD_OBSERVED)
         (void)sk_sample_hold_learn(&one.hold, &one.cursor, (int64_t)time);
     sk_held held = sk_pace_held(&one.hold.pace, INT64_MAX);
@@ -166,19 +174,21 @@ static sk_held learn_hold(const sk_value_setup *setup, const sk_series *series, 
 uint64_t sk_series_pace_ms(const sk_keyspace *site, const sk_series *series, uint64_t time, uint64_t lookback_ms)
 {
     int64_t first;
-    sk_time_period dark;
-    sk_held held = learn_hold(&(sk_value_setup){.lookback_ms = lookback_ms}, series, time, &first);
+    sk_held held = learn_hold(series, time, lookback_ms, NULL, &first);
     if (held.held_ms == INT64_MAX) return UINT64_MAX;
-    if (!site || held.held_ms == held.sure_ms ||
-        !sk_time_period_after(sk_time_record(site), SK_PERIOD_DARK, (uint64_t)(first + 1), &dark))
-        return (uint64_t)held.held_ms;
+    if (!site || held.held_ms == held.sure_ms) return (uint64_t)held.held_ms;
+    sk_absence_records records = sk_absence_records_of(site, NULL, (int64_t)time);
+    sk_series_absences outages;
+    sk_series_absences_init(&outages, &records, (sk_slice){0}, series, SK_HOLD_OBSERVED);
+    memset(&outages.devices[0], 0, sizeof outages.devices[0]); // its own device
+    if (sk_series_reception(&outages, first + 1).end > (int64_t)time) return (uint64_t)held.held_ms;
     // The usual interval counts whole: a daily sensor is no faster because the site is dark each night.
-    sk_held lit = learn_hold(&(sk_value_setup){.site = site, .lookback_ms = lookback_ms}, series, time, &first);
-    return sk_min((uint64_t)(lit.held_ms > held.sure_ms ? lit.held_ms : held.sure_ms), (uint64_t)held.held_ms);
+    sk_held heard = learn_hold(series, time, lookback_ms, &outages, &first);
+    return sk_min((uint64_t)(heard.held_ms > held.sure_ms ? heard.held_ms : held.sure_ms), (uint64_t)held.held_ms);
 }
 
 uint64_t sk_series_usual_pace_ms(const sk_series *series, uint64_t time)
 {
-    sk_held held = learn_hold(&(sk_value_setup){.lookback_ms = 1}, series, time, &(int64_t){0});
+    sk_held held = learn_hold(series, time, 1, NULL, &(int64_t){0});
     return held.held_ms == INT64_MAX ? UINT64_MAX : (uint64_t)held.sure_ms;
 }
