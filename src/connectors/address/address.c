@@ -3,12 +3,13 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/alloc.h"
 #include "kit/view.h"
 #include "kit/claim.h"
 #include "connectors/runner/connector.h"
-#include "connectors/address/stranger.h"
+#include "connectors/address/rival.h"
 #include "connectors/address/tenure.h"
 #include "connectors/address/tickle.h"
 
@@ -18,6 +19,7 @@ typedef struct floating_job {
     bool holding;
     sk_floating_tenure tenure;
     sk_stranger_watch stranger;
+    sk_rival_watch rival;
     sk_connections connections; // They are the former holder's until the tickling is done.
     sk_tickling tickling;
     bool has_complained;
@@ -139,6 +141,7 @@ static void follow_connections(sk_connector *connector, sk_buffer *news)
     floating_job *job = connector->state;
     int result = sk_tickle(&job->tickling, &job->address, &job->connections);
     if (!result) result = sk_connections_list(&job->connections, &job->address);
+    job->connections.untold |= 1; // Even without clients, the standbys must hear that the site has the address.
     if (!result) sk_connections_tell(&job->connections, news);
     if (result < 0 && !job->has_complained)
         sk_connector_log(connector, "cannot end former connections to %s after a move: %s", job->text, strerror(errno));
@@ -148,6 +151,7 @@ static void follow_connections(sk_connector *connector, sk_buffer *news)
 static void hear(sk_connector *connector, sk_slice news)
 {
     floating_job *job = connector->state;
+    job->rival.site_has_held |= news.size > 0;
     sk_connections_hear(&job->connections, news);
 }
 
@@ -155,22 +159,6 @@ static void close_job(sk_connector *connector)
 {
     floating_job *job = connector->state;
     sk_connections_deinit(&job->connections);
-}
-
-static bool hold(sk_connector *connector, sk_ns until, sk_buffer *news)
-{
-    floating_job *job = connector->state;
-    int result = sk_floating_renew(&job->tenure, &job->address, until);
-    if (!result) return true;
-    bool added = result > 0;
-    job->holding |= added;
-    if (!added || sk_floating_announce(&job->address))
-        return sk_connector_refuse(connector, "cannot %s %s on %s: %s%s", added ? "announce" : "add", job->text,
-                                   job->address.device, strerror(errno),
-                                   errno == EPERM ? "; it needs CAP_NET_ADMIN and CAP_NET_RAW" : "");
-    follow_connections(connector, news);
-    look_for_stranger(connector);
-    return true;
 }
 
 static void let_go(sk_connector *connector)
@@ -184,7 +172,55 @@ static void let_go(sk_connector *connector)
     job->holding = false;
     job->tenure = (sk_floating_tenure){0};
     job->tickling = (sk_tickling){0};
+    sk_rival_stop_looking(&job->rival);
     sk_stranger_close(&job->stranger);
+}
+
+// It keeps the claim meanwhile, since no other member would do better.
+static bool waits_for_rival(sk_connector *connector)
+{
+    floating_job *job = connector->state;
+    job->rival.ports[0] = (uint16_t)strtoul(connector->node.port, NULL, 10);
+    job->rival.ports[1] = (uint16_t)strtoul(connector->mqtt.port, NULL, 10);
+    job->rival.site_is_replaced = sk_connector_is_site_replaced(connector);
+    if (job->holding && sk_rival_step_aside(&job->rival, &job->stranger, sk_client_now())) {
+        let_go(connector);
+        sk_connector_fails(connector, "it leaves %s to another host that asks for it", job->text);
+    }
+    if (job->holding) return false;
+    if (!job->tenure.began_at) job->tenure.began_at = sk_client_now();
+    enum sk_rival_verdict verdict = sk_rival_look(&job->rival, &job->stranger, &job->address, sk_client_now());
+    const uint8_t *other = job->stranger.hardware;
+    if (verdict == SK_RIVAL_FOUND)
+        sk_connector_fails(connector,
+                           SK_ADDRESS_TAKEN "this one takes %s when the host with the hardware address "
+                                            "%02x:%02x:%02x:%02x:%02x:%02x stops serving there",
+                           job->text, other[0], other[1], other[2], other[3], other[4], other[5]);
+    return verdict != SK_RIVAL_NONE;
+}
+
+static void begin_holding(floating_job *job)
+{
+    job->holding = job->rival.site_has_held = true;
+    sk_rival_stop_looking(&job->rival);
+    sk_stranger_close(&job->stranger); // Whoever has answered so far may be gone.
+}
+
+static bool hold(sk_connector *connector, sk_ns until, sk_buffer *news)
+{
+    floating_job *job = connector->state;
+    if (waits_for_rival(connector)) return true;
+    int result = sk_floating_renew(&job->tenure, &job->address, until);
+    if (!result) return true;
+    bool added = result > 0;
+    if (added && !job->holding) begin_holding(job);
+    if (!added || sk_floating_announce(&job->address))
+        return sk_connector_refuse(connector, "cannot %s %s on %s: %s%s", added ? "announce" : "add", job->text,
+                                   job->address.device, strerror(errno),
+                                   errno == EPERM ? "; it needs CAP_NET_ADMIN and CAP_NET_RAW" : "");
+    follow_connections(connector, news);
+    look_for_stranger(connector);
+    return true;
 }
 
 // The address is of no use if the port that devices dial listens only on another.

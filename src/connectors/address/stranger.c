@@ -12,12 +12,14 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-enum { PACKETS_MAX = 256, PACKET_SIZE = 128, ARP_SIZE = 28, NEIGHBOUR_HEAD = 24 };
+enum { PACKETS_MAX = 256, PACKET_SIZE = 128, ARP_SIZE = 28, NEIGHBOUR_HEAD = 24, MARK_AT = NEIGHBOUR_HEAD + 8 };
 
 // A stranger counts as gone when it has left three questions unanswered.
 static const sk_ns ask_pause = 10 * SK_S, remembered = 35 * SK_S;
 
 static const uint8_t arp_head[] = {0, ARPHRD_ETHER, ETHERTYPE_IP >> 8, ETHERTYPE_IP & 0xff, ETH_ALEN, 4};
+// A nonce option (RFC 3971), which tells our solicitations from those of clients.
+static const uint8_t probe_mark[] = {14, 1, 's', 'k', 'e', 'i', 'n', 0};
 
 // Linux answers for an address on each of its interfaces that is in the same network.
 static bool is_own(const uint8_t *hardware)
@@ -53,9 +55,10 @@ static int ask_by_arp(int fd, const sk_floating *address, const uint8_t *own)
 // To the address's solicited-node group. The kernel adds the checksum.
 static int ask_by_solicitation(int fd, const sk_floating *address, const uint8_t *own)
 {
-    uint8_t packet[NEIGHBOUR_HEAD + 8] = {ND_NEIGHBOR_SOLICIT, [NEIGHBOUR_HEAD] = ND_OPT_SOURCE_LINKADDR, 1};
+    uint8_t packet[MARK_AT + sizeof probe_mark] = {ND_NEIGHBOR_SOLICIT, [NEIGHBOUR_HEAD] = ND_OPT_SOURCE_LINKADDR, 1};
     memcpy(packet + 8, address->bytes, 16);
     memcpy(packet + NEIGHBOUR_HEAD + 2, own, ETH_ALEN);
+    memcpy(packet + MARK_AT, probe_mark, sizeof probe_mark);
     struct sockaddr_in6 to = {.sin6_family = AF_INET6,
                               .sin6_addr.s6_addr = {0xff, 2, [11] = 1, 0xff},
                               .sin6_scope_id = if_nametoindex(address->device)};
@@ -92,6 +95,19 @@ static const uint8_t *claimant_in(const sk_floating *address, const uint8_t *pac
     return NULL;
 }
 
+// The hardware address of the sender, if the packet is a probe for the address; else NULL.
+static const uint8_t *prober_in(const sk_floating *address, const uint8_t *packet, size_t size)
+{
+    if (address->family == AF_INET) {
+        bool probes = size >= ARP_SIZE && !memcmp(packet, arp_head, sizeof arp_head) &&
+                      !memcmp(packet + 14, (const uint8_t[4]){0}, 4) && !memcmp(packet + 24, address->bytes, 4);
+        return probes ? packet + 8 : NULL;
+    }
+    bool probes = size == MARK_AT + sizeof probe_mark && packet[0] == ND_NEIGHBOR_SOLICIT &&
+                  !memcmp(packet + 8, address->bytes, 16) && !memcmp(packet + MARK_AT, probe_mark, sizeof probe_mark);
+    return probes ? packet + NEIGHBOUR_HEAD + 2 : NULL;
+}
+
 static bool set_up(int fd, const sk_floating *address)
 {
     struct sockaddr_ll link = {.sll_family = AF_PACKET,
@@ -123,6 +139,8 @@ int sk_stranger_look(sk_stranger_watch *watch, const sk_floating *address, sk_ns
     uint8_t packet[PACKET_SIZE];
     ssize_t size;
     for (int i = 0; i < PACKETS_MAX && (size = recv(watch->socket, packet, sizeof packet, 0)) >= 0; i++) {
+        const uint8_t *prober = prober_in(address, packet, (size_t)size);
+        if (prober && !is_own(prober)) watch->probed_at = now;
         const uint8_t *hardware = claimant_in(address, packet, (size_t)size);
         if (!hardware || is_own(hardware)) continue;
         memcpy(watch->hardware, hardware, ETH_ALEN);

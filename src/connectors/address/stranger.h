@@ -1,4 +1,4 @@
-// Notices another host that answers for the address which this machine holds (RFC 5227, section 2.4; RFC 4861, section
+// Notices another host that answers for the address which this machine claims (RFC 5227, section 2.4; RFC 4861, section
 // 7.2). It asks every few seconds, and hears the other's announcements too. It needs CAP_NET_RAW.
 #ifndef SK_CONNECTORS_ADDRESS_STRANGER_H
 #define SK_CONNECTORS_ADDRESS_STRANGER_H
@@ -13,10 +13,11 @@ typedef struct sk_stranger_watch {
     bool is_open;
     int socket;
     sk_ns ask_at, heard_at;
+    sk_ns probed_at; // when another host last asked as this one does, so that it has the address or wants it
     uint8_t hardware[SK_HARDWARE_SIZE]; // the stranger's address
 } sk_stranger_watch;
 
-// Does not block. Call it about twice a second while the address is held. 1: a stranger has answered lately; 0: none has;
+// Does not block. Call it about twice a second while the claim is held. 1: a stranger has answered lately; 0: none has;
 // -1: see errno.
 int sk_stranger_look(sk_stranger_watch *watch, const sk_floating *address, sk_ns now);
 void sk_stranger_close(sk_stranger_watch *watch);

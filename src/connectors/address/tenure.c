@@ -6,9 +6,7 @@
 
 static const sk_ns renewal_pause = 300 * SK_MS; // so it takes every other beat
 static const sk_ns reply_patience = 20 * SK_MS; // A neighbour's kernel answers by itself.
-// The address outlives a claim by the age of that claim's renewal, and by the kernel's delay. Whoever answers after both
-// is a stranger, who must not keep the address from the site.
-static const sk_ns age_max = SK_S, kernel_delay_max = SK_S;
+static const sk_ns age_max = SK_S;              // of the claim's renewal
 
 static bool is_answered_for(const sk_floating *address)
 {
@@ -27,7 +25,7 @@ int sk_floating_renew(sk_floating_tenure *tenure, const sk_floating *address, sk
     sk_ns now = sk_client_now();
     if (!tenure->began_at) tenure->began_at = now;
     if (tenure->until && until < tenure->until + renewal_pause) return 0;
-    if (!tenure->until && now < tenure->began_at + age_max + kernel_delay_max && is_answered_for(address)) return 0;
+    if (!tenure->until && now < tenure->began_at + SK_FLOATING_LINGER && is_answered_for(address)) return 0;
     if (sk_client_now() + SK_CLAIM_HOLD > until + age_max) return 0;
     if (sk_floating_add(address, SK_CLAIM_HOLD / SK_S)) return -1;
     tenure->until = until;

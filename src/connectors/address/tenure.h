@@ -10,10 +10,14 @@
 #include "base/time.h"
 #include "connectors/address/interface.h"
 
+// The address outlives a claim by the age of that claim's renewal, and by the kernel's delay, each at most a second.
+// Whoever answers after both is no member.
+#define SK_FLOATING_LINGER (2 * SK_S)
+
 // Zero it whenever the claim is not held.
 typedef struct sk_floating_tenure {
-    sk_ns began_at;
-    sk_ns until; // of the claim, when the address was last added; 0: it has not been
+    sk_ns began_at; // when the claim was won; if 0, the first renewal sets it
+    sk_ns until;    // of the claim, when the address was last added; 0: it has not been
 } sk_floating_tenure;
 
 // Call it after each renewal of the claim, which lasts `until` then. It blocks for some milliseconds before the first add.

@@ -111,6 +111,8 @@ const char *sk_connector_file(sk_connector *connector, const char *path);
 // first word has "pass", "token" or "secret" in it.
 void sk_connector_hide(sk_connector *connector, sk_slice secret);
 const char *sk_connector_dashboard(const sk_connector *connector); // its present URL, as the node tells; empty: none
+// For a keeper: the backups show a successor of this site. That may change at any time.
+bool sk_connector_is_site_replaced(const sk_connector *connector);
 
 #define SK_CONNECTOR_FORMAT(at) __attribute__((format(printf, at, (at) + 1)))
 

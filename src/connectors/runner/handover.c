@@ -135,3 +135,8 @@ bool sk_handover_leaves(const sk_connector *connector)
 {
     return SK_CONTAINER(connector->status, sk_connector_handover, status)->leaves;
 }
+
+bool sk_connector_is_site_replaced(const sk_connector *connector)
+{
+    return SK_CONTAINER(connector->status, sk_connector_handover, status)->is_replaced;
+}

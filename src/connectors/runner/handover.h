@@ -15,7 +15,8 @@ typedef struct sk_connector_machine {
 typedef struct sk_connector_handover {
     sk_connector_status status; // written by the child, so the runner does not count on its texts' ends
     sk_connector_machine machine;
-    bool leaves; // the runner says that another machine would serve more, and is ready to
+    bool leaves;      // the runner says that another machine would serve more, and is ready to
+    bool is_replaced; // and that the backups show a successor of this site
     size_t size;
     uint8_t definition[];
 } sk_connector_handover;

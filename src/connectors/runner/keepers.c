@@ -127,6 +127,7 @@ void sk_keepers_tend(sk_keepers *keepers)
         if (has_ended(child, &how)) note_end(slot, how);
         // A node that is behind numbers other definitions, and must not stop a pinned connector.
         if (child->shared) child->shared->leaves = (keepers->leaving >> i & 1) && !strcmp(slot->kind, "address");
+        if (child->shared) child->shared->is_replaced = keepers->is_replaced;
         if (!slot->is_for_here || child->pid || sk_client_now() < slot->start_at) continue;
         slot->start_at = sk_client_now();
         if ((child->shared || sk_connector_child_open(child, &keepers->machine, sk_buffer_slice(&slot->definition))) &&

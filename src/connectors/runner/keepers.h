@@ -21,6 +21,7 @@ typedef struct sk_keepers {
     sk_keeper_slot *slots;
     size_t count;
     uint64_t leaving; // the slots whose keepers leave the work to other machines
+    bool is_replaced; // as in sk_connector_handover
 } sk_keepers;
 
 // Stops those that are gone or have changed, which may take some seconds. NULL: all of them.

@@ -140,6 +140,7 @@ static void on_reply(runner *job, const sk_resp_value *reply)
     if (changed || is_retired != job->is_retired) sk_keepers_follow(&job->keepers, is_retired ? NULL : &job->known);
     job->is_retired = is_retired;
     job->keepers.leaving = (uint64_t)sk_resp_field(reply, "leave")->integer;
+    job->keepers.is_replaced = sk_resp_field(reply, "replaced")->integer != 0;
     sk_keepers_tend(&job->keepers);
     sk_slice tested = sk_resp_field(reply, "tested")->text;
     if (tested.size) begin_probe(job, sk_resp_field(reply, "test")->integer, tested);

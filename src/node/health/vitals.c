@@ -43,13 +43,13 @@ static uint8_t *put_site(uint8_t *start, const sk_site_vitals *site)
     _Static_assert(SITE_SIZE_MAX < 128, "its size takes one byte");
     const uint64_t fields[SITE_FIELDS] = {site->version, site->holding, site->working, site->failing,   site->fresh,
                                           site->sending, site->alarmed, site->gap_s,   site->gap_age_s, site->no_ca};
-    uint64_t any = site->is_succeeded;
+    uint64_t any = site->found;
     uint8_t *at = start + 2;
     for (size_t i = 0; i < SITE_FIELDS; i++) {
         any |= fields[i];
         at = sk_put_varint(at, fields[i]);
     }
-    if (site->is_succeeded) *at++ = 1;
+    if (site->found) *at++ = (uint8_t)site->found;
     start[0] = TAG_SITE;
     start[1] = (uint8_t)(at - start - 2);
     return any ? at : start;
@@ -131,7 +131,7 @@ static bool read_site(sk_slice field, sk_site_vitals *out)
     out->gap_age_s = read_up_to(&reader, UINT32_MAX);
     out->no_ca = sk_read_varint(&reader);
     if (reader.bad) return false;
-    out->is_succeeded = sk_read_u8(&reader) != 0; // absent if false
+    out->found = sk_read_u8(&reader); // absent if 0
     return true;
 }
 

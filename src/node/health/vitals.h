@@ -40,8 +40,13 @@ typedef struct sk_site_vitals {
     uint64_t alarmed; // not 0: an alarm holds in a space that this node leads, other than the default one
     // The last time for which it did not see the site store: its length, and how long ago it ended (outage.h).
     uint64_t gap_s, gap_age_s;
-    uint64_t is_succeeded; // 1: a connector here has found a backup of a site that has succeeded this one
+    uint64_t found; // what connectors here have found of another site
 } sk_site_vitals;
+
+enum {
+    SK_FOUND_SUCCESSOR = 1, // a backup of a site that has succeeded this one
+    SK_FOUND_RIVAL = 2,     // a host that serves at a virtual IP address, which this site leaves to it
+};
 
 enum { SK_VITALS_PORTS_MAX = 9 };
 

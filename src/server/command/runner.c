@@ -114,7 +114,7 @@ void sk_runner_tell(sk_node *node, sk_vitals *own)
     site->failing = link->failing & known;
     site->fresh = link->fresh & known;
     site->no_ca = link->no_ca & site->fresh;
-    site->is_succeeded = known && link->is_succeeded;
+    site->found = known ? link->found : 0;
     own->address = (sk_address_vitals){.ready = link->ready & known};
     if (own->address.ready) memcpy(own->address.ports, link->login->ports, sizeof own->address.ports);
     site->sending = 0;
@@ -208,7 +208,7 @@ static void keep_sets(sk_node *node, const sk_slice *words, size_t count)
     size_t defined = get_definitions(node, all);
     link->states_version = link->version;
     link->holding = link->working = link->failing = link->fresh = link->no_ca = link->ready = 0;
-    link->is_succeeded = false;
+    link->found = 0;
     for (const sk_slice *one = words; one < words + count * STATE_SIZE; one += STATE_SIZE) {
         size_t index = index_of(all, defined, one[NAME]);
         if (index == defined) continue;
@@ -220,7 +220,10 @@ static void keep_sets(sk_node *node, const sk_slice *words, size_t count)
             link->fresh |= bit;
         if (link->fresh & bit && lacks_authority(node, all[index], one[STATE])) link->no_ca |= bit;
         if (sk_text_is_among(one[KIND], "backup") && sk_text_begins(one[WORDS], sk_slice_text(SK_BACKUP_SUCCEEDED)))
-            link->is_succeeded = true;
+            link->found |= SK_FOUND_SUCCESSOR;
+        if (sk_text_is_among(one[KIND], "address") && link->holding & bit &&
+            sk_text_begins(one[WORDS], sk_slice_text(SK_ADDRESS_TAKEN)))
+            link->found |= SK_FOUND_RIVAL;
         if (sk_text_is_among(one[KIND], "address") && sk_text_is_among(one[STATE], "standby starting holding") &&
             !one[WORDS].size)
             link->ready |= bit;
@@ -299,7 +302,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     link->probe.sent = true;
     sk_buffer cluster = {0};
     sk_text_append_hex(&cluster, node->env.identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
-    sk_reply_map(reply, changed ? 12 : 10);
+    sk_reply_map(reply, changed ? 13 : 11);
     sk_reply_text(reply, "cluster");
     sk_reply_bulk(reply, sk_buffer_slice(&cluster));
     sk_buffer_deinit(&cluster);
@@ -312,6 +315,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     sk_pair_text(reply, "tested", probes ? link->probe.name : "");
     sk_pair_integer(reply, "retired", is_removed || sk_members_is_retired(&node->members));
     sk_pair_integer(reply, "leave", sk_addresses_to_leave(node, link->login->ports));
+    sk_pair_integer(reply, "replaced", sk_connectors_found_successor(node));
     if (!changed) return SK_WAIT_DONE;
     sk_slice all[SK_CONNECTORS_MAX];
     size_t count = get_definitions(node, all);

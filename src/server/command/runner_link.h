@@ -19,8 +19,8 @@ typedef struct sk_runner_link {
     sk_ns heard_at;
     sk_buffer states; // objects of JSON
     bool alerts;
-    bool has_ordered;  // a change of the definitions, since it started: no runner can know later ones
-    bool is_succeeded; // as in sk_site_vitals
+    bool has_ordered; // a change of the definitions, since it started: no runner can know later ones
+    uint8_t found;    // as in sk_site_vitals
     // Sets of connectors as in sk_site_vitals, by the definitions of `states_version`.
     uint64_t states_version, holding, working, failing, fresh, no_ca, ready;
     sk_ns *sending_until; // for each definition, from CONNECTOR WATCH; NULL: none has asked

@@ -59,7 +59,7 @@ static sk_site_vitals gather(const sk_node *node)
         all.failing |= one.failing;
         all.fresh |= one.fresh;
         all.no_ca |= one.no_ca;
-        all.is_succeeded |= one.is_succeeded;
+        all.found |= one.found;
     }
     return all;
 }
@@ -67,6 +67,11 @@ static sk_site_vitals gather(const sk_node *node)
 uint64_t sk_connectors_working(const sk_node *node)
 {
     return gather(node).working;
+}
+
+bool sk_connectors_found_successor(const sk_node *node)
+{
+    return gather(node).found & SK_FOUND_SUCCESSOR;
 }
 
 static bool sends_uplink(sk_slice definition, sk_slice uplink)
@@ -167,12 +172,18 @@ static void judge_backup(const connector_judgement *self)
 }
 
 // The site does not retire on this evidence: a file cannot say that the successor still runs.
-static void judge_successor(const connector_judgement *self)
+static void judge_other_site(const connector_judgement *self)
 {
-    if (self->site.is_succeeded && self->node->env.level >= SK_LEVEL_6)
+    if (self->node->env.level < SK_LEVEL_6) return;
+    if (self->site.found & SK_FOUND_SUCCESSOR)
         add(self, SK_PROMISE_BROKEN, SK_ALARM_REPLACED, "Old machines run again",
             PRINT("Node %u (%s) is of an old site, which a restore or a recovery has replaced. It may take the new "
                   "site's devices and readings: switch the old machines off",
+                  self->node->env.identity.node, self->node->env.config.client_address));
+    else if (self->site.found & SK_FOUND_RIVAL)
+        add(self, SK_PROMISE_BROKEN, SK_ALARM_ADDRESS_TAKEN, "Another site has the virtual IP",
+            PRINT("Devices reach another site, and not that of node %u (%s). If old machines run again, switch them "
+                  "off. skein connector list names the other host",
                   self->node->env.identity.node, self->node->env.config.client_address));
 }
 
@@ -317,6 +328,6 @@ void sk_promises_judge_connectors(const sk_node *node, uint64_t vouched, uint64_
         if (sk_text_is_among(kind, "notify")) self.receivers[self.receiver_count++] = read_receiver(all[i], bit);
     }
     judge_backup(&self);
-    judge_successor(&self);
+    judge_other_site(&self);
     judge_delivery(&self);
 }

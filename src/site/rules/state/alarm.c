@@ -14,7 +14,8 @@ enum sk_severity sk_alarm_severity(const sk_rule *rule, sk_slice subject)
 {
     if (rule->watches == SK_RULE_HEALTH && sk_text_begins(subject, sk_slice_text(SK_ALARM_AGAINST)))
         return SK_SEVERITY_CRITICAL;
-    if (rule->watches == SK_RULE_HEALTH && sk_text_is_among(subject, SK_ALARM_REPLACED)) return SK_SEVERITY_CRITICAL;
+    if (rule->watches == SK_RULE_HEALTH && sk_text_is_among(subject, SK_ALARM_REPLACED " " SK_ALARM_ADDRESS_TAKEN))
+        return SK_SEVERITY_CRITICAL;
     bool is_store = sk_text_take(&subject, SK_ALARM_STORE) && (!subject.size || subject.data[0] == '/');
     return rule->watches == SK_RULE_HEALTH && is_store ? SK_SEVERITY_CRITICAL : rule->severity;
 }

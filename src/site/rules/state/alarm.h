@@ -69,6 +69,8 @@ static inline enum sk_alarm_cause sk_alarm_cause_of_subjects(const sk_rule *rule
 #define SK_ALARM_AGAINST "outputs/against"
 // An old site that runs beside its successor is critical too.
 #define SK_ALARM_REPLACED "replaced"
+// So is a site whose devices reach another site.
+#define SK_ALARM_ADDRESS_TAKEN "address_taken"
 
 enum sk_severity sk_alarm_severity(const sk_rule *rule, sk_slice subject);
 bool sk_alarm_has_cause(const sk_rule *rule, enum sk_alarm_cause cause);

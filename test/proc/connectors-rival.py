@@ -1,0 +1,139 @@
+# all: needs namespaces, and waits for sites to give way
+"""Two sites that cannot link have the same virtual IP addresses. Each is a namespace, and the cable between them leads nowhere else."""
+import ctypes
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+
+from connectors import Machines, family
+from harness import cannot_run, check, run, wait_for
+from nodes import skein
+
+ADDRESSES = {"four": "192.0.2.5", "six": "2001:db8::5"}
+OLD, NEW = 1, 2
+CLONE_NEWNET = 0x40000000
+libc, namespaces = ctypes.CDLL(None), {}
+
+
+def enter(number):
+    """The next sockets and processes are on that machine."""
+    check(libc.setns(namespaces[number], CLONE_NEWNET) == 0, "setns")
+
+
+def ip(number, commands):
+    enter(number)
+    return "".join(subprocess.run(["ip", *one.split()], check=True, stdout=subprocess.PIPE, text=True).stdout for one in commands.split(";"))
+
+
+def held(number):
+    shown = ip(number, "address")
+    return sum(f" {address}/" in shown for address in ADDRESSES.values())
+
+
+class Sites(Machines):
+    def port(self, number):
+        return self.base
+
+    def boot(self, number):
+        enter(number)
+        super().boot(number)
+
+    def switch_off(self, number):
+        self.kill(number)
+        wait_for("its addresses expire", lambda: not held(number), 60, 0.2)
+
+    def signal_runner(self, number, how):
+        for pid in family(self.runners[number].pid):
+            os.kill(pid, how)
+
+    def wait_words(self, number, words):
+        enter(number)
+        for name in ADDRESSES:
+            self.wait_state(name, words, lambda state: words in state["words"])
+
+    def wait_broken(self, number, name):
+        enter(number)
+        wait_for(name, lambda: any(one["name"] == name and one["state"] == "broken"
+                                   for one in json.loads(self.skein("promise", "--json", code=None))), 60, 0.5)
+
+    def settle(self, holder, other):
+        self.wait_words(other, "another site has the address")
+        check((held(holder), held(other)) == (2, 0), f"machine {holder} alone has the addresses")
+
+
+def wait_held(number):
+    wait_for(f"machine {number} has the addresses", lambda: held(number) == 2, 90, 0.2)
+
+
+def ignore_host_that_serves_nothing(sites):
+    """To the site, a router with proxy ARP looks the same."""
+    sites.switch_off(OLD)
+    ip(NEW, "address add 192.0.2.5/32 dev lan; address add 2001:db8::5/128 dev lan nodad")
+    sites.boot(OLD)
+    sites.wait_words(OLD, "another host answers")
+    check(held(OLD) == 2, "it has taken them")
+    ip(NEW, "address del 192.0.2.5/32 dev lan; address del 2001:db8::5/128 dev lan")
+
+
+def leave_address_to_successor(sites):
+    enter(OLD)
+    sites.skein("backup", sites.path("backup"))
+    sites.switch_off(OLD)
+    skein("restore", sites.path("backup"), "--dir", sites.path(NEW), "--succeed")
+    sites.boot(NEW)
+    wait_held(NEW)
+    sites.boot(OLD)
+    sites.settle(NEW, OLD)
+    sites.wait_broken(OLD, "address_taken")
+    check("another host" not in sites.runner_log(NEW), "the successor has not been disturbed")
+
+
+def give_back_after_outage(sites):
+    sites.signal_runner(NEW, signal.SIGSTOP)
+    wait_held(OLD)
+    sites.signal_runner(NEW, signal.SIGCONT)
+    wait_for("it lets go", lambda: not held(OLD), 60, 0.2)
+    sites.settle(NEW, OLD)
+
+
+def give_way_after_booting_first(sites):
+    os.mkdir(sites.path("nas"))
+    for number in OLD, NEW:
+        enter(number)
+        sites.skein("connector", "add", "nas", "backup", "--to", sites.path("nas"), "--passphrase-file", sites.write("phrase", "a long enough passphrase"))
+        sites.wait_state("nas", "has saved", lambda state: state["state"] == "waiting")
+        sites.switch_off(number)
+    sites.boot(OLD)
+    wait_held(OLD)  # The successor may be gone for good.
+    sites.wait_broken(OLD, "replaced")
+    sites.boot(NEW)
+    wait_held(NEW)
+    sites.settle(NEW, OLD)
+
+
+def main():
+    os.environ["PATH"] += ":/usr/sbin"
+    if sys.argv[1:] != ["inside"]:
+        if subprocess.run(["unshare", "-rn", "ip", "link", "add", "type", "veth"], capture_output=True).returncode:
+            cannot_run("it needs user namespaces and veth" if shutil.which("ip") else "iproute2 is not installed")
+        os.execvp("unshare", ["unshare", "-rn", sys.executable, __file__, "inside"])
+    for number in OLD, NEW:
+        check(libc.unshare(CLONE_NEWNET) == 0, "unshare")
+        namespaces[number] = os.open("/proc/self/ns/net", os.O_RDONLY)
+    ip(OLD, f"link add name lan type veth peer name lan netns /proc/{os.getpid()}/fd/{namespaces[NEW]}")
+    for number in NEW, OLD:
+        ip(number, f"link set lo up; link set lan up; address add 192.0.2.{number}/24 dev lan; address add 2001:db8::{number}/64 dev lan nodad")
+    with Sites(1, lambda number: ("--bind", "::", "--allow-open", "yes")) as sites:
+        for name, address in ADDRESSES.items():
+            sites.skein("connector", "add", name, "address", address)
+        wait_held(OLD)
+        ignore_host_that_serves_nothing(sites)
+        leave_address_to_successor(sites)
+        give_back_after_outage(sites)
+        give_way_after_booting_first(sites)
+
+
+run(main)
