@@ -40,12 +40,20 @@ void sk_detector_name_choose(const sk_keyspace *keyspace, sk_slice id, sk_slice 
     (void)sk_entity_put(items, SK_ENTITY_CLASS, sk_slice_text(kind->class), (sk_slice){0});
 }
 
+static bool has_copy(const sk_keyspace *keyspace, sk_slice id, sk_slice copy_key, const struct detector *kind)
+{
+    sk_entity copy = {.fields[SK_ENTITY_NAME] = sk_slice_text(kind->name)};
+    return is_name_in_use(keyspace, id, copy_key, &copy);
+}
+
 bool sk_detector_copy_key(const sk_keyspace *keyspace, sk_slice id, sk_slice items, sk_buffer *key)
 {
     sk_entity entity = sk_entity_read(items);
-    if (!find_detector(&entity) || !is_name_in_use(keyspace, id, sk_buffer_slice(key), &entity) ||
-        !sk_entity_is_enabled(keyspace, id, sk_buffer_slice(key), &entity))
-        return false;
+    const struct detector *kind = find_detector(&entity);
+    if (!kind || !is_name_in_use(keyspace, id, sk_buffer_slice(key), &entity)) return false;
+    bool is_wanted = sk_entity_is_enabled(keyspace, id, sk_buffer_slice(key), &entity);
     sk_buffer_append_text(key, "_copy"); // both have one unique id, so the original must sort first
-    return sk_entity_key_is_valid(sk_buffer_slice(key));
+    // An owner who sees two readings may turn the original off, and rely on the copy.
+    return sk_entity_key_is_valid(sk_buffer_slice(key)) &&
+           (is_wanted || has_copy(keyspace, id, sk_buffer_slice(key), kind));
 }
