@@ -6,8 +6,8 @@
 #include "site/rules/node/inputs.h"
 #include "site/series/state/series.h"
 
-// The time of the press with which the series ends: a word of a state, and `off` a millisecond later. 0: it ends
-// otherwise, or the input stands for another word.
+// The time of the latest press that the input stands for: a word of a state, and `off` a millisecond later. Presses with
+// other words may follow it, as `release` follows `hold`. 0: the series does not end so.
 uint64_t sk_last_press_ms(const sk_watched_input *input, const sk_series *series);
 
 #endif
