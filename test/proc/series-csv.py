@@ -1,6 +1,7 @@
 """CSV as loggers and other stores write it: what a file says is used, what it leaves open gets a question, and an option wins."""
 import os
 import re
+import socket
 import subprocess
 import time
 
@@ -172,8 +173,14 @@ def readings_that_cannot_be_saved(tool):
     tool.site.call(1, "ACL", "SETUSER", "clerk", "on", ">secret", "+@all", "-ts.range", "~*")
     check("without a copy" in store(4, SKEIN_USER="clerk", SKEIN_PASS="secret"), "there is no warning")
     expect(float(tool.site.call(1, "TS.GET", "shop")[1]), 4)
+    refused = subprocess.run(tool.command("import", "shop", "-"), input=f"{T0},5\n", capture_output=True, text=True, check=False,
+                             env=os.environ | {"SKEIN_USER": "clerk", "SKEIN_PASS": "mistyped"}, timeout=120)
+    expect((refused.returncode, "replaced" in refused.stderr), (77, False))
     tool.site.end(1)
     check("not compared" in store(5, "--dry-run"), "a dry run needs no node")
+    with socket.create_server(("127.0.0.1", tool.site.port(1))):
+        began = time.monotonic()
+        check("not compared" in store(5, "--dry-run") and time.monotonic() < began + 45, "it waits for a frozen node")
 
 
 def main():

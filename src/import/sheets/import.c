@@ -14,12 +14,14 @@
 #include "import/sheets/values.h"
 #include "client/text_file.h"
 #include "kit/spelling.h"
+#include "resp/error_codes.h"
 #include "site/series/format/batch.h"
 #include "site/series/format/text.h"
 
 enum { FILE_SIZE_MAX = 1 << 30, PENDING_MAX = 256 * 1024, DAY_MS = 24 * 3600 * 1000 };
 enum { ROWS_OF_A_PATTERN = 10 }; // after so many, a column has shown how long its numbers are
 enum { ROWS_COMPARED = 32 };     // with what is stored, for each column
+enum { DRY_PATIENCE_S = 5 };     // a dry run needs no node, so it does not wait long for one
 
 typedef struct target {
     sk_buffer key, batch;
@@ -120,6 +122,14 @@ static int ingest_history(import *job, target *to, const sk_resp_value **reply)
     return ingest(job, to, reply);
 }
 
+// After a bad login or with a key of another type, the write is refused too, and says why.
+static bool bars_writing(const sk_server *server)
+{
+    sk_slice error = server->reply->text;
+    return sk_error_is(error, SK_ERROR_WRONG_TYPE) ||
+           (server->code == SK_EXIT_NO_PERMISSION && !sk_error_is(error, SK_ERROR_NO_PERMISSION));
+}
+
 // A dry run needs no node, and an import needs no right to read. Only a trouble that passes stops it.
 static int save_replaced(import *job, target *to)
 {
@@ -130,6 +140,7 @@ static int save_replaced(import *job, target *to)
     if (!code) return 0;
     job->is_offline = !server->reply || code == SK_EXIT_TRY_LATER;
     if (job->is_offline && !job->is_dry) return sk_server_complain(server);
+    if (!job->is_dry && bars_writing(server)) return 0;
     if (!job->has_unread)
         sk_report_say(&job->report, "stored readings cannot be read, so those of the same times are %s: %s",
                       job->is_dry ? "not compared" : "replaced without a copy", server->problem);
@@ -549,6 +560,7 @@ int sk_series_import_csv(sk_series_session *session)
     job->key = sk_slice_text(sk_spelling_as_whole_key(session->arguments, session->arguments->list[1], &arena));
     job->labels_in_key = sk_key_has_labels(job->key);
     job->is_dry = sk_cli_value(session->arguments, "--dry-run");
+    if (job->is_dry) session->server.patience = DRY_PATIENCE_S * SK_S;
     job->report.path = session->arguments->list[2];
     int code = import_file(job, &text);
     for (size_t i = 0; i < SK_CSV_CELLS_MAX; i++) {
