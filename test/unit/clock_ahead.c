@@ -191,7 +191,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_does_not_take_the_others_along),
                                        cmocka_unit_test(it_ends_no_key_early),
-        cmocka_unit_test(a_doubtful_clock_tips_no_vote_to_go_back),
+                                       cmocka_unit_test(a_doubtful_clock_tips_no_vote_to_go_back),
                                        cmocka_unit_test(a_time_to_live_counts_from_the_later_clock),
                                        cmocka_unit_test(a_mergeable_series_does_not_go_back),
                                        cmocka_unit_test(its_samples_have_the_note_only_if_that_clock_was_ahead),
