@@ -61,7 +61,7 @@ typedef struct sk_wall {
     bool runs_slow;     // the log's time is a little ahead of one of these two
     uint64_t lead_ms;   // by so much
     bool are_apart;     // a majority is known, doubtful or not, and allows times that are not close
-    bool in_doubt;      // some are doubtful, and the others are no majority
+    bool in_doubt;      // some are doubtful, and the others have no majority for going on or for going back
     bool is_set;        // one of them has been
 } sk_wall;
 
