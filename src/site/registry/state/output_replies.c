@@ -43,9 +43,6 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
     } else if (*output.missed && output.missed_is_late && !output.differs_since_ms) {
         sk_buffer_printf(out, "a bridge has brought the order %s, which may be old: order the state that you want",
                          output.missed);
-    } else if (*output.missed && output.is_vetoed && sk_words_agree(order.value, "on")) {
-        sk_buffer_append_text(out, "a program wants it on, but its button, its timer or a restart has stopped it: "
-                                   "order that state, or stop it with --for");
     } else if (*output.missed && output.is_vetoed && !output.differs_since_ms) {
         sk_buffer_printf(out,
                          "a program wants it %s, but somebody has stopped it: order that state, or stop it with --for",

@@ -490,11 +490,6 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     bool is_known = sk_output_get(keyspace, id, key, &output);
     sk_switch_word(value, word);
     enum sk_order_verdict verdict = sk_precedence_of(change, id, key, &output, word, giving);
-    if (verdict == SK_VERDICT_REFRESHES) {
-        if (!sk_switch_is_away(keyspace, id) && !sk_switch_report_of(change, id, key, word).is_toggle)
-            sk_switch_repeat(change, id, key, word);
-        verdict = SK_VERDICT_TAKEN;
-    }
     // Else a repeat would pass for a new start once the latch's cause has lasted for long enough.
     if (verdict == SK_VERDICT_LEFT_OUT && giving.giver == SK_GIVER_PROGRAM && *output.latch) {
         note_giver(keyspace, &output, word, sk_motor_word_halts(keyspace, id, key, word), giving);
@@ -515,9 +510,8 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
     bool is_in_repair = sk_output_is_repaired(keyspace, &output);
     bool keeps_time = !has_time && (is_in_repair || (is_null && sk_output_is_timed(keyspace, &output))); // U7
     note_giver(keyspace, &output, word, sk_motor_word_halts(keyspace, id, key, word), giving);
-    output.is_vetoed |= verdict == SK_VERDICT_MISSED && !is_in_repair &&
-                        (order.stopped_ms || sk_motor_is_part(change, id, key) ||
-                         sk_precedence_is_stopped_at_device(change, id, key, &order, word));
+    output.is_vetoed |=
+        verdict == SK_VERDICT_MISSED && !is_in_repair && (order.stopped_ms || sk_motor_is_part(change, id, key));
     if (!has_time || !is_in_repair || verdict == SK_VERDICT_MISSED) *output.missed = 0; // U9
     if (is_told && !is_null) memcpy(output.missed, word, sizeof word);
     output.missed_is_late = is_told && giving.is_late && !is_in_repair;

@@ -43,28 +43,6 @@ static bool has_others_stop(const sk_keyspace *keyspace, sk_slice id, sk_slice k
            (sk_word_stops(order.value) && sk_order_is_under_way(&order));
 }
 
-static bool is_on_again(const sk_device_order *order, const char *word)
-{
-    return sk_words_agree(word, "on") && sk_words_agree(word, order->value);
-}
-
-bool sk_precedence_is_stopped_at_device(const sk_mqtt_change *change, sk_slice id, sk_slice key,
-                                        const sk_device_order *order, const char *word)
-{
-    return is_on_again(order, word) && (order->state == SK_ORDER_CONFIRMED || order->state == SK_ORDER_OVERRIDDEN) &&
-           sk_actuator_report_of(change, id, key, "off").shows;
-}
-
-// An order is judged before and after it is given, so one that has gone out just now does not count.
-static bool is_running(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order,
-                       const char *word)
-{
-    bool is_out = order->state == SK_ORDER_CONFIRMED ||
-                  (order->state == SK_ORDER_WRITING && order->sent_ms != change->keyspace->clock_ms);
-    return is_out && is_on_again(order, word) && sk_switch_can_send(change->keyspace, id, key, word) &&
-           !sk_motor_is_part(change, id, key) && sk_switch_report_of(change, id, key, word).shows;
-}
-
 enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id, sk_slice key,
                                        const sk_device_output *output, const char *word, sk_giving giving)
 {
@@ -104,11 +82,7 @@ enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id
     bool is_stopped = (order.stopped_ms && !follows_stop) || is_latched;
     bool may_be_older = giving.is_replay ||
                         (giving.is_late && (is_stopped || is_overtaken(change, id, key, word, giving, &order, others)));
-    if (may_be_older || (repeats && is_latched)) return SK_VERDICT_MISSED;
-    if (!repeats) return SK_VERDICT_TAKEN;
-    if (is_running(change, id, key, &order, word)) return SK_VERDICT_REFRESHES;
-    is_vetoed |= sk_precedence_is_stopped_at_device(change, id, key, &order, word);
-    return is_vetoed ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
+    return (repeats && (is_vetoed || is_latched)) || may_be_older ? SK_VERDICT_MISSED : SK_VERDICT_TAKEN;
 }
 
 bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,

@@ -6,7 +6,6 @@
 //   a cut-out that holds, a critical latch    does anything               agrees with it
 //   a person's stop without a time            does anything               starts, unless it only repeats itself
 //   a lesser latch that stops                 does anything               likewise
-//   a device that has gone off by itself      does anything               likewise
 //
 // A late order, which a bridge has brought after a break, is a machine's. It overrides only what it is known to be newer
 // than. Where it may be older, the device stands still and the owner is told: a start is left out, and a stop is given.
@@ -48,7 +47,6 @@ static inline sk_giving sk_giving_by(enum sk_order_giver giver)
 
 enum sk_order_verdict {
     SK_VERDICT_TAKEN,
-    SK_VERDICT_REFRESHES, // it is taken, but as no new order, which would be retried against the device's button
     SK_VERDICT_REFUSED,
     SK_VERDICT_LEFT_OUT,
     SK_VERDICT_MISSED, // it is left out, and somebody's stop or the end of a start's time is the reason (U9)
@@ -56,10 +54,6 @@ enum sk_order_verdict {
 
 enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id, sk_slice key,
                                        const sk_device_output *output, const char *word, sk_giving giving);
-// `word` is on, and the device has followed such an order and gone off since. Its button, its timer and a restart look
-// the same.
-bool sk_precedence_is_stopped_at_device(const sk_mqtt_change *change, sk_slice id, sk_slice key,
-                                        const sk_device_order *order, const char *word);
 // Of a late order that has just been given, with the output as it was: it has stopped what it may be older than.
 bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
                                const char *word, sk_giving giving);
