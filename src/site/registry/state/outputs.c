@@ -127,6 +127,23 @@ static bool may_switch(const sk_device_output *output, const wish_news *news, co
     return news->is_edge || sk_word_protects(ruled) || !((news->ends && !news->is_gentle) || output->is_stopped);
 }
 
+// U2. A lesser rule may be a freezer's thermostat, whose next start would wait for the owner.
+static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
+                                 const wish_news *news, const sk_wished_word *said)
+{
+    bool is_new = said->reason == SK_WISH_HOLDS && !said->is_stale && (news->is_edge || news->is_borne_out);
+    if (!sk_restored_is_held(change->keyspace) || !is_new || said->severity != SK_WISH_CRITICAL || !output->is_owed ||
+        !sk_words_agree(said->word, output->ruled) || !sk_motor_word_halts(change->keyspace, id, key, said->word) ||
+        !sk_actuator_can_order(change->keyspace, id, key, said->word))
+        return;
+    sk_switch_report report = sk_actuator_report_of(change, id, key, said->word);
+    if (report.is_toggle) return; // the report may be the backup's, so this could start it
+    output->is_owed = false;
+    output->sent_ms = change->keyspace->clock_ms;
+    if (!report.shows) output->changed_ms = output->sent_ms;
+    sk_actuator_give(change, id, key, said->word, true);
+}
+
 static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                          const wish_news *news)
 {
@@ -165,6 +182,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
             sk_switch_report report = sk_actuator_report_of(change, id, key, output->ruled);
             output->is_owed &= report.mark && !report.shows;
         }
+        stop_despite_restore(change, id, key, output, news, &said);
     }
 }
 

@@ -1,4 +1,4 @@
-// A restored site gives no orders until its owner says so (docs/manual/orders.md).
+// A restored site gives no orders until its owner says so (docs/manual/orders.md). U2 of outputs.h has an exception.
 //
 // Restoring moves each desired state into a RESTORED row, where nothing acts on it, and pauses the rollouts. What is
 // desired afterwards takes effect as always. So a site below level 5 applies its entries as older programs do.
