@@ -127,6 +127,15 @@ static bool may_switch(const sk_device_output *output, const wish_news *news, co
     return news->is_edge || sk_word_protects(ruled) || !((news->ends && !news->is_gentle) || output->is_stopped);
 }
 
+// U5. The other rules have stopped it, as when this one was removed, and no person has ordered a stop.
+static bool is_stopped_by_rules(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
+{
+    sk_device_order order;
+    return sk_motor_word_halts(keyspace, id, key, output->ruled) && !*output->latch && !output->is_passive &&
+           sk_order_get(keyspace, id, key, &order) && order.is_wished && !order.stopped_ms &&
+           sk_words_agree(order.value, output->ruled);
+}
+
 // U2. A lesser rule may be a freezer's thermostat, whose next start would wait for the owner.
 static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                                  const wish_news *news, const sk_wished_word *said)
@@ -153,11 +162,12 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     bool may_relatch = news->is_restated && said.latches && (!*output->latch || owns_latch(output, news->rule));
     if (may_relatch || begins(output, news, &said)) follow_latch(output, news->rule, &said);
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
+    bool is_unknown = news->is_unknown && !is_stopped_by_rules(change->keyspace, id, key, output);
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
     // While a machine's repair hides the device's state, nothing would show again that it was stopped.
     if (news->is_edge) output->is_stopped &= is_stopped_by_machine(output);
-    else if (news->is_unknown) output->is_stopped = true;
+    else if (is_unknown) output->is_stopped = true;
     if (output->is_restored && news->is_borne_out && sk_words_agree(said.word, output->ruled)) { // U8
         output->is_owed = !*output->person;
         output->is_passive = output->is_restored = false;
