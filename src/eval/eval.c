@@ -180,6 +180,7 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
         return true;
     }
     sk_eval_limits limits = setup->limits.work_max ? setup->limits : short_limits;
+    if (setup->is_throttled) limits.script_ms_max = SK_SCRIPT_THROTTLED_MS;
     sk_eval_run run = {.setup = setup,
                        .limits = limits,
                        .keyspace = SK_CONTAINER(fork, sk_keyspace, machine),

@@ -20,6 +20,7 @@ enum {
     SK_SCRIPT_STEPS_MAX = 20 * 1000 * 1000,
     SK_SCRIPT_MEMORY_MAX = 32 * 1024 * 1024,
     SK_SCRIPT_CPU_MAX_MS = 200, // less than followers wait for their leader
+    SK_SCRIPT_THROTTLED_MS = 20,
 };
 
 typedef struct sk_eval_limits {
@@ -47,6 +48,7 @@ typedef struct sk_eval_setup {
     bool (*allows)(void *owner, const sk_request *call, sk_reply *refusal);
     const void *users; // for parts: sk_spaces.eval_users, or NULL if there are none
     bool may_lose;     // the space may lose acknowledged writes
+    bool is_throttled; // its user has wasted too much time (node/space/runaways.h)
 } sk_eval_setup;
 
 // Must this request (as it travels) go through sk_eval? Any other may; an empty one only moves the clock.

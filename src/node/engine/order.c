@@ -150,7 +150,7 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
 static void take_result(sk_space *space, sk_envelope *envelope, bool was_stopped)
 {
     sk_slice entry = sk_buffer_slice(&space->reply);
-    sk_runaways_end(&space->scripts.runaways, space->env, envelope, was_stopped ? entry : (sk_slice){0});
+    if (was_stopped) sk_runaways_note_stop(&space->scripts.runaways, space->env, envelope->caller.user, entry);
     envelope->command = entry;
 }
 
@@ -161,15 +161,11 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     sk_space *space = &engine->space;
     if (envelope->origin && !sk_script_batch_takes(batch, &space->dedup, envelope)) return;
     if (envelope->command.size && sk_space_turns_away(space, envelope->routing, envelope->command)) return;
-    sk_slice last_stop = sk_runaways_begin(&space->scripts.runaways, engine->env, envelope);
-    if (last_stop.size) {
-        envelope->command = last_stop;
-        sk_script_batch_end(batch);
-        return;
-    }
+    sk_runaways_begin(&space->scripts.runaways, engine->env, envelope->caller.user, false);
     sk_script_owner owner = {space, envelope};
     sk_eval_setup setup = setup_of(space, &owner, batch->machine);
-    if (envelope->level >= SK_LEVEL_3) setup.too_large = &space->scripts.first_is_long;
+    setup.is_throttled = sk_runaways_is_throttled(&space->scripts.runaways, engine->env, envelope->caller.user);
+    if (envelope->level >= SK_LEVEL_3 && !setup.is_throttled) setup.too_large = &space->scripts.first_is_long;
     uint64_t work = batch->machine->work;
     bool reusable = sk_eval(&setup, envelope->command, &space->reply);
     engine->all->ordered_work += batch->machine->work - work;
@@ -330,6 +326,7 @@ static void order_long(sk_engine *engine)
         if (!sk_engine_is_settled(engine)) return;
         scripts->stamped = *(const sk_envelope *)sk_ring_at(&scripts->waiting, 0);
         stamp(engine, &scripts->stamped);
+        sk_runaways_begin(&scripts->runaways, engine->env, scripts->stamped.caller.user, true);
         scripts->owner = (sk_script_owner){space, &scripts->stamped};
         sk_eval_setup setup = setup_of(space, &scripts->owner, space->machine);
         scripts->running =

@@ -15,7 +15,6 @@ void sk_scripts_deinit(sk_scripts *scripts)
     while (sk_scripts_take(scripts, &waiting)) sk_free((void *)(uintptr_t)waiting.command.data);
     sk_ring_deinit(&scripts->waiting);
     sk_script_engine_close(scripts->engine);
-    sk_runaways_deinit(&scripts->runaways);
 }
 
 // ---- Waiting ----
