@@ -59,7 +59,7 @@ bool sk_darkness_has_outlasted(const sk_keyspace *keyspace, const sk_rule *rule,
                                uint64_t time)
 {
     uint64_t hold_ms =
-        rule->idle_ms ? rule->idle_ms : sk_series_pace_ms(keyspace, input->series, time, input->lookback_ms);
+        rule->idle_ms ? rule->idle_ms : sk_rule_pace_ms(keyspace, rule, input->series, time, input->lookback_ms);
     if (hold_ms == UINT64_MAX) return false;
     if (!sk_site_time_is_sure(keyspace)) return true;
     sk_time_period dark = {.to_ms = sk_min(time, sk_outage_latest(keyspace).dark.from_ms)};

@@ -18,6 +18,7 @@ enum { OUTAGES_MAX = 1024 }; // a wait is followed through so many; it decides o
 enum { RETURNS_MAX = 256, RETURN_SIZE = 8, RESTART_MS = 10 * 1000 }; // likewise
 enum { BRIEF_RUNS_MS = 30 * 60 * 1000 };                             // six times what a device gets to connect
 enum { AHEAD_MS = 60 * 1000, NEAR_MS = 5000 };
+enum { TIMER_MIN_MS = 5000 };                // faster readings may be a burst
 enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
 #define FOR_EVER ((uint64_t)1 << 60)         // sums of it do not overflow
 
@@ -174,9 +175,41 @@ static bool find_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t u
     return false;
 }
 
-static uint64_t pace_of(const sk_hearing *hearing, const sk_series *series, uint64_t time, uint64_t least_ms)
+static uint64_t pace_of(const sk_hearing *hearing, const sk_rule *rule, const sk_series *series, uint64_t time,
+                        uint64_t least_ms)
 {
-    return sk_min(sk_series_pace_ms(site_of(hearing), series, time, sk_rule_later(least_ms, 1)), FOR_EVER);
+    return sk_min(sk_rule_pace_ms(site_of(hearing), rule, series, time, sk_rule_later(least_ms, 1)), FOR_EVER);
+}
+
+// Whether nine of ten intervals are about that long, and an unchanged value has been sent too.
+static bool reports_by_timer(const sk_series *series, uint64_t time, uint64_t interval_ms)
+{
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, series);
+    size_t count = 0, regular = 0, repeats = 0;
+    sk_sample later, earlier;
+    if (interval_ms < TIMER_MIN_MS || !sk_series_last_until(&reader, time, &later)) return false;
+    for (; count < SK_PACE_INTERVALS && later.time && sk_series_last_until(&reader, later.time - 1, &earlier);
+         count++) {
+        uint64_t ms = later.time - earlier.time;
+        bool is_regular = ms >= interval_ms - interval_ms / 4 && ms <= interval_ms + interval_ms / 4;
+        regular += is_regular;
+        repeats += is_regular && earlier.value == later.value;
+        later = earlier;
+    }
+    return repeats && 10 * regular >= 9 * count;
+}
+
+// The pauses of a sensor with a timer were failures, and must not delay a safe word. Any other's may be rests.
+uint64_t sk_rule_pace_ms(const sk_keyspace *site, const sk_rule *rule, const sk_series *series, uint64_t time,
+                         uint64_t least_ms)
+{
+    uint64_t pace_ms = sk_series_pace_ms(site, series, time, least_ms);
+    if ((!rule->extras.safe.size && !rule->extras.refresh_ms) || pace_ms <= least_ms || pace_ms >= FOR_EVER)
+        return pace_ms;
+    uint64_t five_intervals_ms = 2 * sk_min(sk_series_usual_pace_ms(series, time), FOR_EVER);
+    if (pace_ms <= five_intervals_ms || !reports_by_timer(series, time, five_intervals_ms / 5)) return pace_ms;
+    return sk_rule_later(five_intervals_ms, least_ms);
 }
 
 static uint64_t declared_hold(const sk_series *series)
@@ -315,7 +348,7 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
     if (facts->invalid_ms && last_ms >= facts->invalid_ms + input->lookback_ms)
         input->memory->pace_ms = sk_min(sk_series_usual_pace_ms(input->series, facts->valid_time), FOR_EVER);
     else if (!input->memory->pace_ms || facts->invalid_ms)
-        input->memory->pace_ms = pace_of(hearing, input->series, facts->valid_time, least_ms);
+        input->memory->pace_ms = pace_of(hearing, rule, input->series, facts->valid_time, least_ms);
     // For so long IGNORE may drop every reading.
     const sk_series_settings *settings = &input->series->settings;
     uint64_t ignored_ms = settings->duplicates == SK_DUPLICATES_LAST ? settings->ignore_ms : 0;
@@ -497,7 +530,7 @@ uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const
         // A connection may have been too short for the registry to note it.
         if (series->newest.time <= hearing->now_ms) heard_ms = sk_rule_later(heard_ms, series->newest.time);
         if (rule->idle_ms || pace_ms <= patience_ms) continue;
-        pace_ms = sk_min(pace_ms, pace_of(hearing, series, series->newest.time, SK_PROMQL_LOOKBACK_MS));
+        pace_ms = sk_min(pace_ms, pace_of(hearing, rule, series, series->newest.time, SK_PROMQL_LOOKBACK_MS));
         *work += PACE_WORK;
     }
     return end_of_patience(hearing, route, heard_ms,

@@ -40,6 +40,10 @@ void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms); // an outage
 void sk_hearing_note_return(sk_rule_editor *editor, uint64_t wall_ms);
 uint64_t sk_hearing_earlier_return_ms(const sk_hearing *hearing); // the last but one; 0: there is none
 
+// As sk_series_pace_ms, but a rule with a safe word or REFRESH waits for at most five intervals of a regular sensor.
+uint64_t sk_rule_pace_ms(const sk_keyspace *site, const sk_rule *rule, const sk_series *series, uint64_t time,
+                         uint64_t least_ms);
+
 enum { SK_ROUTE_GATEWAYS_MAX = 4 };
 
 typedef struct sk_reading_route {

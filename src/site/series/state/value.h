@@ -3,8 +3,8 @@
 // It asks promql/instant.h, as a query with sensors' arithmetic does at each of its steps, and only brings the readings
 // and the absences. Like a rule's windows, it lets a series that has shown no pace hold on (promql/pace.h).
 //
-// It may read a series' files, so it decides nothing at apply. The present value of a series that is not overdue takes
-// no more than the series' head.
+// It may wait for a series' files, so ask rarely at apply. The answer does not depend on where samples lie, and
+// node/engine/mend.h deals with a failed read. The present value of a series that is not overdue takes only its head.
 #ifndef SK_SITE_SERIES_STATE_VALUE_H
 #define SK_SITE_SERIES_STATE_VALUE_H
 
