@@ -36,8 +36,35 @@ static void a_user_wastes_ten_seconds_and_then_a_tenth(void **state)
     assert_false(sk_runaways_is_throttled(&all, &env, 3));
 }
 
+static void changing_calls_do_not_escape_and_sound_ones_go_on(void **state)
+{
+    world w;
+    connection client;
+    sk_node_config config;
+    world_prepare(&config);
+    world_open(&w, &config);
+    sk_node_host_ops ops = host_ops;
+    ops.cpu_time = read_used;
+    w.host.ops = &ops;
+    connect_client(&w, &client, "127.0.0.1:1");
+    assert_string_equal(ask(&w, &client, "SETRANGE big 299999 x"), ":300000\r\n");
+    used_per_look = 10 * SK_MS;
+    for (int i = 0; i < 8; i++) {
+        char call[200];
+        snprintf(call, sizeof call, "EVAL \"redis.call('GET','big') while ARGV[1]=='0' do end return 1\" 0 %d %d",
+                 i % 2, i);
+        sk_ns before = used;
+        assert_non_null(strstr(ask(&w, &client, call), i % 2 ? ":1" : "the script was stopped"));
+        assert_true(i ? used - before < 150 * SK_MS : used - before > 20 * SK_S);
+    }
+    used_per_look = 0;
+    disconnect(&w, &client);
+    world_close(&w);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_user_wastes_ten_seconds_and_then_a_tenth)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_user_wastes_ten_seconds_and_then_a_tenth),
+                                       cmocka_unit_test(changing_calls_do_not_escape_and_sound_ones_go_on)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
