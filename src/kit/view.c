@@ -83,6 +83,7 @@ static void read_space(const sk_resp_value *row, sk_space_view *out)
         .possible_gaps = number_of(row, "possible_gaps"),
         .gap_after_ms = number_of(row, "gap_after_ms"),
         .bytes = number_of(row, "bytes"),
+        .recovering = number_of(row, "recovering") != 0,
         .serving = number_of(row, "serving") != 0,
         .readable = number_of(row, "serving") != 0 || number_of(row, "readable") != 0,
     };

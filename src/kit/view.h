@@ -31,6 +31,7 @@ typedef struct sk_space_view {
     uint64_t first, last, committed, applied, snapshot_position;
     uint64_t clock_ms, keys, bytes;
     sk_history_view history;              // valid if it has a limit or files
+    bool recovering;                      // it has lost records, and is not refilled yet
     bool serving;                         // takes writes, and reads
     bool readable;                        // serves reads in the default READMODE
     bool loses_any_key;                   // at any time, as a cache does

@@ -209,6 +209,7 @@ static json_t *space_json(const sk_space_view *space)
         "snapshot_position", (json_int_t)space->snapshot_position, "clock_ms", (json_int_t)space->clock_ms, "keys",
         (json_int_t)space->keys, "bytes", (json_int_t)space->bytes, "serving", space->serving, "writable",
         space->serving, "readable", space->readable, "why", space->why, "loss_window", space->loss_window);
+    json_object_set_new(object, "recovering", json_boolean(space->recovering));
     json_object_set_new(object, "possible_gaps", json_integer((json_int_t)space->possible_gaps));
     json_object_set_new(object, "gap_after_ms", json_integer((json_int_t)space->gap_after_ms));
     sk_cli_history_json(&space->history, object);

@@ -122,10 +122,11 @@ typedef struct survivor {
 static survivor survivor_of(const json_t *node)
 {
     survivor one = {0};
-    const json_t *spaces = json_object_get(node, "spaces"), *troubles = json_object_get(node, "troubles");
+    const json_t *spaces = json_object_get(node, "spaces");
     if (!strcmp(sk_ask_text(node, "role"), "witness")) return one;
     for (size_t i = 0; i < json_array_size(spaces); i++) {
         const json_t *space = json_array_get(spaces, i);
+        one.is_damaged |= json_is_true(json_object_get(space, "recovering"));
         if (strcmp(sk_ask_text(space, "name"), "default") != 0) continue;
         one.id = sk_ask_number(node, "id");
         one.term = sk_ask_number(space, "epoch");
@@ -133,8 +134,6 @@ static survivor survivor_of(const json_t *node)
         one.committed = sk_ask_number(space, "committed");
         one.knows_committed = one.committed > sk_ask_number(space, "snapshot_position");
     }
-    for (size_t i = 0; i < json_array_size(troubles); i++)
-        one.is_damaged |= sk_setup_matches(json_string_value(json_array_get(troubles, i)), "^it has lost records");
     return one;
 }
 
