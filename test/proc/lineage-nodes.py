@@ -8,7 +8,7 @@ import signal
 import subprocess
 
 from harness import SKEIND, check, expect, run, wait_for
-from nodes import Nodes, skein
+from nodes import Nodes, fields, skein
 
 
 def info(site, number):
@@ -80,6 +80,38 @@ def a_write_without_a_leader_counts(site):
     await_standing(site, (1, 2, 3), "contested", "two_sites")
 
 
+def restart_alone_after_a_recovery(site):
+    skein("recover", "--dir", site.path(3), "--force")
+    site.start(3)
+    site.start(1)
+    await_standing(site, (1,), "retired", "site_succeeded")
+
+
+def a_lone_survivor_tells_of_newer_data(site):
+    """It has no majority, so it never applies its log."""
+    site.end(3)
+    wait_for("a leader", lambda: site.spaces(1)["default"]["leader"] in (1, 2))
+    site.call(1, "SET", "k", "newer")
+    site.end(1)
+    site.end(2)
+    restart_alone_after_a_recovery(site)
+    await_standing(site, (3,), "present", "retired_ahead")
+    await_standing(site, (1,), "retired", "retired_ahead")
+    site.end(1, signal.SIGTERM)
+    skein("recover", "--dir", site.path(1), "--force", "--rehearse")
+    site.start(1)
+    expect(site.call(1, "GET", "k"), b"newer")
+
+
+def one_without_newer_data_retires_quietly(site):
+    for number in 1, 2, 3:
+        site.end(number)
+    restart_alone_after_a_recovery(site)
+    wait_for("it has given up on a leader", lambda: fields(site.call(1, "NODE", "STATUS"))["uptime_ms"] > 12000, 60, 0.5)
+    for number in 1, 3:
+        check("retired_ahead" not in info(site, number)["troubles"], f"node {number} raises an alarm")
+
+
 def a_recovered_copy_ends_no_site(site):
     site.end(3, signal.SIGTERM)
     shutil.copytree(site.path(3), site.path(4))
@@ -129,6 +161,7 @@ def an_image_wins_no_tie() -> None:
 def main():
     an_image_wins_no_tie()
     for part in (only_a_restore_that_says_so_succeeds, a_restore_promises_only_what_holds, a_write_without_a_leader_counts,
+                 a_lone_survivor_tells_of_newer_data, one_without_newer_data_retires_quietly,
                  a_recovered_copy_ends_no_site, a_replaced_card_stays_out):
         with Nodes() as site:
             fill(site)

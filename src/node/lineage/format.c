@@ -2,7 +2,7 @@
 
 enum { TWO_VARINTS = 2 * SK_VARINT_SIZE_MAX };
 
-_Static_assert(10 + SK_RUNS_MAX * TWO_VARINTS + SK_NODES_MAX * (9 + TWO_VARINTS) + SK_REPLACED_MAX * 9 +
+_Static_assert(11 + SK_RUNS_MAX * TWO_VARINTS + SK_NODES_MAX * (9 + TWO_VARINTS) + SK_REPLACED_MAX * 9 +
                        SK_ANCESTORS_MAX * (26 + SK_FORK_SPACES_MAX * (4 + TWO_VARINTS)) <=
                    SK_HELLO_LINEAGE_MAX,
                "it fits into a hello");
@@ -46,6 +46,7 @@ void sk_lineage_hello_write(const sk_lineage_hello *hello, sk_buffer *out)
     sk_sightings_write(&hello->sightings, out);
     sk_replaced_write(&hello->replaced, out);
     sk_ancestry_write(&hello->ancestry, out);
+    if (hello->is_ahead) sk_write_u8(out, true);
 }
 
 void sk_lineage_hello_read(sk_slice bytes, sk_lineage_hello *out)
@@ -56,4 +57,5 @@ void sk_lineage_hello_read(sk_slice bytes, sk_lineage_hello *out)
     if (!sk_runs_read(&out->runs, &reader) || !sk_sightings_read(&out->sightings, &reader) ||
         !sk_replaced_read(&out->replaced, &reader) || !sk_ancestry_read(&out->ancestry, &reader))
         *out = (sk_lineage_hello){0};
+    else out->is_ahead = sk_read_u8(&reader) != 0;
 }

@@ -27,6 +27,7 @@ typedef struct sk_lineage_hello {
     sk_sightings sightings;
     sk_replaced replaced;
     sk_ancestry ancestry;
+    bool is_ahead; // see sk_lineage_is_retired_ahead
 } sk_lineage_hello;
 
 void sk_lineage_record_write(const sk_lineage_record *record, sk_buffer *out);

@@ -10,6 +10,8 @@ static const sk_ns aging_time = 2 * SK_S;
 static const sk_ns asking_time = 5 * SK_S;
 // A link that has been silent for longer may lead to a node that is gone.
 static const sk_ns idle_silence = 2 * SK_S;
+// Machines that start together have elected a leader by then.
+static const sk_ns electing_time = 10 * SK_S;
 
 // ---- The record ----
 
@@ -144,6 +146,24 @@ static bool has_gone_on(const sk_lineage *lineage, bool with_snapshots)
             return true;
     }
     return has_survivor(lineage);
+}
+
+// Such a node stays retired: it could serve nobody, and would only compete for the virtual IP.
+bool sk_lineage_is_retired_ahead(const sk_lineage *lineage)
+{
+    const sk_spaces *spaces = lineage->engines->spaces;
+    const sk_successor *successor = &lineage->record.successor;
+    if (!sk_successor_retires(successor) || !successor->fork.survivor) return false;
+    if (lineage->env->now < lineage->env->started + electing_time) return false;
+    for (size_t i = SK_SPACE_DEFAULT; i < spaces->count; i++) {
+        const sk_space *space = spaces->list[i];
+        const sk_status *status = &space->status;
+        if (!has_order(space) || space->protocol->refuses.leader || status->role == SK_ROLE_WITNESS) continue;
+        if (status->leader || status->last <= space->applied) continue; // has_gone_on sees its entries
+        uint64_t term = sk_protocol_trusts_leader(space->protocol) ? status->epoch : 0;
+        if (sk_site_fork_lacks(&successor->fork, (sk_fork_point){space->id, term, status->last})) return true;
+    }
+    return false;
 }
 
 static void spread_successor(sk_lineage *lineage)

@@ -8,7 +8,7 @@
 // Invariants
 //   L1  a run and a batch are reported only once they are on this node's disk
 //   L2  a node gives up its mark or retires on evidence, never because somebody is silent
-//   L3  a succeeded site goes on voting and applying its log, so it always finds out whether it has gone on
+//   L3  a succeeded site goes on voting and applying its log, so with a leader it finds out whether it has gone on
 //   L4  a peer's progress causes no write, and our own no packet: both go along with others
 #ifndef SK_NODE_LINEAGE_LINEAGE_H
 #define SK_NODE_LINEAGE_LINEAGE_H
@@ -37,6 +37,7 @@ typedef struct sk_lineage {
     uint64_t lost_at;               // where the default space was when that number last fell
     sk_ns successor_since;
     sk_ns contested_until;
+    sk_ns ancestor_ahead_until;          // a retired node of an ancestor has said that it is ahead
     sk_ns unsure_until;                  // SK_NEVER: it has not reached a majority yet; 0: it is sure
     sk_lineage_link links[SK_NODES_MAX]; // by slot
 } sk_lineage;
@@ -51,6 +52,8 @@ void sk_lineage_report(sk_lineage *lineage); // before the log and the peers' qu
 sk_ns sk_lineage_deadline(const sk_lineage *lineage);
 void sk_lineage_stop(sk_lineage *lineage);               // a clean stop begins
 bool sk_lineage_must_restart(const sk_lineage *lineage); // to draw a new mark
+// It is retired, but has entries that the recovery lacks, and no leader to tell whether they count.
+bool sk_lineage_is_retired_ahead(const sk_lineage *lineage);
 
 void sk_lineage_link_up(sk_lineage *lineage, const sk_peer *peer);
 void sk_lineage_receive(sk_lineage *lineage, const sk_peer *peer, sk_slice payload);

@@ -24,7 +24,8 @@ void sk_lineage_greet(const sk_lineage *lineage, sk_hello *hello)
                             .runs = lineage->record.runs,
                             .sightings = lineage->record.sightings,
                             .replaced = sk_lineage_past(lineage)->replaced,
-                            .ancestry = sk_lineage_past(lineage)->ancestry};
+                            .ancestry = sk_lineage_past(lineage)->ancestry,
+                            .is_ahead = sk_lineage_is_retired_ahead(lineage)};
     sk_buffer bytes = {0};
     sk_lineage_hello_write(&own, &bytes);
     memcpy(hello->lineage, bytes.data, bytes.size);
@@ -45,6 +46,7 @@ static void meet_other_site(sk_lineage *lineage, uint64_t founding, const sk_hel
     bool is_ancestor = sk_ancestry_find(own, hello->cluster, hello->founding) != NULL;
     bool is_rival = is_ancestor ? said->knows_successor : us || sk_ancestries_meet(own, &said->ancestry);
     if (is_rival && said->acts) lineage->contested_until = lineage->env->now + rival_memory;
+    if (is_ancestor && said->is_ahead) lineage->ancestor_ahead_until = lineage->env->now + rival_memory;
 }
 
 static bool is_outdated(const sk_lineage *lineage, const sk_hello *hello, const sk_lineage_hello *said)

@@ -237,6 +237,9 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_site_succeeded: return sk_successor_retires(&node->cluster.lineage.record.successor);
     case SK_TROUBLE_disk_replaced: return node->cluster.lineage.record.is_replaced;
     case SK_TROUBLE_two_sites: return node->members.standing == SK_STANDING_CONTESTED;
+    case SK_TROUBLE_retired_ahead:
+        return node->env.now < node->cluster.lineage.ancestor_ahead_until ||
+               sk_lineage_is_retired_ahead(&node->cluster.lineage);
     case SK_TROUBLE_signing_key_missing: return any_space(node, lacks_signing_key);
     case SK_TROUBLE_COUNT: break;
     }

@@ -93,7 +93,9 @@
       "it lacks its signing key, so a pbft or chain space counts it as faulty, and may not survive "                   \
       "another loss: see 'A lost key' in docs/programming/pbft.md")                                                    \
     X(clock_behind, "the clocks show a date before the site's last write, so the site counts on by itself. Check "     \
-                    "it with date. Only if it is right, run: sudo skein time confirm --force now")
+                    "it with date. Only if it is right, run: sudo skein time confirm --force now")                     \
+    X(retired_ahead, "a retired machine may have writes that the recovery lacks. Look at them before you erase it or " \
+                     "add it anew: see 'Retired machines' in docs/manual/recovery.md")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,
