@@ -84,6 +84,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     node->access.copier = &sk_mqtt_copier;
     sk_broker_init(&node->broker, &node->engines, &node->access, &node->notifier.subscribers);
     sk_devices_init(&node->devices, &node->broker);
+    node->login_snapshots = (sk_login_snapshots){.devices = &node->devices, .users = &node->users.table};
     sk_rules_init(&node->rules, &node->engines, (sk_health_finder){sk_health_alarms_find});
     sk_policy_makers_init(&node->policy_makers, &node->spaces);
     sk_clients_speak(&node->clients, &sk_mqtt_dialect, &node->broker);
@@ -110,6 +111,7 @@ void sk_node_close(sk_node *node)
     sk_clients_deinit(&node->clients); // first, because their waits may use the spaces
     sk_broker_deinit(&node->broker);
     sk_devices_deinit(&node->devices);
+    sk_login_snapshots_deinit(&node->login_snapshots);
     sk_lead_deinit(&node->lead);
     sk_cluster_deinit(&node->cluster);
     sk_access_deinit(&node->access);
@@ -307,6 +309,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_broker_end_turn(&node->broker);
     sk_notifier_turn(&node->notifier);
     sk_sentinel_turn(node);
+    sk_login_snapshots_turn(&node->login_snapshots);
 
     // Long work, a slice of each.
     bool more = sk_router_work(&node->router);
@@ -329,6 +332,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
     at = sk_earlier(at, sk_broker_deadline(&node->broker));
     at = sk_earlier(at, sk_devices_deadline(&node->devices));
+    at = sk_earlier(at, sk_login_snapshots_deadline(&node->login_snapshots));
     at = sk_earlier(at, sk_rules_deadline(&node->rules));
     at = sk_earlier(at, sk_policy_makers_deadline(&node->policy_makers));
     at = sk_earlier(at, sk_health_deadline(&node->health));

@@ -141,18 +141,6 @@ static bool lacks_data(sk_node_call *call, sk_backup_choice choice)
     return false;
 }
 
-// It changes whenever a login may have. The registry's own hash also changes with each report of a device, so that is
-// only for a node that is not told of changes.
-static uint64_t stamp_of_logins(const sk_node *node)
-{
-    const sk_broker *broker = &node->broker;
-    const uint64_t parts[] = {node->users.table.version, broker->attachment.id,
-                              broker->attachment.id ? node->devices.changes
-                                                    : broker->keyspace->metadata.content[SK_TABLE_DEVICES],
-                              sk_device_row_count(broker->keyspace, SK_DEVICE_ROWS(INVITATION))};
-    return sk_hash64(0, parts, sizeof parts) >> 1 | 1;
-}
-
 // BACKUP LOGINS stamp
 void sk_node_run_backup_logins(sk_node_call *call)
 {
@@ -161,13 +149,13 @@ void sk_node_run_backup_logins(sk_node_call *call)
     if (refuses_as_witness(call) || lacks_data(call, (sk_backup_choice){.only = sk_slice_text("default")})) return;
     if (!sk_number_parse(call->argv[2], &stamp)) {
         sk_reply_error(&call->reply, SK_ERR_NOT_INTEGER);
-    } else if ((uint64_t)stamp == stamp_of_logins(node)) {
+    } else if ((uint64_t)stamp == sk_logins_stamp(&node->devices, &node->users.table)) {
         sk_reply_null(&call->reply);
     } else {
         sk_buffer ids = {0};
         sk_login_list(&node->users.table, node->broker.keyspace, &ids);
         sk_reply_map(&call->reply, 7);
-        sk_pair_integer(&call->reply, "stamp", stamp_of_logins(node));
+        sk_pair_integer(&call->reply, "stamp", sk_logins_stamp(&node->devices, &node->users.table));
         sk_pair_integer(&call->reply, "users", node->users.table.version);
         sk_pair_integer(&call->reply, "term", node->broker.home->applied_epoch);
         sk_pair_integer(&call->reply, "position", node->broker.home->applied);

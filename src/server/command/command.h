@@ -18,6 +18,7 @@
 #include "node/commit/recovery.h"
 #include "node/lead/lead.h"
 #include "site/registry/node/devices.h"
+#include "site/registry/node/login_snapshots.h"
 #include "site/rules/node/rules.h"
 #include "site/series/node/makers.h"
 #include "site/broker/node/state.h"
@@ -108,6 +109,7 @@ struct sk_node {
     sk_access access;
     sk_broker broker;
     sk_devices devices;
+    sk_login_snapshots login_snapshots;
     sk_rules rules;
     sk_policy_makers policy_makers;
     sk_cluster cluster;

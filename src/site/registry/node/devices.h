@@ -4,6 +4,7 @@
 //   devices.c    the hooks; which messages need an entry; INFO and metrics
 //   login.h      who a device is, and which topics are its own
 //   kept.h       logins for a node that restarts while it is cut off
+//   login_snapshots.h  keeps an ended login out when the only log is damaged
 //   presence.h   which changes of presence to log, and when
 //   gateways.h   the Zigbee2MQTT gateways here, and asking them for their states
 //   visits.h     each device's last connections

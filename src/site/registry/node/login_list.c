@@ -176,8 +176,8 @@ static void visit_devices(login_walk *walk, sk_keyspace *keyspace)
 void sk_login_list(sk_user_table *users, sk_keyspace *keyspace, sk_buffer *set)
 {
     login_walk walk = {.listed = set};
-    visit_users(&walk, users, 0);
-    visit_devices(&walk, keyspace);
+    if (users) visit_users(&walk, users, 0);
+    if (keyspace) visit_devices(&walk, keyspace);
     sk_login_set_sort(set);
 }
 

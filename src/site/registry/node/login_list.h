@@ -8,7 +8,7 @@
 #include "acl/user.h"
 #include "redis/keyspace/data.h"
 
-void sk_login_list(sk_user_table *users, sk_keyspace *keyspace, sk_buffer *set); // changes neither
+void sk_login_list(sk_user_table *users, sk_keyspace *keyspace, sk_buffer *set); // changes neither; either may be NULL
 
 // These are for a state that no node runs. They end the logins of the set, and append a line for each to `report`.
 // `now_ms` is as for sk_user_remove.
