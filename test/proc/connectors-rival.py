@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 
@@ -14,6 +15,7 @@ from nodes import skein
 
 ADDRESSES = {"four": "192.0.2.5", "six": "2001:db8::5"}
 OLD, NEW = 1, 2
+DISCARD_PORT, MQTT_PORT = 9, 1883
 CLONE_NEWNET = 0x40000000
 libc, namespaces = ctypes.CDLL(None), {}
 
@@ -68,13 +70,15 @@ def wait_held(number):
     wait_for(f"machine {number} has the addresses", lambda: held(number) == 2, 90, 0.2)
 
 
-def ignore_host_that_serves_nothing(sites):
-    """To the site, a router with proxy ARP looks the same."""
+def ignore_host_that_is_no_site(sites, *ports):
     sites.switch_off(OLD)
     ip(NEW, "address add 192.0.2.5/32 dev lan; address add 2001:db8::5/128 dev lan nodad")
+    listeners = [socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True) for port in ports]
     sites.boot(OLD)
     sites.wait_words(OLD, "another host answers")
     check(held(OLD) == 2, "it has taken them")
+    for listener in listeners:
+        listener.close()
     ip(NEW, "address del 192.0.2.5/32 dev lan; address del 2001:db8::5/128 dev lan")
 
 
@@ -126,11 +130,13 @@ def main():
     ip(OLD, f"link add name lan type veth peer name lan netns /proc/{os.getpid()}/fd/{namespaces[NEW]}")
     for number in NEW, OLD:
         ip(number, f"link set lo up; link set lan up; address add 192.0.2.{number}/24 dev lan; address add 2001:db8::{number}/64 dev lan nodad")
-    with Sites(1, lambda number: ("--bind", "::", "--allow-open", "yes")) as sites:
+    with Sites(1, lambda number: ("--bind", "::", "--allow-open", "yes", "--mqtt-port", str(MQTT_PORT))) as sites:
         for name, address in ADDRESSES.items():
             sites.skein("connector", "add", name, "address", address)
         wait_held(OLD)
-        ignore_host_that_serves_nothing(sites)
+        ignore_host_that_is_no_site(sites)  # a router with proxy ARP
+        ignore_host_that_is_no_site(sites, MQTT_PORT)  # the former broker
+        ignore_host_that_is_no_site(sites, DISCARD_PORT, MQTT_PORT, sites.base)  # a router that intercepts every port
         leave_address_to_successor(sites)
         give_back_after_outage(sites)
         give_way_after_booting_first(sites)

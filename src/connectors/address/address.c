@@ -180,8 +180,8 @@ static void let_go(sk_connector *connector)
 static bool waits_for_rival(sk_connector *connector)
 {
     floating_job *job = connector->state;
-    job->rival.ports[0] = (uint16_t)strtoul(connector->node.port, NULL, 10);
-    job->rival.ports[1] = (uint16_t)strtoul(connector->mqtt.port, NULL, 10);
+    job->rival.client_port = (uint16_t)strtoul(connector->node.port, NULL, 10);
+    job->rival.mqtt_port = (uint16_t)strtoul(connector->mqtt.port, NULL, 10);
     job->rival.site_is_replaced = sk_connector_is_site_replaced(connector);
     if (job->holding && sk_rival_step_aside(&job->rival, &job->stranger, sk_client_now())) {
         let_go(connector);

@@ -8,6 +8,9 @@
 
 #include "connectors/address/tenure.h"
 
+enum { UNSERVED, CLIENT, MQTT }; // the sockets
+enum { DISCARD_PORT = 9 };
+
 static const sk_ns reply_patience = 600 * SK_MS; // A host on Wi-Fi may doze for some beacons.
 static const sk_ns dial_patience = 1500 * SK_MS; // It covers one lost segment.
 static const sk_ns gone_after = 10 * SK_S;       // The rival's own failover takes less.
@@ -22,32 +25,49 @@ static bool is_within(sk_ns at, sk_ns span, sk_ns now)
 
 static void hang_up(sk_rival_watch *watch)
 {
-    while (watch->socket_count) close(watch->sockets[--watch->socket_count]);
+    for (size_t i = 0; watch->has_dialled && i < SK_RIVAL_DIALS; i++) {
+        if (watch->sockets[i] >= 0) close(watch->sockets[i]);
+    }
+    watch->has_dialled = false;
 }
 
-static void dial(sk_rival_watch *watch, const sk_floating *address, uint16_t port)
+static int dial(const sk_floating *address, uint16_t port)
 {
     struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
     struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = four.sin_port};
     memcpy(&four.sin_addr, address->bytes, sizeof four.sin_addr);
     memcpy(&six.sin6_addr, address->bytes, sizeof six.sin6_addr);
     int fd = port ? socket(address->family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0) : -1;
-    if (fd < 0) return;
+    if (fd < 0) return -1;
     int result = setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, address->device, (socklen_t)strlen(address->device));
     if (!result)
         result = address->family == AF_INET ? connect(fd, (const struct sockaddr *)&four, sizeof four)
                                             : connect(fd, (const struct sockaddr *)&six, sizeof six);
-    if (!result || errno == EINPROGRESS) watch->sockets[watch->socket_count++] = fd;
-    else close(fd);
+    if (!result || errno == EINPROGRESS) return fd;
+    close(fd);
+    return -1;
+}
+
+// A firewall may hide the successor's client port. Only a site that knows of one takes any broker for it.
+static void dial_all(sk_rival_watch *watch, const sk_floating *address)
+{
+    hang_up(watch);
+    watch->sockets[UNSERVED] = dial(address, DISCARD_PORT);
+    watch->sockets[CLIENT] = dial(address, watch->client_port);
+    watch->sockets[MQTT] = watch->site_is_replaced ? dial(address, watch->mqtt_port) : -1;
+    watch->has_dialled = true;
+}
+
+static bool is_connected(int fd)
+{
+    struct pollfd item = {.fd = fd, .events = POLLOUT};
+    return poll(&item, 1, 0) > 0 && item.revents == POLLOUT;
 }
 
 static bool is_accepted(const sk_rival_watch *watch)
 {
-    for (unsigned i = 0; i < watch->socket_count; i++) {
-        struct pollfd item = {.fd = watch->sockets[i], .events = POLLOUT};
-        if (poll(&item, 1, 0) > 0 && item.revents == POLLOUT) return true;
-    }
-    return false;
+    return watch->has_dialled && (is_connected(watch->sockets[CLIENT]) || is_connected(watch->sockets[MQTT])) &&
+           !is_connected(watch->sockets[UNSERVED]);
 }
 
 enum sk_rival_verdict sk_rival_look(sk_rival_watch *watch, sk_stranger_watch *stranger, const sk_floating *address,
@@ -66,8 +86,7 @@ enum sk_rival_verdict sk_rival_look(sk_rival_watch *watch, sk_stranger_watch *st
         hang_up(watch);
     }
     if (is_answered && now >= watch->dial_at) {
-        hang_up(watch);
-        for (size_t i = 0; i < SK_RIVAL_PORTS; i++) dial(watch, address, watch->ports[i]);
+        dial_all(watch, address);
         watch->dial_at = now + dial_patience;
     }
     if (is_answered && is_within(watch->accepted_at, gone_after, now)) return SK_RIVAL_FOUND;

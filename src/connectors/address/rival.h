@@ -1,7 +1,8 @@
 // Keeps a site from taking its address from another site, such as its successor (RFC 5227, section 2.1).
 //
-// A *rival* is a host that answers for the address, and accepts a connection there at one of this node's ports. A router
-// with proxy ARP accepts none, and a member that hangs has lost the address before the first attempt.
+// A *rival* is a host that answers for the address, and accepts a connection there at this node's client port, but not at
+// every port. So a router with proxy ARP is none, even if it intercepts connections, and neither is another broker. A member
+// that hangs has lost the address before the first attempt.
 //
 //   R1  A site that has not held the address since this process started waits while there is a rival.
 //   R2  Any other takes it without looking, so that a failover is never delayed, unless the site is replaced.
@@ -12,18 +13,18 @@
 
 #include "connectors/address/stranger.h"
 
-enum { SK_RIVAL_PORTS = 2 };
+enum { SK_RIVAL_DIALS = 3 };
 
-// Zero it at first. The caller keeps the first three fields true.
+// Zero it at first. The caller keeps the first four fields true.
 typedef struct sk_rival_watch {
-    uint16_t ports[SK_RIVAL_PORTS]; // 0: none
+    uint16_t client_port, mqtt_port; // 0: none
     bool site_has_held;
     bool site_is_replaced; // as its backups show
 
     // private
     sk_ns began_at, dial_at, accepted_at, stepped_aside_at;
-    int sockets[SK_RIVAL_PORTS];
-    unsigned socket_count;
+    int sockets[SK_RIVAL_DIALS]; // -1: not dialled
+    bool has_dialled;
 } sk_rival_watch;
 
 enum sk_rival_verdict { SK_RIVAL_NONE, SK_RIVAL_UNSURE, SK_RIVAL_FOUND };
