@@ -207,7 +207,7 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
     }
     size_t after = fork->ops->memory(fork), change = after > before ? after - before : before - after;
     bool large = run.keyspace->outgrew || run.read_size > READ_SIZE_LARGE || (!several && change > CHANGE_LARGE);
-    if (setup->too_large)
+    if (setup->too_large && !setup->is_throttled)
         *setup->too_large =
             run.cancelled && large && !sk_is_locked_reply(sk_buffer_slice(&run.error)) && sk_eval_is_needed(request);
     if (verbatim || (run.cancelled && !sk_eval_is_needed(request))) { // ordered as it came

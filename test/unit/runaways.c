@@ -58,6 +58,16 @@ static void changing_calls_do_not_escape_and_sound_ones_go_on(void **state)
         assert_true(i ? used - before < 150 * SK_MS : used - before > 20 * SK_S);
     }
     used_per_look = 0;
+
+    // A long command gets no second run now, so what follows it must not take effect either.
+    assert_string_equal(ask(&w, &client, "EVAL \"for i=1,20000 do redis.call('SADD','new',i) end return 1\" 0"),
+                        ":1\r\n");
+    ask(&w, &client, "MULTI");
+    ask(&w, &client, "SCARD new");
+    ask(&w, &client, "SORT new STORE archive");
+    ask(&w, &client, "DEL new");
+    assert_non_null(strstr(ask(&w, &client, "EXEC"), "-EXECABORT"));
+    assert_string_equal(ask(&w, &client, "SCARD new"), ":20000\r\n");
     disconnect(&w, &client);
     world_close(&w);
 }

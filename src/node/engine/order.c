@@ -165,7 +165,7 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     sk_script_owner owner = {space, envelope};
     sk_eval_setup setup = setup_of(space, &owner, batch->machine);
     setup.is_throttled = sk_runaways_is_throttled(&space->scripts.runaways, engine->env, envelope->caller.user);
-    if (envelope->level >= SK_LEVEL_3 && !setup.is_throttled) setup.too_large = &space->scripts.first_is_long;
+    if (envelope->level >= SK_LEVEL_3) setup.too_large = &space->scripts.first_is_long;
     uint64_t work = batch->machine->work;
     bool reusable = sk_eval(&setup, envelope->command, &space->reply);
     engine->all->ordered_work += batch->machine->work - work;
