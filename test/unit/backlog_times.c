@@ -54,11 +54,22 @@ static const story stories[] = {
     {"one alarm under a lead, long step", "xo.=.g=O.G.L.h!c..+C.1h", false},
     {"one alarm under a lead, which lasts", "xo.=.g=O.G.L.h!C.1", false},
     {"second cut while the backlog is ahead", "xo.=.O.L.og_GO.h!C", true},
+    {"roaming probe, cool backlog", "xo.=.Orh..lwCwwwwww?1", true},
+    {"roaming probe, cool backlog of a brief cut", "xo......Orh.lwwwwwwwww?Cwwww?1", true},
+    {"roaming probe, cool backlog beyond the guess", "xo=.Orh..lwwwwww?C.1", false},
+    {"roaming probe, cool again under the guess", "xo.=.Orh.rLc..+hC", true},
+    {"roaming probe, cool again after it", "xo.=.Orh..lwCc..+h", true},
+    {"roaming probe, hot backlog", "xo.=.Or.rh.lwwww?C", true},
+    {"roaming probe, hot backlog, confirmed at once", "xo.=.Or.rh.lwCwww?", true},
+    {"roaming probe, backlog starts no fan", "fxo.=.h.Orc..lwCwwwwwws~sh..S", true},
+    {"roaming probe, backlog of a brief cut starts no fan", "fxo.h.....Orc.lwwwwwwwwwsCwwwwsh..S", true},
+    {"roaming probe, backlog stops a fan", "fxo.=.Orh..Src.lwCwwwwsh", true},
 };
 
 typedef struct boiler {
     site *s;
     bool is_off[NODES + 1], is_cut, is_hot;
+    bool is_away, has_roamed; // the probe, to another node
     size_t count;
     int64_t true_ms[READINGS_MAX];
 } boiler;
@@ -75,7 +86,7 @@ static void report(boiler *b, int count)
         if (b->is_off[GATEWAY]) continue;
         char value[24];
         snprintf(value, sizeof value, "%zu", b->count + (b->is_hot ? HOT : 0));
-        join(b->s, probe, GATEWAY, false, 0);
+        join(b->s, probe, b->is_away ? 1 : GATEWAY, false, 0);
         uint32_t before = probe->pubacks;
         assert_true(b->count < READINGS_MAX);
         b->true_ms[b->count++] = group_wall_ms(&b->s->g);
@@ -141,6 +152,29 @@ static void assert_fired_once(site *s)
     }
 }
 
+static void add_fans(site *s)
+{
+    static const char *const setup[] = {
+        "DEVICE ADD fan1",
+        "DEVICE ADD fan2",
+        "DEVICE ENTITY fan1 switch COMMAND cmnd/fan1 SEND on ON SEND off OFF",
+        "DEVICE ENTITY fan2 switch COMMAND cmnd/fan2 SEND on ON SEND off OFF",
+        "MQTT LINK cmnd/fan1 STREAM fan1 MAXLEN 1000",
+        "MQTT LINK cmnd/fan2 STREAM fan2 MAXLEN 1000",
+        "RULE CREATE fan1 WHEN 't > 999' TO fans DESIRE fan1 '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'",
+        "RULE CREATE fan2 WHEN 'max(t) > 999' TO fans DESIRE fan2 '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'"};
+    for (size_t i = 0; i < sizeof setup / sizeof *setup; i++) (void)say(s, setup[i]);
+    run(s, SK_S);
+}
+
+static void assert_fans(site *s, bool are_on)
+{
+    for (int i = 0; i < 2; i++) {
+        bool is_on = strstr(say(s, i ? "XREVRANGE fan2 + - COUNT 1" : "XREVRANGE fan1 + - COUNT 1"), "\r\nON\r\n");
+        if (is_on != are_on) fail_msg("fan %d is %s", i + 1, is_on ? "on" : "off");
+    }
+}
+
 static void happen(boiler *b, char event)
 {
     switch (event) {
@@ -158,6 +192,13 @@ static void happen(boiler *b, char event)
         report(b, 1);
         break;
     case 'C': confirm(b->s); break;
+    case 'r':
+        b->is_away = !b->is_away;
+        b->has_roamed = true;
+        break;
+    case 'f': add_fans(b->s); break;
+    case 's':
+    case 'S': assert_fans(b->s, event == 'S'); break;
     case 'h': b->is_hot = true; break;
     case 'c': b->is_hot = false; break;
     case 'w': run(b->s, 10 * SK_S); break;
@@ -180,17 +221,21 @@ static void happen(boiler *b, char event)
 static void assert_times(boiler *b, bool may_have_notes)
 {
     int64_t last_ms = 0;
+    bool is_found[READINGS_MAX] = {0};
     for (size_t i = 0; i < b->count; i++) {
         char line[100];
         snprintf(line, sizeof line, "TS.RANGE t{topic=edge/t} %" PRId64 " + COUNT 1", last_ms + 1);
         const char *sample = strchr(say(b->s, line), ':');
         assert_non_null(sample);
-        assert_int_equal(strtoul(strchr(sample, '+') + 1, NULL, 10) % HOT, i);
+        size_t n = strtoul(strchr(sample, '+') + 1, NULL, 10) % HOT;
+        if (!b->has_roamed || !may_have_notes) assert_int_equal(n, i);
+        assert_true(n < b->count && !is_found[n]);
+        is_found[n] = true;
         last_ms = strtoll(sample + 1, NULL, 10);
-        if (llabs(last_ms - b->true_ms[i]) < 2000) continue;
+        if (llabs(last_ms - b->true_ms[n]) < 2000) continue;
         snprintf(line, sizeof line, "TS.RANGE t{topic=edge/t} %" PRId64 " %" PRId64 " NOTES", last_ms, last_ms);
         if (!may_have_notes || !strstr(say(b->s, line), "not sure of the time"))
-            fail_msg("reading %zu is off by %" PRId64 " ms", i, last_ms - b->true_ms[i]);
+            fail_msg("reading %zu is off by %" PRId64 " ms", n, last_ms - b->true_ms[n]);
     }
 }
 

@@ -203,7 +203,9 @@ static void follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_inpu
     if (heard_ms + SK_STALE_SETTLES_MS <= look->wall_ms && sk_stale_reading_settles(reading, look->wall_ms))
         input->is_stale = false;
     input->is_stale |= input->guess.is_stale;
-    if (before->is_stale && !input->is_stale && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
+    bool is_trusted_again =
+        (before->is_stale && !input->is_stale) || (before->guess.is_unordered && !input->guess.is_unordered);
+    if (is_trusted_again && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 
 static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input,

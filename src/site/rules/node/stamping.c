@@ -5,6 +5,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/stale.h"
+#include "site/series/state/restamp.h"
 
 // The sample has arrived at most `waited_ms` ago. One that is late by either time says nothing of its clock.
 static void note(const sk_wall *wall, sk_watched_input *input, uint64_t time, uint64_t waited_ms)
@@ -35,6 +36,7 @@ static void follow_guess(const sk_space *space, sk_watched_input *input, const s
     input->guess = (sk_input_guess){.settles_in_ms = sk_minus(clock.settles_at, clock_ms),
                                     .present_time = sk_device_clock_outranking(&clock),
                                     .has_offset = clock.offset_ms != 0,
+                                    .is_unordered = keyspace && sk_restamp_is_unordered(keyspace, input->key, newest),
                                     .is_stale = sk_device_clock_is_stale(&clock),
                                     .ends_nothing = sk_device_clock_ends_nothing(&clock)};
 }

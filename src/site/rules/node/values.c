@@ -200,6 +200,11 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     } else if (is_missing && rule->for_ms && selector->is_input && !selector->counts && is_cut_off(look, input)) {
         doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut must not begin FOR anew
     }
+    // Also while it is missing, since its last value may stand for it.
+    if (input->guess.is_unordered && !input->is_idle) {
+        if (!sk_rule_protects(rule)) doubts.flags |= SK_DOUBT_UNORDERED;
+        if (sk_rule_protects(rule) || !sk_rule_rests_stopped(rule)) doubts.flags |= SK_DOUBT_CLOCK;
+    }
     if (input->guess.ends_nothing && !input->is_idle) doubts.flags |= SK_DOUBT_CLOCK;
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
     if (input->backlog_ms && sk_backlog_goes_on(input, sk_input_own_time(input, wall_ms)))

@@ -58,18 +58,19 @@ typedef struct sk_result_doubts {
         SK_DOUBT_MISSING = 1,
         SK_DOUBT_RETIRED = 2,
         SK_DOUBT_STALE = 4,
-        SK_DOUBT_LIVE = 8,         // from here on only for a rule that switches: some input still gives an answer
-        SK_DOUBT_PRESENT = 16,     // some input is not even missing
-        SK_DOUBT_UNFILLED = 32,    // no last value can stand for some input that is
-        SK_DOUBT_GONE = 64,        // in this look, one has gone missing
-        SK_DOUBT_BACK = 128,       // or has come back
-        SK_DOUBT_CORRECTED = 256,  // or has got another offset or scale
-        SK_DOUBT_FRESH = 512,      // some input is present, and not stale
-        SK_DOUBT_REPLAYED = 1024,  // for any rule: the step of a backlog is for some input
-        SK_DOUBT_BACKLOG = 2048,   // likewise: the backlog of one goes on
-        SK_DOUBT_CLOCK = 4096,     // likewise: the reading of one may be a stray (state/device_clock.h)
-        SK_DOUBT_UPLOAD = 8192,    // for a rule that switches: G6 of gaps.h applies to one
-        SK_DOUBT_OUTDATED = 16384, // likewise: one is outdated
+        SK_DOUBT_LIVE = 8,          // from here on only for a rule that switches: some input still gives an answer
+        SK_DOUBT_PRESENT = 16,      // some input is not even missing
+        SK_DOUBT_UNFILLED = 32,     // no last value can stand for some input that is
+        SK_DOUBT_GONE = 64,         // in this look, one has gone missing
+        SK_DOUBT_BACK = 128,        // or has come back
+        SK_DOUBT_CORRECTED = 256,   // or has got another offset or scale
+        SK_DOUBT_FRESH = 512,       // some input is present, and not stale
+        SK_DOUBT_REPLAYED = 1024,   // for any rule: the step of a backlog is for some input
+        SK_DOUBT_BACKLOG = 2048,    // likewise: the backlog of one goes on
+        SK_DOUBT_CLOCK = 4096,      // likewise: the reading of one may be a stray (state/device_clock.h)
+        SK_DOUBT_UPLOAD = 8192,     // for a rule that switches: G6 of gaps.h applies to one
+        SK_DOUBT_OUTDATED = 16384,  // likewise: one is outdated
+        SK_DOUBT_UNORDERED = 32768, // as STALE, but its end may stop a device (site/series/state/restamp.h)
     } flags;
 } sk_result_doubts;
 

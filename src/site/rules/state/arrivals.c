@@ -14,6 +14,7 @@
 #include "site/rules/state/stale.h"
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
+#include "site/series/state/restamp.h"
 #include "site/series/state/stamps.h"
 #include "wire/codec.h"
 
@@ -408,11 +409,20 @@ bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule
     return track->ahead != before.ahead || track->seen != before.seen;
 }
 
+// A cut-out must trip by such a reading, and any rule may stop its device.
+static bool may_start_by_unordered(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view)
+{
+    sk_sample newest = view->reader->series->newest;
+    if (!sk_restamp_is_unordered(keyspace, key, newest.time) || !starts(view)) return false;
+    return !sk_rule_rests_stopped(view->rule) || (view->track->flags & SK_TRACK_FIRING);
+}
+
 void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
     sk_device_clock device = device_clock(keyspace, key, view);
-    bool is_stale = sk_device_clock_is_stale(&device) || (track->flags & SK_TRACK_DOUBTED);
+    bool is_stale = sk_device_clock_is_stale(&device) || (track->flags & SK_TRACK_DOUBTED) ||
+                    may_start_by_unordered(keyspace, key, view);
     if (is_stale && sk_rule_keeps_truth(view->rule, view->level)) track->flags |= SK_TRACK_STALE;
     if (device.settles_at && (!track->timer || device.settles_at < track->timer)) track->timer = device.settles_at;
 }

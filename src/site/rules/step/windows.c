@@ -18,6 +18,7 @@
 #include "site/series/format/shown.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
+#include "site/series/state/restamp.h"
 
 enum { WINDOW_SAMPLES_MAX = 1000 * 1000, VISIT_WORK = 8 };
 
@@ -233,6 +234,16 @@ static bool announce_sample(series_visit *visit, uint64_t time, double value)
     return (visit->track.flags & SK_TRACK_FIRING) || announce_late(visit, time, value);
 }
 
+// The reading that would end the alarm may be older than the one that has raised it. It may still stop a device.
+static bool ends_by_unordered(series_visit *visit, uint64_t end)
+{
+    sk_sample last;
+    if (visit->view.level < SK_LEVEL_6 || !(visit->track.flags & SK_TRACK_FIRING)) return false;
+    if (sk_rule_rests_stopped(visit->rule) && !sk_rule_protects(visit->rule)) return false;
+    return sk_series_last_until(&visit->reader, end - 1, &last) &&
+           sk_restamp_is_unordered(visit->view.keyspace, visit->key, last.time);
+}
+
 // False: the step is held.
 static bool fire(series_visit *visit, uint64_t end)
 {
@@ -241,6 +252,7 @@ static bool fire(series_visit *visit, uint64_t end)
     enum sk_rule_verdict verdict = sk_rule_judge(&visit->view, end, WINDOW_SAMPLES_MAX, &value, &work);
     visit->step->run->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
     visit->track.flags &= ~(uint64_t)SK_TRACK_OVERTAKEN;
+    if (verdict == SK_RULE_EVENT && ends_by_unordered(visit, end)) return true;
     if (verdict == SK_RULE_QUIET) visit->track.flags &= ~(uint64_t)(SK_TRACK_REDEFINED | SK_TRACK_WITHHELD);
     if (verdict == SK_RULE_QUIET && (visit->track.flags & SK_TRACK_LAPSED) && !isnan(value))
         return renew_window(visit, end, value);

@@ -45,6 +45,35 @@ static void put_times(sk_keyspace *keyspace, sk_slice key, guessed_times times)
     sk_series_row_put(keyspace, SK_SERIES_ROW_GUESSED, key, sk_slice_make(bytes, (size_t)(at - bytes)), 0);
 }
 
+static sk_window unordered_of(const sk_keyspace *keyspace, sk_slice key)
+{
+    sk_value row;
+    bool has_any = sk_series_row_at(keyspace, SK_SERIES_ROW_UNORDERED, 0, &(sk_slice){0}, &row); // allocates nothing
+    if (!has_any || !sk_series_row_get(keyspace, SK_SERIES_ROW_UNORDERED, key, &row)) return (sk_window){0};
+    sk_reader reader = sk_reader_make(row.bytes);
+    return (sk_window){sk_read_u64(&reader), row.meta};
+}
+
+static void put_unordered(sk_keyspace *keyspace, sk_slice key, sk_window window)
+{
+    uint8_t bytes[8];
+    sk_put_u64(bytes, window.from);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_UNORDERED, key, sk_slice_make(bytes, sizeof bytes), window.end);
+}
+
+// A gateway's clock may have been ahead, and the readings to come are in no doubt.
+static void end_unordered(sk_keyspace *keyspace, sk_slice key, uint64_t now_ms)
+{
+    sk_window window = unordered_of(keyspace, key);
+    if (window.end > now_ms) put_unordered(keyspace, key, (sk_window){window.from, now_ms});
+}
+
+bool sk_restamp_is_unordered(const sk_keyspace *keyspace, sk_slice key, uint64_t time)
+{
+    sk_window window = unordered_of(keyspace, key);
+    return window.from <= time && time < window.end;
+}
+
 // The lead that its stamps have got. The first one after the floor fixes it.
 static uint64_t lead_of(guessed_times times)
 {
@@ -104,6 +133,8 @@ void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)
     if (placed.source == SK_TIME_SURE && time >= times.floor && ahead_ms <= lead_max_ms) {
         times.floor = time + 1;
         if (ahead_ms > times.lead_ms) times.lead_ms = ahead_ms;
+        if (times.stamped.end && time >= times.stamped.end)
+            put_unordered(writer->keyspace, writer->key, (sk_window){times.stamped.end, times.floor});
     }
     put_times(writer->keyspace, writer->key, times);
 }
@@ -251,12 +282,14 @@ void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
         sk_series_row_remove(keyspace, SK_SERIES_ROW_GUESSED, name);
         if (lead_of(times) && !outage->moves_readings) // they lie beyond the period of the guess
             sk_time_note_guessed(keyspace, outage->now_ms, (sk_time_period){times.stamped.from, times.stamped.end});
+        if (outage->kind != SK_OUTAGE_GUESSED) end_unordered(keyspace, sk_buffer_slice(&key), outage->now_ms);
         kept += keep_lead(keyspace, outage, sk_buffer_slice(&key), times);
         if (times.stamped.from < outage->dark.from_ms) times.stamped.from = outage->dark.from_ms; // an earlier leap's
         if (!outage->moves_readings || sk_window_is_empty(times.stamped)) continue;
         if (!move_series(keyspace, outage, sk_buffer_slice(&key), times, &work))
             sk_time_note_guessed(keyspace, outage->now_ms,
                                  (sk_time_period){sk_min(outage->dark.to_ms, times.stamped.from), times.stamped.end});
+        else if (times.floor) sk_series_row_remove(keyspace, SK_SERIES_ROW_UNORDERED, sk_buffer_slice(&key));
     }
     sk_buffer_deinit(&key);
     if (outage->step_ms <= -SK_STEP_MIN_MS) recover_horizons(keyspace, outage, work);

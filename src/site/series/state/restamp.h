@@ -6,6 +6,7 @@
 //
 // A gateway that has outlasted the others passes on *sure* stamps, which stay. They may lie ahead of the guess. The series'
 // later stamps then get a *lead* that keeps them in order, and the confirmation moves them by the rest of its step.
+// Sure stamps that land after guessed ones are *unordered* until those have moved, since either may be the newer reading.
 #ifndef SK_SITE_SERIES_STATE_RESTAMP_H
 #define SK_SITE_SERIES_STATE_RESTAMP_H
 
@@ -29,6 +30,8 @@ sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *wr
 void sk_restamp_note(const sk_series_writer *writer, sk_placed placed);
 // Whether a time that was taken from the series' readings stays, since its writers have brought such times.
 bool sk_restamp_keeps(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
+// Such a sample may raise an alarm, but ends none and starts nothing.
+bool sk_restamp_is_unordered(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
 // After a step back it also shows the samples that the wrong date has hidden.
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage);
 

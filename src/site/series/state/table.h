@@ -14,6 +14,7 @@
 //     KNOWN_TIME  nothing                        -> nothing                           see known_time.h (level 6)
 //     ENDING    nothing                          -> see ending.c; from level 5 on
 //     GUESSED   a series' key                    -> see restamp.c; from level 6 on
+//     UNORDERED a series' key                    -> a first time; the end             see restamp.h (level 6)
 //     HOLD      a series' key                    -> nothing; that clock               an import suspends RAW
 //     DESCRIPTION  a pattern                     -> the owner's fields for new series (patterns.h); from level 5 on
 //     POLICY    a policy's name                  -> its settings; the series that its scan has found
@@ -25,7 +26,7 @@
 //     DROPPING  nothing                          -> see drop_oldest.c and redis/keyspace/data.h
 //
 // Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
-// nine rows for each series.
+// ten rows for each series.
 #ifndef SK_SITE_SERIES_STATE_TABLE_H
 #define SK_SITE_SERIES_STATE_TABLE_H
 
@@ -52,6 +53,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_POLICY = 'p',
     SK_SERIES_ROW_SKIPPED = 's',
     SK_SERIES_ROW_STAMP = 't',
+    SK_SERIES_ROW_UNORDERED = 'u',
     SK_SERIES_ROW_WEIGHT = 'w',
     SK_SERIES_ROW_EXCESS = 'x',
     SK_SERIES_ROW_DROPPING = 'z', // SK_HISTORY_ROW
