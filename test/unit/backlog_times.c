@@ -64,6 +64,8 @@ static const story stories[] = {
     {"roaming probe, backlog starts no fan", "fxo.=.h.Orc..lwCwwwwwws~sh..S", true},
     {"roaming probe, backlog of a brief cut starts no fan", "fxo.h.....Orc.lwwwwwwwwwsCwwwwsh..S", true},
     {"roaming probe, backlog stops a fan", "fxo.=.Orh..Src.lwCwwwwsh", true},
+    {"roaming probe, silent beside a hot one", "fnxo.=.Or.lwCNn~nNn..+h", true},
+    {"roaming probe, hot backlog beside a cool one", "fnxo.=.h.Orc..lwCnwwns..+h", true},
 };
 
 typedef struct boiler {
@@ -175,6 +177,14 @@ static void assert_fans(site *s, bool are_on)
     }
 }
 
+// A second probe, which alone decides about the query's fan.
+static void report_neighbour(site *s, bool is_hot)
+{
+    for (int i = 0; i < 3; i++, run(s, 5 * SK_S))
+        (void)say(s, is_hot ? "TS.ADD other * 2000" : "TS.ADD other * 1 LABELS __name__ t");
+    assert_int_equal(strstr(say(s, "XREVRANGE fan2 + - COUNT 1"), "\r\nON\r\n") != NULL, is_hot);
+}
+
 static void happen(boiler *b, char event)
 {
     switch (event) {
@@ -197,6 +207,8 @@ static void happen(boiler *b, char event)
         b->has_roamed = true;
         break;
     case 'f': add_fans(b->s); break;
+    case 'n':
+    case 'N': report_neighbour(b->s, event == 'N'); break;
     case 's':
     case 'S': assert_fans(b->s, event == 'S'); break;
     case 'h': b->is_hot = true; break;

@@ -168,7 +168,7 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     bool ends_by_old = ends && self->moment.input && self->moment.input->is_stale;
     bool is_fresh = result->is_fresh && (doubts.flags & SK_DOUBT_FRESH) && !ends_by_old; // G5
     bool is_stale = (doubts.flags & SK_DOUBT_STALE) && !is_fresh;
-    is_stale |= (doubts.flags & SK_DOUBT_UNORDERED) && !ends;
+    is_stale |= (doubts.flags & SK_DOUBT_UNORDERED) && !ends && !is_fresh;
     result->is_old = (self->is_past || is_late || is_stale) && switches;
     if (result->is_old) (void)sk_findings_add(findings, keyspace_of(self), &mark);
     // What the known inputs give is true. Otherwise one dead probe would blind a cut-out on the hottest of several.

@@ -257,7 +257,9 @@ static void try_value(sk_rule_values *self, const sk_look *look, const sk_watche
 {
     bool is_taken = self->known.size > size;
     enum sk_values_trial trial = is_taken ? SK_TRIAL_FRESH : SK_TRIAL_FILLED;
-    if (is_taken ? !input->is_stale : !can_fill(self, input)) return;
+    bool is_unordered = input->guess.is_unordered && !input->is_idle && !self->gaps.protects;
+    if (is_unordered && input->is_missing) self->trials |= SK_TRIAL_FRESH; // G5: it may never report again
+    if (is_taken ? !input->is_stale && !is_unordered : !can_fill(self, input)) return;
     self->trials |= trial;
     if (self->trial != trial) return;
     self->known.size = size;
