@@ -195,8 +195,16 @@ void sk_other_times_note_write(sk_space *space)
     if (space->id > SK_SPACE_DEFAULT && !space->members->wall.is_back) note_stamp(space);
 }
 
+void sk_other_times_start_guess(const sk_space *home)
+{
+    const sk_own_wall *own = &home->members->wall;
+    if (own->is_logged || home->applied || own->watch.trust != SK_TRUST_DOUBTFUL || !sk_may_keep_time(home)) return;
+    sk_wall_logged(home->members, (int64_t)sk_logged_now_ms(home->all->list[SK_SPACE_SYSTEM]));
+}
+
 void sk_other_times_note_mergeable_write(sk_space *space)
 {
+    sk_other_times_start_guess(home_of(space));
     sk_wall_note_mergeable_write(space->members);
     note_stamp(space->all->list[SK_SPACE_DEFAULT]);
 }

@@ -10,6 +10,8 @@ void sk_other_times_note_match(sk_space *space); // whether its time agrees with
 
 // Tells this node how far the other spaces' logs reach, since its guess must not lie before that.
 void sk_other_times_note_spaces(const sk_space *home);
+// A new node may take mergeable writes before it has the default space's log. It then guesses from the system space's.
+void sk_other_times_start_guess(const sk_space *home);
 // Before an entry is stamped. The site's time may be a guess, which no other space must take by an ordinary entry.
 void sk_other_times_hold_offset(sk_space *space);
 

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "mqtt/topic.h"
+#include "node/space/other_times.h"
 #include "site/broker/node/added_subscriptions.h"
 #include "site/broker/node/expiry.h"
 #include "site/broker/node/lanes.h"
@@ -200,6 +201,7 @@ static uint64_t newest_time_of(const sk_broker *broker, sk_node_id node)
 void sk_mqtt_spool_recall_time(sk_broker *broker)
 {
     if (broker->spool.last) return;
+    sk_other_times_start_guess(broker->home);
     if (sk_wall_own_ms(broker->members) >= SK_WALL_BEGIN_MS && !sk_wall_look(broker->members).is_guess) return;
     uint64_t newest_ms = newest_time_of(broker, broker->env->identity.node);
     if (!newest_ms) return;
