@@ -333,7 +333,8 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     uint64_t unproven_ms = sk_site_time_is_sure(keyspace) ? first_unproven_return(keyspace, outage) : 0;
     if (unproven_ms) guess.from_ms = sk_min(guess.from_ms, unproven_ms);
     if (outage->step_ms < 0 || outage->moves_readings) end_periods_at(keyspace, SK_PERIOD_DARK, back_ms);
-    end_periods_at(keyspace, SK_PERIOD_LEAPT, back_ms);
+    // A step forward may be a leap itself, which must keep its length so that it can be undone.
+    if (outage->step_ms < 0) end_periods_at(keyspace, SK_PERIOD_LEAPT, back_ms);
     guess.to_ms++; // a reading may have come in the same millisecond
     if (outage->moves_readings) {
         add_period(keyspace, SK_PERIOD_UNMOVED, guess);
