@@ -157,6 +157,9 @@ static void a_series_tells_the_period_of_its_predecessor(void **state)
                  {"\n0-20\r", {"TS.ADD ab 15 1", "COPY ab a REPLACE"}},
                  {"\n0-20,30-30\r", {"TS.ADD ab 30 1", "TS.DEL ab 30 30", "RENAME ab a"}},
                  {"\n0-20\r", {"RENAME a unsent"}},
+                 {"\n0-20\r", {"FLUSHDB"}},
+                 {"\n0-20\r", {"DEL a", "FLUSHDB", "FLUSHALL"}},
+                 {NULL, {"RENAME a ab", "FLUSHDB"}},
                  {NULL, {"RENAME a ab"}},
                  {NULL, {"TS.ALTER a LABELS room hall"}},
                  {NULL, {"PEXPIRE a 100"}}};

@@ -85,7 +85,7 @@ static void flush(sk_keyspace *keyspace)
     sk_uplink *all = sk_alloc(SK_UPLINKS_MAX * sizeof *all), *end = all;
     for (; end < all + SK_UPLINKS_MAX && sk_uplink_at(keyspace, (size_t)(end - all), end); end++)
         sk_uplink_lose(end, sk_uplink_source_of(end)->backlog(keyspace, end).depth);
-    sk_metadata_clear(&keyspace->metadata, SK_TABLE_UPLINKS);
+    sk_tombstones_flush(keyspace);
     for (sk_uplink *uplink = all; uplink < end; uplink++) {
         uplink->last = SK_STREAM_ID_MIN;
         uplink->depth = 0;

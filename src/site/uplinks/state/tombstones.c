@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "site/series/state/ending.h"
+#include "site/series/state/record.h"
 #include "site/uplinks/state/deletions.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/row.h"
@@ -10,6 +11,8 @@
 
 // These decide outcomes. A space has one tombstone for so many bytes of its memory-max, which takes about 1% of it.
 enum { TOMBSTONES_MAX = 16 * 1024, SPACE_BYTES_EACH = 8 * 1024 };
+// A flush looks at so many keys, of which a series counts as a whole unit of work.
+enum { FLUSH_KEYS_MAX = 1024 * 1024, KEYS_PER_UNIT = 16 };
 enum { HASH_SIZE = 8 };
 
 static sk_slice hash_of(sk_slice key, uint8_t room[static HASH_SIZE])
@@ -89,4 +92,52 @@ void sk_tombstones_follow_rename(sk_keyspace *keyspace, sk_slice from, sk_slice 
         if (uplink.tells_changes && sk_uplink_selects(keyspace, &uplink, to, series))
             sk_side_row_set(keyspace, SK_ROW_TOMBSTONE, &uplink, hash_of(from, room), (sk_slice){0});
     }
+}
+
+static bool are_kept(const sk_keyspace *keyspace)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        if (uplink.tells_changes) return true;
+    }
+    return false;
+}
+
+static void put_all(sk_keyspace *keyspace)
+{
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_series series;
+    uint64_t looked = 0;
+    sk_tree_seek_at(&cursor, &keyspace->keys, 0);
+    for (sk_value value; looked < FLUSH_KEYS_MAX && sk_tree_next(&cursor, &key, &value);) {
+        looked += sk_is_series(&value) ? KEYS_PER_UNIT : 1;
+        if (!sk_is_series(&value)) continue;
+        sk_series_view(sk_value_branch(&value), &series);
+        sk_tombstones_put(keyspace, key, &series);
+    }
+    keyspace->machine.work += looked / KEYS_PER_UNIT;
+}
+
+void sk_tombstones_flush(sk_keyspace *keyspace)
+{
+    sk_tree_cursor cursor;
+    sk_slice name;
+    sk_buffer kept = {0};
+    if (are_kept(keyspace)) put_all(keyspace);
+    sk_tree_seek(&cursor, &keyspace->metadata.tables[SK_TABLE_UPLINKS], sk_slice_make(&(uint8_t){SK_ROW_TOMBSTONE}, 1));
+    for (sk_value row; sk_tree_next(&cursor, &name, &row) && name.data[0] == SK_ROW_TOMBSTONE;) {
+        uint8_t next[SK_UPLINK_NAME_START + HASH_SIZE];
+        if (name.size != sizeof next) continue;
+        memcpy(next, name.data, sizeof next);
+        sk_uplink_name_begin(next, SK_ROW_TOMBSTONE, sk_time_of_key(name.data + 1) + 1);
+        sk_write_sized(&kept, sk_slice_make(next, sizeof next));
+        sk_write_sized(&kept, row.bytes);
+    }
+    sk_metadata_clear(&keyspace->metadata, SK_TABLE_UPLINKS);
+    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&kept)); sk_reader_left(&rest); keyspace->machine.work++) {
+        name = sk_read_sized(&rest);
+        sk_metadata_put(&keyspace->metadata, SK_TABLE_UPLINKS, name, sk_read_sized(&rest), 0);
+    }
+    sk_buffer_deinit(&kept);
 }

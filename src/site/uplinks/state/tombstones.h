@@ -17,5 +17,7 @@ void sk_tombstones_put(sk_keyspace *keyspace, sk_slice key, const sk_series *ser
 void sk_tombstones_inherit(sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 // The receiver moves its copy too, so nothing is left at the former key.
 void sk_tombstones_follow_rename(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series);
+// All keys are about to go. Clears the table of uplinks but for the tombstones, which pass to their uplink's next epoch.
+void sk_tombstones_flush(sk_keyspace *keyspace);
 
 #endif
