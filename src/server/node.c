@@ -98,6 +98,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     if (!error) sk_outage_start(node);
     if (!error) sk_broker_start(&node->broker);
     if (!error) sk_devices_start(&node->devices);
+    if (!error) sk_login_snapshots_start(&node->login_snapshots);
     if (!error) error = sk_config_start(node, problem, problem_size);
     if (!error) error = sk_access_start(&node->access, problem, problem_size);
     if (error) sk_node_close(node);

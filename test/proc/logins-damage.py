@@ -86,7 +86,45 @@ def a_restore_ends_those_that_waited() -> None:
         check("device wanted" not in said and "device paused" not in said, said)
 
 
+def a_restart_finds_those_that_waited() -> None:
+    with Machines(1) as site:
+        def restart() -> None:
+            site.kill(1)
+            site.boot(1)
+            for _ in range(100):
+                site.call(1, "INCR", "readings")
+
+        for name in "first", "second":
+            site.skein("device", "add", name)
+        for i in range(40):
+            site.call(1, "SET", f"large{i}", os.urandom(1000000))
+        site.skein("device", "remove", "first", "--yes")
+        wait_for("a snapshot", lambda: snapshot(site))
+        site.call(1, "DEL", *(f"large{i}" for i in range(40)))
+        before = site.spaces(1)["default"]["applied"]
+        site.skein("device", "remove", "second", "--yes")
+        check(snapshot(site) <= before, "the ending does not wait")
+        restart()
+        wait_for("the snapshot that was due", lambda: snapshot(site) > before)
+
+        for i in range(5000):
+            site.call(1, "ACL", "SETUSER", "restless", "on", "resetpass", f"#{i:064x}")
+            before = site.spaces(1)["system"]["applied"]
+            if before > snapshot(site, "system") + 200:
+                break
+        check(before > snapshot(site, "system") + 200, "the users' allowance has no end")
+        restart()
+        wait_for("the users' snapshot that was due", lambda: snapshot(site, "system") >= before)
+
+        site.skein("device", "add", "third")
+        site.call(1, "ACL", "SETUSER", "newcomer", "on", ">a long password")
+        taken = snapshot(site), snapshot(site, "system")
+        restart()
+        check(taken == (snapshot(site), snapshot(site, "system")), "an ordinary restart costs a snapshot")
+
+
 def main() -> None:
+    a_restart_finds_those_that_waited()
     logins_stay_ended()
     a_restore_ends_those_that_waited()
 

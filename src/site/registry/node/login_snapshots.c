@@ -2,7 +2,9 @@
 
 #include "base/hash.h"
 #include "base/numbers.h"
+#include "node/catalogue/catalogue_machine.h"
 #include "node/engine/log_room.h"
+#include "node/users/users.h"
 #include "site/registry/node/login_list.h"
 #include "wire/login_set.h"
 
@@ -49,15 +51,36 @@ static void find_endings(sk_watched_logins *logins, sk_user_table *users, sk_key
     logins->ids = ids;
 }
 
-static sk_ns snapshot_at(const sk_watched_logins *logins)
+static sk_space *space_of(const sk_login_snapshots *self, uint32_t id)
 {
+    return self->devices->broker->engines->spaces->list[id];
+}
+
+// The node's own table of users comes from another file, and may be ahead of the snapshot.
+void sk_login_snapshots_start(sk_login_snapshots *self)
+{
+    if (!is_needed(self)) return;
+    sk_user_table users;
+    sk_slice bytes;
+    sk_user_table_init(&users);
+    if (sk_catalogue_machine_find(space_of(self, SK_SPACE_SYSTEM)->machine, sk_slice_text(SK_USERS_KEY), &bytes) &&
+        !sk_user_table_read(&users, bytes))
+        sk_login_list(&users, NULL, &self->of_users.ids);
+    sk_user_table_deinit(&users);
+    sk_login_list(NULL, self->devices->broker->keyspace, &self->of_devices.ids);
+    self->must_list = true;
+}
+
+static sk_ns snapshot_at(const sk_watched_logins *logins, const sk_space *space)
+{
+    if (space->applied < sk_min(space->recovered, space->status.last)) return SK_NEVER; // it might lack the ending
     return logins->has_ending ? sk_minus(logins->spent_until, spent_ahead_max) : SK_NEVER;
 }
 
 static void ask_for_snapshot(sk_watched_logins *logins, sk_space *space)
 {
     sk_ns now = space->env->now;
-    if (now < snapshot_at(logins)) return;
+    if (now < snapshot_at(logins, space)) return;
     logins->has_ending = false;
     if (sk_engine_of(space)->snapshot_wanted) return; // that one has not begun, so it will hold this ending too
     uint64_t cost = sk_next_snapshot_size(space) + FILE_COST;
@@ -80,15 +103,16 @@ void sk_login_snapshots_turn(sk_login_snapshots *self)
         self->stamp = sk_logins_stamp(self->devices, self->users);
         self->list_at = broker->env->now + self->of_devices.ids.size / SK_LOGIN_ID_SIZE * pause_per_id;
     }
-    ask_for_snapshot(&self->of_users, broker->engines->spaces->list[SK_SPACE_SYSTEM]);
-    ask_for_snapshot(&self->of_devices, broker->engines->spaces->list[SK_SPACE_DEFAULT]);
+    ask_for_snapshot(&self->of_users, space_of(self, SK_SPACE_SYSTEM));
+    ask_for_snapshot(&self->of_devices, space_of(self, SK_SPACE_DEFAULT));
 }
 
 sk_ns sk_login_snapshots_deadline(const sk_login_snapshots *self)
 {
     if (!is_needed(self)) return SK_NEVER;
     if (self->content != content_of(self)) return 0;
-    sk_ns at = sk_earlier(snapshot_at(&self->of_users), snapshot_at(&self->of_devices));
+    sk_ns at = sk_earlier(snapshot_at(&self->of_users, space_of(self, SK_SPACE_SYSTEM)),
+                          snapshot_at(&self->of_devices, space_of(self, SK_SPACE_DEFAULT)));
     return self->must_list ? sk_earlier(at, self->list_at) : at;
 }
 

@@ -27,6 +27,8 @@ typedef struct sk_login_snapshots {
 // It changes whenever a login may have, and is never 0.
 uint64_t sk_logins_stamp(const sk_devices *devices, const sk_user_table *users);
 
+// Before the log is replayed. Notes the logins of the snapshots, so that an ending which still waited is found again.
+void sk_login_snapshots_start(sk_login_snapshots *self);
 void sk_login_snapshots_turn(sk_login_snapshots *self);
 sk_ns sk_login_snapshots_deadline(const sk_login_snapshots *self);
 void sk_login_snapshots_deinit(sk_login_snapshots *self);
