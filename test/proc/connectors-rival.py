@@ -1,5 +1,6 @@
 # all: needs namespaces, and waits for sites to give way
-"""Two sites that cannot link have the same virtual IP addresses. Each is a namespace, and the cable between them leads nowhere else."""
+"""Two sites that cannot link have the same virtual IP addresses. Each is a namespace, and the switch between them leads nowhere else."""
+import contextlib
 import ctypes
 import json
 import os
@@ -8,14 +9,16 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 
 from connectors import Machines, family
 from harness import cannot_run, check, run, wait_for
 from nodes import skein
 
 ADDRESSES = {"four": "192.0.2.5", "six": "2001:db8::5"}
-OLD, NEW = 1, 2
+OLD, NEW, SWITCH = 1, 2, 3
 DISCARD_PORT, MQTT_PORT = 9, 1883
+ARP = 0x806
 CLONE_NEWNET = 0x40000000
 libc, namespaces = ctypes.CDLL(None), {}
 
@@ -70,6 +73,27 @@ def wait_held(number):
     wait_for(f"machine {number} has the addresses", lambda: held(number) == 2, 90, 0.2)
 
 
+def runs_meter(sites):
+    for pid in family(sites.runners[OLD].pid):
+        with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline") as file:
+            if "meter" in file.read().split("\0"):
+                return True
+    return False
+
+
+def probe_as_printer(sites):
+    """RFC 5227: three probes, a second apart."""
+    enter(NEW)
+    with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM) as link:
+        link.bind(("lan", ARP))
+        probe = bytes.fromhex("0001080006040001") + link.getsockname()[4] + bytes(10) + socket.inet_aton(ADDRESSES["four"])
+        for _ in range(3):
+            link.sendto(probe, ("lan", ARP, 0, 0, b"\xff" * 6))
+            time.sleep(1)
+    enter(OLD)
+    check(all(sites.states()[name]["words"].startswith("another host") for name in ADDRESSES), "it is taken for no site")
+
+
 def ignore_host_that_is_no_site(sites, *ports):
     sites.switch_off(OLD)
     ip(NEW, "address add 192.0.2.5/32 dev lan; address add 2001:db8::5/128 dev lan nodad")
@@ -77,6 +101,8 @@ def ignore_host_that_is_no_site(sites, *ports):
     sites.boot(OLD)
     sites.wait_words(OLD, "another host answers")
     check(held(OLD) == 2, "it has taken them")
+    if not ports:
+        probe_as_printer(sites)
     for listener in listeners:
         listener.close()
     ip(NEW, "address del 192.0.2.5/32 dev lan; address del 2001:db8::5/128 dev lan")
@@ -103,6 +129,19 @@ def give_back_after_outage(sites):
     sites.settle(NEW, OLD)
 
 
+def raise_alarm_when_both_hold(sites):
+    sites.switch_off(OLD)
+    ip(SWITCH, "link set port1 nomaster")
+    sites.boot(OLD)
+    wait_held(OLD)
+    ip(SWITCH, "link set port1 master switch")
+    for number in NEW, OLD:
+        sites.wait_words(number, "another site has the address: another host answers")
+        sites.wait_broken(number, "address_taken")
+    check((held(OLD), held(NEW)) == (2, 2), "neither knows that it is the old one")
+    check(runs_meter(sites), "a rival alone stops nothing")
+
+
 def give_way_after_booting_first(sites):
     os.mkdir(sites.path("nas"))
     for number in OLD, NEW:
@@ -113,9 +152,17 @@ def give_way_after_booting_first(sites):
     sites.boot(OLD)
     wait_held(OLD)  # The successor may be gone for good.
     sites.wait_broken(OLD, "replaced")
+    check(runs_meter(sites), "a successor's backup alone stops nothing")
     sites.boot(NEW)
     wait_held(NEW)
     sites.settle(NEW, OLD)
+
+
+def rest_while_successor_runs(sites):
+    sites.wait_state("meter", "rests", lambda state: "it rests" in state["words"])
+    check(not runs_meter(sites), "its keeper has ended")
+    sites.switch_off(NEW)
+    wait_for("it resumes", lambda: runs_meter(sites), 60, 0.2)
 
 
 def main():
@@ -124,22 +171,27 @@ def main():
         if subprocess.run(["unshare", "-rn", "ip", "link", "add", "type", "veth"], capture_output=True).returncode:
             cannot_run("it needs user namespaces and veth" if shutil.which("ip") else "iproute2 is not installed")
         os.execvp("unshare", ["unshare", "-rn", sys.executable, __file__, "inside"])
-    for number in OLD, NEW:
+    for number in OLD, NEW, SWITCH:
         check(libc.unshare(CLONE_NEWNET) == 0, "unshare")
         namespaces[number] = os.open("/proc/self/ns/net", os.O_RDONLY)
-    ip(OLD, f"link add name lan type veth peer name lan netns /proc/{os.getpid()}/fd/{namespaces[NEW]}")
+    ip(SWITCH, "link add name switch up type bridge mcast_snooping 0")
     for number in NEW, OLD:
+        ip(SWITCH, f"link add name port{number} up master switch type veth peer name lan netns /proc/{os.getpid()}/fd/{namespaces[number]}")
         ip(number, f"link set lo up; link set lan up; address add 192.0.2.{number}/24 dev lan; address add 2001:db8::{number}/64 dev lan nodad")
     with Sites(1, lambda number: ("--bind", "::", "--allow-open", "yes", "--mqtt-port", str(MQTT_PORT))) as sites:
         for name, address in ADDRESSES.items():
             sites.skein("connector", "add", name, "address", address)
+        registers = sites.write("map.csv", "name,table,address,type\npower,input,3,u16\n")
+        sites.skein("connector", "add", "meter", "modbus", f"tcp://127.0.0.1:{DISCARD_PORT}", "--map", registers, "--numbering", "wire")
         wait_held(OLD)
         ignore_host_that_is_no_site(sites)  # a router with proxy ARP
         ignore_host_that_is_no_site(sites, MQTT_PORT)  # the former broker
         ignore_host_that_is_no_site(sites, DISCARD_PORT, MQTT_PORT, sites.base)  # a router that intercepts every port
         leave_address_to_successor(sites)
         give_back_after_outage(sites)
+        raise_alarm_when_both_hold(sites)
         give_way_after_booting_first(sites)
+        rest_while_successor_runs(sites)
 
 
 run(main)

@@ -128,9 +128,10 @@ static void look_for_stranger(sk_connector *connector)
         sk_connector_fails(connector, "cannot ask whether another host has %s: %s", job->text, strerror(errno));
     else if (found)
         sk_connector_fails(connector,
-                           "another host answers for %s too, so devices may reach that one: it has the "
+                           "%sanother host answers for %s too, so devices may reach that one: it has the "
                            "hardware address %02x:%02x:%02x:%02x:%02x:%02x",
-                           job->text, other[0], other[1], other[2], other[3], other[4], other[5]);
+                           sk_stranger_is_site(&job->stranger, sk_client_now()) ? SK_ADDRESS_TAKEN : "", job->text,
+                           other[0], other[1], other[2], other[3], other[4], other[5]);
     else sk_connector_works(connector, "holding");
     if (!found) sk_connector_succeeded(connector, 0);
 }

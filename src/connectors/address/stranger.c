@@ -16,6 +16,7 @@ enum { PACKETS_MAX = 256, PACKET_SIZE = 128, ARP_SIZE = 28, NEIGHBOUR_HEAD = 24,
 
 // A stranger counts as gone when it has left three questions unanswered.
 static const sk_ns ask_pause = 10 * SK_S, remembered = 35 * SK_S;
+static const sk_ns pace_slack = 2 * SK_S;
 
 static const uint8_t arp_head[] = {0, ARPHRD_ETHER, ETHERTYPE_IP >> 8, ETHERTYPE_IP & 0xff, ETH_ALEN, 4};
 // A nonce option (RFC 3971), which tells our solicitations from those of clients.
@@ -108,6 +109,22 @@ static const uint8_t *prober_in(const sk_floating *address, const uint8_t *packe
     return probes ? packet + NEIGHBOUR_HEAD + 2 : NULL;
 }
 
+// Release 0.5.0 does not mark its solicitations.
+static const uint8_t *asker_in(const sk_floating *address, const uint8_t *packet, size_t size)
+{
+    bool solicits = address->family == AF_INET6 && size == MARK_AT && packet[0] == ND_NEIGHBOR_SOLICIT &&
+                    !memcmp(packet + 8, address->bytes, 16);
+    return solicits ? packet + NEIGHBOUR_HEAD + 2 : prober_in(address, packet, size);
+}
+
+static void note_pace(sk_stranger_watch *watch, const uint8_t *asker, sk_ns now)
+{
+    if (!asker || memcmp(asker, watch->hardware, ETH_ALEN) != 0) return;
+    sk_ns due_at = watch->asked_at + ask_pause;
+    if (watch->asked_at && now > due_at - pace_slack && now < due_at + pace_slack) watch->in_step_at = now;
+    watch->asked_at = now;
+}
+
 static bool set_up(int fd, const sk_floating *address)
 {
     struct sockaddr_ll link = {.sll_family = AF_PACKET,
@@ -141,6 +158,7 @@ int sk_stranger_look(sk_stranger_watch *watch, const sk_floating *address, sk_ns
     for (int i = 0; i < PACKETS_MAX && (size = recv(watch->socket, packet, sizeof packet, 0)) >= 0; i++) {
         const uint8_t *prober = prober_in(address, packet, (size_t)size);
         if (prober && !is_own(prober)) watch->probed_at = now;
+        note_pace(watch, asker_in(address, packet, (size_t)size), now);
         const uint8_t *hardware = claimant_in(address, packet, (size_t)size);
         if (!hardware || is_own(hardware)) continue;
         memcpy(watch->hardware, hardware, ETH_ALEN);
@@ -151,6 +169,11 @@ int sk_stranger_look(sk_stranger_watch *watch, const sk_floating *address, sk_ns
         watch->ask_at = now + ask_pause;
     }
     return watch->heard_at && now < watch->heard_at + remembered;
+}
+
+bool sk_stranger_is_site(const sk_stranger_watch *watch, sk_ns now)
+{
+    return watch->in_step_at && now < watch->in_step_at + remembered;
 }
 
 void sk_stranger_close(sk_stranger_watch *watch)

@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/labels.h"
+#include "base/words.h"
 
 static const sk_ns stop_patience = 5 * SK_S, failed_start_pause = 5 * SK_S;
 static const sk_ns alert_after = 10 * SK_S; // a failure that passes by itself wakes nobody
@@ -32,6 +33,13 @@ static sk_keeper_slot slot_for(const sk_known *known, sk_slice definition)
     }
     sk_connector_deinit(&connector);
     return slot;
+}
+
+// An old site goes on only with the kinds that watch for its successor, and tell the owner.
+static void rest_unless_needed(sk_keeper_slot *slot)
+{
+    slot->rests = slot->is_for_here && !sk_text_is_among(sk_slice_text(slot->kind), "address backup notify");
+    if (slot->rests) slot->is_for_here = false;
 }
 
 static bool has_ended(sk_connector_child *child, int *how)
@@ -76,9 +84,10 @@ void sk_keepers_follow(sk_keepers *keepers, const sk_known *known)
     sk_keeper_slot *slots = count ? sk_alloc_zeroed(count * sizeof *slots) : NULL;
     for (size_t i = 0; i < count; i++) {
         slots[i] = slot_for(known, known->words[SK_KNOWN_DEFINITIONS + i]);
+        if (keepers->successor_runs) rest_unless_needed(&slots[i]);
         for (size_t k = 0; k < keepers->count && !anew; k++) {
             sk_keeper_slot *old = &keepers->slots[k];
-            if (old->is_for_here != slots[i].is_for_here ||
+            if (old->is_for_here != slots[i].is_for_here || old->rests != slots[i].rests ||
                 !sk_slice_equal(sk_buffer_slice(&old->definition), sk_buffer_slice(&slots[i].definition)))
                 continue;
             sk_buffer_deinit(&slots[i].definition);
@@ -156,6 +165,9 @@ static sk_slice number_in(sk_arena *arena, int64_t number)
 
 static sk_connector_status status_of(const sk_keeper_slot *slot)
 {
+    if (slot->rests)
+        return (sk_connector_status){
+            .state = "failing", .words = "it rests while this site's successor runs", .failing_since = 1};
     if (!slot->is_for_here) return (sk_connector_status){.state = "elsewhere"};
     if (!slot->child.shared)
         return (sk_connector_status){.state = "failing", .words = "it cannot be started", .failing_since = 1};

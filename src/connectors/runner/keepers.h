@@ -11,6 +11,7 @@ typedef struct sk_keeper_slot {
     sk_buffer definition;
     char name[SK_CONNECTOR_NAME_MAX + 1], kind[SK_CONNECTOR_NAME_MAX + 1];
     bool is_for_here;
+    bool rests; // It would be for here, but for `successor_runs`.
     sk_connector_child child;
     sk_ns start_at, pause; // when it was started, or is to be
 } sk_keeper_slot;
@@ -20,8 +21,9 @@ typedef struct sk_keepers {
     sk_connector_machine machine;
     sk_keeper_slot *slots;
     size_t count;
-    uint64_t leaving; // the slots whose keepers leave the work to other machines
-    bool is_replaced; // as in sk_connector_handover
+    uint64_t leaving;    // the slots whose keepers leave the work to other machines
+    bool is_replaced;    // as in sk_connector_handover
+    bool successor_runs; // Call sk_keepers_follow when it changes.
 } sk_keepers;
 
 // Stops those that are gone or have changed, which may take some seconds. NULL: all of them.

@@ -137,7 +137,10 @@ static void on_reply(runner *job, const sk_resp_value *reply)
     sk_keepers_tell_dashboard(&job->keepers, sk_resp_field(reply, "dashboard")->text);
     bool changed = sk_known_learn(&job->known, reply);
     bool is_retired = sk_resp_field(reply, "retired")->integer != 0;
-    if (changed || is_retired != job->is_retired) sk_keepers_follow(&job->keepers, is_retired ? NULL : &job->known);
+    bool successor_ran = job->keepers.successor_runs;
+    job->keepers.successor_runs = sk_resp_field(reply, "replaced")->integer && sk_resp_field(reply, "rival")->integer;
+    if (changed || is_retired != job->is_retired || successor_ran != job->keepers.successor_runs)
+        sk_keepers_follow(&job->keepers, is_retired ? NULL : &job->known);
     job->is_retired = is_retired;
     job->keepers.leaving = (uint64_t)sk_resp_field(reply, "leave")->integer;
     job->keepers.is_replaced = sk_resp_field(reply, "replaced")->integer != 0;

@@ -302,7 +302,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     link->probe.sent = true;
     sk_buffer cluster = {0};
     sk_text_append_hex(&cluster, node->env.identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
-    sk_reply_map(reply, changed ? 13 : 11);
+    sk_reply_map(reply, changed ? 14 : 12);
     sk_reply_text(reply, "cluster");
     sk_reply_bulk(reply, sk_buffer_slice(&cluster));
     sk_buffer_deinit(&cluster);
@@ -316,6 +316,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     sk_pair_integer(reply, "retired", is_removed || sk_members_is_retired(&node->members));
     sk_pair_integer(reply, "leave", sk_addresses_to_leave(node, link->login->ports));
     sk_pair_integer(reply, "replaced", sk_connectors_found_successor(node));
+    sk_pair_integer(reply, "rival", sk_connectors_found_rival(node));
     if (!changed) return SK_WAIT_DONE;
     sk_slice all[SK_CONNECTORS_MAX];
     size_t count = get_definitions(node, all);

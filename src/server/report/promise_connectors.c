@@ -74,6 +74,11 @@ bool sk_connectors_found_successor(const sk_node *node)
     return gather(node).found & SK_FOUND_SUCCESSOR;
 }
 
+bool sk_connectors_found_rival(const sk_node *node)
+{
+    return gather(node).found & SK_FOUND_RIVAL;
+}
+
 static bool sends_uplink(sk_slice definition, sk_slice uplink)
 {
     if (!sk_text_is_among(sk_connectors_field(definition, "kind"), "notify"))

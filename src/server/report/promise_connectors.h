@@ -13,6 +13,7 @@ sk_site_vitals sk_connectors_at(const sk_node *node, const sk_member_health *mem
 // Those whose uplinks are stalled, if that accounts for every stalled uplink of the site; else none.
 uint64_t sk_connectors_stalled(const sk_node *node);
 bool sk_connectors_found_successor(const sk_node *node); // among the backups, on some member that is in reach
+bool sk_connectors_found_rival(const sk_node *node);     // another site at a virtual IP address
 void sk_promises_judge_connectors(const sk_node *node, uint64_t vouched, uint64_t stalled, sk_promises *list);
 
 #endif
