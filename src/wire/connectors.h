@@ -33,7 +33,7 @@ enum {
 
 // A backup connector's words begin with this if it has found a successor's backup.
 #define SK_BACKUP_SUCCEEDED "a restore or a recovery has replaced this site: "
-// An address connector's words begin with this while it leaves the address to a rival.
+// An address connector's words begin with this while another site has the address, alone or beside this one.
 #define SK_ADDRESS_TAKEN "another site has the address: "
 
 enum { SK_BACKUP_EVERY_S = 86400 }; // without --every

@@ -45,7 +45,7 @@ typedef struct sk_site_vitals {
 
 enum {
     SK_FOUND_SUCCESSOR = 1, // a backup of a site that has succeeded this one
-    SK_FOUND_RIVAL = 2,     // a host that serves at a virtual IP address, which this site leaves to it
+    SK_FOUND_RIVAL = 2,     // another site that has one of our virtual IP addresses
 };
 
 enum { SK_VITALS_PORTS_MAX = 9 };
