@@ -147,6 +147,39 @@ static void a_guess_behind_another_notes_no_time_between(void **state)
     assert_false(has_note(true_ms() + DAY));
 }
 
+// After a cut that seemed short, a time server steps the clock forward and back. A reading takes the step into the log.
+static bool follows_back(int64_t step_ms, bool was_served)
+{
+    MUST("TS.ADD s * 1");
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_BATTERY);
+    int64_t first_ms = site.error_ms;
+    if (was_served) set_wrong_clock(SK_CLOCK_FROM_SERVER, first_ms);
+    wait_ms(5 * MINUTE);
+    MUST("TS.ADD s * 2");
+    site.error_ms += step_ms;
+    source = SK_CLOCK_FROM_SERVER;
+    MUST("TS.ADD s * 3");
+    wait_ms(3 * MINUTE);
+    set_wrong_clock(source, first_ms);
+    wait_ms(10000);
+    return site_ms() < true_ms() + first_ms + MINUTE;
+}
+
+static void a_refuted_date_is_not_taken_again(void **state)
+{
+    assert_false(follows_back(8 * HOUR, false));
+}
+
+static void a_slip_from_a_served_date_is_undone(void **state)
+{
+    assert_true(follows_back(8 * HOUR, true));
+}
+
+static void a_slip_of_a_year_is_undone(void **state)
+{
+    assert_true(follows_back(365 * DAY, false));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -158,6 +191,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_alarm_ends_with_the_trash, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_running_total_raises_no_alarm, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_guess_behind_another_notes_no_time_between, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_refuted_date_is_not_taken_again, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_slip_from_a_served_date_is_undone, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_slip_of_a_year_is_undone, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -314,6 +314,13 @@ void sk_outage_presume(sk_keyspace *keyspace, const sk_outage *outage)
     SK_EACH_PART (part, keyspace, returns) part->returns(keyspace);
 }
 
+// Such a step forward must keep its length as a leap, so that it can be undone. Any other has corrected an old date.
+static bool may_be_slip(const sk_outage *outage)
+{
+    const int64_t outage_max_ms = (int64_t)30 * 24 * 60 * 60 * 1000; // as SK_WALL_LEAP_MAX_MS; it decides outcomes
+    return outage->may_be_pause || outage->step_ms > outage_max_ms;
+}
+
 static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
 {
     sk_time_period guess = {outage->dark.to_ms, outage->now_ms - (uint64_t)outage->step_ms};
@@ -333,8 +340,7 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     uint64_t unproven_ms = sk_site_time_is_sure(keyspace) ? first_unproven_return(keyspace, outage) : 0;
     if (unproven_ms) guess.from_ms = sk_min(guess.from_ms, unproven_ms);
     if (outage->step_ms < 0 || outage->moves_readings) end_periods_at(keyspace, SK_PERIOD_DARK, back_ms);
-    // A step forward may be a leap itself, which must keep its length so that it can be undone.
-    if (outage->step_ms < 0) end_periods_at(keyspace, SK_PERIOD_LEAPT, back_ms);
+    if (!may_be_slip(outage)) end_periods_at(keyspace, SK_PERIOD_LEAPT, back_ms);
     guess.to_ms++; // a reading may have come in the same millisecond
     if (outage->moves_readings) {
         add_period(keyspace, SK_PERIOD_UNMOVED, guess);
