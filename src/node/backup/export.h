@@ -26,6 +26,7 @@ typedef struct sk_export {
     // For BACKUP. The frozen state takes memory as the live one changes, so a silent reader loses it.
     uint64_t client;
     sk_ns expires;
+    uint64_t overtaken; // the client that had reserved it, and must not end it
 } sk_export;
 
 // Appends the beginning of a backup. Ends an earlier one.

@@ -199,10 +199,14 @@ void sk_node_run_backup_begin(sk_node_call *call)
     if (call->argc == 4) choice.without = call->argv[3];
     if (call->argc > 4 || (call->argc == 4 && !sk_slice_equal_nocase(call->argv[2], "without"))) {
         sk_reply_error(&call->reply, SK_ERR_SYNTAX);
+    } else if (node->backup.spaces && node->backup.overtaken == call->client->id) {
+        sk_reply_error(&call->reply, "ERR another backup has begun since this one was reserved");
     } else if (!lacks_data(call, choice) && (call->argc != 3 || named_space(call))) {
         sk_buffer piece = {0};
+        uint64_t reserver = node->backup.spaces ? node->backup.overtaken : node->backup.client;
         sk_export_begin(&node->backup, &node->spaces, choice, &piece);
         node->backup.client = call->client->id;
+        node->backup.overtaken = reserver == call->client->id ? 0 : reserver;
         reply_piece(node, &call->reply, &piece, true);
         sk_buffer_deinit(&piece);
     }
