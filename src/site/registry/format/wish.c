@@ -33,6 +33,8 @@ static const struct wish_field {
     {"\"refresh\"", offsetof(sk_wish, refresh_ms), WISH_NUMBER},
     {"\"least-on\"", offsetof(sk_wish, least_on_ms), WISH_NUMBER},
     {"\"least-off\"", offsetof(sk_wish, least_off_ms), WISH_NUMBER},
+    {"\"until-ack\"", offsetof(sk_wish, until_ack), WISH_NUMBER},
+    {"\"switch-only\"", offsetof(sk_wish, only_switches), WISH_NUMBER},
 };
 
 #define FIELDS_END (fields + sizeof fields / sizeof *fields)

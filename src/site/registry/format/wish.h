@@ -22,7 +22,7 @@ typedef struct sk_wish {
     uint64_t is_outdated;    // it rests on readings from before one
     uint64_t needs_device;   // the rule names this very device, so its absence is a fault
     uint64_t needs_switches; // and no member of the patches is meant for a twin
-    uint64_t keeps, refresh_ms, least_on_ms, least_off_ms;
+    uint64_t keeps, refresh_ms, least_on_ms, least_off_ms, until_ack, only_switches;
 } sk_wish;
 
 void sk_wish_write(sk_buffer *out, const sk_wish *wish);

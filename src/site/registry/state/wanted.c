@@ -118,10 +118,37 @@ static void share_outdating(sk_wished_word *one, sk_wished_word *other)
         one->is_outdated = other->is_outdated |= one->is_outdated;
 }
 
+// Zigbee2MQTT announces some sirens as a switch named `alarm`.
 bool sk_output_is_siren(const sk_keyspace *keyspace, sk_slice id, sk_slice key)
 {
     sk_entity entity;
-    return sk_entity_get(keyspace, id, key, &entity) && sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "siren");
+    return sk_entity_get(keyspace, id, key, &entity) &&
+           (sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "siren") ||
+            sk_text_is_among(key, "switch_alarm alarm switch_siren siren"));
+}
+
+// Whether an alarm that nobody has acknowledged wants this word, by a live reading.
+static bool is_sounded(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
+{
+    sk_wish wish;
+    sk_wished_word said;
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL);) {
+        if (wish.until_ack && sk_wish_word(&wish, key, &said) && said.reason == SK_WISH_HOLDS && !said.is_stale &&
+            !said.is_outdated && sk_words_agree(said.word, word))
+            return true;
+    }
+    return false;
+}
+
+// Of a rule's safe stop. On a plug, only UNTILACK tells of a siren. It may be a pump after all, so a thermostat keeps
+// its rank, and so does any rule that could have overruled the start if it saw.
+static bool only_silences(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wish *wish)
+{
+    char first[SK_ORDER_VALUE_SIZE];
+    if (sk_output_is_siren(keyspace, id, key)) return true;
+    sk_switch_word(sk_json_member(wish->first, key), first);
+    if (wish->only_switches || sk_word_stops(first)) return false;
+    return (wish->until_ack && sk_words_agree(first, "on")) || is_sounded(keyspace, id, key, first);
 }
 
 sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
@@ -134,7 +161,7 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
     for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &since_ms);) {
         if (!sk_wish_word(&wish, key, &said)) continue;
         // Silence protects nobody, so one rule's dead sensor must not outrank another rule's fire.
-        if (said.reason == SK_WISH_SAFE && sk_word_stops(said.word) && sk_output_is_siren(keyspace, id, key)) {
+        if (said.reason == SK_WISH_SAFE && sk_word_stops(said.word) && only_silences(keyspace, id, key, &wish)) {
             said.reason = SK_WISH_RESTS;
             said.is_cut_out = false;
         }

@@ -124,7 +124,9 @@ static void write_wish(const sk_rule *rule, uint64_t state, sk_buffer *out)
                                   .keeps = !is_barred && (extras->keeps || extras->refresh_ms),
                                   .refresh_ms = is_barred ? 0 : extras->refresh_ms,
                                   .least_on_ms = extras->least_ms[0],
-                                  .least_off_ms = extras->least_ms[1]});
+                                  .least_off_ms = extras->least_ms[1],
+                                  .until_ack = extras->until_ack,
+                                  .only_switches = extras->only_switches});
     sk_buffer_deinit(&safe);
 }
 
