@@ -127,28 +127,22 @@ bool sk_output_is_siren(const sk_keyspace *keyspace, sk_slice id, sk_slice key)
             sk_text_is_among(key, "switch_alarm alarm switch_siren siren"));
 }
 
-// Whether an alarm that nobody has acknowledged wants this word, by a live reading.
-static bool is_sounded(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
-{
-    sk_wish wish;
-    sk_wished_word said;
-    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL);) {
-        if (wish.until_ack && sk_wish_word(&wish, key, &said) && said.reason == SK_WISH_HOLDS && !said.is_stale &&
-            !said.is_outdated && sk_words_agree(said.word, word))
-            return true;
-    }
-    return false;
-}
-
-// Of a rule's safe stop. On a plug, only UNTILACK tells of a siren. It may be a pump after all, so a thermostat keeps
-// its rank, and so does any rule that could have overruled the start if it saw.
-static bool only_silences(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wish *wish)
+// Whether a blind rule's safe stop only silences a siren. On a plug, only UNTILACK tells of one. It may be a pump after
+// all, so the stop yields only to a live reading, which the blind rule could not have overruled if it saw.
+static bool only_silences(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wish *blind)
 {
     char first[SK_ORDER_VALUE_SIZE];
     if (sk_output_is_siren(keyspace, id, key)) return true;
-    sk_switch_word(sk_json_member(wish->first, key), first);
-    if (wish->only_switches || sk_word_stops(first)) return false;
-    return (wish->until_ack && sk_words_agree(first, "on")) || is_sounded(keyspace, id, key, first);
+    sk_switch_word(sk_json_member(blind->first, key), first);
+    if (blind->only_switches || sk_word_stops(first)) return false;
+    sk_wish other;
+    sk_wished_word said;
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &other, NULL);) {
+        if ((blind->until_ack || other.until_ack) && sk_wish_word(&other, key, &said) && said.reason == SK_WISH_HOLDS &&
+            !said.is_stale && !said.is_outdated && sk_words_agree(said.word, first))
+            return true;
+    }
+    return false;
 }
 
 sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
