@@ -92,6 +92,7 @@ void sk_look_resume(sk_look *look, const sk_rule *rule)
     look->lookback_ms = lookback_of(look, space->id);
     look->store = sk_series_store_of(keyspace_of(look));
     sk_hearing_init(&look->hearing, keyspace_of(look), look->clock_ms, look->wall_ms);
+    look->hearing.knows_dropouts = space->env->level >= SK_LEVEL_6;
     look->back_ms = 0;
     if (sk_rule_is_outdated(keyspace_of(look), rule)) {
         uint64_t age_ms = sk_minus(look->clock_ms, sk_outage_latest(keyspace_of(look)).back_clock_ms);

@@ -18,9 +18,10 @@ enum { OUTAGES_MAX = 1024 }; // a wait is followed through so many; it decides o
 enum { RETURNS_MAX = 256, RETURN_SIZE = 8, RESTART_MS = 10 * 1000 }; // likewise
 enum { BRIEF_RUNS_MS = 30 * 60 * 1000 };                             // six times what a device gets to connect
 enum { AHEAD_MS = 60 * 1000, NEAR_MS = 5000 };
-enum { TIMER_MIN_MS = 5000 };                // faster readings may be a burst
-enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
-#define FOR_EVER ((uint64_t)1 << 60)         // sums of it do not overflow
+enum { DAY_MS = 24 * 60 * 60 * 1000 };
+enum { TIMER_MIN_MS = 5000 };        // faster readings may be a burst
+enum { FAR_AHEAD_MS = DAY_MS };      // more than a wrong time zone explains
+#define FOR_EVER ((uint64_t)1 << 60) // sums of it do not overflow
 
 // ---- Routes ----
 
@@ -200,16 +201,50 @@ static bool reports_by_timer(const sk_series *series, uint64_t time, uint64_t in
     return repeats && 10 * regular >= 9 * count;
 }
 
-// The pauses of a sensor with a timer were failures, and must not delay a safe word. Any other's may be rests.
+// Shortens the pace of a sensor with a timer to five intervals. Any other's pauses may be rests.
+static uint64_t without_pauses(const sk_series *series, uint64_t time, uint64_t pace_ms, uint64_t least_ms)
+{
+    if (pace_ms <= least_ms || pace_ms >= FOR_EVER) return pace_ms;
+    uint64_t five_intervals_ms = 2 * sk_min(sk_series_usual_pace_ms(series, time), FOR_EVER);
+    if (pace_ms <= five_intervals_ms || !reports_by_timer(series, time, five_intervals_ms / 5)) return pace_ms;
+    return sk_rule_later(five_intervals_ms, least_ms);
+}
+
+// No pause of a sensor with a timer may delay a safe word.
 uint64_t sk_rule_pace_ms(const sk_keyspace *site, const sk_rule *rule, const sk_series *series, uint64_t time,
                          uint64_t least_ms)
 {
     uint64_t pace_ms = sk_series_pace_ms(site, series, time, least_ms);
-    if ((!rule->extras.safe.size && !rule->extras.refresh_ms) || pace_ms <= least_ms || pace_ms >= FOR_EVER)
-        return pace_ms;
-    uint64_t five_intervals_ms = 2 * sk_min(sk_series_usual_pace_ms(series, time), FOR_EVER);
-    if (pace_ms <= five_intervals_ms || !reports_by_timer(series, time, five_intervals_ms / 5)) return pace_ms;
-    return sk_rule_later(five_intervals_ms, least_ms);
+    return rule->extras.safe.size || rule->extras.refresh_ms ? without_pauses(series, time, pace_ms, least_ms)
+                                                             : pace_ms;
+}
+
+// The second longest of the earlier pauses at this time of day. A rest may begin early by a quarter of its length.
+static uint64_t usual_rest_ms(const sk_series *series, uint64_t time)
+{
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, series);
+    uint64_t longest_ms = 0, second_ms = 0, end = time;
+    sk_sample before;
+    for (size_t i = 0; i < SK_PACE_INTERVALS && end && sk_series_last_until(&reader, end - 1, &before); i++) {
+        uint64_t ms = sk_min(end - before.time, FOR_EVER), early_ms = ms / 4;
+        end = before.time;
+        if ((time - before.time + early_ms) % DAY_MS >= early_ms + ms) continue;
+        second_ms = sk_rule_later(second_ms, sk_min(ms, longest_ms));
+        longest_ms = sk_rule_later(longest_ms, ms);
+    }
+    return second_ms;
+}
+
+// Nights and weekends come back at the same time of day. Other pauses were dropouts, and delay no critical alarm.
+static uint64_t pace_of_input(const sk_hearing *hearing, const sk_rule *rule, const sk_series *series, uint64_t time,
+                              uint64_t least_ms)
+{
+    uint64_t pace_ms = pace_of(hearing, rule, series, time, least_ms);
+    if (rule->severity != SK_SEVERITY_CRITICAL || !hearing->knows_dropouts) return pace_ms;
+    uint64_t short_ms = without_pauses(series, time, pace_ms, least_ms);
+    if (short_ms == pace_ms) return pace_ms;
+    return sk_min(pace_ms, sk_rule_later(short_ms, 5 * usual_rest_ms(series, time) / 2));
 }
 
 static uint64_t declared_hold(const sk_series *series)
@@ -348,7 +383,7 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
     if (facts->invalid_ms && last_ms >= facts->invalid_ms + input->lookback_ms)
         input->memory->pace_ms = sk_min(sk_series_usual_pace_ms(input->series, facts->valid_time), FOR_EVER);
     else if (!input->memory->pace_ms || facts->invalid_ms)
-        input->memory->pace_ms = pace_of(hearing, rule, input->series, facts->valid_time, least_ms);
+        input->memory->pace_ms = pace_of_input(hearing, rule, input->series, facts->valid_time, least_ms);
     // For so long IGNORE may drop every reading.
     const sk_series_settings *settings = &input->series->settings;
     uint64_t ignored_ms = settings->duplicates == SK_DUPLICATES_LAST ? settings->ignore_ms : 0;

@@ -27,13 +27,14 @@ typedef struct sk_hearing sk_hearing;
 struct sk_hearing {
     const sk_keyspace *registry; // NULL: devices are not known here
     bool (*may_see)(const sk_hearing *hearing, sk_slice device);
+    bool knows_dropouts;    // from level 6 on, so that leaders of two releases raise the same alarms
     const sk_keyspace *own; // the rule's space
     uint64_t now_ms;
     uint64_t since_ms; // the end of the space's last outage
     bool is_full;
 };
 
-// Sets all but the first two.
+// Sets all but the first three.
 void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t clock_ms, uint64_t now_ms);
 void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms); // an outage has ended
 // The site's record leaves out a brief restart, so the row HEARD keeps the wall times of the last returns.
