@@ -1,5 +1,6 @@
 #include "site/registry/node/presence.h"
 
+#include "base/level.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/registry/node/deadlines.h"
@@ -147,6 +148,10 @@ static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_presence prese
     if (presence.state != SK_PRESENCE_SLEEPING) return SK_NEVER;
     if (!kept->listening) kept->listening = now;
     sk_ns overdue = (kept->heard > kept->listening ? kept->heard : kept->listening) + every * 5 / 2;
+    if (now < overdue && !kept->heard && devices->broker->env->level >= SK_LEVEL_6) {
+        uint64_t left_ms = devices->wait_left_ms(devices->broker, id, every / SK_MS, (now - kept->listening) / SK_MS);
+        if (left_ms < (overdue - now) / SK_MS) overdue = now + left_ms * SK_MS;
+    }
     if (now < overdue) return overdue;
     if (is_oldest(devices)) log_notice(devices, id, SK_DEVICE_OVERDUE);
     return now + grace;

@@ -7,7 +7,8 @@
 //
 // A device with EVERY *sleeps* between short connections. Those are signs of life, which go to the other nodes on the
 // direct lane and are never logged. The oldest attached node logs that it is lost after 2.5 periods without one,
-// counted from when that node began to listen. A node that has had one within 2 periods objects.
+// counted from when that node began to listen, or sooner if the silence began before that (sk_sleeper_wait). A node that
+// has had one within 2 periods objects.
 #ifndef SK_SITE_REGISTRY_NODE_PRESENCE_H
 #define SK_SITE_REGISTRY_NODE_PRESENCE_H
 
