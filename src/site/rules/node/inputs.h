@@ -33,6 +33,14 @@ typedef struct sk_input_gap {
     uint64_t counts_from; // G8: what a meter has used in it before then is left out; 0: nothing is
 } sk_input_gap;
 
+// The zeros that a counter shows (zeros.h), by its own clock. Zeroed while it shows anything else.
+typedef struct sk_input_zeros {
+    uint64_t searched_to;
+    uint64_t read;       // the time of the last reading before them
+    uint64_t warns_from; // 0: never
+    bool warns;
+} sk_input_zeros;
+
 typedef struct sk_watched_input {
     uint64_t identity; // tells it from the rule's others
     sk_slice key;
@@ -49,6 +57,7 @@ typedef struct sk_watched_input {
     bool is_stale;           // see state/stale.h
     bool is_outdated;        // see state/outdated.h
     uint64_t stale_since_ms; // by the space's clock
+    sk_input_zeros zeros;
 
     // Of a query (state/condition.h).
     bool for_sensors;      // the arithmetic of its space

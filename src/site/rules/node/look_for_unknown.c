@@ -8,6 +8,7 @@
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/node/stamping.h"
+#include "site/rules/node/zeros.h"
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/outdated.h"
 #include "site/rules/state/outranked.h"
@@ -386,6 +387,34 @@ void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *
     if (was_outdated && !input->is_outdated && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 
+static bool is_reported_unknown(const sk_look *look, const sk_rule *rule, sk_slice name)
+{
+    return sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name));
+}
+
+void sk_look_at_zeros(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name,
+                      const sk_series *series)
+{
+    bool warns = false, has_warned = input->zeros.warns;
+    if (series->newest.value != 0 && !isnan(series->newest.value)) {
+        input->zeros = (sk_input_zeros){0};
+    } else if (series->description.size && sk_rule_tells_unknown(rule) && look->space->env->level >= SK_LEVEL_6) {
+        sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_ZEROS));
+        sk_buffer_append_slice(&look->text, input->key);
+        sk_slice subject = sk_buffer_slice(&look->text);
+        bool has_alarm = is_reported_unknown(look, rule, subject);
+        warns = (has_alarm || !is_reported_unknown(look, rule, name)) &&
+                sk_zeros_are_suspect(&input->zeros, series, has_alarm, &look->work);
+        if (warns && look->is_survey)
+            sk_look_complain(look, rule, subject,
+                             "sees no use, since a meter has fallen to 0 and stays there. If it has only restarted, "
+                             "declare that with skein series set --falls restart. Check ",
+                             input->key);
+    }
+    input->zeros.warns = warns;
+    if (warns != has_warned && !look->is_survey) sk_look_needs(look, SK_SURVEY_SOON);
+}
+
 bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_series_store *room, sk_series *out)
 {
     if (input->space == look->space->id) return sk_series_get(&look->store, input->key, out);
@@ -525,6 +554,8 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     sk_look_shift(look, -input->lag_ms);
     uint64_t heard_ms = arrived ? sk_minus(look->wall_ms, sk_minus(look->clock_ms, arrived)) : 0;
     sk_look_at_input(look, rule, input, key, heard_ms, (sk_rule_input){.series = &series});
+    bool takes_range = rule->window_ms && rule->aggregator == SK_AGGREGATE_RANGE && rule->threshold != SK_RULE_STILL;
+    if (rule->of_change || takes_range) sk_look_at_zeros(look, rule, input, key, &series);
     input->is_stale = track.flags & SK_TRACK_STALE;
     sk_look_at_staleness(look, rule, input, key);
     bool is_late = track.written < sk_min(track.seen, look->back_ms);
@@ -632,7 +663,7 @@ static void add_whole_links(sk_look *look, const sk_rule *rule)
         sk_presence presence = sk_reading_route_of_device(&look->hearing, name).presence;
         bool is_back = presence.state == SK_PRESENCE_ONLINE || presence.state == SK_PRESENCE_SLEEPING;
         if (is_back || sk_slice_equal(name, SK_SUBJECT_RULE) || sk_slice_equal(name, SK_SUBJECT_SPACE) ||
-            sk_slice_equal(name, SK_SUBJECT_UNITS))
+            sk_subject_only_warns(name))
             add_known(look, name);
     }
 }

@@ -1,10 +1,8 @@
 #include "site/rules/node/meters.h"
 
 #include "base/hash.h"
-#include "base/numbers.h"
+#include "site/rules/node/zeros.h"
 #include "site/rules/state/index.h"
-
-enum { SHORTEST_DAY_MS = 23 * 60 * 60 * 1000, LONGEST_DAY_MS = 25 * 60 * 60 * 1000 };
 
 // The other steps count, and a rule judges them as they are. Zeros may be those of a counter that restarts, and must not
 // bring a safe word.
@@ -23,13 +21,9 @@ static bool is_night(sk_look *look, const sk_watched_input *input, const sk_note
     sk_series_store store = sk_series_store_of(sk_keyspace_of(space->machine));
     sk_series series;
     sk_series_reader reader;
-    sk_sample zero, evening, morning;
     if (!sk_series_get(&store, input->key, &series)) return false;
     sk_series_reader_init(&reader, &series);
-    return sk_series_first_from(&reader, (uint64_t)note->from + 1, &zero) &&
-           sk_series_last_until(&reader, sk_minus(zero.time, LONGEST_DAY_MS), &evening) &&
-           sk_series_last_until(&reader, sk_minus(zero.time, SHORTEST_DAY_MS), &morning) &&
-           morning.value < evening.value / 2;
+    return sk_zeros_are_daily(&reader, (uint64_t)note->from);
 }
 
 static void complain(sk_look *look, const sk_rule *rule, const sk_watched_input *input, const sk_doubt *doubt)

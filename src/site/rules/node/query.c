@@ -219,6 +219,8 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     if (range_ms || !(selector->reads_present || self->compares_newest))
         how.reach_ms = (range_ms ? range_ms : sk_look_lookback(look, input->space)) + selector->extra_reach_ms;
     sk_look_at_input(look, rule, input, selector->is_input ? sk_buffer_slice(&self->name) : (sk_slice){0}, 0, how);
+    if (selector->is_input && selector->measure != SK_MEASURE_LEVEL && !selector->counts)
+        sk_look_at_zeros(look, rule, input, sk_buffer_slice(&self->name), series);
     bool is_out_of_reach = series->newest.time + how.reach_ms <= look->wall_ms && !selector->counts;
     bool lacks_samples = verdict->knowledge != SK_KNOWN ||
                          (is_out_of_reach && (input->for_sensors ? !verdict->holds : !verdict->holds_on));

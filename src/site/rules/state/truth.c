@@ -106,7 +106,7 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
 {
     sk_rule_track track;
     bool has_track = sk_rule_track_get(keyspace, rule->id, subject, &track);
-    if (!has_track && sk_slice_equal(subject, SK_SUBJECT_UNITS)) return 0;                      // it only warns
+    if (!has_track && sk_subject_only_warns(subject)) return 0;
     if (has_track && has_row(keyspace, rule, SK_RULE_ROW_INPUT, subject)) return SK_TRUTH_HELD; // step/barred.h
     bool is_absent = is_active(keyspace, rule, SK_ALARM_ABSENCE, subject);
     if (is_absent && is_about_silence(rule) && has_track)

@@ -9,6 +9,7 @@
 #ifndef SK_SITE_RULES_STATE_UNKNOWN_H
 #define SK_SITE_RULES_STATE_UNKNOWN_H
 
+#include "base/words.h"
 #include "site/registry/state/table.h"
 #include "site/rules/state/track.h"
 #include "site/series/state/value.h"
@@ -18,6 +19,12 @@
 #define SK_SUBJECT_SPACE  sk_slice_text("(space)")
 #define SK_SUBJECT_BARRED "(barred) "              // and the key of an input that the rule's user may no longer read
 #define SK_SUBJECT_UNITS  sk_slice_text("(units)") // see node/units.h
+#define SK_SUBJECT_ZEROS  "(zeros) "               // and the key of a counter; see node/zeros.h
+
+static inline bool sk_subject_only_warns(sk_slice subject)
+{
+    return sk_slice_equal(subject, SK_SUBJECT_UNITS) || sk_text_begins(subject, sk_slice_text(SK_SUBJECT_ZEROS));
+}
 
 enum { SK_AWAY_MS = 60 * 60 * 1000 }; // a device that has said goodbye may stay offline for so long
 enum { SK_PRESENT_SLACK_MS = 1000 };  // a query takes a reading from so far ahead for the present

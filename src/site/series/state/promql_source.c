@@ -9,12 +9,12 @@
 #include "promql/promql.h"
 #include "redis/keyspace/site_time.h"
 #include "site/series/format/description.h"
-#include "site/series/format/meter_fields.h"
 #include "site/series/format/shown.h"
 #include "site/series/format/value_unit.h"
 #include "site/series/state/calibrated.h"
 #include "site/series/state/candidates.h"
 #include "site/series/state/flaws.h"
+#include "site/series/state/meter_terms.h"
 #include "site/series/state/presence.h"
 #include "site/series/state/promql_labels.h"
 #include "site/series/state/timeline.h"
@@ -185,18 +185,6 @@ static bool open_track(sk_series_source *self, enum sk_promql_track track)
     return true;
 }
 
-static void read_meter_terms(sk_slice description, sk_meter_terms *out)
-{
-    memset(out, 0, offsetof(sk_meter_terms, exchanges));
-    if (!description.size) return;
-    sk_description all = sk_description_of(description);
-    out->is_counter = sk_description_type(&all) == SK_QUANTITY_COUNTER;
-    (void)sk_meter_falls_read(sk_description_get(&all, SK_FIELD_FALLS), out);
-    (void)sk_meter_most_read(sk_description_get(&all, SK_FIELD_MOST), &out->most);
-    (void)sk_meter_exchanges_read(sk_description_get(&all, SK_FIELD_EXCHANGES), out);
-    out->zeros_restart |= out->falls == SK_FALLS_RESTART && all.given[SK_FIELD_FALLS][SK_AUTHOR_OWNER].size;
-}
-
 // Below level 6, only a hole tells that samples were given up.
 static int64_t began_of(const sk_timeline *timeline)
 {
@@ -229,7 +217,7 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     self->open = *series;
     (void)open_track(self, SK_TRACK_VALUES);
     const sk_timeline *timeline = &self->timelines[SK_TRACK_VALUES];
-    if (series->counts_steps) read_meter_terms(timeline->series.description, &self->meter);
+    if (series->counts_steps) sk_meter_terms_read(timeline->series.description, &self->meter);
     base->meter = series->counts_steps ? &self->meter : NULL;
     base->kept_from = (int64_t)sk_timeline_kept_from(timeline);
     base->began = began_of(timeline);
@@ -339,7 +327,7 @@ static int64_t next_jump(sk_promql_source *base, int64_t time)
     const sk_series_source *self = (sk_series_source *)base;
     int64_t next = sk_calibration_at(&self->calibration, time).end;
     sk_meter_terms terms;
-    read_meter_terms(self->timelines[SK_TRACK_VALUES].series.description, &terms);
+    sk_meter_terms_read(self->timelines[SK_TRACK_VALUES].series.description, &terms);
     for (size_t i = 0; i < terms.exchange_count; i++) {
         if (terms.exchanges[i].time > time && terms.exchanges[i].time < next) next = terms.exchanges[i].time;
     }
