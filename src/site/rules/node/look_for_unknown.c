@@ -404,7 +404,8 @@ void sk_look_at_zeros(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
         sk_slice subject = sk_buffer_slice(&look->text);
         bool has_alarm = is_reported_unknown(look, rule, subject);
         warns = (has_alarm || !is_reported_unknown(look, rule, name)) &&
-                sk_zeros_are_suspect(&input->zeros, series, has_alarm, &look->work);
+                sk_zeros_are_suspect(&input->zeros, series, has_alarm, &look->work) &&
+                !sk_reading_route_of_series(&look->hearing, series).is_disabled;
         if (warns && look->is_survey)
             sk_look_complain(look, rule, subject,
                              "sees no use, since a meter has fallen to 0 and stays there. If it has only restarted, "
