@@ -8,11 +8,11 @@
 // Zeroed, the sum has no member yet.
 typedef struct sk_addends {
     uint32_t unit;
-    sk_slice last_meter;       // its labels
-    bool has_whole, has_first; // of that device's meters: one that is no channel, and a first channel
+    sk_slice last_meter;       // the labels of the previous meter
+    bool has_whole, has_first; // whether its device has a meter that is no channel, and a first channel
 } sk_addends;
 
-// For each member that has values, in their order, once it is computed.
+// Call for each member that has values, in order, once it is computed.
 void sk_addends_check(sk_addends *self, sk_evaluation *evaluation, sk_row_origin origin);
 
 #endif

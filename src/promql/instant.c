@@ -92,7 +92,7 @@ bool sk_instant_seek(sk_instant *self, int64_t time)
 
 // ---- Whether the last one holds ----
 
-// Of the last sample's silence, as far as it is asked about.
+// Returns the end of the silence after the last sample, within the queried range.
 static int64_t silence_end(const sk_instant *self)
 {
     return earlier(self->last_until, self->setup.end) + 1;

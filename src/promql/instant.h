@@ -32,7 +32,7 @@ typedef struct sk_instant {
     int64_t last_until;
     // The hold begins then. That is the last sample's time, unless the caller moves it before judging.
     int64_t heard;
-    // It lasts so long. If it `may_grow`, that is only the lookback so far.
+    // The length of the hold. While `may_grow` is set, this is only the lookback.
     int64_t held_ms, sure_ms;
     bool may_grow, is_in_bucket;
     int64_t untimed_ms; // the length of the last sample's bucket, if that does not know its samples' times. Else 0

@@ -8,7 +8,7 @@
 typedef struct sk_label_matcher {
     sk_slice name, value;
     bool negated;
-    const sk_regex *regex; // NULL: the value itself
+    const sk_regex *regex; // if NULL, `value` is compared literally
 } sk_label_matcher;
 
 // Whether the value is the one that the matcher names, or fits its pattern, whatever `negated` says.
@@ -17,9 +17,9 @@ enum sk_regex_result sk_label_matcher_compare(const sk_label_matcher *matcher, s
 
 typedef struct sk_matching {
     sk_regex_matcher *memory;
-    uint64_t work;        // so far
+    uint64_t work;        // the work done so far
     bool was_too_costly;  // a pattern gave up on a value, which then counted as not fitting it
-    size_t costly_size;   // of that value
+    size_t costly_size;   // the size of that value
     bool stops_if_costly; // the caller fails then, so the other matchers need not be tried
 } sk_matching;
 

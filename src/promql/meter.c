@@ -2,16 +2,16 @@
 
 enum {
     HOUR_MS = 3600 * 1000,
-    TIMES_AS_FAST = 32,          // as its neighbours, and a step is in doubt
+    TIMES_AS_FAST = 32,          // a step this many times as fast as its neighbours is in doubt
     WRAP_STEPS = 4,              // a register wraps from within so many of its steps below the top
     GOES_ON_TIMES = 8,           // a rise goes on if it is neither so much greater nor so much smaller
     RESTARTS_SEARCHED = 8,       // readings on each side, for a restart that was not seen
-    WITNESSES = 2,               // that make a step usual. One alone could be a second mishap
-    SEARCHES_MAX = 64,           // in vain, after which the series is hardly a meter, and a glance must do
+    WITNESSES = 2,               // this many neighbours make a step usual; one could be a second mishap
+    SEARCHES_MAX = 64,           // after this many doubts, only the nearest neighbours are checked
     STARTING_MS = 5 * 60 * 1000, // zeros of up to this time never last,
     LONG_ZEROS_MS = 6 * HOUR_MS, // and those beyond this always do
     WATCHED_MS = 5 * 60 * 1000,  // a restart that takes longer may be an exchange, or hide the use before it
-    LONE_STEP_MAX = 10,          // without neighbours, or the first use of every new plug would be in doubt
+    LONE_STEP_MAX = 10,          // a step up to this size needs no neighbours, as with a new plug's first use
 };
 
 void sk_meter_judge_open(sk_meter_judge *judge, const sk_meter_terms *terms, bool is_quiet)
@@ -65,7 +65,7 @@ static double counting_ms(const sk_meter_terms *terms, const sk_counter_move *st
     return restarts ? (double)step->after_zero_ms : ms_of(step);
 }
 
-// Only the owner's word rules that out (meter_terms.h).
+// Whether the meter may be one that never restarts. Only the owner can rule that out (meter_terms.h).
 static bool may_be_lifelong(const sk_meter_terms *terms)
 {
     return terms->falls == SK_FALLS_UNDECLARED || (terms->falls == SK_FALLS_RESTART && !terms->zeros_restart);
@@ -135,7 +135,7 @@ static double book_exchanges(const sk_meter_terms *terms, sk_promql_source *sour
 {
     use->scale = scale_at(source, step->after.time);
     double ratio = scale_at(source, step->before.time) / use->scale;
-    use->amount *= ratio; // of the step that leads to this bucket
+    use->amount *= ratio; // converts the amount of the step that leads to this bucket
     const sk_rollup *bucket = step->bucket;
     bool shows =
         bucket && !bucket->missing && difference_of(step) < 0 && bucket->min != 0 && terms->falls != SK_FALLS_NET;

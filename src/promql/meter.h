@@ -18,7 +18,7 @@
 #include "promql/meter_terms.h"
 #include "promql/neighbours.h"
 
-// As between the readings that somebody writes down. The use of a longer step is never lost or put off without a note.
+// Longer steps are typical of readings taken by hand. Their use is never lost or put off without a note.
 enum { SK_METER_LONG_STEP_MS = 6 * 3600 * 1000 };
 
 typedef struct sk_counter_move {
@@ -26,12 +26,12 @@ typedef struct sk_counter_move {
     bool over_zero, zeros_last;     // zeros lie between them; see sk_meter_zeros_last
     bool among_buckets;
     int64_t after_zero_ms;   // from the last of those zeros to `after`
-    const sk_rollup *bucket; // whose head and tail they are, or NULL
+    const sk_rollup *bucket; // the bucket whose head and tail are `before` and `after`, or NULL
 } sk_counter_move;
 
 typedef struct sk_meter_use {
     double amount;
-    double scale; // of the amount, if it spans an exchange; 0: whichever applies when it is counted
+    double scale; // the amount's scale across an exchange; 0 means the scale in force when it is counted
     sk_doubt doubt;
     bool is_unsettled; // a bucket has kept too little
 } sk_meter_use;

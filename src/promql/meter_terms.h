@@ -16,14 +16,14 @@ typedef struct sk_meter_exchange {
     double old_reading, new_reading; // the old meter's last and the new one's first; NaN: not given
 } sk_meter_exchange;
 
-// All zero: nothing.
+// A zeroed struct declares nothing.
 typedef struct sk_meter_terms {
-    bool is_counter; // by its type
+    bool is_counter; // the series' type is counter
     enum sk_meter_falls falls;
     // Only the owner can say this. Devices announce lifelong meters as restarting too, and those show false zeros.
     bool zeros_restart;
     double wrap; // the register's size
-    double most; // that it counts in an hour; 0: not declared
+    double most; // the most that the meter counts in an hour, or 0 if not declared
     size_t exchange_count;
     sk_meter_exchange exchanges[SK_METER_EXCHANGES_MAX]; // the earliest first
 } sk_meter_terms;

@@ -2,7 +2,7 @@
 
 #include <math.h>
 
-enum { GLANCED = 4, POINTS_MAX = 4096 }; // on each side
+enum { GLANCED = 4, POINTS_MAX = 4096 }; // both limits apply to each side
 
 static bool wants_more(const sk_neighbour_side *side, size_t count)
 {

@@ -13,11 +13,11 @@ typedef struct sk_neighbour_side {
     size_t count, passed;
     int64_t reached;
     double readings[SK_NEIGHBOURS_MAX];
-    int64_t intervals_ms[SK_NEIGHBOURS_MAX]; // in which the reading changed between the previous one and this
+    int64_t intervals_ms[SK_NEIGHBOURS_MAX]; // the time in which the previous reading changed to this one
 } sk_neighbour_side;
 
 typedef struct sk_neighbours {
-    size_t side; // that is being read
+    size_t side; // the side being read
     sk_neighbour_side sides[SK_SIDES];
 } sk_neighbours;
 

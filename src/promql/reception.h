@@ -19,14 +19,14 @@ enum sk_absence_kind {
     SK_ABSENCE_PATCHY, // several absences whose times were not kept; it makes guesses, and ends nothing
     SK_ABSENCE_LEFT,   // the device has said goodbye, and has stayed away for longer than the patience
     SK_ABSENCE_LOST,
-    SK_ABSENCE_DARK,    // the site itself
-    SK_ABSENCE_REMOVED, // or the series was retired. Nobody misses its value then
+    SK_ABSENCE_DARK,    // the site itself was down
+    SK_ABSENCE_REMOVED, // the device was removed or the series retired, so nobody misses the value
     SK_ABSENCE_KINDS,
 };
 
 typedef struct sk_absence {
     enum sk_absence_kind kind;
-    int64_t from, end; // INT64_MAX: it lasts
+    int64_t from, end; // `end` is INT64_MAX while the absence lasts
 } sk_absence;
 
 enum { SK_GOODBYE_PATIENCE_MS = 60 * 60 * 1000 }; // it decides outcomes
@@ -34,7 +34,7 @@ enum { SK_GOODBYE_PATIENCE_MS = 60 * 60 * 1000 }; // it decides outcomes
 // How a series could be heard from some time until before `end`. A time of INT64_MIN means that there is none.
 typedef struct sk_reception {
     int64_t end;
-    int64_t since[SK_ABSENCE_KINDS]; // of the absences that last
+    int64_t since[SK_ABSENCE_KINDS]; // when each ongoing absence began
     int64_t doubted;                 // samples up to this time have been through an absence
     int64_t affected;                // nothing here concerns a later sample
     bool is_time_guessed;            // the site was not sure of its clock
@@ -43,7 +43,7 @@ typedef struct sk_reception {
 // A value is known until before `sure_end`, and a guess until before `held_end`.
 typedef struct sk_value_span {
     int64_t sure_end, held_end;
-    enum sk_absence_kind absence; // that explains its end
+    enum sk_absence_kind absence; // the absence that explains the value's end
     bool is_resumed;              // an absence has made it a guess
 } sk_value_span;
 
@@ -54,7 +54,7 @@ void sk_reception_limit(sk_reception *reception, int64_t end); // something chan
 // For how long a device may stay away after a goodbye, for a series with that declared hold.
 int64_t sk_goodbye_patience_ms(int64_t declared_ms);
 
-// Of the sample at `time`, which would hold so long by its pace. It is true while the reception lasts.
+// Returns the span of the sample at `time`, whose pace gives it `held`. The result is valid until reception->end.
 sk_value_span sk_reception_cut(const sk_reception *reception, int64_t declared_ms, int64_t time, sk_held held);
 
 #endif

@@ -5,14 +5,14 @@
 enum sk_value_state {
     SK_VALUE_KNOWN,
     SK_VALUE_GUESSED, // it holds for longer than is usual, has been through an absence, or lies within a bucket
-    // With the others it is unknown.
+    // In the states below, the value is unknown.
     SK_VALUE_NONE,    // there has been no reading
     SK_VALUE_SILENT,  // its hold has ended
     SK_VALUE_INVALID, // its last reading is NaN, or outside the valid range
     SK_VALUE_LEFT,    // its device or a gateway has said goodbye, and has stayed away
     SK_VALUE_LOST,
-    SK_VALUE_DARK,    // the site was
-    SK_VALUE_REMOVED, // its device was, or it is retired
+    SK_VALUE_DARK,    // the site was down
+    SK_VALUE_REMOVED, // its device was removed, or the series is retired
 };
 
 #endif

@@ -115,7 +115,7 @@ static void order(sk_leases *leases, const sk_lease_order *what)
     sk_buffer_deinit(&bytes);
 }
 
-// An order to end it does nothing once an entry has promised more.
+// An order to end the lease does nothing once an entry has promised more time.
 static bool is_lapsing(const known_lease *lease, const sk_standing_lease *row)
 {
     return lease->lapse_ms >= row->logged_ms;
@@ -173,7 +173,7 @@ enum sk_lease_answer sk_leases_answer(sk_leases *leases, const sk_request *reque
 
 // ---- Leases that run out ----
 
-// False: it stands no longer.
+// Returns false if the lease no longer stands.
 static bool look_at(sk_leases *leases, known_lease *lease)
 {
     const sk_space *space = leases->space;

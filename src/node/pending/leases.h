@@ -17,11 +17,11 @@
 
 typedef struct sk_leases {
     sk_space *space;
-    uint64_t epoch;            // in which this node leads and knows them; 0: it does not
-    uint64_t applied, version; // of the space and of its standing leases, when it last looked
+    uint64_t epoch;            // the epoch in which this node leads and knows the leases, or 0
+    uint64_t applied, version; // the space's position and the standing leases' version at the last look
     sk_buffer list;
-    sk_buffer orders; // each sized, for the engine to take
-    sk_ns look_at;    // no lease runs out before
+    sk_buffer orders; // length-prefixed orders for the engine to take
+    sk_ns look_at;    // no lease runs out before this time
 } sk_leases;
 
 void sk_leases_init(sk_leases *leases, sk_space *space);

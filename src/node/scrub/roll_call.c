@@ -73,7 +73,7 @@ static void on_written(sk_replacement *file, int error)
     sk_roll_call *roll = SK_CONTAINER(file, sk_roll_call, file);
     roll->engines->members->pledge.retry_at = 0;
     roll->phase = SK_ROLL_IDLE;
-    roll->calls_due = CALLS_A_CHANGE; // the other one may be gone too
+    roll->calls_due = CALLS_A_CHANGE; // the other of `identity` and `boot` may be gone too
     roll->call_at = error ? roll->call_at + look_pause : 0;
 }
 
@@ -183,7 +183,7 @@ static void begin_call(sk_roll_call *roll)
     forget_names(roll);
     call_all(roll);
     roll->phase = SK_ROLL_LISTING;
-    roll->call_at = roll->engines->env->now + look_pause; // if it fails
+    roll->call_at = roll->engines->env->now + look_pause; // when to retry if the listing fails
     roll->folder = 0;
     submit(roll, SK_DISK_LIST, folders[0]);
 }

@@ -13,16 +13,16 @@
 typedef struct sk_roll_call {
     sk_engines *engines;
     sk_ns look_at, call_at;
-    uint64_t stamp;     // of the folders, at the last look
-    unsigned calls_due; // without another change
+    uint64_t stamp;     // the folders' change stamp at the last look
+    unsigned calls_due; // roll calls still to make if nothing else changes
     enum { SK_ROLL_IDLE, SK_ROLL_LISTING, SK_ROLL_LISTED, SK_ROLL_WRITING } phase;
 
-    size_t folder; // that is being listed
+    size_t folder; // the index of the folder being listed
     sk_disk_request request;
     sk_buffer listing;
     sk_buffer expected, listed; // hashes of names
     sk_replacement file;        // `identity` or `boot`
-    uint64_t gone;              // files, since the start
+    uint64_t gone;              // how many files were found gone since the start
 } sk_roll_call;
 
 void sk_roll_call_turn(sk_roll_call *roll); // not while the log renames a segment

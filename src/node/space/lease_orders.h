@@ -12,7 +12,7 @@ typedef struct sk_lease_order {
     uint64_t token;
     uint64_t ttl_ms; // not 0: the holder of `lock` is to stand
     sk_slice lock;
-    uint64_t lapse_ms; // else it had run out by this time
+    uint64_t lapse_ms; // if ttl_ms is 0, the lease had run out by this time
 } sk_lease_order;
 
 void sk_lease_order_write(sk_buffer *out, uint64_t epoch, const sk_lease_order *order);

@@ -9,7 +9,7 @@
 
 enum {
     SK_DARK_MIN_MS = 10 * 1000,        // an election or a restart is no outage
-    SK_SECOND_STEP_MIN_MS = 60 * 1000, // a smaller one may be drift
+    SK_SECOND_STEP_MIN_MS = 60 * 1000, // a smaller step may be drift
 };
 
 static inline const sk_keyspace *sk_keyspace_in(const sk_space *space)
@@ -69,7 +69,7 @@ static inline sk_outage sk_confirmation_of(sk_outage guess, uint64_t guessed_ms,
     return guess;
 }
 
-// False: the record has it.
+// Returns false, and writes no order, if the time record already covers the period.
 static inline bool sk_write_guessed_period(const sk_space *space, enum sk_time_period_kind kind, sk_time_period period,
                                            sk_buffer *order)
 {

@@ -13,7 +13,7 @@ static sk_ns cpu_time(const sk_env *env)
     return used.user + used.system;
 }
 
-// The user's place, or else the one with the least debt.
+// Returns the user's slot, or else the slot with the least debt.
 static size_t place_of(const sk_runaways *runaways, uint32_t user)
 {
     size_t least = 0;

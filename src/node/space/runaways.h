@@ -13,10 +13,10 @@ typedef struct sk_runaway {
     sk_ns repaid_at; // from then on the place is free
 } sk_runaway;
 
-// Zeroed: none.
+// A zeroed struct has no debts.
 typedef struct sk_runaways {
     sk_runaway list[SK_RUNAWAYS_MAX];
-    sk_ns cpu_began; // of the present run; SK_NEVER: it is not measured
+    sk_ns cpu_began; // the CPU time when this run began, or SK_NEVER if it is not measured
 } sk_runaways;
 
 bool sk_runaways_is_throttled(const sk_runaways *runaways, const sk_env *env, uint32_t user);

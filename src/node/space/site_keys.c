@@ -17,7 +17,7 @@ static const sk_keyspace *home_of(const sk_spaces *spaces, uint32_t id, sk_slice
     return keyspace && sk_keyspace_is_protected(keyspace) ? keyspace : NULL;
 }
 
-// Takes IFTOKEN off. False: it is no write of Redis's.
+// Strips IFTOKEN from the request. Returns whether the rest is a Redis write other than a script.
 static bool unwrap(sk_request *request)
 {
     if (request->command->flags & SK_COMMAND_NODE) return false;

@@ -100,7 +100,7 @@ static sk_outage find_refutation(const sk_space *space, const sk_wall *wall)
     if (wall->true_ms < presumed->now_ms + age_ms + sk_lag_max_ms(space, age_ms) + SK_DARK_MIN_MS)
         return (sk_outage){0};
     sk_outage guess = *presumed;
-    guess.leap_ms = 0; // the deadlines have lost it already
+    guess.leap_ms = 0; // the leap has already been taken off the deadlines
     return sk_confirmation_of(guess, presumed->now_ms + age_ms, wall->true_ms);
 }
 
@@ -109,7 +109,7 @@ static int64_t offset_after(const sk_outage *outage)
     return (int64_t)outage->dark.to_ms + outage->step_ms - (int64_t)outage->back_clock_ms;
 }
 
-// The one that a step may belong to. A time without a majority was measured, and has kept the date of the return before it.
+// Returns the outage that a step may belong to. A time without a majority keeps the date of the return before it.
 static sk_outage outage_in_question(const sk_space *space, const sk_outage *latest)
 {
     sk_outage back = sk_outage_last_return(sk_keyspace_in(space));
@@ -126,7 +126,7 @@ static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk
     if (space->clock.is_guess || latest.dark.from_ms == latest.dark.to_ms || age_ms > SK_PRESUMPTION_MS)
         return (sk_outage){0};
     latest.dark.to_ms = sk_shifted_ms(latest.dark.to_ms, latest.step_ms);
-    latest.leap_ms = 0; // the deadlines have lost it already
+    latest.leap_ms = 0; // the leap has already been taken off the deadlines
     uint64_t believed_ms = latest.dark.to_ms + age_ms, step_ms = sk_minus(wall->true_ms, believed_ms);
     uint64_t least_ms = SK_SECOND_STEP_MIN_MS + sk_lag_max_ms(space, age_ms);
     if (!wall->is_set || step_ms < least_ms || step_ms > SK_WALL_LEAP_MAX_MS) return (sk_outage){0};
@@ -410,7 +410,7 @@ static void on_outage(sk_space *space, const sk_outage *outage)
     sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
     sk_keyspace_report_entry(keyspace);
     if (space->clock.applied_ms > keyspace->clock_ms) keyspace->clock_ms = space->clock.applied_ms;
-    keyspace->lead_ms = 0; // the last entry's is in no snapshot
+    keyspace->lead_ms = 0; // snapshots do not hold the last entry's lead
     sk_outage_apply(keyspace, *outage);
     sk_keyspace_report(keyspace, NULL);
     sk_space_clock_follow_guess(&space->clock);

@@ -23,7 +23,7 @@ void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_
 // The clocks agree on a time before the site's, and no leap explains that. So only the owner can say which is right.
 bool sk_timekeeper_refuses_clocks(const sk_space *home);
 
-// Of an entry that has not been applied yet. No time server proves a step of a month, so that is a leap whatever brings it.
+// Call before the entry is applied. No time server proves a step of a month, so such a step is always a leap.
 static inline bool sk_timekeeper_may_leap(const sk_space *space, const sk_envelope *envelope)
 {
     return (envelope->flags & SK_ENVELOPE_OFFSET) || envelope->clock_ms > space->clock.applied_ms + SK_WALL_LEAP_MAX_MS;

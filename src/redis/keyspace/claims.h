@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 
 bool sk_is_claim(sk_slice key, sk_slice holder); // decides outcomes: never change it
-// Of a command's first words. A site sets these by itself, so they are nobody's data.
+// Takes a command's first three words. A site sets claims and notes by itself, so they are not user data.
 bool sk_sets_claim_or_note(const sk_slice argv[3]);
 
 #endif

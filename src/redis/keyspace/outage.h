@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// Since 1970, without `to_ms`. Periods of one kind neither overlap nor are empty. A guess that lasts ends at UINT64_MAX.
+// In ms since 1970, excluding `to_ms`. Periods of a kind are disjoint and not empty. An open guess ends at UINT64_MAX.
 typedef struct sk_time_period {
     uint64_t from_ms, to_ms;
 } sk_time_period;
@@ -25,13 +25,13 @@ typedef struct sk_outage {
     uint64_t back_clock_ms; // the space's clock at the return: what was set earlier is from before the outage
     uint64_t lost_ms;       // the part of the outage that the space's clock has not counted; 0 while it is GUESSED
     uint64_t now_ms;        // the time of this entry, after the step
-    int64_t step_ms;        // of CONFIRMED: the true time minus the guess
-    bool moves_readings;    // of CONFIRMED: it came early
-    bool ends_guess;        // of CONFIRMED: the parts have been told of this outage as GUESSED; not stored
+    int64_t step_ms;        // if CONFIRMED, the true time minus the guess
+    bool moves_readings;    // if CONFIRMED, the confirmation came early enough to move readings
+    bool ends_guess;        // if CONFIRMED, the parts were told of this outage as GUESSED; not stored
     bool may_be_pause;      // a time server had borne out the clocks before their step, so they may have stood still
     uint64_t leap_ms;       // not of CONFIRMED: how far unsure clocks have put the time ahead of the log's count
     uint64_t number;        // the default space counts them, so that other spaces know which they have copied
-    uint64_t first_back_clock_ms; // of the first of several outages, if any of them may have lost that time; not stored
+    uint64_t first_back_clock_ms; // the first return of several outages that may each have lost the time; not stored
 } sk_outage;
 
 enum { SK_OUTAGE_BRIEF_MS = 60 * 1000 }; // it decides outcomes

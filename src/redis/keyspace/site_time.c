@@ -80,7 +80,7 @@ static void make_room(sk_keyspace *keyspace, enum sk_time_period_kind kind)
     if (count >= SK_TIME_PERIODS_MAX) remove_period(keyspace, kind, shortest);
 }
 
-// It becomes one with those that it overlaps.
+// Merges the period with those that it overlaps.
 static void add_period(sk_keyspace *keyspace, enum sk_time_period_kind kind, sk_time_period period)
 {
     uint8_t room[NAME_SIZE];
@@ -141,7 +141,7 @@ static void keep_unplaced(sk_keyspace *keyspace, const sk_outage *outage)
     (void)sk_metadata_remove(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(unplaced_row));
 }
 
-// One of another space may begin before what an earlier guess has stored, whose note must outlast it.
+// Outside the default space a guess may begin before an earlier guess's readings, whose note must outlast it.
 static void begin_guess(sk_keyspace *keyspace, sk_time_period dark)
 {
     for (sk_time_period one = {0, dark.to_ms};
@@ -280,7 +280,7 @@ sk_outage sk_outage_last_return(const sk_keyspace *keyspace)
     return get_outage(keyspace, return_row);
 }
 
-// 0: none, in the day before that outage.
+// Returns 0 if there was no unproven return in the day before the outage.
 static uint64_t first_unproven_return(const sk_keyspace *keyspace, const sk_outage *outage)
 {
     uint64_t back_ms = sk_metadata_counter(&keyspace->metadata, unproven_row).meta;

@@ -52,7 +52,7 @@ static inline const sk_tree *sk_time_record(const sk_keyspace *keyspace)
 
 // The first period that ends after `time_ms`, so it may have begun already. False: there is none.
 bool sk_time_period_after(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out);
-// The last that has ended by then.
+// Finds the last period that has ended by `time_ms`.
 bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out);
 
 // Readings with guessed times stay in that period, which may reach beyond the present.
@@ -66,8 +66,8 @@ void sk_time_note_unplaced(sk_keyspace *keyspace, uint64_t time_ms);
 
 typedef struct sk_step_back {
     bool undoes_leaps;
-    bool is_exact;     // it undoes all of them, which is hardly chance
-    bool is_one_leap;  // so all readings since are wrong by the same
+    bool is_exact;     // the step undoes the leaps in full, which is hardly chance
+    bool is_one_leap;  // all readings since the leap are wrong by the same amount
     uint64_t since_ms; // from this time on the site's stamps are wrong; without a leap, those that lie in the future
 } sk_step_back;
 
@@ -90,14 +90,14 @@ static inline bool sk_outage_may_move_readings(const sk_outage *latest, uint64_t
     return latest->kind == SK_OUTAGE_GUESSED && clock_ms < latest->back_clock_ms + SK_GUESS_WAIT_MS;
 }
 
-// No readings move with it, and those since an earlier leap still can.
+// Whether the outage moves no readings, and leaves those since an earlier leap movable.
 static inline bool sk_outage_keeps_notes(const sk_outage *outage)
 {
     return outage->kind == SK_OUTAGE_MEASURED || (outage->kind == SK_OUTAGE_CONFIRMED && outage->leap_ms);
 }
 
 sk_outage sk_outage_latest(const sk_keyspace *keyspace); // all zero if there was none
-// As that, but it passes over times without a majority. They were measured, so no later step belongs to them.
+// Like sk_outage_latest, but skips times without a majority. They were measured, so no later step belongs to them.
 sk_outage sk_outage_last_return(const sk_keyspace *keyspace);
 // Records it, and tells the parts. It works out `moves_readings` and `ends_guess` itself.
 void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage);

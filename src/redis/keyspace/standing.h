@@ -22,7 +22,7 @@ typedef struct sk_standing_lease {
 
 bool sk_standing_find(const sk_metadata *metadata, uint64_t token, sk_standing_lease *out);
 bool sk_standing_of(const sk_metadata *metadata, sk_slice lock, uint64_t token,
-                    sk_standing_lease *out);                                            // and of that lock
+                    sk_standing_lease *out); // like sk_standing_find, but the lock must match too
 bool sk_standing_at(const sk_metadata *metadata, size_t index, sk_standing_lease *out); // false: there are fewer
 uint64_t sk_standing_version(const sk_metadata *metadata);                              // rises when a row is added
 

@@ -18,7 +18,7 @@ static sk_slice cluster_of(const sk_node *node)
     return sk_slice_make(node->env.identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
 }
 
-// Empty: the error has been replied.
+// Replies with an error and returns an empty slice if there is no such connector.
 static sk_slice named_definition(sk_node_call *call)
 {
     sk_slice all[SK_CONNECTORS_MAX];

@@ -4,6 +4,6 @@
 
 #include "server/command/family.h"
 
-void sk_reply_own_signature(sk_node_call *call, const sk_space_record *record); // or an error
+void sk_reply_own_signature(sk_node_call *call, const sk_space_record *record); // may reply with an error
 
 #endif

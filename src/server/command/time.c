@@ -18,7 +18,7 @@ void sk_node_run_node_clock(sk_node_call *call)
     sk_pair_integer(&call->reply, "counted", wall.is_counted);
 }
 
-// NULL, or why not.
+// Returns NULL if the time may be set, or else the error.
 static const char *check_time(sk_node_call *call, const sk_wall *wall, uint64_t now_ms)
 {
     const sk_keyspace *keyspace = sk_keyspace_of(call->node->spaces.list[SK_SPACE_DEFAULT]->machine);

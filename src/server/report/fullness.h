@@ -10,6 +10,6 @@ enum sk_fullness {
     SK_FULL_OF_PROGRAMS, // A numbered database of a protected site. Its alarm must not hide that for readings.
 };
 
-enum sk_fullness sk_fullness_of(const sk_node *node, const sk_space *space); // It is not closing.
+enum sk_fullness sk_fullness_of(const sk_node *node, const sk_space *space); // The space must not be closing.
 
 #endif

@@ -13,7 +13,7 @@ enum {
     SHORTFALLS_MAX = 100,
     KEY_SIZE = 160,
     SITE_SIZE = 64
-}; // that are shown; the other shortfalls follow when these are filled
+}; // limits on what is shown; further shortfalls appear once these are filled
 
 static const char *date_of(sk_promises *out, uint64_t ms)
 {

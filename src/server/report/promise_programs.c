@@ -28,7 +28,7 @@ static void read_lock(sk_node *node, sk_slice key, sk_lock *out)
     sk_buffer_deinit(&error);
 }
 
-// Those whose owner's text begins so.
+// Counts the lock's holders whose owner text begins with `owner`.
 static size_t count_holders(sk_node *node, const char *key, const char *owner)
 {
     sk_lock lock;
@@ -39,8 +39,8 @@ static size_t count_holders(sk_node *node, const char *key, const char *owner)
 }
 
 typedef struct service_copies {
-    size_t placed; // they hold the lock
-    size_t paused; // of those: their program has ended, and waits for its restart
+    size_t placed; // copies that hold the lock
+    size_t paused; // placed copies whose program has ended and waits for its restart
 } service_copies;
 
 // An agent holds service:NAME beside any other lock, if it has the right to.
@@ -57,7 +57,7 @@ static service_copies count_copies(sk_node *node, const sk_registered_service *s
     return copies;
 }
 
-// NULL: none. A task may wait for its turn while others run.
+// Returns NULL if the service has no fault. A task may wait for its turn while others run.
 static const char *fault_of(sk_node *node, const sk_registered_service *service, const char *name, bool tasks_run,
                             sk_promises *out)
 {

@@ -31,7 +31,7 @@ static bool is_watched(const sk_keyspace *keyspace, sk_slice key)
     return false;
 }
 
-// One of the same name may also be a query, which has no tracks.
+// A rule of the same name in the other space counts as watching, since it may be a query, which has no tracks.
 static bool leaves_out(const other_space *other, const sk_rule *rule)
 {
     if (!sk_rule_is_of_series(rule) || !rule->when.size || rule->keys.size ||

@@ -20,7 +20,7 @@ enum { CLIENT_SIZE = NODE_SIZE + 2 * HASH_SIZE, KEY_SIZE = CLIENT_SIZE + 2 * HAS
 enum { NUMBERS_SIZE = 32 };                            // about what an addition has besides its names
 enum { ROUND_MAX = 512, ROUND_BYTES_MAX = 64 * 1024 }; // handed over at a time
 
-static const sk_ns kept_time = 3600 * SK_S; // after attaching, below level 6
+static const sk_ns kept_time = 3600 * SK_S; // how long additions are kept after attaching, below level 6
 
 // ---- Keys ----
 
@@ -63,7 +63,7 @@ static sk_slice whole(const added_key *key)
 
 // ---- In memory ----
 
-// False: there is none.
+// Returns false if the key has no addition.
 static bool get(const sk_broker *broker, sk_slice key, sk_mqtt_addition *out)
 {
     sk_value value;
@@ -92,7 +92,7 @@ static void count_filter(sk_broker *broker, const sk_mqtt_addition *addition, bo
     else sk_mqtt_trie_remove(filters, addition->filter);
 }
 
-// Bytes that are no addition remove it.
+// Removes the key if `bytes` is not a valid addition.
 static void set(sk_broker *broker, sk_slice key, sk_slice bytes)
 {
     sk_mqtt_addition old, new;
@@ -118,7 +118,7 @@ bool sk_mqtt_added_wants(const sk_broker *broker, sk_slice topic)
 
 // ---- On disk ----
 
-// No bytes: no space has the key.
+// Returns an empty slice if no space has the key.
 static sk_slice on_disk(const sk_broker *broker, sk_slice key)
 {
     const sk_buffer *ids = &broker->merged.spaces;
@@ -259,13 +259,13 @@ uint64_t sk_mqtt_added_dating(const sk_mqtt_connection *connection)
     return connection->stored && broker->merged.spaces.size && broker->env->level >= SK_LEVEL_6 ? SK_MQTT_DATED : 0;
 }
 
-// By the table, since the leader may hear of a new level later than this node.
+// Uses the table's level, since the leader may hear of a new level later than this node.
 static bool log_takes_additions(const sk_broker *broker)
 {
     return broker->totals.level >= SK_LEVEL_6;
 }
 
-// It is forgotten when all that the log lane has now is applied.
+// The addition is forgotten once everything now in the log lane is applied.
 static void mark_handed(sk_broker *broker, sk_slice key)
 {
     sk_mqtt_added *added = &broker->added;
@@ -313,7 +313,7 @@ void sk_mqtt_added_resume(sk_mqtt_connection *connection, const sk_mqtt_session 
     }
 }
 
-// Below level 6 their time is up, and they are only forgotten.
+// Below level 6 the additions have expired by now, and are only forgotten.
 static void begin_round(sk_broker *broker)
 {
     sk_tree_cursor cursor;

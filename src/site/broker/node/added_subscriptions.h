@@ -18,16 +18,16 @@
 // `taken` sums what one SUBSCRIBE adds.
 bool sk_mqtt_added_takes_room(const sk_mqtt_connection *connection, sk_slice filter, size_t *taken);
 void sk_mqtt_added_put(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options);
-// When the writes are done: whether the space has not taken the filter, and then back to what the space has.
+// Call after the writes. The first tells whether storing the filter failed; the second reverts to what is stored.
 bool sk_mqtt_added_is_unkept(const sk_mqtt_connection *connection, sk_slice filter);
 void sk_mqtt_added_undo(const sk_mqtt_connection *connection, sk_slice filter);
 void sk_mqtt_added_remove(sk_mqtt_connection *connection, sk_slice filter);
 void sk_mqtt_added_remove_all(const sk_mqtt_connection *connection);
 
-// Gives them to a connection that has its session's other subscriptions. `session` is NULL if it is cut off.
+// Gives the additions to a connection that has its session's other subscriptions. `session` is NULL if it is cut off.
 void sk_mqtt_added_resume(sk_mqtt_connection *connection, const sk_mqtt_session *session);
 
-void sk_mqtt_added_note(sk_broker *broker, sk_slice key, sk_slice value); // of any key that has changed
+void sk_mqtt_added_note(sk_broker *broker, sk_slice key, sk_slice value); // call for each changed key
 bool sk_mqtt_added_wants(const sk_broker *broker, sk_slice topic);        // a filter of QoS 1 or 2 matches
 bool sk_mqtt_added_is_due(const sk_broker *broker);                       // the spool must wait
 void sk_mqtt_added_turn(sk_broker *broker);

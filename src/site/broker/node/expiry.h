@@ -17,11 +17,11 @@ uint64_t sk_mqtt_expiry_to_send(const sk_broker *broker, uint64_t wall_ms);
 uint64_t sk_mqtt_expiry_to_key(uint64_t sent);
 uint64_t sk_mqtt_expiry_from_key(uint64_t sent, uint64_t deadline_ms);
 
-// From what was sent to the default space's clock.
-uint64_t sk_mqtt_expiry_on_arrival(const sk_broker *broker, uint64_t sent); // of a message that has just been published
-uint64_t sk_mqtt_expiry_after_wait(const sk_broker *broker, uint64_t sent); // of one that was stored
+// These convert a sent expiry to the default space's clock.
+uint64_t sk_mqtt_expiry_on_arrival(const sk_broker *broker, uint64_t sent); // for a message just published
+uint64_t sk_mqtt_expiry_after_wait(const sk_broker *broker, uint64_t sent); // for a stored message
 
-// Would those results be others than when it last returned true? It keeps its notes in these two.
+// Whether those conversions have changed since this last returned true. `guess` and `offset_ms` keep its state.
 bool sk_mqtt_expiry_has_changed(const sk_broker *broker, uint64_t *guess, int64_t *offset_ms);
 
 #endif

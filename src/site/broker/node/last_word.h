@@ -13,11 +13,11 @@
 
 #include "site/broker/node/state.h"
 
-// Of any message that the connection retains in a mergeable space, as it is written there.
+// Call for each message that the connection retains in a mergeable space, as it is written there.
 void sk_mqtt_last_word_note(sk_mqtt_connection *connection, const sk_mqtt_message *message);
 void sk_mqtt_last_word_forget(sk_mqtt_connection *connection);
 
-// False: it has none, or may no longer say it. `out` borrows from the connection.
+// Returns false if the connection has no last word, or may no longer publish it. `out` borrows from the connection.
 bool sk_mqtt_last_word_get(sk_mqtt_connection *connection, sk_mqtt_message *out);
 // Is `value`, from the key of its topic, a will that the last word must replace? `will` borrows from it.
 bool sk_mqtt_last_word_replaces(const sk_mqtt_connection *connection, sk_slice value, sk_mqtt_message *will);

@@ -69,7 +69,7 @@ void sk_mqtt_lone_assume(sk_broker *broker, sk_buffer *runs, uint64_t newest_ms)
         sk_buffer_append(runs, &(lone_run){0, offset_of(broker, newest_ms)}, sizeof(lone_run));
 }
 
-// The site's time of its arrival, by its age. One of number 0 is at least so old. 0: that is not known.
+// Returns the site's time of a message's arrival, from its age, or 0 if unknown. For number 0 it is an upper bound.
 static uint64_t time_by_age(sk_broker *broker, const sk_buffer *runs, uint64_t number, uint64_t lone_ms)
 {
     const lone_run *list = (const lone_run *)(const void *)runs->data;

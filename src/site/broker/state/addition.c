@@ -9,7 +9,7 @@
 #include "site/broker/state/readers.h"
 
 // These decide outcomes.
-enum { FILTERS_REMEMBERED = 32 }; // of one session
+enum { FILTERS_REMEMBERED = 32 }; // per session
 enum { CLOCKS_APART_MS = 5000 };  // as SK_WALL_APART_MS
 
 // What a WITHDRAWN row is about, unless that is a filter's hash.
@@ -117,7 +117,7 @@ bool sk_mqtt_addition_has_overtaken(const sk_keyspace *keyspace, const sk_mqtt_s
            (step->options & SK_MQTT_OPTION_QOS) < (sk_mqtt_value_number(&row) & SK_MQTT_OPTION_QOS);
 }
 
-// ---- Taking one ----
+// ---- Taking an addition ----
 
 bool sk_mqtt_addition_is_news(const sk_keyspace *keyspace, const sk_mqtt_addition *addition, uint64_t session,
                               uint64_t generation)

@@ -24,7 +24,7 @@ typedef struct sk_mqtt_addition {
 } sk_mqtt_addition;
 
 void sk_mqtt_addition_write(sk_buffer *out, const sk_mqtt_addition *addition);
-bool sk_mqtt_addition_read(sk_slice bytes, sk_mqtt_addition *out); // borrows from them
+bool sk_mqtt_addition_read(sk_slice bytes, sk_mqtt_addition *out); // `out` borrows from `bytes`
 
 // Whether it is to replace the session's subscription with that filter, if there is one. `generation`: the session's.
 bool sk_mqtt_addition_is_news(const sk_keyspace *keyspace, const sk_mqtt_addition *addition, uint64_t session,

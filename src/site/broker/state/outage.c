@@ -17,7 +17,7 @@ static uint64_t sequence_at_return(sk_mqtt_change *change, const sk_outage *outa
     return sk_metadata_counter(&change->keyspace->metadata, SK_MQTT_RETURN_ROW).meta;
 }
 
-// False: it never expires.
+// Returns false if the message never expires.
 static bool shorten(sk_mqtt_message message, const sk_outage *outage, sk_buffer *out)
 {
     if (!message.expires_ms) return false;

@@ -5,7 +5,7 @@
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/outage.h"
 
-void sk_mqtt_note_return(sk_keyspace *keyspace); // the messages that are stored now are from before it
+void sk_mqtt_note_return(sk_keyspace *keyspace); // marks the stored messages as older than the site's return
 void sk_mqtt_follow_outage(sk_keyspace *keyspace, const sk_outage *outage);
 
 #endif

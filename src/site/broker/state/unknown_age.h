@@ -9,7 +9,7 @@
 // A message does not say when it was published. So this counter has the broker's sequence at the last return.
 #define SK_MQTT_RETURN_ROW "mqtt-return"
 
-// `sequence` is that of its row or stamp; 0: it has none.
+// `sequence` comes from the message's row or stamp, and is 0 if it has neither.
 static inline bool sk_mqtt_may_have_expired(const sk_keyspace *keyspace, const sk_mqtt_message *message,
                                             uint64_t sequence)
 {

@@ -7,7 +7,7 @@
 #include "node/space/space.h"
 #include "redis/request.h"
 
-// For a client's write. It may give a flush other words. False: it is refused, with an error.
+// Call for a client's write. May add SITE to a flush. Returns false, with an error in `refusal`, if it is refused.
 bool sk_protection_prepare(const sk_spaces *spaces, const sk_client *client, sk_request *request, sk_reply *refusal);
 
 #endif

@@ -14,7 +14,7 @@
 #include "site/series/state/share.h"
 #include "site/series/state/tiers.h"
 
-enum { KEYS_PER_UNIT = 16 }; // that a flush looks at in one unit of work
+enum { KEYS_PER_UNIT = 16 }; // how many keys a flush looks at in one unit of work
 
 static bool owns(const sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {

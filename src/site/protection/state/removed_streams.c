@@ -16,7 +16,7 @@ typedef struct kept_stream {
     bool was_adopted;
     sk_stream_head head;
     uint64_t pieces, bytes;
-    sk_slice uplinks; // the name and the last confirmed ID of each
+    sk_slice uplinks; // each uplink's name and last confirmed ID
 } kept_stream;
 
 static sk_slice piece_name(sk_buffer *out, sk_slice key, uint64_t number)
@@ -182,7 +182,7 @@ static void move_rules(sk_keyspace *keyspace, const kept_stream *kept)
     }
 }
 
-// One that has confirmed nothing since goes on where it was, so what it had not sent is lost no longer.
+// An uplink that has confirmed nothing since resumes where it was, so its unsent entries no longer count as lost.
 static void move_uplinks(sk_keyspace *keyspace, const kept_stream *kept)
 {
     sk_uplink uplink;

@@ -16,7 +16,7 @@ enum sk_entity_role { SK_ROLE_READING, SK_ROLE_SETTING, SK_ROLE_PART, SK_ROLE_MA
 enum sk_appliance_kind { SK_APPLIANCE_PLAIN, SK_APPLIANCE_LAMP, SK_APPLIANCE_MOTOR, SK_APPLIANCE_THERMOSTAT };
 
 typedef struct sk_appliance {
-    enum sk_entity_role role; // of the entity
+    enum sk_entity_role role; // the entity's role in the appliance
     enum sk_appliance_kind kind;
     sk_slice key; // unique within the device; empty for a reading or a setting. It may borrow from the entity's key
 } sk_appliance;

@@ -19,7 +19,7 @@ typedef struct sk_wish {
         is_doubted; // no live input bears out that it holds. Only a first word that protects counts, and else it `rests`
     uint64_t is_barred;      // its user has lost the right to the device, so only a word that restrains counts
     uint64_t has_inputs;     // a power cut makes it outdated, until its rule says otherwise
-    uint64_t is_outdated;    // it rests on readings from before one
+    uint64_t is_outdated;    // the wish rests on readings from before a power cut
     uint64_t needs_device;   // the rule names this very device, so its absence is a fault
     uint64_t needs_switches; // and no member of the patches is meant for a twin
     uint64_t keeps, refresh_ms, least_on_ms, least_off_ms, until_ack, only_switches;
@@ -33,7 +33,7 @@ sk_wish sk_wish_read(sk_slice json); // takes any value of base/json_read.h, and
 bool sk_word_number(const char *word, double *out);         // on is 1, and off is 0. False: it stands for no number
 void sk_word_append_json(sk_buffer *out, const char *word); // as a set-point takes it
 bool sk_words_agree(const char *one, const char *other);    // as do on and 1, or 40 and 40.0
-void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE]); // of a value in a patch
+void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE]); // converts a patch's value to a word
 bool sk_word_stops(const char *word);  // off, or what a valve, a motor or a dimmer has for that
 bool sk_word_closes(const char *word); // likewise, but not one that leaves a motor where it is
 

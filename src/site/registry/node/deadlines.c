@@ -11,13 +11,13 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/zigbee2mqtt.h"
 
-// Its settings are long to read, so its devices do not all have their turn at once.
+// A gateway's settings are slow to read, so its devices are not all checked at once.
 enum { SPREAD_MS = 4000 };
 
 // ---- Signs of life ----
 
 typedef struct life_sign {
-    uint64_t stamp_ms; // of the device's last message
+    uint64_t stamp_ms; // the stamp of the device's last message
     sk_ns at;          // 0: this node has had only repetitions
 } life_sign;
 
@@ -95,7 +95,7 @@ sk_ns sk_deadlines_look(sk_devices *devices, sk_slice id)
     sk_presence presence = sk_presence_of(broker->keyspace, id);
     sk_connected_gateway gateway;
     sk_slice account;
-    if (presence.state == SK_PRESENCE_UNKNOWN) sk_tree_remove(&devices->signs, id); // so is a removed one's
+    if (presence.state == SK_PRESENCE_UNKNOWN) sk_tree_remove(&devices->signs, id); // this covers removed devices
     if (!devices->gateways.count || broker->env->level < SK_LEVEL_6 || presence.state != SK_PRESENCE_ONLINE ||
         !sk_gateways_find(devices, sk_zigbee_state_topic(broker->keyspace, id), &gateway, &account))
         return SK_NEVER;

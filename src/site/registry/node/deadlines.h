@@ -9,7 +9,7 @@
 
 #include "site/registry/node/state.h"
 
-void sk_deadlines_hear(sk_devices *devices, const sk_mqtt_message *message); // from a client of this node
+void sk_deadlines_hear(sk_devices *devices, const sk_mqtt_message *message); // for a local client's message
 sk_ns sk_deadlines_look(sk_devices *devices, sk_slice id);                   // returns when to look again, or SK_NEVER
 
 #endif

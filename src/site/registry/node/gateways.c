@@ -27,7 +27,7 @@ static void keep(sk_devices *devices, sk_slice topic, const sk_connected_gateway
     sk_buffer_deinit(&bytes);
 }
 
-// The gateway at `index`, if it is this client.
+// Copies the state topic of the gateway at `index`, if that gateway is this publisher.
 static bool copy_topic(const sk_devices *devices, uint64_t index, uint64_t publisher, sk_buffer *out)
 {
     sk_slice topic;

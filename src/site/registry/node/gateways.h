@@ -12,12 +12,12 @@
 typedef struct sk_connected_gateway {
     uint64_t publisher;
     sk_ns since;
-    bool has_unread_state; // since it was last greeted here
+    bool has_unread_state; // an unannounced state has come since this node last greeted the gateway
 } sk_connected_gateway;
 
 // `account` is borrowed until the next message.
 bool sk_gateways_find(const sk_devices *devices, sk_slice topic, sk_connected_gateway *out, sk_slice *account);
-// From a client of this node. True: a gateway has connected, and this is its state topic.
+// Call for a local client's message. Returns true if a gateway has connected and this is its state topic.
 bool sk_gateways_hear(sk_devices *devices, const sk_mqtt_message *message);
 void sk_gateways_client_leaves(sk_devices *devices, uint64_t publisher);
 

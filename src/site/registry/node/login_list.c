@@ -39,12 +39,12 @@ static const struct {
 };
 
 typedef struct login_walk {
-    sk_buffer *listed; // NULL: it does not list
+    sk_buffer *listed; // collects the logins' ids, unless it is NULL
     sk_slice ended;
     sk_buffer *report;
 } login_walk;
 
-// True: the caller must end it.
+// Returns true if the caller must end this login.
 static bool visit(login_walk *walk, enum login_kind kind, sk_slice owner, sk_slice credential)
 {
     uint64_t id = sk_hash64(sk_hash64(kind, owner.data, owner.size), credential.data, credential.size);
@@ -116,7 +116,7 @@ static void save_device(sk_keyspace *keyspace, sk_slice id, const sk_device *dev
     sk_device_draft_deinit(&draft);
 }
 
-// Appends those that stay. True: one does not.
+// Appends the renewals that stay to `kept`. Returns true if any renewal ends.
 static bool visit_renewals(login_walk *walk, sk_slice id, sk_slice renewals, sk_buffer *kept)
 {
     bool ends = false;

@@ -9,8 +9,8 @@
 #include "site/registry/node/state.h"
 
 typedef struct sk_watched_logins {
-    sk_buffer ids;     // at the last look (wire/login_set.h)
-    bool has_ending;   // that waits for its snapshot
+    sk_buffer ids;     // the logins' ids at the last look (wire/login_set.h)
+    bool has_ending;   // a login has ended, and no snapshot has been requested yet
     sk_ns spent_until; // the allowance is used up to this time
 } sk_watched_logins;
 
@@ -18,13 +18,13 @@ typedef struct sk_login_snapshots {
     const sk_devices *devices; // the owner sets these two, and zeroes the rest
     sk_user_table *users;
     sk_watched_logins of_users, of_devices;
-    uint64_t content; // of both tables, at the last look; it is cheaper than the stamp, but changes more often
+    uint64_t content; // both tables' change mark at the last look; cheaper than the stamp, but changes more often
     uint64_t stamp;
     bool must_list;
     sk_ns list_at;
 } sk_login_snapshots;
 
-// It changes whenever a login may have, and is never 0.
+// The stamp changes whenever a login may have changed, and is never 0.
 uint64_t sk_logins_stamp(const sk_devices *devices, const sk_user_table *users);
 
 // Before the log is replayed. Notes the logins of the snapshots, so that an ending which still waited is found again.

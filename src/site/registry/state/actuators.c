@@ -13,7 +13,7 @@ static bool is_null(const char *word)
     return !strcmp(word, SK_WORD_NULL);
 }
 
-// ---- Which there are ----
+// ---- Finding actuators ----
 
 sk_slice sk_actuator_key(sk_slice name, sk_buffer *room)
 {

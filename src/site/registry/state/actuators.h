@@ -8,14 +8,14 @@
 
 #include "site/registry/state/switches.h"
 
-// Of a member of a patch, in `room`. A set-point's name may be written with escapes.
+// Unquotes the name of a patch's member into `room`. A set-point's name may be written with escapes.
 sk_slice sk_actuator_key(sk_slice name, sk_buffer *room);
 bool sk_actuator_is_set_point(const sk_keyspace *keyspace, sk_slice id, sk_slice key);
 bool sk_actuator_exists(const sk_keyspace *keyspace, sk_slice id, sk_slice key);
 bool sk_actuators_are_unknown(const sk_keyspace *keyspace,
-                              sk_slice id); // it is missing, or its connector has yet to tell
+                              sk_slice id); // the device is missing, or its connector has not declared its set-points
 bool sk_actuators_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch,
-                            sk_buffer *others); // sk_patch_names
+                            sk_buffer *others); // see sk_patch_names
 
 // False: it cannot follow this word, and `why` says so.
 bool sk_actuator_takes(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word,

@@ -32,12 +32,12 @@ enum old_file { NO_FILE = 0, FILE_SEEN = 1, SEEN_BEFORE_STOP = 2 };
 
 typedef struct last_word {
     sk_slice payload;
-    sk_slice account; // that has last written there; a will has none
+    sk_slice account; // the account that last wrote to the topic; a will has none
     sk_slice told;    // the last device that has followed, while others have not
     enum word_correction correction;
-    uint64_t clock_ms; // the space's, when it was said or corrected; 0: not known
+    uint64_t clock_ms; // the space's clock when the word was said or corrected, or 0 if unknown
     enum old_file file;
-    uint64_t run;         // of a Zigbee2MQTT: the broker's sequence number at its last "online"; 0: before the first
+    uint64_t run;         // the broker's sequence number at Zigbee2MQTT's last "online", or 0 before the first
     sk_slice unannounced; // a topic on which it has sent a state in this run, though no entity read that
     uint64_t hash;        // 0: the next message is news, whatever it is
 } last_word;

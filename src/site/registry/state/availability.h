@@ -24,7 +24,7 @@ void sk_availability_follow(sk_mqtt_change *change, sk_slice id);
 // A device that its gateway does not hear, or whose announcement is withdrawn, may report the end of a danger to nobody.
 void sk_availability_note_gaps(sk_keyspace *keyspace, sk_slice id);
 void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message);
-// The devices of a topic that one entry could not reach. False: it is unfinished.
+// Updates those devices of a topic that one entry could not reach. Returns false if the task is unfinished.
 bool sk_availability_run_task(sk_mqtt_change *change, sk_slice topic, int64_t *budget);
 
 // For a node: the lost device whose reading this is, if that would outweigh a word. `id` is borrowed from the table.

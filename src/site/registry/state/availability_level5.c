@@ -2,7 +2,7 @@
 
 #include "base/level.h"
 
-enum { WATCHERS_MAX = 1024 }; // of one topic; it decides outcomes
+enum { WATCHERS_MAX = 1024 }; // per topic; it decides outcomes
 
 static void pair(sk_buffer *how, sk_slice other, bool is_gateways)
 {
@@ -70,7 +70,7 @@ static void put_watcher(sk_keyspace *keyspace, sk_slice topic, sk_slice id, cons
     sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), (sk_slice){0}, 0);
 }
 
-// Returns whether it is a new one. The two ways of reading in `said` are completed with each other's topic.
+// Returns whether the watch is new. The two ways of reading in `said` are completed with each other's topic.
 bool sk_level5_start_watching(sk_mqtt_change *change, sk_announcement *said, sk_device_draft *draft)
 {
     sk_keyspace *keyspace = change->keyspace;

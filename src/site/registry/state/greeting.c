@@ -14,7 +14,7 @@ static bool reads(const sk_entity *entity, sk_slice id, const char *suffix)
     return false;
 }
 
-// By its topics, so that an edited copy of the profile counts too. The second gets the answer.
+// Recognises a Shelly by its topics, so that an edited profile counts too. A greeting is answered on /status.
 static bool is_shelly(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_entity entity;

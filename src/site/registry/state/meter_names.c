@@ -25,7 +25,7 @@
 // Beside these, `power` is the first phase.
 #define FURTHER_PHASES "power_phase_b power_phase_c"
 
-// Empty: it is no meter. The text outlasts the entity.
+// Returns an empty slice if the entity is not a meter. The text outlasts the entity.
 static sk_slice class_of(const sk_entity *entity)
 {
     sk_slice classes = sk_slice_text("energy power water gas"), class;
@@ -64,7 +64,7 @@ static bool is_plain(sk_slice key)
     return true;
 }
 
-// Before an unknown word it is part of a name, as in export_office_energy.
+// Before an unknown word, a word such as "export" is part of a name, as in export_office_energy.
 static bool is_fed_in(sk_slice key, sk_slice class)
 {
     bool is = sk_text_begins(key, sk_slice_text(PRODUCTION));

@@ -21,7 +21,7 @@ bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order);
 // The word unlocks a lock, or opens a door, a gate or a garage. Such a command must not arrive late.
 bool sk_motor_opens_door(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
-// Whether it has changed its value since that time of the space's clock; whether another entity of the appliance has.
+// Whether the entity (first function) or a sibling (second) has changed value since `since_ms` of the space's clock.
 bool sk_entity_has_changed(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms);
 bool sk_motor_has_moved(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms);
 // For a new order: ends those that are under way for the appliance's other entities. A rule's yields only to a person.
