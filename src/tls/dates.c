@@ -9,14 +9,14 @@ static int64_t not_before_time_min(const sk_tls *tls, int64_t now)
     return now < tls->time_min ? tls->time_min : 0;
 }
 
-// 0: it agrees with the clock, or lies before a day that is known to have passed.
+// Returns 0 if the site's time agrees with the clock, or lies before a day that is known to have passed.
 static int64_t site_time(const sk_tls *tls, int64_t now)
 {
     int64_t site = now + (tls->site_ahead_s ? *tls->site_ahead_s : 0);
     return site != now && site >= tls->time_min ? site : 0;
 }
 
-// Until a peer confirms the clock, one that sk_pki_extend has made lasts longer than any other of the site's authority.
+// Until a peer confirms the clock, a certificate from sk_pki_extend outlasts any other from the site's authority.
 static bool is_extended(const sk_tls *tls)
 {
     return tls->own.not_after - tls->own.not_before > (int64_t)SK_PKI_NODE_LIFE_DAYS_MAX * SK_TLS_DAY_S &&
@@ -31,7 +31,7 @@ int64_t sk_dates_of_peer(const sk_tls *tls)
     return site && site < now ? site : now;
 }
 
-// The time that takes the place of a clock which is shown to be wrong; 0: it is not.
+// Returns the time to use if the clock is shown to be wrong, and otherwise 0.
 static int64_t instead_of_clock(const sk_tls *tls, int64_t now, int64_t site)
 {
     if (!tls->own.node) return not_before_time_min(tls, now);

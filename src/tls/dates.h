@@ -8,13 +8,13 @@
 #include "tls/context.h"
 #include "tls/x509.h"
 
-// Of another node. Nodes must link to find out whose clock is wrong, so one that doubts its own refuses only what had
+// Nodes must link to find out whose clock is wrong, so a node that doubts its own refuses only certificates that had
 // ended by its first day. None is too new: one that was made under a date ahead is renewed over that very link.
 int64_t sk_dates_of_peer(const sk_tls *tls);
-// Of a client. If the clock is absurd, the latest time that may be true counts, so that none gets in after its end.
+// If the clock is absurd, the latest time that may be true counts, so that no expired certificate gets in.
 // Unless the clock is shown to be wrong, the later of it and the site's time counts, for the first day too.
 int64_t sk_dates_of_client(const sk_tls *tls, bool *must_have_begun);
-// Of a server. A program on a node's own machine shares that node's clock, and must reach it to tell of the trouble.
+// A program on a node's own machine shares that node's clock, and must reach it to tell of the trouble.
 int64_t sk_dates_of_server(const sk_tls *tls, const char *host, X509 *leaf);
 
 #endif

@@ -11,7 +11,7 @@ enum { SK_TOUR_NODES = 4 };
 enum { SK_TOUR_NOTHING = 0, SK_TOUR_REFUSED = -1, SK_TOUR_UNKNOWN = -2 };
 
 typedef struct sk_recorder {
-    const char *space;              // its prefix is this and a colon
+    const char *space;              // The space's prefix is this name and a colon.
     sk_server *nodes;               // borrowed; node n is at n - 1
     unsigned doubts[SK_TOUR_NODES]; // each unknown outcome ends a process of the history, and begins another
     sk_buffer history;              // JSON, an event a line; the caller frees it
@@ -21,6 +21,6 @@ int sk_recorder_write(sk_recorder *recorder, unsigned node, const char *key, int
 int sk_recorder_read(sk_recorder *recorder, unsigned node, const char *key);
 // What `skein check --model register --consistency NAME` says of the history: holds, violated or unknown.
 const char *sk_recorder_verdict(const sk_recorder *recorder, const char *consistency);
-bool sk_recorder_save(const sk_recorder *recorder, const char *directory); // as SPACE.json. False: see errno
+bool sk_recorder_save(const sk_recorder *recorder, const char *directory); // Writes SPACE.json. False: see errno.
 
 #endif

@@ -23,14 +23,14 @@ static const struct {
 typedef struct tour_space {
     sk_recorder client;
     int lone_write, major_write, lone_read, healed; // the outcomes of the first scene
-    int answer, question;                           // and of the second
+    int answer, question;                           // the outcomes of the second scene
 } tour_space;
 
 typedef struct tour {
     const sk_tour_setup *setup;
     sk_server nodes[SK_TOUR_NODES];
     tour_space spaces[SPACES];
-    sk_ns deadline; // of the present step
+    sk_ns deadline; // The present step must end by then.
     int code;       // once it is set, no further step begins and nothing is waited for
 } tour;
 
@@ -59,7 +59,7 @@ static void begin_step(tour *self, const char *words)
     self->deadline = sk_client_now() + STEP_LIMIT_S * SK_S;
 }
 
-// Between two attempts at a node.
+// Pauses between two attempts at a node, and fails the tour once the deadline has passed.
 static void rest(tour *self, const tour_space *space, unsigned node)
 {
     sk_client_sleep(PAUSE_MS * SK_MS);

@@ -6,14 +6,14 @@
 #include "tools/playground/links.h"
 #include "tools/playground/recorder.h"
 
-// A new playground of SK_TOUR_NODES that serves.
+// The tour needs a new playground whose SK_TOUR_NODES nodes are serving.
 typedef struct sk_tour_setup {
     sk_endpoint nodes[SK_TOUR_NODES];
     sk_links *links;
     const char *directory; // for the histories; NULL: they are not kept
 } sk_tour_setup;
 
-// The caller has blocked SIGINT, SIGTERM, SIGHUP and SIGCHLD, and the tour ends when one is pending. An exit code.
+// Returns an exit code. The caller blocks SIGINT, SIGTERM, SIGHUP and SIGCHLD, and the tour ends when one is pending.
 int sk_tour_run(const sk_tour_setup *setup);
 
 #endif

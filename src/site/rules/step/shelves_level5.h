@@ -6,7 +6,7 @@
 #include "site/rules/state/silence.h"
 #include "site/rules/step/step.h"
 
-void sk_level5_shelve(sk_rule_step *step, const sk_silence *shelf); // one that is over ends the last
-bool sk_level5_shelf_give_up(sk_rule_step *step, sk_slice name); // the table decides from now on. False: there was none
+void sk_level5_shelve(sk_rule_step *step, const sk_silence *shelf); // A shelf that is over ends the current one.
+bool sk_level5_shelf_give_up(sk_rule_step *step, sk_slice name);    // Hands the shelf to the table. False: no shelf.
 
 #endif

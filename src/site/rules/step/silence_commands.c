@@ -16,7 +16,7 @@
 #define SHELF_MAX_MS ((uint64_t)30 * 24 * 60 * 60 * 1000)
 #define UNWATCHED    "ERR the rule does not watch this series: name it as ALARM LIST does"
 
-// Each command looks at so many rows of a kind for those that are over.
+// Each command checks at most this many rows of a kind for expired silences.
 enum { SWEPT_MAX = 1024 };
 
 sk_slice sk_alarm_caller(const sk_rule_step *step)
@@ -47,7 +47,7 @@ static const char *check_rights(const sk_rule_step *step, const sk_request *requ
     return NULL;
 }
 
-// Removes the one that this silence replaces, and those that are over. Returns how many it has seen that are left.
+// Removes the silence that this one replaces, and expired ones. Returns how many live silences it has seen.
 static size_t make_room(sk_rule_step *step, const sk_silence *silence)
 {
     sk_silence other;
@@ -72,7 +72,7 @@ static bool may_have_alarm(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     bool is_device = sk_device_get(keyspace, name, &(sk_device){0});
     if (rule->watches == SK_RULE_DEVICES || (is_device && sk_rule_tells_unknown(rule))) return is_device;
     if (rule->watches == SK_RULE_SERIES) return sk_rule_track_get(keyspace, rule->id, name, &(sk_rule_track){0});
-    int64_t node; // that is about to be switched off
+    int64_t node; // A node may be shelved before it is switched off.
     if (rule->watches == SK_RULE_HEALTH && sk_text_begins(name, sk_slice_text("node/")) &&
         sk_number_parse(sk_text_after(name, strlen("node/")), &node) && node > 0)
         return true;
@@ -102,7 +102,7 @@ static bool stop_at_first(void *context, sk_slice key, sk_slice labels)
     return false;
 }
 
-// Its sensors; or if it matches none, the alarms that it names. Any device might be a gateway, so one counts only if it is.
+// Counts the pattern's sensors, or else the alarms that it names. A device without sensors counts only as a gateway.
 static uint64_t count_matches(const sk_rule_step *step, sk_slice pattern)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
@@ -129,7 +129,7 @@ static bool note_name(void *names, sk_slice key, sk_slice labels)
     return true;
 }
 
-// The alarms with this name show it at once, also while their rule is paused.
+// The alarms with this name show the change at once, even while their rule is paused.
 static void follow_name(sk_rule_step *step, sk_slice name)
 {
     if (!step->rule) return;
@@ -149,7 +149,7 @@ static bool is_under_shelf(const sk_rule_step *step, sk_slice name)
     return is_under;
 }
 
-// It also ends the shelves of the single sensors that it matches, whose `names` these are, so any spelling will do.
+// Also ends the shelves of `names`, the sensors that the pattern matches, so that any spelling will do.
 static const char *end_shelf(sk_rule_step *step, const sk_silence *shelf, sk_slice names, bool is_known)
 {
     bool had = sk_silence_remove(&step->editor, shelf->rule, SK_SILENCE_SHELF, shelf->pattern);
@@ -262,7 +262,7 @@ static const char *parse_quiet(const sk_request *request, uint64_t clock_ms, sk_
                : "ERR ZONE takes a zone such as Europe/Berlin, which must be in the node's tzdata, or UTC, or +01:00";
 }
 
-// QUIET rule pattern (FOR time | DURING times ZONE zone | OFF) [COMMENT text] [COUNT]. It replaces that pattern's.
+// QUIET rule pattern (FOR time | DURING times ZONE zone | OFF) [COMMENT text] [COUNT]. A pattern has one quiet time.
 const char *sk_alarm_run_quiet(sk_rule_step *step, const sk_request *request, sk_reply *reply)
 {
     uint64_t clock_ms = step->run->setup->context.clock_ms;

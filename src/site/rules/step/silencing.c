@@ -4,9 +4,9 @@
 #include "base/numbers.h"
 
 enum {
-    RECHECK_MS = 15 * 60 * 1000, // a coverage that may change is asked for again so often, at the price of one write
+    RECHECK_MS = 15 * 60 * 1000, // A coverage that may change is checked this often. Each check costs a write.
     BURST_MS = 60 * 1000,        // samples that are so far off the clock do not merely jitter
-    CHAINED_MAX = 16,            // silences that follow each other; an episode that needs more is told
+    CHAINED_MAX = 16,            // An episode that spans more consecutive silences than this is announced.
 };
 
 static sk_silence_moment moment_of(const sk_rule_step *step)

@@ -9,14 +9,14 @@
 #include "site/rules/state/coverage.h"
 #include "site/rules/step/step.h"
 
-sk_coverage sk_alarm_coverage(const sk_rule_step *step, const sk_alarm *alarm); // now
+sk_coverage sk_alarm_coverage(const sk_rule_step *step, const sk_alarm *alarm); // Returns the present coverage.
 // Brings `shelved_until` up to date, without storing the alarm. Returns whether a quiet time is what covers it.
 bool sk_alarm_ask_silences(const sk_rule_step *step, sk_alarm *alarm);
-// Whether it begins and ends at its readings' own times, which may be long past.
+// Whether the alarm begins and ends at its readings' own times, which may be long past.
 bool sk_alarm_goes_by_readings(const sk_rule_step *step, const sk_alarm *alarm);
 // For an unannounced episode that ends at this time of day: has it held outside all silences, with no step to see that?
 bool sk_alarm_has_escaped(const sk_rule_step *step, const sk_alarm *alarm, uint64_t end_ms);
-// After a change of the silences. The alarm's timer makes the event.
+// Call this after the silences have changed. The alarm's timer makes the event.
 void sk_alarm_follow_silences(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice subject);
 
 // ALARM SHELVE and QUIET. The step has no rule if they are for all rules. NULL, or the error.

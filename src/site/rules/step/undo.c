@@ -8,7 +8,7 @@
 #include "site/rules/step/define.h"
 #include "wire/codec.h"
 
-// Without a deletion it makes a copy, and with one it forgets that copy (site/rules/state/removed.c).
+// Copies the rule to the trash or, given a deletion, forgets that copy (site/rules/state/removed.c).
 static void change_trash(sk_eval_run *run, sk_slice name, sk_slice deletion)
 {
     const sk_slice argv[] = {sk_slice_text("rule"), sk_slice_text("trash"), name, sk_slice_text("forget"), deletion};

@@ -5,7 +5,7 @@
 
 #include "eval/run.h"
 
-void sk_rule_keep(sk_eval_run *run, sk_slice name); // before it is dropped
+void sk_rule_keep(sk_eval_run *run, sk_slice name); // Copies the rule to the trash before it is dropped.
 void sk_rule_run_undo(sk_eval_run *run, const sk_request *request, sk_reply *reply);
 
 #endif

@@ -13,14 +13,14 @@ enum { RULE_AT = 2, DEVICE_AT, WISH_AT, MANNER_AT, WORDS_MAX };
 
 typedef struct queued_wish {
     uint64_t number;
-    sk_slice argv[WORDS_MAX]; // those that it lacks are empty
+    sk_slice argv[WORDS_MAX]; // Missing arguments are empty.
 } queued_wish;
 
 // The wishes of one rule for one device, from the newest back.
 typedef struct wish_thread {
     sk_slice newest;
     sk_slice stop, pulse; // the past wishes that were kept last; an earlier one that is the same adds nothing
-    bool holds, rests;    // by the newest
+    bool holds, rests;    // These come from the newest wish.
     bool is_past;
     bool switches; // the wish that has brought the present truth has a cause in the world
 } wish_thread;
@@ -30,7 +30,7 @@ enum entry_kind { ENTRY_OTHER, ENTRY_STARTS, ENTRY_HOLDS_STOPPED };
 typedef struct queue_entry {
     uint64_t number;
     sk_slice rule, device;
-    size_t at, size; // in `commands`
+    size_t at, size; // These locate the command in `commands`.
     enum entry_kind kind;
 } queue_entry;
 
@@ -63,7 +63,7 @@ static sk_slice key_of(sk_slice rule, sk_slice device, sk_buffer *room)
 // ---- What a wish does ----
 
 typedef struct wish_effects {
-    bool stops, starts; // one of its words does; whatever does not protect may start something
+    bool stops, starts; // Any word that does not protect counts as a start.
     bool latches_stop, latches_start;
 } wish_effects;
 
@@ -179,7 +179,7 @@ static void write_entry(const sk_wish_queue *queue, const queue_entry *entry, ui
     sk_write_sized(batch, sk_buffer_part(&queue->commands, entry->at, entry->size));
 }
 
-// Q3. They come again in their own place, since the order of beginnings decides between latches.
+// Q3. The stops are repeated in their own place, since the order of beginnings decides between latches.
 static void advance_stops(sk_wish_queue *queue, const queue_entry *entries, size_t index, sk_buffer *batch)
 {
     const queue_entry *start = &entries[index];

@@ -15,10 +15,10 @@
 
 #include "data/tree.h"
 
-#define SK_WISH_QUEUE_LATELY "lately" // in front of a command of Q4
+#define SK_WISH_QUEUE_LATELY "lately" // This word precedes a command that falls under Q4.
 enum { SK_WISH_QUEUE_LATELY_MS = 5000 };
 
-// It must not move.
+// The queue must not move in memory.
 typedef struct sk_wish_queue {
     sk_tree_garbage garbage;
     sk_tree threads;   // by rule and device: what the later wishes have said
@@ -32,7 +32,7 @@ void sk_wish_queue_init(sk_wish_queue *queue);
 void sk_wish_queue_deinit(sk_wish_queue *queue);
 // Takes each DEVICE WISH of the outbox, the newest first. It borrows the command.
 void sk_wish_queue_add(sk_wish_queue *queue, uint64_t number, sk_slice command);
-// Then, the oldest first, appends what stands for each. That is at least one command, which may be empty.
+// Call this next for each wish, oldest first. It appends at least one command, which may be empty.
 void sk_wish_queue_write(sk_wish_queue *queue, uint64_t number, sk_buffer *batch);
 
 #endif

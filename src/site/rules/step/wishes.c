@@ -22,7 +22,7 @@
 
 _Static_assert((int)SK_SEVERITY_CRITICAL == (int)SK_WISH_CRITICAL, "a wish has its rule's severity");
 
-// The number of a device's row has these, and above them a hash of the wish's other members.
+// The number of a device's row has these bits, and above them a hash of the wish's other members.
 enum {
     HOLDS = 1,
     RESTS = 2,
@@ -38,7 +38,7 @@ enum {
     STATE_BITS = 1023
 };
 
-// Beside the truth of a device's subjects: one of them is outdated, or one holds and is not.
+// Extra bits in a device's truth: some subject is outdated, or some subject holds and is not outdated.
 enum { SOME_OUTDATED = 1 << 16, HOLDS_ANEW = 1 << 17 };
 
 #define WISH_ROW(rule, device) SK_RULE_ROW(WISH, .id = (rule)->id, .name = (device))
@@ -76,7 +76,7 @@ static void append_name(sk_buffer *out, const sk_eval_setup *setup, sk_slice rul
     else if (!is_plain) sk_buffer_printf(out, "@%016" PRIx64, sk_hash64(0, prefix.data, prefix.size));
 }
 
-// Words that are empty are left out. False: it has not been taken.
+// Empty words at the end are left out. Returns false if the command was refused.
 static bool send_words(sk_rule_step *step, sk_slice device, sk_slice wish, const char *manner)
 {
     sk_buffer name = {0};
@@ -177,7 +177,7 @@ static void bar(sk_rule_step *step, sk_slice device, uint64_t told, uint64_t sta
 
 // ---- Which device a subject works ----
 
-// Into `out`. False: it has none, or may not work it. Only the default space knows which devices have actuators.
+// False: the subject has no device, or may not work it. Only the default space knows which devices have actuators.
 static bool find_device(sk_rule_step *step, const sk_rule_event *subject, sk_buffer *out)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
@@ -199,7 +199,7 @@ static bool find_device(sk_rule_step *step, const sk_rule_event *subject, sk_buf
 typedef struct device_truths {
     sk_tree_garbage garbage;
     sk_tree all;    // by device
-    unsigned whole; // what the rule adds to each
+    unsigned whole; // The rule adds these bits to each device's truth.
     bool is_outdated;
 } device_truths;
 

@@ -20,18 +20,18 @@
 #include "site/rules/state/truth.h"
 #include "site/rules/step/step.h"
 
-// They need a step. So they do after each change of the users, since a wish lasts and its user's right to it may not.
+// Whether the wishes need a step. They do after each change of the users, since a wish may outlast its user's right.
 bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigned level, uint64_t users_version);
 
 // Before a step's inputs. A rule that has never wished tells what it holds already, and that switches nothing.
 void sk_wishes_inherit(sk_rule_step *step);
-// Each event of the step. A leak that is over within the step must still close its valve.
+// Call this for each event of the step. A leak that is over within the step must still close its valve.
 void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event);
-void sk_wishes_update(sk_rule_step *step); // after its inputs, and when it is paused
-// All that a paused rule's step does. Once barred, it stays so until it is resumed.
+void sk_wishes_update(sk_rule_step *step); // Call this after the step's inputs, and when the rule is paused.
+// A paused rule's step does only this. Once barred, the rule stays barred until it is resumed.
 void sk_wishes_check_rights(sk_rule_step *step);
 
-// Outside of a step. `rule` is NULL if it is dropped, and `old` if it is new. `if_new` is the cause if its device is.
+// Runs outside a step. `rule` is NULL for a dropped rule, `old` for a new one. `if_new` is the cause for a new device.
 void sk_wishes_follow_definition(sk_rule_step *step, const sk_rule *rule, const sk_rule *old,
                                  enum sk_truth_cause if_new);
 

@@ -12,17 +12,17 @@
 
 typedef struct sk_calibration {
     bool has_range;
-    double low, high; // both are valid
+    double low, high; // The range includes both ends.
     sk_dated_numbers offsets, scales;
 } sk_calibration;
 
-// What applies at some time, and until before `end`.
+// The scale and offset that apply at some time. They hold until just before `end`.
 typedef struct sk_correction {
     double scale, offset;
     int64_t end;
 } sk_correction;
 
-// From a stored description. False: it leaves every reading as it is.
+// Reads a stored description. Returns false if the calibration changes no reading.
 bool sk_calibration_read(sk_slice description, sk_calibration *out);
 sk_correction sk_calibration_at(const sk_calibration *calibration, int64_t time);
 double sk_calibrated(const sk_calibration *calibration, uint64_t time, double reading); // NaN: it is not valid

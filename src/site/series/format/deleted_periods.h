@@ -14,10 +14,10 @@ typedef struct sk_deleted_period {
     uint64_t from, to;
 } sk_deleted_period;
 
-// They ascend and do not overlap. When there are too many the nearest become one, so they never cover too little.
+// The periods ascend and do not overlap. If there are too many, the nearest merge, so they never cover too little.
 typedef struct sk_deleted_periods {
     size_t count;
-    sk_deleted_period list[SK_DELETED_PERIODS_MAX + 1]; // the last is room for adding
+    sk_deleted_period list[SK_DELETED_PERIODS_MAX + 1]; // The last slot is spare room for adding.
 } sk_deleted_periods;
 
 bool sk_deleted_periods_are_valid(sk_slice text);

@@ -12,7 +12,7 @@
 #define SK_COPY_LABEL      "__copy__"
 #define SK_COPY_MARK       "yes"            // begins its value, except in a claim (connectors/uplink/ingest.h)
 #define SK_LEFT_LABEL      "__copy_left__"  // on a copy that could not follow its original to a new key; also left out
-#define SK_PRESENCE_METRIC "skein_presence" // a copy goes by that of its own site (site/series/state/presence.h)
+#define SK_PRESENCE_METRIC "skein_presence" // A copy uses its own site's presence (site/series/state/presence.h).
 
 static inline bool sk_label_marks_copy(sk_slice name)
 {
@@ -24,7 +24,7 @@ static inline bool sk_labels_are_of_copy(sk_slice labels)
     return sk_labels_get(labels, sk_slice_text(SK_COPY_LABEL), &(sk_slice){0});
 }
 
-// Without those that mark a copy.
+// Counts the labels, except those that mark a copy.
 static inline size_t sk_labels_count_shown(sk_slice labels)
 {
     size_t count = 0;

@@ -7,7 +7,7 @@
 #include "wire/codec.h"
 
 enum { SK_PROGRESS_NAME_MAX = 128 };
-// These decide outcomes. A sample is *late* if it is older than that when it is confirmed.
+// These decide outcomes. A sample is *late* if it is older than SK_LATE_MS when it is confirmed.
 enum { SK_LATE_MS = 2 * 3600 * 1000, SK_LATE_BATCHES_MAX = 32 };
 
 // Since any time, no late sample has been confirmed that is earlier than `from` of the first batch after that time.
@@ -15,15 +15,15 @@ typedef struct sk_late_batches {
     size_t count;
     struct sk_late_batch {
         uint64_t confirmed_ms, from; // both ascend
-    } list[SK_LATE_BATCHES_MAX + 1]; // the last is room for adding
+    } list[SK_LATE_BATCHES_MAX + 1]; // The last slot is spare room for adding.
 } sk_late_batches;
 
 typedef struct sk_uplink_progress {
-    sk_slice name;                   // with its space's prefix
+    sk_slice name;                   // The name includes its space's prefix.
     uint64_t complete_ms;            // no earlier sample waits; 0: it has yet to send its first
     uint64_t resend_ms;              // when its last UPLINK RESEND was said; 0: never
-    uint64_t resent_from, resent_to; // what that has brought whole, once it has arrived; else 0
-    sk_deleted_periods guessed;      // in which its site was not sure of the time
+    uint64_t resent_from, resent_to; // the period of that resend, once all of it has arrived; else 0
+    sk_deleted_periods guessed;      // In these periods the sender was not sure of the time.
     sk_late_batches late;
 } sk_uplink_progress;
 
@@ -35,7 +35,7 @@ static inline void sk_late_batches_write(sk_buffer *out, const sk_late_batches *
     }
 }
 
-// They are the last that the reader has.
+// The batches must be the last field of the input.
 static inline void sk_late_batches_read(sk_reader *reader, sk_late_batches *out)
 {
     for (out->count = 0; out->count < SK_LATE_BATCHES_MAX && !reader->bad && sk_reader_left(reader); out->count++) {

@@ -14,7 +14,7 @@
 
 bool sk_selector_names_site(const sk_expr *selector);
 bool sk_filter_names_site(const sk_filter *filter);
-// A glob does if it is `*`, begins with `*/`, or has `site=` in it.
+// A glob names the site if it is `*`, begins with `*/`, or has `site=` in it.
 bool sk_pattern_names_site(sk_slice pattern);
 // A copy's key begins with its site's prefix. So a glob for keys also names the site by a plain beginning.
 bool sk_key_pattern_names_site(sk_slice pattern);

@@ -76,7 +76,7 @@ static size_t closest_pair(sk_slice row)
     return best;
 }
 
-// It takes the place of what the row had for its time. There are later ones only if the clock has been set back.
+// The absence replaces what the row had for its time. Later absences exist only if the clock has been set back.
 static void append(sk_keyspace *keyspace, sk_slice device, sk_absence absence)
 {
     sk_slice old = row_of(sk_series_table(keyspace), device);
@@ -248,7 +248,7 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
     }
 }
 
-// False: it is none for this series.
+// Returns false if the absence does not count for this series.
 static bool take(const sk_series_absences *absences, sk_absence absence, int64_t time, sk_reception *out)
 {
     if (absence.kind == SK_ABSENCE_NONE) return false;

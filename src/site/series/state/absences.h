@@ -20,11 +20,11 @@
 enum {
     SK_ABSENCES_MAX = 1024,
     SK_ABSENCE_DEVICES_MAX = 5
-}; // of a device; a device and its gateways. They decide outcomes
+}; // These limit a device's absences, and the chain of a device and its gateways. They decide outcomes.
 
 // ---- Writing, in the default space ----
 
-void sk_absence_record(sk_keyspace *keyspace, sk_slice device, sk_absence absence); // which has ended
+void sk_absence_record(sk_keyspace *keyspace, sk_slice device, sk_absence absence); // Records a past absence.
 void sk_absence_record_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_ms);
 void sk_absence_end_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_ms); // the id is in use again
 // A site's sender shows every few minutes that it is there. Once it returns, its backlog tells what has happened
@@ -33,13 +33,13 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 
 // ---- Reading ----
 
-void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out);  // all that were heard, each after a blank
-sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id); // the next that has a row; empty: none
+void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out);  // Appends each site's name after a blank.
+sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id); // the next id with a row, or empty
 
 // How much of the period lies in those absences of the device that have ended.
 uint64_t sk_absence_ms_within(const sk_keyspace *keyspace, sk_slice device, sk_time_period period);
 
-// Borrowed until a space is written. Zeroed, they have no absences.
+// The records are borrowed until a space is written. Zeroed records have no absences.
 typedef struct sk_absence_records {
     sk_tree rows, devices, time, rules;
     sk_tree
@@ -47,7 +47,7 @@ typedef struct sk_absence_records {
     enum sk_time_period_kind kept_kind;
     sk_slice (*find_absence)(const sk_tree *table, sk_slice id, sk_absence *present);
     uint64_t (*retired_since)(const sk_tree *table, sk_slice key, const sk_series *series);
-    int64_t now_ms; // by which it is judged whether a device has stayed away
+    int64_t now_ms; // At this time it is judged whether a device has stayed away.
 } sk_absence_records;
 
 // For the series of the space `own`. `site` is the default space. Either may be NULL.
@@ -56,15 +56,15 @@ sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keysp
 sk_absence_records sk_absence_records_for_answer(const sk_keyspace *site, const sk_keyspace *own, int64_t now_ms);
 // The first period that ends after `time_ms`, in which the space's readings have guessed times. False: there is none.
 bool sk_absence_guess_after(const sk_absence_records *records, uint64_t time_ms, sk_time_period *out);
-// Makes them a snapshot, in O(1). Release it before the spaces close.
+// Turns the records into a snapshot, in O(1). Release it before the spaces close.
 void sk_absence_records_hold(sk_absence_records *records);
 void sk_absence_records_release(sk_absence_records *records);
 
-// Those of one series. It borrows the records.
+// The absences of one series. This borrows the records.
 typedef struct sk_series_absences {
     const sk_absence_records *records;
     int64_t patience_ms, retired_ms;
-    sk_absence of_site; // that has sent it
+    sk_absence of_site; // For a copy, this is the absence of the site that sent it.
     size_t count;
     struct {
         sk_slice past;

@@ -163,7 +163,7 @@ static void note(appending *in, size_t index, const sk_batch *batch, size_t refu
     if (!strncmp(error, "WRONGTYPE", 9)) in->obstacle = SK_ERR_WRONGTYPE;
 }
 
-// NULL, or why the open series has refused it.
+// Returns NULL, or why the open series has refused the sample.
 static const char *append_sample(appending *in, const sk_batch_head *head, sk_slice words, sk_sample sample)
 {
     sk_series_writer *writer = &in->writes.writer;

@@ -11,9 +11,9 @@
 
 enum sk_appended {
     SK_APPENDED_ALL,
-    SK_APPENDED_NOT_ALL, // for what the batches hold, or for their keys
-    SK_APPENDED_NO_ROOM, // not all either, since the space is full
-    SK_APPENDED_UNKNOWN, // nothing: a batch is malformed, or of a later level
+    SK_APPENDED_NOT_ALL, // Some batches were refused for their contents or their keys.
+    SK_APPENDED_NO_ROOM, // Some batches were refused because the space is full.
+    SK_APPENDED_UNKNOWN, // Nothing was stored: a batch is malformed, or needs a later level.
 };
 
 // Within an entry, so the context `is_part`. `ingest` has the keys and batches (batch.h) as a TS.INGEST has them.
@@ -21,9 +21,9 @@ enum sk_appended {
 enum sk_appended sk_series_append(sk_keyspace *keyspace, const sk_command_context *context, const sk_request *ingest,
                                   sk_buffer *why);
 
-// Around many appends, which then write such rows once for all. No command of rules or uplinks may run meanwhile, and
+// Appends between these calls write shared rows only once. No command of rules or uplinks may run meanwhile, and
 // the key space must not be forked. False: this has begun already, and the caller must not end it.
 bool sk_appends_begin(sk_keyspace *keyspace);
-void sk_appends_end(sk_keyspace *keyspace); // also early, or twice
+void sk_appends_end(sk_keyspace *keyspace); // This may be called early, or twice.
 
 #endif

@@ -28,7 +28,7 @@ static enum sk_device_label device_label_of(const sk_promql_guide *guide)
     return (enum sk_device_label)__builtin_ctz(sk_device_label_bit(guide->name));
 }
 
-// How many series and devices following it would visit.
+// Returns how many series and devices a search by this guide would visit.
 static uint64_t weigh(sk_candidates *self, const sk_promql_guide *guide)
 {
     if (guide->count > WEIGHED_VALUES_MAX) return UINT64_MAX;

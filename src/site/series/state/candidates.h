@@ -22,13 +22,13 @@ typedef struct sk_candidates {
     const sk_promql_guide *varying, *names; // each may be NULL
     bool by_device, is_searching;
     size_t turn;      // counts the values of `varying`, and then those of `names`
-    sk_slice device;  // the last that was tried for this value
+    sk_slice device;  // This device was tried last for the current value.
     bool has_stored;  // the series that store this value have been searched for
     sk_filter filter; // with `varying`, its last condition changes
     sk_series_search search;
 } sk_candidates;
 
-// Borrows all. `prefix` is shown before the keys that serve as names.
+// Borrows all arguments. `prefix` is shown before the keys that serve as names.
 void sk_candidates_begin(sk_candidates *self, const sk_series_store *store, sk_slice prefix,
                          const sk_device_labels *devices, const sk_promql_guide *guides, size_t count);
 bool sk_candidates_step(sk_candidates *self); // a bounded piece of work; false: there are no more

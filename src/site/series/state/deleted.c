@@ -69,7 +69,7 @@ void sk_deleted_follow(sk_series_writes *writes, sk_deleted_period period)
     store(writes, &after);
 }
 
-// That is how a program corrects a reading where duplicates are refused. Of a longer period, nothing tells which are left.
+// Where duplicates are refused, a program corrects a reading by deleting and adding it. Longer periods stay noted.
 void sk_deleted_replace(sk_series_writes *writes, uint64_t time)
 {
     sk_deleted_periods periods;

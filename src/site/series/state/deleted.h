@@ -15,7 +15,7 @@ bool sk_deleted_narrow(const sk_series *series, sk_deleted_period *period);
 
 // These are for the open series.
 void sk_deleted_hear(sk_series_writes *writes, sk_slice text);              // its original has told of these periods
-void sk_deleted_follow(sk_series_writes *writes, sk_deleted_period period); // it has lost this one too
+void sk_deleted_follow(sk_series_writes *writes, sk_deleted_period period); // the copy has lost this period too
 void sk_deleted_replace(sk_series_writes *writes, uint64_t time);           // its sample of that time is written anew
 
 #endif

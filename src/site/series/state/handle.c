@@ -16,7 +16,7 @@ typedef struct handle_table {
     sk_series_handle slots[]; // a free one has the hash 0
 } handle_table;
 
-// Its own slot, or a free one. NULL: there is neither nearby.
+// Returns the slot with this hash, or a free slot. NULL: there is neither nearby.
 static inline sk_series_handle *slot_for(handle_table *table, uint64_t hash)
 {
     for (uint32_t i = 0; i < PROBES; i++) {

@@ -34,10 +34,10 @@ typedef struct sk_series_handle {
     uint64_t hash; // of the key, with the seed 0
     sk_kept_guess row;
 
-    uint32_t unwatched_in; // that generation; 0: none
+    uint32_t unwatched_in; // No rule watched the series in this generation (H2). 0: not known.
     sk_kept_guess watcher, tracks[SK_HANDLE_TRACKS];
 
-    uint32_t uplink_number; // of its row in the first uplink of series; 0: not known
+    uint32_t uplink_number; // the number of the series' row in the first uplink of series; 0: not known
     sk_kept_guess uplink_row;
 } sk_series_handle;
 

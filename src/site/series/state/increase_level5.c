@@ -2,8 +2,8 @@
 
 #include <math.h>
 
-enum { PIECES_PASSED_MAX = 1024 * 1024 };   // in search of a meter's reading before a window
-enum { LEVEL_4_READINGS_PASSED_MAX = 256 }; // likewise; decides outcomes
+enum { PIECES_PASSED_MAX = 1024 * 1024 };   // This limits the search for a meter's reading before a window.
+enum { LEVEL_4_READINGS_PASSED_MAX = 256 }; // This is the same limit at level 4. It decides outcomes.
 
 // ---- Leaps: steps that are out of all proportion to those around them ----
 
@@ -12,7 +12,7 @@ enum { LEAP_MIN = 10 };
 
 typedef struct meter_step {
     sk_promql_sample before, after; // the readings
-    double amount;                  // that was booked between them
+    double amount;                  // This much was booked between the readings.
 } meter_step;
 
 // Rules out nearly all steps, which are small beside the lower of their readings.

@@ -15,7 +15,7 @@ static inline const char *sk_series_absence(const sk_keyspace *keyspace, sk_slic
 }
 
 const char *sk_series_open_existing(sk_series_writes *writes, sk_slice key);
-// Within the shares of those who pay for it (share.h).
+// Creates the series only if its payers are within their shares (share.h).
 const char *sk_series_create_for(const sk_command_call *call, sk_slice key, const sk_series_options *options);
 const char *sk_series_open_or_create(const sk_command_call *call, sk_series_writes *writes, sk_slice key,
                                      const sk_series_options *options);

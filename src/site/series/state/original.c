@@ -61,7 +61,7 @@ static void mark_as_left(sk_series_writes *writes, sk_slice key, sk_slice stored
     sk_buffer labels = {0};
     sk_buffer_set(&labels, stored);
     sk_labels_add(&labels, sk_slice_text(SK_LEFT_LABEL), sk_slice_text(SK_COPY_MARK));
-    if (!sk_labels_check(sk_buffer_slice(&labels))) { // which also refuses a second one
+    if (!sk_labels_check(sk_buffer_slice(&labels))) { // The check also refuses a second mark.
         sk_series_open(writes, key);
         sk_series_writer_set_labels(&writes->writer, sk_buffer_slice(&labels));
         writes->altered = true;

@@ -14,7 +14,7 @@ enum {
     MINUTE_MS = 60 * 1000,
     OLD_DATE_MS = 24 * 60 * MINUTE_MS, // what lies further back is a correction
     LINGER_MS = 2 * 60 * MINUTE_MS,    // twice as long as a date that is saved hourly takes to reach the cut
-    KEPT_MAX = 100 * 1000,             // of one cut: an hour of 277 series that change every ten seconds
+    KEPT_MAX = 100 * 1000,             // values per power cut: an hour of 277 series that change every ten seconds
     UNDONE_AT_ONCE = 1024,
 };
 
@@ -116,7 +116,7 @@ uint64_t sk_overwritten_newest(const sk_keyspace *keyspace, sk_slice *first)
 
 // ---- Undoing ----
 
-// NULL, or why it stays in the trash.
+// Returns NULL, or why the value stays in the trash.
 static const char *put_back(sk_series_writes *writes, kept_value kept, bool forces)
 {
     sk_series_writer *writer = &writes->writer;

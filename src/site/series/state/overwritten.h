@@ -13,11 +13,11 @@
 #include "redis/keyspace/outage.h"
 #include "site/series/state/writer.h"
 
-// Before a sample is put whose writer has brought a time from before the latest outage.
+// Call this before putting a sample whose writer has dated it before the latest outage.
 void sk_overwritten_keep(const sk_outage *latest, sk_series_writer *writer, sk_sample sample);
 // How many such values a deletion has. Unless that is 0, `first` borrows the key of one.
 uint64_t sk_overwritten_count(const sk_keyspace *keyspace, uint64_t id, sk_slice *first);
-// The id of the newest deletion that has some, or 0.
+// Returns the id of the newest deletion that has overwritten values, or 0.
 uint64_t sk_overwritten_newest(const sk_keyspace *keyspace, sk_slice *first);
 // TS.UNDO of such a deletion, with its reply.
 void sk_overwritten_undo(struct sk_command_call *call, uint64_t id, uint64_t skipped, bool forces);

@@ -32,7 +32,7 @@ static void put_row(sk_keyspace *keyspace, sk_slice name, const sk_shortfall *sh
     sk_buffer_deinit(&bytes);
 }
 
-// By the first claim after a restore. What still waits may have been taken before the restore, and be confirmed later.
+// Runs at the first claim after a restore. Waiting samples may have been taken before it, and be confirmed later.
 static void bound_shortfall(sk_shortfall *shortfall, const sk_uplink_progress *progress, uint64_t now_ms)
 {
     uint64_t from = progress->complete_ms ? sk_min(shortfall->from, progress->complete_ms) : shortfall->from;
@@ -71,7 +71,7 @@ void sk_receipt_renew(sk_keyspace *keyspace, sk_slice claim, sk_slice site, cons
     sk_shortfall shortfall = {0};
     bool is_known = sk_series_row_get(keyspace, SK_SERIES_ROW_RECEIPT, name, &row);
     if (is_known) (void)read_row(name, &row, &shortfall);
-    // It has sent to this site, and began after the backup.
+    // The uplink has sent to this site, and began after the backup.
     else if (progress->complete_ms && sk_series_row_get(keyspace, SK_SERIES_ROW_RECEIPT, sk_slice_text(""), &row))
         shortfall.to = SK_SHORTFALL_OPEN;
     follow_progress(&shortfall, progress, now_ms);

@@ -18,24 +18,24 @@
 
 #define SK_SHORTFALL_OPEN UINT64_MAX // as `to`: the uplink has not been heard since the restore
 
-// Its ends are whole seconds, and both are included. The names are borrowed from the table.
+// The period's ends are whole seconds, and both are included. The names are borrowed from the table.
 typedef struct sk_shortfall {
     sk_slice site, uplink, claim;
     uint64_t from, to;
-    uint64_t late_ms;   // of the last late batch that this site is known to have
-    uint64_t resend_ms; // of the last resend before the shortfall was known, which does not fill it
+    uint64_t late_ms;   // the time of the last late batch that this site is known to have
+    uint64_t resend_ms; // the time of the last resend before the shortfall was known; that resend does not fill it
     sk_slice guessed;   // spelled as in deleted_periods.h
 } sk_shortfall;
 
 void sk_receipt_renew(sk_keyspace *keyspace, sk_slice claim, sk_slice site, const sk_uplink_progress *progress,
                       uint64_t now_ms);
 void sk_receipts_note_restore(sk_keyspace *keyspace);
-void sk_receipts_give_up(sk_keyspace *keyspace, sk_slice key, sk_slice labels); // that series, perhaps a claim, leaves
+void sk_receipts_give_up(sk_keyspace *keyspace, sk_slice key, sk_slice labels); // Call this when a series leaves.
 
 bool sk_shortfall_next(const sk_keyspace *keyspace, uint64_t *index,
-                       sk_shortfall *out); // from 0 on. False: there are no more
+                       sk_shortfall *out); // Start `index` at 0. False: there are no more.
 bool sk_shortfall_of_site(const sk_tree *table, sk_slice site,
                           sk_shortfall *out); // the times cover all its uplinks' shortfalls
-void sk_guesses_of_site(const sk_tree *table, sk_slice site, sk_deleted_periods *out); // of all its uplinks
+void sk_guesses_of_site(const sk_tree *table, sk_slice site, sk_deleted_periods *out); // Merges its uplinks' guesses.
 
 #endif

@@ -19,7 +19,7 @@ static bool is_sent_again(sk_series_writer *writer, sk_sample early, uint64_t la
     return last == late || (last - early.time < length / 2 && step && step < length);
 }
 
-// Give or take a quarter of the series' last step.
+// Whether the next sample was due at `time`, give or take a quarter of the series' last step.
 static bool was_due(sk_series_writer *writer, uint64_t last, uint64_t time)
 {
     uint64_t step = step_to(writer, last), gap = time - last;

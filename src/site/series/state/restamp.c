@@ -24,7 +24,7 @@ static const uint64_t lead_max_ms =
 typedef struct guessed_times {
     sk_window stamped, brought; // sure stamps count as brought
     uint64_t floor;             // later stamps lie at or after it; 0: there are no sure ones
-    uint64_t lead_ms;           // of those
+    uint64_t lead_ms;           // Those later stamps get this lead.
 } guessed_times;
 
 static guessed_times times_of(const sk_keyspace *keyspace, sk_slice key)
@@ -74,7 +74,7 @@ bool sk_restamp_is_unordered(const sk_keyspace *keyspace, sk_slice key, uint64_t
     return window.from <= time && time < window.end;
 }
 
-// The lead that its stamps have got. The first one after the floor fixes it.
+// Returns the lead of the series' stamps. The first stamp after the floor fixes it.
 static uint64_t lead_of(guessed_times times)
 {
     return times.stamped.end > times.floor ? times.lead_ms : 0;
@@ -152,7 +152,7 @@ bool sk_restamp_keeps(const sk_keyspace *keyspace, sk_slice key, uint64_t time)
     return !times.stamped.end || are_mixed(times) || (times.brought.from <= time && time < times.brought.end);
 }
 
-// False: some cannot be read.
+// Returns false if some samples cannot be read.
 static bool copy_samples(const sk_series *series, sk_window window, sk_buffer *out)
 {
     sk_series_reader reader;
@@ -206,7 +206,7 @@ static bool may_have_left(const sk_keyspace *keyspace, const sk_outage *outage, 
     return false;
 }
 
-// False: its readings stay where they are.
+// Returns false if the series' readings stay where they are.
 static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice key, guessed_times times,
                         uint64_t *work)
 {

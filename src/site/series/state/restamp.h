@@ -19,7 +19,7 @@ enum sk_time_source { SK_TIME_BROUGHT, SK_TIME_STAMPED, SK_TIME_SURE };
 typedef struct sk_placed {
     uint64_t time;
     enum sk_time_source source;
-    uint64_t lead_ms;   // which `time` includes
+    uint64_t lead_ms;   // `time` includes this lead.
     bool has_own_clock; // the guess says nothing of its age, so rules must take it as they take a device's time
 } sk_placed;
 
@@ -30,7 +30,7 @@ sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *wr
 void sk_restamp_note(const sk_series_writer *writer, sk_placed placed);
 // Whether a time that was taken from the series' readings stays, since its writers have brought such times.
 bool sk_restamp_keeps(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
-// Such a sample may raise an alarm, but ends none and starts nothing.
+// An unordered sample may raise an alarm, but ends none and starts nothing.
 bool sk_restamp_is_unordered(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
 // After a step back it also shows the samples that the wrong date has hidden.
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage);

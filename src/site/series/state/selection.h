@@ -16,7 +16,7 @@
 // Where the series lie. Zeroed, it is the default space, without devices.
 typedef struct sk_selector_scope {
     sk_slice space;  // for the label skein_space; empty: none
-    sk_slice prefix; // of the keys that serve as names
+    sk_slice prefix; // This is shown before the keys that serve as names.
     sk_device_labels devices;
 } sk_selector_scope;
 

@@ -10,7 +10,7 @@ enum { EARLIER_KEPT = 4 }; // it decides outcomes
 // Zeros at the end are left out.
 typedef struct stamp_row {
     sk_batch_stamp last, repeated;
-    uint64_t arrival_ms; // of `last`, or the time of the series' newest sample then
+    uint64_t arrival_ms; // when `last` arrived, or the time of the series' newest sample then, if that is later
     uint64_t renewed_ms;
     uint64_t flags;
     uint64_t earlier_ms[EARLIER_KEPT]; // the stamps of the readings before `last`, the latest first
@@ -87,7 +87,7 @@ typedef struct stamped {
     const sk_series *series;
     stamp_row row;
     bool is_held;
-    uint64_t lead_ms; // of the sample's time over right clocks, while the site runs slow
+    uint64_t lead_ms; // The sample's time is this far ahead of right clocks, while the site runs slow.
 } stamped;
 
 static bool says_danger(const stamped *one)
@@ -138,7 +138,7 @@ static bool has_earlier_stamp(const stamped *one)
     return false;
 }
 
-// D5. It has been stored already, and only its acknowledgement was lost.
+// D5. The message has been stored already, and only its acknowledgement was lost.
 static bool is_sent_again(const stamped *one)
 {
     return one->stamp.is_danger && !is_of_new_run(one) && one->stamp.time_ms != one->row.last.time_ms &&

@@ -44,7 +44,7 @@ enum {
 #define SK_STAMP_EARLY ((uint64_t)1 << 61) // D6. It is added to the run that is given to sk_stamp_admit.
 
 sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key); // zeroed: it has none
-// 0: its newest reading has come without one, since the gateway no longer sends them.
+// Returns 0 if the newest reading has no stamp, since the gateway no longer sends stamps.
 uint64_t sk_stamp_of_newest(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 // The time of the report that has last renewed its danger. 0: none has, or the danger is over.
 uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);

@@ -7,9 +7,9 @@
 
 #define SK_MATCH_WORD sk_slice_text("match")
 
-sk_slice sk_stored_selector_in(size_t count, const sk_slice *conditions); // its text; empty: they are a filter
+sk_slice sk_stored_selector_in(size_t count, const sk_slice *conditions); // Returns the text, or empty for a filter.
 
-// NULL, or why this space cannot follow it. The error may lie in the key space's scratch buffer.
+// Returns NULL, or why this space cannot follow the selector. The error may lie in the key space's scratch buffer.
 const char *sk_stored_selector_check(sk_keyspace *keyspace, sk_slice text, bool may_know_devices);
 
 bool sk_stored_selector_matches(sk_slice text, sk_device_labels devices, sk_slice key, sk_slice labels, uint64_t *work);

@@ -21,7 +21,7 @@ typedef struct one_series {
     sk_promql_source base; // first
     const sk_value_setup *setup;
     const sk_series *tracks[SK_TRACKS];
-    sk_timeline *timelines[SK_TRACKS]; // once they are needed
+    sk_timeline *timelines[SK_TRACKS]; // Each is opened on first use.
     sk_promql_sample newest[SK_TRACKS];
     const sk_series_absences *outages; // for learning its pace
     bool is_calibrated;

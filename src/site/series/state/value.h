@@ -17,18 +17,18 @@ typedef struct sk_value_setup {
     sk_slice key;
     uint64_t now_ms;      // needed only for a moment in the past
     uint64_t lookback_ms; // the least hold that is observed; 0: five minutes
-    uint64_t hold_ms;     // in place of the series' own; 0: none
+    uint64_t hold_ms;     // Unless it is 0, this replaces the series' own hold.
     uint64_t
         heard_ms; // when its newest sample arrived. That one then counts from there, whatever its time; 0: from its time
-    uint64_t heard_time; // of the sample that has arrived then, if that is not the newest; else 0
+    uint64_t heard_time; // the time of the sample that arrived then, if that is not the newest; else 0
     bool has_range;      // calibrated values must also lie from `low` to `high`
     double low, high;
 } sk_value_setup;
 
 typedef struct sk_series_value {
     enum sk_value_state state;
-    double value;      // of its last reading, calibrated, even if it has ended. NaN for NONE and INVALID
-    uint64_t time;     // of that reading
+    double value;      // the last reading, calibrated, even if it has ended. NaN for NONE and INVALID
+    uint64_t time;     // the time of that reading
     uint64_t since_ms; // when it became unknown, if it is
     uint64_t until_ms; // time alone does not make it known or unknown before then; UINT64_MAX: never
 } sk_series_value;

@@ -11,9 +11,9 @@ static const uint64_t time_max = SK_TIME_MAX - 2;
 struct sk_walker {
     sk_walker_setup setup;
     sk_promql_stored series;
-    int64_t shift, present; // the first is taken off each edge
+    int64_t shift, present; // `shift` is taken off the windows' edges.
     bool is_open, is_covering;
-    enum sk_aggregator aggregator; // for which it is open
+    enum sk_aggregator aggregator; // The walk is open for this aggregator.
     int64_t from, end;
     sk_window_summary summary;
     sk_evaluation evaluation;

@@ -17,18 +17,18 @@ typedef struct sk_walker_setup {
     const sk_series_query *query;
     sk_series_source *source;
     sk_notes *notes;             // may be NULL
-    uint64_t *work;              // is added to
+    uint64_t *work;              // The walker adds its work here.
     sk_flash_failures *failures; // is set if a file cannot be read, after which the walker can only be closed
 } sk_walker_setup;
 
 sk_walker *sk_walker_open(const sk_walker_setup *setup);
-void sk_walker_close(sk_walker *walker); // which may be NULL
+void sk_walker_close(sk_walker *walker); // Accepts NULL.
 // `store` counts the source's spaces. Borrows the key and the series. No value holds beyond `present`.
 void sk_walker_take_series(sk_walker *walker, size_t store, sk_slice key, const sk_series *series, uint64_t present);
 
 // Works for about `budget` samples. False: call it again. With one of Redis's aggregators it only notes gaps.
 bool sk_walker_cover(sk_walker *walker, enum sk_aggregator aggregator, sk_window window, uint64_t budget);
-bool sk_walker_value(sk_walker *walker, double *out); // of the window that it has covered. False: it has none
+bool sk_walker_value(sk_walker *walker, double *out); // Gives the covered window's value. False: it has none.
 uint64_t sk_walker_reached(const sk_walker *walker);
 
 // A time in `rest` before which no window has a value (in a reverse query: after which). False: none has.

@@ -66,7 +66,7 @@ static void put_floor(sk_keyspace *keyspace, uint64_t bytes)
         sk_series_row_put(keyspace, SK_SERIES_ROW_WEIGHT, (sk_slice){0}, (sk_slice){0}, bytes);
 }
 
-// By the largest wide account that has at most `bytes_max`.
+// Derives the floor from the largest wide account that has at most `bytes_max`.
 static uint64_t find_floor(const sk_keyspace *keyspace, uint64_t bytes_max)
 {
     uint64_t together = 0, largest = 0;

@@ -14,15 +14,15 @@
 
 // A sender asks every minute, so older absences have gone out before its last ACK. The rest is for a guessed time.
 enum { OVERLAP_MS = 60 * 60 * 1000 };
-enum { DEVICES_MAX = 128 };            // that one call looks at
-enum { RESENT_MS = 24 * 3600 * 1000 }; // For so long after UPLINK RESEND, those of its period are told again.
+enum { DEVICES_MAX = 128 };            // One call looks at this many devices at most.
+enum { RESENT_MS = 24 * 3600 * 1000 }; // For this long after UPLINK RESEND, its period's absences are told again.
 
 typedef struct absence_walk {
     sk_command_call *call;
     const sk_uplink *uplink;
     sk_absence_records records;
     int64_t since_ms;
-    size_t count; // of devices in the reply
+    size_t count; // The reply has this many devices.
 } absence_walk;
 
 static bool sends_held_value(const absence_walk *walk, sk_slice id)
@@ -41,7 +41,7 @@ static bool sends_held_value(const absence_walk *walk, sk_slice id)
     return false;
 }
 
-// Of the earliest absence that lasts. INT64_MAX: there is none.
+// Returns when the earliest ongoing absence began, or INT64_MAX if there is none.
 static int64_t beginning_of(const sk_reception *reception)
 {
     int64_t from = INT64_MAX;
@@ -91,7 +91,7 @@ static void reply_device(absence_walk *walk, sk_slice id)
     }
 }
 
-// Empty behind the last. A removed device has only its absences.
+// Returns an empty id after the last device. A removed device has only its absences.
 static sk_slice device_after(const sk_keyspace *site, sk_slice id)
 {
     sk_slice known = {0}, away = sk_absence_device_after(site, id);

@@ -19,7 +19,7 @@ void sk_uplink_late_batches(const sk_keyspace *keyspace, const sk_uplink *uplink
     sk_late_batches_read(&row, out);
 }
 
-// Two become one that covers both. They are those that are nearest for their age, so recent ones stay the most exact.
+// Merges the two batches that are nearest for their age, so that recent ones stay the most exact.
 static void join_nearest(sk_late_batches *late, uint64_t now_ms)
 {
     struct sk_late_batch *list = late->list;
@@ -83,7 +83,7 @@ void sk_uplink_check_carrier(sk_keyspace *keyspace, const sk_uplink *uplink, con
 
 // ---- Renames and deletions ----
 
-// Returns when the last was confirmed, or 0. `former` is borrowed from the table.
+// Returns when the last rename or deletion was confirmed, or 0. `former` is borrowed from the table.
 static uint64_t read_news(const sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key,
                           sk_deleted_periods *deleted, sk_slice *former)
 {

@@ -10,7 +10,7 @@
 #include "site/uplinks/state/table.h"
 
 void sk_uplink_keep_deletion(sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key, sk_deleted_period period);
-// For all uplinks that select the series.
+// Keeps the deletion for all uplinks that select the series.
 void sk_uplinks_keep_deletion(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period);
 
 // Appends the field, without the single samples that the series has again.

@@ -10,7 +10,7 @@
 #include "site/series/state/series.h"
 #include "site/uplinks/state/table.h"
 
-// For all uplinks, after sk_side_rows_arrive.
+// Notes the former key for all uplinks. Call this after sk_side_rows_arrive.
 void sk_uplinks_renamed(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series);
 
 sk_slice sk_uplink_former_keys(const sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key); // borrowed

@@ -13,7 +13,7 @@
 #include "site/uplinks/state/table.h"
 
 sk_slice sk_uplink_selector(const sk_uplink *uplink); // empty: it has a filter
-// NULL, or what is wrong with it. It is empty if the uplink has a selector.
+// Returns NULL, or what is wrong with the filter. `out` is empty if the uplink has a selector.
 const char *sk_uplink_filter(const sk_uplink *uplink, sk_filter *out);
 // As in a query, whoever may read all keys may know the devices. A maker with KEYS may read only some.
 static inline bool sk_uplink_may_know_devices(const sk_uplink *uplink)
@@ -23,7 +23,7 @@ static inline bool sk_uplink_may_know_devices(const sk_uplink *uplink)
 
 bool sk_uplink_selects(const sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key, const sk_series *series);
 
-// These do nothing unless it has members. Without `series`, the key is no member any more.
+// These do nothing unless the uplink has members. Without `series`, the key is no member any more.
 void sk_uplink_judge_member(sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key, const sk_series *series);
 void sk_uplink_forget_members(sk_keyspace *keyspace, const sk_uplink *uplink);
 

@@ -42,7 +42,7 @@ static inline bool sk_uplink_rows_may_stay(const sk_keyspace *keyspace, uint64_t
     return bytes <= STAYING_BYTES || bytes <= space_bytes / STAYING_PART;
 }
 
-// Returns the place behind it.
+// Writes the start of a row's name, and returns the position after it.
 static inline uint8_t *sk_uplink_name_begin(uint8_t *at, uint8_t letter, uint64_t epoch)
 {
     *at++ = letter;

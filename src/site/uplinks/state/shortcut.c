@@ -19,7 +19,7 @@ typedef struct known_uplink {
     size_t index;
     bool has_members;
     uint64_t epoch, serial;
-    uint64_t depth;     // with `added`
+    uint64_t depth;     // This includes `added`.
     uint64_t added;     // samples that its row does not count yet; 0 unless the key space `is_appending`
     uint64_t depth_end; // from there on its row is longer, which the space's size must show at once
 } known_uplink;
@@ -92,7 +92,7 @@ typedef struct found_row {
     sk_tree_place place;
     uint8_t room[SK_UPLINK_NAME_START + SK_TIME_KEY_SIZE];
 
-    // Of its numbers (row.h).
+    // These come from the row's numbers (row.h).
     uint64_t queued, count, touched_serial;
     sk_time_span fresh;
     const uint8_t *at_count, *at_version, *at_touched, *at_key;
@@ -108,7 +108,7 @@ static bool read_row(const sk_tree *table, uint64_t epoch, uint64_t number, sk_t
     out->at_count = reader.at;
     out->count = sk_read_varint(&reader);
     out->at_version = reader.at;
-    sk_skip_varints(&reader, 3); // and `again`
+    sk_skip_varints(&reader, 3); // Skips `version` and `again`.
     out->fresh.from = sk_read_varint(&reader);
     out->fresh.to = sk_read_varint(&reader);
     out->at_touched = reader.at;

@@ -1,4 +1,4 @@
-// The least of many times, by which a batch of series is cut.
+// Keeps the earliest of many times, to find where a batch of series is cut.
 #ifndef SK_SITE_UPLINKS_STATE_TIME_HEAP_H
 #define SK_SITE_UPLINKS_STATE_TIME_HEAP_H
 
