@@ -1,4 +1,4 @@
-// What whoever issues certificates needs to know of the users (generation.h).
+// What an issuer of certificates needs to know about the users (generation.h).
 #ifndef SK_ACL_GENERATION_LIST_H
 #define SK_ACL_GENERATION_LIST_H
 
@@ -6,7 +6,7 @@
 
 // Appends the text that tls/pki.h describes: the generation of each name's next certificate.
 void sk_user_table_list_generations(const sk_user_table *table, sk_buffer *out);
-// The highest that has ended for any name; 0: none has.
+// The highest generation that has ended for any name; 0: none has.
 uint64_t sk_user_table_ended_generation(const sk_user_table *table);
 
 #endif

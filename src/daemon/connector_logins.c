@@ -7,7 +7,7 @@
 
 enum { PASSWORD_BYTES = 16 };
 
-// Empty: there is none.
+// Returns an empty slice if no connector has that name.
 static sk_slice find_definition(const sk_machine *system, sk_slice name)
 {
     sk_slice all[SK_CONNECTORS_MAX];

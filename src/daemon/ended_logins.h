@@ -5,11 +5,11 @@
 #include "node/backup/restore.h"
 
 typedef struct sk_ended_logins {
-    bool are_known;         // all of them
-    uint64_t time_ms;       // by which they had ended; 0: no list was found
+    bool are_known;         // all ended logins are known
+    uint64_t time_ms;       // the logins had ended by this time; 0: no list was found
     sk_buffer set;          // see wire/login_set.h
-    sk_buffer report;       // a line for each that the state had
-    uint32_t users_version; // of that state
+    sk_buffer report;       // a line for each ended login that the state had
+    uint32_t users_version; // the version of that state's users
 } sk_ended_logins;
 
 // For a recovery that has been checked: asks skein, at the socket (cli/cluster/recover.h). The question has the old cluster's

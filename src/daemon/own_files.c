@@ -95,7 +95,7 @@ static void put_bytes(const sk_own_files *files, const char *name, sk_slice byte
     close(folder);
 }
 
-// ---- All of them ----
+// ---- All files ----
 
 static const struct own_file {
     const char *name;
@@ -111,7 +111,7 @@ static const struct own_file {
            {"ledgers", .copy = copy_ledgers},
            {"logins", .copy = copy_logins}};
 
-// False: it is still missing.
+// False: the file is still missing.
 static bool keep(const sk_own_files *files, const struct own_file *file)
 {
     if (!is_gone(files, file->name)) return true;
@@ -135,7 +135,7 @@ void sk_own_files_turn(sk_own_files *files)
 {
     uint64_t stamp = sk_host_folders_stamp(files->host);
     if (files->retry_at ? sk_clock_boot() < files->retry_at : stamp == files->stamp) return;
-    if (sk_host_disk_under_way(files->disk)) return; // it takes no synchronous request meanwhile
+    if (sk_host_disk_under_way(files->disk)) return; // a busy disk takes no synchronous request
     bool whole = sk_host_keep_tls_files(files->host);
     for (size_t i = 0; i < sizeof own / sizeof *own; i++) whole &= keep(files, &own[i]);
     sk_audit_log_look(files->audit);

@@ -21,7 +21,7 @@ typedef struct sk_own_files {
     sk_audit_log *audit;
     sk_log_sink *log;
 
-    uint64_t stamp; // of the folders, when all was last there
+    uint64_t stamp; // the folders' stamp when all files were last present
     sk_ns retry_at; // 0: nothing has failed
 } sk_own_files;
 

@@ -10,7 +10,7 @@
 #include "crypto/sign.h"
 #include "daemon/settings.h"
 
-// At the start. Only an owner's key can fail it: without its own, a node still serves all other spaces.
+// Called at the start. It fails only for an owner's key: without its own key, a node still serves all other spaces.
 const char *sk_signing_key_load(const sk_settings *settings, sk_signer *out);
 // The node's own key, which is durable when this returns. It is refused to a node that has an owner's.
 const char *sk_signing_key_own(const sk_settings *settings, sk_signer *out);

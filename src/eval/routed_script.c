@@ -3,7 +3,7 @@
 #include "base/words.h"
 #include "redis/keyspace/scripts.h"
 
-// Neither Lua nor a SHA-1 begins so.
+// Neither a Lua script nor a SHA-1 begins with these bytes.
 static const char mark[] = "\1routed\1";
 
 static sk_slice behind(sk_slice text, size_t size)

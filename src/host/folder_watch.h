@@ -21,10 +21,10 @@ struct sk_folder_watch {
     const char *tls_dir;                  // may be empty
     void (*wake)(sk_folder_watch *watch); // causes a turn
 
-    int fd; // of inotify; -1: none
+    int fd; // the inotify descriptor; -1: none
     uv_poll_t poll;
     uv_timer_t timer;
-    bool is_settling;   // in that half second
+    bool is_settling;   // the half second after a deletion is running
     uint64_t deletions; // part of the stamp, since the folders' times are coarse
     uint64_t stamp;
     sk_ns look_at;

@@ -18,7 +18,7 @@ typedef struct backup_source {
     sk_backup_choice choice;
     sk_buffer without; // the spaces that it does not give, with commas
     uint32_t chain;
-    enum sk_backup_kind kind; // of its current record
+    enum sk_backup_kind kind; // the kind of the current record
     sk_buffer record;
 } backup_source;
 
@@ -100,7 +100,7 @@ static backup_source *find_holder(sk_backup_fetcher *fetcher, sk_slice name)
     return NULL;
 }
 
-// NULL: it is left out, or the backup has failed.
+// NULL: the space is left out, or the backup has failed.
 static backup_source *choose_source(sk_backup_fetcher *fetcher, sk_slice name)
 {
     sk_server *node = fetcher->node;
@@ -223,7 +223,7 @@ static void ask_for_damage(sk_backup_fetcher *fetcher, backup_source *source)
         memcpy(fetcher->lack, lost_history, sizeof lost_history);
 }
 
-// ---- All of them ----
+// ---- All sources ----
 
 void sk_backup_keep_alive(sk_backup_fetcher *fetcher)
 {
@@ -232,7 +232,7 @@ void sk_backup_keep_alive(sk_backup_fetcher *fetcher)
     fetcher->greeted_at = sk_client_now();
 }
 
-// The one that stands before the space with the lowest id; the first of several. NULL: all have ended.
+// The first source whose next space has the lowest id. NULL: all sources have ended.
 static backup_source *next_source(const sk_backup_fetcher *fetcher, uint64_t *id)
 {
     backup_source *found = NULL;

@@ -13,11 +13,11 @@ typedef void sk_backup_sink(sk_server *node, void *context, sk_slice record);
 
 // The caller sets the first four fields, and zeroes the rest. A failure is `node`'s.
 typedef struct sk_backup_fetcher {
-    sk_server *node; // open
+    sk_server *node; // must be open
     sk_backup_choice choice;
     bool is_stale; // the node does not catch up first, and no other is asked
     bool may_lack; // a space that is out of reach, or history that cannot be read, is left out. It needs level 6
-    char lack[SK_BACKUP_LACK_SIZE]; // the first such thing, for people; empty: the backup is complete
+    char lack[SK_BACKUP_LACK_SIZE]; // the first thing left out, in words; empty: the backup is complete
 
     // private
     struct backup_source *sources; // `node` is the first

@@ -34,33 +34,33 @@
 
 enum { SK_CLAIM_VALUE_SIZE = 136 };
 
-// All who compete for one claim have the same.
+// All programs that compete for one claim have the same pace.
 typedef struct sk_claim_pace {
-    sk_ns beat;    // between renewals
-    sk_ns silence; // without a beat, before a standby reads the key
-    sk_ns grace;   // from that read, which shows that the cluster works, to the challenge
-    sk_ns wait;    // from the challenge to the takeover
+    sk_ns beat;    // the time between renewals
+    sk_ns silence; // the time without a beat before a standby reads the key
+    sk_ns grace;   // the time from that read, which shows that the cluster works, to the challenge
+    sk_ns wait;    // the time from the challenge to the takeover
 } sk_claim_pace;
 
 extern const sk_claim_pace sk_claim_steady; // A dead holder has a successor after 4.5 s.
 extern const sk_claim_pace sk_claim_quick;  // After 2.5 s. It wakes more often, and a short stall costs two writes.
 extern const sk_claim_pace sk_claim_eager;  // After 0.9 s, but without C4: for work that two may do at once.
 
-// Zero it, and set the first two. All times are on one clock of this machine.
+// Zero the struct, and set the first two fields. All times are on one clock of this machine.
 typedef struct sk_claimant {
     const sk_claim_pace *pace;
     const char *owner; // HOST:PID:UNIQUE
 
     bool named;                     // the key has had its name, and no other since, as far as it knows
     sk_ns from, until;              // when it may act
-    sk_ns next_at;                  // of its next read
-    char name[SK_CLAIM_VALUE_SIZE]; // of its last attempt to take the claim; empty: it has given that name up
+    sk_ns next_at;                  // when the next read is due
+    char name[SK_CLAIM_VALUE_SIZE]; // the name in its last attempt to take the claim; empty: it has given that name up
 
     // private
     unsigned writes;                // how many names and challenges it has made
     char seen[SK_CLAIM_VALUE_SIZE]; // the value that it last knew of
     sk_ns due_at;                   // a read has found `seen`, and one from then on may replace it; 0: none has
-    sk_ns heard_at;                 // of the last beat
+    sk_ns heard_at;                 // when the last beat was heard
     sk_ns wary_until;               // a holder has only stalled, so it keeps the steady pace until then
 } sk_claimant;
 
@@ -70,7 +70,7 @@ enum sk_claim_move { SK_CLAIM_NO_WRITE, SK_CLAIM_CHALLENGE, SK_CLAIM_ANSWER, SK_
 typedef struct sk_claim_write {
     enum sk_claim_move kind;
     char value[SK_CLAIM_VALUE_SIZE], expected[SK_CLAIM_VALUE_SIZE];
-    sk_ns wait; // after a take
+    sk_ns wait; // how long to wait after taking the claim
 } sk_claim_write;
 
 static inline bool sk_claimant_may_act(const sk_claimant *claimant, sk_ns now)
@@ -87,7 +87,7 @@ void sk_claimant_wrote(sk_claimant *claimant, const sk_claim_write *write, bool 
 void sk_claimant_listen(sk_claimant *claimant, sk_ns now);              // It hears beats from now on.
 void sk_claimant_hear(sk_claimant *claimant, sk_slice name, sk_ns now); // a beat, or word of a release
 void sk_claimant_doubt(sk_claimant *claimant); // It has lost the cluster or the beats, so the silence proves nothing.
-sk_claim_write sk_claimant_take(sk_claimant *claimant, const char *holder); // from one that lives
+sk_claim_write sk_claimant_take(sk_claimant *claimant, const char *holder); // takes the claim from a living holder
 sk_claim_write sk_claimant_release(sk_claimant *claimant, sk_ns now);       // It has stopped acting.
 
 #endif

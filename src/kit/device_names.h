@@ -7,15 +7,15 @@
 
 // The word itself if it is an id, or no device's name. NULL: the server has failed, as when several have that name.
 const char *sk_device_id_of(sk_server *server, sk_arena *arena, sk_slice word);
-// Its two steps, for a caller that knows of more devices, or rules some out.
+// The two steps of sk_device_id_of, for a caller that knows of more devices, or rules some out.
 // True: the word is one device's id and another's name. The id counts, and standard error has been told so.
 bool sk_device_ids_add(sk_server *server, sk_slice word, sk_word_list *ids);
 const char *sk_device_ids_choose(sk_server *server, sk_slice word, sk_word_list *ids);
 
-// How a device with this id and name, which may be NULL, would make such a word. NULL: it would not.
+// Says how this id and name, which may be NULL, would clash with another device's name or id. NULL: they would not.
 const char *sk_device_clash(sk_server *server, sk_arena *arena, const char *id, const char *name);
 
-// Fit for a terminal. Empty: it has none, or the user may not know. It ends the server's last reply, but never fails it.
+// The name, fit for a terminal; empty if it is absent or hidden. This ends the server's last reply, but sets no failure.
 const char *sk_device_name_of(sk_server *server, sk_arena *arena, sk_slice id);
 const char *sk_device_called(sk_server *server, sk_arena *arena, const char *id); // that name, or else the id
 

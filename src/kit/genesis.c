@@ -7,11 +7,11 @@
 #include "base/words.h"
 #include "trust/trust.h"
 
-enum { FIRST_KEYWORD = 3, MINERS_MIN = 2 }; // the first is behind SPACE CREATE NAME
+enum { FIRST_KEYWORD = 3, MINERS_MIN = 2 }; // keywords begin after SPACE CREATE NAME
 
 typedef struct genesis_members {
     size_t count;
-    bool has_own;                  // the node that the server talks to
+    bool has_own;                  // the node that the server talks to is a member
     int64_t ids[SK_ADDRESSES_MAX]; // ascending
     sk_endpoint endpoints[SK_ADDRESSES_MAX];
 } genesis_members;
@@ -116,7 +116,7 @@ static void choose_members(sk_server *server, const sk_word_list *request, genes
     if (*why) sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text(why));
 }
 
-// Returns their replies with commas between them, in the question's arena.
+// Returns the members' replies with commas between them, in the question's arena.
 static char *ask_each(sk_server *server, const genesis_members *members, const sk_word_list *question)
 {
     sk_buffer all = {0};

@@ -6,7 +6,7 @@
 
 // Whether this is a SPACE CREATE of such a space that brings neither keys nor signatures.
 bool sk_genesis_is_missing(sk_server *server, const sk_word_list *request);
-// Adds both to it. The members are the nodes that its option `members` lists by number, or else all voters. Returns
+// Adds keys and signatures. The members are the nodes that the option `members` lists by number, or else all voters. Returns
 // server->code. From then on `server` talks to a member.
 int sk_genesis_gather(sk_server *server, sk_word_list *request);
 // The reverse, so that the request also fits another site. It leaves any other request alone, and so one whose keys

@@ -17,7 +17,7 @@ enum sk_new_site_part {
     SK_NEW_SITE_LINK,
     SK_NEW_SITE_PARTS,
 };
-enum { SK_NEW_SITE_BARE_PARTS = SK_NEW_SITE_HEALTH }; // so many come before the rules and the link
+enum { SK_NEW_SITE_BARE_PARTS = SK_NEW_SITE_HEALTH }; // the number of parts before the rules and the link
 enum { SK_NEW_SITE_WORDS_MAX = 12 };
 
 #define SK_NEW_SITE_SUMMARY \

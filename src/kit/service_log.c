@@ -25,7 +25,7 @@ static bool has_input(int within_ms)
     return poll(&input, 1, within_ms) > 0;
 }
 
-// Returns the size of the unfinished line that stays in `text`. One that fills it is broken.
+// Returns the size of the unfinished line that stays in `text`. A line that fills the buffer is split.
 static size_t pass_lines(char text[PIPE_BUF + 1], size_t size)
 {
     if (size == PIPE_BUF && !memchr(text, '\n', size)) text[size++] = '\n';

@@ -5,7 +5,7 @@
 
 #include "kit/server.h"
 
-// Since 1970. This is a call, so it ends the life of the last reply, and `server->code` is set if no node answers.
+// Milliseconds since 1970. This is a call, so it ends the last reply, and `server->code` is set if no node answers.
 // A node that is too old to tell, or refuses it to this login, leaves only this machine's clock.
 int64_t sk_site_now_ms(sk_server *server);
 

@@ -46,7 +46,7 @@ void sk_order_way_put(sk_buffer *properties, enum sk_order_way way)
         sk_mqtt_property_put_user(properties, sk_slice_text(way_name), sk_slice_text(ways[way]));
 }
 
-// 0: it is no number.
+// Returns 0 if the text is not a number.
 static uint64_t number_of(sk_slice text)
 {
     enum { DIGITS_MAX = 18 };

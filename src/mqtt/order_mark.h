@@ -6,8 +6,8 @@
 
 enum sk_order_mark {
     SK_MARK_NONE,
-    SK_MARK_AUTOMATIC, // as that word of DEVICE DESIRE
-    SK_MARK_ANEW,      // likewise
+    SK_MARK_AUTOMATIC, // means the same as AUTOMATIC in DEVICE DESIRE
+    SK_MARK_ANEW,      // means the same as ANEW in DEVICE DESIRE
 };
 
 // The user property skein-bridged, which each bridge on an order's way adds.
@@ -23,13 +23,13 @@ enum sk_order_way {
 enum { SK_ORDER_REPLAY_S = 60 };
 
 bool sk_order_is_topic(sk_slice topic);
-// Of several, these return the last in its list. They decide outcomes.
+// If a message has several values, these return the one that is last in its enum. They decide outcomes.
 enum sk_order_mark sk_order_mark_of(sk_slice properties);
 enum sk_order_way sk_order_way_of(sk_slice properties);
 void sk_order_way_put(sk_buffer *properties, enum sk_order_way way);
 
 // The user property skein-waited: a late order is no older than this. 0: nobody knows, as when it was late twice.
 uint64_t sk_order_waited_ms(sk_slice properties);
-void sk_order_waited_put(sk_buffer *properties, uint64_t waited_ms); // after its way
+void sk_order_waited_put(sk_buffer *properties, uint64_t waited_ms); // call it after sk_order_way_put
 
 #endif

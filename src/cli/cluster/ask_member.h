@@ -5,7 +5,7 @@
 #include "kit/ask.h"
 #include "kit/view.h"
 
-// `entry` is where the node that gave the list was reached. NULL: it does not answer, or the user may not know.
+// `entry` is the address that gave the list of nodes. NULL: `node` does not answer, or the user lacks the right.
 json_t *sk_cli_ask_member(const sk_node_view *node, const sk_endpoint *entry, const char *const *words);
 
 #endif

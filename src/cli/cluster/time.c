@@ -43,7 +43,7 @@ static int show(sk_server *server, const sk_arguments *arguments)
     return 0;
 }
 
-// Without a zone it is this machine's local time, as for date(1).
+// A date without a zone is in this machine's local time, as for date(1).
 static bool read_date(const char *text, int64_t *ms)
 {
     const size_t with_minutes = strlen("2031-05-17 08:15"), with_seconds = with_minutes + strlen(":00");

@@ -37,7 +37,7 @@ const sk_link_keyword *sk_link_keyword_of(sk_slice word)
 }
 
 typedef struct link_option {
-    const char *name, *owner; // the second is the name of its owner, or empty
+    const char *name, *owner; // `owner` names the option that this one belongs to, or is empty
     char *const *words;
     size_t count;
 } link_option;
@@ -77,7 +77,7 @@ static link_options read_options(const sk_word_list *words, size_t more)
     return all;
 }
 
-// `all->count` if there is none.
+// Returns `all->count` if no option has that name.
 static size_t index_of(const link_options *all, const char *name)
 {
     size_t at = 0;
@@ -100,7 +100,7 @@ static bool is_called(const link_option *one, sk_slice name)
     return sk_slice_equal(sk_slice_text(one->name), name) || sk_slice_equal(sk_slice_text(one->words[0]), name);
 }
 
-// An option takes those with it that belong to it. The first, which says where the link leads, stays.
+// Removes an option and those that belong to it. The first option, which says where the link leads, stays.
 static bool take_away(link_options *all, sk_slice name)
 {
     size_t before = all->count;

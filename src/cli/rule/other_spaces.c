@@ -10,7 +10,7 @@ enum { WORD_SIZE = 256 };
 
 typedef struct space_search {
     sk_server *server;
-    json_t *spaces; // an object whose keys are their names
+    json_t *spaces; // an object whose keys are the spaces' names
 } space_search;
 
 static void add_spaces(void *context, const char *selector)

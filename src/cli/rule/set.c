@@ -49,7 +49,7 @@ static int spell(sk_server *server, const sk_arguments *arguments, sk_word_list 
     return sk_rule_switch_spell(server, arguments, words);
 }
 
-// Appends the names of the rules that could say so. Returns an exit code.
+// Appends the names of the rules that could have the option UNKNOWN, but lack it. Returns an exit code.
 static int find_rules_without_unknown(sk_server *server, json_t *names)
 {
     json_t *rules = json_array(), *rule;

@@ -50,14 +50,14 @@ typedef struct ca_member {
 typedef struct ca_job {
     const sk_arguments *arguments;
     const char *dir;
-    char path[PATH_MAX]; // of its ca.crt
+    char path[PATH_MAX]; // the path of this machine's ca.crt
     sk_certificate authorities[AUTHORITIES_MAX];
     size_t authority_count;
-    ca_member members[MEMBERS_MAX]; // this machine's is the last
+    ca_member members[MEMBERS_MAX]; // this machine's node is the last
     size_t member_count;
     sk_tls_files files;
     sk_server node; // the member that was asked last
-    sk_tls *pinned; // its context, if not the login's
+    sk_tls *pinned; // the TLS context of `node`, if it is not the login's
     sk_tls_problem problem;
 } ca_job;
 
@@ -65,7 +65,7 @@ typedef struct ca_job {
 
 // ---- The members ----
 
-// On a new connection each time, which reads the files of the login again. With a `pin`, any node of that authority will do.
+// Connects anew each time, which reads the login's files again. With a `pin`, any node of that authority will do.
 static bool ask_once(ca_job *job, sk_endpoint address, const char *pin, const char *const *words)
 {
     sk_server_deinit(&job->node);
@@ -261,7 +261,7 @@ static bool replace(ca_job *job)
     return false;
 }
 
-// ---- Who lacks it ----
+// ---- Devices that lack the new authority ----
 
 // Fills the object with what each device lacks. One node that has seen it ready is enough.
 static bool find_lacking(ca_job *job, json_t *lacking)

@@ -31,7 +31,6 @@ static void print_exchange(const sk_meter_exchange *one, bool as_json)
     sk_buffer_deinit(&time);
 }
 
-// It takes the place of an exchange at the same time.
 // `series set --exchanges` has put the list into the series' pattern too, from where the site's file would bring it back.
 static int update_pattern(sk_series_session *session, sk_slice key, sk_slice list)
 {

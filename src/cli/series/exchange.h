@@ -4,6 +4,6 @@
 
 #include "kit/series_session.h"
 
-int sk_series_exchange(sk_series_session *session); // whose `from` is that time
+int sk_series_exchange(sk_series_session *session); // the session's `from` is TIME
 
 #endif

@@ -32,7 +32,7 @@ static bool may_have_sent(sk_server *server, sk_arena *arena, const sk_resp_valu
            (!pattern.size || sk_glob_match(pattern, own_key, false));
 }
 
-// As connectors/uplink/to_redis.c names it. False: the receiver cannot be a Skein.
+// Spells the key as connectors/uplink/to_redis.c does. False: the receiver cannot be a Skein.
 static bool append_key_of_copy(sk_buffer *out, const sk_resp_value *connector, sk_slice key)
 {
     sk_slice url = setting(connector, "--to"), site = setting(connector, "--site"), address;

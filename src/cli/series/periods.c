@@ -18,7 +18,7 @@ static uint64_t utc_of(uint64_t local)
     return utc > 0 ? (uint64_t)utc : 0;
 }
 
-// An hour that a change of the clocks repeats is two.
+// An hour that a change of the clocks repeats counts as two periods.
 static sk_window hour_of(uint64_t time)
 {
     const uint64_t year_9999_ms = 253370764800000;
@@ -74,7 +74,7 @@ uint64_t sk_period_first_edge(uint64_t from, uint64_t end)
     return sk_period_edge(from) < end ? sk_period_edge(from) : from;
 }
 
-// With its offset, so that the hour that a change of the clocks repeats stays apart.
+// The time includes its offset, so that an hour which a change of the clocks repeats can be told apart.
 void sk_period_append_time(sk_buffer *out, uint64_t time)
 {
     const uint64_t year_9999_ms = 253370764800000;

@@ -4,9 +4,9 @@
 
 #include "kit/series_session.h"
 
-sk_window sk_period_at(const sk_series_session *session, uint64_t time); // of --by, whole
+sk_window sk_period_at(const sk_series_session *session, uint64_t time); // the whole --by period around `time`
 bool sk_period_read(const char *text, sk_window *out);                   // 2026, 2026-03 or 2026-03-14
-// Who says 23:59 or 23:59:59 means midnight. The same goes for any hour's last minute, any minute's last second, and any
+// A bound of 23:59 or 23:59:59 means midnight. The same goes for any hour's last minute, any minute's last second, and any
 // second's last millisecond. Otherwise the step of a meter that ends there would be in neither of two bills.
 uint64_t sk_period_edge(uint64_t bound);
 uint64_t sk_period_first_edge(uint64_t from, uint64_t end); // likewise, unless that would leave no period

@@ -34,7 +34,7 @@ static bool spell_selector(sk_server *server, const char *word, const char *key,
     if (has_policy(server->reply, "match", out->list[2])) return true;
     if (has_policy(server->reply, "pattern", key + strlen(prefix))) return false;
     if (sk_server_ask(server, (const char *const[]){"EXISTS", key, NULL}) || server->reply->integer) return false;
-    // One that spells no key is better refused than stored as a pattern that finds nothing.
+    // A selector that spells no key is better refused than stored as a pattern that finds nothing.
     return !strcmp(key, word) || !sk_server_ask(server, (const char *const[]){"TS.DOWNSAMPLE", "TEST", out->list[0],
                                                                               "MATCH", out->list[2], NULL});
 }

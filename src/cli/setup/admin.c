@@ -205,7 +205,7 @@ static bool is_up_to_date(sk_setup_job *job, admin_login login)
 {
     sk_certificate own = {0};
     if (!login.tls.certificate || access(LASTING, F_OK) || !is_admin(job, login)) return false;
-    if (!sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY)) return true; // it can get no better one
+    if (!sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY)) return true; // a better login needs the CA key
     (void)sk_pki_describe(SK_SETUP_ADMIN, "client.crt", &own, &(size_t){1}, &(sk_tls_problem){0});
     return own.machine == machine_tag(job, login) && (sk_pki_is_from_newest(job->tls_dir, login.tls.certificate) ||
                                                       sk_pki_key_rank(job->tls_dir, &(sk_tls_problem){0}));

@@ -16,12 +16,12 @@ void sk_setup_add_part(sk_setup_job *job, enum sk_new_site_part part);          
 const char *sk_setup_skein(sk_setup_job *job, const char *const *words);
 // Likewise, but a failure returns "", and fails the job with the subcommand's exit code.
 const char *sk_setup_skein_must(sk_setup_job *job, const char *const *words);
-// Runs one once, quietly, with --json. Returns a new reference or NULL, and its exit code unless `code` is NULL.
+// Runs a subcommand once, quietly, with --json. Returns a new reference or NULL. `code`, if given, gets the exit code.
 json_t *sk_setup_skein_json(sk_setup_job *job, const char *const *words, int *code);
 
 // Whether the node at `host` takes the certificate in `folder` for admin's.
 bool sk_setup_is_admin_at(sk_setup_job *job, const char *host, const char *folder);
-void sk_setup_add_admin(sk_setup_job *job); // to a new site, with its first password (daemon/setup.h)
+void sk_setup_add_admin(sk_setup_job *job); // adds admin to a new site, with its first password (daemon/setup.h)
 // Saves a certificate as this machine's login, unless it has one that works. Returns NULL, or why there is none.
 const char *sk_setup_issue_login(sk_setup_job *job);
 

@@ -17,7 +17,7 @@ static const char *own_user(sk_setup_job *job)
     return "";
 }
 
-// The owner's lines stay, and systemd takes the last of a variable's. So an address of the owner's wins over ours.
+// The owner's lines stay, and systemd takes a variable's last value. So an address that the owner set wins over ours.
 static void save_login(sk_setup_job *job, const char *user, const char *password)
 {
     sk_buffer text = {0};

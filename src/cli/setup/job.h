@@ -23,12 +23,12 @@ typedef struct sk_setup_job {
     sk_arena *arena;
     sk_setup_request asked;
     sk_setup_plan plan;
-    const char *skein, *skeind, *units; // programs
+    const char *skein, *skeind, *units; // the programs that the job runs
     bool switches_user;                 // this is root, and the node runs as another user
     uid_t node_user;
     gid_t node_group;
-    const char *dir, *tls_dir, *port, *address;    // the node's
-    const char *in_effect, *config, *saved_config; // settings.h
+    const char *dir, *tls_dir, *port, *address;    // these describe the node
+    const char *in_effect, *config, *saved_config; // see settings.h
     const char *aside;                             // where --anew has put the old node; NULL: nowhere
     bool has_failed;
     int exit_code; // may be set although the run goes on; a failure that sets none exits with 1
@@ -48,9 +48,9 @@ bool sk_setup_pause(const sk_setup_job *job, sk_ns deadline);
 
 // Root works in the data directory as the node's user, so that a link which that user has put there leads no further.
 void sk_setup_act_as_node(const sk_setup_job *job, bool as_node);
-// "" if it does not exist or is no text. A power cut can leave zeros in a file that was not synced.
+// Returns "" if the file does not exist or is not text. A power cut can leave zeros in a file that was not synced.
 const char *sk_setup_read(sk_setup_job *job, const char *path);
-// Replaces it atomically and durably, behind any symbolic link. With `mode` 0 it keeps its owner and mode.
+// Replaces the file atomically and durably, behind any symbolic link. With `mode` 0 it keeps its owner and mode.
 void sk_setup_write(sk_setup_job *job, const char *path, const char *text, mode_t mode);
 
 // `name` is in the data directory.

@@ -7,7 +7,7 @@
 #include "cli/setup/settings.h"
 #include "cli/setup/steps.h"
 
-// Those that other machines can dial, each followed by a blank.
+// The addresses that other machines can dial, each followed by a blank.
 static const char *own_addresses(const sk_setup_job *job)
 {
     struct ifaddrs *all;

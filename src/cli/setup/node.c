@@ -48,7 +48,7 @@ static void certify(sk_setup_job *job, const char *node)
     sk_setup_must(job, SK_SETUP_AS_NODE | SK_SETUP_TAKE_OUTPUT, words);
 }
 
-// Without it, every user of this machine could administer a new site until the default user is off.
+// Without this password, every user of this machine could administer a new site until the default user is off.
 static void note_first_password(sk_setup_job *job)
 {
     uint64_t random[2] = {0};
@@ -92,7 +92,7 @@ static void move_all(sk_setup_job *job, const char *from, const char *into)
     sk_setup_act_as_node(job, false);
 }
 
-// If no new node comes of it, the machine is again what it was.
+// If no new node can be made, the old one is put back.
 static void replace_node(sk_setup_job *job)
 {
     const char *config = job->saved_config;
@@ -133,7 +133,7 @@ void sk_setup_make_node(sk_setup_job *job)
 
 void sk_setup_configure_node(sk_setup_job *job)
 {
-    // If it ever starts with an empty directory, it must not found a cluster of its own.
+    // If the node ever starts with an empty directory, it must not found a cluster of its own.
     if (job->asked.join) sk_setup_configure(job, "join", job->asked.join);
     sk_setup_configure_address(job);
     sk_setup_note_address(job);

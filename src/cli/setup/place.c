@@ -76,7 +76,7 @@ static void show_vacancy(sk_setup_job *job, const char *node)
                  sk_setup_address(job->arena, job->address, job->port), token ? token : "TOKEN");
 }
 
-// Its password lies on that machine's card.
+// The agent's password is still on that machine's card.
 static void end_agent(sk_setup_job *job, const char *node)
 {
     const char *user = sk_setup_format(job->arena, SK_AGENT_USER "%s", node);

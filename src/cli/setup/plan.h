@@ -16,7 +16,7 @@ typedef struct sk_setup_facts {
     const char *made_by, *unfinished, *unconfigured;
 } sk_setup_facts;
 
-// They run in this order. steps.h says what each does.
+// The steps run in this order. steps.h says what each does.
 enum sk_setup_step {
     SK_SETUP_CHECK,
     SK_SETUP_UPGRADE,
@@ -34,10 +34,10 @@ enum sk_setup_step {
 };
 
 typedef struct sk_setup_plan {
-    sk_setup_refusal refusal; // with one, there are no steps
+    sk_setup_refusal refusal; // a refused plan has no steps
     bool steps[SK_SETUP_STEPS];
-    bool puts_aside;      // the old node's files, before a new one is made
-    bool repeats_restore; // over the files of an attempt that has never served
+    bool puts_aside;      // the old node's files are moved away before a new node is made
+    bool repeats_restore; // the restore overwrites an attempt that has never served
 } sk_setup_plan;
 
 sk_setup_plan sk_setup_plan_make(const sk_setup_request *asked, const sk_setup_facts *facts, sk_arena *arena);

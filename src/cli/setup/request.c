@@ -58,7 +58,7 @@ static bool is_flag(const char *word)
     return !strncmp(word, "--", 2);
 }
 
-// This and the next two return NULL, or what is wrong.
+// This function and the next two return NULL, or what is wrong.
 static const char *read_words(sk_setup_request *request, size_t count, char *const *words, sk_arena *arena)
 {
     if (!count) return SK_SETUP_NEEDS_ADDRESS;

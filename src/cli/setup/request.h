@@ -17,7 +17,7 @@ typedef struct sk_setup_request {
 } sk_setup_request;
 
 typedef struct sk_setup_refusal {
-    int code; // to exit with; 0: nothing is refused
+    int code; // the exit code; 0: nothing is refused
     const char *why;
 } sk_setup_refusal;
 

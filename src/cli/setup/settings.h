@@ -19,10 +19,10 @@ const char *sk_setup_move_listeners(const sk_setup_job *job, const char *listene
 const char *sk_setup_new_mqtt_port(const sk_setup_job *job); // the mqtt-port that a new node gets
 
 void sk_setup_check_options(sk_setup_job *job);     // fails unless skeind takes --labels and --listeners
-void sk_setup_configure_options(sk_setup_job *job); // those two
+void sk_setup_configure_options(sk_setup_job *job); // applies --labels and --listeners
 void sk_setup_configure_address(sk_setup_job *job);
 void sk_setup_configure_plain_port(sk_setup_job *job);              // as --plain-port says, if it is given
-void sk_setup_open_plain_port(sk_setup_job *job, const char *port); // beside the listeners that it has
+void sk_setup_open_plain_port(sk_setup_job *job, const char *port); // keeps the node's other listeners
 void sk_setup_forget_cluster(sk_setup_job *job);                    // removes what named the cluster before, and saves
 
 #endif

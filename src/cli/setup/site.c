@@ -17,7 +17,7 @@ enum { KEY_QUIET_S = 20, KEY_SCRIPT_S = 40, KEY_TERMINAL_S = 86400, MOVE_S = 120
 
 // ---- The site's options ----
 
-// "" if it has none.
+// Returns "" if the site has no virtual IP address.
 static const char *virtual_ip(sk_setup_job *job)
 {
     json_t *shown = sk_setup_skein_json(job, SK_WORDS("connector", "show", VIRTUAL_IP), NULL);
@@ -52,7 +52,7 @@ static void await_virtual_ip(sk_setup_job *job)
         continue;
 }
 
-// False: the site has the one from before.
+// False: the site keeps its previous address.
 static bool change_virtual_ip(sk_setup_job *job, const char *wanted)
 {
     sk_setup_send(job, SK_WORDS("EXISTS", PLAIN_PORT_KEY)); // waits for a leader

@@ -5,18 +5,18 @@
 #include "cli/setup/job.h"
 
 // machine.c
-void sk_setup_check(sk_setup_job *job); // the request against this machine; it sets the job's address
+void sk_setup_check(sk_setup_job *job); // checks the request against this machine, and sets the job's address
 void sk_setup_check_ports(sk_setup_job *job);
 bool sk_setup_has_address(const sk_setup_job *job, const char *address);
 void sk_setup_note_address(sk_setup_job *job); // tells the node whether to follow its machine to a new one
 bool sk_setup_is_on_card(sk_setup_job *job);
 
 // node.c
-void sk_setup_make_node(sk_setup_job *job);      // the data directory, for a new site, by joining, or from a backup
-void sk_setup_configure_node(sk_setup_job *job); // the settings of a node that has not run yet
-void sk_setup_change_node(sk_setup_job *job);    // those of one that has
+void sk_setup_make_node(sk_setup_job *job); // makes the data directory: for a new site, by joining, or from a backup
+void sk_setup_configure_node(sk_setup_job *job); // configures a node that has not run yet
+void sk_setup_change_node(sk_setup_job *job);    // changes the settings of a node that has run
 void sk_setup_start(sk_setup_job *job);
-bool sk_setup_is_beyond_authority(const sk_setup_job *job, const char *host); // which was limited with --names
+bool sk_setup_is_beyond_authority(const sk_setup_job *job, const char *host); // the CA's --names exclude `host`
 
 // recovery.c
 const char *sk_setup_restore(sk_setup_job *job); // returns the node's number
@@ -26,7 +26,7 @@ void sk_setup_resume_recovery(sk_setup_job *job); // asks nothing, since the own
 // place.c: what belongs to a machine's place in the site, and not to its card (daemon/place.h)
 bool sk_setup_has_role(sk_setup_job *job, const char *node, const char *role); // `node` is a number, or "self"
 bool sk_setup_inherit(sk_setup_job *job);         // false: there was no machine before this one
-void sk_setup_end_lost_agents(sk_setup_job *job); // those of the machines that a restore or a recovery has left behind
+void sk_setup_end_lost_agents(sk_setup_job *job); // ends the agent logins of machines that the site has lost
 void sk_setup_show_vacancies(sk_setup_job *job);
 
 // site.c

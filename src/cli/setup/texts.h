@@ -16,12 +16,12 @@ const char *sk_setup_line_set(sk_arena *arena, const char *text, const char *key
 const char *sk_setup_quoted(sk_arena *arena, const char *value); // in quotes, if a part would be read as a comment
 const char *sk_setup_replace(sk_arena *arena, const char *text, const char *old, const char *with);
 
-const char *sk_setup_host_of(sk_arena *arena, const char *address);                // empty if it has none
+const char *sk_setup_host_of(sk_arena *arena, const char *address);                // empty if the address has no host
 const char *sk_setup_address(sk_arena *arena, const char *host, const char *port); // with brackets for IPv6
 
 // `listeners` is a value of mqtt-listeners. Its plain port is the one that --plain-port has added; NULL: there is none.
 const char *sk_setup_plain_port(sk_arena *arena, const char *listeners);
-const char *sk_setup_with_plain_port(sk_arena *arena, const char *listeners, const char *port); // unless one has it
+const char *sk_setup_with_plain_port(sk_arena *arena, const char *listeners, const char *port); // adds a missing port
 const char *sk_setup_without_plain_port(sk_arena *arena, const char *listeners);
 bool sk_setup_is_free_port(const char *port); // needs no privilege, and is none of Skein's own
 

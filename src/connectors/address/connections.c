@@ -68,7 +68,7 @@ static int add_family(sk_connections *list, const sk_floating *address, int fd, 
                 add_if_at(list, address, NLMSG_DATA(one));
                 continue;
             }
-            errno = -*(const int *)NLMSG_DATA(one); // NLMSG_DONE and NLMSG_ERROR both begin with it.
+            errno = -*(const int *)NLMSG_DATA(one); // NLMSG_DONE and NLMSG_ERROR both begin with the error code.
             return errno ? -1 : 0;
         }
     }

@@ -17,11 +17,11 @@ typedef struct sk_client_connection {
     uint8_t own_port[2], client_port[2], client[16];
 } sk_client_connection;
 
-// Zeroed, it is empty.
+// A zeroed list is empty.
 typedef struct sk_connections {
     sk_buffer parts[SK_CONNECTION_PARTS]; // each is an array of sk_client_connection
-    uint64_t untold;                      // a bit for each part
-    unsigned next_told, next_repeated;    // parts
+    uint64_t untold;                      // a bit for each part that is still to be sent
+    unsigned next_told, next_repeated;    // indexes into `parts`
 } sk_connections;
 
 void sk_connections_add(sk_connections *list, const sk_client_connection *connection);

@@ -8,7 +8,7 @@
 
 #include "connectors/address/tenure.h"
 
-enum { UNSERVED, CLIENT, MQTT }; // the sockets
+enum { UNSERVED, CLIENT, MQTT }; // indexes into `sockets`
 enum { DISCARD_PORT = 9 };
 
 static const sk_ns reply_patience = 600 * SK_MS; // A host on Wi-Fi may doze for some beacons.

@@ -15,7 +15,7 @@
 
 enum { SK_RIVAL_DIALS = 3 };
 
-// Zero it at first. The caller keeps the first four fields true.
+// Start with the struct zeroed. The caller keeps the first four fields up to date.
 typedef struct sk_rival_watch {
     uint16_t client_port, mqtt_port; // 0: none
     bool site_has_held;

@@ -4,9 +4,9 @@
 #include "connectors/address/stranger.h"
 #include "kit/claimant.h"
 
-static const sk_ns renewal_pause = 300 * SK_MS; // so it takes every other beat
+static const sk_ns renewal_pause = 300 * SK_MS; // the address is renewed at every other beat
 static const sk_ns reply_patience = 20 * SK_MS; // A neighbour's kernel answers by itself.
-static const sk_ns age_max = SK_S;              // of the claim's renewal
+static const sk_ns age_max = SK_S;              // an older renewal of the claim does not renew the address
 
 static bool is_answered_for(const sk_floating *address)
 {

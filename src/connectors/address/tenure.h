@@ -17,7 +17,7 @@
 // Zero it whenever the claim is not held.
 typedef struct sk_floating_tenure {
     sk_ns began_at; // when the claim was won; if 0, the first renewal sets it
-    sk_ns until;    // of the claim, when the address was last added; 0: it has not been
+    sk_ns until;    // the claim's end when the address was last added; 0: it was never added
 } sk_floating_tenure;
 
 // Call it after each renewal of the claim, which lasts `until` then. It blocks for some milliseconds before the first add.

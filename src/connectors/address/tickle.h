@@ -8,7 +8,7 @@
 
 #include "connectors/address/connections.h"
 
-// Zeroed, it is at its beginning.
+// Start with the struct zeroed.
 typedef struct sk_tickling {
     unsigned parts_done; // over all rounds
 } sk_tickling;

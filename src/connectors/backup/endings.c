@@ -72,7 +72,7 @@ static bool list_names(sk_store *store, const char *prefix, sk_buffer *names)
     return good;
 }
 
-// NULL behind the last.
+// Returns NULL past the last name.
 static const endings_name *name_at(const sk_buffer *names, size_t index)
 {
     return index < names->size / sizeof(endings_name) ? (const endings_name *)(const void *)names->data + index : NULL;

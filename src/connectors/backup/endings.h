@@ -15,12 +15,12 @@
 #include "connectors/backup/endings_file.h"
 #include "kit/server.h"
 
-// Begin with it zeroed.
+// Start with the struct zeroed.
 typedef struct sk_endings {
     const sk_archive *archive; // NULL until the first sk_endings_save
     sk_server node;
     bool has_level;
-    uint64_t stamp;         // of the node's logins when they were last dealt with
+    uint64_t stamp;         // the stamp of the node's logins when they were last handled
     sk_endings_file stored; // as last read or written
 } sk_endings;
 
@@ -35,7 +35,7 @@ void sk_endings_deinit(sk_endings *endings);
 typedef struct sk_found_endings {
     bool has_own; // the backup's connector has left a file that reaches back to it
     sk_buffer set;
-    uint64_t time_s;  // all of them had ended by then, even by a clock that was ahead
+    uint64_t time_s;  // all these logins had ended by then, even by a clock that was ahead
     sk_buffer unread; // a line for each file that may matter, but is damaged or has another passphrase
 } sk_found_endings;
 

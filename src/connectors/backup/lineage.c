@@ -58,7 +58,7 @@ static bool is_newer(const sk_backup_lineage *lineage, sk_store *store, const sk
     return sk_text_is_among(own, head.ancestors);
 }
 
-// Of a tip that is newer. A plain restore begins at epoch 1, so its parent's epoch may be higher too.
+// `tip` must be newer than the site. A plain restore begins at epoch 1, so its parent's epoch may be higher too.
 static bool is_of_successor(const sk_backup_lineage *lineage, const sk_backup_tip *tip)
 {
     sk_backup_origin origin = sk_backup_tip_origin(tip);
@@ -66,7 +66,7 @@ static bool is_of_successor(const sk_backup_lineage *lineage, const sk_backup_ti
            !sk_slice_equal(origin.cluster, sk_slice_text(lineage->parent));
 }
 
-// A successor's comes first.
+// A successor's backup is preferred.
 static const sk_backup_tip *find_newer(const sk_backup_lineage *lineage, sk_store *store, const sk_ring *tips)
 {
     const sk_backup_tip *found = NULL;

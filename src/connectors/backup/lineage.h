@@ -17,7 +17,7 @@ typedef struct sk_backup_lineage {
     uint64_t adopted;
     char parent[SK_BACKUP_CLUSTER_DIGITS + 1]; // empty once this cluster has adopted a number
     uint64_t inherited;                        // the parent's highest number that this site's data has
-    uint64_t position;                         // of the system space
+    uint64_t position;                         // the position of the system space
     bool is_contested;                         // a second site lives, and the owner has not chosen yet
     bool is_behind;
 } sk_backup_lineage;
@@ -27,11 +27,11 @@ typedef struct sk_backup_tip {
     char name[SK_BACKUP_NAME_SIZE];
     size_t prefix_size;
     sk_backup_name parts;
-    sk_backup_name oldest; // of those that are kept
+    sk_backup_name oldest; // the oldest backup that is kept
 } sk_backup_tip;
 
-void sk_backup_tips_read(sk_slice lines, sk_ring *out);          // begins the ring
-sk_backup_origin sk_backup_tip_origin(const sk_backup_tip *tip); // points into it
+void sk_backup_tips_read(sk_slice lines, sk_ring *out);          // initializes `out`
+sk_backup_origin sk_backup_tip_origin(const sk_backup_tip *tip); // the result points into `tip`
 
 // Both ask the connector's node. After false, see the store's `why`.
 bool sk_backup_lineage_judge(sk_backup_lineage *lineage, sk_store *store, sk_slice lines); // false also if it is behind

@@ -4,7 +4,7 @@
 
 static const sk_ns node_patience = 10 * SK_S;
 
-// Not NODE CLOCK, to which a connector that an older release has added has no right.
+// This avoids NODE CLOCK, since a connector that an older release has added may not call it.
 int64_t sk_backup_ask_time_s(sk_server *node)
 {
     if (sk_server_ask(node, (const char *const[]){"BACKUP", "CLOCK", NULL})) return 0;

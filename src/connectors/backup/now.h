@@ -6,7 +6,7 @@
 #include "connectors/runner/connector.h"
 #include "kit/server.h"
 
-int64_t sk_backup_ask_time_s(sk_server *node);    // since 1970; 0: it does not tell
-int64_t sk_backup_now_s(sk_connector *connector); // that of its node, or else the machine's
+int64_t sk_backup_ask_time_s(sk_server *node);    // seconds since 1970; 0: the node does not tell
+int64_t sk_backup_now_s(sk_connector *connector); // the time of the connector's node, or else of this machine
 
 #endif

@@ -13,7 +13,7 @@ bool sk_ingest_is_word(const sk_uplink_record *record)
     return value >= (double)SK_STATE_WORD_FIRST && value < count && value == (unsigned)value;
 }
 
-// All is given as the writer's, so that the receiver's owner has the last word.
+// Every field is sent with the writer as its author, so that the receiver's owner has the last word.
 static void write_description(sk_buffer *out, const sk_resp_value *meaning, enum sk_ingest_form form)
 {
     const sk_resp_value *list = sk_resp_field(meaning, "words");
@@ -24,7 +24,7 @@ static void write_description(sk_buffer *out, const sk_resp_value *meaning, enum
         sk_slice text = sk_resp_field(meaning, sk_description_field_name(field))->text;
         if (form == SK_INGEST_COPY || field < SK_BASIC_FIELDS) description.given[field][SK_AUTHOR_WRITER] = text;
         else if (text.size && (field == SK_FIELD_OFFSET || field == SK_FIELD_SCALE))
-            description.given[SK_FIELD_UNIT][SK_AUTHOR_WRITER] = (sk_slice){0}; // It is that of the corrected number.
+            description.given[SK_FIELD_UNIT][SK_AUTHOR_WRITER] = (sk_slice){0}; // The unit fits corrected numbers only.
     }
     sk_description_write(out, &description);
     sk_buffer_deinit(&words);

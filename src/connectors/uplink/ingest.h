@@ -10,7 +10,7 @@
 enum sk_ingest_form {
     SK_INGEST_COPY,      // all fields, and a series that exists follows the labels and the key; it needs level 6
     SK_INGEST_DESCRIBED, // the basic fields, and only a new series gets labels
-    SK_INGEST_NONE,      // it is no Skein, or the login lacks the command
+    SK_INGEST_NONE,      // the receiver is not a Skein, or the login lacks the command
 };
 
 bool sk_ingest_is_word(

@@ -70,7 +70,7 @@ static int append_rows(sk_replaced_readings *replaced, sk_slice rows)
 {
     int file = open_file(replaced);
     if (file < 0) return errno;
-    errno = ENOSPC; // of a short write
+    errno = ENOSPC; // a short write sets no errno
     int error = write(file, rows.data, rows.size) == (ssize_t)rows.size && !fdatasync(file) ? 0 : errno;
     close(file);
     return error;

@@ -11,8 +11,8 @@
 enum { SK_SHOWN_KEY_SIZE = 24 };
 
 typedef struct sk_shown_certificates {
-    uint64_t begin_ms, end_ms;            // of the newest
-    uint64_t older_end_ms, older_used_ms; // of an older one that ends soon
+    uint64_t begin_ms, end_ms;            // the validity of the newest certificate
+    uint64_t older_end_ms, older_used_ms; // these describe an older certificate that ends soon
 } sk_shown_certificates;
 
 sk_slice sk_shown_key(uint32_t user, char room[SK_SHOWN_KEY_SIZE]);

@@ -13,7 +13,7 @@
 
 // Runs BACKUP ADOPT connector number cluster, or BACKUP DISOWN boot. False: it is another entry, and nothing was done.
 bool sk_backups_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command, sk_buffer *out);
-// 0: none. A restored site has its parent's record, which does not count.
+// Returns the adopted number, or 0. A restored site has its parent's record, which does not count.
 uint64_t sk_backups_adopted(const sk_keyspace *keyspace, sk_slice connector, sk_slice cluster);
 // The record as it is. `cluster` is borrowed from the key space, and is empty if there is none.
 uint64_t sk_backups_record(const sk_keyspace *keyspace, sk_slice connector, sk_slice *cluster);

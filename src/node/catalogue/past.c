@@ -53,7 +53,7 @@ bool sk_replaced_read(sk_replaced *all, sk_reader *reader)
     return !reader->bad;
 }
 
-// ---- The whole ----
+// ---- The whole past ----
 
 static void add_former(sk_past *past, const char address[SK_ADDRESS_SIZE_MAX])
 {

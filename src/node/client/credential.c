@@ -37,7 +37,7 @@ const char *sk_certificate_ending(const sk_client *client, const sk_user *user)
 
 const char *sk_credential_ending(const sk_client *client)
 {
-    if (client->caller.user == SK_USER_ANONYMOUS || client->caller.user == SK_USER_ENDED) return NULL; // it has none
+    if (client->caller.user == SK_USER_ANONYMOUS || client->caller.user == SK_USER_ENDED) return NULL; // no login
     const sk_credential *credential = &client->credential;
     const sk_user *user = sk_user_by_id(&client->all->users->table, client->caller.user);
     if (!user) return "its user is deleted";

@@ -21,10 +21,10 @@ enum sk_credential_kind { SK_CREDENTIAL_OTHER, SK_CREDENTIAL_PASSWORD, SK_CREDEN
 // Names a machine for as long as it is this member. It is never 0, and no secret.
 uint64_t sk_machine_tag(const sk_member_record *member);
 
-// For sk_generation_end. One clock that is behind must not spare the newest of those that go by their date.
+// The time for sk_generation_end. One clock that is behind must not spare the newest certificates that go by their date.
 uint64_t sk_certificates_end_ms(sk_members *members);
 
-// These return why it has ended, or NULL if it counts.
+// These return why the login has ended, or NULL if it counts.
 const char *sk_certificate_ending(const sk_client *client, const sk_user *user); // as a login for that user
 const char *sk_credential_ending(const sk_client *client);
 

@@ -9,7 +9,7 @@
 struct sk_preview {
     sk_engine *engine;
     sk_snapshot_info info;
-    sk_snapshot_parser *parser;  // NULL: it has ended
+    sk_snapshot_parser *parser;  // NULL: parsing has ended
     sk_machine_restore *restore; // names the runs, and is thrown away; NULL: there are no stubs
     uint64_t offset, chunks;
     bool has_shed;

@@ -7,7 +7,7 @@
 
 typedef struct sk_rider {
     uint32_t space;
-    sk_buffer state; // empty: none waits
+    sk_buffer state; // empty: no record is waiting
     sk_ns appended_at;
 } sk_rider;
 

@@ -5,13 +5,13 @@
 #include "node/catalogue/past.h"
 #include "node/members/runs.h"
 
-// It lies in the log, as the STATE record of a space that does not exist.
+// The lineage is stored in the log, as the STATE record of a space that does not exist.
 #define SK_LINEAGE_SPACE (UINT32_MAX - 1)
 
 typedef struct sk_lineage_record {
-    sk_mark mark;     // to which `is_copy`, `runs` and `sightings` belong
+    sk_mark mark;     // `is_copy`, `runs` and `sightings` belong to this mark
     bool is_copy;     // the next start draws another mark
-    bool is_replaced; // for good
+    bool is_replaced; // this directory has been replaced for good
     sk_runs runs;
     sk_sightings sightings;
     sk_successor successor;
@@ -21,7 +21,7 @@ typedef struct sk_lineage_record {
 } sk_lineage_record;
 
 typedef struct sk_lineage_hello {
-    bool acts; // it is not retired
+    bool acts; // the node is not retired
     bool knows_successor;
     sk_runs runs;
     sk_sightings sightings;

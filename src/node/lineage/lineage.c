@@ -33,7 +33,7 @@ static void save_later(sk_lineage *lineage)
     sk_lineage_record_write(&lineage->record, &rider->state);
 }
 
-// One at a time, so that records do not pile up behind a disk that fails.
+// Only one save runs at a time, so that records do not pile up behind a disk that fails.
 static bool is_save_due(const sk_lineage *lineage)
 {
     return lineage->must_save && is_on(lineage) && is_durable(lineage, lineage->last_save);
@@ -116,7 +116,7 @@ static void watch_asking(sk_lineage *lineage)
         lineage->unsure_until = lineage->env->now + asking_time;
 }
 
-// Then the recovery was made on a copy of its directory.
+// If the survivor is still in this site, the recovery was made on a copy of its directory.
 static bool has_survivor(const sk_lineage *lineage)
 {
     sk_node_id id = lineage->record.successor.fork.survivor;
@@ -200,7 +200,7 @@ void sk_lineage_start(sk_lineage *lineage)
     record->is_copy = false;
     sk_runs_begin(&record->runs, identity->boot, lineage->engines->found.last_batch);
     lineage->must_save = true;
-    lineage->linked = SK_NODES_MAX; // so the first look notes those that are missing
+    lineage->linked = SK_NODES_MAX; // so the first look notes the peers that are missing
     lineage->unsure_until = is_on(lineage) ? SK_NEVER : 0;
     lineage->members->standing = standing_of(lineage);
 }

@@ -16,12 +16,12 @@
 #include "node/engine/engine.h"
 #include "node/lineage/format.h"
 
-// Of the present link to a peer.
+// The state of the present link to a peer.
 typedef struct sk_lineage_link {
-    uint64_t told; // our batch; 0: a report is due at once
+    uint64_t told; // the last batch that we reported; 0: a report is due at once
     sk_ns told_at;
-    uint64_t heard; // its batch
-    uint64_t aging; // an earlier value of that, which becomes the sighting if the peer outlives it
+    uint64_t heard; // the last batch that the peer reported
+    uint64_t aging; // an earlier value of `heard`, which becomes the sighting if the peer outlives it
     sk_ns aging_since;
 } sk_lineage_link;
 
@@ -33,7 +33,7 @@ typedef struct sk_lineage {
     bool must_save;                 // the record has news that cannot wait for another write
     uint64_t first_save, last_save; // sequences in the log; 0: none in this run
     sk_fork_point saved_unordered;  // as of `last_save`
-    size_t linked;                  // peers, at the last look
+    size_t linked;                  // how many peers were linked at the last look
     uint64_t lost_at;               // where the default space was when that number last fell
     sk_ns successor_since;
     sk_ns contested_until;
@@ -52,7 +52,7 @@ void sk_lineage_report(sk_lineage *lineage); // before the log and the peers' qu
 sk_ns sk_lineage_deadline(const sk_lineage *lineage);
 void sk_lineage_stop(sk_lineage *lineage);               // a clean stop begins
 bool sk_lineage_must_restart(const sk_lineage *lineage); // to draw a new mark
-// It is retired, but has entries that the recovery lacks, and no leader to tell whether they count.
+// The node is retired, but has entries that the recovery lacks, and no leader to tell whether they count.
 bool sk_lineage_is_retired_ahead(const sk_lineage *lineage);
 
 void sk_lineage_link_up(sk_lineage *lineage, const sk_peer *peer);
@@ -68,10 +68,10 @@ static inline const sk_past *sk_lineage_past(const sk_lineage *lineage)
 
 // ---- meeting.c. `founding` is as in members/handshake.h ----
 
-void sk_lineage_greet(const sk_lineage *lineage, sk_hello *hello); // adds to our own
+void sk_lineage_greet(const sk_lineage *lineage, sk_hello *hello); // adds the lineage to our own hello
 // Learns from the hello of any authenticated node, of this site or another.
 void sk_lineage_meet(sk_lineage *lineage, uint64_t founding, const sk_hello *hello);
-// Of a member's hello. 0 to accept the link, else SK_EPROTOCOL with the reason in `why`.
+// Judges a member's hello. Returns 0 to accept the link, else SK_EPROTOCOL with the reason in `why`.
 int sk_lineage_judge(const sk_lineage *lineage, const sk_hello *hello, char *why, size_t why_size);
 
 #endif

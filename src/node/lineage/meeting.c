@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include "node/members/level.h"
 
-// A successor dials its former members several times within this.
+// A successor dials its former members several times within this time.
 static const sk_ns rival_memory = 60 * SK_S;
 
 // Of two voters neither can pass the other's seat on, so a new mark stops the site. Nor is one needed while the sound

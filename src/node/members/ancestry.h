@@ -17,7 +17,7 @@ typedef struct sk_fork_point {
 typedef struct sk_site_fork {
     sk_node_id survivor; // the node that was recovered; 0: it was a restore
     uint32_t count;
-    sk_fork_point points[SK_FORK_SPACES_MAX]; // by space; of any other the successor counts as having nothing
+    sk_fork_point points[SK_FORK_SPACES_MAX]; // by space; the successor counts as having nothing of an unlisted space
 } sk_site_fork;
 
 typedef struct sk_ancestor {
@@ -26,9 +26,9 @@ typedef struct sk_ancestor {
     sk_site_fork fork;
 } sk_ancestor;
 
-// Zeroed, it is that of a site that has succeeded none.
+// A zeroed ancestry means that the site has succeeded no other.
 typedef struct sk_ancestry {
-    uint32_t successions; // its epoch is one more
+    uint32_t successions; // the site's epoch is this number plus one
     uint32_t count;
     sk_ancestor list[SK_ANCESTORS_MAX]; // the parent is the first
 } sk_ancestry;
@@ -38,7 +38,7 @@ typedef struct sk_successor {
     uint32_t successions;
     sk_cluster_id cluster;
     sk_site_fork fork;
-    bool has_gone_on; // this site has, so it does not retire
+    bool has_gone_on; // this site has data beyond the fork, so it does not retire
 } sk_successor;
 
 // Whether the successor lacks this committed entry.

@@ -13,7 +13,7 @@
 
 // Peers are told these numbers.
 enum sk_clock_trust {
-    SK_TRUST_ORDINARY, // nothing speaks for it or against it
+    SK_TRUST_ORDINARY, // nothing speaks for or against the clock
     SK_TRUST_DOUBTFUL,
     SK_TRUST_SET,
     SK_TRUST_FALLEN = 4, // a bit that is added to any of these
@@ -26,7 +26,7 @@ typedef struct sk_clock_watch {
     uint64_t floor_ms; // the log's last time at the start: a step to before this does not set the clock
     sk_ns read_at, stepped_at, ask_at;
     int64_t read_ms, steady_ms; // wall clock minus monotonic clock: last time, and when two readings last agreed
-    int64_t peak_ms;            // the same for the time from which it would fall
+    int64_t peak_ms;            // the time that a fall is measured from, also minus the monotonic clock
     bool is_started, was_steady, has_fallen;
 } sk_clock_watch;
 
@@ -35,7 +35,7 @@ typedef struct sk_clock_watch {
 
 void sk_clock_watch_start(sk_clock_watch *watch, sk_node_host *host, sk_ns now, uint64_t wall_ms, uint64_t floor_ms);
 void sk_clock_watch_read(sk_clock_watch *watch, sk_node_host *host, sk_ns now, uint64_t wall_ms);
-// Before each reading. Both times are less the monotonic clock's.
+// Call it before each reading. Both times have the monotonic clock subtracted.
 void sk_clock_watch_compare(sk_clock_watch *watch, int64_t own_ms, int64_t site_ms);
 
 static inline enum sk_clock_trust sk_clock_watch_verdict(const sk_clock_watch *watch)

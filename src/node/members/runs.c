@@ -14,7 +14,7 @@ bool sk_runs_have_forgotten(const sk_runs *runs, sk_mark mark, const sk_sighting
         if (runs->list[i].boot == sighting->boot)
             return i + 1 < runs->count && runs->list[i + 1].batches_before < sighting->batch;
     }
-    // Boot numbers ascend, so a lower one than all may be of a run that the list has dropped.
+    // Boot numbers ascend, so a number below all listed ones may belong to a run that the list has dropped.
     return !runs->count || sighting->boot > runs->list[0].boot;
 }
 
