@@ -139,7 +139,7 @@ static const char *desire_for(sk_mqtt_change *change, sk_slice id, sk_slice patc
                "own timer";
     if (!for_ms == has_word(patch))
         return "ERR FOR takes a word and a time, or null and 0 to hand a switch back to its rules";
-    // Its time would run while it waited.
+    // A machine's order waits after a restore, and its time would run out meanwhile.
     if (giver != SK_GIVER_PERSON && sk_restored_is_held(change->keyspace))
         return "ERR the site was restored, and gives no orders yet: see skein device orders";
     sk_buffer room = {0};
@@ -180,7 +180,7 @@ bool sk_desire_run_level_6(sk_command_call *call)
     sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     const char *error =
         is_twin ? desire_of_twin(&change, argv[2], argv[3]) : desire_for(&change, argv[2], argv[3], argv[5], giver);
-    if (error) { // it holds nothing, and ending it would write
+    if (error) { // the change is empty, and ending it would write
         sk_reply_error(&call->reply, error);
         return true;
     }

@@ -93,7 +93,7 @@ static void reply_wishes(sk_command_call *call, sk_slice id, sk_slice key, size_
     }
 }
 
-// Of several troubles, the gravest.
+// Replies with the gravest of the output's troubles.
 static void reply_trouble(sk_command_call *call, sk_slice id, sk_slice key, const sk_device_output *output)
 {
     sk_buffer why = {0};

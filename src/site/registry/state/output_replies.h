@@ -5,7 +5,7 @@
 #include "redis/arguments.h"
 #include "site/registry/state/output_rows.h"
 
-size_t sk_outputs_reply(sk_command_call *call, sk_slice id); // a map for each; returns how many
+size_t sk_outputs_reply(sk_command_call *call, sk_slice id); // writes a map for each output; returns how many
 // Appends what rules have yet to order of the device, as a patch. False: there is nothing.
 bool sk_outputs_append_owed(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out);
 // Appends a sentence about the switch, such as "its rule frost is blind, so it stays as it is".

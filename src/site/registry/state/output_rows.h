@@ -15,7 +15,7 @@ enum sk_output_trouble {
     SK_OUTPUT_DIFFERS,
     SK_OUTPUT_MISSING,
     SK_OUTPUT_BLIND,
-    SK_OUTPUT_LATCHED, // and that keeps a rule that holds from switching
+    SK_OUTPUT_LATCHED, // the latch keeps a rule that holds from switching
     SK_OUTPUT_TROUBLES
 };
 
@@ -29,42 +29,42 @@ typedef struct sk_device_output {
     uint64_t hides_stop;              // it is a machine's repair, and a person's stop without a time stands too
     uint64_t owes_stop;               // a start's time is over, and the stop that ends it has yet to arrive
     char missed[SK_ORDER_VALUE_SIZE]; // a program's last word, which somebody's stop has kept from the device
-    uint64_t repeats_until_ms;        // a program's next start only repeats its last
-    uint64_t repeats_closing;         // that was to close a door or a blind
+    uint64_t repeats_until_ms;        // until then, a program's start counts as a repeat
+    uint64_t repeats_closing;         // the repeated start closes a door or a blind
     uint64_t is_vetoed;               // a person has stopped what that program keeps starting
     uint64_t missed_is_late;          // a bridge has brought that order, which may be old
 
     char latch[SK_ORDER_VALUE_SIZE], latch_rule[SK_WISH_RULE_SIZE];
     uint64_t latch_severity;
-    uint64_t latch_has_yielded; // to a rule of at least its severity; it still blocks lower ones
+    uint64_t latch_has_yielded; // a rule of at least its severity beat the latch; lower ones stay blocked
 
     uint64_t is_owed;        // the rules' result has yet to become an order
     uint64_t is_passive;     // that result has come without a cause for switching, so it is not enforced
-    uint64_t is_stopped;     // by a person, at the device or for all that is known, since the last edge
-    uint64_t is_overridden;  // by a person's order for another entity of its appliance, since the rules' last cause
+    uint64_t is_stopped;     // a person has, or may have, stopped the device since the last edge
+    uint64_t is_overridden;  // a person has ordered another entity of the appliance since the rules' last cause
     uint64_t is_restored;    // that result is a backup's and starts something, so it waits for a reading
-    uint64_t is_ungiven;     // and it has begun since the restore, so it is none of the backup's orders
+    uint64_t is_ungiven;     // that result began after the restore, so the backup never ordered it
     uint64_t is_vouched_for; // a person has started or resumed it since the last power cut
-    uint64_t is_put_off;     // U6 keeps a command from it
+    uint64_t is_put_off;     // a command is held back (U6)
     uint64_t was_switch;
 
-    uint64_t series;           // a hash of its key; 0: it has none
-    uint64_t mark;             // of its last report
-    uint64_t awaits_report;    // even one that repeats the last
-    uint64_t online_since_ms;  // of its device's presence, to notice a return
+    uint64_t series;           // a hash of its series' key; 0: it has no series
+    uint64_t mark;             // identifies the last report
+    uint64_t awaits_report;    // any report wakes the output, even a repeated one
+    uint64_t online_since_ms;  // when its device came online, to notice a return
     uint64_t changed_ms;       // when it last switched, or was told to
-    uint64_t differs_since_ms; // 0: it does not
+    uint64_t differs_since_ms; // since when the report differs from what is wanted; 0: it agrees
     uint64_t lacks_member;     // it is a Zigbee group that shows its start, but one of its members does not
     uint64_t sent_ms;
     uint64_t overslept_ms; // when a look last came long after its time
     uint64_t write_backs, budget_ends_ms;
     uint64_t conflict_ends_ms; // a cut-out was switched back, which is told until then
 
-    uint64_t troubles; // a bit for each
-    uint64_t due_ms;   // of its next look; 0: none
+    uint64_t troubles; // a bit for each sk_output_trouble
+    uint64_t due_ms;   // when the next look is due; 0: none is planned
 } sk_device_output;
 
-// Names that change a table are not borrowed from it.
+// A name passed to a function that changes the table must not be borrowed from the table.
 
 bool sk_output_get(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
                    sk_device_output *out); // zeroed if there is none
@@ -85,6 +85,6 @@ void sk_wish_put(sk_keyspace *keyspace, sk_slice id, sk_slice rule, sk_slice jso
 
 // Something about the device has changed, so its outputs are looked at, if it has any.
 void sk_outputs_wake(sk_mqtt_change *change, sk_slice id);
-void sk_outputs_hear(sk_keyspace *keyspace, const sk_series_event *event); // the same for a series
+void sk_outputs_hear(sk_keyspace *keyspace, const sk_series_event *event); // wakes the outputs of a series
 
 #endif

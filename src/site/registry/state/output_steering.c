@@ -13,7 +13,7 @@
 enum {
     SETTLE_MS = 3000,       // a report may have crossed a command, and a device that has restarted has yet to subscribe
     CONFLICT_MS = 300000,   // longer than the rule `health` waits
-    RETRY_MS = 600000,      // of a failed order that protects or is kept, even without a sign of life
+    RETRY_MS = 600000,      // when a failed order that protects or is kept is retried without a sign of life
     MEMBERS_MS = 30000,     // between looks at a group's members; shorter than the rule `health` waits
     SIREN_PAUSE_MS = 10000, // before the first repetition
     SIREN_REPEATS_MS = 120000, // a gateway whose node has died may take a minute to find another
@@ -25,7 +25,7 @@ typedef struct output_look {
     sk_device_output *output;
     uint64_t now_ms;
     sk_wanted wanted;
-    sk_switch_report report; // held against the wanted word
+    sk_switch_report report; // compared with the wanted word
     sk_device_order order;
     bool is_set_point, has_returned;
 } output_look;
@@ -51,7 +51,7 @@ static void read_state(output_look *look)
     look->report = sk_actuator_report_of(look->change, look->id, look->key, look->wanted.word);
 }
 
-// If that time is yet to come, the output is looked at then.
+// Whether `at_ms` has come. If not, this plans a look for that time.
 static bool has_come(output_look *look, uint64_t at_ms)
 {
     uint64_t *due_ms = &look->output->due_ms;
@@ -59,7 +59,7 @@ static bool has_come(output_look *look, uint64_t at_ms)
     return at_ms <= look->now_ms;
 }
 
-// Such an order becomes an alarm by itself. A set-point's may wait for ever.
+// An unfulfilled order raises its own alarm. A set-point's order may wait for ever.
 static bool is_unfulfilled(const sk_device_order *order)
 {
     return order->look_ms || order->state >= SK_ORDER_FAILED;
@@ -92,13 +92,13 @@ static bool needs_live_cause(const output_look *look)
            !sk_words_agree(ruled->word, SK_WORD_NULL) && !is_siren(look);
 }
 
-// U6: it could not take its word back, and its cause may be long over.
+// U6: a blind rule could not take its word back, and its cause may be long over.
 static bool starts_blindly(const output_look *look)
 {
     return look->wanted.ruled.reason == SK_WISH_HOLDS && look->wanted.ruled.is_stale && needs_live_cause(look);
 }
 
-// U6.
+// U6: whether the start rests on readings from before a power cut, and no person has confirmed it.
 static bool is_outdated(const output_look *look)
 {
     return look->wanted.ruled.is_outdated && !look->output->is_vouched_for && needs_live_cause(look);
@@ -309,7 +309,7 @@ static void give(output_look *look)
     sk_order_get(look->change->keyspace, look->id, look->key, &look->order);
 }
 
-// It only keeps a device's timer from running out. Switching on again is a write-back, and has its budget.
+// A refresh only keeps a device's timer from running out. Switching on again is a write-back, which has a budget.
 static void refresh(output_look *look)
 {
     sk_device_output *output = look->output;
@@ -347,7 +347,7 @@ static void command(output_look *look)
 {
     sk_device_output *output = look->output;
     if (!sk_actuator_can_order(look->change->keyspace, look->id, look->key, look->wanted.word)) {
-        // It is sent when the switch is back.
+        // The order is sent when the switch is back.
         output->is_owed |= !output->is_passive && (is_cut_out(look) || (look->order.is_wished && has_failed(look)));
         output->is_owed &= !opens_without_cause(look);
         return;

@@ -17,17 +17,17 @@ enum { WISH_WORK = 8 }; // it decides outcomes
 // Why a device's outputs are looked at. Zeroed: no wish has changed.
 typedef struct wish_news {
     sk_slice rule;
-    const sk_wish *wish; // NULL: it is withdrawn
-    bool begins, ends;   // its condition, for whatever cause
+    const sk_wish *wish; // NULL: the wish is withdrawn
+    bool begins, ends;   // the rule's condition begins or ends, for whatever cause
     bool is_edge;        // U5: a reading has done that, or the rule is new
     bool goes_blind;
-    bool is_restated; // it has other terms or another subject, though nothing need have happened
-    bool ends_doubt;  // so a word that protects has gone out already
+    bool is_restated; // the wish has other terms or another subject, though nothing need have happened
+    bool ends_doubt;  // a doubt is over, so a word that protects has gone out already
     bool is_quiet, is_gentle;
-    bool is_restored;  // it has begun on a backup's reading
-    bool is_borne_out; // by the first reading since a restore
+    bool is_restored;  // the condition began on a backup's reading
+    bool is_borne_out; // the first reading since a restore confirms the condition
     bool is_first;     // the rule has had no wish that said anything
-    bool is_unknown;   // it has had none at all and is not new, so nobody knows what has been done while it was away
+    bool is_unknown;   // an old rule had no wish at all, so nobody knows what was done while it was away
 } wish_news;
 
 static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
@@ -41,7 +41,7 @@ static void end_person(sk_device_output *output)
     output->person_ends_ms = output->is_automatic = output->hides_stop = 0;
 }
 
-static bool is_stopped_by_machine(const sk_device_output *output) // for a time, which may just have run out
+static bool is_stopped_by_machine(const sk_device_output *output) // the stop's time may just have run out
 {
     return output->is_automatic && output->person_ends_ms && sk_word_stops(output->person);
 }
@@ -68,7 +68,7 @@ static bool owns_latch(const sk_device_output *output, sk_slice rule)
     return *output->latch && sk_slice_equal(rule, sk_slice_text(output->latch_rule));
 }
 
-// Else a latch that has started a pump would outrank each second word that is to stop it.
+// Without this review, a latch that has started a pump would outrank each second word that is to stop it.
 static void review_latch(sk_device_output *output, sk_slice key, const wish_news *news)
 {
     if (!owns_latch(output, news->rule) || sk_latch_is_cut_out(output)) return;
@@ -99,7 +99,7 @@ static void inherit_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         memcpy(output->person, order.value, sizeof output->person);
 }
 
-// U5.
+// U5: whether the news counts as a beginning of the rule's condition for this output.
 static bool begins(const sk_device_output *output, const wish_news *news, const sk_wished_word *said)
 {
     bool is_out = news->ends_doubt && sk_word_protects(said) && !*output->person && !output->differs_since_ms;
@@ -264,7 +264,7 @@ static void tell_missed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_de
     output->troubles |= 1U << SK_OUTPUT_DIFFERS;
 }
 
-// NULL: there is none, as for a temperature.
+// Returns NULL if no word undoes this one, as for a temperature.
 static const char *word_that_undoes(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
 {
     const char *stop = sk_words_agree(word, "on") ? "off" : sk_words_agree(word, "open") ? "close" : NULL;
@@ -444,7 +444,7 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
     if (!output->person_ends_ms && sk_words_agree(output->person, output->ruled)) end_person(output);
 }
 
-// What tells a program's repeated start from a new one, and whether a person has answered it.
+// Records what tells a program's repeated start from a new one, and whether a person has answered it.
 static void note_giver(const sk_keyspace *keyspace, sk_device_output *output, const char *word, bool halts,
                        sk_giving giving)
 {
@@ -688,7 +688,7 @@ void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives)
     amend_all(change, amend_for_restore, &gives);
 }
 
-// U6.
+// U6: marks the device's wishes that rest on readings as outdated.
 static void outdate_wishes(sk_keyspace *keyspace, sk_slice id)
 {
     sk_buffer name = {0}, json = {0};

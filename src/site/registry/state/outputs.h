@@ -49,7 +49,7 @@ enum sk_wish_manner {
     SK_WISH_QUIETLY,  // nothing has happened in the world: the site was upgraded, or a series was removed
 };
 
-// An empty `json` withdraws it.
+// An empty `json` withdraws the rule's wish.
 void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk_slice json,
                           enum sk_wish_manner manner);
 

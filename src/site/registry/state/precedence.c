@@ -56,7 +56,7 @@ enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id
     bool outlasts = is_timed && giving.for_ms > output->person_ends_ms - keyspace->clock_ms;
     if ((resumes || (is_timed && !stops)) && !changes_own) return outlasts ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
-    if (sk_word_opposes_cut_out(&wanted.ruled, word)) // one that holds has its own alarm
+    if (sk_word_opposes_cut_out(&wanted.ruled, word)) // a cut-out that holds has its own alarm
         return giving.is_late && !stops && !sk_word_is_active(&wanted.ruled) ? SK_VERDICT_MISSED : SK_VERDICT_LEFT_OUT;
     if (halts) return SK_VERDICT_TAKEN;
     if (sk_words_agree(word, SK_WORD_NULL))

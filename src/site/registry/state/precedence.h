@@ -35,9 +35,9 @@ enum { SK_ORDER_REPEAT_MS = 30 * 60 * 1000 }; // a program's start that follows 
 typedef struct sk_giving {
     enum sk_order_giver giver;
     uint64_t for_ms;    // 0 resumes: outputs go back to their rules
-    uint64_t waited_ms; // a late order is no older; 0: nobody knows
+    uint64_t waited_ms; // the greatest possible age of a late order; 0: unknown
     bool is_bridged, is_late;
-    bool is_replay; // it is late, and cannot be told from one that has come before
+    bool is_replay; // the order is late, and may repeat one that has come before
 } sk_giving;
 
 static inline sk_giving sk_giving_by(enum sk_order_giver giver)
@@ -54,7 +54,7 @@ enum sk_order_verdict {
 
 enum sk_order_verdict sk_precedence_of(const sk_mqtt_change *change, sk_slice id, sk_slice key,
                                        const sk_device_output *output, const char *word, sk_giving giving);
-// Of a late order that has just been given, with the output as it was: it has stopped what it may be older than.
+// Whether a late order, just given, has stopped something that may be newer. `output` is the state before the order.
 bool sk_precedence_doubts_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
                                const char *word, sk_giving giving);
 // Narrows `patch` to the members that are taken, and keeps it in `room` if that changes it. Returns NULL, or an error

@@ -21,7 +21,7 @@
 
 enum { LISTED_MAX = 1000 };
 
-// ---- What speaks against it ----
+// ---- Reasons to refuse ----
 
 static bool is_announced(const sk_keyspace *keyspace, sk_slice id)
 {
@@ -119,7 +119,7 @@ static void announce_as(sk_mqtt_change *change, sk_slice id, const sk_buffer *an
     sk_buffer_deinit(&hardware);
 }
 
-// For each entity that has a value: its key, its series and that value, each sized.
+// Appends the key, the series and the value of each entity that has a value, each with its size.
 static void list_states(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out)
 {
     sk_series_store store = sk_series_store_of(keyspace);
@@ -162,7 +162,7 @@ static void exchange(sk_mqtt_change *change, sk_slice old, sk_slice fresh, bool 
     mark_spare(keyspace, fresh, leaves_spare);
     (void)sk_device_remove(change, fresh);
     sk_adoption_withdraw(change, old);
-    sk_outputs_run_task(change, old); // they find their switches gone, and so owe each cut-out to the new ones
+    sk_outputs_run_task(change, old); // outputs find their switches gone, and owe each cut-out to the new ones
     announce_as(change, old, &of_fresh);
     announce_as(change, fresh, &of_old);
     if (of_fresh.size) {
@@ -197,7 +197,7 @@ void sk_run_device_replace(sk_command_call *call)
     sk_reply_simple(&call->reply, "OK");
 }
 
-// ---- Taking it back ----
+// ---- Undoing a replacement ----
 
 static bool is_among(sk_slice id, const sk_trash_item *replacement)
 {

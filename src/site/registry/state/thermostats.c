@@ -74,7 +74,7 @@ static void turn_off(sk_buffer *items)
     (void)sk_entity_put(items, SK_ENTITY_DISABLED, sk_slice_text("yes"), (sk_slice){0});
 }
 
-// Either of the two may be announced first.
+// Either the thermostat or the sensor that repeats its value may be announced first.
 void sk_thermostat_drop_doubles(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_buffer *items)
 {
     const sk_keyspace *keyspace = change->keyspace;

@@ -6,7 +6,7 @@
 #include "site/series/format/description.h"
 #include "site/series/state/series.h"
 
-// It decides outcomes.
+// This table decides outcomes.
 static const struct known_unit {
     const char *name, *base;
     double size;

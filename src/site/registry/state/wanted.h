@@ -36,10 +36,10 @@ bool sk_word_cuts_out(const char *word, uint64_t severity, bool is_final, uint64
 // It borrows nothing.
 typedef struct sk_wanted {
     char word[SK_ORDER_VALUE_SIZE];
-    sk_wished_word ruled;                 // by lines 2 to 4
+    sk_wished_word ruled;                 // the rules' result, by lines 2 to 4 above
     char rule[SK_WISH_RULE_SIZE];         // whose word that is; without one, any rule of the output
-    char blind_rule[SK_WISH_RULE_SIZE];   // empty: none is
-    char waiting_rule[SK_WISH_RULE_SIZE]; // it holds, and only the latch keeps it from its way; empty: none does
+    char blind_rule[SK_WISH_RULE_SIZE];   // empty: no rule is blind
+    char waiting_rule[SK_WISH_RULE_SIZE]; // a rule that holds, and that only the latch blocks; may be empty
     size_t rule_count;
     // What any of its rules asks for holds for the output.
     bool keeps, has_inputs, needs_device, needs_switch;
@@ -51,7 +51,7 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
 bool sk_word_is_active(const sk_wished_word *said); // its rule holds or is blind, so it has a cause at present
 bool sk_word_protects(const sk_wished_word *said);  // it stops something, or is a cut-out
 bool sk_latch_is_cut_out(const sk_device_output *output);
-bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word);          // so that no machine may order it
+bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word);          // if so, no machine may order it
 bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands
 bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output);
 bool sk_output_is_siren(const sk_keyspace *keyspace, sk_slice id, sk_slice key);

@@ -15,7 +15,7 @@
 #include "site/series/state/stamps.h"
 
 #define USUAL_BASE  "zigbee2mqtt"
-#define BRIDGE_ID   "zigbee2mqtt_bridge" // and its stick's address
+#define BRIDGE_ID   "zigbee2mqtt_bridge" // the stick's address follows
 #define STATE_TOPIC "/bridge/state"
 
 enum { INFO_SIZE_MAX = 512 * 1024 }; // it decides outcomes
@@ -41,7 +41,7 @@ static bool has_device_at_qos_0(sk_slice devices)
     return false;
 }
 
-// It publishes all settings, also those that have their defaults.
+// Zigbee2MQTT publishes all settings, also those that have their defaults.
 bool sk_zigbee_settings_read(sk_slice info, sk_zigbee_settings *out)
 {
     *out = (sk_zigbee_settings){0};
@@ -343,7 +343,7 @@ bool sk_zigbee_is_left_out(const sk_keyspace *keyspace, sk_slice state_topic, sk
 
 // ---- All gateways ----
 
-// Each announces itself as a device. The usual one is found even if its owner has removed that.
+// Each gateway announces itself as a device. The usual gateway is found even if its owner has removed that device.
 static bool next_base(const sk_keyspace *keyspace, sk_slice *id, sk_slice *base)
 {
     if (!id->size) {
@@ -389,7 +389,7 @@ bool sk_zigbee_has_settings(const sk_keyspace *keyspace, const sk_mqtt_local *lo
 
 // ---- The greeting ----
 
-// Its settings may have been imported, and then have no sender.
+// The gateway's settings may have been imported, and then have no sender.
 static bool has_spoken(const sk_keyspace *keyspace, sk_slice base, uint64_t publisher)
 {
     sk_mqtt_retained said;
@@ -397,7 +397,7 @@ static bool has_spoken(const sk_keyspace *keyspace, sk_slice base, uint64_t publ
            (find_retained(keyspace, NULL, base, STATE_TOPIC, &said) && said.message.publisher == publisher);
 }
 
-// At its very first start, it sends its states and subscribes before it has announced anything.
+// At its very first start, a gateway sends its states and subscribes before it has announced anything.
 static bool find_own_base(const sk_keyspace *keyspace, uint64_t publisher, sk_slice *base)
 {
     *base = sk_slice_text(USUAL_BASE);

@@ -12,20 +12,20 @@
 #include "site/broker/state/publish.h"
 #include "site/registry/state/table.h"
 
-#define SK_ZIGBEE_DEVICE_ID "zigbee2mqtt_" // and its address
+#define SK_ZIGBEE_DEVICE_ID "zigbee2mqtt_" // the device's address follows
 
-// It begins to repeat its states after half a minute, and sends one at a time. This decides outcomes.
+// The gateway begins to repeat its states after half a minute, and sends one at a time. This decides outcomes.
 enum { SK_ZIGBEE_REPEATS_MS = 5 * 60 * 1000 };
 
 // The settings without which alarms are lost.
 enum sk_zigbee_setting {
     SK_ZIGBEE_CLIENT_ID,
     SK_ZIGBEE_QOS,
-    SK_ZIGBEE_OWN_QOS, // no device has a lower one of its own
+    SK_ZIGBEE_OWN_QOS, // no device has a lower QoS of its own
     SK_ZIGBEE_LAST_SEEN,
     SK_ZIGBEE_NO_SAVED_STATES,
     SK_ZIGBEE_AVAILABILITY,
-    SK_ZIGBEE_HOMEASSISTANT, // else it awaits no greeting
+    SK_ZIGBEE_HOMEASSISTANT, // without this, the gateway awaits no greeting
     SK_ZIGBEE_STATUS_TOPIC,  // its login may read the greeting; only sk_zigbee_settings_judge finds fault with that
     SK_ZIGBEE_SETTINGS
 };
@@ -51,7 +51,7 @@ bool sk_zigbee_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_
 
 // The same walk, also over those whose settings are not retained. Begin with an empty id.
 bool sk_zigbee_next_state_topic(const sk_keyspace *keyspace, sk_slice *id, sk_buffer *topic);
-bool sk_zigbee_is_online(sk_slice word); // of that topic
+bool sk_zigbee_is_online(sk_slice word); // `word` is the payload of a state topic
 bool sk_zigbee_has_settings(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice state_topic);
 
 bool sk_zigbee_is_gateway(const sk_keyspace *keyspace, uint64_t publisher); // by what this client has retained

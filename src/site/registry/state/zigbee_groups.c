@@ -32,7 +32,7 @@ static bool ends_with(sk_slice text, const char *end)
     return text.size > strlen(end) && sk_slice_equal(sk_text_after(text, text.size - strlen(end)), sk_slice_text(end));
 }
 
-// Empty: it is no list.
+// Returns an empty slice if the payload is not a list.
 static sk_slice read_list(sk_slice payload, uint64_t *work)
 {
     sk_slice list;
@@ -131,7 +131,7 @@ static sk_slice topic_of_load(const sk_keyspace *keyspace, sk_slice id, sk_slice
 
 // ---- What is held off ----
 
-// By a repair, or by a rule of at least that severity. One at rest wants nothing that another order may not override.
+// Whether a repair, or a rule of at least this severity, holds the output off. A rule at rest may be overridden.
 static bool is_stopped(const sk_keyspace *keyspace, sk_slice id, sk_slice key, uint64_t severity)
 {
     sk_device_output output;
@@ -194,7 +194,7 @@ bool sk_zigbee_group_forbids(const sk_mqtt_change *change, sk_slice id, sk_slice
 
 // ---- A group's members ----
 
-// If not, the multicast has to do.
+// Whether each member can get its own command. If not, the multicast has to do.
 static bool can_all_be_told(sk_slice members)
 {
     size_t count = 0;

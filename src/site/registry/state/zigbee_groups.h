@@ -10,10 +10,10 @@
 
 // A walk over the members that a group's command is for. It holds copies, since sending changes the tables.
 typedef struct sk_zigbee_members {
-    sk_buffer id, key, topic; // of the present one. The key is empty if none of its entities is known to be meant
-    sk_mqtt_message message;  // the command for it
+    sk_buffer id, key, topic; // the current member; the key is empty if its entity is not known
+    sk_mqtt_message message;  // the command for that member
     const char *word;
-    size_t held; // how many it has left out so far
+    size_t held; // how many members the walk has left out so far
     uint64_t work;
     // Private.
     sk_slice group, attribute, rest;

@@ -12,10 +12,10 @@
 #include "wire/codec.h"
 
 enum { STEPS_OF_WINDOW = 10, SURVEY_DELAY_MS = 2 * 60 * 1000 };
-// Else each reading of a device whose clock is behind would cost a write for each rule.
+// Without this pause, each reading of a device whose clock is behind would cost a write for each rule.
 static const sk_ns store_pause = 60 * SK_S;
 
-// 0: the selector has none, or the rule does not need its samples.
+// Returns 0 if the selector has no window, or the rule does not need its samples.
 static uint64_t window_of(const sk_condition_selector *selector)
 {
     return selector->is_input ? (uint64_t)selector->expr->range_ms + selector->extra_reach_ms : 0;
@@ -78,7 +78,7 @@ static bool is_followed(const sk_rule_backlog *self, const sk_condition *conditi
     return self->step_ms && window_of(&condition->selectors[input->selector]);
 }
 
-// Of samples in this look's snapshot, unless they are of its own space.
+// Takes samples that a look has found. They are in its snapshot, unless they belong to the rule's own space.
 static void hear_found(sk_rule_backlog *self, const sk_condition *condition, const sk_look *look,
                        sk_watched_input *input, sk_series_news news)
 {
@@ -86,7 +86,7 @@ static void hear_found(sk_rule_backlog *self, const sk_condition *condition, con
     if (self->moments) sk_moments_add(self->moments, input, news.from, news.to, news.kind == SK_SAMPLES_LATE);
     else sk_backlog_hear(self, condition, input, &news, look->wall_ms);
     if (input->space != look->space->id || self->is_current) input->backlog_look = last_look;
-    // It leaves the stored holes, so the place must have it until it is judged.
+    // The run leaves the stored holes, so the input's place must cover it until it is judged.
     if (!input->holes || (news.kind != SK_SAMPLES_LATE && input->heard_time == SK_TIME_MAX)) return;
     input->owes_place = self->owes = true;
     if (self->moments)
@@ -137,7 +137,7 @@ void sk_backlog_find(sk_rule_backlog *self, const sk_condition *condition, sk_wa
 
 // ---- What is stored ----
 
-// Unlike the input's identity, it stays when its device gets another name or place.
+// Unlike the input's identity, this name stays when its device gets another name or place.
 static sk_slice name_of(const sk_watched_input *input, uint8_t room[8])
 {
     uint8_t where[24];
@@ -249,7 +249,7 @@ static void resume_holes(sk_rule_backlog *self, sk_look *look, sk_watched_input 
 {
     const sk_tree *record = sk_time_record(sk_keyspace_of(look->space->machine));
     uint64_t now_ms = look->wall_ms + (uint64_t)input->lag_ms;
-    if (!place.run || place.run > now_ms) { // it has none yet, or the clock has been set back
+    if (!place.run || place.run > now_ms) { // the input has no place yet, or the clock has been set back
         place.time = place.run ? place.time : SK_TIME_MAX;
         place.run = now_ms;
         input->owes_place = self->owes = true;
@@ -307,7 +307,7 @@ static void pass_moments(sk_watched_input *input, uint64_t time)
     if (time > input->backlog_to) input->backlog_to = 0;
 }
 
-// `step` is the time of one that has been taken for the input, but is not over; 0: there is none.
+// `step` is the time of the input's unfinished step, or 0 if there is none.
 static void store_place(sk_look *look, sk_watched_input *input, uint64_t step)
 {
     uint8_t name[8], holes[SK_HOLES_SIZE_MAX], room[SK_LATE_PLACE_SIZE + sizeof holes];

@@ -19,13 +19,13 @@
 // Zeroed, the query is never replayed.
 typedef struct sk_rule_backlog {
     uint64_t step_ms, for_ms;
-    sk_ordered *moments; // of a query that each reading wakes; else NULL
-    bool switches;       // the rule does
-    uint64_t looks;      // that have begun
-    bool waits;          // some input may have one
-    bool owes;           // likewise, `owes_place`
+    sk_ordered *moments; // NULL unless each reading wakes the query
+    bool switches;       // the rule switches a device
+    uint64_t looks;      // how many looks have begun
+    bool waits;          // some input may have a backlog
+    bool owes;           // some input may have `owes_place` set
     bool is_urgent;      // places must be stored when this look ends
-    sk_ns stored_at;     // when they last were
+    sk_ns stored_at;     // when places were last stored
     uint64_t changed_ms; // the latest time for which a result has changed
     bool takes_over;     // this look is the first of a leader or of a definition
     bool is_current;     // nothing has been written since the look began
@@ -51,7 +51,7 @@ void sk_backlog_before_change(sk_rule_backlog *backlog, const sk_condition *cond
                               sk_slice set);
 void sk_backlog_end_look(sk_rule_backlog *backlog, sk_look *look); // adds the places that have moved to its findings
 void sk_backlog_give_up(const sk_rule_inputs *inputs); // findings are lost, so the stored places count again
-// More of it is to be expected, so the present does not yet say how it has ended.
+// Whether more of the input's backlog is expected, so that the present does not yet say how it has ended.
 bool sk_backlog_goes_on(const sk_watched_input *input, uint64_t wall_ms);
 // Takes the group's earliest step, and sets `is_replayed` in the inputs that it is for. False: there is none.
 bool sk_backlog_take(sk_rule_backlog *backlog, const sk_rule_inputs *inputs, uint64_t group, uint64_t wall_ms,

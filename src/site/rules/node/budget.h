@@ -16,7 +16,7 @@
 enum sk_rule_pool { SK_POOL_READY, SK_POOL_KEPT, SK_POOL_LOOKING, SK_RULE_POOLS };
 
 typedef struct sk_rule_budget {
-    uint64_t memory; // of which each pool has a part
+    uint64_t memory; // the bytes of which each pool gets a part
     sk_rule_shares pools[SK_RULE_POOLS];
     sk_input_texts texts;
 } sk_rule_budget;

@@ -25,7 +25,7 @@ bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_cond
     return selector->is_input && (sk_rule_tells_unknown(rule) || !may_run_out(gaps, selector));
 }
 
-// NaN: there is none.
+// Returns NaN if there is no valid value.
 static double last_valid_value(const sk_rule *rule, const sk_series *series, uint64_t until)
 {
     sk_rule_readings room;
@@ -35,7 +35,7 @@ static double last_valid_value(const sk_rule *rule, const sk_series *series, uin
     return sk_rule_last_valid(&reader, rule, until, &sample) ? sample.value : NAN;
 }
 
-// It changes with the series' offset and scale.
+// The mark changes with the series' offset and scale.
 static uint64_t mark_of_correction(const sk_series *series)
 {
     const double probe = 1234.5678;
@@ -44,7 +44,7 @@ static uint64_t mark_of_correction(const sk_series *series)
     return sk_bits_of(sk_corrected(sk_calibration_at(&calibration, (int64_t)series->newest.time), probe));
 }
 
-// Whether such a function takes this window, somewhere in `expr`.
+// Whether a function that `is_such` accepts takes this window, somewhere in `expr`.
 // NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
 static bool is_taken_by(const sk_expr *expr, const sk_expr *window, bool (*is_such)(enum sk_function_code))
 {
@@ -55,7 +55,7 @@ static bool is_taken_by(const sk_expr *expr, const sk_expr *window, bool (*is_su
     return false;
 }
 
-// 0: there is none.
+// Returns 0 if there is no valid sample.
 static uint64_t last_valid_time(sk_series_reader *reader, const sk_rule *rule, uint64_t until)
 {
     sk_sample sample;
@@ -81,7 +81,7 @@ static void follow_upload(const sk_rule *rule, const sk_series *series, uint64_t
         edge->doubted_until = sk_min(edge->moved_ms + SK_STALE_SETTLES_MS, next.time + look_back_ms);
 }
 
-// By the input's own clock.
+// Returns the time of the seam by the input's own clock.
 static uint64_t seam_of(const sk_keyspace *site, uint64_t look_back_ms, const sk_watched_input *input)
 {
     uint64_t seam_ms = sk_seam_of(site, look_back_ms, input->lag_ms < 0 ? (uint64_t)-input->lag_ms : 0);
@@ -131,7 +131,7 @@ static sk_input_gap find_long_step(const sk_keyspace *site, const sk_rule *rule,
                           .counts_from = sk_min(input->edge.start, to - pause_ms)};
 }
 
-// G8.
+// G8: whether a stop gets no share of the use across a seam, whose length is not known.
 static bool awaits_length(const sk_keyspace *site, uint64_t look_back_ms)
 {
     sk_outage outage = sk_outage_last_return(site);

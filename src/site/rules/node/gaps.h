@@ -26,10 +26,10 @@
 
 typedef struct sk_rule_gaps {
     const sk_condition *condition;
-    bool switches;     // else it has none of this
+    bool switches;     // the rule switches; otherwise nothing here applies
     bool protects;     // see state/evidence.h
     bool only_starts;  // likewise
-    uint64_t grace_ms; // of UNKNOWN
+    uint64_t grace_ms; // the time that the option UNKNOWN gives
     uint64_t looks;
 } sk_rule_gaps;
 

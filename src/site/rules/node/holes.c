@@ -13,7 +13,7 @@ static bool matters_less(sk_hole_span one, sk_hole_span other)
     return one.to - one.from < other.to - other.from;
 }
 
-// The shortest empty one makes room, even for a shorter one, since a backlog mostly follows the end of its hole closely.
+// The shortest empty hole makes room, even for a shorter one, since a backlog mostly comes soon after its hole.
 static void put(sk_holes *self, sk_hole_span hole)
 {
     size_t at = 0;
@@ -96,7 +96,7 @@ sk_slice sk_holes_encode(const sk_holes *self, uint8_t room[SK_HOLES_SIZE_MAX])
     return sk_slice_make(room, (size_t)(end - room));
 }
 
-// It takes in the holes that overlap it.
+// The reopened hole absorbs the holes that overlap it.
 static void reopen(sk_holes *self, sk_series_reader *reader, sk_hole_span hole)
 {
     size_t kept = 0;

@@ -13,7 +13,7 @@ enum { SK_HOLES_MAX = 6, SK_HOLES_SIZE_MAX = SK_HOLES_MAX * 2 * 8 };
 
 typedef struct sk_hole_span {
     uint64_t from, to; // both included
-    uint64_t samples;  // in it, at the last look
+    uint64_t samples;  // how many samples the span had at the last look
 } sk_hole_span;
 
 // Zeroed, it has seen nothing.

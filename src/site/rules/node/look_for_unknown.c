@@ -23,7 +23,7 @@ enum { SLEEP_MAX_MS = 24 * 60 * 60 * 1000, SUBJECT_WORK = 32, LINKS_MAX = 256, N
 
 typedef struct broken_link {
     uint8_t name[SK_DEVICE_WORD_MAX];
-    size_t size, count; // of its name; of the rule's subjects behind it
+    size_t size, count; // the size of its name, and how many of the rule's subjects are behind it
     enum sk_presence_state state;
     uint64_t since_ms; // the newest reading of those that are overdue; 0: none is
 } broken_link;
@@ -445,7 +445,7 @@ void sk_look_note_barred(sk_look *look, const sk_rule *rule, sk_slice key)
         sk_look_complain(look, rule, name_barred(look, key), "has a user who may no longer read ", key);
 }
 
-// Otherwise that alarm would be dropped as that of a removed series, and the rule's end would switch nothing.
+// Ends a barred series' alarm. If it were dropped like a removed series' alarm, the rule's end would switch nothing.
 void sk_look_note_readable(sk_look *look, sk_slice key)
 {
     if (look->is_survey && look->user != SK_USER_NODE) add_known(look, name_barred(look, key));
@@ -615,7 +615,7 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     bool is_overdue = !is_lost && is_alarmed(look, rule, id, SK_ALARM_WAITING); // an outage must not begin FOR anew
     if (has_alarm || is_overdue || route.broken.size) route.since_ms = 0;
     uint64_t due_ms = !is_lost ? sk_device_away_at(&look->hearing, rule, &route, &look->work) : 0;
-    // It has its period to show itself after its gateway's return.
+    // The device has its period to show itself after its gateway's return.
     if (is_lost && route.presence.since_ms < route.since_ms)
         due_ms = route.since_ms + sk_hearing_wait_left_ms(&look->hearing, &route, route.presence.since_ms,
                                                           (uint64_t)sk_device_every_s(&device) * 2500);

@@ -15,22 +15,22 @@ enum { SK_LOOK_SLICE_WORK = 8192 };
 enum sk_survey_need { SK_SURVEY_UNNEEDED, SK_SURVEY_SOON, SK_SURVEY_NOW };
 
 typedef struct sk_look {
-    sk_hearing hearing; // first
+    sk_hearing hearing; // must be the first member
     const sk_space *space;
     uint32_t user;
     sk_findings *findings;
     sk_rule_inputs *inputs;
     bool is_survey;            // else it judges single inputs, and leaves alarms for the unknown to the next survey
-    enum sk_survey_need needs; // because of what it has seen
+    enum sk_survey_need needs; // whether the look's findings call for a survey
     uint64_t next_ms;          // of devices: the wall time before which only a write can change what it has found
 
-    // Of the slice under way.
+    // These belong to the slice under way.
     uint64_t clock_ms, wall_ms, work;
-    uint64_t lookback_ms; // of `space`
+    uint64_t lookback_ms; // the lookback of `space`
     uint64_t back_ms;     // the end of the power cut, if the rule is outdated (state/outdated.h); else 0
     sk_series_store store;
 
-    sk_buffer links; // that are broken
+    sk_buffer links; // the broken links
     sk_unit_check units;
     sk_buffer cursor, text;
     bool has_matched, has_live_series, is_at_offline;
@@ -40,10 +40,10 @@ typedef struct sk_look {
 void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, sk_rule_inputs *inputs,
                    sk_findings *findings, bool is_survey);
 void sk_look_resume(sk_look *look, const sk_rule *rule); // before each slice
-void sk_look_deinit(sk_look *look);                      // also of a zeroed one
+void sk_look_deinit(sk_look *look);                      // also accepts a zeroed look
 // A slice of a plain rule's series or devices. True: none are left.
 bool sk_look_slice(sk_look *look, const sk_rule *rule);
-void sk_look_end(sk_look *look, const sk_rule *rule); // of a survey: ends what it has not found
+void sk_look_end(sk_look *look, const sk_rule *rule); // ends the alarms that a survey has not found
 
 static inline void sk_look_needs(sk_look *look, enum sk_survey_need need)
 {
@@ -52,7 +52,7 @@ static inline void sk_look_needs(sk_look *look, enum sk_survey_need need)
 
 // ---- For queries (query.h) ----
 
-void sk_look_shift(sk_look *look, int64_t by_ms); // to an input's own time (stamping.h), and back
+void sk_look_shift(sk_look *look, int64_t by_ms); // shifts the look to an input's own time (stamping.h), or back
 // Judges an input, and plans when to do so again. Of `how` the caller sets the series and what a query reaches. `name` is
 // the subject of its alarm, or empty if it has none. `heard_ms` is the arrival of its newest sample, or 0 if only the
 // looks can tell that.
@@ -60,7 +60,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
                       sk_rule_input how);
 // After `is_stale` is set. A rule that gets nothing but old readings of an input is blind after its grace.
 void sk_look_at_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name);
-// Likewise after that. `is_unjudged`: its newest reading does not count yet, whenever it has arrived.
+// Also call this after `is_stale` is set. `is_unjudged`: the newest reading does not count yet, whenever it came.
 void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name,
                           const sk_series *series, bool is_unjudged);
 // After sk_look_at_input, with the same name, if the rule judges what the input has counted (zeros.h).

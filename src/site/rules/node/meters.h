@@ -6,7 +6,7 @@
 #include "promql/promql.h"
 #include "site/rules/node/values.h"
 
-// When the query has ended, and before its results are compared.
+// Call this when the query has ended, and before its results are compared.
 void sk_meters_follow_notes(const sk_promql_query *query, sk_rule_values *values, sk_look *look, const sk_rule *rule);
 
 #endif

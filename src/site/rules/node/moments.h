@@ -9,15 +9,15 @@
 
 typedef struct sk_moment {
     uint64_t group;
-    uint64_t time;           // of the reading, or SK_MOMENT_PRESENT
-    sk_watched_input *input; // whose reading it is; NULL: it is none, or the input has gone
-    bool is_late;            // it has come behind a newer one
-    bool is_early;           // of the present: a reading has come whose time has not
+    uint64_t time;           // the reading's time, or SK_MOMENT_PRESENT
+    sk_watched_input *input; // the reading's input; NULL: there is no reading, or the input has gone
+    bool is_late;            // the reading came after a newer one
+    bool is_early;           // for the present moment: a reading has come with a future time
 } sk_moment;
 
-// Its group is too large to be evaluated for each reading.
+// Whether the input's group is too large to be evaluated for each reading.
 bool sk_moments_are_spared(const sk_rule_inputs *inputs, const sk_watched_input *input);
-// The input's samples from `from` to `to`.
+// Adds a moment for each of the input's samples from `from` to `to`.
 void sk_moments_add(sk_ordered *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late);
 void sk_moments_add_present(sk_ordered *moments, uint64_t group);
 

@@ -24,7 +24,7 @@ void sk_ordered_clear(sk_ordered *map); // frees all
 bool sk_ordered_get(const sk_ordered *map, sk_ordered_key key, void *out, size_t size);
 bool sk_ordered_from(const sk_ordered *map, sk_ordered_key *key, void *out, size_t size); // moves `key` up to an entry
 
-// Walks the entries from `key` on, while the map is not written. The second copies as these do.
+// Walks the entries from `key` on, while the map is not written. Each step copies a value to `out`.
 void sk_ordered_seek(const sk_ordered *map, sk_ordered_key key, sk_tree_cursor *cursor);
 bool sk_ordered_step(sk_tree_cursor *cursor, sk_ordered_key *key, void *out, size_t size); // `key` may be NULL
 
@@ -35,6 +35,6 @@ static inline sk_ordered_key sk_ordered_after(sk_ordered_key key)
     return key;
 }
 
-uint64_t sk_ordered_count(const sk_ordered *map, uint64_t first); // of the entries whose keys begin so
+uint64_t sk_ordered_count(const sk_ordered *map, uint64_t first); // counts the keys that begin with `first`
 
 #endif

@@ -3,7 +3,7 @@
 #include "site/series/format/description.h"
 #include "site/series/state/promql_labels.h"
 
-enum { PRESSES_MAX = 32 }; // between two evaluations
+enum { PRESSES_MAX = 32 }; // the most presses that count between two evaluations
 
 uint64_t sk_last_press_ms(const sk_watched_input *input, const sk_series *series)
 {

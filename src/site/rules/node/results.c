@@ -8,29 +8,29 @@
 #include "site/rules/state/inherited.h"
 
 enum { RESULT_WORK = 64, BACKLOG_WAIT_MS = 5 * 60 * 1000 };
-// Of a row whose labels were too long to store. It ends after all other groups, unless one of those has given it again.
+// The group of rows whose labels were too long to store. Such a row ends last, unless another group gives it again.
 #define LAST_GROUP UINT64_MAX
 
 typedef struct held_result {
     sk_buffer name, set;
-    uint64_t evaluation;          // the last that has given it
-    uint64_t replayed;            // likewise, of the steps of a replay
-    uint64_t renewal;             // as in its doubts
-    uint64_t given_ms;            // the wall time of that evaluation
-    uint64_t backlog_ms;          // since then its end has waited for a backlog; 0: it does not
+    uint64_t evaluation;          // the last evaluation that gave this result
+    uint64_t replayed;            // the last step of a replay that gave it
+    uint64_t renewal;             // the latest `renewal` of its sk_result_doubts
+    uint64_t given_ms;            // the wall time of `evaluation`
+    uint64_t backlog_ms;          // since when its end has waited for a backlog; 0: it is not waiting
     uint64_t began_ms;            // the time of the moment that has begun it; 0: it was loaded
     sk_sample late_first;         // the earliest of a row of late moments that have all given it
-    uint64_t late_last;           // the time of the latest; 0: there is no such row
+    uint64_t late_last;           // the time of that row's latest moment; 0: there is no such row
     uint64_t late_next;           // the time of the stored reading that follows the row; 0: none is known
     uint64_t late_lapse;          // the time of the latest late moment that has not given it
     sk_sample joined;             // the first of a row that reaches `began_ms`; its time is 0 if there is none
-    bool is_beside_gap;           // an input was missing then
-    bool needs_gap;               // and its last value would not have given it
-    bool is_fresh;                // an input was stale then, but the others gave it too
+    bool is_beside_gap;           // an input was missing at `evaluation`
+    bool needs_gap;               // that input's last value would not have given the result
+    bool is_fresh;                // an input was stale at `evaluation`, but the others gave the result too
     bool is_old;                  // it is marked as stale
     bool is_late;                 // a late reading has begun it, and no other has come since
-    bool is_inherited;            // so is its alarm, which the next reading renews
-    bool awaits_upload;           // it has begun during one, and starts nothing yet (G6)
+    bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
+    bool awaits_upload;           // it began during an upload, and starts nothing yet (G6)
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
 } held_result;
@@ -40,7 +40,7 @@ static sk_ordered_key key_of(uint64_t group, sk_slice name)
     return SK_ORDERED_KEY(group, sk_hash64(0, name.data, name.size), 0);
 }
 
-// NULL: there is none from `at` on.
+// Returns NULL if there is no result from `at` on.
 static held_result *first_from(const sk_rule_results *results, sk_ordered_key *at)
 {
     held_result *result;
@@ -118,7 +118,7 @@ static const sk_keyspace *keyspace_of(const sk_result_diff *self)
     return sk_keyspace_of(self->look->space->machine);
 }
 
-// No label but the name has different values in the two.
+// Whether no label but the name has different values in the two sets.
 static bool labels_agree(sk_slice one, sk_slice other)
 {
     for (sk_slice name, value; sk_label_set_next(&one, &name, &value);) {
@@ -137,7 +137,7 @@ static bool has_clash(const sk_result_diff *self, sk_slice set)
     return false;
 }
 
-// G3 and G6.
+// Whether the result's end has to wait (G3 and G6 of gaps.h).
 static bool is_withheld(const sk_result_diff *self, const held_result *result, const sk_result_doubts *doubts)
 {
     uint64_t held_ms = result->on_paper ? 0 : result->given_ms;
@@ -156,7 +156,7 @@ static void mark_withheld(sk_result_diff *self, const held_result *result, const
     else (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
 }
 
-// This comes before the result's own finding, so that no step sees that one without it.
+// The marks come before the result's own finding, so that no step sees the finding without them.
 static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
 {
     sk_findings *findings = self->look->findings;
@@ -241,7 +241,7 @@ static void mark_outdated(const sk_result_diff *self, const held_result *result,
         (void)sk_findings_add(self->look->findings, keyspace_of(self), &mark);
 }
 
-// G4.
+// A result that begins only because an input has gone, is back or was corrected makes no edge (G4 of gaps.h).
 static enum sk_truth_cause cause_of_beginning(const sk_result_diff *self, const held_result *result,
                                               sk_result_doubts doubts)
 {
@@ -260,7 +260,7 @@ static enum sk_truth_cause cause_on_paper(const sk_result_diff *self, sk_result_
     return doubts.flags & SK_DOUBT_CORRECTED ? SK_BY_DEFINITION : SK_BY_READING;
 }
 
-// Or the reading for which the end waits would be taken for its cause.
+// Without this record, the reading for which the end waits would be taken for its cause.
 static void remember_cause(const sk_result_diff *self, held_result *result, sk_result_doubts doubts)
 {
     if (result->on_paper || !(doubts.evidence.heard_ms || doubts.evidence.whole_ms)) return;
@@ -409,7 +409,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool was_awaiting = result->awaits_upload;
     result->awaits_upload =
         (begins || was_late || was_awaiting) && (doubts.flags & SK_DOUBT_UPLOAD) && !self->values->gaps.protects;
-    bool was_old = result->is_old; // for a device, it begins only when that ends
+    bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
     // The present has taken it over, though by a stale reading.
@@ -431,7 +431,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (!is_reported && (begins || renews || (was_old && !result->is_old)))
         finding.cause = cause_of_beginning(self, result, doubts);
     bool is_news = finding.cause || was_late != result->is_late;
-    if (is_news && !begins && !renews) finding.time = 0; // which would renew its alarm
+    if (is_news && !begins && !renews) finding.time = 0; // a time would renew the alarm
     if (begins || renews || is_news) add_change(self, set, &finding);
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);
 }

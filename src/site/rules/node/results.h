@@ -12,13 +12,13 @@
 // Set the first two, and zero the rest.
 typedef struct sk_rule_results {
     sk_rule_backlog *backlog;
-    uint64_t for_ms; // the rule's; 0 below level 6
-    sk_ordered held; // group, hash of the name
+    uint64_t for_ms; // the rule's FOR; 0 below level 6
+    sk_ordered held; // the results, keyed by group and hash of the name
     uint64_t evaluations;
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches
     // What the trials give (values.h), with the keys of `held`.
     sk_ordered filled, fresh, resumed, recent; // in the evaluation under way
-    sk_ordered filled_before;                  // in each group's last
+    sk_ordered filled_before;                  // `filled` of each group's last evaluation
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
@@ -33,7 +33,7 @@ typedef struct sk_result_diff {
     sk_look *look;
     sk_moment moment;
     bool is_past;    // the moment says nothing of the present
-    unsigned trials; // that have run, and whose results had no clashes
+    unsigned trials; // a bit for each trial that has run without clashes
 
     sk_buffer clashes; // see promql/clashes.h
     bool is_cut;       // a result has found no room

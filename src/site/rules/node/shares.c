@@ -28,7 +28,7 @@ static bool is_protected(const sk_rule_share *share, uint64_t bytes)
     return share->reads_all_keys && is_precious(share, bytes);
 }
 
-// Adds one if there is none. It is valid until the next call.
+// Adds a tally if the user has none. The pointer is valid until the next call.
 static user_tally *tally_of(sk_buffer *tallies, uint32_t user)
 {
     size_t count = tallies->size / sizeof(user_tally), at = 0;
@@ -62,7 +62,7 @@ sk_rule_share *sk_rule_shares_loser(const sk_rule_shares *shares, uint64_t max)
     sk_buffer tallies = {0};
     if (shares->bytes <= max) return NULL;
     tally_users(shares, &tallies);
-    // Of equals the latest goes.
+    // Among equal shares, the latest gives way.
     for (sk_list *at = shares->holders.previous; at != &shares->holders; at = at->previous) {
         sk_rule_share *share = SK_CONTAINER(at, sk_rule_share, link);
         if (!loser || goes_before(&tallies, share, loser)) loser = share;

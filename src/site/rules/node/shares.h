@@ -14,7 +14,7 @@
 enum { SK_SHARE_SMALL = 64 * 1024 };
 
 typedef struct sk_rule_share {
-    sk_list link; // while it has bytes
+    sk_list link; // in `holders` while the share has bytes
     uint64_t bytes;
     uint32_t user;
     bool is_critical, reads_all_keys;
@@ -28,7 +28,7 @@ typedef struct sk_rule_shares {
 
 void sk_rule_shares_set(sk_rule_shares *shares, sk_rule_share *share, uint64_t bytes);
 sk_rule_share *sk_rule_shares_loser(const sk_rule_shares *shares, uint64_t max); // NULL: all fit
-// Of a share that has no bytes. True: it can have that many, and only others would give way.
+// Whether a share that has no bytes yet can have `bytes`, so that only others would give way.
 bool sk_rule_shares_admit(const sk_rule_shares *shares, const sk_rule_share *share, uint64_t bytes, uint64_t max);
 
 #endif

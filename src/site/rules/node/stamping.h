@@ -13,7 +13,7 @@
 
 // The input has just got a sample with this time.
 void sk_stamping_hear(const sk_space *space, sk_watched_input *input, uint64_t time);
-// Those of the input's series, now. `keyspace` has it.
+// Returns the present late runs of the input's series, which is in `keyspace`.
 sk_late_runs sk_stamping_runs(const sk_space *space, const sk_watched_input *input, const sk_keyspace *keyspace);
 // Before the input is judged, for the readings of which no journal has told. `keyspace` has its series, or is NULL.
 void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk_keyspace *keyspace,

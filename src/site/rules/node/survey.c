@@ -19,7 +19,7 @@ typedef struct surveyed_space {
 
 typedef struct selector_tally {
     bool has_series, has_live_series;
-    bool has_partner; // one of them pairs with a series of the selector before
+    bool has_partner; // one of its series pairs with a series of the selector before
 } selector_tally;
 
 struct sk_input_survey {
@@ -32,9 +32,9 @@ struct sk_input_survey {
     surveyed_space *held; // the source's spaces
     size_t held_count;
     bool knows_rule, skips_copies;
-    uint64_t rule; // its id, once it is known
+    uint64_t rule; // the rule's id, once it is known
 
-    size_t at; // the selector
+    size_t at; // the index of the current selector
     bool is_searching;
     selector_tally *tallies;
     sk_ordered join_keys; // selector, hash of the labels by which its join pairs a series
@@ -143,7 +143,7 @@ static void name_label(void *context, sk_slice label)
 sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *condition, sk_buffer *why)
 {
     const sk_space *space = look->space;
-    // Else it would see no series, and all its alarms would seem to be over.
+    // Without its user the rule would see no series, and all its alarms would seem to be over.
     if (look->user != SK_USER_NODE && !user_of(space, look->user)) {
         sk_buffer_append_text(why, "its user is gone: RULE CREATE it again");
         return NULL;

@@ -11,7 +11,7 @@ typedef struct sk_input_survey sk_input_survey;
 
 bool sk_input_survey_covers(const sk_space *own, const sk_space *space); // a query of the first reads the second
 bool sk_input_survey_can_open(const sk_space *space);                    // none of its spaces is half loaded
-bool sk_input_survey_has_other_spaces(const sk_space *space);            // whose readings wake no rule
+bool sk_input_survey_has_other_spaces(const sk_space *space);            // readings of other spaces wake no rule
 // It borrows `look` and `condition`. NULL: `why` has gained a sentence.
 sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *condition, sk_buffer *why);
 bool sk_input_survey_loses_space(const sk_input_survey *survey); // it must be closed in this turn
@@ -25,7 +25,7 @@ typedef struct sk_surveyed {
 enum sk_input_survey_step { SK_SURVEY_PASSES, SK_SURVEY_FINDS, SK_SURVEY_ENDS };
 // What it finds is valid until the next step. At its end it complains of a query that can never hold.
 enum sk_input_survey_step sk_input_survey_step(sk_input_survey *survey, const sk_rule *rule, sk_surveyed *out);
-void sk_input_survey_end(sk_input_survey *survey, const sk_rule *rule); // at once, for who wants only the history
+void sk_input_survey_end(sk_input_survey *survey, const sk_rule *rule); // ends early, if only the history is needed
 sk_promql_source *sk_input_survey_history(sk_input_survey *survey); // after its end: the series that are not retired
 
 #endif

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/list.h"
 
-enum { OVERHEAD_BYTES = 88 }; // its head, its entry and the allocator's
+enum { OVERHEAD_BYTES = 88 }; // a text's header, its map entry and the allocator's overhead
 
 typedef struct shared_text {
     uint64_t hash;
@@ -17,7 +17,7 @@ static sk_ordered_key key_of(const shared_text *text)
     return SK_ORDERED_KEY(text->hash, (uintptr_t)text, 0);
 }
 
-// NULL: there is none.
+// Returns NULL if no such text is held.
 static shared_text *find(const sk_input_texts *texts, uint64_t hash, sk_slice key, sk_slice labels)
 {
     shared_text *text;

@@ -6,8 +6,8 @@
 
 // Zeroed, it is empty. It must not be moved, and frees all with its last text.
 typedef struct sk_input_texts {
-    sk_ordered all; // hash, address
-    uint64_t bytes; // about what they take
+    sk_ordered all; // the texts, keyed by hash and address
+    uint64_t bytes; // roughly the memory that the texts take
 } sk_input_texts;
 
 // Returns a copy of the key, which the labels follow. If `texts` is NULL, that is not shared.

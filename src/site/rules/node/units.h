@@ -16,8 +16,8 @@ enum sk_limit_kind sk_limit_of_selector(const sk_expr *query, const sk_expr *sel
 // It begins zeroed.
 typedef struct sk_unit_check {
     size_t selector;
-    uint32_t code;       // of its first series that has a unit; 0: none has yet
-    sk_buffer unit, key; // of that series
+    uint32_t code;       // the unit code of the selector's first series with a unit; 0: none yet
+    sk_buffer unit, key; // that series' unit and key
     sk_buffer complaint; // empty: no units differ
 } sk_unit_check;
 

@@ -15,7 +15,7 @@ typedef struct sk_unjudged {
 
 // At the end of each survey. Returns what the next one has to judge.
 sk_unjudged sk_unjudged_after(sk_look *look, bool was_first);
-// For each input that a survey finds. `has_result` is of its group.
+// Call this for each input that a survey finds. `has_result` says whether the input's group has a result.
 void sk_unjudged_follow(sk_unjudged unjudged, sk_look *look, sk_watched_input *input, bool has_result,
                         sk_ordered *moments);
 void sk_unjudged_note_end(sk_look *look, sk_moment moment); // before the finding that ends a result

@@ -173,7 +173,7 @@ static void note_gap(const sk_rule_values *self, const sk_watched_input *input, 
     if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;
 }
 
-// It was not overdue when the site went dark, and has not had its hold since the return.
+// Whether the input was not overdue when the site went dark, and has not had its hold since the return.
 static bool is_cut_off(const sk_look *look, const sk_watched_input *input)
 {
     const sk_input_verdict *verdict = &input->verdict;

@@ -12,22 +12,22 @@
 enum sk_values_trial {
     SK_TRIAL_NONE,
     SK_TRIAL_FILLED,      // each missing input has its last valid value
-    SK_TRIAL_FRESH,       // those with old readings are left out
-    SK_TRIAL_RESUMED = 4, // so are the readings before the gap of G7
-    SK_TRIAL_RECENT = 8,  // so is all that is outdated (state/outdated.h)
+    SK_TRIAL_FRESH,       // inputs with old readings are left out
+    SK_TRIAL_RESUMED = 4, // the readings before the gap of G7 are left out
+    SK_TRIAL_RECENT = 8,  // all that is outdated is left out (state/outdated.h)
     SK_TRIALS_ALL = 15
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
 typedef struct sk_rule_values {
-    sk_promql_source base; // first
+    sk_promql_source base; // must be the first member
     const sk_condition *condition;
     const sk_rule_inputs *inputs;
     sk_rule_gaps gaps;
     bool is_lasting; // a value that has run out still counts
     bool replays;    // the moment is a step of a backlog (backlog.h)
     enum sk_values_trial trial;
-    unsigned trials; // those that would change the values
+    unsigned trials; // a bit for each trial that would change the values
 
     sk_buffer known;   // the group's values, by selector
     sk_ordered doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
@@ -38,9 +38,9 @@ typedef struct sk_rule_values {
     int64_t back_ms;   // in SK_TRIAL_RECENT, `history` begins then
     bool is_abandoned; // the group has lost all its inputs, so that its site is not known
 
-    size_t selector, at;            // of the search under way
+    size_t selector, at;            // the position of the search under way
     const sk_promql_sample *opened; // NULL: the open series is one of `history`
-    int64_t read_from;              // of that
+    int64_t read_from;              // the open series' samples before this time are left out
 } sk_rule_values;
 
 // Takes the group's values at the moment. `history` may be NULL for a momentary condition.
@@ -50,9 +50,9 @@ void sk_rule_values_clear(sk_rule_values *values);
 
 // What is wrong with the inputs behind a result.
 typedef struct sk_result_doubts {
-    uint64_t overdue_since_ms; // 0: none is overdue
-    uint64_t renewed_ms;       // when one has last reported a danger that may be a new one; 0: none has
-    uint64_t renewal;          // of that input
+    uint64_t overdue_since_ms; // 0: no input is overdue
+    uint64_t renewed_ms;       // when an input last reported a danger that may be new; 0: none has
+    uint64_t renewal;          // that input's `renewal`
     sk_evidence evidence;
     enum {
         SK_DOUBT_MISSING = 1,
@@ -60,16 +60,16 @@ typedef struct sk_result_doubts {
         SK_DOUBT_STALE = 4,
         SK_DOUBT_LIVE = 8,          // from here on only for a rule that switches: some input still gives an answer
         SK_DOUBT_PRESENT = 16,      // some input is not even missing
-        SK_DOUBT_UNFILLED = 32,     // no last value can stand for some input that is
-        SK_DOUBT_GONE = 64,         // in this look, one has gone missing
-        SK_DOUBT_BACK = 128,        // or has come back
-        SK_DOUBT_CORRECTED = 256,   // or has got another offset or scale
+        SK_DOUBT_UNFILLED = 32,     // some missing input has no last value to stand for it
+        SK_DOUBT_GONE = 64,         // an input has gone missing in this look
+        SK_DOUBT_BACK = 128,        // an input has come back in this look
+        SK_DOUBT_CORRECTED = 256,   // an input has got another offset or scale in this look
         SK_DOUBT_FRESH = 512,       // some input is present, and not stale
         SK_DOUBT_REPLAYED = 1024,   // for any rule: the step of a backlog is for some input
-        SK_DOUBT_BACKLOG = 2048,    // likewise: the backlog of one goes on
-        SK_DOUBT_CLOCK = 4096,      // likewise: the reading of one may be a stray (state/device_clock.h)
-        SK_DOUBT_UPLOAD = 8192,     // for a rule that switches: G6 of gaps.h applies to one
-        SK_DOUBT_OUTDATED = 16384,  // likewise: one is outdated
+        SK_DOUBT_BACKLOG = 2048,    // for any rule: an input's backlog goes on
+        SK_DOUBT_CLOCK = 4096,      // for any rule: an input's reading may be a stray (state/device_clock.h)
+        SK_DOUBT_UPLOAD = 8192,     // for a rule that switches: G6 of gaps.h applies to an input
+        SK_DOUBT_OUTDATED = 16384,  // for a rule that switches: an input is outdated
         SK_DOUBT_UNORDERED = 32768, // as STALE, but its end may stop a device (site/series/state/restamp.h)
     } flags;
 } sk_result_doubts;

@@ -17,7 +17,7 @@
 // These decide outcomes.
 enum {
     AHEAD_MS = 1000,          // a node's stamp may be so far ahead of its entry
-    ENTRIES_MAX = 100 * 1000, // that one confirmation looks at, in all streams
+    ENTRIES_MAX = 100 * 1000, // the most entries that one confirmation looks at, in all streams
     FIELDS_MAX = 32,
 };
 enum { RULE = 0, KIND = 2, SERIES = 4, TIME = 6, FIELDS_MIN = 10 }; // where every event has these names
@@ -48,7 +48,7 @@ bool sk_event_ids_are_ahead(const sk_keyspace *keyspace, sk_slice stream, uint64
     return sk_stream_get_head(find_stream(keyspace, stream)).last.ms > now_ms + SK_STEP_MIN_MS;
 }
 
-// `series` is that from whose readings the time was taken. It is empty if the time is the site's. False: it stays.
+// The time was taken from the readings of `series`, or from the site if that is empty. False: the time stays.
 static bool move(const confirmation *self, sk_slice series, uint64_t *time_ms)
 {
     const sk_outage *outage = self->outage;
@@ -110,7 +110,7 @@ static bool read_time(sk_slice text, uint64_t *out)
     return true;
 }
 
-// False: it is no event. Any program may add to the stream.
+// Returns false if the entry is no event. Any program may add to the stream.
 static bool read_event(sk_stream_id id, sk_slice bytes, stored_event *out)
 {
     const sk_slice *fields = out->fields;
@@ -126,7 +126,7 @@ static bool read_event(sk_stream_id id, sk_slice bytes, stored_event *out)
     return read_time(fields[TIME + 1], &out->time_ms);
 }
 
-// False: it stays as it is.
+// Returns false if the event stays as it is.
 static bool correct_event(const confirmation *self, sk_stream_id id, stored_event *event, sk_buffer *out)
 {
     char time[24], at[24];

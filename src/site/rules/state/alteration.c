@@ -30,7 +30,7 @@ static const struct known_option { const char *word; uint8_t place, arity; } kno
     {"say", 14, 1},    {"maxlen", 15, 1},      {"call", 16, 1},     {"publish", 17, 1}, {"desire", 18, 3},
     {"keys", 19, 1},   {"unknown", 20, 1},     {"valid", 21, 2}};
 // clang-format on
-enum { SOURCE_PLACE = 0, KNOWN_PLACES = 22 }; // those of options.def follow
+enum { SOURCE_PLACE = 0, KNOWN_PLACES = 22 }; // the places of options.def follow
 
 static const struct known_option *find_known(sk_slice word)
 {

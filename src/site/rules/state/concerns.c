@@ -18,10 +18,10 @@ typedef struct concern_walk {
     const sk_rule *rule;
     sk_concern_visitor *visit;
     void *context;
-    sk_slice gateway;    // not empty: only it, and what is behind it
+    sk_slice gateway;    // if set, only this gateway and what is behind it are visited
     sk_buffer labels;    // a set, with which a query's inputs must agree
-    bool is_result;      // it is that of a result, and not of an input
-    bool is_of_own_site; // it is not that of a copy, in a rule that keeps sites apart
+    bool is_result;      // the labels are a result's, and not an input's
+    bool is_of_own_site; // the rule keeps sites apart, and the subject is not a copy
     bool takes_retired;
 } concern_walk;
 

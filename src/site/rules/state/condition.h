@@ -18,7 +18,7 @@ typedef struct sk_label_choice {
 } sk_label_choice;
 
 bool sk_label_choice_has(const sk_label_choice *choice, sk_slice name);
-uint64_t sk_label_choice_hash(const sk_label_choice *choice, sk_slice set); // of those labels of a set
+uint64_t sk_label_choice_hash(const sk_label_choice *choice, sk_slice set); // hashes the set's chosen labels
 
 typedef struct sk_condition_selector {
     const sk_expr *expr;
@@ -27,13 +27,13 @@ typedef struct sk_condition_selector {
     bool is_renamed;          // on the way to the result, labels may be added
     bool reads_present;       // it stands for its series' present values, and not for their samples
     bool is_input;            // the rule cannot know its answer without these series
-    bool is_required;         // nor can it hold if there are none
+    bool is_required;         // the rule cannot hold without such series
     bool counts;              // a window without samples is an answer
     bool is_evidence;         // its values count, and not only whether there are any
-    const sk_expr *join;      // whose side it is, with its labels as they are; NULL: none
-    uint64_t extra_reach_ms;  // of subqueries around it
-    uint64_t look_back_ms;    // those, its own window and all offsets
-    enum sk_measure measure;  // of that time
+    const sk_expr *join;      // the join that takes it as one side, with unchanged labels; NULL: none
+    uint64_t extra_reach_ms;  // how far the subqueries around it reach back
+    uint64_t look_back_ms;    // that reach, plus its own window and all offsets
+    enum sk_measure measure;  // what the query takes from the look-back
 } sk_condition_selector;
 
 typedef struct sk_condition {
@@ -47,7 +47,7 @@ typedef struct sk_condition {
 
 // False: `why` has gained what is wrong. It must be deinitialised either way.
 bool sk_condition_init(sk_condition *condition, sk_slice text, sk_buffer *why);
-void sk_condition_deinit(sk_condition *condition); // also of a zeroed one
+void sk_condition_deinit(sk_condition *condition); // also accepts a zeroed condition
 
 // The longest time between two evaluations with which each reading is in a window of some, even if it or they are a
 // little late. It is at most `every_ms`.

@@ -15,7 +15,7 @@
 typedef struct parsed_pattern {
     sk_slice text;
     sk_syntax syntax;
-    const sk_expr *selector; // NULL: it is none
+    const sk_expr *selector; // NULL: the pattern is not a selector
 } parsed_pattern;
 
 static bool has_braces(sk_slice text)
@@ -76,10 +76,10 @@ typedef struct coverage_search {
     const sk_keyspace *keyspace;
     uint64_t rules[2];
     sk_silence_moment moment;
-    sk_buffer holding; // of holding_silence: those with patterns that hold at the moment
-    size_t count;      // of those
+    sk_buffer holding; // a holding_silence for each silence with a pattern that holds now
+    size_t count;      // the number of items in `holding`
     sk_slice subject;
-    sk_coverage of_sensors; // the shortest of those that were visited
+    sk_coverage of_sensors; // the shortest coverage among the visited sensors
     bool may_change;
     uint64_t work;
 } coverage_search;
@@ -176,7 +176,7 @@ typedef struct match_search {
     sk_concern_visitor *visit;
     void *context;
     parsed_pattern pattern;
-    sk_buffer hashes; // of the matches, since a query may read a series twice
+    sk_buffer hashes; // the matches' hashes, since a query may read a series twice
 } match_search;
 
 static bool note_match(void *context, sk_slice key, sk_slice labels)

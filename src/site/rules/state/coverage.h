@@ -14,8 +14,8 @@
 
 typedef struct sk_coverage {
     uint64_t until_ms;  // by the space's clock; 0: the alarm is not silent
-    sk_silence silence; // that ends then; a named shelf comes without its name
-    bool may_change;    // without any change of the silences, as when a device is given another place
+    sk_silence silence; // the silence that ends then; a named shelf comes without its name
+    bool may_change;    // coverage may change while the silences do not, as when a device is moved
     uint64_t work;
 } sk_coverage;
 

@@ -6,7 +6,7 @@
 
 enum {
     SAVED_DATE_MS = 60 * 60 * 1000, // a machine without a battery saves its date so often
-    WAIT_MAX_MS = 3 * 60 * 1000,    // for the reading that would show a sample to be a stray
+    WAIT_MAX_MS = 3 * 60 * 1000,    // the longest wait for a reading that would show a sample to be a stray
 };
 
 static bool has(const sk_device_clock *clock, uint64_t flag)
@@ -44,14 +44,14 @@ static bool keeps_pace(const sk_device_clock *clock, const sk_series_event *even
     return clock->recent.came_at && !may_renew_forecast && sk_rule_keeps_pace(clock->recent.time, event->to, passed_ms);
 }
 
-// Or a device that sends several readings at a time would be followed by its oldest.
+// Without this check, the clock of a device that sends batches would follow each batch's oldest reading.
 static bool continues_batch(const sk_device_clock *clock, uint64_t time, uint64_t clock_ms)
 {
     return has(clock, SK_DEVICE_CLOCK_PACED) && !clock->settles_at && time > clock->present &&
            time <= clock->recent.time + SK_STALE_AGE_MS && clock_ms - clock->recent.came_at < SK_RULE_PACE_MS;
 }
 
-// C5.
+// C5: whether the series had several samples in the future before this write.
 static bool had_forecast(const sk_device_clock *clock, const sk_series_event *event)
 {
     uint64_t from = sk_device_clock_now(clock, event->wall_ms) + SK_RULE_NEAR_MS, to = event->series->newest.time;
@@ -125,7 +125,7 @@ static bool may_have_machines_date(const sk_device_clock *clock)
            clock->latest_ms < clock->undoubted_ms - SAVED_DATE_MS;
 }
 
-// C6.
+// C6: whether the clock is unknown, and the burst ends well behind the guess.
 static bool has_unknown_age(const sk_device_clock *clock)
 {
     return !has(clock, SK_DEVICE_CLOCK_KNOWN) && clock->latest_ms + SK_STALE_AGE_MS < clock->undoubted_ms;
@@ -145,7 +145,7 @@ void sk_device_clock_advance(sk_device_clock *clock, uint64_t clock_ms)
     uint64_t doubts;
     if (!clock->settles_at || clock->settles_at > clock_ms) return;
     clock->settles_at = 0;
-    // Or each batch would keep pace by its oldest sample.
+    // Otherwise each batch would keep pace by its oldest sample.
     clock->recent = clock->latest;
     bool is_in_order = clock->latest.time == clock->newest;
     bool refutes_lag = has(clock, SK_DEVICE_CLOCK_DOUBTED) && clock->offset_ms < clock->latest_ms &&

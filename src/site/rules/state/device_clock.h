@@ -30,9 +30,9 @@ bool sk_rule_keeps_pace(uint64_t written, uint64_t time, uint64_t passed_ms);
 // The numbers are stored.
 enum {
     SK_DEVICE_CLOCK_KNOWN = 1,
-    SK_DEVICE_CLOCK_PACED = 2,    // C1 has shown it
-    SK_DEVICE_CLOCK_DOUBTED = 4,  // C4
-    SK_DEVICE_CLOCK_LONE = 8,     // of the doubted present
+    SK_DEVICE_CLOCK_PACED = 2,    // writes that keep pace have shown the offset (C1)
+    SK_DEVICE_CLOCK_DOUBTED = 4,  // the present reading is doubted (C4)
+    SK_DEVICE_CLOCK_LONE = 8,     // the doubted reading ends no alarm (C4)
     SK_DEVICE_CLOCK_SETTLED = 16, // a burst has given the present, and no write has come since
     SK_DEVICE_CLOCK_FORECAST = 32,
     SK_DEVICE_CLOCK_HOLDS = 64, // the series has a hold, as a forecast must
@@ -44,15 +44,15 @@ typedef struct sk_device_clock {
     int64_t offset_ms;
     int64_t undoubted_ms; // the last offset that was not doubted
     uint64_t present;     // the time of the last present reading
-    uint64_t newest;      // that of the series' newest sample, at the last write
+    uint64_t newest;      // the time of the series' newest sample, at the last write
     uint64_t interval_ms; // between the last two writes that kept pace
     sk_device_write recent;
     sk_old_writes old;
 
     uint64_t settles_at; // 0: there is no burst
     uint64_t burst_size;
-    sk_device_write latest; // of the burst
-    int64_t latest_ms;      // its offset
+    sk_device_write latest; // the burst's latest sample
+    int64_t latest_ms;      // that sample's offset
 } sk_device_clock;
 
 // A write that brings its own times. The clock has been advanced to `clock_ms`.

@@ -9,12 +9,12 @@
 #include "site/series/state/value.h"
 
 enum {
-    INTERVALS = 32,                     // show a series' rhythm
+    INTERVALS = 32,                     // so many intervals show a series' rhythm
     NEW_RHYTHM = 3,                     // so many long intervals in a row are a heartbeat, and no gaps
     REGULAR_MIN = 4,                    // fewer intervals may be alike by chance
     BURST_MS = 1000,                    // readings within this time are one report,
     BURST_PARTS = 20,                   // as are those within such a part of the look-back
-    LONG_HOLD_MS = 24 * 60 * 60 * 1000, // who declares this expects no reading while nothing changes
+    LONG_HOLD_MS = 24 * 60 * 60 * 1000, // a series with this hold sends nothing while nothing changes
     STEPS_MAX = 256,
 };
 
@@ -23,7 +23,7 @@ enum {
 typedef struct series_rhythm {
     uint64_t usual_ms; // few intervals are longer
     bool is_regular;
-    bool has_zero, has_one, has_other; // of its values
+    bool has_zero, has_one, has_other; // which values the series has had
 } series_rhythm;
 
 static int compare_intervals(const void *one, const void *other)
@@ -69,7 +69,7 @@ static bool reports_only_changes(const sk_series *series, uint64_t time, const s
     return sk_series_pace_ms(NULL, series, time, 0) == UINT64_MAX;
 }
 
-// E5.
+// E5: whether the series reports only changes, and its device is online.
 static bool may_rest(const sk_evidence_question *question)
 {
     sk_description description = sk_description_of(question->series->description);
@@ -90,7 +90,7 @@ static uint64_t earlier_of(uint64_t one, uint64_t other)
     return one && (!other || one < other) ? one : other;
 }
 
-// The longest that is no gap.
+// Returns the longest pause that is no gap.
 static uint64_t pause_of(const sk_evidence_question *question, uint64_t usual_ms)
 {
     uint64_t span_ms = question->look_back_ms;
@@ -119,7 +119,7 @@ static void note_gap(const sk_evidence_question *question, uint64_t from, uint64
     bool is_bridged =
         question->measure == SK_MEASURE_DIFFERENCE && to - from <= span_ms / 2 && !spans_seam(question, from, to);
     uint64_t whole_ms = to + reach_of(question) + 1 - (is_bridged && to - from <= 2 * slack_ms ? slack_ms : 0);
-    // E5. It was over when the device came back, however long that has rested since.
+    // E5. The gap was over when the device came back, however long the device has rested since.
     if (may_rest(question)) whole_ms = sk_min(whole_ms, question->online_ms + reach_of(question) + 1);
     if (is_bridged && from + span_ms > question->until) {
         evidence->due_ms = earlier_of(evidence->due_ms, from + span_ms); // when the older edge gets there

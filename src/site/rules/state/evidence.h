@@ -31,17 +31,17 @@
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/truth.h"
 
-enum { SK_LOOK_BACK_PARTS = 10 }; // a gap is longer than one, or a lost reading would spoil a long window
+enum { SK_LOOK_BACK_PARTS = 10 }; // a gap exceeds one part, or a lost reading would spoil a long window
 
-// Of one input, or of several. Zeroed: there is no doubt.
+// The evidence of one input, or of several. Zeroed: there is no doubt.
 typedef struct sk_evidence {
-    uint64_t heard_ms;     // the last reading of the one that has been silent longest; 0: silence means no change
-    uint64_t expected_ms;  // the next reading, of the one that is first; 0: none is
-    uint64_t due_ms;       // then a gap begins to matter, unless a reading comes first; 0: never
-    uint64_t pause_ms;     // the longest that is usual for any of them
+    uint64_t heard_ms;     // the last reading of the input that has been silent longest; 0: silence means no change
+    uint64_t expected_ms;  // when the next reading of any input is expected; 0: none is
+    uint64_t due_ms;       // when a gap begins to matter, unless a reading comes first; 0: never
+    uint64_t pause_ms;     // the longest pause that is usual for any input
     uint64_t gap_ms;       // the last reading before the recent gaps
-    uint64_t whole_ms;     // then they no longer matter; 0: there are none
-    uint64_t borne_out_ms; // a condition that still holds then does not rest on them
+    uint64_t whole_ms;     // when those gaps cease to matter; 0: there are none
+    uint64_t borne_out_ms; // a condition that still holds at this time does not rest on the gaps
     bool is_of_events;     // the readings come at no fixed pace, or only say that something has happened
 } sk_evidence;
 
@@ -53,7 +53,7 @@ typedef struct sk_evidence_question {
     uint64_t every_ms;     // from one judgement of the condition to the next
     uint64_t heard_ms;     // the arrival of the last valid reading; 0: its own time
     uint64_t online_ms;    // since then its device is known to be there, and the site to listen; 0: it is not
-    uint64_t seam_ms;      // 0: there is none
+    uint64_t seam_ms;      // the time of the seam (seam.h); 0: there is none
     bool runs_empty;       // a window without samples has no value, though the series' last one may hold
     enum sk_measure measure;
 } sk_evidence_question;

@@ -12,7 +12,7 @@
 
 void sk_alarms_inherit(sk_keyspace *keyspace); // on a key space of level 6 that no node runs
 uint64_t sk_alarms_holding(
-    const sk_keyspace *keyspace); // those of an older one stay as they are, and the owner is told
+    const sk_keyspace *keyspace); // below level 6 the alarms stay as they are, and the owner is told
 bool sk_alarm_is_inherited(const sk_keyspace *keyspace, uint64_t rule, sk_slice subject);
 
 #endif

@@ -9,8 +9,8 @@
 typedef struct sk_series_news {
     uint64_t series;                                                     // the hash of its key (index.h)
     uint64_t from, to;                                                   // the times of the samples
-    double value;                                                        // of the newest
-    enum { SK_SAMPLES_ADDED, SK_SAMPLES_LATE, SK_SAMPLES_CHANGED } kind; // the last are no readings
+    double value;                                                        // the newest sample's value
+    enum { SK_SAMPLES_ADDED, SK_SAMPLES_LATE, SK_SAMPLES_CHANGED } kind; // CHANGED samples are no readings
 } sk_series_news;
 
 void sk_rule_journal_note(sk_keyspace *keyspace, const sk_series_event *event);
@@ -18,10 +18,10 @@ void sk_rule_journal_note(sk_keyspace *keyspace, const sk_series_event *event);
 typedef struct sk_rule_journal {
     const sk_series_news *news; // borrowed until the space is written
     size_t count;
-    bool is_whole;       // else anything more may have happened, to any series
-    bool has_overflowed; // so even readings are missing
+    bool is_whole;       // false: anything more may have happened, to any series
+    bool has_overflowed; // the journal was full, so even readings are missing
 } sk_rule_journal;
 
-sk_rule_journal sk_rule_journal_take(sk_keyspace *keyspace); // and begins the next
+sk_rule_journal sk_rule_journal_take(sk_keyspace *keyspace); // also begins the next journal
 
 #endif

@@ -61,7 +61,7 @@ sk_rules_known *sk_rules_known_of(sk_keyspace *keyspace)
 
 #ifdef SK_VERIFY
 typedef struct hashing_editor {
-    sk_rule_editor editor; // first
+    sk_rule_editor editor; // must be the first member
     uint64_t hash;
 } hashing_editor;
 
@@ -103,7 +103,7 @@ void sk_rules_settle(sk_keyspace *keyspace)
     for (size_t slot = 0; known && slot < SK_KNOWN_RULES; slot++) settle(known, keyspace, slot);
 }
 
-// The first is written at once, since a new row makes the space larger.
+// A rule's first count is written at once, since a new row makes the space larger.
 void sk_rule_count_inputs(sk_keyspace *keyspace, const sk_rule *rule, uint64_t more)
 {
     sk_rules_known *known = keyspace->caches[SK_CACHE_RULES];

@@ -11,10 +11,10 @@ enum { SK_KNOWN_RULES = 8 };
 enum sk_rules_among { SK_AMONG_ALL, SK_AMONG_LISTED, SK_AMONG_WATCHERS, SK_AMONG_NONE };
 
 typedef struct sk_rules_known {
-    sk_keyspace *keyspace; // whose cache it is
+    sk_keyspace *keyspace; // the key space that this cache belongs to
     enum sk_rules_among among;
-    uint64_t depth;      // that row's number
-    uint32_t generation; // of the WATCHER rows; never 0
+    uint64_t depth;      // the number in the DEPTH row
+    uint32_t generation; // changes with the WATCHER rows; never 0
     // While the key space `is_appending`: whether the rule's count of inputs has a row, and what that lacks.
     bool counts[SK_KNOWN_RULES];
     uint64_t inputs[SK_KNOWN_RULES];
@@ -22,7 +22,7 @@ typedef struct sk_rules_known {
     sk_rule rules[SK_KNOWN_RULES]; // large, and only touched as far as they are used
 } sk_rules_known;
 
-enum sk_rules_among sk_rules_among(const sk_keyspace *keyspace); // as the table says
+enum sk_rules_among sk_rules_among(const sk_keyspace *keyspace); // reads the table, not the cache
 // Up to date until the table is written.
 sk_rules_known *sk_rules_known_of(sk_keyspace *keyspace);
 // The rule with this name, if it has this id; else NULL. Good until the next call.

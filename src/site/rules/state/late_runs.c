@@ -63,7 +63,7 @@ static void join(sk_late_run *run, const sk_late_run *other)
     run->was_deferred |= other->was_deferred;
 }
 
-// Samples between the two have been judged when they came.
+// Any samples between the run and this write were judged when they came.
 static bool continues(const sk_late_run *run, const sk_series_event *event)
 {
     sk_series_reader reader;
@@ -73,7 +73,7 @@ static bool continues(const sk_late_run *run, const sk_series_event *event)
     return !sk_series_first_from(&reader, run->to + 1, &next) || next.time >= event->from;
 }
 
-// The oldest is forgotten, unless it may be of the same upload as the next.
+// The oldest run is forgotten, unless it may belong to the same upload as the next.
 static void make_room(sk_late_runs *runs)
 {
     if (runs->list[1].number < runs->list[0].number + RUN_OPEN_MS) join(&runs->list[1], &runs->list[0]);
@@ -147,7 +147,7 @@ static void follow_clock(sk_late_runs *runs, const sk_series_event *event, uint6
     if (clock->settles_at && event->to > now_ms + SK_RULE_NEAR_MS) defer(runs, event->from, event->to);
 }
 
-// It would not be too old if the site's last leap were undone.
+// Whether the sample would be young enough if the site's last leap were undone.
 static bool may_be_young(const sk_keyspace *keyspace, const sk_series_event *event)
 {
     sk_time_period leap;

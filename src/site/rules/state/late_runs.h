@@ -17,9 +17,9 @@ enum { SK_LATE_RUNS_MAX = 4, SK_LATE_MAX_MS = 24 * 60 * 60 * 1000 }; // these de
 typedef struct sk_late_run {
     uint64_t number;   // the wall time at which it began to arrive, but greater than that of the run before
     uint64_t from, to; // the times of its samples
-    uint64_t late_ms;  // the most by which one was late
+    uint64_t late_ms;  // the greatest delay of its samples
     bool is_behind;    // it has come behind a newer sample
-    bool was_deferred; // so no journal tells of it
+    bool was_deferred; // the run was deferred, so no journal tells of it
 } sk_late_run;
 
 typedef struct sk_late_runs {
@@ -41,10 +41,10 @@ typedef struct sk_late_place {
 
 // For each write, before any rule hears of it. It decides outcomes.
 void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event);
-void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage); // so does this
-// As they are at this time of the space's clock, since settling needs no entry.
+void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage); // also decides outcomes
+// Returns the series' runs as they are at `clock_ms`, since settling needs no entry.
 sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key, uint64_t clock_ms);
-// Likewise. It is zeroed unless the time is a guess, and if the site has since stamped the `newest` sample itself.
+// The device's clock at `clock_ms`. It is zeroed if the time is no guess, or the site has since stamped `newest`.
 sk_device_clock sk_device_clock_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest, uint64_t clock_ms);
 
 // What came before a rule's definition, or during its pause, is not for it to judge.

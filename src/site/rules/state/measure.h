@@ -4,7 +4,7 @@
 
 enum sk_measure {
     SK_MEASURE_LEVEL,      // a mean or an extreme: fewer readings give about the same
-    SK_MEASURE_DIFFERENCE, // between its two edges
+    SK_MEASURE_DIFFERENCE, // the difference between the look-back's two edges
     SK_MEASURE_TOTAL       // each reading may count; also whatever is not known to be one of the others
 };
 

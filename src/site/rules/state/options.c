@@ -22,7 +22,7 @@ static size_t arity_of(const extra_option *option)
     return option->kind == FLAG ? 0 : option->kind == TIMES ? 2 : 1;
 }
 
-// False: it is not given.
+// Returns false if the option is not given.
 static bool get(const sk_rule_extras *extras, const extra_option *option, sk_rule_extra *out)
 {
     const void *member = (const char *)extras + option->offset;

@@ -33,10 +33,10 @@ const char *sk_rule_extra_at(const sk_rule_extras *extras, size_t index, sk_rule
 
 // Appends the stored form, which is empty if none is given.
 void sk_rule_extras_encode(const sk_rule_extras *extras, sk_buffer *out);
-size_t sk_rule_extras_size(const sk_rule_extras *extras);        // of that form
+size_t sk_rule_extras_size(const sk_rule_extras *extras);        // the size of the stored form
 bool sk_rule_extras_decode(sk_rule_extras *out, sk_slice bytes); // texts are borrowed
 
 size_t sk_rule_extras_count(void);
-void sk_rule_extras_reply(const sk_rule_extras *extras, sk_reply *reply); // so many pairs
+void sk_rule_extras_reply(const sk_rule_extras *extras, sk_reply *reply); // writes sk_rule_extras_count() pairs
 
 #endif

@@ -13,7 +13,7 @@
 bool sk_rule_keeps_sites_apart(const sk_rule *rule);
 // These take a series' key, or the name of a query's input or result.
 bool sk_rule_subject_is_copy(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
-// Whether it must leave the rule's device and function alone.
+// Whether the subject must leave the rule's device and function alone.
 bool sk_rule_subject_is_foreign(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
 
 #endif

@@ -22,7 +22,7 @@ void sk_outranked_put(sk_rule_editor *editor, sk_slice key, sk_outranked marks)
     sk_rule_row_put(editor, SK_RULE_ROW(OUTRANKED, .name = key), sk_slice_make(bytes, sizeof bytes), marks.newest);
 }
 
-// 0: there is none.
+// Returns 0 if there is no earlier sample.
 static uint64_t time_before(const sk_series_event *event)
 {
     sk_series_reader reader;
@@ -48,7 +48,7 @@ void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, cons
     sk_outranked_put(editor, late->key, (sk_outranked){time, outranks ? newest : marks.newest, passed});
 }
 
-// Or the readings that take the place of the removed samples would seem to be outranked.
+// Without this, the readings that take the place of the removed samples would seem to be outranked.
 void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *removing)
 {
     if (removing->to < removing->series->newest.time) return;

@@ -11,7 +11,7 @@
 
 // Times of samples. Zeroed: none is outranked.
 typedef struct sk_outranked {
-    uint64_t present; // the last of those that have come after `newest`
+    uint64_t present; // the last reading that arrived after `newest`
     uint64_t newest;
     uint64_t passed; // the last outranked one before `present`; 0: none
 } sk_outranked;

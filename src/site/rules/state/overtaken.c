@@ -13,7 +13,7 @@ void sk_rule_note_late_fill(const sk_rule_view *view, const sk_series_event *eve
     if (sk_rule_pending(view, track->next) < track->pending) track->flags |= SK_TRACK_FILLED_LATE;
 }
 
-// NaN: it has none.
+// Returns NaN if the window has no value.
 static double value_so_far(const sk_rule_view *view, uint64_t end, uint64_t *work)
 {
     double value = NAN;

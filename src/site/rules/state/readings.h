@@ -7,7 +7,7 @@
 #include "site/series/format/calibration.h"
 
 typedef struct sk_rule_readings {
-    sk_series series; // first
+    sk_series series; // must be the first member
     const sk_series *stored;
     const sk_rule *rule;
     sk_calibration calibration;

@@ -10,7 +10,7 @@
 #include "site/series/state/absences.h"
 #include "site/series/state/value.h"
 
-enum { LONG_HOLD_MS = 24 * 60 * 60 * 1000 }; // who declares this expects no reading while nothing changes
+enum { LONG_HOLD_MS = 24 * 60 * 60 * 1000 }; // a series with this hold sends nothing while nothing changes
 
 static int64_t declared_hold(const sk_rule_view *view)
 {
@@ -68,7 +68,7 @@ bool sk_rest_is_heard(const sk_rule_view *view, sk_window window)
                SK_RULE_NEVER;
 }
 
-// Of the last write. 0: the rule has seen none.
+// Returns when the last write arrived, or 0 if the rule has seen none.
 static uint64_t arrival_of(const sk_rule_view *view)
 {
     return view->track->written_at ? sk_minus(view->wall_ms, sk_minus(view->clock_ms, view->track->written_at)) : 0;

@@ -95,7 +95,7 @@ bool sk_rule_is_short(const sk_keyspace *keyspace, const sk_rule *rule)
     return sk_rule_row_exists(keyspace, SHORT_ROW(rule));
 }
 
-// It waits for some room to spare, or each few bytes that come free would cost a scan.
+// The rule waits for some room to spare, or each few bytes that come free would cost a scan.
 bool sk_rule_should_scan_again(const sk_keyspace *keyspace, const sk_rule *rule)
 {
     return sk_rule_is_short(keyspace, rule) && !sk_rule_row_exists(keyspace, SCAN_ROW(rule)) &&

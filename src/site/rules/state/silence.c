@@ -105,7 +105,7 @@ bool sk_silence_request_is_for_all(const sk_request *request)
            sk_slice_equal(request->argv[2], sk_slice_text("*"));
 }
 
-// A comment may be that word too. The options of QUIET come in pairs, except for OFF.
+// A comment may be the word COUNT too. The options of QUIET come in pairs, except for OFF.
 bool sk_silence_request_counts(const sk_request *request)
 {
     bool has_further_word = is_request(request, "alarm|quiet")
@@ -114,7 +114,7 @@ bool sk_silence_request_counts(const sk_request *request)
     return has_further_word && sk_slice_equal_nocase(request->argv[request->argc - 1], "count");
 }
 
-// ---- All of a rule ----
+// ---- All silences of a rule ----
 
 void sk_silences_write(sk_buffer *out, const sk_keyspace *keyspace, uint64_t rule)
 {

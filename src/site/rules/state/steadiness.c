@@ -5,19 +5,19 @@
 
 enum {
     SPAN_MIN_MS = 200,
-    BATCH_GAP_MS = 3000, // between the requests of one batch
+    BATCH_GAP_MS = 3000, // the longest pause between the requests of one batch
     LONG_SPAN_MS = 60 * 1000,
-    DRIFT_MAX_MS = 15 * 1000, // or after hours any two writes would agree
+    DRIFT_MAX_MS = 15 * 1000, // without this bound, any two writes hours apart would agree
 };
 
-// By how much their times are further apart than their arrivals, or less far.
+// By how much the interval between two writes' times differs from that between their arrivals.
 static uint64_t drift_ms(sk_device_write earlier, sk_device_write later)
 {
     uint64_t span_ms = later.came_at - earlier.came_at, moved_ms = later.time - earlier.time;
     return moved_ms > span_ms ? moved_ms - span_ms : span_ms - moved_ms;
 }
 
-// To one part in so many.
+// Whether the two writes keep pace to one part in `parts`.
 static bool agree(sk_device_write earlier, sk_device_write later, uint64_t parts)
 {
     if (later.time <= earlier.time || later.came_at < earlier.came_at + SPAN_MIN_MS) return false;

@@ -16,7 +16,7 @@ typedef struct sk_device_write {
 // The caller zeroes it at each write in order.
 typedef struct sk_old_writes {
     sk_device_write first;
-    uint64_t agreed_at; // when one has last agreed with the first to a sixtieth; 0: none has
+    uint64_t agreed_at; // when an old write last agreed with the first to a sixtieth; 0: none has
 } sk_old_writes;
 
 enum sk_steadiness {
@@ -25,7 +25,7 @@ enum sk_steadiness {
     SK_LONG_STEADY, // for at least a minute: three writes to a sixtieth, or the only two to a three-hundredth
 };
 
-// Of an old write. `recent` is the write before it.
+// Judges how steady an old write is. `recent` is the write before it.
 enum sk_steadiness sk_steadiness_of(sk_old_writes *old, sk_device_write recent, sk_device_write write);
 
 #endif

@@ -11,8 +11,8 @@
 
 // A truth is a set of these, and that of several subjects is their union. The empty set: they are known not to hold.
 enum {
-    SK_TRUTH_HOLDS = 1,     // by a value that is known
-    SK_TRUTH_HELD = 2,      // when its value was last known
+    SK_TRUTH_HOLDS = 1,     // the condition holds by a known value
+    SK_TRUTH_HELD = 2,      // the condition held when its value was last known
     SK_TRUTH_WAITS = 4,     // it meets the condition, but not yet for as long as FOR
     SK_TRUTH_PENDING = 8,   // there is nothing to judge, a value is missing, or old readings are coming in
     SK_TRUTH_UNKNOWN = 16,  // a value is missing, and the rule's grace for that is over
@@ -20,7 +20,7 @@ enum {
     SK_TRUTH_ACKED = 64     // UNTILACK has ended it. This alone is as good as the empty set
 };
 
-bool sk_rule_cuts_out(const sk_rule *rule);      // its first word does, by sk_word_cuts_out
+bool sk_rule_cuts_out(const sk_rule *rule);      // its first word is a cut-out, by sk_word_cuts_out
 bool sk_rule_latches(const sk_rule *rule);       // it has no second word
 bool sk_rule_rests_stopped(const sk_rule *rule); // its second word stops something
 bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical and its second does not
@@ -34,9 +34,9 @@ bool sk_rule_subject_is_dead(const sk_keyspace *keyspace, const sk_rule *rule, s
 // Why the rule's truth may differ from what it has last told. Of several, the last counts. The numbers are stored.
 enum sk_truth_cause {
     SK_BY_READING,
-    SK_BY_GAP,        // in the readings (evidence.h)
-    SK_BY_REMOVAL,    // of a series
-    SK_BY_DEFINITION, // or by a pause, an undo, a label or an offset
+    SK_BY_GAP,        // the readings have a gap (evidence.h)
+    SK_BY_REMOVAL,    // a series was removed
+    SK_BY_DEFINITION, // the definition, a label or an offset changed, or there was a pause or an undo
     SK_BY_ADDITION,   // somebody has just given the rule its device
     SK_BY_RESTORE,    // a FOR has run out on a backup's reading (inherited.h)
 };
@@ -47,7 +47,7 @@ typedef struct sk_rule_wishing {
     bool is_inherited; // it had its device below level 6
     bool is_due;       // its next step has to look
     enum sk_truth_cause cause;
-    uint32_t users_version; // by which its rights were last checked
+    uint32_t users_version; // the version of the users at the last check of the rule's rights
 } sk_rule_wishing;
 
 sk_rule_wishing sk_rule_wishing_get(const sk_keyspace *keyspace, uint64_t id);

@@ -56,7 +56,7 @@ void sk_past_note(sk_rule_step *step, sk_slice subject, sk_sample late)
                     sk_bits_of(note.first.value));
 }
 
-// Among the excursions that begin within the note. One that has no end yet is not measured.
+// Searches the excursions that begin within the note. One that has no end yet is not measured.
 static bool find_in_series(sk_rule_step *step, const sk_alarm *alarm, sk_excursion note, sk_excursion *out)
 {
     const sk_rule *rule = step->rule;
