@@ -1,7 +1,7 @@
 // Rules that read more series than their leader has memory for (site/rules/node/budget.h).
 #include "test/support/timed_node.h"
 
-#include "site/rules/node/alike.h"
+#include "site/rules/node/delta_coder.h"
 
 enum { SERIES = 200, MEMORY = 512 * 1024, FITTING = 8, TOO_MANY = 100 };
 
@@ -47,17 +47,17 @@ static void packing_loses_nothing(void **state)
 {
     enum { COUNT = 50, SIZE = 764 };
     uint8_t all[COUNT][SIZE] = {0}, one[SIZE];
-    sk_alike written = {0}, read = {0};
+    sk_delta_coder written = {0}, read = {0};
     sk_buffer bytes = {0};
     sk_prng prng;
     sk_prng_init(&prng, 1);
     for (size_t i = 0; i < COUNT; i++) {
         for (size_t k = 0; k < i; k++) all[i][sk_prng_below(&prng, SIZE)] = (uint8_t)(0x80 >> k % 8);
-        sk_alike_write(&written, all[i], SIZE, &bytes);
+        sk_delta_coder_write(&written, all[i], SIZE, &bytes);
     }
     sk_reader reader = sk_reader_make(sk_buffer_slice(&bytes));
     for (size_t i = 0; i < COUNT; i++) {
-        sk_alike_read(&read, &reader, one, SIZE);
+        sk_delta_coder_read(&read, &reader, one, SIZE);
         assert_memory_equal(one, all[i], SIZE);
     }
     sk_buffer_deinit(&bytes);

@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "site/rules/node/holes.h"
-#include "site/rules/node/alike.h"
+#include "site/rules/node/delta_coder.h"
 #include "site/rules/state/index.h"
 
 static sk_ordered_key reader_key(const sk_rule_inputs *inputs, const sk_watched_input *input)
@@ -72,9 +72,9 @@ typedef struct flat_input {
     sk_holes holes;
     uint64_t has_holes;
 } flat_input;
-_Static_assert(sizeof(flat_input) <= SK_ALIKE_SIZE_MAX, "an input can be packed");
+_Static_assert(sizeof(flat_input) <= SK_DELTA_CODER_SIZE_MAX, "an input can be packed");
 
-static void pack_input(sk_alike *last, const sk_watched_input *input, sk_buffer *out)
+static void pack_input(sk_delta_coder *last, const sk_watched_input *input, sk_buffer *out)
 {
     flat_input flat = {*input, .has_holes = input->holes != NULL};
     if (input->holes) flat.holes = *input->holes;
@@ -82,13 +82,13 @@ static void pack_input(sk_alike *last, const sk_watched_input *input, sk_buffer 
     flat.input.place = 0;
     flat.input.labels.data = NULL;
     flat.input.holes = NULL;
-    sk_alike_write(last, &flat, sizeof flat, out);
+    sk_delta_coder_write(last, &flat, sizeof flat, out);
 }
 
-static sk_watched_input *unpack_input(sk_alike *last, sk_reader *reader)
+static sk_watched_input *unpack_input(sk_delta_coder *last, sk_reader *reader)
 {
     flat_input flat;
-    sk_alike_read(last, reader, &flat, sizeof flat);
+    sk_delta_coder_read(last, reader, &flat, sizeof flat);
     sk_watched_input *input = sk_alloc(sizeof *input);
     *input = flat.input;
     input->labels.data = input->key.data + input->key.size;
@@ -99,7 +99,7 @@ static sk_watched_input *unpack_input(sk_alike *last, sk_reader *reader)
 // Packed inputs go on holding their texts.
 static void remove_all(sk_rule_inputs *inputs, bool packs)
 {
-    sk_alike last = {0};
+    sk_delta_coder last = {0};
     sk_tree_cursor cursor;
     sk_ordered_seek(&inputs->by_group, (sk_ordered_key){0}, &cursor);
     for (sk_watched_input *input; sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *));) {
@@ -114,7 +114,7 @@ static void remove_all(sk_rule_inputs *inputs, bool packs)
 
 void sk_inputs_clear(sk_rule_inputs *inputs)
 {
-    sk_alike last = {0};
+    sk_delta_coder last = {0};
     for (sk_reader reader = sk_reader_make(sk_buffer_slice(&inputs->packed)); sk_reader_left(&reader);) {
         sk_watched_input *input = unpack_input(&last, &reader);
         sk_input_texts_release(inputs->texts, input->key.data);
@@ -146,7 +146,7 @@ void sk_inputs_pack(sk_rule_inputs *inputs)
 
 void sk_inputs_unpack(sk_rule_inputs *inputs)
 {
-    sk_alike last = {0};
+    sk_delta_coder last = {0};
     for (sk_reader reader = sk_reader_make(sk_buffer_slice(&inputs->packed)); sk_reader_left(&reader);) {
         sk_watched_input *input = unpack_input(&last, &reader);
         add(inputs, input, input->due);

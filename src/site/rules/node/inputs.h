@@ -2,7 +2,7 @@
 // is judged alone, when it has a reading or when its value runs out.
 //
 // Invariant: an input is in `readers` and in `by_group`, and in `by_due` unless it is never due. While a rule's inputs are
-// *packed* (alike.h) they are in none of these, and can only be unpacked or cleared.
+// *packed* (delta_coder.h) they are in none of these, and can only be unpacked or cleared.
 #ifndef SK_SITE_RULES_NODE_INPUTS_H
 #define SK_SITE_RULES_NODE_INPUTS_H
 

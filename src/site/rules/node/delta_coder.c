@@ -1,15 +1,15 @@
-#include "site/rules/node/alike.h"
+#include "site/rules/node/delta_coder.h"
 
 #include "base/assert.h"
 
-void sk_alike_write(sk_alike *last, const void *record, size_t size, sk_buffer *out)
+void sk_delta_coder_write(sk_delta_coder *last, const void *record, size_t size, sk_buffer *out)
 {
-    sk_alike next = {0};
+    sk_delta_coder next = {0};
     SK_ASSERT(size <= sizeof next.words);
     memcpy(next.words, record, size);
     for (size_t row = 0; row * sizeof *last->words < size; row++) {
         uint32_t changed = 0;
-        for (size_t i = 0; i < SK_ALIKE_ROW_WORDS; i++)
+        for (size_t i = 0; i < SK_DELTA_CODER_ROW_WORDS; i++)
             changed |= (uint32_t)(next.words[row][i] != last->words[row][i]) << i;
         sk_write_varint(out, changed ^ last->changed[row]);
         last->changed[row] = changed;
@@ -21,7 +21,7 @@ void sk_alike_write(sk_alike *last, const void *record, size_t size, sk_buffer *
     memcpy(last->words, next.words, sizeof last->words);
 }
 
-void sk_alike_read(sk_alike *last, sk_reader *reader, void *out, size_t size)
+void sk_delta_coder_read(sk_delta_coder *last, sk_reader *reader, void *out, size_t size)
 {
     for (size_t row = 0; row * sizeof *last->words < size; row++) {
         uint32_t changed = last->changed[row] ^= (uint32_t)sk_read_varint(reader);
