@@ -479,6 +479,26 @@ static void a_full_window_is_busy_and_recovers(void **state)
     cluster_close(c);
 }
 
+static void small_writes_do_not_starve_one_as_large_as_the_window(void **state)
+{
+    (void)state;
+    cluster *c = cluster_new_idle(3, 1);
+    c->latency = 0;
+    c->limits.window_bytes_max = 400;
+    cluster_start_all(c);
+    cluster_make_leader(c, 1);
+    cluster_run(c, SK_S);
+    c->latency = 5 * SK_MS;
+    char large[401] = {0};
+    memset(large, 'x', sizeof large - 1);
+    cluster_submit(c, 1, "small");
+    uint64_t first = cluster_submit(c, 1, large), second = cluster_submit(c, 1, large);
+    assert_int_equal(c->ends[second].why, SK_EBUSY);
+    cluster_run(c, SK_S);
+    assert_int_equal(c->ends[first].kind, END_APPLIED);
+    cluster_close(c);
+}
+
 // A follower that can hold little takes a part of each message: the rest is to follow at once, not when patience ends.
 static void a_small_window_is_filled_as_fast_as_it_empties(void **state)
 {
@@ -655,6 +675,7 @@ int main(void)
         cmocka_unit_test(a_slow_line_is_not_flooded_with_repeats),
         cmocka_unit_test(too_many_pending_are_refused_as_busy),
         cmocka_unit_test(a_full_window_is_busy_and_recovers),
+        cmocka_unit_test(small_writes_do_not_starve_one_as_large_as_the_window),
         cmocka_unit_test(a_small_window_is_filled_as_fast_as_it_empties),
         cmocka_unit_test(bytes_from_outside_are_never_believed),
         cmocka_unit_test(an_idle_cluster_is_quiet_and_an_active_one_is_not),

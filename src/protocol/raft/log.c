@@ -274,7 +274,7 @@ bool sk_raft_log_make_room(sk_raft_log *log, uint64_t applied, size_t size)
         index++;
     }
     if (gone) evict(log, gone);
-    return !log->window.count || log->bytes + more <= log->bytes_max;
+    return log->bytes <= log->bytes_max / 2 || log->bytes + more <= log->bytes_max;
 }
 
 void sk_raft_log_trim(sk_raft_log *log, uint64_t upto, size_t bytes)

@@ -86,7 +86,7 @@ void sk_raft_log_truncate(sk_raft_log *log, uint64_t index);
 // Records up to `record` are on disk.
 void sk_raft_log_durable(sk_raft_log *log, uint64_t record);
 // Evicts old entries until `size` more bytes fit. Only durable entries that are applied or have no waiting request can
-// go. False if that is not enough; an empty window always has room.
+// go. False if that is not enough. A half-empty window takes any size, since under steady writes it is never empty.
 bool sk_raft_log_make_room(sk_raft_log *log, uint64_t applied, size_t size);
 // Evicts old entries until at most `bytes` are left, but none above `upto`, which must be durable and applied.
 void sk_raft_log_trim(sk_raft_log *log, uint64_t upto, size_t bytes);
