@@ -90,6 +90,7 @@ typedef struct sim_operation {
     sk_ns arrived;          // when `before` was taken
     sk_ns cut;              // when its node crashed without having it on disk; 0: never
     bool disk_busy;         // its node's disk was busy when the reply left
+    bool loading;           // that busy disk was taking a peer's large state
     bool quiet;             // part of the audit, when all nodes have converged
     uint64_t wall_ms;       // the true time of day, when its reply left; LEND: when it was asked for
     bool unseated;          // its node was waiting for its seat, or for the catalogue that it had lost

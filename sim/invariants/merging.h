@@ -36,6 +36,8 @@ bool sim_merging_founded(const sim_merging *merging, char *why, size_t size);
 bool sim_merging_converged(const sim_world *world, char *why, size_t size);
 // Does the replica consider all its peers disconnected?
 bool sim_merging_alone(const sim_merging *merging, const sim_computer *computer);
+// Is the node merging a peer's large state in slices (docs/internals/causal.md)?
+bool sim_merging_is_loading(const sim_computer *computer);
 // Does the node know the space's prefix, and has its directory the seat there?
 bool sim_merging_is_seated(const sim_computer *computer);
 // Its node in its present life; 0: its space is not there.
