@@ -306,7 +306,7 @@ def main():
     if "--skip-quick" in options:
         tests = [test for test in tests if not is_same_in_all(test)]
     if "--ci" in options:
-        tests = [*checks_of_ci(), *tests] + ([Test(BARE, [], ["script/bare"], limit_s=3600)] if is_bare else [])
+        tests = [*checks_of_ci(), *tests] + ([Test(BARE, [], ["script/bare", "--demo"], limit_s=3600)] if is_bare else [])
     if not tests:
         print(f"no test is called {' or '.join(wanted)}; script/test --list shows them", file=sys.stderr)
         return 64
