@@ -523,8 +523,8 @@ static bool is_excused(const sim_swarm *swarm, const sim_computer *computer, con
 {
     bool unknown = answer->kind == SIM_ANSWER_UNKNOWN;
     bool crowded = swarm->client_count * swarm->pipeline_max > swarm->limits.pending_max;
-    return op->unseated || (op->disk_busy && (unknown || answer->late || op->loading)) || (crowded && answer->late) ||
-           (computer->restored && unknown);
+    return op->unseated || (op->disk_busy && (unknown || answer->late || (answer->loading && op->loading))) ||
+           (crowded && answer->late) || (computer->restored && unknown);
 }
 
 // A mergeable space needs no peers, so a healthy node must answer.

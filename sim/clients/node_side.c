@@ -24,7 +24,7 @@ static void note_views(sim_clients *clients, const sim_connection *connection, b
             op->after = op->before || op->unseated ? view : 0;
             op->wall_ms = sim_world_wall_ms(clients->world);
             op->disk_busy |= sim_disk_under_way(computer->drive) > 0;
-            op->loading |= op->disk_busy && sim_merging_is_loading(computer);
+            op->loading |= sim_disk_under_way(computer->drive) > 0 && sim_merging_is_loading(computer);
             if (alone && !sim_request_reads(op->kind)) sim_world_reach(clients->world, SIM_SOMETIMES_ANSWERED_ALONE);
         } else if (!op->before) {
             // If it arrived before the space was open, it may have run by now.

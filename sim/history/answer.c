@@ -29,9 +29,8 @@ static void judge_error(sim_answer *out)
         if (begins(out->text, refused[i])) out->kind = SIM_ANSWER_REFUSED;
     }
     out->late = begins(out->text, "TRYAGAIN this node did not come to it");
-    if (out->late) out->kind = SIM_ANSWER_DOWN;
-    if (begins(out->text, "LOADING this node is taking over the state of another: certainly"))
-        out->kind = SIM_ANSWER_DOWN;
+    out->loading = begins(out->text, "LOADING this node is taking over the state of another: certainly");
+    if (out->late || out->loading) out->kind = SIM_ANSWER_DOWN;
 }
 
 // Parses an array's items. On entry `*used` is the size of its header line.

@@ -22,7 +22,8 @@ typedef struct sim_answer {
     enum sim_answer_kind kind;
     sk_slice text; // borrowed
     int64_t number;
-    bool late; // the request timed out in this node's queue
+    bool late;    // the request timed out in this node's queue
+    bool loading; // it timed out behind a peer's state
 } sim_answer;
 
 // 1 and `*used`, 0: more is needed, -1: not a reply.

@@ -296,11 +296,22 @@ bool sim_merging_alone(const sim_merging *merging, const sim_computer *computer)
     return true;
 }
 
+static sk_space_facts workload_space(const sim_computer *computer)
+{
+    for (size_t i = 0; computer->node && i < sk_node_space_count(computer->node); i++) {
+        sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
+        if (sk_slice_equal(facts.prefix, sk_slice_text(SIM_MERGING_PREFIX))) return facts;
+    }
+    return (sk_space_facts){0};
+}
+
 bool sim_merging_is_loading(const sim_computer *computer)
 {
-    for (size_t i = 0; i < sk_node_space_count(computer->node); i++) {
-        sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
-        if (sk_slice_equal(facts.prefix, sk_slice_text(SIM_MERGING_PREFIX))) return facts.status.loading;
+    enum { LARGE_STATE_BYTES = 256 * 1024 };
+    const sim_world *world = computer->world;
+    if (!workload_space(computer).status.loading) return false;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        if (workload_space(&world->computers[id]).bytes > LARGE_STATE_BYTES) return true;
     }
     return false;
 }
