@@ -319,11 +319,7 @@ bool sim_merging_is_loading(const sim_computer *computer)
 bool sim_merging_is_seated(const sim_computer *computer)
 {
     if (!computer->node->users.known) return false; // a new directory serves nothing before that
-    for (size_t i = 0; i < sk_node_space_count(computer->node); i++) {
-        sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
-        if (sk_slice_equal(facts.prefix, sk_slice_text(SIM_MERGING_PREFIX))) return facts.status.seated;
-    }
-    return false;
+    return workload_space(computer).status.seated;
 }
 
 sk_actor sim_merging_actor(const sim_computer *computer)
