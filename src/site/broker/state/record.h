@@ -59,7 +59,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_FALLBACK = 12,   // batch                                 its records
     SK_MQTT_STEP_SAVE = 13,       // stamp                                 message    retained at QoS 0
     SK_MQTT_STEP_SAVED = 14,      //                                                  ends a run of those
-    SK_MQTT_STEP_PRESENCE = 15,   // notice                       device              extension.h
+    SK_MQTT_STEP_PRESENCE = 15,   // notice            number     device              extension.h
     SK_MQTT_STEP_ENROL = 16,      //                              device   two hashes
     SK_MQTT_STEP_MERGED = 20,     // heard             number     origin   message    of a mergeable space; moved.h
     SK_MQTT_STEP_RESTATE = 21,    //                                       message    that such a topic retains

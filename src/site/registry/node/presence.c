@@ -1,15 +1,19 @@
 #include "site/registry/node/presence.h"
 
 #include "base/level.h"
+#include "base/numbers.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/registry/node/deadlines.h"
 #include "site/registry/state/apply.h"
+#include "site/registry/state/silence.h"
 
 enum { LOOKS_A_TURN = 256, GARBAGE_A_TURN = 1024 };
 
 static const sk_ns grace = SK_PRESENCE_GRACE_MS * SK_MS;
 static const sk_ns awake_max = 10 * SK_S; // a sleeper that talks for longer is online
+// A shorter silence is not worth a write: after a start, and after a sign of life.
+static const sk_ns unheard_min = 60 * SK_S, missed_min = 3600 * SK_S;
 
 // Times are the node's; 0: never.
 typedef struct note {
@@ -17,8 +21,12 @@ typedef struct note {
     sk_ns left;      // its connection here has ended, and that is not logged yet
     sk_ns heard;     // of a sleeper
     sk_ns listening; // since it has known it to be asleep
-    uint64_t clean_disconnect;
+    sk_ns saved;     // its silence was last due to be saved
+    sk_ns learned;   // the saved silence became `silence_ms`
+    uint64_t silence_ms;
     uint64_t seen_ms;
+    uint32_t clean_disconnect;
+    uint32_t was_asleep; // before this node began to listen
 } note;
 
 // ---- Notes ----
@@ -142,19 +150,57 @@ static bool is_oldest(const sk_devices *devices)
            first.number == devices->attachment;
 }
 
+static sk_ns silent_since(const note *kept)
+{
+    return kept->heard > kept->listening ? kept->heard : kept->listening;
+}
+
+// A node that has not heard the device goes on from the saved silence.
+static sk_ns silence_of(const note *kept, sk_ns now)
+{
+    sk_ns own = now - silent_since(kept), total = kept->silence_ms * SK_MS + (now - kept->learned);
+    return !kept->heard && total > own ? total : own;
+}
+
+// Each save waits until the node has listened for a quarter longer, so they are few, and a cut loses a fifth at most.
+static sk_ns next_save(const note *kept, sk_ns every)
+{
+    sk_ns since = silent_since(kept), missed = every * 5 / 4;
+    if (kept->saved > since) return kept->saved + (kept->saved - since) / 4;
+    if (kept->was_asleep && !kept->heard) return since + unheard_min;
+    return since + (missed > missed_min ? missed : missed_min);
+}
+
+static void log_silence(sk_devices *devices, sk_slice id, sk_ns silence)
+{
+    if (devices->broker->env->level < SK_LEVEL_6) return;
+    sk_mqtt_log_add(devices->broker,
+                    SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_SILENT, .number = silence / SK_MS, .name = id));
+}
+
 static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_presence presence, sk_ns every, note *kept)
 {
     sk_ns now = devices->broker->env->now;
     if (presence.state != SK_PRESENCE_SLEEPING) return SK_NEVER;
-    if (!kept->listening) kept->listening = now;
-    sk_ns overdue = (kept->heard > kept->listening ? kept->heard : kept->listening) + every * 5 / 2;
-    if (now < overdue && !kept->heard && devices->broker->env->level >= SK_LEVEL_6) {
-        uint64_t left_ms = devices->wait_left_ms(devices->broker, id, every / SK_MS, (now - kept->listening) / SK_MS);
-        if (left_ms < (overdue - now) / SK_MS) overdue = now + left_ms * SK_MS;
+    uint64_t saved_ms = sk_saved_silence_ms(devices->broker->keyspace, id);
+    if (!kept->listening || saved_ms != kept->silence_ms) kept->learned = now;
+    kept->silence_ms = saved_ms;
+    if (!kept->listening) {
+        kept->listening = now;
+        kept->was_asleep = devices->scanning;
     }
-    if (now < overdue) return overdue;
-    if (is_oldest(devices)) log_notice(devices, id, SK_DEVICE_OVERDUE);
-    return now + grace;
+    if (saved_ms && kept->heard && now < kept->heard + every) log_silence(devices, id, 0);
+
+    sk_ns silence = silence_of(kept, now), left = sk_minus(every * 5 / 2, silence);
+    if (!left) {
+        if (is_oldest(devices)) log_notice(devices, id, SK_DEVICE_OVERDUE);
+        return now + grace;
+    }
+    if (now >= next_save(kept, every)) {
+        kept->saved = now;
+        if (is_oldest(devices)) log_silence(devices, id, silence);
+    }
+    return sk_earlier(now + left, next_save(kept, every));
 }
 
 static void look(sk_devices *devices, sk_slice id)

@@ -6,9 +6,12 @@
 //     it ends, and none follows for 3 s       offline after a clean disconnect, else lost
 //
 // A device with EVERY *sleeps* between short connections. Those are signs of life, which go to the other nodes on the
-// direct lane and are never logged. The oldest attached node logs that it is lost after 2.5 periods without one,
-// counted from when that node began to listen, or sooner if the silence began before that (sk_sleeper_wait). A node that
-// has had one within 2 periods objects.
+// direct lane and are never logged. The oldest attached node logs that it is lost after 2.5 periods without one. A
+// node that has had one within 2 periods objects.
+//
+// The wait outlasts restarts (state/silence.h). The oldest node saves it now and then for a device that it has not heard
+// since it began to listen, or that has missed a wake. The next sign of life clears it. So a device that keeps its
+// schedule costs no write while the site runs.
 #ifndef SK_SITE_REGISTRY_NODE_PRESENCE_H
 #define SK_SITE_REGISTRY_NODE_PRESENCE_H
 

@@ -20,12 +20,8 @@ typedef struct sk_kept_logins {
     sk_replacement file;
 } sk_kept_logins;
 
-// The rules know for how long the site has listened, and are a higher part (site/rules/node/sleepers.h).
-typedef uint64_t sk_sleeper_wait(sk_broker *broker, sk_slice id, uint64_t every_ms, uint64_t listened_ms);
-
 typedef struct sk_devices {
     sk_broker *broker;
-    sk_sleeper_wait *wait_left_ms;
     sk_kept_logins kept;
     uint64_t attachment; // of the broker, to which all below belongs
 

@@ -14,6 +14,7 @@
 #include "site/registry/state/output_commands.h"
 #include "site/registry/state/outputs.h"
 #include "site/registry/state/rollout.h"
+#include "site/registry/state/silence.h"
 #include "site/registry/state/twin_patch.h"
 #include "redis/keyspace/collection.h"
 #include "site/broker/state/extension.h"
@@ -85,6 +86,8 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
         sk_availability_note_old_file(change->keyspace, step->name);
     else if (step->notice == SK_DEVICE_UNANNOUNCED && change->totals.level >= SK_LEVEL_6)
         sk_availability_note_unannounced(change->keyspace, step->name, step->bytes);
+    else if (step->notice == SK_DEVICE_SILENT && change->totals.level >= SK_LEVEL_6)
+        sk_silence_save(change, step->name, step->number);
     else notice(change, attachment, step->name, step->notice);
 }
 

@@ -5,6 +5,7 @@
 //   table.h         the rows, and which topics concern them
 //   store.h         adding, changing and removing devices; the index; presence; invitations
 //   presence_series.h  the history of losses, as a series; absence.h tells the readers of series
+//   silence.h       how long a sleeping device has been waited for
 //   twin.h          desired and reported state
 //   orders.h        what becomes of desired set-points; order_rows.h stores that
 //   switches.h      orders that go to a command topic
@@ -33,7 +34,7 @@
 enum sk_device_row {
     //                                   group      name      number            bytes
     SK_DEVICE_ROW_RECORD = 'D',       //            id                          sk_device
-    SK_DEVICE_ROW_PRESENCE = 'P',     //            id                          sk_presence
+    SK_DEVICE_ROW_PRESENCE = 'P',     //            id        silence.h         sk_presence
     SK_DEVICE_ROW_DESIRED = 'T',      //            id        version           JSON in normal form
     SK_DEVICE_ROW_REPORTED = 'R',     //            id        version           likewise
     SK_DEVICE_ROW_INDEX = 'I',        // term       id
