@@ -356,6 +356,42 @@ static void K08_a_slow_backup_is_sent_a_bounded_amount(void **state)
     close_cluster(c);
 }
 
+// Node 2 returns with a window of a few entries, and its disk hangs. It lacks `count` entries; a message holds 585.
+static test_cluster *open_with_small_backup(int count)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    crash(c, 2, 0);
+    pass(c, 4 * TIMEOUT);
+    for (; count > 0; count -= 100) assert_int_equal(submit(c, 1, 100), 100);
+    boot(c, 2, false);
+    ((sk_primary_replica *)c->nodes[2].replica)->log.bytes_max = 600;
+    while (!status(c, 2).leader) pass(c, 1);
+    c->nodes[2].disk_hangs = true;
+    return c;
+}
+
+static void O27_a_small_window_takes_a_whole_message_and_no_more(void **state)
+{
+    test_cluster *c = open_with_small_backup(900);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(status(c, 2).last, 1 + 585);
+    close_cluster(c);
+}
+
+static void O27_a_backup_asks_for_dropped_entries_when_it_has_room(void **state)
+{
+    test_cluster *c = open_with_small_backup(900);
+    const sk_primary_peer *peer = sk_primary_peer_of((sk_primary_replica *)c->nodes[1].replica, 2);
+    while (status(c, 2).last == 1) pass(c, 1);
+    uint64_t rewound = peer->progress.rewound;
+    pass(c, 10 * SK_MS);
+    assert_int_equal(peer->progress.rewound, rewound);
+    c->nodes[2].disk_hangs = false;
+    pass(c, 20 * SK_MS); // less than a heartbeat
+    assert_int_equal(status(c, 2).applied, status(c, 1).last);
+    close_cluster(c);
+}
+
 static void K09_a_backup_reads_only_when_it_has_caught_up(void **state)
 {
     test_cluster *c = open_cluster("nodes 1,2,3 replication semi-sync");
@@ -525,6 +561,8 @@ int main(void)
         cmocka_unit_test(K07_manual_failover_waits_for_the_operator),
         cmocka_unit_test(K08_one_snapshot_at_a_time),
         cmocka_unit_test(K08_a_slow_backup_is_sent_a_bounded_amount),
+        cmocka_unit_test(O27_a_small_window_takes_a_whole_message_and_no_more),
+        cmocka_unit_test(O27_a_backup_asks_for_dropped_entries_when_it_has_room),
         cmocka_unit_test(K09_a_backup_reads_only_when_it_has_caught_up),
         cmocka_unit_test(K10_a_restarted_copy_asks_another_before_it_leads),
         cmocka_unit_test(K12_an_own_space_resumes_alone),

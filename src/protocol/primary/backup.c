@@ -7,6 +7,7 @@ static void send_report(sk_primary_replica *replica, uint64_t rejected, uint64_t
 {
     if (!replica->primary || replica->record_durable < replica->barrier) return;
     replica->report_due = false;
+    if (rejected >= replica->dropped_round) replica->dropped_round = 0;
     sk_primary_send(replica, replica->primary,
                     (sk_primary_message){.kind = SK_PRIMARY_REPORT,
                                          .round = replica->round,
@@ -38,6 +39,8 @@ static void on_append(sk_primary_replica *replica, const sk_primary_message *app
     }
     uint64_t index = append->at.index;
     replica->report_due |= index > replica->verified;
+    // A sync takes at least one whole message, even if our window is smaller than the primary's messages (O27).
+    bool takes_all = log->durable == log->last;
     for (sk_reader reader = sk_reader_make(append->entries); sk_reader_left(&reader); index++) {
         sk_raft_position next = {index + 1, sk_read_varint(&reader)};
         sk_slice payload = sk_read_sized(&reader);
@@ -47,7 +50,10 @@ static void on_append(sk_primary_replica *replica, const sk_primary_message *app
         }
         if (next.index <= replica->applied) break; // V5: our report shows the primary that we have diverged
         if (next.index <= log->last) sk_primary_truncate(replica, next.index);
-        if (!sk_raft_log_make_room(log, replica->applied, payload.size)) break;
+        if (!sk_raft_log_make_room(log, replica->applied, payload.size) && !takes_all) {
+            replica->dropped_round = append->round;
+            break;
+        }
         sk_primary_append(replica, next.term, 0, payload);
     }
     replica->verified = sk_primary_max(replica->verified, index);
@@ -77,7 +83,9 @@ void sk_primary_on_primary(sk_primary_replica *replica, sk_node_id from, const s
 void sk_primary_backup_tick(sk_primary_replica *replica)
 {
     sk_primary_commit_announced(replica);
-    if (replica->report_due) send_report(replica, 0, replica->log.last);
+    // The primary takes dropped entries to be under way, so we ask for them again once our disk has made room.
+    uint64_t rejected = replica->log.durable == replica->log.last ? replica->dropped_round : 0;
+    if (replica->report_due) send_report(replica, rejected, replica->log.last);
     bool in_sync = sk_primary_view_copy(&replica->view, replica->self) == replica->copy;
     if (replica->filling && in_sync && replica->applied == replica->commit) replica->filling = false;
 }

@@ -23,6 +23,7 @@ void sk_primary_follow(sk_primary_replica *replica, uint64_t epoch)
     replica->primary = replica->successor = 0;
     replica->verified = replica->round = replica->read_round = replica->start = replica->announced = 0;
     replica->commit = replica->applied;
+    replica->dropped_round = 0;
     replica->invited = false;
     sk_primary_wait_for_primary(replica);
     if (epoch == replica->epoch) return;

@@ -125,6 +125,7 @@ typedef struct sk_primary_replica {
     // Backup.
     sk_node_id primary; // the sender of this epoch's messages; 0: none heard
     uint64_t verified;
+    uint64_t dropped_round; // of an APPEND that found no room in the window, until we report that; 0: none
     bool report_due, invited;
     sk_ns suspect_at, resume_at;
 
