@@ -237,9 +237,12 @@ static void go_on(sk_broker *broker, forwarder *one)
     else if (!more) free_forwarder(one);
 }
 
+// A new leader's state may still have rows that its log has removed.
 static bool sends(const sk_broker *broker)
 {
-    return sk_space_leads(broker->home) && !broker->stopping && !broker->env->stopping;
+    const sk_space *home = broker->home;
+    return sk_space_leads(home) && home->applied_epoch == home->status.epoch && !broker->stopping &&
+           !broker->env->stopping;
 }
 
 static void forwarders_turn(sk_broker *broker)
