@@ -99,6 +99,35 @@ static void a_subscriber_has_time_to_return_after_a_cut(void **state)
     close_site(s);
 }
 
+static enum post keep_writes_of_3(group *g, const letter *l)
+{
+    return l->frame.kind == SK_FRAME_PROTOCOL ? POST_DELIVER : keep_3_from_the_log(g, l);
+}
+
+static void a_backlog_is_paced_though_its_node_stayed_attached(void **state)
+{
+    site *s = open_with_edge();
+    device *slow = &s->devices[0], *sensor = &s->devices[1];
+    const sk_broker *mover = &node_of(s, 3)->broker;
+    join(s, slow, 2, true, 1);
+    subscribe(s, slow, "edge/far", 1, 0);
+    slow->hear = hear_in_order;
+    join(s, sensor, 3, false, 0);
+    send_reading(s, sensor, 0);
+    UNTIL(s, slow->messages && !mover->spool.backlog);
+    uint64_t attachment = mover->attachment.id;
+    s->g.post = keep_writes_of_3;
+    for (uint32_t i = 1; i < BACKLOG; i++) send_reading(s, sensor, i);
+    group_run(&s->g, mover->env->config.request_timeout);
+    s->g.post = NULL;
+    UNTIL(s, slow->messages > 1);
+    group_run(&s->g, 600 * SK_MS); // less than the mover's patience
+    assert_int_equal(mover->attachment.id, attachment);
+    assert_int_equal(mover->totals.dropped, 0);
+    UNTIL(s, slow->messages == BACKLOG);
+    close_site(s);
+}
+
 // Messages wait for a reader that is away, and leave the queues less room than a round takes. With `after_another`, the
 // mover still remembers the pace of an earlier backlog.
 static void move_into_full_queues(bool after_another)
@@ -174,6 +203,7 @@ int main(void)
         cmocka_unit_test(the_first_round_is_paced),
         cmocka_unit_test(own_messages_do_not_end_the_pace),
         cmocka_unit_test(a_subscriber_has_time_to_return_after_a_cut),
+        cmocka_unit_test(a_backlog_is_paced_though_its_node_stayed_attached),
         cmocka_unit_test(the_first_round_takes_only_room_that_is_free),
         cmocka_unit_test(a_round_that_an_earlier_backlog_has_left_does_not_count),
         cmocka_unit_test(rounds_of_all_nodes_fit_together),

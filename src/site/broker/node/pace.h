@@ -1,6 +1,6 @@
-// A spool that has grown during a cut can hold more than the queues of stored sessions. Moved at once, it would push
-// its own messages out of them. So while the queues are more than half full, such a backlog is moved in rounds, and a
-// round begins when every connected session has finished with the last but one.
+// A spool that has grown during a cut or a stall can hold more than the queues of stored sessions. Moved at once, it
+// would push its own messages out of them. So while the queues are more than half full, such a backlog is moved in
+// rounds, and a round begins when every connected session has finished with the last but one.
 //
 // All nodes may begin a round at once, so they share a quarter of the queues' bound, and none takes more than an eighth.
 // The first round waits for nobody, so for that they share at most half of the room that is free.

@@ -82,6 +82,7 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
         spool->last = sk_wall_look(broker->members).now_ms << 20;
         spool->run = sk_hash_mix(sk_hash_mix(sk_prng_next(&broker->env->prng), identity->mark), identity->boot);
     }
+    if (!spool->unmoved_since) spool->unmoved_since = broker->env->now;
     uint64_t in_key = ++spool->last;
     sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
     record.kind = sk_mqtt_lone_note(broker, &spool->lone_runs, &spool->offset_ms, spool->last);
@@ -413,6 +414,9 @@ static bool is_at_own(const sk_broker *broker, sk_tree_cursor cursor)
 static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
 {
     sk_mqtt_spool *spool = &broker->spool;
+    // A log that stands still lets the spool grow as a cut does, though the node stays attached.
+    spool->backlog |=
+        spool->unmoved_since && broker->env->now > spool->unmoved_since + broker->env->config.request_timeout;
     bool own = is_at_own(broker, *cursor), paced = !own || spool->backlog;
     uint64_t room = paced ? sk_mqtt_pace_room(broker) : MOVED_BYTES_MAX;
     if (!room) return;
@@ -432,6 +436,7 @@ static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
     }
     spool->moving_attachment = broker->attachment.id;
     spool->moving_batch = broker->log.last;
+    if (own) spool->unmoved_since = 0;
     if (own && ended) spool->backlog = false;
     if (paced) sk_mqtt_pace_spend(broker, all.bytes);
     if (ended && broker->totals.queued_bytes <= sk_mqtt_bytes_max(broker->keyspace) / 2) sk_mqtt_pace_end(broker);

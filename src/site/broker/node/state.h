@@ -322,6 +322,7 @@ typedef struct sk_mqtt_spool {
     sk_ns remove_at;     // when to remove those keys. 0: the batch is not complete; SK_NEVER: no (more) need
     uint32_t removing;   // writes that remove them
     bool removed;        // those writes have begun
+    sk_ns unmoved_since; // when the first message after this node's last move came; 0: none has
     bool backlog;        // the spool is moved at the subscribers' pace
     sk_buffer lone_runs; // see lone_times.h
     int64_t offset_ms;   // of its last stamp that was not lone, from the monotonic clock
