@@ -56,6 +56,9 @@ def restored(nodes):
     for number in list(nodes.processes):
         nodes.end(number)
     shutil.rmtree(nodes.path(1))
+    brief = skein("restore", nodes.path("backup"), "--dir", nodes.path("by-setup"), "--for-setup")
+    contains(brief, r"ledger .*read-only.*\s+pair .*force-primary")
+    expect(" raft " in brief, False)
     contains(skein("restore", nodes.path("backup"), "--dir", nodes.path(1)), r"ledger .*read-only.*\s+pair .*force-primary")
     nodes.start(1)
     expect(nodes.call(1, "GET", "k"), b"v")

@@ -283,7 +283,7 @@ static int restore_space(restore_job *job, restored_space *space)
     if (!error && !system && order->amend) order->amend(order, machine);
     if (!error && !system) skip_feed(job, machine);
     if (!error && order->disk && space->info.position) error = write_snapshot(job, space);
-    if (!error && order->report && !order->is_brief)
+    if (!error && order->report && (!order->is_brief || protocol->restore_note))
         report_space(order->report, space, name, protocol, kind->facts(machine).keys);
     machine->ops->close(machine);
     sk_restored_history_deinit(&space->history);

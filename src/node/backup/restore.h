@@ -21,7 +21,7 @@ typedef struct sk_restore {
     sk_cluster_id cluster; // random
     uint64_t mark;         // random, not 0
     sk_buffer *report;     // gets a table of the spaces; may be NULL
-    bool is_brief;         // that table has only the spaces which the backup lacks
+    bool is_brief;         // that table has only the spaces which the backup lacks, or which have a restore_note
     bool is_rehearsal;     // it gets no connectors, so it takes nothing from a site that still runs
     bool passes_over;      // the owner knows of newer backups, and wants this one
     // The new site succeeds the backup's, if that has level 6. This needs the `fork` that a run without a disk finds.

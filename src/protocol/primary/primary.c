@@ -380,7 +380,7 @@ const sk_protocol sk_primary = {
     .refuses = {.group_durability = SK_MUST_SYNC,
                 .no_durability = SK_MUST_KEEP_VOTES,
                 .removal_of_copy = "OPTION nodes"},
-    .restore_note = "will need OPTION force-primary",
+    .restore_note = "will need OPTION force-primary before it serves: see Recovery in docs/programming/primary.md",
     .created_only = true,
     .primary_backup = true,
     .writable = "the primary, and min-copies copies in sync",
