@@ -90,6 +90,8 @@ def odd_values(site, client):
     expect([len(site.stored(odd.id)[key]) for key in ("note", "humidity")], [62, 70])
     link = next(one for one in map(fields, site.call(1, "MQTT", "LINKINFO")) if one["link"][0].decode() == LINK)
     check(link["state"] == b"ok" and fields(link["unread"])["count"], link)
+    say(client, "zigbee2mqtt/odd", '{"temperature":2')
+    wait_for("broken JSON is told", lambda: "link_json" in str(site.call(1, "NODE", "REPORT")), 60, 0.1)
 
     site.skein("device", "reading", odd.id, "linkquality", "on")
     site.skein("device", "reading", odd.id, "temperature", "off")

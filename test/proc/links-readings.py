@@ -211,6 +211,23 @@ class WithWitness(Brokers):
         super().start(number, *more, *["--witness"] * (number == 2), **others)
 
 
+def broken_json(site):
+    def unread_after(count, *messages):
+        for topic, payload in messages:
+            sensor.publish(topic, payload)
+        wait_for("all are counted", lambda: health(site, "odd/+")["unread"]["count"] == count, 60, 0.1)
+        return health(site, "odd/+")["unread"]
+    site.call(1, "MQTT", "LINK", "odd/+", "SERIES", "odd")
+    sensor, chatter = site.connect(1, "odd"), ("odd/log", "hello")
+    unread_after(40, *[chatter] * 40)  # from here on, the node gathers such news
+    first = unread_after(42, ("odd/fridge", "{t:-3}"), chatter)
+    expect(unread_after(43, chatter), first | {"count": 43})
+    screen, terminal = os.openpty()
+    subprocess.run([SKEIN, "link", "list", "-p", str(site.port(3))], stdout=terminal, check=True, timeout=60)
+    check(b"odd/fridge: its JSON is broken" in os.read(screen, 4096), "the list names the topic")
+    site.call(1, "MQTT", "UNLINK", "odd/+", "SERIES", "odd")
+
+
 def hidden():
     """A witness does not know the links, so it creates the space."""
     with WithWitness(3) as site:
@@ -227,6 +244,7 @@ def main():
         cannot_run("apt install tzdata")
     with Brokers(3, ["--http-port", "0"]) as site:
         site.wait_all_serve()
+        broken_json(site)
         recipes(site)
         repeated_hour(site)
         site.create_space("own", "raft")

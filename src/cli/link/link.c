@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "cli/link/options.h"
 #include "kit/action.h"
@@ -98,6 +99,16 @@ static json_t *read_links(sk_server *server, const sk_arguments *arguments)
     return links;
 }
 
+static void print_tallies(const json_t *link, const char *indent)
+{
+    for (size_t k = 0; k < TALLY_COUNT; k++) {
+        const json_t *tally = json_object_get(link, tallies[k][0]);
+        if (sk_ask_number(tally, "count"))
+            printf("%smessages %s: %lld, the last on %s: %s\n", indent, tallies[k][1], sk_ask_number(tally, "count"),
+                   sk_ask_text(tally, "topic"), sk_ask_text(tally, "reason"));
+    }
+}
+
 static void print_list(const json_t *links)
 {
     puts(json_array_size(links) ? "STATE    PROBLEMS  LINK" : "no links: `skein link add` makes one");
@@ -107,6 +118,8 @@ static void print_list(const json_t *links)
         for (size_t k = 0; k < TALLY_COUNT; k++)
             problems += sk_ask_number(json_object_get(link, tallies[k][0]), "count");
         printf("%-7s  %8lld  %s\n", sk_ask_text(link, "state"), problems, sk_ask_text(link, "definition"));
+        // A link that can store is "ok", even if it understands no message. Scripts expect one line a link.
+        if (isatty(STDOUT_FILENO)) print_tallies(link, "  ");
     }
 }
 
@@ -114,12 +127,7 @@ static void print_link(const json_t *link)
 {
     printf("link   %s\nstate  %s\n", sk_ask_text(link, "definition"), sk_ask_text(link, "state"));
     if (json_string_length(json_object_get(link, "user"))) printf("user   %s\n", sk_ask_text(link, "user"));
-    for (size_t k = 0; k < TALLY_COUNT; k++) {
-        const json_t *tally = json_object_get(link, tallies[k][0]);
-        if (sk_ask_number(tally, "count"))
-            printf("messages %s: %lld, the last on %s: %s\n", tallies[k][1], sk_ask_number(tally, "count"),
-                   sk_ask_text(tally, "topic"), sk_ask_text(tally, "reason"));
-    }
+    print_tallies(link, "");
 }
 
 static int show(sk_server *server, const sk_arguments *arguments)

@@ -17,6 +17,7 @@
 #include "server/report/trouble.h"
 #include "server/report/user_certificates.h"
 #include "site/broker/node/link_status.h"
+#include "site/broker/state/link_loss.h"
 #include "site/registry/state/table.h"
 #include "site/rules/state/alarm.h"
 
@@ -292,11 +293,16 @@ static void judge_shared(const judgement *self)
         add(self, SK_PROMISE_NOTED, sk_trouble_name(SK_TROUBLE_over_share), "A device takes more than its share",
             PRINT("The site: %s", sk_trouble_message(SK_TROUBLE_over_share)));
     }
-    if (sk_links_overflow(&self->node->broker))
+    if (sk_links_lose_readings(&self->node->broker, SK_LINK_OVERFLOW))
         add(self, self->node->env.level >= SK_LEVEL_6 ? SK_PROMISE_BROKEN : SK_PROMISE_NOTED, "link_overflow",
             "A message has too many readings",
             "A message had more than 256 numbers, and the rest were not stored: skein link show names its topic. "
             "Split it, or choose its fields with FIELD or SKIP");
+    // One garbled message must wake nobody, and a rule notices when its sensor's readings stop.
+    if (sk_links_lose_readings(&self->node->broker, SK_LINK_BROKEN_JSON))
+        add(self, SK_PROMISE_NOTED, "link_json", "A device has sent broken JSON",
+            "A message of the last hour had broken JSON, and its readings were not stored: skein link show names its "
+            "topic");
     for (enum sk_trouble i = 0; i < SK_TROUBLE_COUNT; i++) {
         if (bits >> i & 1)
             add(self, SK_PROMISE_BROKEN, sk_trouble_name(i), "The site needs attention",

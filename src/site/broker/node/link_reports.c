@@ -5,7 +5,7 @@
 #include "node/members/wall.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/link_space.h"
-#include "site/broker/state/link_overflow.h"
+#include "site/broker/state/link_loss.h"
 #include "site/broker/state/link_write.h"
 
 enum { REPORTS_MAX = 256 * SK_LINK_NEWS_KINDS }; // for as many links as there can be
@@ -102,7 +102,9 @@ void sk_mqtt_link_report(sk_broker *broker, uint64_t id, sk_link_news news)
     news = sk_link_news_cut(news);
     one->count++;
     one->waits = can_wait(broker, id, news.kind);
-    if (sk_link_is_overflow(sk_slice_make(one->reason, one->reason_size)) && !sk_link_is_overflow(news.reason)) return;
+    sk_slice topic = {one->topic, one->topic_size}, reason = {one->reason, one->reason_size};
+    // A case that has been sent must not stay, or each harmless message would send it again as new.
+    if (one->count > 1 && sk_link_loss_outweighs(reason, news.reason, sk_slice_equal(topic, news.topic))) return;
     one->topic_size = news.topic.size;
     one->reason_size = news.reason.size;
     if (news.topic.size) memcpy(one->topic, news.topic.data, news.topic.size);

@@ -6,7 +6,6 @@
 #include "node/observe/metric.h"
 #include "site/broker/state/link_health.h"
 #include "site/broker/state/link_maker.h"
-#include "site/broker/state/link_overflow.h"
 
 typedef struct link_walk {
     uint64_t next, number;
@@ -75,10 +74,10 @@ bool sk_links_meet_commas(const sk_broker *broker)
     return had_lately(broker, SK_LINK_COMMAS);
 }
 
-bool sk_links_overflow(const sk_broker *broker)
+bool sk_links_lose_readings(const sk_broker *broker, const char *reason)
 {
     for (link_walk walk = {0}; next_link(broker, &walk);) {
-        if (sk_link_is_overflow(walk.health.tallies[SK_LINK_UNREAD].reason) &&
+        if (sk_slice_equal(walk.health.tallies[SK_LINK_UNREAD].reason, sk_slice_text(reason)) &&
             sk_link_had_lately(&walk.health, SK_LINK_UNREAD, sk_wall_look(broker->members).now_ms))
             return true;
     }

@@ -3,7 +3,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/words.h"
-#include "site/broker/state/link_overflow.h"
+#include "site/broker/state/link_loss.h"
 #include "site/series/state/share.h"
 
 enum { FAILURE_AGED_MS = 10 * 60 * 1000, LATELY_MS = 60 * 60 * 1000 }; // they decide outcomes
@@ -83,10 +83,11 @@ bool sk_link_had_lately(const sk_link_health *health, enum sk_link_news_kind kin
 
 // ---- Changing ----
 
-static bool would_hide_overflow(const sk_link_health *health, sk_link_news news, uint64_t now_ms)
+static bool would_hide_loss(const sk_link_health *health, sk_link_news news, uint64_t now_ms)
 {
-    return news.kind == SK_LINK_UNREAD && !sk_link_is_overflow(news.reason) &&
-           sk_link_is_overflow(health->tallies[SK_LINK_UNREAD].reason) &&
+    const sk_link_tally *last = &health->tallies[SK_LINK_UNREAD];
+    return news.kind == SK_LINK_UNREAD &&
+           sk_link_loss_outweighs(last->reason, news.reason, sk_slice_equal(last->topic, cut(news.topic))) &&
            sk_link_had_lately(health, SK_LINK_UNREAD, now_ms);
 }
 
@@ -99,7 +100,7 @@ static void note(sk_mqtt_change *change, uint64_t id, sk_link_news news, uint64_
     if (news.kind == SK_LINK_STORED) {
         if (!sk_link_is_mended_by(&health, news.topic, now_ms)) return;
         health.is_failing = false;
-    } else if (change->totals.level >= SK_LEVEL_6 && would_hide_overflow(&health, news, now_ms)) {
+    } else if (change->totals.level >= SK_LEVEL_6 && would_hide_loss(&health, news, now_ms)) {
         health.tallies[SK_LINK_UNREAD].count += count;
     } else {
         news = sk_link_news_cut(news);

@@ -51,6 +51,19 @@ void sk_payload_mend(sk_slice payload, sk_buffer *out, sk_slice *time)
     if (is_list) sk_buffer_append_byte(out, ']');
 }
 
+bool sk_payload_resembles_json(sk_slice text)
+{
+    while (sk_text_take_one_of(&text, "[ \t\r\n")) continue;
+    if (!sk_text_take(&text, "{")) return false;
+    // Binary data may begin with a brace too, but hardly with a field's name after it.
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.data[i];
+        if (byte == ':') return i > 0;
+        if (byte < ' ' && byte != '\t' && byte != '\r' && byte != '\n') return false;
+    }
+    return false;
+}
+
 bool sk_payload_has_decimal_comma(sk_slice value)
 {
     size_t first = value.size && (value.data[0] == '-' || value.data[0] == '+'), commas = 0;

@@ -8,6 +8,8 @@
 // Appends a payload that is not JSON in a form that may be: without the NUL that C programs send along, and with null
 // for nan and inf. collectd's TIME:VALUE:VALUE... becomes the value, or an array of several, and sets `time`.
 void sk_payload_mend(sk_slice payload, sk_buffer *out, sk_slice *time);
+// Whether it begins as an object with a field does, alone or in an array. A log line such as "[boot] ready" does not.
+bool sk_payload_resembles_json(sk_slice text);
 // Such as 21,5. It may as well be two numbers, or 1,250 a thousand and more, so it is not guessed at.
 bool sk_payload_has_decimal_comma(sk_slice value);
 

@@ -9,7 +9,7 @@
 #include "mqtt/topic.h"
 #include "site/broker/state/field_path.h"
 #include "site/broker/state/link_describe.h"
-#include "site/broker/state/link_overflow.h"
+#include "site/broker/state/link_loss.h"
 #include "site/broker/state/payload.h"
 #include "site/series/format/batcher.h"
 #include "site/series/format/text.h"
@@ -442,6 +442,8 @@ static void read_payload(payload_walk *all, sk_slice topic, sk_slice payload)
     if (!is_read && !is_comma && read_bare_word(all, topic, sk_text_trim(payload))) return;
     if (!is_read) json = (sk_slice){0};
     if (!is_read && !is_comma) all->loss = "it is neither a number nor JSON";
+    if (!is_read && all->link->level >= SK_LEVEL_6 && sk_payload_resembles_json(payload))
+        all->loss = SK_LINK_BROKEN_JSON;
     if ((all->loss && !all->link->keyspace) || !take_time(all, json, time)) return;
     enum sk_json_type type = sk_json_type_of(json);
     if (all->link->has_leaf && type != SK_JSON_OBJECT && type != SK_JSON_ARRAY)

@@ -10,7 +10,7 @@
 #include "redis/request.h"
 #include "site/broker/state/entity_link.h"
 #include "site/broker/state/link_write.h"
-#include "site/broker/state/link_overflow.h"
+#include "site/broker/state/link_loss.h"
 #include "site/broker/state/payload.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/format/danger.h"
@@ -477,6 +477,9 @@ bool sk_entities_read(const sk_keyspace *keyspace, sk_readings *readings, const 
     } else if (message->payload.size) {
         take_payload(&all, message->payload);
         read_feeds(&all);
+        if (all.loss && !all.input.json.size && link->level >= SK_LEVEL_6 &&
+            sk_payload_resembles_json(message->payload))
+            all.loss = SK_LINK_BROKEN_JSON;
     }
     readings->work = all.input.scanned / SCANNED_PER_UNIT;
     readings->is_whole = !all.loss;

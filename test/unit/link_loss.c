@@ -1,4 +1,4 @@
-// A message with more numbers than a link stores.
+// Messages that lose readings: those with more numbers than a link stores, and broken JSON.
 #include "test/support/timed_node.h"
 
 static bool is_told(void)
@@ -16,7 +16,7 @@ static void lost_readings_break_a_promise(void **state)
     wait_ms(6000);
     assert_false(is_told());
     MUST("MQTT PUBLISH in/inverter [%s1] QOS 1", numbers);
-    MUST("MQTT PUBLISH in/other warm QOS 1");
+    MUST("MQTT PUBLISH in/other {t:1} QOS 1");
     wait_ms(50 * MINUTE);
     MUST("MQTT PUBLISH in/other warm QOS 1");
     wait_ms(6000);
@@ -41,11 +41,50 @@ static void new_fields_displace_no_old_one(void **state)
     assert_true(is_told());
 }
 
+static bool tells_of_json(void)
+{
+    wait_ms(6000);
+    return strstr(say("NODE REPORT"), "link_json");
+}
+
+static void broken_json_is_told_and_words_are_not(void **state)
+{
+    MUST("MQTT LINK in/+ SERIES m");
+    const char *harmless[] = {"online", "[boot] wifi: up", "{3f2a-77}", "{\1:", "{}", "{\"t\":nan}", "{\"a\":\"b\"}"};
+    for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++) {
+        MUST("MQTT PUBLISH in/other '%s' QOS 1", harmless[i]);
+        assert_false(tells_of_json());
+    }
+    const char *broken[] = {"{t:-3}", " {\"t\":-3", "[{\"t\":21,5}]"};
+    for (size_t i = 0; i < sizeof broken / sizeof *broken; i++) {
+        MUST("MQTT PUBLISH in/fridge '%s' QOS 1", broken[i]);
+        MUST("MQTT PUBLISH in/other warm QOS 1");
+        assert_true(tells_of_json());
+        assert_non_null(strstr(say("MQTT LINKINFO"), "in/fridge"));
+        MUST("MQTT PUBLISH in/fridge {} QOS 1");
+        assert_false(tells_of_json());
+    }
+}
+
+static void chatter_does_not_prolong_a_loss(void **state)
+{
+    MUST("MQTT LINK in/+ SERIES m");
+    for (int i = 0; i < 1300; i++) {
+        if (i == 50) MUST("MQTT PUBLISH in/fridge {t:-3}");
+        if (i == 60) assert_non_null(strstr(say("NODE REPORT"), "link_json"));
+        MUST("MQTT PUBLISH in/other warm");
+        wait_ms(3000);
+    }
+    assert_false(tells_of_json());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(lost_readings_break_a_promise, site_open, site_close),
         cmocka_unit_test_setup_teardown(new_fields_displace_no_old_one, site_open, site_close),
+        cmocka_unit_test_setup_teardown(broken_json_is_told_and_words_are_not, site_open, site_close),
+        cmocka_unit_test_setup_teardown(chatter_does_not_prolong_a_loss, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
