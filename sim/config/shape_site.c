@@ -173,6 +173,10 @@ static void draw_rogue(sim_swarm *swarm, sk_prng *prng)
     else if (!keeps_stream && percent(prng, 40)) site->rogue = SIM_ROGUE_SERIES;
     else site->rogue = percent(prng, 60) ? SIM_ROGUE_RETAINS : SIM_ROGUE_CRASHES;
     if (site->rogue == SIM_ROGUE_SERIES) swarm->space_memory_max = 320 << 10;
+    // A flood can block such a link for the whole storm, so the queues must hold all readings of that time.
+    bool has_poor_links =
+        swarm->delay_mean * 50 > swarm->request_timeout || (swarm->hostile_frames && swarm->loss >= 50000);
+    if (site->rogue == SIM_ROGUE_FLOODS && has_poor_links) swarm->space_memory_max *= 3;
 }
 
 void sim_shape_site(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)

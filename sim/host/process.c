@@ -395,9 +395,6 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     if (swarm->delay_bound * 100 > swarm->request_timeout || swarm->delay_bound * 20 > swarm->client_timeout ||
         (swarm->delay_bound && swarm->protocol->byzantine))
         config->send_chunk = SK_SEND_CHUNK;
-    // With small chunks a flood's burst would block such a link for longer than the queues last (config/shape_site.c).
-    if (swarm->site.rogue == SIM_ROGUE_FLOODS && swarm->delay_mean * 50 > swarm->request_timeout)
-        config->send_chunk = SK_SEND_CHUNK;
     config->turn_work_max = swarm->turn_work_max;
     config->clients_memory_max = SIM_GREEDY_MEMORY_MAX;
     config->reply_size_max = 2 << 20;
