@@ -479,7 +479,7 @@ static void a_full_window_is_busy_and_recovers(void **state)
     cluster_close(c);
 }
 
-static void small_writes_do_not_starve_one_as_large_as_the_window(void **state)
+static void small_and_large_writes_do_not_starve_each_other(void **state)
 {
     (void)state;
     cluster *c = cluster_new_idle(3, 1);
@@ -491,11 +491,18 @@ static void small_writes_do_not_starve_one_as_large_as_the_window(void **state)
     c->latency = 5 * SK_MS;
     char large[401] = {0};
     memset(large, 'x', sizeof large - 1);
-    cluster_submit(c, 1, "small");
-    uint64_t first = cluster_submit(c, 1, large), second = cluster_submit(c, 1, large);
-    assert_int_equal(c->ends[second].why, SK_EBUSY);
-    cluster_run(c, SK_S);
-    assert_int_equal(c->ends[first].kind, END_APPLIED);
+    for (int round = 0; round < 3; round++) {
+        uint64_t first = cluster_submit_for(c, 1, 2, large), second = cluster_submit_for(c, 1, 2, large);
+        assert_int_equal(c->ends[second].why, SK_EBUSY);
+        uint64_t small[20];
+        for (size_t i = 0; i < 20; i++) small[i] = cluster_submit_for(c, 1, 1, "small");
+        assert_int_equal(c->ends[small[19]].why, SK_EBUSY);
+        uint64_t last = cluster_submit_for(c, 1, 3, large);
+        cluster_run(c, SK_S);
+        assert_int_equal(c->ends[first].kind, END_APPLIED);
+        assert_int_equal(c->ends[last].kind, END_APPLIED);
+        assert_int_equal(c->ends[small[7]].kind, END_APPLIED); // they had the whole window
+    }
     cluster_close(c);
 }
 
@@ -675,7 +682,7 @@ int main(void)
         cmocka_unit_test(a_slow_line_is_not_flooded_with_repeats),
         cmocka_unit_test(too_many_pending_are_refused_as_busy),
         cmocka_unit_test(a_full_window_is_busy_and_recovers),
-        cmocka_unit_test(small_writes_do_not_starve_one_as_large_as_the_window),
+        cmocka_unit_test(small_and_large_writes_do_not_starve_each_other),
         cmocka_unit_test(a_small_window_is_filled_as_fast_as_it_empties),
         cmocka_unit_test(bytes_from_outside_are_never_believed),
         cmocka_unit_test(an_idle_cluster_is_quiet_and_an_active_one_is_not),

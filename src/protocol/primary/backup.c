@@ -50,7 +50,7 @@ static void on_append(sk_primary_replica *replica, const sk_primary_message *app
         }
         if (next.index <= replica->applied) break; // V5: our report shows the primary that we have diverged
         if (next.index <= log->last) sk_primary_truncate(replica, next.index);
-        if (!sk_raft_log_make_room(log, replica->applied, payload.size) && !takes_all) {
+        if (!sk_raft_log_admit(log, replica->applied, payload.size, replica->primary) && !takes_all) {
             replica->dropped_round = append->round;
             break;
         }

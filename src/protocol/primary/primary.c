@@ -156,7 +156,7 @@ static void on_submit(sk_primary_replica *replica, uint64_t request, sk_slice co
     if (replica->role != SK_ROLE_LEADER) sk_primary_refuse(replica, request, SK_ENOTLEADER);
     else if (lacks_copies(replica)) sk_primary_refuse(replica, request, SK_EAGAIN);
     else if (replica->successor || replica->submits >= replica->limits.pending_max ||
-             !sk_raft_log_make_room(&replica->log, replica->applied, command.size))
+             !sk_raft_log_admit(&replica->log, replica->applied, command.size, origin))
         sk_primary_refuse(replica, request, SK_EBUSY);
     else sk_primary_append(replica, replica->epoch, request, command);
     sk_primary_peer *waiting = replica->log.last > before ? sk_primary_peer_of(replica, origin) : NULL;

@@ -105,6 +105,7 @@ void sk_raft_log_init(sk_raft_log *log, sk_raft_position base, size_t bytes_max)
 {
     *log = (sk_raft_log){.bytes_max = bytes_max};
     sk_ring_init(&log->window, sizeof(sk_raft_entry));
+    sk_ring_init(&log->extras, sizeof(sk_raft_extra));
     sk_ring_init(&log->runs, sizeof(sk_raft_run));
     log->kept = UINT64_MAX;
     sk_raft_log_reset(log, base);
@@ -115,6 +116,7 @@ void sk_raft_log_deinit(sk_raft_log *log)
     while (log->oldest) chunk_release(log, log->oldest);
     sk_free(log->spare);
     sk_ring_deinit(&log->window);
+    sk_ring_deinit(&log->extras);
     sk_ring_deinit(&log->runs);
 }
 
@@ -124,6 +126,7 @@ void sk_raft_log_reset(sk_raft_log *log, sk_raft_position base)
     while (log->oldest) chunk_release(log, log->oldest);
     sk_ring_pop_front(&log->window, log->window.count);
     sk_ring_pop_front(&log->runs, log->runs.count);
+    sk_ring_pop_front(&log->extras, log->extras.count);
     log->base = log->floor = base;
     log->last = log->durable = base.index;
     log->bytes = 0;
@@ -201,9 +204,15 @@ sk_raft_entry *sk_raft_log_append(sk_raft_log *log, uint64_t term, uint64_t reco
     return entry;
 }
 
+static const sk_raft_extra *extra_at(const sk_raft_log *log, size_t i)
+{
+    return sk_ring_at(&log->extras, i);
+}
+
 void sk_raft_log_truncate(sk_raft_log *log, uint64_t index)
 {
     SK_ASSERT(index > log->floor.index);
+    while (log->extras.count && extra_at(log, log->extras.count - 1)->index >= index) sk_ring_pop_back(&log->extras, 1);
     sk_slice payload = sk_slice_make(NULL, 0);
     while (log->last >= index && log->window.count) {
         sk_raft_entry *entry = sk_ring_at(&log->window, log->window.count - 1);
@@ -274,7 +283,26 @@ bool sk_raft_log_make_room(sk_raft_log *log, uint64_t applied, size_t size)
         index++;
     }
     if (gone) evict(log, gone);
-    return log->bytes <= log->bytes_max / 2 || log->bytes + more <= log->bytes_max;
+    return !log->window.count || log->bytes + more <= log->bytes_max;
+}
+
+bool sk_raft_log_admit(sk_raft_log *log, uint64_t applied, size_t size, uint64_t sender)
+{
+    size_t more = cost(size);
+    bool has_room = sk_raft_log_make_room(log, applied, size);
+    if (log->bytes + more <= log->bytes_max) return true;
+    while (log->extras.count && extra_at(log, 0)->index < sk_raft_log_window_first(log))
+        sk_ring_pop_front(&log->extras, 1);
+    size_t counted = log->bytes;
+    bool has_extra = false;
+    for (size_t i = 0; i < log->extras.count; i++) {
+        counted -= cost(sk_raft_log_entry(log, extra_at(log, i)->index)->payload.size);
+        has_extra |= extra_at(log, i)->sender == sender;
+    }
+    if (counted + more <= log->bytes_max) return true;
+    if (has_extra || !sender) return has_room;
+    *(sk_raft_extra *)sk_ring_push(&log->extras) = (sk_raft_extra){.index = log->last + 1, .sender = sender};
+    return true;
 }
 
 void sk_raft_log_trim(sk_raft_log *log, uint64_t upto, size_t bytes)
@@ -341,4 +369,5 @@ void sk_raft_log_check(const sk_raft_log *log)
         bytes += cost(entry->payload.size);
     }
     SK_ASSERT(bytes == log->bytes);
+    SK_ASSERT(!log->extras.count || extra_at(log, log->extras.count - 1)->index <= log->last);
 }

@@ -16,7 +16,7 @@
 //   L3  record numbers rise along the window
 //   L4  bytes is the sum of the costs of the window's entries
 //
-// `bytes` exceeds bytes_max by at most one message. Call sk_raft_log_make_room before appending.
+// `bytes` exceeds bytes_max by at most one message and the extras. Call sk_raft_log_admit or _make_room before appending.
 #ifndef SK_PROTOCOL_RAFT_LOG_H
 #define SK_PROTOCOL_RAFT_LOG_H
 
@@ -41,6 +41,12 @@ typedef struct sk_raft_run {
     uint64_t term;
 } sk_raft_run;
 
+// An entry that did not fit, and does not count against bytes_max.
+typedef struct sk_raft_extra {
+    uint64_t index;
+    uint64_t sender;
+} sk_raft_extra;
+
 typedef struct sk_raft_chunk sk_raft_chunk;
 
 typedef struct sk_raft_log {
@@ -52,6 +58,7 @@ typedef struct sk_raft_log {
     uint64_t durable;
     sk_ring window; // sk_raft_entry, the last one is `last`
     sk_ring runs;   // sk_raft_run
+    sk_ring extras; // sk_raft_extra, oldest first, at most one for each sender; some may have been evicted
     sk_raft_chunk *oldest, *newest, *spare;
     size_t bytes; // in the window
     size_t bytes_max;
@@ -86,8 +93,11 @@ void sk_raft_log_truncate(sk_raft_log *log, uint64_t index);
 // Records up to `record` are on disk.
 void sk_raft_log_durable(sk_raft_log *log, uint64_t record);
 // Evicts old entries until `size` more bytes fit. Only durable entries that are applied or have no waiting request can
-// go. False if that is not enough. A half-empty window takes any size, since under steady writes it is never empty.
+// go. False if that is not enough; an empty window always has room.
 bool sk_raft_log_make_room(sk_raft_log *log, uint64_t applied, size_t size);
+// Makes room for an entry from the node `sender` (0: none). If true, the caller must append it. Each node may have one
+// extra in the window, so other nodes cannot starve its writes, and its large write takes no room from their small ones.
+bool sk_raft_log_admit(sk_raft_log *log, uint64_t applied, size_t size, uint64_t sender);
 // Evicts old entries until at most `bytes` are left, but none above `upto`, which must be durable and applied.
 void sk_raft_log_trim(sk_raft_log *log, uint64_t upto, size_t bytes);
 // A snapshot of ours covers everything up to base.

@@ -139,7 +139,7 @@ static void on_submit(sk_raft_replica *raft, uint64_t request, sk_slice command,
         return;
     }
     if (raft->submits_pending + raft->reads_pending >= raft->limits.pending_max ||
-        !sk_raft_log_make_room(&raft->log, raft->applied, command.size)) {
+        !sk_raft_log_admit(&raft->log, raft->applied, command.size, origin)) {
         sk_raft_sync_all(raft); // only durable entries make room
         sk_raft_refuse(raft, request, SK_EBUSY);
         return;

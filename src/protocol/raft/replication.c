@@ -437,7 +437,7 @@ void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_
         // A sync takes at least one whole message, or a window smaller than that would keep us behind for good (O27).
         bool takes_all = log->durable == log->last;
         while (sk_raft_entries_next(&rest, &entry)) {
-            bool has_room = sk_raft_log_make_room(log, raft->applied, entry.payload.size);
+            bool has_room = sk_raft_log_admit(log, raft->applied, entry.payload.size, raft->leader);
             if (!has_room && !takes_all) break; // the rest comes again
             append_entry(raft, &entry);
             index++;
