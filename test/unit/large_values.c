@@ -154,6 +154,38 @@ static void O28_it_goes_whole_if_a_piece_is_lost(void **state)
     }
 }
 
+static void it_is_not_forwarded_again_while_it_awaits_its_commit(void **state)
+{
+    site s;
+    site_open(&s, 3, 2, 30 * SK_S);
+    s.g.nodes[2].disk_stopped = s.g.nodes[3].disk_stopped = true;
+    send_large(&s.g, 2, &s.large);
+    for (int i = 0; i < 400; i++) {
+        group_run(&s.g, 50 * SK_MS);
+        group_release(&s.g);
+    }
+    assert_int_equal(s.large.output.size, 0);
+    s.g.nodes[2].disk_stopped = s.g.nodes[3].disk_stopped = false;
+    run_slowly(&s.g, &s.large, "+OK\r\n");
+    assert_in_range(s.g.seen[1], LARGE, LARGE * 11 / 10);
+    site_close(&s);
+}
+
+// A new leader does not know which number comes next, and sees the gap only when it applies the probe.
+static void it_is_forwarded_again_if_a_new_leader_misses_it(void **state)
+{
+    site s;
+    site_open(&s, 3, 3, 30 * SK_S);
+    group_stop(&s.g, 1);
+    GROUP_UNTIL(&s.g, group_leader(&s.g) == 2);
+    group_run(&s.g, SK_S);
+    s.g.post = lose_a_piece;
+    send_large(&s.g, 3, &s.large);
+    run_slowly(&s.g, &s.large, "+OK\r\n");
+    assert_true(s.g.seen[0]);
+    site_close(&s);
+}
+
 static void it_outlives_its_leader(void **state)
 {
     site s;
@@ -386,6 +418,8 @@ int main(void)
         cmocka_unit_test(other_clients_pass),
         cmocka_unit_test(O28_its_own_connection_stays_behind),
         cmocka_unit_test(O28_it_goes_whole_if_a_piece_is_lost),
+        cmocka_unit_test(it_is_not_forwarded_again_while_it_awaits_its_commit),
+        cmocka_unit_test(it_is_forwarded_again_if_a_new_leader_misses_it),
         cmocka_unit_test(it_outlives_its_leader),
         cmocka_unit_test(it_times_out_when_it_is_due),
         cmocka_unit_test(it_is_applied_after_its_timeout),

@@ -203,7 +203,7 @@ static bool must_stay(sk_proposals *proposals, const sk_proposal *item, size_t h
 
 static bool lacks_room(const sk_proposals *proposals, const sk_proposal *item)
 {
-    if (!proposals->only_frees || item->control || is_read(item)) return false;
+    if (!proposals->only_frees || item->control || is_read(item) || !item->task.command.size) return false;
     return !sk_last_room_takes_encoded(item->task.command);
 }
 
@@ -485,6 +485,18 @@ static void send_again(sk_proposals *proposals)
     proposals->sent_count = 0;
 }
 
+// The leader has not answered for a while. Its link may just be slow, and large repeats would then choke it. An empty
+// proposal finds a loss as well, because the leader refuses a number that follows a gap.
+static void probe_or_send_again(sk_proposals *proposals)
+{
+    const sk_space *space = proposals->space;
+    bool is_large = proposals->bytes > sk_members_peer(space->members, proposals->leader)->queue.window;
+    bool has_room = proposals->waiting.count + proposals->sent.count < proposals->env->config.origin_pending_max;
+    // Without a copy, only a repeat brings back a lost answer.
+    if (!is_large || !has_room || space->status.remote) send_again(proposals);
+    else (void)sk_proposals_add(proposals, &(sk_proposal){.task.resp = 2}, NULL);
+}
+
 // In a new life the numbers start at 1, and the dedup table no longer recognises earlier proposals.
 static void begin_numbers(sk_proposals *proposals)
 {
@@ -524,7 +536,7 @@ bool sk_proposals_turn(sk_proposals *proposals)
         // Forwarded frames may be lost. Our own log keeps what we submitted for as long as we lead.
         bool elsewhere = leader != proposals->env->identity.node;
         bool busy = elsewhere && sk_peer_arrived(space->members, leader) <= proposals->sent_at;
-        if (!proposals->paused && elsewhere && !busy) send_again(proposals);
+        if (!proposals->paused && elsewhere && !busy) probe_or_send_again(proposals);
         proposals->paused = false;
         proposals->resend_at = busy ? now + proposals->env->config.request_timeout / 4 : SK_NEVER;
     }
