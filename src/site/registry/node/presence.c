@@ -14,6 +14,8 @@ static const sk_ns grace = SK_PRESENCE_GRACE_MS * SK_MS;
 static const sk_ns awake_max = 10 * SK_S; // a sleeper that talks for longer is online
 // A shorter silence is not worth a write: after a start, and after a sign of life.
 static const sk_ns unheard_min = 60 * SK_S, missed_min = 3600 * SK_S;
+// After a start the network gets time to come back, though not for ever if cuts keep coming.
+static const sk_ns return_max = 300 * SK_S, returns_max = 1800 * SK_S;
 
 // Times are the node's; 0: never.
 typedef struct note {
@@ -26,7 +28,7 @@ typedef struct note {
     uint64_t silence_ms;
     uint64_t seen_ms;
     uint32_t clean_disconnect;
-    uint32_t was_asleep; // before this node began to listen
+    uint32_t is_clearing; // this node has logged that the saved silence is over
 } note;
 
 // ---- Notes ----
@@ -162,12 +164,20 @@ static sk_ns silence_of(const note *kept, sk_ns now)
     return !kept->heard && total > own ? total : own;
 }
 
+static sk_ns wait_left(const note *kept, sk_ns every, sk_ns now)
+{
+    sk_ns wait = every * 5 / 2, silence = silence_of(kept, now), left = sk_minus(wait, silence);
+    sk_ns to_return =
+        sk_min(sk_minus(kept->listening + sk_min(wait, return_max), now), sk_minus(wait + returns_max, silence));
+    return left > to_return ? left : to_return;
+}
+
 // Each save waits until the node has listened for a quarter longer, so they are few, and a cut loses a fifth at most.
-static sk_ns next_save(const note *kept, sk_ns every)
+static sk_ns next_save(const sk_devices *devices, const note *kept, sk_ns every)
 {
     sk_ns since = silent_since(kept), missed = every * 5 / 4;
     if (kept->saved > since) return kept->saved + (kept->saved - since) / 4;
-    if (kept->was_asleep && !kept->heard) return since + unheard_min;
+    if (!kept->heard && since < devices->broker->attachment.since + unheard_min) return since + unheard_min;
     return since + (missed > missed_min ? missed : missed_min);
 }
 
@@ -183,24 +193,26 @@ static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_presence prese
     sk_ns now = devices->broker->env->now;
     if (presence.state != SK_PRESENCE_SLEEPING) return SK_NEVER;
     uint64_t saved_ms = sk_saved_silence_ms(devices->broker->keyspace, id);
-    if (!kept->listening || saved_ms != kept->silence_ms) kept->learned = now;
-    kept->silence_ms = saved_ms;
-    if (!kept->listening) {
-        kept->listening = now;
-        kept->was_asleep = devices->scanning;
+    if (!kept->listening || saved_ms != kept->silence_ms) {
+        kept->silence_ms = saved_ms;
+        kept->learned = now;
+        kept->is_clearing = false;
     }
-    if (saved_ms && kept->heard && now < kept->heard + every) log_silence(devices, id, 0);
-
-    sk_ns silence = silence_of(kept, now), left = sk_minus(every * 5 / 2, silence);
+    if (!kept->listening) kept->listening = now;
+    if (saved_ms && !kept->is_clearing && kept->heard && now < kept->heard + every) {
+        kept->is_clearing = true;
+        log_silence(devices, id, 0);
+    }
+    sk_ns left = wait_left(kept, every, now);
     if (!left) {
         if (is_oldest(devices)) log_notice(devices, id, SK_DEVICE_OVERDUE);
         return now + grace;
     }
-    if (now >= next_save(kept, every)) {
+    if (now >= next_save(devices, kept, every)) {
         kept->saved = now;
-        if (is_oldest(devices)) log_silence(devices, id, silence);
+        if (is_oldest(devices)) log_silence(devices, id, silence_of(kept, now));
     }
-    return sk_earlier(now + left, next_save(kept, every));
+    return sk_earlier(now + left, next_save(devices, kept, every));
 }
 
 static void look(sk_devices *devices, sk_slice id)
