@@ -612,19 +612,21 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
         return;
     bool is_lost = route.presence.state == SK_PRESENCE_LOST, has_alarm = is_alarmed(look, rule, id, SK_ALARM_ACTIVE);
     if (is_lost && !sk_gateway_of(keyspace_of(look), id, &device).size) return;
-    bool is_overdue = !is_lost && is_alarmed(look, rule, id, SK_ALARM_WAITING); // an outage must not begin FOR anew
-    if (has_alarm || is_overdue || route.broken.size) route.since_ms = 0;
+    uint64_t from_ms = route.presence.since_ms, wait_ms = (uint64_t)sk_device_every_s(&device) * 2500;
+    uint64_t latest_ms = is_lost && !has_alarm ? sk_device_wait_ends_by(&look->hearing, &route, from_ms, wait_ms) : 0;
+    // An outage must not begin FOR anew.
+    bool is_overdue =
+        has_alarm || (is_lost ? latest_ms <= look->wall_ms : is_alarmed(look, rule, id, SK_ALARM_WAITING));
+    if (is_overdue || route.broken.size) route.since_ms = 0;
     uint64_t due_ms = !is_lost ? sk_device_away_at(&look->hearing, rule, &route, &look->work) : 0;
     // The device has its period to show itself after its gateway's return.
-    if (is_lost && route.presence.since_ms < route.since_ms)
-        due_ms = route.since_ms + sk_hearing_wait_left_ms(&look->hearing, &route, route.presence.since_ms,
-                                                          (uint64_t)sk_device_every_s(&device) * 2500);
+    if (is_lost && from_ms < route.since_ms)
+        due_ms = sk_min(latest_ms, route.since_ms + sk_hearing_wait_left_ms(&look->hearing, &route, from_ms, wait_ms));
     if (due_ms > look->wall_ms) {
         look->next_ms = sk_min(look->next_ms, due_ms);
         return;
     }
-    if (!has_alarm && route.broken.size && count_behind(look, &route, sk_rule_later(route.presence.since_ms, 1)))
-        return;
+    if (!is_overdue && route.broken.size && count_behind(look, &route, sk_rule_later(from_ms, 1))) return;
     sk_buffer_set(&look->text, sk_slice_text(is_lost ? " is lost" : " has said goodbye, and has not come back"));
     add_unknown(look, id, route.presence.since_ms);
 }

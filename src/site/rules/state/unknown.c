@@ -541,11 +541,44 @@ void sk_input_verdict_explain(const sk_input_verdict *verdict, const sk_reading_
 
 // ---- Devices ----
 
+// For how long the site has run with all of the device's gateways there.
+static uint64_t reachable_ms_since(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms)
+{
+    uint64_t to_ms = hearing->now_ms, sum_ms = 0;
+    for (size_t link = 1; link < route->link_count; link++) {
+        sk_presence gateway = sk_presence_of(hearing->registry, route->links[link]);
+        if (gateway.state == SK_PRESENCE_LOST || gateway.state == SK_PRESENCE_OFFLINE)
+            to_ms = gateway.since_ms > hearing->now_ms + NEAR_MS ? 0 : sk_min(to_ms, gateway.since_ms);
+    }
+    sk_slice returns = heard_row(site_of(hearing)).bytes;
+    sk_time_period dark;
+    for (size_t i = 0; i < OUTAGES_MAX && to_ms > from_ms; i++, to_ms = dark.from_ms) {
+        (void)find_outage(sk_time_record(site_of(hearing)), &returns, to_ms + (i ? 0 : NEAR_MS), &dark);
+        sk_time_period run = {sk_min(sk_rule_later(dark.to_ms, from_ms), to_ms), to_ms};
+        uint64_t away_ms = 0;
+        for (size_t link = 1; link < route->link_count; link++)
+            away_ms += sk_absence_ms_within(hearing->registry, route->links[link], run);
+        sum_ms += sk_minus(run.to_ms - run.from_ms, away_ms);
+    }
+    return sum_ms;
+}
+
+uint64_t sk_device_wait_ends_by(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
+                                uint64_t wait_ms)
+{
+    if (!hearing->knows_dropouts) return SK_RULE_NEVER;
+    uint64_t reachable_ms = reachable_ms_since(hearing, route, sk_rule_later(from_ms, route->enabled_ms));
+    // A gateway's shorter goodbye is on no record.
+    return hearing->now_ms + sk_minus(wait_ms + SK_GOODBYE_PATIENCE_MS, reachable_ms);
+}
+
 static uint64_t end_of_patience(const sk_hearing *hearing, const sk_reading_route *route, uint64_t heard_ms,
                                 uint64_t patience_ms)
 {
-    return sk_rule_later(heard_ms + patience_ms,
-                         route->since_ms + sk_hearing_wait_left_ms(hearing, route, heard_ms, patience_ms));
+    uint64_t end_ms = route->since_ms + sk_hearing_wait_left_ms(hearing, route, heard_ms, patience_ms);
+    if (end_ms > hearing->now_ms)
+        end_ms = sk_min(end_ms, sk_device_wait_ends_by(hearing, route, heard_ms, patience_ms));
+    return sk_rule_later(heard_ms + patience_ms, end_ms);
 }
 
 uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,

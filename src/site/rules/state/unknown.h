@@ -133,6 +133,10 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                                      const sk_reading_route *route);
 // A sentence without its subject, such as " sends no valid readings".
 void sk_input_verdict_explain(const sk_input_verdict *verdict, const sk_reading_route *route, sk_buffer *out);
+// Each return of its route gives a missing device time anew, which must not hide it for good. So the wait ends by this
+// time, at which the device has been within reach for an hour more than `wait_ms` in all.
+uint64_t sk_device_wait_ends_by(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
+                                uint64_t wait_ms);
 // When a device that is offline counts as away: IDLE after its last sign of life, or else an hour and its series' pace.
 uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
                            uint64_t *work);
