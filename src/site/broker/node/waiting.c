@@ -62,6 +62,7 @@ static void release_answers(sk_broker *broker)
 // ---- Sending to other spaces ----
 
 enum forwarder_state { IDLE, WRITING, REMOVING };
+enum { SINGLY_RUN = 64 }; // single commands that are sent before their rows must be removed
 
 // Of one queue. It has one request under way at a time.
 typedef struct forwarder {
@@ -72,7 +73,8 @@ typedef struct forwarder {
     bool singly;         // it is writing one command, not an entry
     sk_buffer sequences; // of those writes
     uint64_t done_to;
-    sk_buffer steps; // for the default space's log
+    uint64_t sent_to; // rows up to this sequence may have been written already
+    sk_buffer steps;  // for the default space's log
     sk_ns pause, again_at;
 } forwarder;
 
@@ -178,6 +180,21 @@ static sk_link_write with_true_time(const sk_broker *broker, sk_link_write write
     return write;
 }
 
+// An earlier leader may have sent a whole run.
+static void inherit_run(const sk_broker *broker, forwarder *one)
+{
+    sk_mqtt_waiting row = {0};
+    for (size_t i = 0; i < SINGLY_RUN && sk_mqtt_waiting_after(broker->keyspace, one->queue, row.sequence, &row); i++)
+        one->sent_to = row.sequence;
+}
+
+// A mergeable space drops a repeatable reading if it has that time and value, so the equal readings of a burst must not
+// be repeatable. But while the clocks are apart it would move any other, and then not know its repeat.
+static bool is_repeatable(const sk_broker *broker, const forwarder *one, uint64_t sequence)
+{
+    return sequence <= one->sent_to || sk_wall_look(broker->members).later_ms;
+}
+
 static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
 {
     size_t prefix_size;
@@ -190,7 +207,7 @@ static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
     enum sk_link_outcome outcome = SK_LINK_WRITTEN;
     do {
         row.write.prefix_size = prefix_size;
-        row.write.timing.repeatable = one->singly;
+        row.write.timing.repeatable = one->singly && is_repeatable(broker, one, row.sequence);
         if (one->singly) row.write.timing.basis = SK_ARRIVAL_UNTOLD; // such a space moves no readings
         row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
         sk_link_write write = with_true_time(broker, row.write);
@@ -206,6 +223,7 @@ static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
         pause_after(broker, one, take_outcome(broker, one, row.sequence, sk_link_obstacle_reply(outcome)));
     else if (one->singly && !command->size) take_outcome(broker, one, row.sequence, sk_slice_text("+"));
     else submit(one, space, WRITING, sk_buffer_slice(one->singly ? command : &entry));
+    if (one->doing == WRITING && row.sequence > one->sent_to) one->sent_to = row.sequence;
     sk_buffer_deinit(&entry);
 }
 
@@ -223,7 +241,6 @@ static void send_removal(sk_broker *broker, forwarder *one)
 // A mergeable space takes one command at a time, but its writes are removed in runs all the same.
 static void go_on(sk_broker *broker, forwarder *one)
 {
-    enum { SINGLY_RUN = 64 };
     sk_mqtt_waiting next;
     uint64_t first = first_in(broker, one->queue);
     bool more = sk_mqtt_waiting_after(broker->keyspace, one->queue, one->done_to, &next);
@@ -245,7 +262,7 @@ static bool sends(const sk_broker *broker)
            !broker->env->stopping;
 }
 
-static void forwarders_turn(sk_broker *broker)
+static void forwarders_turn(sk_broker *broker, bool is_new_leader)
 {
     sk_mqtt_waiting_writes *all = &broker->waiting;
     while (!sk_list_empty(&all->sent)) {
@@ -261,6 +278,7 @@ static void forwarders_turn(sk_broker *broker)
     for (sk_list *at = all->forwarders.next; at != &all->forwarders;) {
         forwarder *one = SK_CONTAINER(at, forwarder, link);
         at = at->next;
+        if (is_new_leader) inherit_run(broker, one);
         if (one->doing == IDLE && all->led) go_on(broker, one);
         else if (one->doing == IDLE) free_forwarder(one);
     }
@@ -284,10 +302,11 @@ void sk_mqtt_waiting_turn(sk_broker *broker)
     sk_mqtt_waiting_writes *all = &broker->waiting;
     if (!has_news(broker) && broker->env->now < all->look_at) return;
     all->content = broker->keyspace->metadata.content[SK_TABLE_MQTT];
+    bool has_led = all->led;
     all->led = sends(broker);
     all->look_at = SK_NEVER;
     release_answers(broker);
-    forwarders_turn(broker);
+    forwarders_turn(broker, all->led && !has_led);
 }
 
 sk_ns sk_mqtt_waiting_deadline(const sk_broker *broker)

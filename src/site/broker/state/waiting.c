@@ -3,14 +3,12 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/level.h"
-#include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "site/series/state/free_time.h"
 
 enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
 enum { SHARES = 32, SHARE_BYTES_MAX = 64 * 1024 }; // so do these
 enum { TRIED_BYTES = 4096 };                       // and this: of a stuck payload for each entry, on average
-enum { RECENT_SEQUENCES = 256 };                   // and this: how far back rows are searched for a taken time
 
 uint32_t sk_mqtt_queue_of(sk_mqtt_route_name link)
 {
@@ -62,40 +60,14 @@ static void remove_row(sk_mqtt_change *change, uint32_t queue, uint64_t sequence
     change->totals.waiting_bytes -= sk_mqtt_remove(change, SK_MQTT_KEY2(WAITING, queue, sequence)) + SK_MQTT_ROW_BYTES;
 }
 
-static uint64_t behind_if_near(uint64_t taken_ms, uint64_t time_ms)
-{
-    return taken_ms >= time_ms && taken_ms - time_ms < SK_FREE_TIME_NEAR_MS / 2 ? taken_ms + 1 : time_ms;
-}
-
-static uint64_t behind_rows_of_topic(const sk_mqtt_change *change, uint32_t queue, const sk_link_write *write,
-                                     uint64_t time_ms)
-{
-    uint64_t from = sk_minus(change->totals.sequence, RECENT_SEQUENCES);
-    sk_mqtt_waiting row;
-    for (sk_mqtt_scan scan = sk_mqtt_rows(change->keyspace, SK_MQTT_KEY2(WAITING, queue, from), 1);
-         sk_mqtt_scan_next(&scan);) {
-        read_row(queue, scan.number, &scan.value, &row);
-        uint64_t behind_ms = behind_if_near(row.write.time_ms, write->time_ms);
-        if (behind_ms > time_ms && sk_slice_equal(row.write.topic, write->topic)) time_ms = behind_ms;
-    }
-    return time_ms;
-}
-
 // A mergeable space knows a repeat only by its time and value, so readings for other spaces get distinct times here.
-// A late reading sets the queue's last time back. Until that has passed the highest again, only the rows show what is taken.
-static uint64_t distinct_time(sk_mqtt_change *change, uint32_t queue, const sk_link_write *write)
+static uint64_t distinct_time(sk_mqtt_change *change, uint32_t queue, uint64_t time_ms)
 {
     sk_value last;
-    uint64_t time_ms = write->time_ms, highest_ms = 0;
-    if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(LAST_TIME, queue), &last)) {
-        time_ms = behind_if_near(last.meta, time_ms);
-        if (write->level >= SK_LEVEL_6) highest_ms = last.bytes.size == 8 ? sk_get_u64(last.bytes.data) : last.meta;
-    }
-    if (highest_ms && time_ms <= highest_ms) time_ms = behind_rows_of_topic(change, queue, write, time_ms);
-    uint8_t highest[8];
-    sk_put_u64(highest, highest_ms);
-    sk_mqtt_put(change, SK_MQTT_KEY1(LAST_TIME, queue),
-                sk_slice_make(highest, time_ms < highest_ms ? sizeof highest : 0), time_ms);
+    if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(LAST_TIME, queue), &last) && last.meta >= time_ms &&
+        last.meta - time_ms < SK_FREE_TIME_NEAR_MS / 2)
+        time_ms = last.meta + 1;
+    sk_mqtt_put(change, SK_MQTT_KEY1(LAST_TIME, queue), (sk_slice){0}, time_ms);
     return time_ms;
 }
 
@@ -103,7 +75,7 @@ static void add_row(sk_mqtt_change *change, uint32_t queue, const sk_link_write 
 {
     sk_buffer *value = &change->value;
     uint64_t time_ms = write->time_ms;
-    if (write->link.kind == SK_MQTT_ROUTE_FOREIGN_SERIES) time_ms = distinct_time(change, queue, write);
+    if (write->link.kind == SK_MQTT_ROUTE_FOREIGN_SERIES) time_ms = distinct_time(change, queue, time_ms);
     sk_buffer_clear(value);
     sk_write_varint(value, time_ms);
     sk_write_varint(value, (uint64_t)write->timing.basis << 1 | admitted);

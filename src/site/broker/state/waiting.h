@@ -8,7 +8,6 @@
 // link. Only if it meets an obstacle after that is it dropped.
 //
 //     WAITING   queue, sequence -> varints: time, admitted; sized: the link's row, the topic; the payload
-//     LAST_TIME queue -> from level 6 on, a u64: the highest time that it has given, if that is above the last
 //
 // The rows' quota is a quarter of memory-max. From three quarters of it on, a queue that has more than a small share
 // refuses those who can be told so (sk_mqtt_waiting_refuses); the rest is for the other queues, and for spools. What has
