@@ -128,6 +128,27 @@ static void a_backlog_is_paced_though_its_node_stayed_attached(void **state)
     close_site(s);
 }
 
+static void a_session_that_is_slower_than_its_topics_is_not_waited_for(void **state)
+{
+    site *s = open_with_edge();
+    device *slow = &s->devices[0], *sensor = &s->devices[1];
+    sk_broker *mover = &node_of(s, 3)->broker;
+    join(s, slow, 2, true, 1);
+    subscribe(s, slow, "edge/far", 1, 0);
+    join(s, sensor, 3, false, 0);
+    uint8_t payload[READING] = {0};
+    for (uint32_t i = 0; i < 2 * BACKLOG; i++) {
+        s->g.post = i >= BACKLOG / 2 && i < BACKLOG / 2 + 30 ? keep_writes_of_3 : NULL;
+        publish(sensor, (sk_mqtt_publish){sk_slice_text("edge/far"), sk_slice_make(payload, READING), .qos = 1});
+        serve(s, sensor);
+        if (i % 8 == 0) serve(s, slow);
+        group_run(&s->g, 100 * SK_MS);
+    }
+    assert_true(mover->totals.dropped > 0);
+    assert_in_range(mover->spool.messages.count, 0, 1);
+    close_site(s);
+}
+
 // Messages wait for a reader that is away, and leave the queues less room than a round takes. With `after_another`, the
 // mover still remembers the pace of an earlier backlog.
 static void move_into_full_queues(bool after_another)
@@ -204,6 +225,7 @@ int main(void)
         cmocka_unit_test(own_messages_do_not_end_the_pace),
         cmocka_unit_test(a_subscriber_has_time_to_return_after_a_cut),
         cmocka_unit_test(a_backlog_is_paced_though_its_node_stayed_attached),
+        cmocka_unit_test(a_session_that_is_slower_than_its_topics_is_not_waited_for),
         cmocka_unit_test(the_first_round_takes_only_room_that_is_free),
         cmocka_unit_test(a_round_that_an_earlier_backlog_has_left_does_not_count),
         cmocka_unit_test(rounds_of_all_nodes_fit_together),

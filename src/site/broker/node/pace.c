@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 
 enum { LOOKS_A_TURN = 1024 }; // sessions and their subscriptions
+enum { TRIAL_PATIENCES = 3 }; // for so long a backlog may grow
 
 static bool lists(const sk_keyspace *keyspace, uint64_t queue, uint64_t after, uint64_t through)
 {
@@ -79,11 +80,13 @@ uint64_t sk_mqtt_pace_room(sk_broker *broker)
     if (pace->asked_at < broker->attachment.since || broker->env->now > pace->asked_at + patience(broker))
         sk_mqtt_pace_end(broker);
     pace->asked_at = broker->env->now;
+    if (!pace->since) pace->since = broker->env->now;
+    pace->has_given_up |= pace->gain < 0 && broker->env->now > pace->since + TRIAL_PATIENCES * patience(broker);
     if (pace->room) return pace->room;
     if (broker->env->now < pace->again_at) return 0;
     // Until the subscribers are back nothing drains, and rounds that are under way grow by the alarms that they raise.
     uint64_t unpaced = broker->env->now < broker->attachment.since + patience(broker) ? bound / 4 : bound / 2;
-    if (broker->totals.queued_bytes > unpaced && !all_have_caught_up(broker)) return 0;
+    if (broker->totals.queued_bytes > unpaced && !pace->has_given_up && !all_have_caught_up(broker)) return 0;
     uint64_t for_all = bound / 4, unused = sk_minus(bound, broker->totals.queued_bytes);
     if (!pace->began) for_all = sk_min(for_all, unused / 2);
     pace->room = 1 + sk_min(bound / 8, for_all / (broker->members->peer_count + 1));

@@ -8,6 +8,9 @@
 // Sessions that are away, or that have acknowledged nothing for a while, are not waited for: the queues' bound is their
 // limit as for any other message. But those that are away get a moment to return after this node has attached,
 // and during that moment the rounds begin at a quarter.
+//
+// New readings wait behind the backlog, and their alarms with them. So once it has grown beyond its first length, nobody
+// is waited for: a session that is slower than its topics would hold it up for ever.
 #ifndef SK_SITE_BROKER_NODE_PACE_H
 #define SK_SITE_BROKER_NODE_PACE_H
 

@@ -331,7 +331,9 @@ typedef struct sk_mqtt_spool {
 typedef struct sk_mqtt_pace {
     uint64_t room;  // bytes left in this round
     uint64_t began; // the sequence when the round began
-    sk_ns asked_at, again_at;
+    sk_ns since, asked_at, again_at;
+    int64_t gain; // messages that this node has moved since then, less those that it has spooled
+    bool has_given_up;
     sk_buffer next; // the OWNED row at which the look at the sessions goes on
     bool waits;     // a session before that row is behind
     sk_tree floors; // id -> the floor of a session that was behind, and since when it has that
