@@ -489,13 +489,14 @@ static void small_and_large_writes_do_not_starve_each_other(void **state)
     cluster_make_leader(c, 1);
     cluster_run(c, SK_S);
     c->latency = 5 * SK_MS;
-    char large[401] = {0};
+    char large[251] = {0};
     memset(large, 'x', sizeof large - 1);
     for (int round = 0; round < 3; round++) {
+        uint64_t small[20];
+        for (size_t i = 0; i < 5; i++) small[i] = cluster_submit_for(c, 1, 1, "small");
         uint64_t first = cluster_submit_for(c, 1, 2, large), second = cluster_submit_for(c, 1, 2, large);
         assert_int_equal(c->ends[second].why, SK_EBUSY);
-        uint64_t small[20];
-        for (size_t i = 0; i < 20; i++) small[i] = cluster_submit_for(c, 1, 1, "small");
+        for (size_t i = 5; i < 20; i++) small[i] = cluster_submit_for(c, 1, 1, "small");
         assert_int_equal(c->ends[small[19]].why, SK_EBUSY);
         uint64_t last = cluster_submit_for(c, 1, 3, large);
         cluster_run(c, SK_S);
@@ -503,6 +504,12 @@ static void small_and_large_writes_do_not_starve_each_other(void **state)
         assert_int_equal(c->ends[last].kind, END_APPLIED);
         assert_int_equal(c->ends[small[7]].kind, END_APPLIED); // they had the whole window
     }
+    char huge[401] = {0};
+    memset(huge, 'x', sizeof huge - 1);
+    uint64_t taken = cluster_submit_for(c, 1, 2, huge), refused = cluster_submit_for(c, 1, 3, huge);
+    cluster_run(c, SK_S);
+    assert_int_equal(c->ends[taken].kind, END_APPLIED);
+    assert_int_equal(c->ends[refused].why, SK_EBUSY); // the extras have a bound too
     cluster_close(c);
 }
 

@@ -159,12 +159,15 @@ static void it_is_not_forwarded_again_while_it_awaits_its_commit(void **state)
     site s;
     site_open(&s, 3, 2, 30 * SK_S);
     s.g.nodes[2].disk_stopped = s.g.nodes[3].disk_stopped = true;
+    const sk_space *space = s.g.nodes[1].w.node->spaces.list[SK_SPACE_DEFAULT];
+    uint64_t before = space->status.last;
     send_large(&s.g, 2, &s.large);
     for (int i = 0; i < 400; i++) {
         group_run(&s.g, 50 * SK_MS);
         group_release(&s.g);
     }
     assert_int_equal(s.large.output.size, 0);
+    assert_int_equal(space->status.last, before + 2); // the write, and one probe
     s.g.nodes[2].disk_stopped = s.g.nodes[3].disk_stopped = false;
     run_slowly(&s.g, &s.large, "+OK\r\n");
     assert_in_range(s.g.seen[1], LARGE, LARGE * 11 / 10);

@@ -494,6 +494,8 @@ static void probe_or_send_again(sk_proposals *proposals)
     bool has_room = proposals->waiting.count + proposals->sent.count < proposals->env->config.origin_pending_max;
     // Without a copy, only a repeat brings back a lost answer.
     if (!is_large || !has_room || space->status.remote) send_again(proposals);
+    else if (proposals->sent_count && !item_at(&proposals->sent, proposals->sent_count - 1)->task.command.size)
+        proposals->sent_count--; // the last one is empty, and serves as the probe
     else (void)sk_proposals_add(proposals, &(sk_proposal){.task.resp = 2}, NULL);
 }
 

@@ -300,7 +300,7 @@ bool sk_raft_log_admit(sk_raft_log *log, uint64_t applied, size_t size, uint64_t
         has_extra |= extra_at(log, i)->sender == sender;
     }
     if (counted + more <= log->bytes_max) return true;
-    if (has_extra || !sender) return has_room;
+    if (has_extra || !sender || log->bytes - counted > log->bytes_max) return has_room;
     *(sk_raft_extra *)sk_ring_push(&log->extras) = (sk_raft_extra){.index = log->last + 1, .sender = sender};
     return true;
 }
