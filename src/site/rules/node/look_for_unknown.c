@@ -157,7 +157,7 @@ static sk_series_memory recall(const sk_look *look, const sk_watched_input *inpu
 static void count_wait(const sk_look *look, const sk_reading_route *route, sk_watched_input *input)
 {
     sk_series_memory *memory = &input->memory;
-    if (memory->is_awaited && route->since_ms <= carried_over(look, input, input->wall_ms))
+    if (memory->is_awaited && look->hearing.since_ms <= carried_over(look, input, input->wall_ms))
         memory->waited_ms += sk_minus(look->clock_ms, input->clock_ms);
     memory->waited_ms = sk_min(memory->waited_ms, sk_minus(look->wall_ms, memory->heard_ms));
     memory->is_awaited = !route->broken.size && route->since_ms > memory->heard_ms;
@@ -613,7 +613,7 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     bool is_lost = route.presence.state == SK_PRESENCE_LOST, has_alarm = is_alarmed(look, rule, id, SK_ALARM_ACTIVE);
     if (is_lost && !sk_gateway_of(keyspace_of(look), id, &device).size) return;
     uint64_t from_ms = route.presence.since_ms, wait_ms = (uint64_t)sk_device_every_s(&device) * 2500;
-    uint64_t latest_ms = is_lost && !has_alarm ? sk_device_wait_ends_by(&look->hearing, &route, from_ms, wait_ms) : 0;
+    uint64_t latest_ms = !has_alarm ? sk_device_wait_ends_by(&look->hearing, &route, from_ms, wait_ms) : 0;
     // An outage must not begin FOR anew.
     bool is_overdue =
         has_alarm || (is_lost ? latest_ms <= look->wall_ms : is_alarmed(look, rule, id, SK_ALARM_WAITING));
@@ -623,10 +623,12 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     if (is_lost && from_ms < route.since_ms)
         due_ms = sk_min(latest_ms, route.since_ms + sk_hearing_wait_left_ms(&look->hearing, &route, from_ms, wait_ms));
     if (due_ms > look->wall_ms) {
-        look->next_ms = sk_min(look->next_ms, due_ms);
+        sk_input_verdict wait = {.knowledge = SK_WAITS, .since_ms = from_ms, .next_ms = due_ms};
+        look->next_ms = sk_min(look->next_ms, sk_min(due_ms, vouch_for_wait(look, &wait, false)));
         return;
     }
-    if (!is_overdue && route.broken.size && count_behind(look, &route, sk_rule_later(from_ms, 1))) return;
+    bool is_own = is_overdue && latest_ms <= look->wall_ms;
+    if (!is_own && route.broken.size && count_behind(look, &route, sk_rule_later(from_ms, 1))) return;
     sk_buffer_set(&look->text, sk_slice_text(is_lost ? " is lost" : " has said goodbye, and has not come back"));
     add_unknown(look, id, route.presence.since_ms);
 }

@@ -477,6 +477,8 @@ static bool has_listened_enough(const sk_hearing *hearing, const sk_rule_input *
                                 uint64_t heard_ms, uint64_t wait_ms)
 {
     uint64_t from_ms = sk_rule_later(heard_ms, route->enabled_ms), least_ms = SK_PROMQL_LOOKBACK_MS;
+    // A device or gateway that keeps reconnecting would get that time for ever.
+    if (sk_min(input->memory->waited_ms, sk_minus(hearing->now_ms, from_ms)) >= wait_ms + BRIEF_RUNS_MS) return true;
     return keeps_restarting(hearing, from_ms, input->lookback_ms) &&
            sk_hearing_wait_left_ms(hearing, route, from_ms, wait_ms + least_ms) == least_ms;
 }

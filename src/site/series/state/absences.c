@@ -283,7 +283,8 @@ uint64_t sk_absence_ms_within(const sk_keyspace *keyspace, sk_slice device, sk_t
         sk_absence one = item_at(row, i);
         if (one.end <= (int64_t)period.from_ms) break;
         uint64_t from_ms = one.from > (int64_t)period.from_ms ? (uint64_t)one.from : period.from_ms;
-        sum_ms += sk_minus(sk_min((uint64_t)one.end, period.to_ms), from_ms);
+        uint64_t ms = sk_minus(sk_min((uint64_t)one.end, period.to_ms), from_ms);
+        sum_ms += one.kind == SK_ABSENCE_PATCHY ? ms / 2 : ms; // the device was there in between
     }
     return sum_ms;
 }

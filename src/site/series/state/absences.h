@@ -36,7 +36,7 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out);  // Appends each site's name after a blank.
 sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id); // the next id with a row, or empty
 
-// How much of the period lies in those absences of the device that have ended.
+// How much of the period lies in those absences of the device that have ended. A PATCHY one counts half.
 uint64_t sk_absence_ms_within(const sk_keyspace *keyspace, sk_slice device, sk_time_period period);
 
 // The records are borrowed until a space is written. Zeroed records have no absences.
