@@ -1,5 +1,6 @@
 // Local changes. Each is encoded as an operation and applied like a peer's.
 #include "base/assert.h"
+#include "data/mergeable_overtake.h"
 #include "data/mergeable_private.h"
 
 // Loads the key's head into state->head and returns its tag.
@@ -120,10 +121,8 @@ static void cover_parts(sk_mergeable *state, sk_slice key, sk_context *context)
 // dots from a partly merged walk, whose base and contexts arrive last; those are added one by one.
 static void cover_removed(sk_mergeable *state, sk_slice key, sk_head *head)
 {
-    if (head->parts) {
-        sk_vector_join(&head->context.vector, &state->base);
-        cover_parts(state, key, &head->context);
-    }
+    if (head->parts || sk_may_overtake(state, &head->context)) sk_vector_join(&head->context.vector, &state->base);
+    if (head->parts) cover_parts(state, key, &head->context);
     cover(state, &head->context, &head->scalar.reg);
     cover(state, &head->context, &head->expiry);
 }
