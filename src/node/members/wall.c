@@ -175,27 +175,30 @@ static bool add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust
 }
 
 // A saved date lies in the past, so the latest is the best. But of two sound clocks that are apart, one may be ahead. It
-// would end the others' deadlines, so neither it nor what its node has guessed by it counts.
+// would end the others' deadlines, so neither it nor what its node has guessed by it counts, even once its link is lost.
 static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint64_t floor_ms)
 {
-    uint64_t logged_ms = logged_now_ms(members), sound_lone_ms = 0;
+    uint64_t logged_ms = logged_now_ms(members), sound_lone_ms = 0, absent_lone_ms = 0;
     int64_t running_ms = (int64_t)(members->env->now / SK_MS);
     clock_tally tally = {.floor_ms = floor_ms, .guess_ms = logged_ms, .limit_ms = logged_ms + SK_WALL_LEAP_MAX_MS};
+    clock_tally absent = {.floor_ms = floor_ms}; // the peers without a link
     add_clock(&tally, own_ms, sk_clock_watch_verdict(&members->wall.watch), sk_member_is_voting(members->self));
     if (members->wall.spaces_ms) raise_guess(&tally, (uint64_t)(members->wall.spaces_ms + running_ms));
     for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
         int64_t ms = (int64_t)own_ms + peer->wall.ahead_ms;
         uint64_t lone_ms = peer->wall.lone_ms ? (uint64_t)(peer->wall.lone_ms + running_ms) : 0;
-        bool is_sound = peer->wall.known && peer->votes && peer->linked &&
-                        add_clock(&tally, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
+        bool is_sound = peer->wall.known && peer->votes &&
+                        add_clock(peer->linked ? &tally : &absent, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
+        uint64_t *latest_ms = peer->linked ? &sound_lone_ms : &absent_lone_ms;
         if (!is_sound) raise_guess(&tally, lone_ms);
-        else if (lone_ms > sound_lone_ms) sound_lone_ms = lone_ms;
+        else if (lone_ms > *latest_ms && lone_ms <= tally.limit_ms) *latest_ms = lone_ms;
     }
     raise_guess(&tally, tally.least_ms);
     if (tally.most_ms - tally.least_ms <= SK_WALL_APART_MS) {
         raise_guess(&tally, tally.most_ms);
         raise_guess(&tally, sound_lone_ms);
     }
+    if (!tally.sound || absent.most_ms <= tally.least_ms + SK_WALL_APART_MS) raise_guess(&tally, absent_lone_ms);
     return tally;
 }
 

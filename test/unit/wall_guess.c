@@ -1,0 +1,68 @@
+// Which lone guesses of its peers a node goes on from, when its own clock is doubtful.
+#include "node/members/wall.h"
+#include "test/support/group.h"
+
+enum { HOUR_MS = 3600 * 1000 };
+
+typedef struct peer_clock {
+    bool linked;
+    enum sk_clock_trust trust;
+    uint64_t hours; // ahead of the log
+} peer_clock;
+
+// Node 1 has just started. It has heard two peers, of which `writer` has written by its own clock.
+// Returns by how many hours its guess is ahead of the log.
+static uint64_t guessed_hours(peer_clock writer, peer_clock other)
+{
+    group g;
+    group_prepare(&g, 5);
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g) == 1);
+    group_run(&g, SK_S);
+    sk_members *members = group_space(&g, 1)->members;
+    uint64_t logged_ms = sk_wall_own_ms(members) + HOUR_MS;
+    members->wall = (sk_own_wall){0};
+    sk_wall_logged(members, (int64_t)logged_ms);
+    sk_wall_start(members);
+    for (size_t i = 0; i < members->peer_count; i++) members->peers[i].wall = (sk_peer_wall){0};
+
+    uint64_t written_ms = logged_ms + writer.hours * HOUR_MS;
+    sk_wall_heard(members, &members->peers[0], written_ms, 0, writer.trust, written_ms);
+    sk_wall_heard(members, &members->peers[1], logged_ms + other.hours * HOUR_MS, 0, other.trust, 0);
+    members->peers[0].linked = writer.linked;
+    members->peers[1].linked = other.linked;
+    sk_wall wall = sk_wall_look(members);
+    members->peers[0].linked = members->peers[1].linked = true;
+    group_close(&g);
+    assert_true(wall.is_guess);
+    return (wall.now_ms - logged_ms) / HOUR_MS;
+}
+
+static void a_clock_that_is_ahead_gains_no_say_by_losing_its_link(void **state)
+{
+    peer_clock right = {.linked = true, .hours = 1};
+    assert_int_equal(guessed_hours((peer_clock){.linked = true, .hours = 5}, right), 1);
+    assert_int_equal(guessed_hours((peer_clock){.linked = false, .hours = 5}, right), 1);
+}
+
+static void a_guess_that_no_sound_clock_contradicts_outlasts_its_link(void **state)
+{
+    peer_clock saved = {.linked = true, .trust = SK_TRUST_DOUBTFUL, .hours = 1};
+    assert_int_equal(guessed_hours((peer_clock){.hours = 5}, saved), 5);
+}
+
+static void the_guess_of_a_doubtful_clock_outlasts_its_link(void **state)
+{
+    peer_clock sound = {.linked = true, .hours = 1};
+    assert_int_equal(guessed_hours((peer_clock){.trust = SK_TRUST_DOUBTFUL, .hours = 5}, sound), 5);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_clock_that_is_ahead_gains_no_say_by_losing_its_link),
+        cmocka_unit_test(a_guess_that_no_sound_clock_contradicts_outlasts_its_link),
+        cmocka_unit_test(the_guess_of_a_doubtful_clock_outlasts_its_link),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
