@@ -28,10 +28,15 @@ static uint64_t guessed_hours(peer_clock writer, peer_clock other)
 
     uint64_t written_ms = logged_ms + writer.hours * HOUR_MS;
     sk_wall_heard(members, &members->peers[0], written_ms, 0, writer.trust, written_ms);
+    sk_wall_note_mergeable_write(members);
     sk_wall_heard(members, &members->peers[1], logged_ms + other.hours * HOUR_MS, 0, other.trust, 0);
     members->peers[0].linked = writer.linked;
     members->peers[1].linked = other.linked;
     sk_wall wall = sk_wall_look(members);
+    sk_wall_note_mergeable_write(members);
+    // Both writes must get the note, even if the guess has fallen between them.
+    assert_in_range(written_ms, members->wall.lone_from_ms, members->wall.lone_to_ms);
+    assert_in_range(wall.now_ms, members->wall.lone_from_ms, members->wall.lone_to_ms);
     members->peers[0].linked = members->peers[1].linked = true;
     group_close(&g);
     assert_true(wall.is_guess);

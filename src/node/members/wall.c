@@ -311,6 +311,13 @@ static bool may_step_back(sk_members *members)
     return wall.in_doubt && !wall.runs_slow;
 }
 
+// A guess can also fall, when a peer's clock contradicts it.
+static void widen_lone_period(sk_own_wall *own, uint64_t from_ms, uint64_t to_ms)
+{
+    if (!own->lone_to_ms || from_ms < own->lone_from_ms) own->lone_from_ms = from_ms;
+    if (to_ms > own->lone_to_ms) own->lone_to_ms = to_ms;
+}
+
 void sk_wall_note_mergeable_write(sk_members *members)
 {
     sk_own_wall *own = &members->wall;
@@ -322,10 +329,9 @@ void sk_wall_note_mergeable_write(sk_members *members)
     }
     if (!sk_wall_guesses_alone(members)) return;
     uint64_t now_ms = sk_wall_look(members).now_ms;
-    // Its samples were stamped a moment before, and those of one moment take the next free milliseconds.
-    if (!own->lone_to_ms) own->lone_from_ms = now_ms - SK_WALL_SET_MS;
     own->sets += !own->lone_to_ms; // so that the peers are told at once
-    own->lone_to_ms = now_ms + SK_WALL_SET_MS;
+    // Its samples were stamped a moment before, and those of one moment take the next free milliseconds.
+    widen_lone_period(own, now_ms - SK_WALL_SET_MS, now_ms + SK_WALL_SET_MS);
 }
 
 void sk_wall_end_guess(sk_members *members)
@@ -334,10 +340,7 @@ void sk_wall_end_guess(sk_members *members)
     if (own->is_guess || !own->guessed_to_ms) return;
     bool has_stepped = llabs(own->logged_ms - own->guessed_logged_ms) > SK_WALL_APART_MS;
     if (!has_stepped && may_step_back(members)) return;
-    if (has_stepped) {
-        if (!own->lone_to_ms) own->lone_from_ms = own->guessed_from_ms;
-        own->lone_to_ms = own->guessed_to_ms;
-    }
+    if (has_stepped) widen_lone_period(own, own->guessed_from_ms, own->guessed_to_ms);
     own->guessed_to_ms = 0;
 }
 
