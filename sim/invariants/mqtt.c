@@ -507,11 +507,25 @@ static bool take_id(sim_mqtt *mqtt, const sim_link *link, const sim_message *mes
     return true;
 }
 
+// An expelled node's members lose their messages to the others. Until it has closed their connections, it may still
+// deliver those at QoS 1.
+static void note_expelled(const sim_mqtt *mqtt, const sim_link *link, sim_message *message)
+{
+    const sk_broker *sender = broker_of(mqtt, link->node);
+    for (sk_node_id id = 1; id <= mqtt->world->computer_count; id++) {
+        uint64_t attachment = broker_of(mqtt, id) ? broker_of(mqtt, id)->attachment.id : 0;
+        if (attachment <= sender->totals.sequence &&
+            !sk_mqtt_get(sender->keyspace, SK_MQTT_KEY1(ATTACHMENT, attachment), &(sk_value){0}))
+            message->expelled[id] = attachment;
+    }
+}
+
 static void check_repeat(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message,
                          const sk_mqtt_publish *publish)
 {
     if (may_repeat(mqtt, message) || mqtt->merged) return;
-    for (size_t i = 0; message->topic == SIM_MQTT_TOPIC_SHARED && i < SIM_DEVICES; i++) {
+    bool was_dealt_first = publish->qos == 1 && link->attachment && link->attachment == message->expelled[link->node];
+    for (size_t i = 0; message->topic == SIM_MQTT_TOPIC_SHARED && !was_dealt_first && i < SIM_DEVICES; i++) {
         const sim_receipt *other = &message->receipts[i];
         if (other->heard && other->qos == 2) fail(mqtt, link, message, "comes again after QoS 2 in its group", NULL);
     }
@@ -597,6 +611,7 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
         fail(mqtt, link, message, "comes without a subscription", NULL);
     if (publish->retain) return;
     check_repeat(mqtt, link, message, publish);
+    if (message->topic == SIM_MQTT_TOPIC_SHARED && publish->qos == 2) note_expelled(mqtt, link, message);
     if (!check_qos(mqtt, link, message, publish->qos)) return;
     if (!receipt->heard || publish->qos > receipt->qos)
         *receipt = (sim_receipt){receipt->owed, receipt->allowed, publish->qos, publish->id, true};

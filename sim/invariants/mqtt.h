@@ -100,7 +100,9 @@ typedef struct sim_message {
     enum sim_mqtt_topic topic;
     uint8_t qos;
     bool expires, removes;
-    bool in_order; // a will: its connection's own node has logged the end
+    // By node: the attachment that it had lost unawares when a group got this at QoS 2.
+    uint64_t expelled[SK_NODES_MAX + 1];
+    bool in_order;                  // a will: its connection's own node has logged the end
     uint32_t sends;
     sim_moment sent, acknowledged;
     sim_moment visible;  // retained: from then on it is known to have been applied
