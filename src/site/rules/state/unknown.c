@@ -479,6 +479,9 @@ static bool has_listened_enough(const sk_hearing *hearing, const sk_rule_input *
     uint64_t from_ms = sk_rule_later(heard_ms, route->enabled_ms), least_ms = SK_PROMQL_LOOKBACK_MS;
     // A device or gateway that keeps reconnecting would get that time for ever.
     if (sk_min(input->memory->waited_ms, sk_minus(hearing->now_ms, from_ms)) >= wait_ms + BRIEF_RUNS_MS) return true;
+    // That count begins anew with each start and each leader, so the record decides once this one has seen a further return.
+    bool keeps_returning = input->memory->waited_ms >= sk_minus(hearing->now_ms, route->since_ms) + input->lookback_ms;
+    if (keeps_returning && sk_device_wait_ends_by(hearing, route, from_ms, wait_ms) <= hearing->now_ms) return true;
     return keeps_restarting(hearing, from_ms, input->lookback_ms) &&
            sk_hearing_wait_left_ms(hearing, route, from_ms, wait_ms + least_ms) == least_ms;
 }
