@@ -4,6 +4,7 @@
 //     expires or is counted as dropped; and somebody in a group that has a stored member.
 //  2. It reaches every such clean subscription whose connection lasts.
 //  3. QoS 2 arrives once. QoS 1 repeats only on a new connection, with its id and DUP, or if its publisher repeats it.
+//     What a group's member has not acknowledged at QoS 1 may also reach another member.
 //  4. A publisher's messages keep their order, without a gap.
 //  5. A retained topic is a linearizable register at QoS 1, and all nodes agree in the end.
 //  6. A connection that has been replaced hears nothing of its successor.
@@ -102,7 +103,7 @@ typedef struct sim_message {
     bool expires, removes;
     // By node: the attachment that it had lost unawares when a group got this at QoS 2.
     uint64_t expelled[SK_NODES_MAX + 1];
-    bool in_order;                  // a will: its connection's own node has logged the end
+    bool in_order; // a will: its connection's own node has logged the end
     uint32_t sends;
     sim_moment sent, acknowledged;
     sim_moment visible;  // retained: from then on it is known to have been applied

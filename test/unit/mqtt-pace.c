@@ -149,6 +149,39 @@ static void a_session_that_is_slower_than_its_topics_is_not_waited_for(void **st
     close_site(s);
 }
 
+static void a_session_that_catches_up_is_waited_for(void **state)
+{
+    site *s = open_with_edge();
+    device *slow = &s->devices[0], *sensor = &s->devices[1];
+    const sk_broker *mover = &node_of(s, 3)->broker;
+    join(s, slow, 2, true, 1);
+    subscribe(s, slow, "edge/far", 1, 0);
+    slow->hear = hear_in_order;
+    join(s, sensor, 3, false, 0);
+    uint8_t payload[READING] = {0};
+    sk_mqtt_publish reading = {sk_slice_text("edge/far"), sk_slice_make(payload, READING), .qos = 1};
+    for (uint32_t i = 0; i < BACKLOG; i++) {
+        if (mover->totals.queued_bytes > QUOTA * 15 / 16) s->g.post = keep_writes_of_3;
+        publish(sensor, reading);
+        payload[0]++;
+        serve(s, sensor);
+        group_run(&s->g, 100 * SK_MS);
+    }
+    s->g.post = NULL;
+    for (uint32_t i = 0; i < 2 * BACKLOG; i++) {
+        if (i % 3 == 0) {
+            publish(sensor, reading);
+            payload[0]++;
+        }
+        serve(s, sensor);
+        serve(s, slow);
+        group_run(&s->g, SK_S);
+    }
+    assert_int_equal(mover->totals.dropped, 0);
+    assert_true(slow->messages > BACKLOG);
+    close_site(s);
+}
+
 // Messages wait for a reader that is away, and leave the queues less room than a round takes. With `after_another`, the
 // mover still remembers the pace of an earlier backlog.
 static void move_into_full_queues(bool after_another)
@@ -226,6 +259,7 @@ int main(void)
         cmocka_unit_test(a_subscriber_has_time_to_return_after_a_cut),
         cmocka_unit_test(a_backlog_is_paced_though_its_node_stayed_attached),
         cmocka_unit_test(a_session_that_is_slower_than_its_topics_is_not_waited_for),
+        cmocka_unit_test(a_session_that_catches_up_is_waited_for),
         cmocka_unit_test(the_first_round_takes_only_room_that_is_free),
         cmocka_unit_test(a_round_that_an_earlier_backlog_has_left_does_not_count),
         cmocka_unit_test(rounds_of_all_nodes_fit_together),

@@ -96,7 +96,7 @@ void sk_raft_log_durable(sk_raft_log *log, uint64_t record);
 // go. False if that is not enough; an empty window always has room.
 bool sk_raft_log_make_room(sk_raft_log *log, uint64_t applied, size_t size);
 // Makes room for an entry from the node `sender` (0: none). If true, the caller must append it. Each node may have one
-// extra in the window, so other nodes cannot starve its writes, and its large write takes no room from their small ones.
+// extra in the window, so a full window does not starve it, and its large write takes no room from their small ones.
 // No extra is added while the extras exceed bytes_max, since small writes would time out behind them.
 bool sk_raft_log_admit(sk_raft_log *log, uint64_t applied, size_t size, uint64_t sender);
 // Evicts old entries until at most `bytes` are left, but none above `upto`, which must be durable and applied.

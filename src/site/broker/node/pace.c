@@ -42,7 +42,11 @@ static bool must_wait_for(sk_broker *broker, sk_slice id, size_t *looks)
         return false;
     uint64_t seen[2] = {0}; // its floor, and since when
     if (sk_tree_get(&pace->floors, id, &known)) memcpy(seen, known.bytes.data, sizeof seen);
-    if (seen[0] == progress.meta) return broker->env->now < seen[1] + patience(broker);
+    if (seen[0] == progress.meta && broker->env->now >= seen[1] + patience(broker)) return false;
+    uint64_t behind = sk_mqtt_rank(broker->keyspace, SK_MQTT_KEY1(MESSAGE, pace->began + 1)) -
+                      sk_mqtt_rank(broker->keyspace, SK_MQTT_KEY1(MESSAGE, progress.meta + 1));
+    if (behind > pace->behind) pace->behind = behind;
+    if (seen[0] == progress.meta) return true;
     seen[0] = progress.meta;
     seen[1] = broker->env->now;
     sk_tree_put(&pace->floors, id, (sk_value){.bytes = sk_slice_make(seen, sizeof seen)});
@@ -68,6 +72,9 @@ static bool all_have_caught_up(sk_broker *broker)
     bool waits = pace->waits || (pace->began && broker->env->now < broker->attachment.since + patience(broker));
     sk_buffer_clear(&pace->next);
     pace->waits = false;
+    if (pace->behind > pace->most_behind) pace->most_behind = pace->behind;
+    if (pace->most_behind - pace->behind > pace->caught_up) pace->caught_up = pace->most_behind - pace->behind;
+    pace->behind = 0;
     if (waits) pace->again_at = broker->env->now + broker->env->config.request_timeout / 16;
     return !waits;
 }
@@ -81,7 +88,9 @@ uint64_t sk_mqtt_pace_room(sk_broker *broker)
         sk_mqtt_pace_end(broker);
     pace->asked_at = broker->env->now;
     if (!pace->since) pace->since = broker->env->now;
-    pace->has_given_up |= pace->gain < 0 && broker->env->now > pace->since + TRIAL_PATIENCES * patience(broker);
+    // The spool also grows while a fast session works through what was queued before it.
+    bool has_grown = pace->gain + (int64_t)pace->caught_up < 0;
+    pace->has_given_up |= has_grown && broker->env->now > pace->since + TRIAL_PATIENCES * patience(broker);
     if (pace->room) return pace->room;
     if (broker->env->now < pace->again_at) return 0;
     // Until the subscribers are back nothing drains, and rounds that are under way grow by the alarms that they raise.
@@ -98,6 +107,11 @@ void sk_mqtt_pace_spend(sk_broker *broker, uint64_t bytes)
 {
     sk_mqtt_pace *pace = &broker->pace;
     pace->room -= bytes < pace->room ? bytes : pace->room;
+}
+
+void sk_mqtt_pace_count(sk_broker *broker, int64_t moved)
+{
+    broker->pace.gain += moved;
 }
 
 void sk_mqtt_pace_end(sk_broker *broker)

@@ -9,8 +9,8 @@
 // limit as for any other message. But those that are away get a moment to return after this node has attached,
 // and during that moment the rounds begin at a quarter.
 //
-// New readings wait behind the backlog, and their alarms with them. So once it has grown beyond its first length, nobody
-// is waited for: a session that is slower than its topics would hold it up for ever.
+// New readings wait behind the backlog, and their alarms with them. So once it has grown by more than the slowest
+// session has caught up, nobody is waited for: a session that is slower than its topics would hold it up for ever.
 #ifndef SK_SITE_BROKER_NODE_PACE_H
 #define SK_SITE_BROKER_NODE_PACE_H
 
@@ -19,6 +19,7 @@
 // How many bytes may be queued now. 0: ask again at broker->pace.again_at.
 uint64_t sk_mqtt_pace_room(sk_broker *broker);
 void sk_mqtt_pace_spend(sk_broker *broker, uint64_t bytes);
-void sk_mqtt_pace_end(sk_broker *broker); // the backlog is gone; frees its memory
+void sk_mqtt_pace_count(sk_broker *broker, int64_t moved); // messages; one that joins the spool counts as -1
+void sk_mqtt_pace_end(sk_broker *broker);                  // the backlog is gone; frees its memory
 
 #endif

@@ -83,7 +83,7 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
         spool->run = sk_hash_mix(sk_hash_mix(sk_prng_next(&broker->env->prng), identity->mark), identity->boot);
     }
     if (!spool->unmoved_since) spool->unmoved_since = broker->env->now;
-    broker->pace.gain--;
+    sk_mqtt_pace_count(broker, -1);
     uint64_t in_key = ++spool->last;
     sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
     record.kind = sk_mqtt_lone_note(broker, &spool->lone_runs, &spool->offset_ms, spool->last);
@@ -439,7 +439,7 @@ static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
     spool->moving_batch = broker->log.last;
     if (own) spool->unmoved_since = 0;
     if (own && ended) spool->backlog = false;
-    broker->pace.gain += (int64_t)(spool->moving.size / sizeof(moved));
+    sk_mqtt_pace_count(broker, (int64_t)(spool->moving.size / sizeof(moved)));
     if (paced) sk_mqtt_pace_spend(broker, all.bytes);
     if (ended && broker->totals.queued_bytes <= sk_mqtt_bytes_max(broker->keyspace) / 2) sk_mqtt_pace_end(broker);
 }

@@ -333,6 +333,8 @@ typedef struct sk_mqtt_pace {
     uint64_t began; // the sequence when the round began
     sk_ns since, asked_at, again_at;
     int64_t gain; // messages that this node has moved since then, less those that it has spooled
+    // Queued messages between the slowest session and `began`: at this look, at most, and the greatest fall from that.
+    uint64_t behind, most_behind, caught_up;
     bool has_given_up;
     sk_buffer next; // the OWNED row at which the look at the sessions goes on
     bool waits;     // a session before that row is behind
