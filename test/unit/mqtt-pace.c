@@ -104,7 +104,7 @@ static enum post keep_writes_of_3(group *g, const letter *l)
     return l->frame.kind == SK_FRAME_PROTOCOL ? POST_DELIVER : keep_3_from_the_log(g, l);
 }
 
-static void a_backlog_is_paced_though_its_node_stayed_attached(void **state)
+static void move_after_stall(bool is_away)
 {
     site *s = open_with_edge();
     device *slow = &s->devices[0], *sensor = &s->devices[1];
@@ -114,18 +114,31 @@ static void a_backlog_is_paced_though_its_node_stayed_attached(void **state)
     slow->hear = hear_in_order;
     join(s, sensor, 3, false, 0);
     send_reading(s, sensor, 0);
-    UNTIL(s, slow->messages && !mover->spool.backlog);
+    UNTIL(s, slow->messages && !mover->spool.backlog && !mover->totals.queued_bytes);
     uint64_t attachment = mover->attachment.id;
+    group_run(&s->g, 15 * SK_S);
+    if (is_away) drop(s, slow);
     s->g.post = keep_writes_of_3;
     for (uint32_t i = 1; i < BACKLOG; i++) send_reading(s, sensor, i);
     group_run(&s->g, mover->env->config.request_timeout);
     s->g.post = NULL;
-    UNTIL(s, slow->messages > 1);
+    UNTIL(s, mover->totals.queued_bytes);
     group_run(&s->g, 600 * SK_MS); // less than the mover's patience
     assert_int_equal(mover->attachment.id, attachment);
     assert_int_equal(mover->totals.dropped, 0);
+    if (is_away) join(s, slow, 2, true, 1);
     UNTIL(s, slow->messages == BACKLOG);
     close_site(s);
+}
+
+static void a_backlog_is_paced_though_its_node_stayed_attached(void **state)
+{
+    move_after_stall(false);
+}
+
+static void a_subscriber_has_time_to_return_after_a_stall(void **state)
+{
+    move_after_stall(true);
 }
 
 static void a_session_that_is_slower_than_its_topics_is_not_waited_for(void **state)
@@ -260,6 +273,7 @@ int main(void)
         cmocka_unit_test(a_backlog_is_paced_though_its_node_stayed_attached),
         cmocka_unit_test(a_session_that_is_slower_than_its_topics_is_not_waited_for),
         cmocka_unit_test(a_session_that_catches_up_is_waited_for),
+        cmocka_unit_test(a_subscriber_has_time_to_return_after_a_stall),
         cmocka_unit_test(the_first_round_takes_only_room_that_is_free),
         cmocka_unit_test(a_round_that_an_earlier_backlog_has_left_does_not_count),
         cmocka_unit_test(rounds_of_all_nodes_fit_together),

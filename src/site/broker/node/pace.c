@@ -69,7 +69,7 @@ static bool all_have_caught_up(sk_broker *broker)
         return false;
     }
     // The end of a cut closes the connections that were made during it, and their clients need a moment to return.
-    bool waits = pace->waits || (pace->began && broker->env->now < broker->attachment.since + patience(broker));
+    bool waits = pace->waits || (pace->began && broker->env->now < pace->since + patience(broker));
     sk_buffer_clear(&pace->next);
     pace->waits = false;
     if (pace->behind > pace->most_behind) pace->most_behind = pace->behind;
@@ -94,7 +94,7 @@ uint64_t sk_mqtt_pace_room(sk_broker *broker)
     if (pace->room) return pace->room;
     if (broker->env->now < pace->again_at) return 0;
     // Until the subscribers are back nothing drains, and rounds that are under way grow by the alarms that they raise.
-    uint64_t unpaced = broker->env->now < broker->attachment.since + patience(broker) ? bound / 4 : bound / 2;
+    uint64_t unpaced = broker->env->now < pace->since + patience(broker) ? bound / 4 : bound / 2;
     if (broker->totals.queued_bytes > unpaced && !pace->has_given_up && !all_have_caught_up(broker)) return 0;
     uint64_t for_all = bound / 4, unused = sk_minus(bound, broker->totals.queued_bytes);
     if (!pace->began) for_all = sk_min(for_all, unused / 2);

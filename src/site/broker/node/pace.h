@@ -6,7 +6,7 @@
 // The first round waits for nobody, so for that they share at most half of the room that is free.
 //
 // Sessions that are away, or that have acknowledged nothing for a while, are not waited for: the queues' bound is their
-// limit as for any other message. But those that are away get a moment to return after this node has attached,
+// limit as for any other message. But those that are away get a moment to return when a backlog begins to move,
 // and during that moment the rounds begin at a quarter.
 //
 // New readings wait behind the backlog, and their alarms with them. So once it has grown by more than the slowest
