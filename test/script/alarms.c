@@ -4,6 +4,7 @@
 //     > COMMAND -> PATTERN           its reply, as words with blanks between them, must match
 //     every 1m NAME: COMMAND         at once, and then so often; it is passed over while the node is off
 //     stop NAME
+//     repeat 30 LINE; LINE           follows these lines so many times
 //     wait 10m
 //     quiet 1h                       waits, and nothing but the repeated commands may be written meanwhile
 //     connect ID, lose ID, leave ID  a device's MQTT connection begins, breaks, or ends with a goodbye
@@ -287,6 +288,20 @@ static void follow(const char *word, char *rest)
     if (strcmp(word, "stop") != 0) pass(200 * SK_MS);
 }
 
+static void follow_repeatedly(char *rest)
+{
+    for (unsigned long count = strtoul(strsep(&rest, " "), NULL, 10); count; count--) {
+        char lines[LINE_SIZE], *next = lines;
+        (void)snprintf(lines, sizeof lines, "%s", rest ? rest : "");
+        while (next) {
+            next += strspn(next, " ");
+            char *line = strsep(&next, ";"), *word = strsep(&line, " ");
+            if (line) follow(word, line);
+            else FAIL("'%s' means nothing", word);
+        }
+    }
+}
+
 static void run_case(void **state)
 {
     char line[LINE_SIZE];
@@ -306,7 +321,8 @@ static void run_case(void **state)
         if (*line == '!') expect_event(rest);
         if (*line == '!') continue;
         expect_no_event();
-        follow(line, rest);
+        if (!strcmp(line, "repeat")) follow_repeatedly(rest);
+        else follow(line, rest);
     }
     expect_no_event();
     for (device *one = run.devices; one < run.devices + DEVICES_MAX; one++) hang_up(one);

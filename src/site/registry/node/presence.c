@@ -11,9 +11,9 @@
 enum { LOOKS_A_TURN = 256, GARBAGE_A_TURN = 1024 };
 
 static const sk_ns grace = SK_PRESENCE_GRACE_MS * SK_MS;
-static const sk_ns awake_max = 10 * SK_S; // a sleeper that talks for longer is online
-// A shorter silence is not worth a write: after a start, and after a sign of life.
-static const sk_ns unheard_min = 60 * SK_S, missed_min = 3600 * SK_S;
+static const sk_ns awake_max = 10 * SK_S;    // a sleeper that talks for longer is online
+static const sk_ns start_max = 60 * SK_S;    // a node learns of the sleepers so soon after its start
+static const sk_ns missed_min = 3600 * SK_S; // a shorter silence after a sign of life is not worth a write
 // After a start the network gets time to come back, though not for ever if cuts keep coming.
 static const sk_ns return_max = 300 * SK_S, returns_max = 1800 * SK_S;
 
@@ -173,11 +173,12 @@ static sk_ns wait_left(const note *kept, sk_ns every, sk_ns now)
 }
 
 // Each save waits until the node has listened for a quarter longer, so they are few, and a cut loses a fifth at most.
+// After a start they begin within seconds, since the next cut may come as soon. Their first pauses double.
 static sk_ns next_save(const sk_devices *devices, const note *kept, sk_ns every)
 {
-    sk_ns since = silent_since(kept), missed = every * 5 / 4;
-    if (kept->saved > since) return kept->saved + (kept->saved - since) / 4;
-    if (!kept->heard && since < devices->broker->attachment.since + unheard_min) return since + unheard_min;
+    sk_ns since = silent_since(kept), missed = every * 5 / 4, listened = sk_minus(kept->saved, since);
+    if (listened) return kept->saved + (listened < start_max / 2 ? listened : listened / 4);
+    if (!kept->heard && since < devices->broker->attachment.since + start_max) return since + grace;
     return since + (missed > missed_min ? missed : missed_min);
 }
 

@@ -174,7 +174,7 @@ static uint64_t vouch_for_wait(const sk_look *look, const sk_input_verdict *verd
         return SK_RULE_NEVER;
     // Once cuts repeat, the next may come within minutes of the return.
     bool is_early = !is_reported && look->wall_ms < look->hearing.since_ms + VOUCH_MS &&
-                    sk_hearing_earlier_return_ms(&look->hearing) > verdict->since_ms;
+                    sk_hearing_earlier_return_ms(keyspace_of(look)) > verdict->since_ms;
     uint64_t every_ms = is_early ? EARLY_VOUCH_MS : VOUCH_MS;
     if (verdict->knowledge == SK_WAITS && keyspace_of(look)->clock_ms + every_ms / 2 <= look->clock_ms) {
         site->clock.entry_wanted = true;

@@ -11,12 +11,9 @@
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
-#include "wire/codec.h"
 
 enum { DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
-enum { OUTAGES_MAX = 1024 }; // a wait is followed through so many; it decides outcomes
-enum { RETURNS_MAX = 256, RETURN_SIZE = 8, RESTART_MS = 10 * 1000 }; // likewise
-enum { BRIEF_RUNS_MS = 30 * 60 * 1000 };                             // six times what a device gets to connect
+enum { BRIEF_RUNS_MS = 30 * 60 * 1000 }; // six times what a device gets to connect
 enum { AHEAD_MS = 60 * 1000, NEAR_MS = 5000 };
 enum { DAY_MS = 24 * 60 * 60 * 1000 };
 enum { TIMER_MIN_MS = 5000 };        // faster readings may be a burst
@@ -32,40 +29,6 @@ void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t 
     hearing->now_ms = now_ms;
     hearing->since_ms = resumed_ms ? sk_minus(now_ms, sk_minus(clock_ms, resumed_ms)) : 0;
     hearing->is_full = sk_keyspace_is_full(keyspace, 0) && !sk_series_reserve_takes_all(keyspace, 0);
-}
-
-static sk_value heard_row(const sk_keyspace *keyspace)
-{
-    sk_value row;
-    (void)sk_rule_row_get(keyspace, SK_RULE_ROW(HEARD, .id = 0), &row);
-    return row;
-}
-
-// `return_ms` is 0 if there is none to add. The newest comes first.
-static void put_heard(sk_rule_editor *editor, uint64_t clock_ms, uint64_t return_ms)
-{
-    sk_slice old = heard_row(editor->keyspace).bytes;
-    uint8_t returns[RETURNS_MAX * RETURN_SIZE];
-    size_t added = return_ms ? RETURN_SIZE : 0, kept = (size_t)sk_min(old.size, sizeof returns - added);
-    (void)sk_put_u64(returns, return_ms);
-    if (kept) memcpy(returns + added, old.data, kept);
-    sk_rule_row_put(editor, SK_RULE_ROW(HEARD, .id = 0), sk_slice_make(returns, added + kept), clock_ms);
-}
-
-void sk_hearing_note_return(sk_rule_editor *editor, uint64_t wall_ms)
-{
-    put_heard(editor, heard_row(editor->keyspace).meta, wall_ms);
-}
-
-uint64_t sk_hearing_earlier_return_ms(const sk_hearing *hearing)
-{
-    sk_slice returns = heard_row(hearing->own).bytes;
-    return returns.size / RETURN_SIZE >= 2 ? sk_get_u64(returns.data + RETURN_SIZE) : 0;
-}
-
-void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms)
-{
-    if (clock_ms > heard_row(editor->keyspace).meta) put_heard(editor, clock_ms, 0);
 }
 
 static bool find_device(const sk_hearing *hearing, sk_slice id, sk_device *out)
@@ -129,36 +92,30 @@ static const sk_keyspace *site_of(const sk_hearing *hearing)
     return hearing->registry ? hearing->registry : hearing->own;
 }
 
-// The last dark period or brief restart that has ended by then. It uses up the `returns` that are later.
-static bool find_outage(const sk_tree *record, sk_slice *returns, uint64_t until_ms, sk_time_period *out)
+// Each return gives a device `connect_ms` to find the site again. If cuts keep coming before that time is over, it would
+// hide a dead sensor for good, so it then lapses. After a longer run it is given again.
+static uint64_t wait_left_ms(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
+                             uint64_t wait_ms, uint64_t connect_ms)
 {
-    if (!sk_time_period_before(record, SK_PERIOD_DARK, until_ms, out)) *out = (sk_time_period){0};
-    while (returns->size >= RETURN_SIZE && sk_get_u64(returns->data) > until_ms)
-        *returns = sk_slice_make(returns->data + RETURN_SIZE, returns->size - RETURN_SIZE);
-    uint64_t back_ms = returns->size >= RETURN_SIZE ? sk_get_u64(returns->data) : 0;
-    if (back_ms > out->to_ms + RESTART_MS) *out = (sk_time_period){back_ms - RESTART_MS, back_ms};
-    return out->to_ms > 0;
+    // That time begins only when the device's route is back.
+    sk_listening_question question = {{from_ms, hearing->now_ms}, .brief_max_ms = 2 * connect_ms};
+    if (route) {
+        question.period.from_ms = sk_rule_later(from_ms, route->enabled_ms);
+        question.links = route->links;
+        question.link_count = route->link_count;
+    }
+    sk_listening listening = sk_listening_of(site_of(hearing), &question);
+    // The space has been full, and no record says since when.
+    if (hearing->since_ms > listening.back_ms + SK_GUESS_WAIT_MS + NEAR_MS) return wait_ms;
+    uint64_t left_ms = sk_minus(wait_ms, listening.between_ms);
+    if (!left_ms && listening.brief_ms >= BRIEF_RUNS_MS) return 0;
+    return sk_rule_later(left_ms, sk_min(wait_ms, connect_ms));
 }
 
 uint64_t sk_hearing_wait_left_ms(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
                                  uint64_t wait_ms)
 {
-    const sk_tree *record = sk_time_record(site_of(hearing));
-    uint64_t least_ms = sk_min(wait_ms, SK_PROMQL_LOOKBACK_MS); // for a device to find the site again
-    sk_time_period dark;
-    sk_slice returns = heard_row(site_of(hearing)).bytes;
-    if (!find_outage(record, &returns, hearing->now_ms + NEAR_MS, &dark)) return wait_ms;
-    // The space has been full, and no record says since when.
-    if (hearing->since_ms > dark.to_ms + SK_GUESS_WAIT_MS + NEAR_MS) return wait_ms;
-    for (size_t i = 0; i < OUTAGES_MAX && wait_ms > least_ms && dark.from_ms > from_ms; i++) {
-        uint64_t cut_ms = dark.from_ms, away_ms = 0;
-        if (!find_outage(record, &returns, cut_ms, &dark) || dark.to_ms <= from_ms) break;
-        for (size_t link = 0; route && link < route->link_count; link++)
-            away_ms +=
-                sk_absence_ms_within(hearing->registry, route->links[link], (sk_time_period){dark.to_ms, cut_ms});
-        wait_ms = sk_minus(wait_ms, sk_minus(cut_ms - dark.to_ms, away_ms));
-    }
-    return sk_rule_later(wait_ms, least_ms);
+    return wait_left_ms(hearing, route, from_ms, wait_ms, SK_PROMQL_LOOKBACK_MS);
 }
 
 // ---- Holds ----
@@ -456,34 +413,15 @@ static uint64_t end_of_wait(const sk_hearing *hearing, const sk_rule_input *inpu
     return sk_min(sk_rule_later(end_ms, route->since_ms + input->lookback_ms), route->since_ms + wait_ms);
 }
 
-// Whether cuts keep coming before a device's time to connect is over. That would hide a dead sensor for good, so the
-// brief runs since `from_ms` are added up. After a longer run the time is given again.
-static bool keeps_restarting(const sk_hearing *hearing, uint64_t from_ms, uint64_t lookback_ms)
+// A device or gateway that keeps reconnecting would get its time to connect for ever.
+static bool keeps_reconnecting(const sk_hearing *hearing, const sk_rule_input *input, const sk_reading_route *route,
+                               uint64_t heard_ms, uint64_t wait_ms)
 {
-    const sk_tree *record = sk_time_record(site_of(hearing));
-    sk_slice returns = heard_row(site_of(hearing)).bytes;
-    uint64_t cut_ms = hearing->now_ms, sum_ms = 0;
-    sk_time_period dark;
-    for (size_t i = 0; i < OUTAGES_MAX && sum_ms < BRIEF_RUNS_MS; i++, cut_ms = dark.from_ms) {
-        if (!find_outage(record, &returns, cut_ms, &dark) || dark.to_ms <= from_ms) return false;
-        if (cut_ms - dark.to_ms > 2 * lookback_ms) return false; // the time begins when the device is back
-        sum_ms += cut_ms - dark.to_ms;
-    }
-    return sum_ms >= BRIEF_RUNS_MS;
-}
-
-// Whether only the time to connect is left of a wait, and has been given often enough.
-static bool has_listened_enough(const sk_hearing *hearing, const sk_rule_input *input, const sk_reading_route *route,
-                                uint64_t heard_ms, uint64_t wait_ms)
-{
-    uint64_t from_ms = sk_rule_later(heard_ms, route->enabled_ms), least_ms = SK_PROMQL_LOOKBACK_MS;
-    // A device or gateway that keeps reconnecting would get that time for ever.
+    uint64_t from_ms = sk_rule_later(heard_ms, route->enabled_ms);
     if (sk_min(input->memory->waited_ms, sk_minus(hearing->now_ms, from_ms)) >= wait_ms + BRIEF_RUNS_MS) return true;
     // That count begins anew with each start and each leader, so the record decides once this one has seen a further return.
     bool keeps_returning = input->memory->waited_ms >= sk_minus(hearing->now_ms, route->since_ms) + input->lookback_ms;
-    if (keeps_returning && sk_device_wait_ends_by(hearing, route, from_ms, wait_ms) <= hearing->now_ms) return true;
-    return keeps_restarting(hearing, from_ms, input->lookback_ms) &&
-           sk_hearing_wait_left_ms(hearing, route, from_ms, wait_ms + least_ms) == least_ms;
+    return keeps_returning && sk_device_wait_ends_by(hearing, route, from_ms, wait_ms) <= hearing->now_ms;
 }
 
 sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
@@ -512,10 +450,13 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
         uint64_t left_ms = sk_hearing_wait_left_ms(hearing, route, from_ms, blames_route ? delay_ms : wait_ms);
         due_ms = sk_rule_later(due_ms, hearing->since_ms + left_ms);
     }
-    if (end_ms + delay_ms <= now_ms && now_ms < due_ms && !verdict.holds_on && !route->broken.size &&
-        has_listened_enough(hearing, input, route, facts.heard_ms, wait_ms)) {
-        due_ms = now_ms;
-        verdict.spans_breaks = true;
+    if (end_ms + delay_ms <= now_ms && now_ms < due_ms && wait_ms && !route->broken.size) {
+        uint64_t from_ms = verdict.holds_on ? end_ms : facts.heard_ms;
+        if (!wait_left_ms(hearing, route, from_ms, wait_ms, input->lookback_ms) ||
+            (!verdict.holds_on && keeps_reconnecting(hearing, input, route, from_ms, wait_ms))) {
+            due_ms = now_ms;
+            verdict.spans_breaks = true;
+        }
     }
     verdict.knowledge = now_ms < end_ms                      ? SK_KNOWN
                         : now_ms < due_ms                    ? SK_WAITS
@@ -549,23 +490,15 @@ void sk_input_verdict_explain(const sk_input_verdict *verdict, const sk_reading_
 // For how long the site has run with all of the device's gateways there.
 static uint64_t reachable_ms_since(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms)
 {
-    uint64_t to_ms = hearing->now_ms, sum_ms = 0;
+    uint64_t to_ms = hearing->now_ms;
     for (size_t link = 1; link < route->link_count; link++) {
         sk_presence gateway = sk_presence_of(hearing->registry, route->links[link]);
         if (gateway.state == SK_PRESENCE_LOST || gateway.state == SK_PRESENCE_OFFLINE)
             to_ms = gateway.since_ms > hearing->now_ms + NEAR_MS ? 0 : sk_min(to_ms, gateway.since_ms);
     }
-    sk_slice returns = heard_row(site_of(hearing)).bytes;
-    sk_time_period dark;
-    for (size_t i = 0; i < OUTAGES_MAX && to_ms > from_ms; i++, to_ms = dark.from_ms) {
-        (void)find_outage(sk_time_record(site_of(hearing)), &returns, to_ms + (i ? 0 : NEAR_MS), &dark);
-        sk_time_period run = {sk_min(sk_rule_later(dark.to_ms, from_ms), to_ms), to_ms};
-        uint64_t away_ms = 0;
-        for (size_t link = 1; link < route->link_count; link++)
-            away_ms += sk_absence_ms_within(hearing->registry, route->links[link], run);
-        sum_ms += sk_minus(run.to_ms - run.from_ms, away_ms);
-    }
-    return sum_ms;
+    sk_listening_question question = {
+        {from_ms, to_ms}, route->links + 1, .link_count = (size_t)sk_minus(route->link_count, 1)};
+    return sk_listening_of(site_of(hearing), &question).total_ms;
 }
 
 uint64_t sk_device_wait_ends_by(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,

@@ -11,6 +11,7 @@
 
 #include "base/words.h"
 #include "site/registry/state/table.h"
+#include "site/rules/state/listening.h"
 #include "site/rules/state/track.h"
 #include "site/series/state/value.h"
 
@@ -43,10 +44,6 @@ struct sk_hearing {
 
 // Sets all but the first three.
 void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t clock_ms, uint64_t now_ms);
-void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms); // an outage has ended
-// The site's record leaves out a brief restart, so the row HEARD keeps the wall times of the last returns.
-void sk_hearing_note_return(sk_rule_editor *editor, uint64_t wall_ms);
-uint64_t sk_hearing_earlier_return_ms(const sk_hearing *hearing); // the last but one; 0: there is none
 
 // As sk_series_pace_ms, but a rule with a safe word or REFRESH waits for at most five intervals of a regular sensor.
 uint64_t sk_rule_pace_ms(const sk_keyspace *site, const sk_rule *rule, const sk_series *series, uint64_t time,
