@@ -1,5 +1,6 @@
 // Readings that the leader sends to a mergeable space are stored once. That space knows a repeat by its time and value.
 #include <inttypes.h>
+#include "node/members/wall.h"
 #include "site/broker/state/waiting.h"
 #include "test/support/mqtt_site.h"
 
@@ -69,11 +70,74 @@ static void a_reading_is_no_repeat_of_an_equal_one(void **state)
     close_site(s);
 }
 
+// After a power cut, node 1 stamps a sample alone. Then it leads a site that follows node 2, whose clock is an hour earlier.
+static site *open_with_clocks_apart(void)
+{
+    enum { HOUR_MS = 3600 * 1000 };
+    site *s = open_with_link();
+    order(s, 1, "TS.ADD s * 1", "");
+    group_run(&s->g, 3 * SK_S);
+    for (sk_node_id id = 1; id <= NODES; id++) group_stop(&s->g, id);
+    s->g.nodes[1].wall_error_ms = 2 * HOUR_MS;
+    s->g.nodes[2].wall_error_ms = s->g.nodes[3].wall_error_ms = HOUR_MS;
+    group_start(&s->g, 1);
+    group_run(&s->g, 3 * SK_S);
+    order(s, 1, "TS.ADD edge/w{id=ahead} * 0", "");
+    group_start(&s->g, 2);
+    group_run(&s->g, 5 * SK_S);
+    UNTIL(s, group_leader(&s->g) == 1);
+    assert_true(sk_wall_look(&node_of(s, 1)->members).later_ms);
+    return s;
+}
+
+static void a_burst_is_whole_while_the_clocks_are_apart(void **state)
+{
+    site *s = open_with_clocks_apart();
+    connection program = {0};
+    group_connect(&s->g, 1, &program);
+    for (int i = 0; i < 1500; i++) group_send(&s->g, 1, &program, "MQTT PUBLISH r/a 1");
+    assert_null(strchr(group_ask(&s->g, 1, &program, "PING"), '-'));
+    group_disconnect(&s->g, 1, &program);
+    UNTIL(s, !has_rows(s, 1));
+    order(s, 1, "TS.INFO edge/w{id=a}", ":1500\r\n");
+    close_site(s);
+}
+
+static enum post lose_default_space(group *g, const letter *l)
+{
+    return l->frame.space == SK_SPACE_DEFAULT ? POST_LOSE : POST_DELIVER;
+}
+
+// The series is with the leader's clock. If the reading were moved there, the next leader would not find it.
+static void a_repeat_is_known_while_the_clocks_are_apart(void **state)
+{
+    static const char sevens[] = "TS.RANGE edge/w{id=ahead} - + FILTER_BY_VALUE 7 7";
+    site *s = open_with_clocks_apart();
+    connection program = {0};
+    group_connect(&s->g, 1, &program);
+    group_send(&s->g, 1, &program, "MQTT PUBLISH r/ahead 7");
+    UNTIL(s, has_rows(s, 1));
+    s->g.post = lose_default_space;
+    group_run(&s->g, 200 * SK_MS);
+    order(s, 2, sevens, "*1\r\n");
+    group_disconnect(&s->g, 1, &program);
+    group_stop(&s->g, 1);
+    s->g.post = NULL;
+    group_start(&s->g, 3);
+    UNTIL(s, has_rows(s, 2));
+    group_run(&s->g, 5 * SK_S);
+    assert_false(has_rows(s, 2));
+    order(s, 2, sevens, "*1\r\n");
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_leader_sends_nothing_that_its_log_has_removed),
         cmocka_unit_test(a_reading_is_no_repeat_of_an_equal_one),
+        cmocka_unit_test(a_burst_is_whole_while_the_clocks_are_apart),
+        cmocka_unit_test(a_repeat_is_known_while_the_clocks_are_apart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 #include "site/broker/node/waiting.h"
 
 #include "base/alloc.h"
+#include "base/level.h"
 #include "redis/keyspace/site_time.h"
 #include "site/broker/node/link_queue.h"
 #include "site/broker/state/apply.h"
@@ -188,11 +189,13 @@ static void inherit_run(const sk_broker *broker, forwarder *one)
         one->sent_to = row.sequence;
 }
 
-// A mergeable space drops a repeatable reading if it has that time and value, so the equal readings of a burst must not
-// be repeatable. But while the clocks are apart it would move any other, and then not know its repeat.
-static bool is_repeatable(const sk_broker *broker, const forwarder *one, uint64_t sequence)
+// A mergeable space knows a repeat by its time and value. The equal readings of a burst may share both, so only a row
+// that may have been sent is repeatable. Its time is called sure, so that every leader puts it in the same place.
+static sk_batch_timing single_timing(const forwarder *one, const sk_space *space, uint64_t sequence)
 {
-    return sequence <= one->sent_to || sk_wall_look(broker->members).later_ms;
+    bool is_sure = space && space->machine->mergeable && space->env->level >= SK_LEVEL_6;
+    return (sk_batch_timing){
+        .step_ms = 1, .repeatable = sequence <= one->sent_to, .basis = is_sure ? SK_ARRIVAL_SURE : SK_ARRIVAL_UNTOLD};
 }
 
 static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
@@ -207,8 +210,7 @@ static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
     enum sk_link_outcome outcome = SK_LINK_WRITTEN;
     do {
         row.write.prefix_size = prefix_size;
-        row.write.timing.repeatable = one->singly && is_repeatable(broker, one, row.sequence);
-        if (one->singly) row.write.timing.basis = SK_ARRIVAL_UNTOLD; // such a space moves no readings
+        if (one->singly) row.write.timing = single_timing(one, space, row.sequence);
         row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
         sk_link_write write = with_true_time(broker, row.write);
         sk_link_write_make(&write, command);

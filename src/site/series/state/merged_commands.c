@@ -275,7 +275,8 @@ void sk_merge_ts_ingest(sk_command_call *call)
         sk_free_times_next_batch(&times, batch.head.timing);
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample);) {
             sk_series_store store = store_of(call);
-            if (times.timing.step_ms && !times.timing.repeatable) // a repeat is known by its time
+            // A repeat is known by its time, so what may come again does not follow our clock.
+            if (times.timing.step_ms && !times.timing.repeatable && times.timing.basis != SK_ARRIVAL_SURE)
                 sample.time += own_clock_lead_ms(&all, sample.time, times.timing.step_ms);
             if (!sk_free_time_merged(&times, &store, all.key, all.tail, all.count, &sample)) continue;
             if (times.timing.step_ms) all.series.horizon = 0; // a reading is kept, since our clock may be ahead
