@@ -1,10 +1,12 @@
 // After a power cut one machine is back long before the others, and takes readings on topics that work while cut off.
 #include <inttypes.h>
 #include <stdlib.h>
+#include "node/members/wall.h"
 #include "site/broker/node/spool.h"
 #include "test/support/site_owner.h"
 
 enum { FIRST = 3, HOUR_MS = 3600 * 1000 };
+static const int64_t to_1970_ms = -1700000000000;
 
 static void run(site *s, sk_ns time)
 {
@@ -370,17 +372,79 @@ static void later_writes_do_not_hide_a_missed_confirmation(void **state)
     close_site(s);
 }
 
+static enum post withholds_default_space(group *g, const letter *l)
+{
+    return l->frame.space == SK_SPACE_DEFAULT ? POST_LOSE : POST_DELIVER;
+}
+
+// Node 1 gets a new card, and has only the system space's log when the power fails. So many nodes come back, with these
+// errors of their clocks. Returns the error of the time by which node 1 then stamps readings.
+static int64_t error_of_new_card(sk_node_id back_count, int64_t start_error_ms, int64_t later_error_ms)
+{
+    site *s = open_site(8);
+    group_node *fresh = &s->g.nodes[1];
+    (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
+    run(s, SK_S);
+    group_stop(&s->g, 1);
+    sim_disk_close(fresh->w.disk);
+    sk_prng prng;
+    sk_prng_init(&prng, 33);
+    fresh->w.disk = sim_disk_open(prng, NULL);
+    group blank;
+    group_prepare(&blank, NODES);
+    assert_int_equal(sk_identity_found(sim_disk_face(fresh->w.disk), &blank.nodes[1].identity), 0);
+    fresh->config.seed++;
+    s->g.post = withholds_default_space;
+    group_start(&s->g, 1);
+    run(s, 20 * SK_S);
+    for (sk_node_id id = 1; id <= NODES; id++) group_stop(&s->g, id);
+    for (sk_node_id id = 1; id <= back_count; id++) {
+        s->g.nodes[id].wall_error_ms = start_error_ms;
+        group_start(&s->g, id);
+        s->g.nodes[id].wall_error_ms = later_error_ms;
+    }
+    run(s, 5 * SK_S);
+    if (back_count > 1) {
+        assert_true(node_of(s, 1)->spaces.list[SK_SPACE_SYSTEM]->clock.leading);
+        node_of(s, 1)->spaces.list[SK_SPACE_SYSTEM]->clock.entry_wanted = true;
+        run(s, SK_S);
+    }
+    (void)report(s, 1, "1");
+    sk_wall wall = sk_wall_look(&node_of(s, 1)->members);
+    int64_t error_ms = (int64_t)wall.now_ms - group_wall_ms(&s->g);
+    close_site(s);
+    assert_int_equal(wall.is_guess, later_error_ms != 0);
+    return llabs(error_ms);
+}
+
+static void a_new_card_that_leads_keeps_the_date_of_the_system_space(void **state)
+{
+    assert_in_range(error_of_new_card(2, to_1970_ms, to_1970_ms), 0, 30000);
+    assert_in_range(error_of_new_card(2, 0, to_1970_ms), 0, 30000);
+    assert_int_equal(error_of_new_card(2, 0, 0), 0);
+}
+
+static void a_new_card_that_starts_alone_guesses_from_entries_that_it_cannot_apply(void **state)
+{
+    assert_in_range(error_of_new_card(1, to_1970_ms, to_1970_ms), 0, 30000);
+    assert_in_range(error_of_new_card(1, 0, to_1970_ms), 0, 30000);
+    assert_int_equal(error_of_new_card(1, 0, 0), 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(its_readings_get_the_time_that_the_others_bring),
-                                       cmocka_unit_test(its_readings_do_not_outlast_later_ones_under_a_guess),
-                                       cmocka_unit_test(a_session_gets_no_restamped_message_again),
-                                       cmocka_unit_test(a_time_server_meanwhile_changes_no_order),
-                                       cmocka_unit_test(the_guess_of_the_site_leaves_room_for_its_readings),
-                                       cmocka_unit_test(old_readings_without_room_do_not_pass_for_the_present),
-                                       cmocka_unit_test(another_node_leaves_them_to_their_origin),
-                                       cmocka_unit_test(a_detached_node_is_not_awaited_under_the_same_guess),
-                                       cmocka_unit_test(a_node_that_misses_the_confirmation_goes_on_guessing),
-                                       cmocka_unit_test(later_writes_do_not_hide_a_missed_confirmation)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(its_readings_get_the_time_that_the_others_bring),
+        cmocka_unit_test(its_readings_do_not_outlast_later_ones_under_a_guess),
+        cmocka_unit_test(a_session_gets_no_restamped_message_again),
+        cmocka_unit_test(a_time_server_meanwhile_changes_no_order),
+        cmocka_unit_test(the_guess_of_the_site_leaves_room_for_its_readings),
+        cmocka_unit_test(old_readings_without_room_do_not_pass_for_the_present),
+        cmocka_unit_test(another_node_leaves_them_to_their_origin),
+        cmocka_unit_test(a_detached_node_is_not_awaited_under_the_same_guess),
+        cmocka_unit_test(a_node_that_misses_the_confirmation_goes_on_guessing),
+        cmocka_unit_test(later_writes_do_not_hide_a_missed_confirmation),
+        cmocka_unit_test(a_new_card_that_leads_keeps_the_date_of_the_system_space),
+        cmocka_unit_test(a_new_card_that_starts_alone_guesses_from_entries_that_it_cannot_apply)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

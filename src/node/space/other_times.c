@@ -27,6 +27,12 @@ static bool was_off(const sk_space *space)
     return space->clock.astray && idle_ms + sk_lag_max_ms(space, up_ms) + SK_DARK_MIN_MS >= up_ms;
 }
 
+// Entries that are not applied count too, since a node that starts without a majority cannot apply them.
+static uint64_t now_by_whole_log_ms(const sk_space *space)
+{
+    return sk_shifted_ms(sk_space_clock_now(&space->clock), sk_space_clock_offset_ms(&space->clock, &(sk_envelope){0}));
+}
+
 void sk_other_times_note_spaces(const sk_space *home)
 {
     sk_own_wall *own = &home->members->wall;
@@ -35,8 +41,7 @@ void sk_other_times_note_spaces(const sk_space *home)
         const sk_space *space = home->all->list[i];
         if (!sk_may_keep_time(space) || !sk_may_have_site(space) || !sk_protocol_trusts_leader(space->protocol))
             continue;
-        uint64_t ms = sk_shifted_ms(sk_space_clock_now(&space->clock),
-                                    sk_space_clock_offset_ms(&space->clock, &(sk_envelope){0}));
+        uint64_t ms = now_by_whole_log_ms(space);
         if (ms >= SK_WALL_BEGIN_MS && ms > latest_ms) latest_ms = ms;
     }
     own->spaces_ms = latest_ms ? (int64_t)latest_ms - (int64_t)(home->env->now / SK_MS) : 0;
@@ -61,8 +66,16 @@ void sk_other_times_note_match(sk_space *space)
         llabs((int64_t)sk_logged_now_ms(space) - (int64_t)sk_logged_now_ms(home)) <= SK_WALL_APART_MS;
 }
 
+// A new node knows the date only from the system space's log. If it leads there, its clock must not replace that date.
+static bool would_lose_date(const sk_space *space)
+{
+    if (space->id != SK_SPACE_SYSTEM || !space->clock.leading || space->members->wall.is_logged) return false;
+    return sk_wall_look(space->members).earliest_ms + SK_WALL_APART_MS < now_by_whole_log_ms(space);
+}
+
 void sk_other_times_hold_offset(sk_space *space)
 {
+    if (would_lose_date(space)) sk_other_times_start_guess(home_of(space));
     if (space->id <= SK_SPACE_DEFAULT || !(home_of(space)->clock.is_guess || is_catching_up(home_of(space)))) return;
     if (sk_keeps_time(space) && sk_has_site(space) && !space->clock.astray && sk_wall_look(space->members).is_counted)
         space->clock.offset_checked_at = space->env->now;
@@ -198,8 +211,9 @@ void sk_other_times_note_write(sk_space *space)
 void sk_other_times_start_guess(const sk_space *home)
 {
     const sk_own_wall *own = &home->members->wall;
-    if (own->is_logged || home->applied || own->watch.trust != SK_TRUST_DOUBTFUL || !sk_may_keep_time(home)) return;
-    sk_wall_logged(home->members, (int64_t)sk_logged_now_ms(home->all->list[SK_SPACE_SYSTEM]));
+    if (own->is_logged || home->applied || !sk_may_keep_time(home)) return;
+    if (own->watch.trust != SK_TRUST_DOUBTFUL && sk_wall_own_ms(home->members) >= SK_WALL_BEGIN_MS) return;
+    sk_wall_logged(home->members, (int64_t)now_by_whole_log_ms(home->all->list[SK_SPACE_SYSTEM]));
 }
 
 void sk_other_times_note_mergeable_write(sk_space *space)

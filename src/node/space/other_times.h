@@ -13,6 +13,7 @@ void sk_other_times_note_spaces(const sk_space *home);
 // A new node may take mergeable writes before it has the default space's log. It then guesses from the system space's.
 void sk_other_times_start_guess(const sk_space *home);
 // Before an entry is stamped. The site's time may be a guess, which no other space must take by an ordinary entry.
+// A new node that leads the system space starts its guess here, if its clock would set that space back.
 void sk_other_times_hold_offset(sk_space *space);
 
 // A gateway that starts alone believes a clock against which nothing speaks, such as one that a router has given an old
