@@ -431,6 +431,38 @@ static void a_new_card_that_starts_alone_guesses_from_entries_that_it_cannot_app
     assert_int_equal(error_of_new_card(1, 0, 0), 0);
 }
 
+static enum sk_clock_source from_card(sk_node_host *host)
+{
+    return SK_CLOCK_FROM_CARD;
+}
+
+static void a_saved_date_counts_after_months_without_a_write(void **state)
+{
+    enum { DAYS = 60 };
+    sk_node_host_ops without_battery = group_host_ops;
+    without_battery.clock_source = from_card;
+    group g;
+    group_prepare(&g, 1);
+    group_open(&g);
+    group_run(&g, 3 * SK_S);
+    connection program = {0};
+    group_connect(&g, 1, &program);
+    assert_string_equal(group_ask(&g, 1, &program, "SET k v"), "+OK\r\n");
+    group_disconnect(&g, 1, &program);
+    uint64_t applied = group_space(&g, 1)->applied;
+    for (int hour = 0; hour < DAYS * 24; hour++) {
+        g.now += (sk_ns)HOUR_MS * SK_MS;
+        group_run(&g, 20 * SK_MS);
+    }
+    assert_in_range(group_space(&g, 1)->applied - applied, 0, DAYS / 15);
+    group_stop(&g, 1);
+    g.nodes[1].w.host.ops = &without_battery;
+    group_start(&g, 1);
+    group_run(&g, 3 * SK_S);
+    assert_in_range(llabs((int64_t)sk_wall_look(&g.nodes[1].w.node->members).now_ms - group_wall_ms(&g)), 0, 1000);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -445,6 +477,7 @@ int main(void)
         cmocka_unit_test(a_node_that_misses_the_confirmation_goes_on_guessing),
         cmocka_unit_test(later_writes_do_not_hide_a_missed_confirmation),
         cmocka_unit_test(a_new_card_that_leads_keeps_the_date_of_the_system_space),
-        cmocka_unit_test(a_new_card_that_starts_alone_guesses_from_entries_that_it_cannot_apply)};
+        cmocka_unit_test(a_new_card_that_starts_alone_guesses_from_entries_that_it_cannot_apply),
+        cmocka_unit_test(a_saved_date_counts_after_months_without_a_write)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

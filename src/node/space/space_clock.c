@@ -293,10 +293,18 @@ void sk_space_clock_refused(sk_space_clock *clock)
     clock->advance_again = clock->env->now + advance_pause;
 }
 
+// A start believes no saved date that lies far beyond the default space's log (SK_WALL_LEAP_MAX_MS). So that log gets an
+// entry in good time, even if nobody writes there.
+static uint64_t date_due_ms(const sk_space_clock *clock)
+{
+    bool has_date = clock->id == SK_SPACE_DEFAULT && clock->offset.source != SK_OFFSET_NONE;
+    return has_date && clock->env->level >= SK_LEVEL_6 ? clock->applied_ms + SK_WALL_LEAP_MAX_MS / 2 : UINT64_MAX;
+}
+
 static sk_ns advance_wanted(const sk_space_clock *clock)
 {
     if (clock->entry_wanted) return clock->env->now;
-    uint64_t deadline = clock->machine->ops->next_deadline(clock->machine);
+    uint64_t deadline = sk_min(clock->machine->ops->next_deadline(clock->machine), date_due_ms(clock));
     if (deadline == UINT64_MAX) return SK_NEVER;
     if (deadline <= clock->applied_ms) return clock->env->now; // removal work is left over
     if (deadline <= clock->proposed_ms) return SK_NEVER;       // an entry under way will do
