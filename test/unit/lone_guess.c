@@ -436,31 +436,59 @@ static enum sk_clock_source from_card(sk_node_host *host)
     return SK_CLOCK_FROM_CARD;
 }
 
+static void write_once(group *g, int64_t error_ms)
+{
+    connection program = {0};
+    group_prepare(g, 1);
+    g->nodes[1].wall_error_ms = error_ms;
+    group_open(g);
+    group_run(g, 3 * SK_S);
+    group_connect(g, 1, &program);
+    assert_string_equal(group_ask(g, 1, &program, "SET k v"), "+OK\r\n");
+    group_disconnect(g, 1, &program);
+}
+
+static void expect_saved_date_to_count(group *g)
+{
+    static sk_node_host_ops without_battery;
+    without_battery = group_host_ops;
+    without_battery.clock_source = from_card;
+    group_stop(g, 1);
+    g->nodes[1].w.host.ops = &without_battery;
+    group_start(g, 1);
+    group_run(g, 3 * SK_S);
+    assert_in_range(llabs((int64_t)sk_wall_look(&g->nodes[1].w.node->members).now_ms - group_wall_ms(g)), 0, 1000);
+    group_close(g);
+}
+
 static void a_saved_date_counts_after_months_without_a_write(void **state)
 {
     enum { DAYS = 60 };
-    sk_node_host_ops without_battery = group_host_ops;
-    without_battery.clock_source = from_card;
     group g;
-    group_prepare(&g, 1);
-    group_open(&g);
-    group_run(&g, 3 * SK_S);
-    connection program = {0};
-    group_connect(&g, 1, &program);
-    assert_string_equal(group_ask(&g, 1, &program, "SET k v"), "+OK\r\n");
-    group_disconnect(&g, 1, &program);
+    write_once(&g, 0);
     uint64_t applied = group_space(&g, 1)->applied;
     for (int hour = 0; hour < DAYS * 24; hour++) {
         g.now += (sk_ns)HOUR_MS * SK_MS;
         group_run(&g, 20 * SK_MS);
     }
     assert_in_range(group_space(&g, 1)->applied - applied, 0, DAYS / 15);
-    group_stop(&g, 1);
-    g.nodes[1].w.host.ops = &without_battery;
-    group_start(&g, 1);
-    group_run(&g, 3 * SK_S);
-    assert_in_range(llabs((int64_t)sk_wall_look(&g.nodes[1].w.node->members).now_ms - group_wall_ms(&g)), 0, 1000);
-    group_close(&g);
+    expect_saved_date_to_count(&g);
+}
+
+static void a_saved_date_counts_after_the_clock_was_set_by_months(void **state)
+{
+    const int64_t step_ms = (int64_t)60 * 24 * HOUR_MS;
+    // The clock at the write, and after it. In the end it is right.
+    const int64_t errors_ms[][2] = {{-step_ms, 0}, {0, step_ms}, {0, -step_ms}};
+    for (size_t i = 0; i < sizeof errors_ms / sizeof *errors_ms; i++) {
+        group g;
+        write_once(&g, errors_ms[i][0]);
+        g.nodes[1].wall_error_ms = errors_ms[i][1];
+        group_run(&g, 20 * SK_S);
+        g.nodes[1].wall_error_ms = 0;
+        group_run(&g, 20 * SK_S);
+        expect_saved_date_to_count(&g);
+    }
 }
 
 int main(void)
@@ -478,6 +506,7 @@ int main(void)
         cmocka_unit_test(later_writes_do_not_hide_a_missed_confirmation),
         cmocka_unit_test(a_new_card_that_leads_keeps_the_date_of_the_system_space),
         cmocka_unit_test(a_new_card_that_starts_alone_guesses_from_entries_that_it_cannot_apply),
-        cmocka_unit_test(a_saved_date_counts_after_months_without_a_write)};
+        cmocka_unit_test(a_saved_date_counts_after_months_without_a_write),
+        cmocka_unit_test(a_saved_date_counts_after_the_clock_was_set_by_months)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 #include "node/space/space_clock.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include "base/assert.h"
 #include "base/numbers.h"
@@ -293,18 +294,20 @@ void sk_space_clock_refused(sk_space_clock *clock)
     clock->advance_again = clock->env->now + advance_pause;
 }
 
-// A start believes no saved date that lies far beyond the default space's log (SK_WALL_LEAP_MAX_MS). So that log gets an
-// entry in good time, even if nobody writes there.
-static uint64_t date_due_ms(const sk_space_clock *clock)
+// A start believes no saved date that lies far beyond the default space's log. So even if nobody writes there, that log
+// gets an entry when half of that limit has passed, or when the clocks are set by as much.
+static const int64_t date_slack_ms = SK_WALL_LEAP_MAX_MS / 2;
+
+static bool keeps_date(const sk_space_clock *clock)
 {
-    bool has_date = clock->id == SK_SPACE_DEFAULT && clock->offset.source != SK_OFFSET_NONE;
-    return has_date && clock->env->level >= SK_LEVEL_6 ? clock->applied_ms + SK_WALL_LEAP_MAX_MS / 2 : UINT64_MAX;
+    return clock->id == SK_SPACE_DEFAULT && clock->offset.source != SK_OFFSET_NONE && clock->env->level >= SK_LEVEL_6;
 }
 
 static sk_ns advance_wanted(const sk_space_clock *clock)
 {
     if (clock->entry_wanted) return clock->env->now;
-    uint64_t deadline = sk_min(clock->machine->ops->next_deadline(clock->machine), date_due_ms(clock));
+    uint64_t deadline = clock->machine->ops->next_deadline(clock->machine);
+    if (keeps_date(clock)) deadline = sk_min(deadline, clock->applied_ms + (uint64_t)date_slack_ms);
     if (deadline == UINT64_MAX) return SK_NEVER;
     if (deadline <= clock->applied_ms) return clock->env->now; // removal work is left over
     if (deadline <= clock->proposed_ms) return SK_NEVER;       // an entry under way will do
@@ -336,7 +339,10 @@ static void look_at_offset(sk_space_clock *clock)
     clock->look_again = clock->env->now + look_pause;
     if (clock->offset_checked_at == clock->env->now) return;
     bool matters = runs_slow ? clock->id == SK_SPACE_DEFAULT : counts(clock);
-    if (matters && is_offset_wrong(clock, sk_space_clock_now(clock), &offset)) clock->entry_wanted = true;
+    if (!matters && !(agreed && keeps_date(clock))) return;
+    if (!is_offset_wrong(clock, sk_space_clock_now(clock), &offset)) return;
+    bool is_other_date = offset.source == SK_OFFSET_AGREED && llabs(offset.ms - last_offset(clock).ms) > date_slack_ms;
+    if (matters || is_other_date) clock->entry_wanted = true;
 }
 
 bool sk_space_clock_turn(sk_space_clock *clock)
