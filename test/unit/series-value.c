@@ -259,6 +259,16 @@ static void a_flapping_device_keeps_its_long_outages(void **state)
     EXPECT("power", 10 * HOUR + MINUTE, GUESSED);
 }
 
+static void a_patchy_absence_counts_half(void **state)
+{
+    sk_keyspace *keyspace = SK_CONTAINER(heater(state)->machine, sk_keyspace, machine);
+    sk_slice id = sk_slice_text("d1");
+    sk_absence_record(keyspace, id, (sk_absence){SK_ABSENCE_PATCHY, START + HOUR, START + 5 * HOUR});
+    sk_absence_record(keyspace, id, (sk_absence){SK_ABSENCE_LOST, START + 6 * HOUR, START + 7 * HOUR});
+    assert_int_equal(sk_absence_ms_within(keyspace, id, (sk_time_period){START, START + 8 * HOUR}), 3 * HOUR);
+    assert_int_equal(sk_absence_ms_within(keyspace, id, (sk_time_period){START, START + 3 * HOUR}), HOUR);
+}
+
 static void an_error_code_ends_a_calibrated_value(void **state)
 {
     site *in = heater(state);
@@ -491,6 +501,7 @@ int main(void)
         TEST(a_device_that_is_lost_between_its_reports_keeps_its_pace),
         TEST(a_bucket_leaves_out_an_outage_within_it),
         TEST(a_flapping_device_keeps_its_long_outages),
+        TEST(a_patchy_absence_counts_half),
         TEST(an_error_code_ends_a_calibrated_value),
         TEST(an_uplink_tells_what_has_ended_its_values),
         TEST(level_5_stores_nothing_new),
