@@ -10,6 +10,8 @@
 //     connect ID, lose ID, leave ID  a device's MQTT connection begins, breaks, or ends with a goodbye
 //     retain ID TOPIC PAYLOAD        that connection publishes a retained message; retain0 does so at QoS 0
 //     power-cut 10m
+//     card-cut 10m                   a power cut without a clock battery: the clock goes on from the last write
+//     clock right                    a time server sets the node's clock
 //     cut-after 3 COMMAND            a power cut of a minute, when so many more entries have followed the command
 //     restore 10m                    a power cut, after which the data is as a restore leaves it
 //     clock +30m                     sets the node's clock, or with - sets it back
@@ -234,6 +236,30 @@ static void cut_power(sk_ns duration)
     for (repeat *one = run.repeats; one < run.repeats + REPEATS_MAX; one++) one->due = w->now + one->period;
 }
 
+static enum sk_clock_source from_card(sk_node_host *host)
+{
+    return SK_CLOCK_FROM_CARD;
+}
+
+static enum sk_clock_source from_server(sk_node_host *host)
+{
+    return SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER;
+}
+
+static void cut_without_battery(sk_ns duration)
+{
+    site.error_ms = EPOCH - true_ms() - (int64_t)(duration / SK_MS);
+    site.ops.clock_source = from_card;
+    site.serves_mqtt = true;
+    cut_power(duration);
+}
+
+static void set_clock_right(void)
+{
+    site.error_ms = 0;
+    site.ops.clock_source = from_server;
+}
+
 static void cut_after(char *rest)
 {
     world *w = &site.w;
@@ -277,6 +303,8 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "retain")) retain(rest, 1);
     else if (!strcmp(word, "retain0")) retain(rest, 0);
     else if (!strcmp(word, "power-cut")) cut_power(duration_of(rest));
+    else if (!strcmp(word, "card-cut")) cut_without_battery(duration_of(rest));
+    else if (!strcmp(word, "clock") && !strcmp(rest, "right")) set_clock_right();
     else if (!strcmp(word, "cut-after")) cut_after(rest);
     else if (!strcmp(word, "restore")) restore(duration_of(rest));
     else if (!strcmp(word, "clock")) site_step_time((*rest == '-' ? -1 : 1) * (int64_t)(duration_of(rest + 1) / SK_MS));

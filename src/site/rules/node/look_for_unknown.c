@@ -167,18 +167,26 @@ static void count_wait(const sk_look *look, const sk_reading_route *route, sk_wa
 // Empty entries vouch for that time, until the wait is over. Returns when to look again.
 static uint64_t vouch_for_wait(const sk_look *look, const sk_input_verdict *verdict, bool is_reported)
 {
-    enum { VOUCH_MS = 5 * 60 * 1000, EARLY_VOUCH_MS = 60 * 1000 };
-    sk_space *site = look->space->all->list[SK_SPACE_DEFAULT];
-    if (site != look->space || site->env->level < SK_LEVEL_6 || verdict->next_ms == SK_RULE_NEVER ||
-        verdict->holds_on || verdict->since_ms >= look->hearing.since_ms)
+    enum { VOUCH_MS = 5 * 60 * 1000, EARLY_VOUCH_MS = 60 * 1000, FIRST_VOUCH_MS = 10 * 1000 };
+    sk_space *space = sk_spaces_find(look->space->all, look->space->id);
+    const sk_keyspace *site = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);
+    if (!site || space->env->level < SK_LEVEL_6 || verdict->next_ms == SK_RULE_NEVER || verdict->holds_on ||
+        verdict->since_ms >= look->hearing.since_ms)
         return SK_RULE_NEVER;
     // Once cuts repeat, the next may come within minutes of the return.
+    // While the time is a guess, an arrival seems later after each run in which only other spaces wrote.
+    uint64_t slack_ms = space->clock.is_guess ? 2 * VOUCH_MS : 0;
     bool is_early = !is_reported && look->wall_ms < look->hearing.since_ms + VOUCH_MS &&
-                    sk_hearing_earlier_return_ms(keyspace_of(look)) > verdict->since_ms;
+                    sk_hearing_earlier_return_ms(site) + slack_ms > verdict->since_ms;
+    // A guess goes on from the last entry, so without entries not even the hold would end.
+    bool stands_still = is_early && space->clock.is_guess;
+    if (space->id != SK_SPACE_DEFAULT && !stands_still) return SK_RULE_NEVER;
     uint64_t every_ms = is_early ? EARLY_VOUCH_MS : VOUCH_MS;
-    if (verdict->knowledge == SK_WAITS && keyspace_of(look)->clock_ms + every_ms / 2 <= look->clock_ms) {
-        site->clock.entry_wanted = true;
-        sk_space_touch(site);
+    if (stands_still && look->wall_ms < look->hearing.since_ms + EARLY_VOUCH_MS) every_ms = FIRST_VOUCH_MS;
+    if ((verdict->knowledge == SK_WAITS || stands_still) &&
+        keyspace_of(look)->clock_ms + every_ms / 2 <= look->clock_ms) {
+        space->clock.entry_wanted = true;
+        sk_space_touch(space);
     }
     return look->wall_ms + every_ms;
 }

@@ -424,6 +424,14 @@ static bool keeps_reconnecting(const sk_hearing *hearing, const sk_rule_input *i
     return keeps_returning && sk_device_wait_ends_by(hearing, route, from_ms, wait_ms) <= hearing->now_ms;
 }
 
+// An arrival is noted by the space's clock, which stands still in a cut without a clock battery. So each such cut makes
+// it seem later, and only the reading's own time shows how many runs have followed.
+static uint64_t unheard_since(const sk_hearing *hearing, const input_facts *facts)
+{
+    bool has_moved = facts->heard_ms < hearing->since_ms && sk_outage_last_return(site_of(hearing)).lost_ms > NEAR_MS;
+    return has_moved && facts->valid_time ? sk_min(facts->heard_ms, facts->valid_time) : facts->heard_ms;
+}
+
 sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
                                      const sk_reading_route *route)
 {
@@ -451,9 +459,9 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
         due_ms = sk_rule_later(due_ms, hearing->since_ms + left_ms);
     }
     if (end_ms + delay_ms <= now_ms && now_ms < due_ms && wait_ms && !route->broken.size) {
-        uint64_t from_ms = verdict.holds_on ? end_ms : facts.heard_ms;
+        uint64_t from_ms = verdict.holds_on ? end_ms : unheard_since(hearing, &facts);
         if (!wait_left_ms(hearing, route, from_ms, wait_ms, input->lookback_ms) ||
-            (!verdict.holds_on && keeps_reconnecting(hearing, input, route, from_ms, wait_ms))) {
+            (!verdict.holds_on && keeps_reconnecting(hearing, input, route, facts.heard_ms, wait_ms))) {
             due_ms = now_ms;
             verdict.spans_breaks = true;
         }
