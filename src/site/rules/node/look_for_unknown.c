@@ -93,7 +93,7 @@ void sk_look_resume(sk_look *look, const sk_rule *rule)
     look->lookback_ms = lookback_of(look, space->id);
     look->store = sk_series_store_of(keyspace_of(look));
     sk_hearing_init(&look->hearing, keyspace_of(look), look->clock_ms, look->wall_ms);
-    look->hearing.knows_dropouts = space->env->level >= SK_LEVEL_6;
+    look->hearing.is_level_6 = space->env->level >= SK_LEVEL_6;
     look->back_ms = 0;
     if (sk_rule_is_outdated(keyspace_of(look), rule)) {
         uint64_t age_ms = sk_minus(look->clock_ms, sk_outage_latest(keyspace_of(look)).back_clock_ms);
@@ -169,15 +169,14 @@ static uint64_t vouch_for_wait(const sk_look *look, const sk_input_verdict *verd
 {
     enum { VOUCH_MS = 5 * 60 * 1000, EARLY_VOUCH_MS = 60 * 1000, FIRST_VOUCH_MS = 10 * 1000 };
     sk_space *space = sk_spaces_find(look->space->all, look->space->id);
-    const sk_keyspace *site = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);
-    if (!site || space->env->level < SK_LEVEL_6 || verdict->next_ms == SK_RULE_NEVER || verdict->holds_on ||
+    if (space->env->level < SK_LEVEL_6 || verdict->next_ms == SK_RULE_NEVER || verdict->holds_on ||
         verdict->since_ms >= look->hearing.since_ms)
         return SK_RULE_NEVER;
     // Once cuts repeat, the next may come within minutes of the return.
     // While the time is a guess, an arrival seems later after each run in which only other spaces wrote.
     uint64_t slack_ms = space->clock.is_guess ? 2 * VOUCH_MS : 0;
     bool is_early = !is_reported && look->wall_ms < look->hearing.since_ms + VOUCH_MS &&
-                    sk_hearing_earlier_return_ms(site) + slack_ms > verdict->since_ms;
+                    sk_hearing_earlier_return_ms(keyspace_of(look)) + slack_ms > verdict->since_ms;
     // A guess goes on from the last entry, so without entries not even the hold would end.
     bool stands_still = is_early && space->clock.is_guess;
     if (space->id != SK_SPACE_DEFAULT && !stands_still) return SK_RULE_NEVER;

@@ -16,24 +16,25 @@
 void sk_hearing_resumes(sk_rule_editor *editor, uint64_t clock_ms); // an outage has ended
 // The site's record leaves out a brief restart, so the row keeps the wall times of the last returns.
 void sk_hearing_note_return(sk_rule_editor *editor, uint64_t wall_ms);
-uint64_t sk_hearing_earlier_return_ms(const sk_keyspace *site); // the last but one; 0: there is none
+uint64_t sk_hearing_earlier_return_ms(const sk_keyspace *keyspace); // the last but one; 0: there is none
 
 // ---- Runs ----
 
 typedef struct sk_listening_question {
     sk_time_period period;
-    const sk_slice *links; // the site did not listen while one of these devices was away
+    const sk_keyspace *registry; // of the links
+    const sk_slice *links;       // the site did not listen while one of these devices was away
     size_t link_count;
     uint64_t brief_max_ms; // the longest run that is brief
 } sk_listening_question;
 
 typedef struct sk_listening {
-    uint64_t back_ms;    // the site's last return; 0: there is none
+    uint64_t back_ms;    // the space's last return; 0: there is none
     uint64_t total_ms;   // in the whole period
     uint64_t between_ms; // in the runs that lie between two outages of the period
     uint64_t brief_ms;   // the length of the brief runs with which the period ends, whoever was away
 } sk_listening;
 
-sk_listening sk_listening_of(const sk_keyspace *site, const sk_listening_question *question);
+sk_listening sk_listening_of(const sk_keyspace *keyspace, const sk_listening_question *question);
 
 #endif

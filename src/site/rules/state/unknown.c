@@ -94,22 +94,29 @@ static const sk_keyspace *site_of(const sk_hearing *hearing)
 
 // Each return gives a device `connect_ms` to find the site again. If cuts keep coming before that time is over, it would
 // hide a dead sensor for good, so it then lapses. After a longer run it is given again.
-static uint64_t wait_left_ms(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
-                             uint64_t wait_ms, uint64_t connect_ms)
+static uint64_t left_after(const sk_hearing *hearing, sk_listening listening, uint64_t wait_ms, uint64_t connect_ms)
 {
-    // That time begins only when the device's route is back.
-    sk_listening_question question = {{from_ms, hearing->now_ms}, .brief_max_ms = 2 * connect_ms};
-    if (route) {
-        question.period.from_ms = sk_rule_later(from_ms, route->enabled_ms);
-        question.links = route->links;
-        question.link_count = route->link_count;
-    }
-    sk_listening listening = sk_listening_of(site_of(hearing), &question);
     // The space has been full, and no record says since when.
     if (hearing->since_ms > listening.back_ms + SK_GUESS_WAIT_MS + NEAR_MS) return wait_ms;
     uint64_t left_ms = sk_minus(wait_ms, listening.between_ms);
     if (!left_ms && listening.brief_ms >= BRIEF_RUNS_MS) return 0;
     return sk_rule_later(left_ms, sk_min(wait_ms, connect_ms));
+}
+
+static uint64_t wait_left_ms(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
+                             uint64_t wait_ms, uint64_t connect_ms)
+{
+    // The time to connect begins only when the device's route is back.
+    sk_listening_question question = {{from_ms, hearing->now_ms}, hearing->registry, .brief_max_ms = 2 * connect_ms};
+    if (route) {
+        question.period.from_ms = sk_rule_later(from_ms, route->enabled_ms);
+        question.links = route->links;
+        question.link_count = route->link_count;
+    }
+    uint64_t left_ms = left_after(hearing, sk_listening_of(site_of(hearing), &question), wait_ms, connect_ms);
+    if (hearing->own == site_of(hearing)) return left_ms;
+    // The site's record lacks the restarts of a gateway's own space.
+    return sk_min(left_ms, left_after(hearing, sk_listening_of(hearing->own, &question), wait_ms, connect_ms));
 }
 
 uint64_t sk_hearing_wait_left_ms(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
@@ -198,7 +205,7 @@ static uint64_t pace_of_input(const sk_hearing *hearing, const sk_rule *rule, co
                               uint64_t least_ms)
 {
     uint64_t pace_ms = pace_of(hearing, rule, series, time, least_ms);
-    if (rule->severity != SK_SEVERITY_CRITICAL || !hearing->knows_dropouts) return pace_ms;
+    if (rule->severity != SK_SEVERITY_CRITICAL || !hearing->is_level_6) return pace_ms;
     uint64_t short_ms = without_pauses(series, time, pace_ms, least_ms);
     if (short_ms == pace_ms) return pace_ms;
     return sk_min(pace_ms, sk_rule_later(short_ms, 5 * usual_rest_ms(series, time) / 2));
@@ -505,14 +512,14 @@ static uint64_t reachable_ms_since(const sk_hearing *hearing, const sk_reading_r
             to_ms = gateway.since_ms > hearing->now_ms + NEAR_MS ? 0 : sk_min(to_ms, gateway.since_ms);
     }
     sk_listening_question question = {
-        {from_ms, to_ms}, route->links + 1, .link_count = (size_t)sk_minus(route->link_count, 1)};
+        {from_ms, to_ms}, hearing->registry, route->links + 1, .link_count = (size_t)sk_minus(route->link_count, 1)};
     return sk_listening_of(site_of(hearing), &question).total_ms;
 }
 
 uint64_t sk_device_wait_ends_by(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
                                 uint64_t wait_ms)
 {
-    if (!hearing->knows_dropouts) return SK_RULE_NEVER;
+    if (!hearing->is_level_6) return SK_RULE_NEVER;
     uint64_t reachable_ms = reachable_ms_since(hearing, route, sk_rule_later(from_ms, route->enabled_ms));
     // A gateway's shorter goodbye is on no record.
     return hearing->now_ms + sk_minus(wait_ms + SK_GOODBYE_PATIENCE_MS, reachable_ms);

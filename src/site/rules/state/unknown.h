@@ -35,7 +35,7 @@ typedef struct sk_hearing sk_hearing;
 struct sk_hearing {
     const sk_keyspace *registry; // NULL: devices are not known here
     bool (*may_see)(const sk_hearing *hearing, sk_slice device);
-    bool knows_dropouts;    // from level 6 on, so that leaders of two releases raise the same alarms
+    bool is_level_6;        // below it, leaders of two releases must raise the same alarms
     const sk_keyspace *own; // the rule's space
     uint64_t now_ms;
     uint64_t since_ms; // the end of the space's last outage

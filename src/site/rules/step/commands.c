@@ -239,8 +239,7 @@ static void note_outage(sk_eval_run *run, sk_slice end)
     if (run->setup->context.level < SK_LEVEL_5 || !sk_number_parse(end, &end_ms) || !minds_silence(run->keyspace))
         return;
     sk_hearing_resumes(&step.editor, sk_min((uint64_t)end_ms, run->setup->context.clock_ms));
-    // In another space, an outage that the record lacks may have been long.
-    if (run->setup->context.level >= SK_LEVEL_6 && run->keyspace->is_default)
+    if (run->setup->context.level >= SK_LEVEL_6)
         sk_hearing_note_return(&step.editor,
                                sk_minus(step.now_ms, sk_minus(run->setup->context.clock_ms, (uint64_t)end_ms)));
 }
