@@ -67,6 +67,28 @@ def a_will_does_not_keep_a_space_full(site):
     wait_for("the will has found room", lambda: site.call(1, "EXISTS", "air{id=new}"), 60)
 
 
+def a_new_series_in_a_full_space_holds_up_no_other(site):
+    def values(name):
+        return [float(value) for _, value in site.call(1, "TS.RANGE", f"air{{id={name}}}", "-", "+")]
+
+    site.create_space("edge", "crdt", "OPTION", "mqtt", "yes")
+    site.call(1, "MQTT", "LINK", "edge:air/+", "SERIES", "air", "LABELS", "id")
+    site.call(1, "MQTT", "PUBLISH", "edge:air/freezer", 0)
+    sensor, wills = site.connect(1, ""), [site.connect(1, "", will=("edge:air/new", value, 1, 0, {})) for value in "12"]
+    check(refusals(site, [("SET", number, "x" * 1000) for number in range(1500)]), "the space is full")
+    site.call(1, "SPACE", "ALTER", "default", "OPTION", "memory-max", "1000kb")
+    for value, client in enumerate(wills, 1):
+        before = waiting_bytes(site)
+        client.drop()
+        wait_for("the will waits", lambda before=before: waiting_bytes(site) > before, 60)
+        expect(sensor.publish("edge:air/freezer", value), 0)
+        wait_for("the reading has passed it", lambda value=value: value in values("freezer"), 20)
+    expect(site.call(1, "EXISTS", "air{id=new}"), 0)
+    site.call(1, "DEL", *range(1500))
+    wait_for("nothing waits", lambda: not waiting_bytes(site), 60)
+    expect((values("freezer"), values("new")), ([0, 1, 2], [1, 2]))
+
+
 def main():
     with Brokers(1, ("--space-memory-max", "1mb")) as site:
         site.wait_all_serve()
@@ -74,6 +96,9 @@ def main():
         a_stuck_series_holds_up_no_sensor(site)
         keys_of_a_rule_fit_any_name(site)
         a_will_does_not_keep_a_space_full(site)
+    with Brokers(1, ("--space-memory-max", "1mb")) as site:
+        site.wait_all_serve()
+        a_new_series_in_a_full_space_holds_up_no_other(site)
 
 
 run(main)

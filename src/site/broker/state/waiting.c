@@ -3,7 +3,9 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/level.h"
+#include "redis/keyspace/recall.h"
 #include "redis/keyspace/site_time.h"
+#include "redis/request.h"
 #include "site/series/state/free_time.h"
 
 enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
@@ -173,6 +175,27 @@ static bool origin_follows(const sk_mqtt_route *route, const sk_mqtt_message *me
            (sk_link_is_foreign(route->kind) || (message->gathered && route->kind == SK_MQTT_ROUTE_SERIES));
 }
 
+// A full space makes no new series, but has a reserve for the others. Their readings, and so their alarms, must not wait
+// behind a row that only somebody who makes room can help.
+static bool may_be_passed(sk_mqtt_change *change, sk_mqtt_waiting first)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    if (level_of(change) < SK_LEVEL_6 || first.admitted || first.write.link.kind != SK_MQTT_ROUTE_SERIES ||
+        !sk_keyspace_is_full(keyspace, 0))
+        return false;
+    first.write.level = level_of(change);
+    first.write.home = keyspace;
+    sk_buffer command = {0};
+    keyspace->machine.work += sk_link_write_make(&first.write, &command).work;
+    sk_request_read read;
+    bool is_new = sk_request_read_begin(&read, sk_buffer_slice(&command));
+    for (sk_key key = {0}; is_new && sk_request_next_key(&read.request, &key);)
+        is_new = !sk_keyspace_recall(keyspace, read.argv[key.at], &(sk_value){0});
+    sk_request_read_end(&read);
+    sk_buffer_deinit(&command);
+    return is_new;
+}
+
 void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message)
 {
     sk_keyspace *keyspace = change->keyspace;
@@ -198,7 +221,9 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
     if (sk_link_is_foreign(route->kind) && write.level >= SK_LEVEL_6 && !message->arrived_ms)
         write.timing.basis = sk_site_time_is_sure(keyspace) ? SK_ARRIVAL_SURE : SK_ARRIVAL_GUESSED;
     uint32_t queue = queue_for(write.link, message->admitted);
-    bool behind = change->totals.waiting_bytes && sk_mqtt_waiting_after(keyspace, queue, 0, &(sk_mqtt_waiting){0});
+    sk_mqtt_waiting first;
+    bool behind = change->totals.waiting_bytes && sk_mqtt_waiting_after(keyspace, queue, 0, &first) &&
+                  !may_be_passed(change, first);
     bool owed = message->arrived_ms && message->qos;
     if (!behind && !sk_link_is_foreign(route->kind)) {
         enum sk_link_outcome outcome = try_write(change, &write, message->admitted, true);

@@ -4,8 +4,9 @@
 //     it is for another space                                            the leader sends it (site/broker/node/waiting.h)
 //
 // The writes to one stream, or to the series of one name, form a *queue* and keep their order. Series of this space
-// have a second one, for messages that no origin has admitted. A row has all that its write needs, so it outlives its
-// link. Only if it meets an obstacle after that is it dropped.
+// have a second one, for messages that no origin has admitted. From level 6 on, readings pass that queue while its first
+// row waits for room for new series. A row has all that its write needs, so it outlives its link.
+// Only if it meets an obstacle after that is it dropped.
 //
 //     WAITING   queue, sequence -> varints: time, admitted; sized: the link's row, the topic; the payload
 //
