@@ -239,6 +239,60 @@ static void K04_a_damaged_or_copied_primary_is_refilled(void **state)
     close_cluster(c);
 }
 
+static bool is_in_sync(test_cluster *c, sk_node_id id)
+{
+    return !sk_primary.peer_status(c->nodes[1].replica, id).absent;
+}
+
+static void K04_a_removal_that_is_heard_late_costs_no_copy_in_sync(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    c->nodes[2].deaf = true;
+    alter(c, "nodes 1");
+    pass(c, TIMEOUT / 10);
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    sk_space_options removal = sk_space_options_decode(sk_arena_copy(&c->arena, c->catalogue.records->options), words);
+    removal.version = c->catalogue.records->version;
+    alter(c, "nodes 1,2");
+    pass(c, TIMEOUT);
+    assert_int_equal(submit(c, 1, 5), 5);
+    uint64_t acknowledged = status(c, 1).last;
+    bool counted = is_in_sync(c, 2);
+    crash(c, 2, 0); // after a restart its entries are not applied
+    boot(c, 2, false);
+    step(c, 2, (sk_event){.kind = SK_EVENT_OPTIONS, .options = removal});
+    assert_false(counted && status(c, 2).last < acknowledged);
+    c->nodes[2].deaf = false;
+    pass(c, TIMEOUT);
+    crash(c, 1, 0);
+    pass(c, 4 * TIMEOUT);
+    assert_true(leads(c, 2) && status(c, 2).applied > acknowledged);
+    close_cluster(c);
+}
+
+static void K04_a_member_with_an_old_catalogue_stays_in_sync(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    c->nodes[2].deaf = true;
+    alter(c, "nodes 1,2,3");
+    pass(c, 4 * TIMEOUT);
+    assert_true(is_in_sync(c, 2) && is_in_sync(c, 3));
+    close_cluster(c);
+}
+
+static void K04_a_backup_that_reports_no_version_joins(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    isolate(c, 2, true);
+    pass(c, 4 * TIMEOUT);
+    assert_false(is_in_sync(c, 2));
+    ((sk_primary_replica *)c->nodes[2].replica)->version = 0; // its reports now look like those of release 0.5.0
+    cut(c, 1, 2, false);
+    pass(c, 4 * TIMEOUT);
+    assert_true(is_in_sync(c, 2));
+    close_cluster(c);
+}
+
 static void K05_an_unacknowledged_tail_is_cut(void **state)
 {
     test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
@@ -553,6 +607,9 @@ int main(void)
         cmocka_unit_test(K03_a_proposed_member_is_waited_for),
         cmocka_unit_test(K03_semi_sync_finds_the_longest_log),
         cmocka_unit_test(K04_a_damaged_or_copied_primary_is_refilled),
+        cmocka_unit_test(K04_a_removal_that_is_heard_late_costs_no_copy_in_sync),
+        cmocka_unit_test(K04_a_member_with_an_old_catalogue_stays_in_sync),
+        cmocka_unit_test(K04_a_backup_that_reports_no_version_joins),
         cmocka_unit_test(K05_an_unacknowledged_tail_is_cut),
         cmocka_unit_test(K05_an_applied_tail_is_replaced_by_a_snapshot),
         cmocka_unit_test(K05_nothing_is_acknowledged_while_a_snapshot_arrives),

@@ -11,6 +11,7 @@ static void send_report(sk_primary_replica *replica, uint64_t rejected, uint64_t
     sk_primary_send(replica, replica->primary,
                     (sk_primary_message){.kind = SK_PRIMARY_REPORT,
                                          .round = replica->round,
+                                         .commit = replica->version,
                                          .at = sk_primary_position(replica, at),
                                          .id = replica->copy,
                                          .verified = replica->verified,

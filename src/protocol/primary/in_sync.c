@@ -70,10 +70,17 @@ bool sk_primary_round_confirmed(const sk_primary_replica *replica, uint64_t roun
 
 // ---- The set ----
 
+// V8. Release 0.5.0 and earlier report no version.
+static bool has_old_options(const sk_primary_replica *replica, const sk_primary_peer *peer)
+{
+    uint64_t version = peer->progress.report.commit;
+    return version && version < replica->version;
+}
+
 // The id under which a listed backup belongs in the set; 0: it does not. `needed`: a slow one will do.
 static uint64_t fit_copy(const sk_primary_replica *replica, const sk_primary_peer *peer, bool needed)
 {
-    if (!peer) return 0;
+    if (!peer || (!sk_primary_is_counted(&replica->view, peer) && has_old_options(replica, peer))) return 0;
     const sk_primary_progress *progress = &peer->progress;
     if (needed && progress->matched >= sk_primary_max(replica->commit, replica->start)) return progress->report.id;
     if (sk_primary_is_failing(replica, peer)) return 0;

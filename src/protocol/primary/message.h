@@ -9,7 +9,7 @@
 enum sk_primary_kind {
     SK_PRIMARY_HEARTBEAT = 1, // round, commit
     SK_PRIMARY_APPEND,        // round, commit, at: the entry before these
-    SK_PRIMARY_REPORT,        // a backup's state, in answer to both
+    SK_PRIMARY_REPORT,        // a backup's state, in answer to both; commit: the version of its options
     SK_PRIMARY_TAKE_OVER,     // the receiver should claim the next epoch
     SK_PRIMARY_READ,          // round: the request; id: the sender's life
     SK_PRIMARY_READ_AT,       // the same, and commit: the position to wait for

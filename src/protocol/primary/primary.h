@@ -22,6 +22,9 @@
 //       new backup but not our disk; (2) we restart with the old options, and write another entry 7 in the same
 //       epoch; (3) the backup takes its entry for ours.
 //   V7  What the primary has announced may be committed at a backup. Reads and new views cover it as if it were.
+//   V8  A copy joins the set only when it has stored the version of the options that the new view replaces. Otherwise:
+//       (1) a node is taken out of `nodes` and put back, and hears of neither; (2) it joins, and acknowledges entries;
+//       (3) its catalogue reaches the removal, and it abandons a copy that the set counts on.
 #ifndef SK_PROTOCOL_PRIMARY_PRIMARY_H
 #define SK_PROTOCOL_PRIMARY_PRIMARY_H
 
