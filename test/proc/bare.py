@@ -144,7 +144,7 @@ class Containers(Bare):
             [ ! -e /root/old.deb ] || cp /root/old.deb /home/owner
             echo m{number} >/etc/hostname
             echo 127.0.0.1 localhost m{number} >/etc/hosts
-            printf '#!/bin/sh\\ntouch /root/passed\\nexec sleep 900\\n' >/root/idle
+            printf '#!/bin/sh\\ntouch /root/log /root/passed\\nexec sleep 900\\n' >/root/idle
             chmod +x /root/idle"""], check=True)
         boot = self.boots[number] = subprocess.Popen([f"{ROOT}/test/package/boot", root, "/root/idle", "--network-bridge=lan",
                                                       f"--bind={self.work}/nas:{self.nas}"])
