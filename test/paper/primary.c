@@ -280,6 +280,37 @@ static void K04_a_member_with_an_old_catalogue_stays_in_sync(void **state)
     close_cluster(c);
 }
 
+static void K04_a_needed_backup_joins_once_it_has_the_options(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    isolate(c, 2, true);
+    pass(c, 4 * TIMEOUT);
+    alter(c, "min-copies 2");
+    cut(c, 1, 2, false);
+    pass(c, 4 * TIMEOUT);
+    assert_false(is_in_sync(c, 2));
+    c->nodes[2].deaf = false;
+    pass(c, TIMEOUT / 10);
+    assert_int_equal(submit(c, 1, 1), 1);
+    close_cluster(c);
+}
+
+static void K04_a_backup_with_newer_options_joins_once_the_primary_has_them(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    isolate(c, 2, true);
+    pass(c, 4 * TIMEOUT);
+    c->nodes[1].deaf = true;
+    alter(c, "nodes 1,2,3");
+    isolate(c, 2, false);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 1, 1), 1);
+    c->nodes[1].deaf = false;
+    pass(c, TIMEOUT);
+    assert_true(is_in_sync(c, 2) && is_in_sync(c, 3));
+    close_cluster(c);
+}
+
 static void K04_a_backup_that_reports_no_version_joins(void **state)
 {
     test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
@@ -609,6 +640,8 @@ int main(void)
         cmocka_unit_test(K04_a_damaged_or_copied_primary_is_refilled),
         cmocka_unit_test(K04_a_removal_that_is_heard_late_costs_no_copy_in_sync),
         cmocka_unit_test(K04_a_member_with_an_old_catalogue_stays_in_sync),
+        cmocka_unit_test(K04_a_needed_backup_joins_once_it_has_the_options),
+        cmocka_unit_test(K04_a_backup_with_newer_options_joins_once_the_primary_has_them),
         cmocka_unit_test(K04_a_backup_that_reports_no_version_joins),
         cmocka_unit_test(K05_an_unacknowledged_tail_is_cut),
         cmocka_unit_test(K05_an_applied_tail_is_replaced_by_a_snapshot),
