@@ -448,13 +448,23 @@ static void write_once(group *g, int64_t error_ms)
     group_disconnect(g, 1, &program);
 }
 
+static enum sk_clock_source from_card_and_server(sk_node_host *host)
+{
+    return SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER;
+}
+
+static void set_clock_source(group *g, enum sk_clock_source (*source)(sk_node_host *host))
+{
+    static sk_node_host_ops ops;
+    ops = group_host_ops;
+    ops.clock_source = source;
+    g->nodes[1].w.host.ops = &ops;
+}
+
 static void expect_saved_date_to_count(group *g)
 {
-    static sk_node_host_ops without_battery;
-    without_battery = group_host_ops;
-    without_battery.clock_source = from_card;
     group_stop(g, 1);
-    g->nodes[1].w.host.ops = &without_battery;
+    set_clock_source(g, from_card);
     group_start(g, 1);
     group_run(g, 3 * SK_S);
     assert_in_range(llabs((int64_t)sk_wall_look(&g->nodes[1].w.node->members).now_ms - group_wall_ms(g)), 0, 1000);
@@ -483,10 +493,25 @@ static void a_saved_date_counts_after_the_clock_was_set_by_months(void **state)
     for (size_t i = 0; i < sizeof errors_ms / sizeof *errors_ms; i++) {
         group g;
         write_once(&g, errors_ms[i][0]);
+        set_clock_source(&g, from_card);
         g.nodes[1].wall_error_ms = errors_ms[i][1];
         group_run(&g, 20 * SK_S);
         g.nodes[1].wall_error_ms = 0;
         group_run(&g, 20 * SK_S);
+        expect_saved_date_to_count(&g);
+    }
+}
+
+static void a_wrong_leap_of_an_idle_site_ends_with_a_restart(void **state)
+{
+    for (int has_battery = 0; has_battery <= 1; has_battery++) {
+        group g;
+        write_once(&g, 0);
+        if (!has_battery) set_clock_source(&g, from_card_and_server);
+        group_run(&g, 3 * SK_S);
+        g.nodes[1].wall_error_ms = (int64_t)365 * 24 * HOUR_MS;
+        group_run(&g, 20 * SK_S);
+        g.nodes[1].wall_error_ms = 0;
         expect_saved_date_to_count(&g);
     }
 }
@@ -507,6 +532,7 @@ int main(void)
         cmocka_unit_test(a_new_card_that_leads_keeps_the_date_of_the_system_space),
         cmocka_unit_test(a_new_card_that_starts_alone_guesses_from_entries_that_it_cannot_apply),
         cmocka_unit_test(a_saved_date_counts_after_months_without_a_write),
-        cmocka_unit_test(a_saved_date_counts_after_the_clock_was_set_by_months)};
+        cmocka_unit_test(a_saved_date_counts_after_the_clock_was_set_by_months),
+        cmocka_unit_test(a_wrong_leap_of_an_idle_site_ends_with_a_restart)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

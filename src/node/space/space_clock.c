@@ -1,6 +1,5 @@
 #include "node/space/space_clock.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include "base/assert.h"
 #include "base/numbers.h"
@@ -329,6 +328,16 @@ static bool counts(const sk_space_clock *clock)
     return !clock->machine->mergeable && clock->machine->ops->next_deadline(clock->machine) != UINT64_MAX;
 }
 
+// A wrong leap in the log would outlast a restart with right clocks. So a step forward counts only if the next start
+// depends on a saved date, and no time server had vouched for the date before it.
+static bool is_new_date(const sk_space_clock *clock, sk_wall_offset offset)
+{
+    int64_t step_ms = offset.ms - last_offset(clock).ms;
+    if (offset.source != SK_OFFSET_AGREED) return false;
+    if (step_ms < -date_slack_ms) return true;
+    return step_ms > date_slack_ms && !clock->keeper.is_served && sk_wall_is_from(clock->members, SK_CLOCK_FROM_CARD);
+}
+
 // If wall clocks are set while nobody writes, log the new offset. Else the next outage would look too long.
 static void look_at_offset(sk_space_clock *clock)
 {
@@ -341,8 +350,7 @@ static void look_at_offset(sk_space_clock *clock)
     bool matters = runs_slow ? clock->id == SK_SPACE_DEFAULT : counts(clock);
     if (!matters && !(agreed && keeps_date(clock))) return;
     if (!is_offset_wrong(clock, sk_space_clock_now(clock), &offset)) return;
-    bool is_other_date = offset.source == SK_OFFSET_AGREED && llabs(offset.ms - last_offset(clock).ms) > date_slack_ms;
-    if (matters || is_other_date) clock->entry_wanted = true;
+    if (matters || is_new_date(clock, offset)) clock->entry_wanted = true;
 }
 
 bool sk_space_clock_turn(sk_space_clock *clock)
