@@ -5,6 +5,7 @@
 #include "mqtt/topic.h"
 #include "node/client/rights.h"
 #include "site/broker/node/connection.h"
+#include "site/broker/node/connector_session.h"
 #include "site/broker/node/cursor.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/refusal.h"
@@ -136,7 +137,8 @@ enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connecti
     sk_mqtt_session held, own = login_of(connection);
     // A node that is cut off leaves sessions alone.
     bool has_row = broker->attachment.id && sk_mqtt_session_get(broker->keyspace, connection->id, &held);
-    if (has_row && is_same_login(&own, &held)) return SK_MQTT_INHERITS;
+    if (has_row && (is_same_login(&own, &held) || sk_mqtt_connector_reclaims(connection, &held)))
+        return SK_MQTT_INHERITS;
     if (earlier && earlier != connection && !earlier->generation) {
         sk_mqtt_session rowless = login_of(earlier);
         rowless.attachment = 1;

@@ -10,7 +10,7 @@
 //   any other                                  gets a fresh one if it may do everything. Else only if the session is away,
 //                                              nothing is queued, and it may read all that the session subscribes to
 //
-// Every other newcomer is refused.
+// Every other newcomer is refused. But a bridge may take back the session that it had as another user (connector_session.h).
 #ifndef SK_SITE_BROKER_NODE_OWNER_H
 #define SK_SITE_BROKER_NODE_OWNER_H
 

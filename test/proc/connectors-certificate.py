@@ -1,0 +1,111 @@
+# all: builds release 0.5.0
+"""A bridge whose runner has a certificate is its own user from level 6 on, and keeps the queue that the certificate's user held."""
+import contextlib
+import os
+import pathlib
+import subprocess
+
+import mqtt
+from harness import SKEIN, SKEIND, Resp, check, expect, run, wait_for
+from logins import GuardedSite
+from nodes import fields
+from secure import works
+from upgrade import programs_of_0_5
+
+SESSION = "local.skein.up"
+STRICT = ("--tls-on-loopback", "yes", "--tls-auth-clients", "yes")
+
+
+class OldSite(GuardedSite):
+    def __init__(self):
+        super().__init__(1)
+        self.program, self.queued = programs_of_0_5()[0], []
+        self.pairs = {name: self.user(name) for name in ("admin", "machine")}
+
+    def command(self, number, *settings):
+        return [self.program, *super().command(number, *settings)[1:]]
+
+    def ask(self, *words):
+        with self.client(1, self.pairs["admin"]) as node:
+            return node.call(*words)
+
+    def save_login(self, folder, user):
+        os.makedirs(self.path(f"{folder}/skein"), exist_ok=True)
+        pair = self.pairs.get(user)
+        files = f"SKEIN_CACERT={self.authorities}\nSKEIN_CERT={pair}.crt\nSKEIN_KEY={pair}.key\n" if pair else ""
+        pathlib.Path(self.path(f"{folder}/skein/login")).write_text(f"SKEIN_ADDR=127.0.0.1:{self.port(1)}\n{files}")
+
+    def session(self):
+        return next(map(fields, self.ask("MQTT", "CLIENTS", SESSION)), {})
+
+    @contextlib.contextmanager
+    def runner(self, certified):
+        self.save_login("runner", certified)
+        with subprocess.Popen([SKEIN, "connector", "run", self.path("1/connectors.login")],
+                              env={**os.environ, "XDG_CONFIG_HOME": self.path("runner")}) as process:
+            try:
+                yield
+            finally:
+                process.terminate()
+
+    def queues_as(self, user, certified):
+        before = self.session().get("address")
+        with self.runner(certified):
+            wait_for("the bridge has its session", lambda: (now := self.session()).get("address") != before and now["subscriptions"], 30)
+        self.queued.append(str(len(self.queued)))
+        self.ask("MQTT", "PUBLISH", "a/b", self.queued[-1], "QOS", 1)
+        expect((self.session()["user"].decode(), self.session()["backlog"]), (user, len(self.queued)))
+
+
+def others_stay_out(site):
+    password = "its-password"
+    site.ask("ACL", "SETUSER", "connector:up", ">" + password)
+    admin = site.pairs["admin"]
+    site.ask("ACL", "SETUSER", "connector:other", "on", ">" + password, "topic-read=#")
+    panel = site.mqtt(1, "panel", admin, clean=False, version=4, login=("any", "thing"))
+    expect(panel.code, 0)
+    for name, login, code in (("panel", ("connector:up", password), 0x85), (SESSION, ("connector:other", password), 0x85),
+                              (SESSION, ("connector:up", "wrong"), 0x87)):
+        expect(site.mqtt(1, name, admin, clean=False, login=login).code, code)
+
+
+def reader_at(far):
+    return mqtt.Client(far.mqtt_port(1), "reader", clean=False, version=4)
+
+
+def keeps_its_queue(first, later, settings=()):
+    """`first` and each of `later` is the user of a runner's certificate, or None."""
+    with OldSite() as site, GuardedSite(1, tls=False) as far:
+        far.start_all()
+        reader_at(far).subscribe("a/#")
+        far.stop(1)
+        site.start_all()
+        with Resp(site.port(1), 60) as node:
+            wait_for("the first user", lambda: works(node, "ACL", "SETUSER", "admin", "on", "~*", "&*", "+@all"))
+        site.ask("ACL", "SETUSER", "machine", "on", "topic-read=#")
+        site.ask("ACL", "SETUSER", "default", "off")
+        site.save_login(".", "admin")
+        pathlib.Path(site.path("up.conf")).write_text(f"connection up\naddress 127.0.0.1:{far.mqtt_port(1)}\ntopic a/# out 1\n")
+        site.skein("connector", "add", "up", "bridge", site.path("up.conf"))
+        site.queues_as(first, first)
+        site.stop(1)
+        site.program = SKEIND
+        site.start_all(*settings)
+        site.queues_as(first, first)  # it could still move to a node of 0.5.0
+        site.ask("NODE", "LEVEL", "RAISE")
+        others_stay_out(site)
+        for certified in later:
+            site.queues_as("connector:up", certified)
+        far.start_all()
+        with site.runner(first):
+            expect(reader_at(far).payloads(len(site.queued)), site.queued)
+            check(b"user=connector:up" in site.ask("CLIENT", "LIST"), "it is not its own user")
+
+
+def main():
+    keeps_its_queue("admin", [None, "admin", None])
+    keeps_its_queue("admin", ["admin"], STRICT)
+    keeps_its_queue("machine", ["machine"], STRICT)
+
+
+run(main)
