@@ -102,7 +102,65 @@ def keeps_its_queue(first, later, settings=()):
             check(b"user=connector:up" in site.ask("CLIENT", "LIST"), "it is not its own user")
 
 
+@contextlib.contextmanager
+def new_site():
+    with GuardedSite(1) as site:
+        site.found()
+        with site.client(1, site.path("skein/client")) as node:
+            yield site, node.call
+
+
+def a_definition_is_not_enough():
+    login = ("connector:up", "its-password")
+    with new_site() as (site, ask):
+        ask("ACL", "SETUSER", login[0], "on", ">" + login[1], "topic-read=a/#")
+        codes = []
+        for owner in "admin", "revoked", "disabled":
+            if owner != "admin":
+                ask("ACL", "SETUSER", owner, "on", "topic-read=#")
+            pair = site.user(owner)
+            site.mqtt(1, owner, pair, clean=False, version=4).subscribe("private/#")
+            ask("CONNECTOR", "SET", "up", "kind", "bridge", "session", owner)
+            if owner == "revoked":
+                site.skein("user", "revoke", owner)
+            if owner == "disabled":
+                ask("ACL", "SETUSER", owner, "off")
+            codes.append(site.mqtt(1, owner, None if owner == "admin" else pair, clean=False, login=login).code)
+        expect(codes, [0x85] * 3)
+
+
+def keeps_its_local_username():
+    password = "its-password"
+    with new_site() as (site, ask):
+        admin = site.user("admin")
+        ask("ACL", "SETUSER", "narrow", "on", ">" + password, "topic-read=a/#")
+        ask("ACL", "SETUSER", "wide", "on", ">" + password, "~*", "&*", "+@all")
+
+        def visits(name, *steps):
+            """Each step is a certificate, a local_username, and the user who then has the whole queue."""
+            for count, (pair, login, user) in enumerate(steps, 1):
+                client = site.mqtt(1, name, pair, clean=False, version=4, login=(login, password))
+                expect(client.code, 0)
+                if count == 1:
+                    client.subscribe("a/#")
+                client.drop()
+                ask("MQTT", "PUBLISH", "a/b", count, "QOS", 1)
+                session = fields(ask("MQTT", "CLIENTS", name)[0])
+                expect((name, session["user"].decode(), session["backlog"]), (name, user, count))
+
+        for name in "moves", "begins", "older":
+            ask("CONNECTOR", "SET", name, "kind", "bridge", "session", name)
+        visits("moves", (None, "narrow", "narrow"), (admin, "narrow", "narrow"), (None, "narrow", "narrow"))
+        visits("begins", (admin, "narrow", "narrow"), (None, "narrow", "narrow"), (admin, "unknown", "admin"))
+        visits("older", (admin, "admin", "admin"), (admin, "narrow", "admin"), (None, "wide", "wide"))
+        visits("no-bridge", (admin, "narrow", "admin"))
+        expect(site.mqtt(1, "moves", admin, clean=False, login=("narrow", "wrong")).code, 0x87)
+        expect(site.mqtt(1, "older", admin, clean=False, login=("narrow", password)).code, 0x85)
+
+
 def main():
+    a_definition_is_not_enough()
+    keeps_its_local_username()
     keeps_its_queue("admin", [None, "admin", None])
     keeps_its_queue("admin", ["admin"], STRICT)
     keeps_its_queue("machine", ["machine"], STRICT)

@@ -54,6 +54,12 @@ static const sk_user *certified_user(const sk_client *client)
     return (!client->admitted && !literally) || is_listed(client, sk_slice_text(user->name), literally) ? user : NULL;
 }
 
+uint32_t sk_admission_certified(const sk_client *client)
+{
+    const sk_user *user = client->foreign_authority ? NULL : certified_user(client);
+    return user && user->on ? user->id : 0;
+}
+
 // A connector shows its runner's certificate only to get through TLS. Below level 6 it may still move to an older node,
 // where it would be the certificate's user, and that change of user would end its session.
 static bool is_connector(const sk_client *client, sk_slice name)

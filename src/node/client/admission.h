@@ -23,6 +23,8 @@ typedef struct sk_admission_rules {
 void sk_admission_set(sk_client *client, const char *certified, const sk_admission_rules *rules);
 
 sk_slice sk_admission_fingerprint(const sk_client *client); // only if it is `certified`
+// The user as whom the client could log in by a certificate of the cluster's authority, or 0.
+uint32_t sk_admission_certified(const sk_client *client);
 
 bool sk_admission_knows(const sk_client *client, sk_slice name);           // of a user or a device
 bool sk_admission_checks_password(const sk_client *client, sk_slice name); // empty: none was sent

@@ -9,6 +9,7 @@
 #include "site/broker/node/added_subscriptions.h"
 #include "site/broker/node/budget.h"
 #include "site/broker/node/connection.h"
+#include "site/broker/node/connector_session.h"
 #include "site/broker/node/cut_off.h"
 #include "site/broker/node/last_word.h"
 #include "site/broker/node/lanes.h"
@@ -332,7 +333,8 @@ static bool find_user(sk_mqtt_connection *connection, const sk_mqtt_connect *con
         return verdict == SK_MQTT_DECIDED;
     }
     if (!connection->login) {
-        if (!sk_admission_checks_password(client, connect->user)) {
+        if (!sk_admission_checks_password(client, connect->user) &&
+            !sk_mqtt_connector_checks_password(connection, connect)) {
             *user = sk_admission_user(client, SK_USER_ANONYMOUS);
             return true;
         }

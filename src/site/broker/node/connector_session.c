@@ -4,26 +4,36 @@
 #include "base/words.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/catalogue/connectors.h"
+#include "node/client/admission.h"
 #include "node/client/rights.h"
 
-// Empty if that user is no connector, or its connector has no session.
-static sk_slice session_of(const sk_broker *broker, const sk_user *user)
+// Whether a connector's definition names this client id. With a user, only that user's own connector counts.
+static bool is_defined(const sk_mqtt_connection *connection, const sk_user *user)
 {
-    sk_slice name = sk_slice_text(user->name), all[SK_CONNECTORS_MAX];
-    if (!sk_text_take(&name, SK_CONNECTOR_USER)) return (sk_slice){0};
-    const sk_space *system = broker->engines->spaces->list[SK_SPACE_SYSTEM];
+    sk_slice name = sk_slice_text(user ? user->name : ""), all[SK_CONNECTORS_MAX];
+    if (connection->broker->env->level < SK_LEVEL_6 || (user && !sk_text_take(&name, SK_CONNECTOR_USER))) return false;
+    const sk_space *system = connection->broker->engines->spaces->list[SK_SPACE_SYSTEM];
     for (size_t i = 0, count = sk_connectors_get(sk_catalogue_machine_keyspace(system->machine), all); i < count; i++) {
-        if (sk_slice_equal(sk_connectors_field(all[i], "name"), name)) return sk_connectors_field(all[i], "session");
+        if (user && !sk_slice_equal(sk_connectors_field(all[i], "name"), name)) continue;
+        if (sk_slice_equal(sk_connectors_field(all[i], "session"), connection->id)) return true;
     }
-    return (sk_slice){0};
+    return false;
 }
 
-bool sk_mqtt_connector_reclaims(const sk_mqtt_connection *connection, const sk_mqtt_session *held)
+bool sk_mqtt_connector_may_resume(const sk_mqtt_connection *connection)
+{
+    const sk_user *user = sk_client_user(connection->client);
+    return user && is_defined(connection, user->unrestricted ? NULL : user);
+}
+
+bool sk_mqtt_connector_checks_password(const sk_mqtt_connection *connection, const sk_mqtt_connect *connect)
 {
     const sk_broker *broker = connection->broker;
-    const sk_client *client = connection->client;
-    const sk_user *user = sk_client_user(client), *owner = sk_user_by_id(&broker->access->users->table, held->user);
-    if (broker->env->level < SK_LEVEL_6 || !user || !owner) return false;
-    bool shows_owner = client->certified && !client->foreign_authority && !strcmp(client->certified, owner->name);
-    return (owner->unrestricted || shows_owner) && sk_slice_equal(session_of(broker, user), connection->id);
+    uint32_t certified = sk_admission_certified(connection->client);
+    if (!certified || connect->clean_start || !broker->attachment.id) return false;
+    const sk_user *named = sk_user_by_name(&broker->access->users->table, connect->user);
+    if (!named || named->id == certified || !sk_admission_knows(connection->client, connect->user)) return false;
+    sk_mqtt_session held;
+    if (sk_mqtt_session_get(broker->keyspace, connection->id, &held) && held.user == certified) return false;
+    return is_defined(connection, NULL);
 }

@@ -5,8 +5,12 @@
 
 #include "site/broker/node/state.h"
 
-// Whether this is a connector that takes its own session back: from a user who may do everything, or from the user
-// whose certificate it shows.
-bool sk_mqtt_connector_reclaims(const sk_mqtt_connection *connection, const sk_mqtt_session *held);
+// Whether the client id is a bridge's, and the client is that connector's user or may do everything.
+bool sk_mqtt_connector_may_resume(const sk_mqtt_connection *connection);
+
+// Whether this is a bridge whose local_username counts in spite of its certificate, so that its session has the same
+// user on every machine. A bridge whose session is the certificate's user's already, or that keeps none, stays that user:
+// it may never have had the right password, or enough rights of its own.
+bool sk_mqtt_connector_checks_password(const sk_mqtt_connection *connection, const sk_mqtt_connect *connect);
 
 #endif

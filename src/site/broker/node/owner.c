@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
+#include "node/client/admission.h"
 #include "node/client/rights.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/connector_session.h"
@@ -107,6 +108,16 @@ static bool is_covered(const sk_mqtt_connection *connection, const sk_mqtt_sessi
            (!sk_mqtt_message_read(held->will, &will) || sk_topics_allow(&caller, SK_TOPIC_WRITE, will.topic));
 }
 
+// A definition can name any client id, so that alone is not enough.
+static bool is_returning_bridge(const sk_mqtt_connection *connection, const sk_mqtt_session *held)
+{
+    const sk_user *owner = sk_user_by_id(&connection->broker->access->users->table, held->user);
+    if (!owner || !sk_mqtt_connector_may_resume(connection)) return false;
+    return sk_client_user(connection->client)->unrestricted ||
+           sk_admission_certified(connection->client) == owner->id ||
+           (owner->unrestricted && is_covered(connection, held, owner));
+}
+
 static enum sk_mqtt_succession succession(const sk_mqtt_connection *connection, const sk_mqtt_session *held)
 {
     const sk_broker *broker = connection->broker;
@@ -137,8 +148,7 @@ enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connecti
     sk_mqtt_session held, own = login_of(connection);
     // A node that is cut off leaves sessions alone.
     bool has_row = broker->attachment.id && sk_mqtt_session_get(broker->keyspace, connection->id, &held);
-    if (has_row && (is_same_login(&own, &held) || sk_mqtt_connector_reclaims(connection, &held)))
-        return SK_MQTT_INHERITS;
+    if (has_row && (is_same_login(&own, &held) || is_returning_bridge(connection, &held))) return SK_MQTT_INHERITS;
     if (earlier && earlier != connection && !earlier->generation) {
         sk_mqtt_session rowless = login_of(earlier);
         rowless.attachment = 1;
