@@ -67,11 +67,23 @@ def a_will_does_not_keep_a_space_full(site):
     wait_for("the will has found room", lambda: site.call(1, "EXISTS", "air{id=new}"), 60)
 
 
+def stuck_rows_at_their_quota_refuse_no_other_sensor(site):
+    site.call(1, "MQTT", "LINK", "edge:soil/+", "SERIES", "soil", "LABELS", "id")
+    site.call(1, "SET", "soil{id=bad}", "no series")
+    refused = refusals(site, [("MQTT", "PUBLISH", "edge:soil/bad", "1" + " " * 10000)] * 40)
+    check(0 < refused < 40, refused)
+    sensor = site.connect(1, "")
+    expect([sensor.publish(f"edge:soil/{name}", 1) for name in ("good", "bad")], [0, 0x83])
+    wait_for("the reading is stored", lambda: site.call(1, "EXISTS", "soil{id=good}"), 20)
+    site.call(1, "DEL", "soil{id=bad}")
+    wait_for("nothing waits", lambda: not waiting_bytes(site), 60)
+    expect(len(site.call(1, "TS.RANGE", "soil{id=bad}", "-", "+")), 40 - refused)
+
+
 def a_new_series_in_a_full_space_holds_up_no_other(site):
     def values(name):
         return [float(value) for _, value in site.call(1, "TS.RANGE", f"air{{id={name}}}", "-", "+")]
 
-    site.create_space("edge", "crdt", "OPTION", "mqtt", "yes")
     site.call(1, "MQTT", "LINK", "edge:air/+", "SERIES", "air", "LABELS", "id")
     site.call(1, "MQTT", "PUBLISH", "edge:air/freezer", 0)
     sensor, wills = site.connect(1, ""), [site.connect(1, "", will=("edge:air/new", value, 1, 0, {})) for value in "12"]
@@ -98,6 +110,8 @@ def main():
         a_will_does_not_keep_a_space_full(site)
     with Brokers(1, ("--space-memory-max", "1mb")) as site:
         site.wait_all_serve()
+        site.create_space("edge", "crdt", "OPTION", "mqtt", "yes")
+        stuck_rows_at_their_quota_refuse_no_other_sensor(site)
         a_new_series_in_a_full_space_holds_up_no_other(site)
 
 

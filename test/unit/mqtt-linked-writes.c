@@ -10,6 +10,7 @@
 #include "base/prng.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_entry.h"
+#include "site/broker/state/waiting.h"
 #include "wire/lz77.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/series.h"
@@ -152,6 +153,81 @@ static void a_large_stuck_write_is_seldom_tried(void **state)
     }
 }
 
+static void publish(space *one, const char *topic, const char *payload)
+{
+    assert_string_equal(mqtt(one, 3, (const char *[]){"publish", topic, payload}), "+OK\r\n");
+    sk_mqtt_waiting_check(sk_keyspace_of(one->machine));
+}
+
+// Opens a space in which the readings of air/bad meet a key of the wrong type.
+static sk_keyspace *open_with_obstacle(space *one, uint8_t level)
+{
+    *one = open_space(0);
+    one->level = level;
+    sk_keyspace *keyspace = SK_CONTAINER(one->machine, sk_keyspace, machine);
+    keyspace->is_default = true;
+    assert_int_not_equal(*mqtt(one, 6, (const char *[]){"link", "air/+", "series", "air", "labels", "id"}), '-');
+    call(one, "set", "air{id=bad}", "a string");
+    return keyspace;
+}
+
+static void expect_series(const sk_keyspace *keyspace, const char *key, uint64_t count, int newest)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    assert_true(sk_series_get(&store, sk_slice_text(key), &series));
+    assert_int_equal(series.stored, count);
+    assert_int_equal(sk_bits_of(series.newest.value), sk_bits_of(newest));
+}
+
+static void come_to_rest(sk_keyspace *keyspace)
+{
+    for (int i = 0; i < 100 && sk_mqtt_waiting_is_due(keyspace); i++) sk_mqtt_advance(keyspace, 64);
+    assert_false(sk_mqtt_waiting_is_due(keyspace));
+    sk_mqtt_waiting_check(keyspace);
+}
+
+// All arrive in one millisecond, so only their order decides which is the newest.
+static void rows_behind_a_stuck_one_go_on_in_order(void **state)
+{
+    enum { COUNT = 1500 }; // more than one entry writes
+    space one;
+    sk_keyspace *keyspace = open_with_obstacle(&one, SK_LEVEL_5);
+    for (int i = 0; i < COUNT; i++) {
+        publish(&one, "air/bad", "1");
+        publish(&one, "air/good", "1");
+    }
+    assert_string_equal(call(&one, "exists", "air{id=good}", NULL), ":0\r\n"); // old logs apply as they did
+    one.level = SK_LEVEL_6;
+    publish(&one, "air/good", "2");
+    come_to_rest(keyspace);
+    expect_series(keyspace, "air{id=good}", COUNT + 1, 2);
+    call(&one, "del", "air{id=bad}", NULL);
+    publish(&one, "air/bad", "3");
+    come_to_rest(keyspace);
+    expect_series(keyspace, "air{id=bad}", COUNT + 1, 3);
+    assert_false(sk_mqtt_waiting_has_own(keyspace));
+    close_space(&one);
+}
+
+static void a_link_fails_for_as_long_as_a_row_is_stuck(void **state)
+{
+    space one;
+    sk_keyspace *keyspace = open_with_obstacle(&one, SK_LEVEL_6);
+    publish(&one, "air/bad", "1");
+    sk_mqtt_waiting row;
+    assert_true(sk_mqtt_waiting_first(keyspace, 0, &row));
+    uint64_t id = sk_link_id(row.write.link);
+    keyspace->clock_ms += (uint64_t)3600 * 1000;
+    publish(&one, "air/good", "2");
+    expect_series(keyspace, "air{id=good}", 1, 2);
+    assert_true(sk_link_health_of(keyspace, id).is_failing);
+    call(&one, "del", "air{id=bad}", NULL);
+    come_to_rest(keyspace);
+    assert_false(sk_link_health_of(keyspace, id).is_failing);
+    close_space(&one);
+}
+
 static const char *ingest(space *one, uint8_t step_ms, sk_sample sample)
 {
     sk_buffer batch = {0};
@@ -285,6 +361,8 @@ int main(void)
         cmocka_unit_test(waiting_writes_take_effect_once),
         cmocka_unit_test(a_full_space_takes_only_what_was_admitted),
         cmocka_unit_test(a_large_stuck_write_is_seldom_tried),
+        cmocka_unit_test(rows_behind_a_stuck_one_go_on_in_order),
+        cmocka_unit_test(a_link_fails_for_as_long_as_a_row_is_stuck),
         cmocka_unit_test(samples_without_a_time_never_replace_another),
         cmocka_unit_test(a_late_burst_stays_before_newer_readings),
         cmocka_unit_test(the_search_for_free_times_has_a_bound),

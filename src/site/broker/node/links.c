@@ -480,7 +480,8 @@ static enum sk_link_outcome admit(admission *in, sk_mqtt_message *message, sk_mq
         if (worst != SK_LINK_FULL && sk_link_is_obstacle(outcome)) worst = outcome;
     }
     if (broker->attachment.id &&
-        sk_mqtt_waiting_refuses(broker->keyspace, &broker->totals, message->topic, in->way != SK_MQTT_WAY_MERGED))
+        sk_mqtt_waiting_refuses(broker->keyspace, &broker->totals, message->topic,
+                                in->way == SK_MQTT_WAY_MERGED ? SK_MQTT_CHECKED : SK_MQTT_ADMITTED))
         worst = SK_LINK_FULL;
     if (sk_link_is_obstacle(worst) && message->qos) return worst;
     // Each connection may have one message under way, but not each a large one.

@@ -85,7 +85,7 @@ void sk_run_mqtt_publish(sk_command_call *call)
         sk_reply_error(&call->reply, "OOM retained messages take a quarter of the default space's memory-max");
         return;
     }
-    if (sk_mqtt_waiting_refuses(call->keyspace, &totals, message.topic, false)) {
+    if (sk_mqtt_waiting_refuses(call->keyspace, &totals, message.topic, SK_MQTT_UNCHECKED)) {
         sk_reply_error(&call->reply,
                        "OOM messages that wait for links take a quarter of the default space's memory-max");
         return;

@@ -3,9 +3,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/level.h"
-#include "redis/keyspace/recall.h"
 #include "redis/keyspace/site_time.h"
-#include "redis/request.h"
 #include "site/series/state/free_time.h"
 
 enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
@@ -62,6 +60,23 @@ static void remove_row(sk_mqtt_change *change, uint32_t queue, uint64_t sequence
     change->totals.waiting_bytes -= sk_mqtt_remove(change, SK_MQTT_KEY2(WAITING, queue, sequence)) + SK_MQTT_ROW_BYTES;
 }
 
+// The sequence up to which the queue's rows are stuck, or 0.
+static uint64_t stuck_to(const sk_keyspace *keyspace, uint32_t queue)
+{
+    sk_value mark;
+    return sk_mqtt_get(keyspace, SK_MQTT_KEY1(STUCK, queue), &mark) ? mark.meta : 0;
+}
+
+static void mark_stuck(sk_mqtt_change *change, uint32_t queue, uint64_t sequence)
+{
+    sk_mqtt_put(change, SK_MQTT_KEY1(STUCK, queue), (sk_slice){0}, sequence);
+}
+
+static bool first_not_stuck(const sk_keyspace *keyspace, uint32_t queue, sk_mqtt_waiting *out)
+{
+    return sk_mqtt_waiting_after(keyspace, queue, stuck_to(keyspace, queue), out);
+}
+
 // A mergeable space knows a repeat only by its time and value, so readings for other spaces get distinct times here.
 static uint64_t distinct_time(sk_mqtt_change *change, uint32_t queue, uint64_t time_ms)
 {
@@ -108,17 +123,19 @@ static bool is_short_of_room(const sk_keyspace *keyspace, const sk_mqtt_totals *
 }
 
 // A link that works has some rows too, for a moment.
-static bool exceeds_share(const sk_keyspace *keyspace, uint32_t queue)
+static bool exceeds_share(const sk_keyspace *keyspace, uint32_t queue, bool counts_stuck)
 {
     uint64_t share = sk_mqtt_bytes_max(keyspace) / SHARES, bytes = 0;
     if (share > SHARE_BYTES_MAX) share = SHARE_BYTES_MAX;
-    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY1(WAITING, queue), 1);
+    uint64_t from = counts_stuck ? 0 : stuck_to(keyspace, queue) + 1;
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY2(WAITING, queue, from), 1);
          bytes <= share && sk_mqtt_scan_next(&scan);)
         bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
     return bytes > share;
 }
 
-bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic, bool admitted)
+bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic,
+                             enum sk_mqtt_admission admission)
 {
     if (!is_short_of_room(keyspace, totals)) return false;
     sk_buffer found = {0}, key = {0};
@@ -128,7 +145,8 @@ bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *
     for (size_t i = 0; !refuses && i < routes.count; i++) {
         refuses = sk_link_writes(routes.list[i].kind) &&
                   sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, routes.list[i].number), &row) &&
-                  exceeds_share(keyspace, queue_for(sk_mqtt_route_parse(row.bytes), admitted));
+                  exceeds_share(keyspace, queue_for(sk_mqtt_route_parse(row.bytes), admission == SK_MQTT_ADMITTED),
+                                admission == SK_MQTT_UNCHECKED);
     }
     sk_buffer_deinit(&found);
     sk_buffer_deinit(&key);
@@ -169,31 +187,16 @@ static enum sk_link_outcome try_write(sk_mqtt_change *change, const sk_link_writ
     return done.outcome;
 }
 
+// A stream must keep its order, and the publisher of an admitted message waits for its whole queue.
+static bool can_be_stuck(unsigned level, sk_mqtt_route_name link, bool admitted)
+{
+    return level >= SK_LEVEL_6 && link.kind == SK_MQTT_ROUTE_SERIES && !admitted;
+}
+
 static bool origin_follows(const sk_mqtt_route *route, const sk_mqtt_message *message)
 {
     return message->arrived_ms && route->number <= message->heard &&
            (sk_link_is_foreign(route->kind) || (message->gathered && route->kind == SK_MQTT_ROUTE_SERIES));
-}
-
-// A full space makes no new series, but has a reserve for the others. Their readings, and so their alarms, must not wait
-// behind a row that only somebody who makes room can help.
-static bool may_be_passed(sk_mqtt_change *change, sk_mqtt_waiting first)
-{
-    sk_keyspace *keyspace = change->keyspace;
-    if (level_of(change) < SK_LEVEL_6 || first.admitted || first.write.link.kind != SK_MQTT_ROUTE_SERIES ||
-        !sk_keyspace_is_full(keyspace, 0))
-        return false;
-    first.write.level = level_of(change);
-    first.write.home = keyspace;
-    sk_buffer command = {0};
-    keyspace->machine.work += sk_link_write_make(&first.write, &command).work;
-    sk_request_read read;
-    bool is_new = sk_request_read_begin(&read, sk_buffer_slice(&command));
-    for (sk_key key = {0}; is_new && sk_request_next_key(&read.request, &key);)
-        is_new = !sk_keyspace_recall(keyspace, read.argv[key.at], &(sk_value){0});
-    sk_request_read_end(&read);
-    sk_buffer_deinit(&command);
-    return is_new;
 }
 
 void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message)
@@ -221,20 +224,22 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
     if (sk_link_is_foreign(route->kind) && write.level >= SK_LEVEL_6 && !message->arrived_ms)
         write.timing.basis = sk_site_time_is_sure(keyspace) ? SK_ARRIVAL_SURE : SK_ARRIVAL_GUESSED;
     uint32_t queue = queue_for(write.link, message->admitted);
-    sk_mqtt_waiting first;
-    bool behind = change->totals.waiting_bytes && sk_mqtt_waiting_after(keyspace, queue, 0, &first) &&
-                  !may_be_passed(change, first);
-    bool owed = message->arrived_ms && message->qos;
+    bool behind = change->totals.waiting_bytes && first_not_stuck(keyspace, queue, &(sk_mqtt_waiting){0});
+    bool owed = message->arrived_ms && message->qos, is_stuck = false;
     if (!behind && !sk_link_is_foreign(route->kind)) {
         enum sk_link_outcome outcome = try_write(change, &write, message->admitted, true);
         // Its origin could not push back on a client's QoS 0, and nobody is told that it is kept.
         if (!sk_link_is_obstacle(outcome) || (outcome != SK_LINK_LOCKED && message->arrived_ms && !owed)) return;
+        is_stuck = outcome != SK_LINK_LOCKED && can_be_stuck(write.level, write.link, message->admitted);
     }
     if (sk_link_leaves_out(&write)) return;
-    if (!owed && is_short_of_room(keyspace, &change->totals) && exceeds_share(keyspace, queue))
+    if (!owed && is_short_of_room(keyspace, &change->totals) && exceeds_share(keyspace, queue, true)) {
         sk_link_note(change, write.level, sk_link_id(write.link),
                      (sk_link_news){SK_LINK_FAILED, write.topic, sk_slice_text("too many messages wait for links")});
-    else add_row(change, queue, &write, message->admitted);
+        return;
+    }
+    add_row(change, queue, &write, message->admitted);
+    if (is_stuck) mark_stuck(change, queue, change->totals.sequence);
 }
 
 static bool first_own(const sk_keyspace *keyspace, uint64_t from, sk_mqtt_waiting *out)
@@ -256,6 +261,16 @@ static enum sk_link_outcome check_keys(const sk_keyspace *keyspace, sk_link_writ
     return sk_link_write_check(keyspace, sk_buffer_slice(command));
 }
 
+// Whether a row behind the stuck ones has yet to be tried, and no lock prevents that.
+static bool has_untried(const sk_keyspace *keyspace, uint32_t queue, sk_buffer *command)
+{
+    sk_mqtt_waiting row;
+    if (!first_not_stuck(keyspace, queue, &row)) return false;
+    row.write.level = (unsigned)sk_mqtt_totals_of(keyspace).level;
+    return can_be_stuck(row.write.level, row.write.link, row.admitted) &&
+           check_keys(keyspace, row.write, command) != SK_LINK_LOCKED;
+}
+
 bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace)
 {
     sk_buffer command = {0};
@@ -264,7 +279,8 @@ bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace)
          !due && first_own(keyspace, first.sequence ? (uint64_t)first.queue + 1 : 0, &first);) {
         bool has_room = first.admitted || !sk_keyspace_is_full(keyspace, 0);
         bool linked = sk_mqtt_link_exists(keyspace, first.write.link);
-        if (linked && !has_room) continue;
+        due = has_untried(keyspace, first.queue, &command);
+        if (due || (linked && !has_room)) continue;
         enum sk_link_outcome outcome = check_keys(keyspace, first.write, &command);
         due = linked ? !sk_link_is_obstacle(outcome) : outcome != SK_LINK_LOCKED;
     }
@@ -289,21 +305,33 @@ static bool is_worth_trying(sk_mqtt_change *change, const sk_mqtt_waiting *row)
            !must_wait(keyspace, row, check_keys(keyspace, row->write, &change->command));
 }
 
-// False: the queue is empty, or its first write must go on waiting.
-static bool write_first(sk_mqtt_change *change, uint32_t queue)
+// Tries the first row behind the sequence. False: there is none, or it must go on waiting as before.
+static bool try_row(sk_mqtt_change *change, uint32_t queue, uint64_t after)
 {
+    sk_keyspace *keyspace = change->keyspace;
     sk_mqtt_scan scan;
-    sk_mqtt_waiting first;
-    if (!sk_mqtt_first(&scan, change->keyspace, SK_MQTT_KEY1(WAITING, queue), 1)) return false;
-    read_row(queue, scan.number, &scan.value, &first);
-    if (!is_worth_trying(change, &first)) return false;
+    sk_mqtt_waiting row;
+    if (!sk_mqtt_first(&scan, keyspace, SK_MQTT_KEY2(WAITING, queue, after + 1), 1)) return false;
+    read_row(queue, scan.number, &scan.value, &row);
+    bool was_stuck = row.sequence <= stuck_to(keyspace, queue);
+    bool may_stick = !was_stuck && can_be_stuck(level_of(change), row.write.link, row.admitted);
+    if (!may_stick && !is_worth_trying(change, &row)) return false;
     sk_buffer_set(&change->link, scan.value.bytes);
-    read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &first);
-    first.write.level = level_of(change);
-    first.write.home = change->keyspace;
-    first.write.present = present_of(change);
-    if (must_wait(change->keyspace, &first, try_write(change, &first.write, first.admitted, false))) return false;
-    remove_row(change, queue, first.sequence);
+    read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &row);
+    row.write.level = level_of(change);
+    row.write.home = keyspace;
+    row.write.present = present_of(change);
+    // Other readings end the link's failure, but its alarm must stand while this one cannot be stored.
+    bool tells = row.write.level >= SK_LEVEL_6 && sk_mqtt_link_exists(keyspace, row.write.link) &&
+                 !sk_link_health_of(keyspace, sk_link_id(row.write.link)).is_failing;
+    enum sk_link_outcome outcome = try_write(change, &row.write, row.admitted, tells);
+    if (must_wait(keyspace, &row, outcome)) {
+        if (!may_stick || outcome == SK_LINK_LOCKED) return false;
+        mark_stuck(change, queue, row.sequence);
+        return true;
+    }
+    remove_row(change, queue, row.sequence);
+    if (was_stuck) sk_mqtt_remove(change, SK_MQTT_KEY1(STUCK, queue));
     return true;
 }
 
@@ -312,7 +340,9 @@ void sk_mqtt_waiting_work(sk_mqtt_change *change, int64_t *budget)
     sk_mqtt_waiting first;
     for (uint64_t from = 0; change->totals.waiting_bytes && *budget > 0 && first_own(change->keyspace, from, &first);
          from = (uint64_t)first.queue + 1) {
-        while (*budget > 0 && write_first(change, first.queue)) *budget -= WRITE_COST;
+        if (stuck_to(change->keyspace, first.queue) && try_row(change, first.queue, 0)) *budget -= WRITE_COST;
+        while (*budget > 0 && try_row(change, first.queue, stuck_to(change->keyspace, first.queue)))
+            *budget -= WRITE_COST;
     }
 }
 
@@ -332,4 +362,6 @@ void sk_mqtt_waiting_check(const sk_keyspace *keyspace)
     for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(WAITING), 0); sk_mqtt_scan_next(&scan);)
         bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
     SK_ASSERT(bytes == sk_mqtt_totals_of(keyspace).waiting_bytes);
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(STUCK), 0); sk_mqtt_scan_next(&scan);)
+        SK_ASSERT(sk_mqtt_get(keyspace, SK_MQTT_KEY2(WAITING, scan.number, scan.value.meta), &(sk_value){0}));
 }

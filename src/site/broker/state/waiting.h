@@ -4,10 +4,14 @@
 //     it is for another space                                            the leader sends it (site/broker/node/waiting.h)
 //
 // The writes to one stream, or to the series of one name, form a *queue* and keep their order. Series of this space
-// have a second one, for messages that no origin has admitted. From level 6 on, readings pass that queue while its first
-// row waits for room for new series. A row has all that its write needs, so it outlives its link.
-// Only if it meets an obstacle after that is it dropped.
+// have a second one, for messages that no origin has admitted. A row has all that its write needs, so it outlives its
+// link. Only if it meets an obstacle after that is it dropped.
 //
+// A lock ends by itself, but the other obstacles last until somebody acts. From level 6 on, a row of that second queue
+// which has met one of those is *stuck*, and nothing waits behind it. Only the first stuck row is tried again. When it
+// has gone, none counts as stuck, so all are tried once more, in order and before any new message.
+//
+//     STUCK     queue -> the sequence of its last stuck row; all rows before that are stuck too
 //     WAITING   queue, sequence -> varints: time, admitted; sized: the link's row, the topic; the payload
 //
 // The rows' quota is a quarter of memory-max. From three quarters of it on, a queue that has more than a small share
@@ -34,8 +38,16 @@ bool sk_mqtt_waiting_after(const sk_keyspace *keyspace, uint32_t queue, uint64_t
 bool sk_mqtt_waiting_first(const sk_keyspace *keyspace, uint64_t from, sk_mqtt_waiting *out);
 bool sk_mqtt_link_exists(const sk_keyspace *keyspace, sk_mqtt_route_name link);
 bool sk_mqtt_waiting_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals);
+
+enum sk_mqtt_admission {
+    SK_MQTT_UNCHECKED,
+    SK_MQTT_CHECKED, // its origin refuses it for an obstacle of its own, so it will not join the stuck rows
+    SK_MQTT_ADMITTED,
+};
+
 // Room is short, and a link of this topic has a part in that.
-bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic, bool admitted);
+bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic,
+                             enum sk_mqtt_admission admission);
 
 void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message);
 bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace); // a write to this space could be done now
