@@ -1,4 +1,5 @@
 // Messages of mergeable spaces in the log: each counts once however it is moved, and a restated one is only queued.
+#include <stdlib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -51,6 +52,7 @@ static uint64_t take(site *one, enum sk_mqtt_record_kind kind, sk_mqtt_origin or
 {
     uint64_t before = sk_mqtt_count(one->keyspace, SK_MQTT_KEY(LISTED));
     sk_buffer name = {0}, message = {0};
+    if (kind == SK_MQTT_STEP_AHEAD) sk_write_u8(&name, SK_MQTT_STEP_MERGED);
     sk_mqtt_origin_write(&name, &origin);
     sk_mqtt_message_write(&message,
                           &(sk_mqtt_message){.topic = sk_slice_text("a"), .payload = sk_slice_text("x"), .qos = 1});
@@ -156,6 +158,51 @@ static void what_was_spooled_at_level_3_is_not_linked_again(void **state)
     one.machine->ops->close(one.machine);
 }
 
+// Returns the reply's number, if it has one.
+static uint64_t ask(site *one, const char *line)
+{
+    sk_slice argv[8];
+    size_t argc = 0;
+    for (; *line; line += *line == ' ') {
+        argv[argc] = sk_slice_make(line, strcspn(line, " "));
+        line += argv[argc++].size;
+    }
+    sk_buffer command = {0}, reply = {0};
+    sk_command_encode(&command, argc, argv);
+    one->machine->ops->apply(one->machine, &(sk_command_context){.clock_ms = 1, .resp = 2, .level = one->level},
+                             sk_buffer_slice(&command), &reply);
+    assert_int_not_equal(reply.data[0], '-');
+    uint64_t number = strtoull((const char *)reply.data + 1, NULL, 10);
+    sk_buffer_deinit(&command);
+    sk_buffer_deinit(&reply);
+    return number;
+}
+
+// The mover is not the origin, and keeps no order.
+static void each_half_counts_once_in_any_order(void **state)
+{
+    enum { NUMBERS = SK_MQTT_MOVED_RANGES };
+    sk_prng prng;
+    sk_prng_init(&prng, 1);
+    for (int round = 0; round < 30; round++) {
+        site one = open_site(SK_LEVEL_6);
+        ask(&one, "mqtt link a stream s maxlen 1000");
+        bool linked[NUMBERS + 1] = {0}, queued[NUMBERS + 1] = {0};
+        for (uint64_t i = 0, length = 0; i < 100; i++) {
+            uint64_t number = 1 + sk_prng_below(&prng, NUMBERS);
+            bool is_ahead = sk_prng_below(&prng, 3);
+            uint64_t queues = take(&one, is_ahead ? SK_MQTT_STEP_AHEAD : SK_MQTT_STEP_MERGED,
+                                   (sk_mqtt_origin){.node = 2, .run = 7}, number);
+            assert_int_equal(queues, is_ahead || queued[number] ? 0 : 2);
+            length += !linked[number];
+            assert_int_equal(ask(&one, "xlen s"), length);
+            linked[number] = true;
+            queued[number] |= !is_ahead;
+        }
+        one.machine->ops->close(one.machine);
+    }
+}
+
 static void level_3_knows_neither(void **state)
 {
     site one = open_site(SK_LEVEL_3);
@@ -173,6 +220,7 @@ int main(void)
         cmocka_unit_test(a_restated_message_goes_to_no_group),
         cmocka_unit_test(the_registry_hears_each_restated_message),
         cmocka_unit_test(what_was_spooled_at_level_3_is_not_linked_again),
+        cmocka_unit_test(each_half_counts_once_in_any_order),
         cmocka_unit_test(level_3_knows_neither),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,8 @@
 // A node that moves a spool does so at the pace of the connected subscribers, and of those that its attaching has closed.
+#include <stdlib.h>
+#include "base/level.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/spool.h"
 #include "test/support/mqtt_site.h"
 
 enum { READING = 4 * KB, BACKLOG = 2 * QUOTA / READING };
@@ -13,9 +17,9 @@ static void hear_in_order(device *self, const sk_mqtt_publish *message)
     assert_int_equal(message->payload.data[0], self->messages++);
 }
 
-static site *open_with_edge(void)
+static site *open_with_edge_at(uint16_t level)
 {
-    site *s = open_site(8);
+    site *s = open_site_at(8, level);
     connection owner = {0};
     group_connect(&s->g, 1, &owner);
     assert_string_equal(group_ask(&s->g, 1, &owner, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes"),
@@ -23,6 +27,11 @@ static site *open_with_edge(void)
     group_disconnect(&s->g, 1, &owner);
     for (sk_node_id id = 1; id <= NODES; id++) UNTIL(s, node_of(s, id)->broker.merged.spaces.size);
     return s;
+}
+
+static site *open_with_edge(void)
+{
+    return open_with_edge_at(0);
 }
 
 static void send_reading(site *s, device *sensor, uint32_t number)
@@ -264,6 +273,224 @@ static void rounds_of_all_nodes_fit_together(void **state)
     close_site(s);
 }
 
+// ---- Links and the registry do not wait ----
+
+enum { SLOW, SENSOR, OTHER };
+enum { NUMBERS = 1100 }; // more than one move takes
+
+// The reply lasts until the next one.
+static const char *call(site *s, const char *line)
+{
+    static char reply[128 * KB];
+    connection owner = {0};
+    group_connect(&s->g, 2, &owner);
+    snprintf(reply, sizeof reply, "%s", group_ask(&s->g, 2, &owner, line));
+    group_disconnect(&s->g, 2, &owner);
+    if (reply[0] == '-') fail_msg("%s: %s", line, reply);
+    return reply;
+}
+
+static void say(site *s, device *one, const char *topic, const char *text, bool retain)
+{
+    uint32_t before = one->pubacks;
+    publish(one, (sk_mqtt_publish){sk_slice_text(topic), sk_slice_text(text), .qos = 1, .retain = retain});
+    UNTIL(s, one->pubacks > before);
+}
+
+static void say_number(site *s, uint32_t number)
+{
+    char text[16];
+    snprintf(text, sizeof text, "#%u", number);
+    say(s, &s->devices[SENSOR], "edge/n", text, false);
+}
+
+static void expect_numbers(site *s, uint32_t expected)
+{
+    uint32_t count = 0;
+    for (const char *at = call(s, "XRANGE numbers - +"); (at = strchr(at, '#')); count++)
+        assert_int_equal(strtoul(++at, NULL, 10), count);
+    assert_int_equal(count, expected);
+}
+
+// The subscriber takes two messages a second.
+static void crawl(site *s, uint32_t seconds)
+{
+    for (uint32_t i = 0; i < 2 * seconds; i++) {
+        serve(s, &s->devices[SLOW]);
+        group_run(&s->g, 500 * SK_MS);
+    }
+}
+
+static site *open_with_slow_subscriber(uint16_t level)
+{
+    site *s = open_with_edge_at(level);
+    call(s, "SPACE ALTER edge OPTION memory-max 8mb");
+    call(s, "MQTT LINK edge/n STREAM numbers MAXLEN 10000");
+    join(s, &s->devices[SLOW], 2, true, 1);
+    subscribe(s, &s->devices[SLOW], "edge/far", 1, 0);
+    s->devices[SLOW].hear = hear_in_order;
+    return s;
+}
+
+static void cut_and_spool(site *s)
+{
+    crawl(s, 1); // so that node 3 knows the routes
+    for (sk_node_id id = 1; id < 3; id++) group_unlink(&s->g, id, 3);
+    UNTIL(s, !node_of(s, 3)->broker.attachment.id);
+    join(s, &s->devices[SENSOR], 3, false, 0);
+    for (uint32_t i = 0; i < BACKLOG; i++) send_reading(s, &s->devices[SENSOR], i);
+}
+
+static void heal(site *s)
+{
+    drop(s, &s->devices[SENSOR]);
+    s->devices[SENSOR].node = 0;
+    for (sk_node_id id = 1; id < 3; id++) group_link(&s->g, id, 3);
+}
+
+static void drain(site *s)
+{
+    assert_true(node_of(s, 3)->broker.spool.messages.count > BACKLOG / 8);
+    UNTIL(s, s->devices[SLOW].messages == BACKLOG && !node_of(s, 3)->broker.spool.messages.count);
+    crawl(s, 3);
+    assert_int_equal(node_of(s, 2)->broker.totals.dropped, 0);
+    assert_int_equal(sk_mqtt_count(node_of(s, 2)->broker.keyspace, SK_MQTT_KEY(AHEAD)), 0);
+}
+
+static site *spool_numbers(uint16_t level)
+{
+    site *s = open_with_slow_subscriber(level);
+    cut_and_spool(s);
+    for (uint32_t i = 0; i < NUMBERS; i++) say_number(s, i);
+    heal(s);
+    return s;
+}
+
+static void finish_numbers(site *s, uint32_t count)
+{
+    drain(s);
+    expect_numbers(s, count);
+    close_site(s);
+}
+
+static void links_do_not_wait_for_a_slow_subscriber(void **state)
+{
+    site *s = spool_numbers(0);
+    const sk_broker *mover = &node_of(s, 3)->broker;
+    crawl(s, 3);
+    expect_numbers(s, NUMBERS);
+    assert_true(sk_mqtt_spool_deadline(mover) > s->g.now);
+    join(s, &s->devices[SENSOR], 3, false, 0);
+    say_number(s, NUMBERS);
+    group_run(&s->g, 50 * SK_MS);
+    expect_numbers(s, NUMBERS + 1);
+    assert_int_equal(sk_mqtt_count(mover->keyspace, SK_MQTT_KEY(AHEAD)), 1);
+    finish_numbers(s, NUMBERS + 1);
+}
+
+static void nothing_goes_ahead_at_level_5(void **state)
+{
+    site *s = spool_numbers(SK_LEVEL_5);
+    crawl(s, 3);
+    expect_numbers(s, 0);
+    finish_numbers(s, NUMBERS);
+}
+
+static void lost_steps_go_ahead_again(void **state)
+{
+    site *s = spool_numbers(0);
+    sk_broker *mover = &node_of(s, 3)->broker;
+    GROUP_UNTIL(&s->g, mover->spool.ahead.batch);
+    s->g.post = keep_3_from_the_log;
+    GROUP_UNTIL(&s->g, !mover->spool.ahead.has_more);
+    sk_mqtt_log_add(&node_of(s, 1)->broker, SK_MQTT_RECORD(STEP_EXPEL, .attachment = mover->attachment.id));
+    GROUP_UNTIL(&s->g, !mover->attachment.id);
+    s->g.post = NULL;
+    crawl(s, 4);
+    expect_numbers(s, NUMBERS);
+    finish_numbers(s, NUMBERS);
+}
+
+static void another_node_goes_on_where_the_origin_has_died(void **state)
+{
+    site *s = spool_numbers(0);
+    GROUP_UNTIL(&s->g, node_of(s, 3)->broker.spool.ahead.batch);
+    s->g.post = keep_3_from_the_log;
+    crawl(s, 2);
+    assert_in_range(strtoul(call(s, "XLEN numbers") + 1, NULL, 10), 1, NUMBERS - 1);
+    group_stop(&s->g, 3);
+    s->g.post = NULL;
+    crawl(s, 6);
+    expect_numbers(s, NUMBERS);
+    group_start(&s->g, 3);
+    heal(s);
+    crawl(s, 3);
+    finish_numbers(s, NUMBERS);
+}
+
+static void gaps_in_the_numbers_repeat_nothing(void **state)
+{
+    site *s = open_with_slow_subscriber(0);
+    cut_and_spool(s);
+    for (uint32_t i = 0; i < 100; i++) {
+        node_of(s, 3)->broker.spool.last++; // as a write that the space refuses does
+        say_number(s, i);
+    }
+    heal(s);
+    crawl(s, 3);
+    expect_numbers(s, 100);
+    finish_numbers(s, 100);
+}
+
+static void waiting_rows_hold_back_what_goes_ahead(void **state)
+{
+    site *s = open_with_slow_subscriber(0);
+    call(s, "MQTT LINK edge/far STREAM blocked MAXLEN 1");
+    call(s, "SET blocked 1");
+    cut_and_spool(s);
+    heal(s);
+    crawl(s, 3);
+    const sk_broker *mover = &node_of(s, 3)->broker;
+    assert_in_range(mover->totals.waiting_bytes, QUOTA, QUOTA * 3 / 2);
+    assert_true(sk_mqtt_spool_deadline(mover) > s->g.now);
+    call(s, "DEL blocked");
+    finish_numbers(s, 0);
+}
+
+// The backlog ends with a retained state. With `loses`, the other side of the cut has retained a later one.
+static void tell_registry(bool loses)
+{
+    site *s = open_with_slow_subscriber(0);
+    device *other = &s->devices[OTHER];
+    call(s, "DEVICE ADOPT HOMEASSISTANT");
+    join(s, other, 2, false, 0);
+    say(s, other, "homeassistant/sensor/a/t/config",
+        "{\"dev\":{\"ids\":[\"a\"]},\"stat_t\":\"edge/a\",\"avty_t\":\"edge/state\"}", true);
+    call(s, loses ? "MQTT PUBLISH edge/state offline" : "MQTT PUBLISH edge/state offline RETAIN");
+    crawl(s, 1);
+    assert_non_null(strstr(call(s, "DEVICE GET a"), "\nlost\r"));
+    cut_and_spool(s);
+    say(s, &s->devices[SENSOR], "edge/state", loses ? "offline" : "online", true);
+    crawl(s, 1);
+    if (loses) say(s, other, "edge/state", "online", true);
+    heal(s);
+    crawl(s, 5);
+    assert_non_null(strstr(call(s, "DEVICE GET a"), "\nonline\r"));
+    drain(s);
+    assert_non_null(strstr(call(s, "DEVICE GET a"), "\nonline\r"));
+    close_site(s);
+}
+
+static void the_registry_does_not_wait(void **state)
+{
+    tell_registry(false);
+}
+
+static void the_registry_does_not_stay_on_a_state_that_has_lost(void **state)
+{
+    tell_registry(true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -277,6 +504,14 @@ int main(void)
         cmocka_unit_test(the_first_round_takes_only_room_that_is_free),
         cmocka_unit_test(a_round_that_an_earlier_backlog_has_left_does_not_count),
         cmocka_unit_test(rounds_of_all_nodes_fit_together),
+        cmocka_unit_test(links_do_not_wait_for_a_slow_subscriber),
+        cmocka_unit_test(nothing_goes_ahead_at_level_5),
+        cmocka_unit_test(lost_steps_go_ahead_again),
+        cmocka_unit_test(another_node_goes_on_where_the_origin_has_died),
+        cmocka_unit_test(gaps_in_the_numbers_repeat_nothing),
+        cmocka_unit_test(waiting_rows_hold_back_what_goes_ahead),
+        cmocka_unit_test(the_registry_does_not_wait),
+        cmocka_unit_test(the_registry_does_not_stay_on_a_state_that_has_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

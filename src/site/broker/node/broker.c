@@ -33,11 +33,14 @@ static const sk_ns eager_time = 10 * SK_S, dropping_shown = 600 * SK_S;
 // NULL behind the last.
 static sk_tree *tree_at(sk_broker *broker, size_t index)
 {
-    sk_tree *trees[] = {&broker->local.recent,       &broker->local.ids,         &broker->local.overlay,
-                        &broker->local.merged,       &broker->spool.messages,    &broker->spool.reused,
-                        &broker->spool.passed,       &broker->pace.floors,       &broker->restate.told,
-                        &broker->restate.mismatches, &broker->received.sessions, &broker->received.messages,
-                        &broker->added.all};
+    sk_tree *trees[] = {&broker->local.recent,       &broker->local.ids,
+                        &broker->local.overlay,      &broker->local.merged,
+                        &broker->spool.messages,     &broker->spool.reused,
+                        &broker->spool.passed,       &broker->pace.floors,
+                        &broker->restate.told,       &broker->restate.mismatches,
+                        &broker->received.sessions,  &broker->received.messages,
+                        &broker->added.all,          &broker->spool.ahead.cursors,
+                        &broker->restate_ahead.told, &broker->restate_ahead.mismatches};
     return index < sizeof trees / sizeof *trees ? trees[index] : NULL;
 }
 
@@ -217,6 +220,8 @@ static void on_event(sk_broker *broker, const sk_mqtt_record *event)
         break;
     case SK_MQTT_EVENT_ATTACHED: sk_mqtt_on_attached(broker, event->attachment, event->token); break;
     case SK_MQTT_EVENT_EXPELLED: sk_mqtt_on_expelled(broker, event->attachment); break;
+    case SK_MQTT_EVENT_MOVED_AHEAD:
+    case SK_MQTT_EVENT_MOVED_BEHIND:
     case SK_MQTT_EVENT_MOVED: sk_mqtt_restate_on_moved(broker, event); break;
     case SK_MQTT_EVENT_SAVED:
         if ((peer = sk_mqtt_peer_find(broker, event->attachment))) peer->has_saved = true;

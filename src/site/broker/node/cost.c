@@ -61,6 +61,7 @@ sk_mqtt_cost sk_mqtt_cost_of(sk_broker *broker, const sk_mqtt_connection *connec
     size_t old_size = 0;
     switch (step->kind) {
     case SK_MQTT_STEP_PUBLISH:
+    case SK_MQTT_STEP_AHEAD:
     case SK_MQTT_STEP_GUESSED:
     case SK_MQTT_STEP_LONE:
     case SK_MQTT_STEP_MERGED: return message_cost(broker, step->bytes);

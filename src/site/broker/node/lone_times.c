@@ -4,7 +4,6 @@
 #include "base/numbers.h"
 #include "node/members/wall.h"
 #include "redis/keyspace/site_time.h"
-#include "site/broker/node/received.h"
 
 enum { RUNS_MAX = 64 }; // later messages keep their times
 
@@ -57,9 +56,7 @@ bool sk_mqtt_guess_restamp(sk_broker *broker, uint64_t began_ms, sk_mqtt_message
     if (!sk_time_period_after(sk_time_record(broker->keyspace), SK_PERIOD_DARK, began_ms, &dark) ||
         dark.from_ms >= began_ms)
         return false;
-    uint64_t time_ms = message->arrived_ms + (dark.to_ms - began_ms);
-    sk_mqtt_received_restamp(broker, message, time_ms);
-    message->arrived_ms = time_ms;
+    message->arrived_ms += dark.to_ms - began_ms;
     return true;
 }
 
@@ -94,7 +91,6 @@ bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t num
     // A guess may leave no room for its age.
     uint64_t age_ms = outage.kind == SK_OUTAGE_GUESSED ? 0 : age_min / SK_MS;
     time_ms = sk_min(time_ms, sk_minus(sk_wall_look(broker->members).now_ms, age_ms));
-    if (time_ms != lone_ms) sk_mqtt_received_restamp(broker, message, time_ms);
     message->arrived_ms = time_ms;
     if (outage.kind == SK_OUTAGE_GUESSED && time_ms < outage.dark.from_ms) return false; // no confirmation will move it
     return is_exact && time_ms <= aged_ms + SK_STEP_MIN_MS;

@@ -9,8 +9,11 @@
 // limit as for any other message. But those that are away get a moment to return when a backlog begins to move,
 // and during that moment the rounds begin at a quarter.
 //
-// New readings wait behind the backlog, and their alarms with them. So once it has grown by more than the slowest
-// session has caught up, nobody is waited for: a session that is slower than its topics would hold it up for ever.
+// From level 6 on only subscribers wait: links and the registry get the messages ahead of them (spool.h). Below that
+// level new readings wait too, and their alarms with them.
+//
+// A session that is slower than its topics would make the spool grow until its space refuses publishers. So once the
+// backlog has grown by more than the slowest session has caught up, nobody is waited for.
 #ifndef SK_SITE_BROKER_NODE_PACE_H
 #define SK_SITE_BROKER_NODE_PACE_H
 

@@ -37,18 +37,18 @@ static uint64_t hash_of(sk_slice payload)
     return payload.size ? sk_hash64(0, payload.data, payload.size) : 0;
 }
 
-static void forget(sk_broker *broker, sk_slice topic)
+static void forget(sk_mqtt_restate *restate, sk_slice topic)
 {
-    sk_tree_remove(&broker->restate.told, topic);
-    sk_tree_remove(&broker->restate.mismatches, topic);
+    sk_tree_remove(&restate->told, topic);
+    sk_tree_remove(&restate->mismatches, topic);
 }
 
 // All 0 if nothing is known.
-static told told_of(const sk_broker *broker, sk_slice topic)
+static told told_of(const sk_mqtt_restate *restate, sk_slice topic)
 {
     sk_value value;
     told last = {0};
-    if (sk_tree_get(&broker->restate.told, topic, &value)) memcpy(&last, value.bytes.data, sizeof last);
+    if (sk_tree_get(&restate->told, topic, &value)) memcpy(&last, value.bytes.data, sizeof last);
     return last;
 }
 
@@ -61,9 +61,9 @@ static bool was_overtaken(const told *last, const sk_mqtt_retained *found)
 }
 
 // True: stored sessions have been told something else than `out`. That has no payload if nothing is retained.
-static bool differs(const sk_broker *broker, sk_slice topic, sk_mqtt_message *out)
+static bool differs(const sk_broker *broker, const sk_mqtt_restate *restate, sk_slice topic, sk_mqtt_message *out)
 {
-    told last = told_of(broker, topic);
+    told last = told_of(restate, topic);
     if (!last.sequence) return false;
     sk_mqtt_retained found;
     if (!sk_mqtt_retained_get(broker->keyspace, &broker->local, topic, &found)) {
@@ -76,13 +76,12 @@ static bool differs(const sk_broker *broker, sk_slice topic, sk_mqtt_message *ou
     return found.stamp.sequence <= last.sequence && hash_of(out->payload) != last.payload;
 }
 
-static void compare(sk_broker *broker, sk_slice topic)
+static void compare(sk_broker *broker, sk_mqtt_restate *restate, sk_slice topic)
 {
-    sk_mqtt_restate *restate = &broker->restate;
     sk_mqtt_message retained = {0};
-    if (!differs(broker, topic, &retained)) {
+    if (!differs(broker, restate, topic, &retained)) {
         if (retained.payload.size) sk_tree_remove(&restate->mismatches, topic);
-        else forget(broker, topic);
+        else forget(restate, topic);
         return;
     }
     mismatch one = {broker->env->now + grace(broker), broker->spool.last};
@@ -90,13 +89,11 @@ static void compare(sk_broker *broker, sk_slice topic)
     sk_tree_put(&restate->mismatches, topic, (sk_value){.bytes = sk_slice_make(&one, sizeof one)});
 }
 
-void sk_mqtt_restate_on_moved(sk_broker *broker, const sk_mqtt_record *event)
+static void on_moved(sk_broker *broker, sk_mqtt_restate *restate, const sk_mqtt_record *event, sk_mqtt_message message)
 {
-    sk_mqtt_message message;
-    if (broker->env->level < SK_LEVEL_4 || !sk_mqtt_message_read(event->bytes, &message)) return;
     bool is_ours = event->attachment == broker->attachment.id || event->attachment == broker->attachment.given_up;
     if (!is_ours && !message.payload.size) {
-        forget(broker, message.topic);
+        forget(restate, message.topic);
         return;
     }
     sk_mqtt_will_source will;
@@ -105,19 +102,20 @@ void sk_mqtt_restate_on_moved(sk_broker *broker, const sk_mqtt_record *event)
                  .expires = message.expires_ms,
                  .mover = is_ours ? 0 : event->attachment,
                  .said_ms = sk_mqtt_will_source_read(event->name, &will) ? will.last_packet_ms : message.arrived_ms,
-                 .latest_ms = told_of(broker, message.topic).latest_ms};
+                 .latest_ms = told_of(restate, message.topic).latest_ms};
     if (last.said_ms > last.latest_ms) last.latest_ms = last.said_ms;
-    sk_tree_put(&broker->restate.told, message.topic, (sk_value){.bytes = sk_slice_make(&last, sizeof last)});
+    sk_tree_put(&restate->told, message.topic, (sk_value){.bytes = sk_slice_make(&last, sizeof last)});
     // The write that beats a removal may be yet to arrive.
-    if (message.payload.size || differs(broker, message.topic, &(sk_mqtt_message){0})) compare(broker, message.topic);
-    else sk_tree_remove(&broker->restate.mismatches, message.topic);
+    if (message.payload.size || differs(broker, restate, message.topic, &(sk_mqtt_message){0}))
+        compare(broker, restate, message.topic);
+    else sk_tree_remove(&restate->mismatches, message.topic);
 }
 
-void sk_mqtt_restate_on_retained(sk_broker *broker, sk_slice topic, bool heard_by_all)
+static void on_retained(sk_broker *broker, sk_mqtt_restate *restate, sk_slice topic, bool heard_by_all)
 {
-    if (!broker->restate.told.count) return;
-    if (heard_by_all) forget(broker, topic);
-    else compare(broker, topic);
+    if (!restate->told.count) return;
+    if (heard_by_all) forget(restate, topic);
+    else compare(broker, restate, topic);
 }
 
 static bool is_kept(sk_broker *broker, sk_slice topic)
@@ -129,31 +127,49 @@ static bool is_kept(sk_broker *broker, sk_slice topic)
     return sk_mqtt_extension_wants(broker->keyspace, topic);
 }
 
-static void settle(sk_broker *broker, sk_slice topic)
+static void settle(sk_broker *broker, sk_mqtt_restate *restate, sk_slice topic)
 {
     const sk_space_record *owner = sk_catalogue_owner(&broker->engines->spaces->cache.known, topic);
     const sk_space *space = owner ? sk_spaces_find(broker->engines->spaces, owner->id) : NULL;
     if (space && !sk_mergespace_takes_topics(space->machine)) space = NULL;
     if (space && sk_space_is_loading(space)) return;
     sk_mqtt_message message;
-    if (space && differs(broker, topic, &message) && is_kept(broker, topic)) {
-        if (sk_mqtt_peer_find(broker, told_of(broker, topic).mover)) return;
+    bool is_ahead = restate == &broker->restate_ahead;
+    if (space && differs(broker, restate, topic, &message) &&
+        (is_ahead ? sk_mqtt_extension_wants(broker->keyspace, topic) : is_kept(broker, topic))) {
+        if (sk_mqtt_peer_find(broker, told_of(restate, topic).mover)) return;
         if (message.qos > 1) message.qos = 1;
-        sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_RESTATE, .bytes = sk_broker_encode(broker, &message)));
+        sk_slice bytes = sk_broker_encode(broker, &message), kind = {(const uint8_t[]){SK_MQTT_STEP_RESTATE}, 1};
+        sk_mqtt_log_add(broker, is_ahead ? SK_MQTT_RECORD(STEP_AHEAD, .name = kind, .bytes = bytes)
+                                         : SK_MQTT_RECORD(STEP_RESTATE, .bytes = bytes));
         // Its event ends the mismatch. If the entry is lost, so is this attachment, and the next one looks again.
         mismatch again = {broker->env->now + grace(broker), broker->spool.last};
-        sk_tree_put(&broker->restate.mismatches, topic, (sk_value){.bytes = sk_slice_make(&again, sizeof again)});
-        broker->restate.attachment = broker->attachment.id;
-        broker->restate.batch = broker->log.last;
+        sk_tree_put(&restate->mismatches, topic, (sk_value){.bytes = sk_slice_make(&again, sizeof again)});
+        restate->attachment = broker->attachment.id;
+        restate->batch = broker->log.last;
     } else {
-        forget(broker, topic);
+        forget(restate, topic);
     }
 }
 
-void sk_mqtt_restate_turn(sk_broker *broker)
+static bool has_passed(const sk_broker *broker, const sk_mqtt_restate *restate, uint64_t number)
 {
-    sk_mqtt_restate *restate = &broker->restate;
-    if (broker->env->now < sk_mqtt_restate_deadline(broker)) return;
+    return restate == &broker->restate_ahead ? sk_mqtt_spool_has_gone_ahead(broker, number)
+                                             : sk_mqtt_spool_has_passed(broker, number);
+}
+
+static sk_ns deadline(const sk_broker *broker, const sk_mqtt_restate *restate)
+{
+    bool under_way = restate->attachment == broker->attachment.id && restate->batch > broker->log.completed;
+    if (!restate->mismatches.count || !broker->attachment.id || broker->attachment.leaving || under_way ||
+        sk_mqtt_lane_is_full(broker, &broker->log))
+        return SK_NEVER;
+    return restate->due_at;
+}
+
+static void turn(sk_broker *broker, sk_mqtt_restate *restate)
+{
+    if (broker->env->now < deadline(broker, restate)) return;
     sk_buffer topic = {0};
     for (size_t i = 0; i < LOOKS_A_TURN && !sk_mqtt_lane_is_full(broker, &broker->log); i++) {
         sk_slice key;
@@ -167,19 +183,36 @@ void sk_mqtt_restate_turn(sk_broker *broker)
         memcpy(&one, value.bytes.data, sizeof one);
         sk_buffer_set(&topic, key);
         uint64_t count = restate->mismatches.count;
-        if (broker->env->now >= one.due && sk_mqtt_spool_has_passed(broker, one.spooled))
-            settle(broker, sk_buffer_slice(&topic));
+        if (broker->env->now >= one.due && has_passed(broker, restate, one.spooled))
+            settle(broker, restate, sk_buffer_slice(&topic));
         restate->next += restate->mismatches.count == count;
     }
     sk_buffer_deinit(&topic);
 }
 
+void sk_mqtt_restate_on_moved(sk_broker *broker, const sk_mqtt_record *event)
+{
+    sk_mqtt_message message;
+    if (broker->env->level < SK_LEVEL_4 || !sk_mqtt_message_read(event->bytes, &message)) return;
+    bool is_ahead = event->kind == SK_MQTT_EVENT_MOVED_AHEAD;
+    if (!is_ahead) on_moved(broker, &broker->restate, event, message);
+    if (is_ahead || (event->kind == SK_MQTT_EVENT_MOVED && told_of(&broker->restate_ahead, message.topic).sequence))
+        on_moved(broker, &broker->restate_ahead, event, message);
+}
+
+void sk_mqtt_restate_on_retained(sk_broker *broker, sk_slice topic, bool heard_by_all)
+{
+    on_retained(broker, &broker->restate, topic, heard_by_all);
+    on_retained(broker, &broker->restate_ahead, topic, heard_by_all);
+}
+
+void sk_mqtt_restate_turn(sk_broker *broker)
+{
+    turn(broker, &broker->restate);
+    turn(broker, &broker->restate_ahead);
+}
+
 sk_ns sk_mqtt_restate_deadline(const sk_broker *broker)
 {
-    const sk_mqtt_restate *restate = &broker->restate;
-    bool under_way = restate->attachment == broker->attachment.id && restate->batch > broker->log.completed;
-    if (!restate->mismatches.count || !broker->attachment.id || broker->attachment.leaving || under_way ||
-        sk_mqtt_lane_is_full(broker, &broker->log))
-        return SK_NEVER;
-    return restate->due_at;
+    return sk_earlier(deadline(broker, &broker->restate), deadline(broker, &broker->restate_ahead));
 }

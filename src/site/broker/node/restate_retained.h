@@ -7,6 +7,9 @@
 //
 // That node may die first, or miss the event of its own move. So the others remember each move too. When the mover's
 // attachment has ended, they restate a message that the log has had already and that is later than the one logged last.
+//
+// Messages that go ahead of a paced spool (spool.h) reach the registry in another order than the sessions. For their
+// topics all this is done a second time, in `restate_ahead`, by steps that only the registry hears.
 #ifndef SK_SITE_BROKER_NODE_RESTATE_RETAINED_H
 #define SK_SITE_BROKER_NODE_RESTATE_RETAINED_H
 

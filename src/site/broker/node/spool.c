@@ -11,9 +11,11 @@
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/lone_times.h"
 #include "site/broker/node/pace.h"
+#include "site/broker/node/received.h"
 #include "site/broker/state/extension.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/mergespace/mergespace.h"
+#include "site/broker/node/received.h"
 #include "site/broker/state/moved.h"
 #include "site/broker/state/waiting.h"
 
@@ -33,6 +35,19 @@ typedef struct moved {
     uint64_t guess_began_ms; // of a GUESSED step, which it follows in the value; read_step sets it
     uint8_t key[KEY_SIZE], place[KEY_SIZE];
 } moved;
+
+typedef struct move {
+    uint64_t bytes;                // that the queues may grow by
+    uint64_t run, number, skipped; // of the last message
+    size_t gaps;
+    bool is_ahead;
+} move;
+
+// In ahead.cursors. The move goes on from one entry to the next, so that its numbers make one range.
+typedef struct ahead_cursor {
+    uint8_t place[KEY_SIZE]; // the last that it has passed
+    move all;
+} ahead_cursor;
 
 bool sk_mqtt_is_oldest(const sk_broker *broker)
 {
@@ -137,6 +152,8 @@ void sk_mqtt_spool_note(sk_broker *broker, const sk_space *space, sk_slice key, 
                 (sk_value){.bytes = {key.data + KEY_SIZE - DIGITS, reused ? DIGITS : 0}, .meta = space->id});
     if (sk_tree_get(&spool->passed, origin, &known) && sk_slice_compare(place, known.bytes) <= 0)
         sk_tree_remove(&spool->passed, origin);
+    if (sk_tree_get(&spool->ahead.cursors, origin, &known) && memcmp(place.data, known.bytes.data, KEY_SIZE) <= 0)
+        sk_tree_remove(&spool->ahead.cursors, origin);
 }
 
 void sk_mqtt_spool_forget(sk_broker *broker)
@@ -144,6 +161,7 @@ void sk_mqtt_spool_forget(sk_broker *broker)
     sk_tree_drop(&broker->spool.messages);
     sk_tree_drop(&broker->spool.reused);
     sk_tree_drop(&broker->spool.passed);
+    sk_tree_drop(&broker->spool.ahead.cursors);
 }
 
 static moved entry_of(sk_slice place, const sk_value *value)
@@ -218,6 +236,17 @@ bool sk_mqtt_spool_has_passed(const sk_broker *broker, uint64_t number)
     return !find_own(broker, (sk_mqtt_place){0}, (sk_mqtt_place){broker->env->identity.boot, number}, &(moved){0});
 }
 
+bool sk_mqtt_spool_has_gone_ahead(const sk_broker *broker, uint64_t number)
+{
+    char own[KEY_SIZE + 1];
+    spell(own, broker->env->identity.node, 0, 0);
+    sk_value row;
+    bool has_cursor = broker->spool.ahead.attachment == broker->attachment.id &&
+                      sk_tree_get(&broker->spool.ahead.cursors, sk_slice_make(own, ORIGIN_SIZE), &row);
+    sk_mqtt_place after = has_cursor ? place_of(row.bytes.data) : (sk_mqtt_place){0};
+    return !find_own(broker, after, (sk_mqtt_place){broker->env->identity.boot, number}, &(moved){0});
+}
+
 bool sk_mqtt_spool_next(sk_broker *broker, sk_mqtt_place *at, sk_mqtt_place end, sk_mqtt_message *out)
 {
     moved one;
@@ -240,6 +269,16 @@ bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message)
     wanted |= message->qos && sk_mqtt_added_wants(broker, message->topic);
     return wanted || sk_mqtt_extension_wants(broker->keyspace, message->topic) ||
            (message->retain && sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0}));
+}
+
+static bool is_wanted_ahead(sk_broker *broker, const sk_mqtt_message *message)
+{
+    sk_mqtt_routes routes = sk_mqtt_routes_of(broker->keyspace, message->topic, &broker->routes, &broker->key);
+    for (size_t i = 0; i < routes.count; i++) {
+        const sk_mqtt_route *route = &routes.list[i];
+        if (sk_link_is_foreign(route->kind) ? route->number > message->heard : sk_link_writes(route->kind)) return true;
+    }
+    return sk_mqtt_extension_wants(broker->keyspace, message->topic);
 }
 
 // ---- Moving ----
@@ -320,10 +359,15 @@ static bool is_away(const sk_broker *broker, sk_node_id node)
 }
 
 // Places the cursor at the first message that this node should move. False: there is none.
-static bool seek_ours(const sk_broker *broker, sk_tree_cursor *cursor)
+// Unless `after` is NULL, only origins behind that place's count.
+static bool seek_ours(const sk_broker *broker, const uint8_t *after, sk_tree_cursor *cursor)
 {
     const sk_mqtt_spool *spool = &broker->spool;
     uint8_t from[KEY_SIZE + 1] = {0};
+    if (after) {
+        memcpy(from, after, ORIGIN_SIZE);
+        from[ORIGIN_SIZE] = UINT8_MAX;
+    }
     for (sk_slice place;; from[ORIGIN_SIZE] = UINT8_MAX) {
         sk_tree_seek(cursor, &spool->messages, sk_slice_make(from, ORIGIN_SIZE + 1));
         if (!sk_tree_next(cursor, &place, NULL) || memcmp(place.data, from, ORIGIN_SIZE) == 0) return false;
@@ -339,12 +383,6 @@ static bool seek_ours(const sk_broker *broker, sk_tree_cursor *cursor)
         if (sk_tree_next(&ahead, &place, NULL) && memcmp(place.data, from, ORIGIN_SIZE) == 0) return true;
     }
 }
-
-typedef struct move {
-    uint64_t bytes;                // that the queues may grow by
-    uint64_t run, number, skipped; // of the last message
-    size_t gaps;
-} move;
 
 // False: its true time is not known.
 static bool restamp(sk_broker *broker, const moved *one, const sk_mqtt_record *step, sk_mqtt_message *message)
@@ -374,13 +412,15 @@ static enum sk_mqtt_record_kind settle_time(sk_broker *broker, const moved *one,
 }
 
 // What was spooled without knowing who wants it is left out here.
-static void log_step(sk_broker *broker, moved *one, move *all)
+// False: it cannot go ahead, since it was spooled below level 4 and has no number.
+static bool log_step(sk_broker *broker, moved *one, move *all)
 {
     sk_mqtt_record step;
     sk_mqtt_message message;
     sk_mqtt_origin origin = {0};
-    if (!read_step(broker, one, &step, &message)) return;
+    if (!read_step(broker, one, &step, &message)) return true;
     one->reusable = step.number && sk_mqtt_origin_read(step.name, &origin);
+    if (all->is_ahead && !one->reusable) return false;
     one->ours = one->reusable && origin.run == broker->spool.run && origin_of(one->key) == broker->env->identity.node &&
                 place_of(one->key).boot == broker->env->identity.boot;
     bool follows = origin.run == all->run && step.number == all->number + 1;
@@ -389,19 +429,76 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     all->run = origin.run;
     all->number = step.number;
     all->skipped = origin.skipped + 1;
-    if (!sk_mqtt_spool_wants(broker, &message)) return;
+    bool is_wanted = all->is_ahead ? is_wanted_ahead(broker, &message) &&
+                                         !sk_mqtt_links_have_had(broker->keyspace, &origin, step.number)
+                                   : sk_mqtt_spool_wants(broker, &message);
+    if (!is_wanted) return true;
     all->skipped = 0;
+    sk_mqtt_message spooled = message;
     enum sk_mqtt_record_kind kind = settle_time(broker, one, &step, &message);
     sk_buffer *bytes = &broker->encoded;
     sk_buffer_clear(bytes);
+    if (all->is_ahead) {
+        sk_write_u8(bytes, (uint8_t)kind);
+        kind = SK_MQTT_STEP_AHEAD;
+    } else if (message.arrived_ms != spooled.arrived_ms) {
+        sk_mqtt_received_restamp(broker, &spooled, message.arrived_ms);
+    }
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
     size_t named = bytes->size;
     sk_mqtt_message_write(bytes, &message);
     sk_mqtt_log_add(broker, &(sk_mqtt_record){kind, .heard = step.heard, .number = one->reusable ? step.number : 0,
                                               .name = sk_buffer_part(bytes, 0, named),
                                               .bytes = sk_buffer_part(bytes, named, bytes->size - named)});
-    broker->counts.logged++;
+    broker->counts.logged += !all->is_ahead;
     all->bytes += bytes->size + (uint64_t)2 * SK_MQTT_ROW_BYTES;
+    return true;
+}
+
+// `first` is the place of an origin's next ordinary move. True: more of its messages could go ahead.
+static bool go_ahead_of(sk_broker *broker, sk_slice first)
+{
+    sk_mqtt_spool *spool = &broker->spool;
+    sk_slice origin = {first.data, ORIGIN_SIZE}, place;
+    ahead_cursor at = {.all.is_ahead = true};
+    sk_value value;
+    if (sk_tree_get(&spool->ahead.cursors, origin, &value)) memcpy(&at, value.bytes.data, sizeof at);
+    uint8_t next[KEY_SIZE + 1] = {0};
+    memcpy(next, at.place, KEY_SIZE);
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, &spool->messages,
+                 memcmp(next, first.data, KEY_SIZE) < 0 ? first : sk_slice_make(next, sizeof next));
+    size_t count = 0;
+    bool is_full = false;
+    at.all.bytes = 0;
+    while (!is_full && sk_tree_next(&cursor, &place, &value) && sk_text_begins(place, origin)) {
+        moved one = entry_of(place, &value);
+        if (begins_to_await(broker, &one) || !log_step(broker, &one, &at.all)) break;
+        memcpy(at.place, one.place, KEY_SIZE);
+        is_full = ++count == MOVED_MAX || at.all.bytes >= MOVED_BYTES_MAX;
+    }
+    if (count) sk_tree_put(&spool->ahead.cursors, origin, (sk_value){.bytes = sk_slice_make(&at, sizeof at)});
+    if (at.all.bytes) spool->ahead.batch = broker->log.last;
+    return is_full;
+}
+
+// The last steps must have been applied, so that the waiting rows' quota counts them. The log's level may lag this node's.
+static bool may_go_ahead(const sk_broker *broker)
+{
+    return broker->totals.level >= SK_LEVEL_6 && (broker->spool.ahead.attachment != broker->attachment.id ||
+                                                  broker->spool.ahead.batch <= broker->log.completed);
+}
+
+static void go_ahead(sk_broker *broker, sk_tree_cursor *cursor)
+{
+    sk_mqtt_spool *spool = &broker->spool;
+    if (spool->ahead.attachment != broker->attachment.id) sk_tree_drop(&spool->ahead.cursors);
+    spool->ahead.attachment = broker->attachment.id;
+    spool->ahead.batch = 0;
+    for (sk_slice first; sk_tree_next(cursor, &first, NULL);) {
+        spool->ahead.has_more = go_ahead_of(broker, first);
+        if (spool->ahead.has_more || !seek_ours(broker, first.data, cursor)) break;
+    }
 }
 
 static bool is_at_own(const sk_broker *broker, sk_tree_cursor cursor)
@@ -420,6 +517,7 @@ static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
         spool->unmoved_since && broker->env->now > spool->unmoved_since + broker->env->config.request_timeout;
     bool own = is_at_own(broker, *cursor), paced = !own || spool->backlog;
     uint64_t room = paced ? sk_mqtt_pace_room(broker) : MOVED_BYTES_MAX;
+    if (!room && may_go_ahead(broker)) go_ahead(broker, cursor);
     if (!room) return;
     move all = {0};
     bool ended = false;
@@ -432,7 +530,7 @@ static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
         if (ended) break;
         moved one = entry_of(place, &value);
         if (!own && begins_to_await(broker, &one)) break;
-        log_step(broker, &one, &all);
+        (void)log_step(broker, &one, &all);
         sk_buffer_append(&spool->moving, &one, sizeof one);
     }
     spool->moving_attachment = broker->attachment.id;
@@ -493,7 +591,7 @@ static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
     if (broker->home->clock.is_guess && broker->home->clock.offsets.count) return false;
     return broker->spool.messages.count && broker->attachment.id && !broker->attachment.leaving &&
            !sk_mqtt_waiting_is_full(broker->keyspace, &broker->totals) && !sk_mqtt_lane_is_full(broker, &broker->log) &&
-           !sk_mqtt_added_is_due(broker) && seek_ours(broker, cursor);
+           !sk_mqtt_added_is_due(broker) && seek_ours(broker, NULL, cursor);
 }
 
 // A key that stayed would be moved again after a restart, however much later.
@@ -524,5 +622,6 @@ sk_ns sk_mqtt_spool_deadline(const sk_broker *broker)
     if (!broker->merged.spaces.size || spool->removing) return SK_NEVER;
     if (spool->remove_at) return spool->remove_at == SK_NEVER ? 0 : spool->remove_at;
     if (spool->moving.size) return move_is_over(broker) ? 0 : SK_NEVER;
-    return may_begin(broker, &cursor) ? broker->pace.again_at : SK_NEVER;
+    if (!may_begin(broker, &cursor)) return SK_NEVER;
+    return spool->ahead.has_more && may_go_ahead(broker) ? 0 : broker->pace.again_at;
 }

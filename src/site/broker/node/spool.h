@@ -3,6 +3,9 @@
 // origin that is unreachable, or stuck as with a full disk. A node that stops between the entry and the key's removal
 // moves it again, and from level 4 on the log takes it only once (site/broker/state/moved.h).
 //
+// While subscribers hold the move up (pace.h), a second cursor runs *ahead* of it from level 6 on, and passes the
+// messages to links and the registry. It removes nothing, and starts again with each attachment.
+//
 // A removed key stays as a tombstone for as long as any member is away. So from level 4 on a node uses its keys again,
 // and the number that orders a message is in the value. While that node is a member, no other may remove such a key:
 // it could hold a newer message by then.
@@ -28,6 +31,7 @@ void sk_mqtt_spool_recall_time(sk_broker *broker);
 bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message);
 // This node's own messages up to this number of the present boot are in the log.
 bool sk_mqtt_spool_has_passed(const sk_broker *broker, uint64_t number);
+bool sk_mqtt_spool_has_gone_ahead(const sk_broker *broker, uint64_t number); // or are on their way to links at least
 // Moves `at` on to this node's next message, unless that lies beyond `end`. `out` borrows from the space, and has no
 // topic if the key holds no message.
 bool sk_mqtt_spool_next(sk_broker *broker, sk_mqtt_place *at, sk_mqtt_place end, sk_mqtt_message *out);

@@ -326,6 +326,11 @@ typedef struct sk_mqtt_spool {
     bool backlog;        // the spool is moved at the subscribers' pace
     sk_buffer lone_runs; // see lone_times.h
     int64_t offset_ms;   // of its last stamp that was not lone, from the monotonic clock
+    struct {
+        sk_tree cursors;            // a node -> how far its messages have gone ahead in this attachment
+        uint64_t attachment, batch; // of the last such steps
+        bool has_more;
+    } ahead;
 } sk_mqtt_spool;
 
 typedef struct sk_mqtt_pace {
@@ -464,6 +469,7 @@ struct sk_broker {
     sk_mqtt_pace pace;                   // pace.c
     sk_mqtt_unrouted unrouted;           // unrouted.c
     sk_mqtt_restate restate;             // restate_retained.c
+    sk_mqtt_restate restate_ahead;       // restate_retained.c
     sk_mqtt_added added;                 // added_subscriptions.c
     sk_list replaying;                   // replay.c: readers that are behind the spool
     sk_mqtt_status status;               // status.c

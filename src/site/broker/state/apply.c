@@ -307,6 +307,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
     case SK_MQTT_STEP_PRESENCE:
     case SK_MQTT_STEP_ENROL: sk_mqtt_extension_in(NULL)->take_step(change, in->attachment, step); break;
     case SK_MQTT_STEP_FALLBACK: take_fallback(in, step); break;
+    case SK_MQTT_STEP_AHEAD: sk_mqtt_take_ahead(change, in->attachment, step); break;
     case SK_MQTT_STEP_GUESSED:
     case SK_MQTT_STEP_LONE:
     case SK_MQTT_STEP_MERGED:

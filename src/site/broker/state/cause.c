@@ -35,6 +35,7 @@ sk_cause sk_mqtt_cause_of(const sk_keyspace *keyspace, sk_slice entry)
             client = step.name;
         switch (step.kind) {
         case SK_MQTT_STEP_PUBLISH:
+        case SK_MQTT_STEP_AHEAD:
         case SK_MQTT_STEP_GUESSED:
         case SK_MQTT_STEP_LONE:
         case SK_MQTT_STEP_MERGED:

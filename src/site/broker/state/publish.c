@@ -266,18 +266,20 @@ static bool is_replayed(const sk_mqtt_change *change, const sk_mqtt_message *mes
            sk_slice_equal(old.message.payload, message->payload);
 }
 
-static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, bool merged, uint8_t basis)
+enum publishing { LOGGED, MERGED, BEHIND };
+
+static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, enum publishing way, uint8_t basis)
 {
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
     if (message.arrived_ms) message.basis = basis;
     uint64_t sequence = ++change->totals.sequence;
     bool is_replay = is_replayed(change, &message);
-    if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
+    if (way == LOGGED && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change,
                  SK_MQTT_RECORD(EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly, .bytes = bytes));
-    if (merged || !sent_directly) tell_extension(change, &message, is_replay);
+    if (way == MERGED || (way == LOGGED && !sent_directly)) tell_extension(change, &message, is_replay);
     if (!(message.qos ? change->totals.routes : change->totals.qos0_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
@@ -286,24 +288,51 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
         if (route->kind == SK_MQTT_ROUTE_GROUP && sk_mqtt_may_copy(change, bytes.size))
             sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
         // What was spooled below level 4 has no arrival, and its origin has followed these.
-        if (merged && !message.arrived_ms && sk_link_is_foreign(route->kind)) continue;
-        if (sk_link_writes(route->kind)) follow_link(change, route, &message);
+        if (way == MERGED && !message.arrived_ms && sk_link_is_foreign(route->kind)) continue;
+        if (way != BEHIND && sk_link_writes(route->kind)) follow_link(change, route, &message);
     }
     sk_mqtt_make_room_early(change);
 }
 
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool sent_directly)
 {
-    publish(change, bytes, sent_directly, false, SK_ARRIVAL_UNTOLD);
+    publish(change, bytes, sent_directly, LOGGED, SK_ARRIVAL_UNTOLD);
+}
+
+bool sk_mqtt_merged_replaces(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard)
+{
+    sk_mqtt_retained old;
+    return message->retain && sk_mqtt_retained_get(keyspace, NULL, message->topic, &old) && old.stamp.sequence <= heard;
+}
+
+static void publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard, enum publishing way, uint8_t basis)
+{
+    sk_mqtt_message message;
+    if (!sk_mqtt_message_read(bytes, &message)) return;
+    bool replaces = sk_mqtt_merged_replaces(change->keyspace, &message, heard);
+    if (replaces) sk_mqtt_retained_remove(change, message.topic);
+    publish(change, bytes, !replaces, way, basis);
 }
 
 void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard, uint8_t basis)
 {
-    sk_mqtt_message message;
-    sk_mqtt_retained old;
-    if (!sk_mqtt_message_read(bytes, &message)) return;
-    bool replaces = message.retain && sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) &&
-                    old.stamp.sequence <= heard;
-    if (replaces) sk_mqtt_retained_remove(change, message.topic);
-    publish(change, bytes, !replaces, true, basis);
+    publish_merged(change, bytes, heard, MERGED, basis);
+}
+
+void sk_mqtt_publish_behind(sk_mqtt_change *change, sk_slice bytes, uint64_t heard)
+{
+    publish_merged(change, bytes, heard, BEHIND, SK_ARRIVAL_UNTOLD);
+}
+
+void sk_mqtt_publish_ahead(sk_mqtt_change *change, sk_mqtt_message message, uint64_t heard, uint8_t basis)
+{
+    if (message.arrived_ms) message.basis = basis;
+    tell_extension(change, &message,
+                   is_replayed(change, &message) && !sk_mqtt_merged_replaces(change->keyspace, &message, heard));
+    sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
+    for (size_t i = 0; i < routes.count; i++) {
+        const sk_mqtt_route *route = &routes.list[i];
+        if (sk_link_writes(route->kind) && (message.arrived_ms || !sk_link_is_foreign(route->kind)))
+            follow_link(change, route, &message);
+    }
 }

@@ -70,6 +70,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_WRITTEN = 26,    // queue             sequence                       waiting.h
     SK_MQTT_STEP_GUESSED = 27,    // as MERGED, but stamped by the site's guess; level 6
     SK_MQTT_STEP_LINK_NEWS = 28,  // link              news_kind  topic    count, reason: link_health.h
+    SK_MQTT_STEP_AHEAD = 29,      // as the kind in its name's first byte, but not for subscribers: moved.h; level 6
     SK_MQTT_STEP_RIGHTS = 30,     // version           base                users      revoke.h
 
     // In direct batches.
@@ -95,6 +96,8 @@ enum sk_mqtt_record_kind {
     SK_MQTT_EVENT_DEVICE,         //                              device              it or its presence has changed
     SK_MQTT_EVENT_MOVED,          // attachment        sequence   source   message    retained, by MERGED or RESTATE
     SK_MQTT_EVENT_ADDED,          // generation        flags      id       filter     the flags are its options
+    SK_MQTT_EVENT_MOVED_AHEAD,    // as MOVED, but only the extension has got it
+    SK_MQTT_EVENT_MOVED_BEHIND,   // as MOVED, but only subscribers have got it
 };
 // clang-format on
 

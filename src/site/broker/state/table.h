@@ -56,6 +56,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_LAST_TIME = 'T',    // queue                the time of its last reading
     SK_MQTT_ROW_RIGHTS = 'X',       // see readers.h
     SK_MQTT_ROW_MOVED = 'V',        // node                                       ranges of numbers: moved.h
+    SK_MQTT_ROW_AHEAD = 'E',        // run, last number     the first number      ahead.h; level 6
     SK_MQTT_ROW_AGENDA = 'A',       // time, task, name. No letter may sort before this one
 };
 // clang-format on
