@@ -228,6 +228,23 @@ static void a_link_fails_for_as_long_as_a_row_is_stuck(void **state)
     close_space(&one);
 }
 
+static void a_stuck_row_fails_the_link_as_it_is_now(void **state)
+{
+    space one;
+    sk_keyspace *keyspace = open_with_obstacle(&one, SK_LEVEL_6);
+    publish(&one, "air/bad", "1");
+    assert_int_not_equal(*mqtt(&one, 6, (const char *[]){"link", "air/+", "series", "air", "labels", "room"}), '-');
+    publish(&one, "air/good", "2");
+    sk_value link;
+    assert_true(sk_mqtt_at(keyspace, SK_MQTT_KEY(LINK), 0, &link));
+    assert_true(sk_link_health_of(keyspace, sk_link_id(sk_mqtt_route_parse(link.bytes))).is_failing);
+    assert_string_equal(mqtt(&one, 4, (const char *[]){"unlink", "air/+", "series", "air"}), ":1\r\n");
+    come_to_rest(keyspace);
+    assert_false(sk_mqtt_waiting_has_own(keyspace));
+    assert_int_equal(sk_mqtt_count(keyspace, SK_MQTT_KEY(LINK_HEALTH)), 0);
+    close_space(&one);
+}
+
 static const char *ingest(space *one, uint8_t step_ms, sk_sample sample)
 {
     sk_buffer batch = {0};
@@ -363,6 +380,7 @@ int main(void)
         cmocka_unit_test(a_large_stuck_write_is_seldom_tried),
         cmocka_unit_test(rows_behind_a_stuck_one_go_on_in_order),
         cmocka_unit_test(a_link_fails_for_as_long_as_a_row_is_stuck),
+        cmocka_unit_test(a_stuck_row_fails_the_link_as_it_is_now),
         cmocka_unit_test(samples_without_a_time_never_replace_another),
         cmocka_unit_test(a_late_burst_stays_before_newer_readings),
         cmocka_unit_test(the_search_for_free_times_has_a_bound),

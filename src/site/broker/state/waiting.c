@@ -103,13 +103,27 @@ static void add_row(sk_mqtt_change *change, uint32_t queue, const sk_link_write 
     change->totals.waiting_bytes += value->size + SK_MQTT_ROW_BYTES;
 }
 
-bool sk_mqtt_link_exists(const sk_keyspace *keyspace, sk_mqtt_route_name link)
+static bool find_route(const sk_keyspace *keyspace, sk_mqtt_route_name link, sk_value *out)
 {
     sk_buffer name = {0};
     link.name = sk_link_target(link);
-    bool exists = sk_mqtt_get(keyspace, SK_MQTT_NAME(ROUTE, sk_mqtt_route_spell(&name, &link)), &(sk_value){0});
+    bool exists = sk_mqtt_get(keyspace, SK_MQTT_NAME(ROUTE, sk_mqtt_route_spell(&name, &link)), out);
     sk_buffer_deinit(&name);
     return exists;
+}
+
+bool sk_mqtt_link_exists(const sk_keyspace *keyspace, sk_mqtt_route_name link)
+{
+    return find_route(keyspace, link, &(sk_value){0});
+}
+
+// A link that is given again with other options has another id, and only that one's health is shown.
+static uint64_t present_id(const sk_keyspace *keyspace, const sk_link_write *write)
+{
+    sk_value route, row;
+    bool found = write->level >= SK_LEVEL_6 && find_route(keyspace, write->link, &route) &&
+                 sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, route.meta), &row);
+    return sk_link_id(found ? sk_mqtt_route_parse(row.bytes) : write->link);
 }
 
 bool sk_mqtt_waiting_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
@@ -168,7 +182,8 @@ static sk_link_present present_of(const sk_mqtt_change *change)
 }
 
 // `write` borrows nothing from the table, which the news change. `tells`: an obstacle is news too.
-static enum sk_link_outcome try_write(sk_mqtt_change *change, const sk_link_write *write, bool admitted, bool tells)
+static enum sk_link_outcome try_write(sk_mqtt_change *change, const sk_link_write *write, uint64_t id, bool admitted,
+                                      bool tells)
 {
     sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms,
                                   .level = (uint8_t)write->level,
@@ -178,7 +193,6 @@ static enum sk_link_outcome try_write(sk_mqtt_change *change, const sk_link_writ
     change->keyspace->machine.work += 1 + done.made.work;
     bool is_over = !sk_link_is_obstacle(done.outcome);
     if (!is_over && (!tells || done.outcome == SK_LINK_LOCKED)) return done.outcome;
-    uint64_t id = sk_link_id(write->link);
     if (is_over) sk_link_note(change, write->level, id, done.made.news);
     sk_link_news news = {.kind = SK_LINK_STORED, .topic = write->topic};
     if (done.outcome != SK_LINK_WRITTEN) news = sk_link_news_of_reply(write->topic, sk_buffer_slice(&change->reply));
@@ -227,7 +241,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
     bool behind = change->totals.waiting_bytes && first_not_stuck(keyspace, queue, &(sk_mqtt_waiting){0});
     bool owed = message->arrived_ms && message->qos, is_stuck = false;
     if (!behind && !sk_link_is_foreign(route->kind)) {
-        enum sk_link_outcome outcome = try_write(change, &write, message->admitted, true);
+        enum sk_link_outcome outcome = try_write(change, &write, sk_link_id(write.link), message->admitted, true);
         // Its origin could not push back on a client's QoS 0, and nobody is told that it is kept.
         if (!sk_link_is_obstacle(outcome) || (outcome != SK_LINK_LOCKED && message->arrived_ms && !owed)) return;
         is_stuck = outcome != SK_LINK_LOCKED && can_be_stuck(write.level, write.link, message->admitted);
@@ -321,10 +335,11 @@ static bool try_row(sk_mqtt_change *change, uint32_t queue, uint64_t after)
     row.write.level = level_of(change);
     row.write.home = keyspace;
     row.write.present = present_of(change);
+    uint64_t id = present_id(keyspace, &row.write);
     // Other readings end the link's failure, but its alarm must stand while this one cannot be stored.
     bool tells = row.write.level >= SK_LEVEL_6 && sk_mqtt_link_exists(keyspace, row.write.link) &&
-                 !sk_link_health_of(keyspace, sk_link_id(row.write.link)).is_failing;
-    enum sk_link_outcome outcome = try_write(change, &row.write, row.admitted, tells);
+                 !sk_link_health_of(keyspace, id).is_failing;
+    enum sk_link_outcome outcome = try_write(change, &row.write, id, row.admitted, tells);
     if (must_wait(keyspace, &row, outcome)) {
         if (!may_stick || outcome == SK_LINK_LOCKED) return false;
         mark_stuck(change, queue, row.sequence);
