@@ -92,7 +92,8 @@ bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival
 
 bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arrival *arrival)
 {
-    return view->level >= SK_LEVEL_6 && !arrival->is_late && (view->track->flags & SK_TRACK_RAISED_LATE);
+    return view->level >= SK_LEVEL_6 && !arrival->is_late && (view->track->flags & SK_TRACK_RAISED_LATE) &&
+           sk_rule_outdates_late(view, arrival->sample.time);
 }
 
 bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival *arrival)

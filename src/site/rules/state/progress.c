@@ -40,6 +40,14 @@ bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value)
     return firing ? value >= rule->clear : value < rule->limit;
 }
 
+bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time)
+{
+    const sk_rule *rule = view->rule;
+    sk_sample sample;
+    if (rule->window_ms || !sk_rule_keeps_truth(rule, view->level) || !sk_rule_only_starts(rule)) return true;
+    return sk_series_last_until(view->reader, time, &sample) && sk_rule_is_valid(rule, sample.value);
+}
+
 // To a threshold on a count, a window without samples is worth 0.
 static bool counts_empty(const sk_rule_view *view)
 {
@@ -216,13 +224,17 @@ static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t 
     for (; (due = sk_rule_closes(view, end)) != SK_RULE_NEVER && *work < work_end; *work += WINDOW_WORK) {
         if (due > view->wall_ms && sk_rule_counts_rests(view) && !sk_rest_has_begun(view)) break;
         if (sk_rule_judge(view, end, QUIET_WORK_MAX, &(double){0}, work) != SK_RULE_QUIET) break;
+        // A device waits for this one, and the next write may be hours away.
+        bool ends_late = has(view, SK_TRACK_RAISED_LATE) && sk_rule_outdates_late(view, end - 1);
+        if (ends_late && due > view->wall_ms && sk_rule_keeps_truth(view->rule, view->level)) break;
         uint64_t next = end + sk_rule_every(view->rule);
         bool passes = due <= view->wall_ms && end == track->pending;
         end = sk_rule_pending(view, next);
         if (!passes) continue;
         track->next = next;
         track->pending = end;
-        track->flags &= ~(uint64_t)(SK_TRACK_RAISED_LATE | SK_TRACK_REDEFINED);
+        track->flags &= ~(uint64_t)SK_TRACK_REDEFINED;
+        if (ends_late) track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
         ++*passed;
     }
     return due;

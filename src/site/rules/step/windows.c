@@ -274,7 +274,9 @@ static bool fire_due(series_visit *visit, uint64_t last)
         if (!sk_rule_step_goes_on(step) || !fire(visit, end)) return false;
         visit->track.next = end + sk_rule_every(visit->rule);
         const uint64_t late = SK_TRACK_FIRING | SK_TRACK_RAISED_LATE;
-        if ((visit->track.flags & late) != late || !is_of_past(visit, end - !visit->rule->window_ms))
+        uint64_t time = end - !visit->rule->window_ms;
+        if ((visit->track.flags & late) != late ||
+            (!is_of_past(visit, time) && sk_rule_outdates_late(&visit->view, time)))
             visit->track.flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
     }
 }
