@@ -8,6 +8,7 @@
 #include "site/rules/state/inherited.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/outranked.h"
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
@@ -526,9 +527,34 @@ static void queue_renewal(sk_rule_editor *editor, const sk_rule_view *view, cons
         (void)enqueue(editor, view, event->key, (sk_rule_arrival){sample, after, .renews = true});
 }
 
+// Quiet readings that were stamped a moment ahead wait for the next write to pass them (progress.h). That must come
+// first if the write lies before them, or it would count as live and switch.
+static void pass_waiting(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+{
+    const sk_rule *rule = view->rule;
+    sk_rule_track *track = view->track;
+    sk_sample last;
+    if (event->kind != SK_SERIES_LATE || rule->window_ms || !rule->threshold || !sk_rule_keeps_truth(rule, view->level))
+        return;
+    if (track->queued || track->due <= view->wall_ms || (track->flags & (SK_TRACK_FRESH | SK_TRACK_SET_BACK))) return;
+    if (!sk_series_last_until(view->reader, sk_rule_series_now(view), &last) || last.time <= event->to ||
+        last.time < reached(view))
+        return;
+    uint64_t end = sk_rule_first_end(rule, last.time);
+    sk_outranked outranked = sk_outranked_of(editor->keyspace, event->key);
+    if (sk_rule_closes(view, end) > view->wall_ms || sk_is_outranked(&outranked, last.time) ||
+        !sk_rule_is_valid(rule, last.value))
+        return;
+    uint64_t unjudged = sk_series_count(event->series, reached(view), last.time);
+    sk_rule_count_inputs(editor->keyspace, rule, sk_minus(unjudged, event->count - late_count(view, event)));
+    track->next = end + sk_rule_every(rule);
+    (void)sk_rule_look(view);
+}
+
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
     sk_rule_track *track = view->track;
+    pass_waiting(editor, view, event);
     if (track->flags & SK_TRACK_FRESH) {
         (void)sk_rule_look(view);
         track->due = SK_RULE_NEVER;
