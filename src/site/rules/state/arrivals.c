@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/delay.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/inherited.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/late_runs.h"
@@ -537,6 +538,9 @@ static void pass_waiting(sk_rule_editor *editor, const sk_rule_view *view, const
     if (event->kind != SK_SERIES_LATE || rule->window_ms || !rule->threshold || !sk_rule_keeps_truth(rule, view->level))
         return;
     if (track->queued || track->due <= view->wall_ms || (track->flags & (SK_TRACK_FRESH | SK_TRACK_SET_BACK))) return;
+    // A recent write may be the live one, and the other a stray. A cut-out that latches trips in doubt.
+    bool may_trip = sk_rule_latches(rule) && !sk_rule_only_starts(rule) && !(track->flags & SK_TRACK_FIRING);
+    if (may_trip && event->to + SK_STALE_AGE_MS >= sk_rule_series_now(view)) return;
     if (!sk_series_last_until(view->reader, sk_rule_series_now(view), &last) || last.time <= event->to ||
         last.time < reached(view))
         return;
