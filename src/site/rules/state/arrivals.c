@@ -511,6 +511,15 @@ static void note_staleness(const sk_rule_view *view, const sk_series_event *even
         view->track->flags |= SK_TRACK_RESENT;
 }
 
+// Until a reading that is a moment ahead has its turn, the rule's state is still that of the stale one before it.
+static void stay_stale(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before)
+{
+    uint64_t now_ms = sk_rule_series_now(view);
+    if (view->rule->window_ms || !(before->flags & ~view->track->flags & SK_TRACK_STALE)) return;
+    if (event->to > now_ms && event->to <= now_ms + SK_RULE_NEAR_MS)
+        view->track->flags |= SK_TRACK_STALE | SK_TRACK_CATCHES_UP;
+}
+
 static void queue_renewal(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
                           uint64_t after)
 {
@@ -578,6 +587,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     uint64_t now_ms = sk_minus(sk_device_clock_now(&device, view->wall_ms), keyspace->lead_ms);
     if (event->has_arrival_times) note_delay(keyspace, view, event, &before, now_ms);
     else note_staleness(view, event, &before, now_ms);
+    stay_stale(view, event, &before);
     sk_rule_note_late_fill(view, event);
     queue_renewal(editor, view, event, after);
     uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;

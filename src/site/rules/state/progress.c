@@ -249,6 +249,12 @@ static void plan_settling(const sk_rule_view *view)
     else if (!track->timer || settles_at < track->timer) track->timer = settles_at;
 }
 
+// A present reading has been judged, or none is about to make an event. The next event is `due` at that wall time.
+static bool has_caught_up(const sk_rule_view *view, uint64_t due)
+{
+    return view->track->next + SK_RULE_NEAR_MS > sk_rule_series_now(view) || due > view->wall_ms + SK_RULE_NEAR_MS;
+}
+
 uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
 {
     sk_rule_track *track = view->track;
@@ -262,6 +268,8 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     uint64_t of_presence = presence_due(view);
     track->due = of_window < of_presence ? of_window : of_presence;
     track->timer = track->silent_at > view->clock_ms ? track->silent_at : 0;
+    if (has(view, SK_TRACK_CATCHES_UP) && has_caught_up(view, of_window))
+        track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_CATCHES_UP);
     if (has(view, SK_TRACK_STALE)) plan_settling(view);
     return passed;
 }

@@ -52,6 +52,7 @@ enum {
     SK_TRACK_FILLED_LATE = 2048, // a write behind `seen` has filled a window that was empty (overtaken.h)
     SK_TRACK_OVERTAKEN = 4096,   // the window that was judged last has been
     SK_TRACK_RESENT = 8192,      // the last write has only brought the newest sample again, so it sets no pace
+    SK_TRACK_CATCHES_UP = 16384, // it is STALE only until a reading that is a moment ahead has been judged
 };
 
 // See labels.h.
