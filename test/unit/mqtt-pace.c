@@ -332,12 +332,17 @@ static site *open_with_slow_subscriber(uint16_t level)
     return s;
 }
 
-static void cut_and_spool(site *s)
+static void cut(site *s)
 {
     crawl(s, 1); // so that node 3 knows the routes
     for (sk_node_id id = 1; id < 3; id++) group_unlink(&s->g, id, 3);
     UNTIL(s, !node_of(s, 3)->broker.attachment.id);
     join(s, &s->devices[SENSOR], 3, false, 0);
+}
+
+static void cut_and_spool(site *s)
+{
+    cut(s);
     for (uint32_t i = 0; i < BACKLOG; i++) send_reading(s, &s->devices[SENSOR], i);
 }
 
@@ -457,8 +462,7 @@ static void waiting_rows_hold_back_what_goes_ahead(void **state)
     finish_numbers(s, 0);
 }
 
-// The backlog ends with a retained state. With `loses`, the other side of the cut has retained a later one.
-static void tell_registry(bool loses)
+static site *open_with_device(void)
 {
     site *s = open_with_slow_subscriber(0);
     device *other = &s->devices[OTHER];
@@ -466,6 +470,14 @@ static void tell_registry(bool loses)
     join(s, other, 2, false, 0);
     say(s, other, "homeassistant/sensor/a/t/config",
         "{\"dev\":{\"ids\":[\"a\"]},\"stat_t\":\"edge/a\",\"avty_t\":\"edge/state\"}", true);
+    return s;
+}
+
+// The backlog ends with a retained state. With `loses`, the other side of the cut has retained a later one.
+static void tell_registry(bool loses)
+{
+    site *s = open_with_device();
+    device *other = &s->devices[OTHER];
     call(s, loses ? "MQTT PUBLISH edge/state offline" : "MQTT PUBLISH edge/state offline RETAIN");
     crawl(s, 1);
     assert_non_null(strstr(call(s, "DEVICE GET a"), "\nlost\r"));
@@ -491,6 +503,73 @@ static void the_registry_does_not_stay_on_a_state_that_has_lost(void **state)
     tell_registry(true);
 }
 
+static void expect_online(site *s)
+{
+    assert_non_null(strstr(call(s, "DEVICE GET a"), "\nonline\r"));
+}
+
+// MQTT PUBLISH takes the way of a will. Another node restates, since the origin dies between the two halves.
+static void a_will_that_was_replaced_does_not_come_back(void **state)
+{
+    site *s = open_with_device();
+    device *sensor = &s->devices[SENSOR];
+    cut(s);
+    for (uint32_t i = 0; i < BACKLOG; i++) {
+        sensor->pubacks = i;
+        send_reading(s, sensor, i);
+        if (i < BACKLOG / 2) say(s, sensor, "edge/state", "online", true);
+    }
+    heal(s);
+    crawl(s, 3);
+    call(s, "MQTT PUBLISH edge/state offline RETAIN");
+    crawl(s, 1);
+    join(s, sensor, 3, false, 0);
+    say(s, sensor, "edge/state", "online", true);
+    drop(s, sensor);
+    sensor->node = 0;
+    crawl(s, 1);
+    expect_online(s);
+    group_stop(&s->g, 3);
+    crawl(s, 20);
+    UNTIL(s, s->devices[SLOW].messages == BACKLOG);
+    crawl(s, 3);
+    expect_online(s);
+    close_site(s);
+}
+
+static void hear_state(device *self, const sk_mqtt_publish *message)
+{
+    self->messages = message->payload.data[0];
+}
+
+static void a_clean_session_ends_on_the_last_retained_message(void **state)
+{
+    for (int is_paced = 0; is_paced < 2; is_paced++) {
+        site *s = open_with_slow_subscriber(is_paced ? 0 : SK_LEVEL_5);
+        device *valve = &s->devices[OTHER];
+        call(s, "MQTT PUBLISH edge/valve a RETAIN");
+        join(s, valve, 2, false, 0);
+        valve->hear = hear_state;
+        subscribe(s, valve, "edge/valve", 0, 0);
+        if (is_paced) cut_and_spool(s);
+        else cut(s);
+        say(s, &s->devices[SENSOR], "edge/valve", "b", true);
+        say(s, &s->devices[SENSOR], "edge/valve", "c", true);
+        heal(s);
+        crawl(s, 3);
+        serve(s, valve);
+        assert_int_equal(valve->messages, 'c');
+        subscribe(s, valve, "edge/valve/#", 0, 0);
+        crawl(s, 1);
+        serve(s, valve);
+        assert_int_equal(valve->messages, 'c');
+        if (is_paced) drain(s);
+        serve(s, valve);
+        assert_int_equal(valve->messages, 'c');
+        close_site(s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -512,6 +591,8 @@ int main(void)
         cmocka_unit_test(waiting_rows_hold_back_what_goes_ahead),
         cmocka_unit_test(the_registry_does_not_wait),
         cmocka_unit_test(the_registry_does_not_stay_on_a_state_that_has_lost),
+        cmocka_unit_test(a_will_that_was_replaced_does_not_come_back),
+        cmocka_unit_test(a_clean_session_ends_on_the_last_retained_message),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

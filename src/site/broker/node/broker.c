@@ -172,6 +172,19 @@ static void on_message(sk_broker *broker, const sk_mqtt_record *event)
     if (broker->attachment.id) sk_mqtt_deliver(broker, &message, event->sequence, receivers);
 }
 
+// Subscribers without a queue may have had a later message from the space already, and must end on that one.
+// But this node's replica may also lack the message as yet.
+static void on_replaced(sk_broker *broker, const sk_mqtt_record *event)
+{
+    sk_mqtt_message message, shown;
+    sk_value row;
+    if (!broker->attachment.id || !sk_mqtt_message_read(event->bytes, &message)) return;
+    if (sk_tree_get(&broker->local.merged, message.topic, &row) && sk_mqtt_message_read(row.bytes, &shown) &&
+        shown.arrived_ms && shown.arrived_ms >= message.arrived_ms)
+        message = shown;
+    sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
+}
+
 static void on_session(sk_broker *broker, const sk_mqtt_record *event)
 {
     sk_mqtt_connection *ours = sk_mqtt_find(broker, event->name);
@@ -212,6 +225,7 @@ static void on_event(sk_broker *broker, const sk_mqtt_record *event)
     switch (event->kind) {
     case SK_MQTT_EVENT_MESSAGE:
     case SK_MQTT_EVENT_SAVE: on_message(broker, event); break;
+    case SK_MQTT_EVENT_REPLACED: on_replaced(broker, event); break;
     case SK_MQTT_EVENT_SHARE:
         sk_mqtt_deliver_share(broker, event->name, event->options, event->sequence, event->bytes);
         break;

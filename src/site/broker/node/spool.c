@@ -12,11 +12,13 @@
 #include "site/broker/node/lone_times.h"
 #include "site/broker/node/pace.h"
 #include "site/broker/node/received.h"
+#include "site/broker/state/ahead.h"
 #include "site/broker/state/extension.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/mergespace/mergespace.h"
 #include "site/broker/node/received.h"
 #include "site/broker/state/moved.h"
+#include "site/broker/state/publish.h"
 #include "site/broker/state/waiting.h"
 
 #define SPOOL "#spool/"
@@ -271,14 +273,15 @@ bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message)
            (message->retain && sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0}));
 }
 
-static bool is_wanted_ahead(sk_broker *broker, const sk_mqtt_message *message)
+static bool is_wanted_ahead(sk_broker *broker, const sk_mqtt_message *message, uint64_t heard)
 {
     sk_mqtt_routes routes = sk_mqtt_routes_of(broker->keyspace, message->topic, &broker->routes, &broker->key);
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
         if (sk_link_is_foreign(route->kind) ? route->number > message->heard : sk_link_writes(route->kind)) return true;
     }
-    return sk_mqtt_extension_wants(broker->keyspace, message->topic);
+    return sk_mqtt_extension_wants(broker->keyspace, message->topic) ||
+           sk_mqtt_merged_replaces(broker->keyspace, message, heard);
 }
 
 // ---- Moving ----
@@ -411,6 +414,12 @@ static enum sk_mqtt_record_kind settle_time(sk_broker *broker, const moved *one,
     return is_sure ? SK_MQTT_STEP_MERGED : SK_MQTT_STEP_GUESSED;
 }
 
+// Only a step with its last number makes the log forget a range, so that one is logged even if nobody wants it any more.
+static bool ends_range_ahead(const sk_broker *broker, uint64_t run, uint64_t number)
+{
+    return sk_mqtt_ahead_has(broker->keyspace, run, number) && !sk_mqtt_ahead_has(broker->keyspace, run, number + 1);
+}
+
 // What was spooled without knowing who wants it is left out here.
 // False: it cannot go ahead, since it was spooled below level 4 and has no number.
 static bool log_step(sk_broker *broker, moved *one, move *all)
@@ -429,9 +438,10 @@ static bool log_step(sk_broker *broker, moved *one, move *all)
     all->run = origin.run;
     all->number = step.number;
     all->skipped = origin.skipped + 1;
-    bool is_wanted = all->is_ahead ? is_wanted_ahead(broker, &message) &&
-                                         !sk_mqtt_links_have_had(broker->keyspace, &origin, step.number)
-                                   : sk_mqtt_spool_wants(broker, &message);
+    bool is_wanted = all->is_ahead
+                         ? is_wanted_ahead(broker, &message, step.heard) &&
+                               !sk_mqtt_links_have_had(broker->keyspace, &origin, step.number)
+                         : sk_mqtt_spool_wants(broker, &message) || ends_range_ahead(broker, origin.run, step.number);
     if (!is_wanted) return true;
     all->skipped = 0;
     sk_mqtt_message spooled = message;

@@ -161,11 +161,10 @@ void sk_mqtt_take_ahead(sk_mqtt_change *change, uint64_t attachment, const sk_mq
         sk_mqtt_ahead_add(change, origin.run, first_number(&origin, step->number), step->number);
         if (sk_mqtt_will_is_superseded(keyspace, origin.will, message.topic)) return;
         if (kind == SK_MQTT_STEP_LONE) sk_time_note_unplaced(keyspace, message.arrived_ms);
-        sk_mqtt_publish_ahead(change, message, step->heard, (uint8_t)basis_of(keyspace, kind));
+        sk_mqtt_publish_ahead(change, step->bytes, step->heard, (uint8_t)basis_of(keyspace, kind));
     }
     if (!message.retain || !sk_mqtt_extension_wants(keyspace, message.topic)) return;
-    // A message that the second half will remove must not be restated meanwhile, so this one poses as older.
-    uint64_t sequence = sk_mqtt_merged_replaces(keyspace, &message, step->heard) ? 1 : change->totals.sequence;
-    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_MOVED_AHEAD, .attachment = attachment, .sequence = sequence,
-                                        .name = origin.will, .bytes = step->bytes));
+    sk_mqtt_tell(change,
+                 SK_MQTT_RECORD(EVENT_MOVED_AHEAD, .attachment = attachment, .sequence = change->totals.sequence,
+                                .name = origin.will, .bytes = step->bytes));
 }

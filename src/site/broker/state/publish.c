@@ -305,13 +305,19 @@ bool sk_mqtt_merged_replaces(const sk_keyspace *keyspace, const sk_mqtt_message 
     return message->retain && sk_mqtt_retained_get(keyspace, NULL, message->topic, &old) && old.stamp.sequence <= heard;
 }
 
+static void replace_retained(sk_mqtt_change *change, const sk_mqtt_message *message, sk_slice bytes, uint64_t heard)
+{
+    if (!sk_mqtt_merged_replaces(change->keyspace, message, heard)) return;
+    sk_mqtt_retained_remove(change, message->topic);
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_REPLACED, .bytes = bytes));
+}
+
 static void publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard, enum publishing way, uint8_t basis)
 {
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
-    bool replaces = sk_mqtt_merged_replaces(change->keyspace, &message, heard);
-    if (replaces) sk_mqtt_retained_remove(change, message.topic);
-    publish(change, bytes, !replaces, way, basis);
+    replace_retained(change, &message, bytes, heard);
+    publish(change, bytes, true, way, basis);
 }
 
 void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard, uint8_t basis)
@@ -324,11 +330,13 @@ void sk_mqtt_publish_behind(sk_mqtt_change *change, sk_slice bytes, uint64_t hea
     publish_merged(change, bytes, heard, BEHIND, SK_ARRIVAL_UNTOLD);
 }
 
-void sk_mqtt_publish_ahead(sk_mqtt_change *change, sk_mqtt_message message, uint64_t heard, uint8_t basis)
+void sk_mqtt_publish_ahead(sk_mqtt_change *change, sk_slice bytes, uint64_t heard, uint8_t basis)
 {
+    sk_mqtt_message message;
+    if (!sk_mqtt_message_read(bytes, &message)) return;
     if (message.arrived_ms) message.basis = basis;
-    tell_extension(change, &message,
-                   is_replayed(change, &message) && !sk_mqtt_merged_replaces(change->keyspace, &message, heard));
+    replace_retained(change, &message, bytes, heard);
+    tell_extension(change, &message, is_replayed(change, &message));
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];

@@ -8,10 +8,10 @@
 // `sent_directly`: it has gone directly to the subscribers that need no queue.
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice message, bool sent_directly);
 // The same for one that another space retains and has delivered. It removes a retained message here that its origin had
-// heard of, and then goes to all subscribers, because new ones were shown that.
+// heard of, and then tells of that by REPLACED, because new subscribers were shown the removed one.
 void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice message, uint64_t heard, uint8_t basis);
-// The two halves of that (moved.h): the first is for links and the extension, and the second does the rest.
-void sk_mqtt_publish_ahead(sk_mqtt_change *change, sk_mqtt_message message, uint64_t heard, uint8_t basis);
+// The two halves of that (moved.h): the first is for that removal, links and the extension; the second does the rest.
+void sk_mqtt_publish_ahead(sk_mqtt_change *change, sk_slice message, uint64_t heard, uint8_t basis);
 void sk_mqtt_publish_behind(sk_mqtt_change *change, sk_slice message, uint64_t heard);
 // Whether such a message removes the one that is retained here.
 bool sk_mqtt_merged_replaces(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard);
