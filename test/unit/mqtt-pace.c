@@ -570,6 +570,26 @@ static void a_clean_session_ends_on_the_last_retained_message(void **state)
     }
 }
 
+static void a_state_that_loses_in_the_first_round_is_put_right_at_once(void **state)
+{
+    site *s = open_with_device();
+    cut(s);
+    say(s, &s->devices[SENSOR], "edge/state", "offline", true);
+    s->devices[SENSOR].pubacks = 0;
+    for (uint32_t i = 0; i < BACKLOG; i++) send_reading(s, &s->devices[SENSOR], i);
+    crawl(s, 1);
+    say(s, &s->devices[OTHER], "edge/state", "online", true);
+    heal(s);
+    crawl(s, 5);
+    expect_online(s);
+    uint64_t batch = node_of(s, 3)->broker.restate_ahead.batch;
+    crawl(s, 3);
+    drain(s);
+    assert_int_equal(node_of(s, 3)->broker.restate_ahead.batch, batch);
+    expect_online(s);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -593,6 +613,7 @@ int main(void)
         cmocka_unit_test(the_registry_does_not_stay_on_a_state_that_has_lost),
         cmocka_unit_test(a_will_that_was_replaced_does_not_come_back),
         cmocka_unit_test(a_clean_session_ends_on_the_last_retained_message),
+        cmocka_unit_test(a_state_that_loses_in_the_first_round_is_put_right_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -158,6 +158,17 @@ static bool has_passed(const sk_broker *broker, const sk_mqtt_restate *restate, 
                                              : sk_mqtt_spool_has_passed(broker, number);
 }
 
+// The loser was moved before the spool had to wait. The registry need not wait with the sessions for the winner.
+static void pass_ahead(sk_broker *broker, sk_slice topic, uint64_t spooled)
+{
+    if (told_of(&broker->restate_ahead, topic).sequence || !sk_mqtt_spool_has_gone_ahead(broker, spooled) ||
+        !sk_mqtt_extension_wants(broker->keyspace, topic))
+        return;
+    told last = told_of(&broker->restate, topic);
+    sk_tree_put(&broker->restate_ahead.told, topic, (sk_value){.bytes = sk_slice_make(&last, sizeof last)});
+    compare(broker, &broker->restate_ahead, topic);
+}
+
 static sk_ns deadline(const sk_broker *broker, const sk_mqtt_restate *restate)
 {
     bool under_way = restate->attachment == broker->attachment.id && restate->batch > broker->log.completed;
@@ -185,6 +196,8 @@ static void turn(sk_broker *broker, sk_mqtt_restate *restate)
         uint64_t count = restate->mismatches.count;
         if (broker->env->now >= one.due && has_passed(broker, restate, one.spooled))
             settle(broker, restate, sk_buffer_slice(&topic));
+        else if (broker->env->now >= one.due && restate == &broker->restate)
+            pass_ahead(broker, sk_buffer_slice(&topic), one.spooled);
         restate->next += restate->mismatches.count == count;
     }
     sk_buffer_deinit(&topic);
