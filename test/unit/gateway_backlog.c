@@ -167,6 +167,37 @@ static void its_last_reading_counts(void **state)
     }
 }
 
+// The boiler was cold for most of the cut. A logger takes a message in four seconds, so the rounds are far apart.
+static void a_paced_backlog_starts_nothing(void **state)
+{
+    static const uint8_t padding[2 * KB];
+    site *s = open_boiler();
+    device *logger = &s->devices[1], *other = &s->devices[2];
+    for (sk_node_id id = 1; id <= NODES; id++) node_of(s, id)->env.config.mqtt.progress_interval = 3 * SK_S;
+    join(s, logger, 2, true, 1);
+    subscribe(s, logger, "edge/log", 1, 0);
+    run(s, SK_S);
+    cut_off(s);
+    report(s, "21", 2);
+    join(s, other, GATEWAY, false, 0);
+    for (uint32_t i = 0; i < QUOTA / sizeof padding; i++) {
+        publish(other, (sk_mqtt_publish){sk_slice_text("edge/log"), sk_slice_make(padding, sizeof padding), .qos = 1});
+        UNTIL(s, other->pubacks > i);
+    }
+    drop(s, other);
+    run(s, 70 * SK_S);
+    report(s, "90", 1);
+    link_again(s, 0);
+    for (int i = 0; i < 12; i++) {
+        serve(s, logger);
+        for (sk_ns next = s->g.now + 4 * SK_S; s->g.now < next; s->g.now += 24 * SK_MS) group_turn(&s->g);
+    }
+    assert_true(node_of(s, GATEWAY)->broker.spool.messages.count);
+    assert_false(was_sent(s, "plain", "ON"));
+    assert_no_heater_has_started(s);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_short_backlog_starts_nothing),
@@ -174,6 +205,7 @@ int main(void)
                                        cmocka_unit_test(a_dip_releases_no_cut_out_that_waits),
                                        cmocka_unit_test(a_danger_that_is_over_still_latches),
                                        cmocka_unit_test(a_stop_does_not_wait),
-                                       cmocka_unit_test(its_last_reading_counts)};
+                                       cmocka_unit_test(its_last_reading_counts),
+                                       cmocka_unit_test(a_paced_backlog_starts_nothing)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
