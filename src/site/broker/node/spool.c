@@ -16,7 +16,6 @@
 #include "site/broker/state/extension.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/mergespace/mergespace.h"
-#include "site/broker/node/received.h"
 #include "site/broker/state/moved.h"
 #include "site/broker/state/publish.h"
 #include "site/broker/state/waiting.h"
