@@ -208,6 +208,16 @@ static void O19_O20_every_file_harmed_in_every_way(void **state)
     for (sk_node_id id = 1; id <= 3; id++) sim_disk_close(disks[id]);
 }
 
+static void expect_no_routing(group *g, connection *c)
+{
+    assert_string_equal(group_ask(g, 2, c, "READMODE local"), "+OK\r\n");
+    static const char *const lines[] = {"GET c/old1", "GET r/old1", "GET old1", "SET c/old1 1", "SELECT 2"};
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+        const char *reply = group_ask(g, 2, c, lines[i]);
+        if (strncmp(reply, "-TRYAGAIN this node lost its list", 33)) fail_msg("%s: %s", lines[i], reply);
+    }
+}
+
 // With the list lost, and nobody there who could tell it: no key is said to be absent, whatever reads were chosen.
 static void O20_nobody_knows_where_keys_belong(void **state)
 {
@@ -222,17 +232,44 @@ static void O20_nobody_knows_where_keys_belong(void **state)
     assert_true(sim_disk_lose(disks[2], "spaces"));
     group_start(&g, 2);
     group_connect(&g, 2, &c);
-    assert_string_equal(group_ask(&g, 2, &c, "READMODE local"), "+OK\r\n");
-    static const char *const lines[] = {"GET c/old1", "GET r/old1", "GET old1", "SET c/old1 1", "SELECT 2"};
-    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
-        const char *reply = group_ask(&g, 2, &c, lines[i]);
-        if (strncmp(reply, "-TRYAGAIN this node lost its list", 33)) fail_msg("%s: %s", lines[i], reply);
-    }
+    expect_no_routing(&g, &c);
     group_disconnect(&g, 2, &c);
     group_stop(&g, 2);
     for (sk_node_id id = 1; id <= 3; id++) sim_disk_close(disks[id]);
     sk_ring_deinit(&g.mail);
     sk_ring_deinit(&g.kept);
+}
+
+// The users are lost with the list, and until they are known no key reaches the router. Any peer tells the users, but
+// the list needs a leader, which two nodes of five cannot elect.
+static void O20_the_users_are_heard_before_the_list(void **state)
+{
+    group g;
+    connection c;
+    group_prepare(&g, 5);
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g));
+    group_connect(&g, 2, &c);
+    sure(&g, 2, &c, "SPACE CREATE r PREFIX r/ PROTOCOL raft");
+    sure(&g, 2, &c, "SPACE CREATE c PREFIX c/ PROTOCOL crdt");
+    sure(&g, 2, &c, "SET c/old1 kept");
+    sure(&g, 2, &c, "ACL SETUSER somebody off");
+    group_run(&g, SK_S);
+    group_disconnect(&g, 2, &c);
+    for (sk_node_id id = 1; id <= 5; id++) group_stop(&g, id);
+    assert_true(sim_disk_lose(g.nodes[2].w.disk, "spaces"));
+    group_start(&g, 1);
+    group_start(&g, 2);
+    GROUP_UNTIL(&g, g.nodes[2].w.node->users.known);
+    group_connect(&g, 2, &c);
+    expect_no_routing(&g, &c);
+    for (sk_node_id id = 3; id <= 5; id++) group_start(&g, id);
+    group_run(&g, 5 * SK_S);
+    group_disconnect(&g, 2, &c); // the refused SELECT has left it without a database
+    group_connect(&g, 2, &c);
+    assert_string_equal(group_ask(&g, 2, &c, "GET c/old1"), "$4\r\nkept\r\n");
+    group_disconnect(&g, 2, &c);
+    group_close(&g);
 }
 
 // The list lost, and a snapshot of the system space from any moment: where it says that a space is being created, what
@@ -422,6 +459,7 @@ int main(void)
         cmocka_unit_test(O19_O20_every_file_harmed_in_every_way),
         cmocka_unit_test(O19_the_snapshot_of_a_resting_space_is_lost),
         cmocka_unit_test(O20_nobody_knows_where_keys_belong),
+        cmocka_unit_test(O20_the_users_are_heard_before_the_list),
         cmocka_unit_test(O20_a_catalogue_that_is_older_than_the_data),
         cmocka_unit_test(O20_an_older_list_of_spaces_is_put_back),
         cmocka_unit_test(O13_a_node_writes_again_after_its_disk_has_failed),
