@@ -13,7 +13,7 @@ enum { BYSTANDER = 1, FLOODED = 2 }; // queues
 enum { SITE, DEVICE };               // publishers
 
 typedef struct losses {
-    uint64_t bystander, flooded;
+    uint64_t bystander, flooded, counted;
     bool has_large; // The first large message is still there.
 } losses;
 
@@ -46,7 +46,7 @@ static losses overflow(unsigned level, uint64_t source, uint64_t bystander, uint
     sk_mqtt_change_end(&change);
     sk_value stored;
     losses lost = {bystander - sk_mqtt_count(keyspace, SK_MQTT_KEY1(LISTED, BYSTANDER)),
-                   flooded + 2 - sk_mqtt_count(keyspace, SK_MQTT_KEY1(LISTED, FLOODED)),
+                   flooded + 2 - sk_mqtt_count(keyspace, SK_MQTT_KEY1(LISTED, FLOODED)), change.totals.dropped,
                    sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, bystander + flooded + 1), &stored)};
     machine->ops->close(machine);
     return lost;
@@ -79,6 +79,15 @@ static void level_5_cuts_both_queues(void **state)
     assert_int_equal(lost.flooded, 1);
 }
 
+// A flood's messages and a backlog's oldest are dropped in different places.
+static void Q15_every_loss_is_counted(void **state)
+{
+    losses flood = overflow(SK_LEVEL_6, DEVICE, 145, 145), backlog = overflow(SK_LEVEL_6, DEVICE, 290, 0);
+    assert_true(flood.flooded && backlog.bystander);
+    assert_int_equal(flood.counted, flood.flooded);
+    assert_int_equal(backlog.counted, backlog.bystander);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -86,6 +95,7 @@ int main(void)
         cmocka_unit_test(a_backlog_with_most_of_the_room_goes_before_it),
         cmocka_unit_test(the_sites_own_messages_are_no_lesser_flood),
         cmocka_unit_test(level_5_cuts_both_queues),
+        cmocka_unit_test(Q15_every_loss_is_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
