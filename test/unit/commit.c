@@ -155,6 +155,21 @@ static void T08_opposite_orders_all_commit_and_starve_nobody(void **state)
     ASK(AT1, BALANCES, "-140 150");
 }
 
+static void T08_a_younger_transaction_leaves_a_waiting_one_its_keys(void **state)
+{
+    talk *t = *state;
+    stall_undecided(t, TRANSFER);
+    talk_send(t, AT1, "MULTI\r\nGET n\r\nINCR free\r\nINCR b:x\r\nEXEC");
+    talk_run(t, 50);
+    talk_send(t, AT2, "MULTI\r\nINCR free\r\nINCR b:y\r\nEXEC");
+    talk_run(t, 50);
+    talk_heard(t, AT1);
+    talk_heard(t, AT2);
+    assert_string_equal(resume(t), "9 1");
+    assert_string_equal(talk_answer(t, AT1), "9 1 1");
+    assert_string_equal(talk_answer(t, AT2), "2 1");
+}
+
 // ---- While keys are locked ----
 
 static void T09_nobody_sees_half(void **state)
@@ -589,6 +604,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(T11_what_cannot_be_locked_is_refused, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T01_one_no_aborts_all, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T08_opposite_orders_all_commit_and_starve_nobody, open_bank, talk_close),
+        cmocka_unit_test_setup_teardown(T08_a_younger_transaction_leaves_a_waiting_one_its_keys, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T09_nobody_sees_half, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T09_a_node_without_a_copy_waits_too, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T09_a_flush_waits, open_bank, talk_close),
