@@ -208,6 +208,31 @@ static void outdated_steps_are_void_and_wills_come_once(void **state)
     close_site(&one);
 }
 
+static void a_late_connect_does_not_revive_an_ended_session(void **state)
+{
+    for (uint8_t level = 5; level <= 6; level++) {
+        site one;
+        open_site(&one, 0);
+        one.level = level;
+        uint64_t first = attach(&one, 1), late = attach(&one, 2);
+        add_connect(&one, "id", 0, 0, 60, 0);
+        apply_steps(&one, first, 0);
+        uint64_t generation = session_of(&one, "id").generation;
+        add_step(&one, SK_MQTT_STEP_AS, generation, 0, "id", NULL);
+        add_step(&one, SK_MQTT_STEP_END, true, 0, "", NULL);
+        apply_steps(&one, first, 0);
+        add_connect(&one, "id", generation, 0, 60, 0);
+        apply_steps(&one, late, 0);
+        late = attach(&one, 2);
+        assert_int_equal(told(&one, SK_MQTT_EVENT_MESSAGE, NULL), level == 5); // its will
+        assert_int_equal(sk_mqtt_count(one.keyspace, SK_MQTT_KEY(SESSION)), level == 5);
+        add_connect(&one, "id", session_of(&one, "id").generation, 0, 60, 0); // as for a client that still waits
+        apply_steps(&one, late, 0);
+        assert_int_equal(session_of(&one, "id").attachment, late);
+        close_site(&one);
+    }
+}
+
 // No will comes between its connections, and yet it may have dropped reports.
 static void a_gateway_that_changes_nodes_is_early_until_online(void **state)
 {
@@ -383,6 +408,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(routes_are_the_filters_that_match),
         cmocka_unit_test(outdated_steps_are_void_and_wills_come_once),
+        cmocka_unit_test(a_late_connect_does_not_revive_an_ended_session),
         cmocka_unit_test(a_gateway_that_changes_nodes_is_early_until_online),
         cmocka_unit_test(a_message_for_many_is_stored_once),
         cmocka_unit_test(a_delivered_message_goes_although_its_node_has_died),

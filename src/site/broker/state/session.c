@@ -421,8 +421,9 @@ void sk_mqtt_session_connect(sk_mqtt_change *change, uint64_t attachment, const 
     if (!sk_mqtt_session_read(step->bytes, &asked) || !step->name.size) return;
     asked.attachment = attachment;
     sk_mqtt_loaded old = {0};
-    // Without a row there is nobody to displace.
-    if (!sk_mqtt_session_load(change->keyspace, step->name, &old) || old.session.generation == step->generation)
+    bool has_row = sk_mqtt_session_load(change->keyspace, step->name, &old);
+    // If the session that it names has ended since, an abandoned CONNECT would bring it back, with a will.
+    if (old.session.generation == step->generation || (!has_row && change->totals.level < SK_LEVEL_6))
         take_over(change, step, &asked, &old);
     sk_buffer_deinit(&old.bytes);
 }
