@@ -590,6 +590,19 @@ static void a_state_that_loses_in_the_first_round_is_put_right_at_once(void **st
     close_site(s);
 }
 
+// Nobody would move the node's spool if its attachment stayed and were the oldest.
+static void a_stalled_node_is_expelled_though_it_awaits_an_entry(void **state)
+{
+    site *s = open_with_edge();
+    sk_broker *stalled = &node_of(s, 3)->broker;
+    stalled->attachment.controlling = true; // as after it has led, and expelled another
+    sk_engine_of(stalled->home)->backlog.halted = true;
+    join(s, &s->devices[0], 1, true, 0);
+    UNTIL(s, stalled->stall.stalled);
+    UNTIL(s, node_of(s, 1)->broker.peers.count == 1);
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -614,6 +627,7 @@ int main(void)
         cmocka_unit_test(a_will_that_was_replaced_does_not_come_back),
         cmocka_unit_test(a_clean_session_ends_on_the_last_retained_message),
         cmocka_unit_test(a_state_that_loses_in_the_first_round_is_put_right_at_once),
+        cmocka_unit_test(a_stalled_node_is_expelled_though_it_awaits_an_entry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

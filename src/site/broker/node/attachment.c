@@ -52,8 +52,11 @@ static void control(sk_broker *broker, const sk_mqtt_record *step)
     sk_buffer entry = {0};
     sk_mqtt_entry_begin(&entry, 0, 0);
     sk_mqtt_record_write(&entry, step);
+    sk_engine *engine = sk_engine_of(broker->home);
+    // An earlier entry keeps the future until this node has applied it, and a stalled node cannot wait for that.
+    if (broker->attachment.controlling) sk_engine_submit_encoded(engine, NULL, 0, 2, sk_buffer_slice(&entry));
+    else sk_engine_submit_future(engine, &broker->attachment.control, 2, sk_buffer_slice(&entry));
     broker->attachment.controlling = true;
-    sk_engine_submit_future(sk_engine_of(broker->home), &broker->attachment.control, 2, sk_buffer_slice(&entry));
     sk_buffer_deinit(&entry);
 }
 
@@ -179,8 +182,8 @@ const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_siz
     if (own->id && broker->stall.stalled) {
         sk_mqtt_detach(broker, "this node cannot apply the log");
         // The leader still hears this node, so it would not end the old attachment and publish its clients' wills by
-        // itself.
-        if (!own->controlling) control(broker, SK_MQTT_RECORD(STEP_EXPEL, .attachment = own->given_up));
+        // itself. And while that attachment is the oldest, nobody takes over this node's spool.
+        control(broker, SK_MQTT_RECORD(STEP_EXPEL, .attachment = own->given_up));
     }
     if (broker->stopping || sk_members_is_leaving(broker->members)) leave(broker);
     else own->leaving = false;
