@@ -1,6 +1,7 @@
 // Readings that the leader sends to a mergeable space are stored once. That space knows a repeat by its time and value.
 #include <inttypes.h>
 #include "node/members/wall.h"
+#include "site/broker/node/lanes.h"
 #include "site/broker/state/waiting.h"
 #include "test/support/mqtt_site.h"
 
@@ -70,6 +71,26 @@ static void a_reading_is_no_repeat_of_an_equal_one(void **state)
     close_site(s);
 }
 
+// Its origin knew of no link. By now that node writes the series itself, and may be using the present milliseconds.
+static void spooled_readings_are_not_moved_to_the_present(void **state)
+{
+    site *s = open_with_link();
+    sk_node_id leader = group_leader(&s->g);
+    uint64_t arrived_ms = (uint64_t)group_wall_ms(&s->g) - 500;
+    order(s, leader, "MQTT PUBLISH r/b 1", "");
+    sk_buffer bytes = {0};
+    sk_mqtt_message message = {.topic = sk_slice_text("r/a"), .payload = sk_slice_text("7"), .arrived_ms = arrived_ms};
+    sk_mqtt_message_write(&bytes, &message);
+    for (int i = 0; i < 3; i++)
+        sk_mqtt_log_add(&node_of(s, leader)->broker, SK_MQTT_RECORD(STEP_MERGED, .bytes = sk_buffer_slice(&bytes)));
+    sk_buffer_deinit(&bytes);
+    group_run(&s->g, SK_S);
+    char line[96];
+    snprintf(line, sizeof line, "TS.RANGE edge/w{id=a} %" PRIu64 " %" PRIu64, arrived_ms, arrived_ms + 2);
+    order(s, leader, line, "*3\r\n");
+    close_site(s);
+}
+
 // After a power cut, node 1 stamps a sample alone. Then it leads a site that follows node 2, whose clock is an hour earlier.
 static site *open_with_clocks_apart(void)
 {
@@ -136,6 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_leader_sends_nothing_that_its_log_has_removed),
         cmocka_unit_test(a_reading_is_no_repeat_of_an_equal_one),
+        cmocka_unit_test(spooled_readings_are_not_moved_to_the_present),
         cmocka_unit_test(a_burst_is_whole_while_the_clocks_are_apart),
         cmocka_unit_test(a_repeat_is_known_while_the_clocks_are_apart),
     };

@@ -231,11 +231,12 @@ static void append_to_stream(sk_mqtt_change *change, uint64_t link, const sk_mqt
 
 // ---- Publishing ----
 
-static void follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message)
+static void follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message,
+                        bool is_spooled)
 {
     // An origin may have heard of the level before the leader has.
     if (message->arrived_ms && !change->totals.level) change->totals.level = SK_LEVEL_4;
-    if (change->totals.level >= SK_LEVEL_4) sk_mqtt_follow_link(change, route, message);
+    if (change->totals.level >= SK_LEVEL_4) sk_mqtt_follow_link(change, route, message, is_spooled);
     else if (route->kind == SK_MQTT_ROUTE_STREAM) append_to_stream(change, route->number, message);
     else if (route->kind == SK_MQTT_ROUTE_SERIES) add_to_series(change, route->number, message);
 }
@@ -289,7 +290,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
             sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
         // What was spooled below level 4 has no arrival, and its origin has followed these.
         if (way == MERGED && !message.arrived_ms && sk_link_is_foreign(route->kind)) continue;
-        if (way != BEHIND && sk_link_writes(route->kind)) follow_link(change, route, &message);
+        if (way != BEHIND && sk_link_writes(route->kind)) follow_link(change, route, &message, way == MERGED);
     }
     sk_mqtt_make_room_early(change);
 }
@@ -341,6 +342,6 @@ void sk_mqtt_publish_ahead(sk_mqtt_change *change, sk_slice bytes, uint64_t hear
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
         if (sk_link_writes(route->kind) && (message.arrived_ms || !sk_link_is_foreign(route->kind)))
-            follow_link(change, route, &message);
+            follow_link(change, route, &message, true);
     }
 }

@@ -78,23 +78,23 @@ static bool first_not_stuck(const sk_keyspace *keyspace, uint32_t queue, sk_mqtt
 }
 
 // A mergeable space knows a repeat only by its time and value, so readings for other spaces get distinct times here.
-static uint64_t distinct_time(sk_mqtt_change *change, uint32_t queue, uint64_t time_ms)
+// Spooled ones are counted apart. Behind the live ones they would pass, or meet, what their origin has written since.
+static uint64_t distinct_time(sk_mqtt_change *change, uint32_t queue, uint64_t time_ms, bool is_apart)
 {
+    const sk_mqtt_key *key = is_apart ? SK_MQTT_KEY2(LAST_TIME, queue, 1) : SK_MQTT_KEY1(LAST_TIME, queue);
     sk_value last;
-    if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(LAST_TIME, queue), &last) && last.meta >= time_ms &&
+    if (sk_mqtt_get(change->keyspace, key, &last) && last.meta >= time_ms &&
         last.meta - time_ms < SK_FREE_TIME_NEAR_MS / 2)
         time_ms = last.meta + 1;
-    sk_mqtt_put(change, SK_MQTT_KEY1(LAST_TIME, queue), (sk_slice){0}, time_ms);
+    sk_mqtt_put(change, key, (sk_slice){0}, time_ms);
     return time_ms;
 }
 
 static void add_row(sk_mqtt_change *change, uint32_t queue, const sk_link_write *write, bool admitted)
 {
     sk_buffer *value = &change->value;
-    uint64_t time_ms = write->time_ms;
-    if (write->link.kind == SK_MQTT_ROUTE_FOREIGN_SERIES) time_ms = distinct_time(change, queue, time_ms);
     sk_buffer_clear(value);
-    sk_write_varint(value, time_ms);
+    sk_write_varint(value, write->time_ms);
     sk_write_varint(value, (uint64_t)write->timing.basis << 1 | admitted);
     sk_write_sized(value, sk_mqtt_route_spell(&change->key, &write->link));
     sk_write_sized(value, write->topic);
@@ -213,7 +213,8 @@ static bool origin_follows(const sk_mqtt_route *route, const sk_mqtt_message *me
            (sk_link_is_foreign(route->kind) || (message->gathered && route->kind == SK_MQTT_ROUTE_SERIES));
 }
 
-void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message)
+void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message,
+                         bool is_spooled)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_value row;
@@ -252,6 +253,8 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
                      (sk_link_news){SK_LINK_FAILED, write.topic, sk_slice_text("too many messages wait for links")});
         return;
     }
+    if (write.link.kind == SK_MQTT_ROUTE_FOREIGN_SERIES)
+        write.time_ms = distinct_time(change, queue, write.time_ms, is_spooled && write.level >= SK_LEVEL_6);
     add_row(change, queue, &write, message->admitted);
     if (is_stuck) mark_stuck(change, queue, change->totals.sequence);
 }

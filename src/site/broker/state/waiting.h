@@ -49,7 +49,8 @@ enum sk_mqtt_admission {
 bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic,
                              enum sk_mqtt_admission admission);
 
-void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message);
+void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message,
+                         bool is_spooled);
 bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace); // a write to this space could be done now
 bool sk_mqtt_waiting_has_own(const sk_keyspace *keyspace);
 void sk_mqtt_waiting_work(sk_mqtt_change *change, int64_t *budget); // does those
