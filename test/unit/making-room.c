@@ -282,6 +282,52 @@ static void a_start_deletes_an_older_snapshot(void **state)
     assert_int_equal(sk_disk_run(engine_of(1)->env->disk, &older), SK_ENOENT);
 }
 
+// Node 3 loses its history, and a late sample meets that. No transfer succeeds until its log has stopped growing.
+static void fill_the_log_of_a_diverged_replica(void)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    add(0, 60);
+    pass(5);
+    sim_disk *disk = site.gateways[3].disk;
+    for (size_t i = sim_disk_file_count(disk); i--;) {
+        char name[SK_DISK_NAME_MAX];
+        snprintf(name, sizeof name, "%s", sim_disk_file_name(disk, i));
+        if (strstr(name, ".runs")) assert_true(sim_disk_lose(disk, name));
+    }
+    sim_gateway_power_off(&site.gateways[3]);
+    MUST(say("TS.ADD s 1500 1"));
+    leave_room(3, 3000 * KIB);
+    sim_gateway_start(&site.gateways[3]);
+    sk_engine *engine = engine_of(3);
+    engine->transfers.refuse_until = engine->history->exchange.retry_at = engine->env->now + 3600 * SK_S;
+    pass(5);
+    assert_true(engine->space.diverged);
+    for (int i = 0; i < 2000 && !HAS_TROUBLE(3, disk_full); i++) MUST(say("SET k %03000d", i));
+    assert_true(HAS_TROUBLE(3, disk_full) && engine->history->files.bytes < 200 * KIB);
+}
+
+static void allow_transfers(void)
+{
+    engine_of(3)->transfers.refuse_until = engine_of(3)->history->exchange.retry_at = 0;
+}
+
+static void the_log_of_a_diverged_replica_leaves_room_for_a_peers_history(void **state)
+{
+    fill_the_log_of_a_diverged_replica();
+    for (int i = 0; i < 400; i++) MUST(say("SET k %03000d", i));
+    allow_transfers();
+    expect_caught_up();
+}
+
+static void but_not_if_the_majority_needs_that_log(void **state)
+{
+    fill_the_log_of_a_diverged_replica();
+    sim_gateway_power_off(&site.gateways[2]);
+    pass(5);
+    for (int i = 0; i < 100; i++) MUST(say("SET k %03000d", i));
+    assert_true(engine_of(3)->space.diverged);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, close_site)
 
 int main(void)
@@ -302,6 +348,8 @@ int main(void)
         TEST(a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room),
         TEST(a_full_log_does_not_wait_for_files_that_a_start_has_found_unused),
         TEST(a_start_deletes_an_older_snapshot),
+        TEST(the_log_of_a_diverged_replica_leaves_room_for_a_peers_history),
+        TEST(but_not_if_the_majority_needs_that_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

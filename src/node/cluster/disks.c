@@ -314,6 +314,38 @@ static void keep_last_room(sk_disks *disks, sk_engines *engines, sk_health *heal
     }
 }
 
+// ---- Room for a peer's history ----
+
+// All other voters log and have their history, and they are a majority without any witness.
+static bool can_others_go_on(const sk_members *members, const sk_health *health)
+{
+    size_t voters = 1, holders = 0;
+    for (const sk_member_health *one = health->list + 1; one < health->list + health->count; one++) {
+        const sk_vitals *vitals = &one->vitals;
+        if (!one->votes) continue;
+        if (!one->on_our_side || vitals->disk_fails || vitals->disk.is_short || vitals->disk.is_stranded) return false;
+        if (vitals->troubles & SK_DISKS_HISTORY_DAMAGED) return false;
+        voters++;
+        holders += !sk_members_is_witness(members, one->id);
+    }
+    return 2 * holders > voters;
+}
+
+// In every turn, since a log that catches up grows fast, and an election must not wait.
+static void keep_room_for_mending(sk_engines *engines, const sk_health *health)
+{
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        const sk_space *space = engines->spaces->list[i];
+        sk_history *history = space->closing ? NULL : sk_engine_of(space)->history;
+        if (!history) continue;
+        bool keeps = space->diverged && !space->protocol->has_chosen_holders && space->status.leader &&
+                     !sk_space_leads(space) && can_others_go_on(space->members, health);
+        bool gives_up = history->awaited && !keeps;
+        history->awaited = keeps ? history_to_hold(engines, health) / 8 * 9 : 0; // files have some garbage
+        if (gives_up) sk_wal_room_made(engines->wal);
+    }
+}
+
 // ---- A turn ----
 
 static bool is_any_tight(const sk_disks *disks, const sk_engines *engines, const sk_health *health)
@@ -344,6 +376,7 @@ void sk_disks_turn(sk_disks *disks, sk_engines *engines, sk_health *health)
     if (!disks->measurements || has_changed || now >= disks->measured_at + (is_busy ? busy_pause : idle_pause))
         measure(disks, engines, health);
     engines->is_any_disk_low = is_any_low(health);
+    keep_room_for_mending(engines, health);
     if (is_due || is_tight) keep_last_room(disks, engines, health);
     if (!is_due && !lacks_first_bound(engines->spaces->list[SK_SPACE_DEFAULT], health)) return;
     if (is_due) disks->looked_at = now;

@@ -35,10 +35,23 @@ uint64_t sk_free_disk_bytes(const sk_engines *engines)
     return has.disk_total ? has.disk_free : UINT64_MAX;
 }
 
+// Reckoned anew each time, or the log would take what shedding and a failed transfer have just freed.
+static uint64_t room_for_awaited_runs(const sk_engines *engines)
+{
+    uint64_t awaited = 0, present = 0;
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        const sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
+        if (engine->space.closing || !engine->history) continue;
+        present += engine->history->files.bytes;
+        awaited += sk_minus(engine->history->awaited, awaited);
+    }
+    return sk_minus(awaited, present);
+}
+
 bool sk_log_has_room_for(const sk_engines *engines, uint64_t bytes)
 {
     uint64_t beyond_segment = sk_minus(bytes, engines->env->config.wal.segment_size);
-    return sk_free_disk_bytes(engines) >= sk_log_room_needed(engines) + beyond_segment;
+    return sk_free_disk_bytes(engines) >= sk_log_room_needed(engines) + room_for_awaited_runs(engines) + beyond_segment;
 }
 
 bool sk_log_may_grow(sk_wal_owner *owner)
