@@ -603,6 +603,62 @@ static void a_stalled_node_is_expelled_though_it_awaits_an_entry(void **state)
     close_site(s);
 }
 
+static enum post lose_proposals_of_3(group *g, const letter *l)
+{
+    return l->from == 3 && l->frame.kind == SK_FRAME_FORWARD ? POST_LOSE : POST_DELIVER;
+}
+
+// Node 3 loses its attachment, and neither its proposals nor the log grow afterwards. It serves again once it applies.
+static void expel_and_heal(site *s)
+{
+    sk_broker *sound = &node_of(s, 2)->broker, *stalled = &node_of(s, 3)->broker;
+    sk_engine *engine = sk_engine_of(stalled->home);
+    UNTIL(s, sound->peers.count == 1);
+    group_run(&s->g, 10 * SK_S);
+    uint64_t applied = sound->home->applied, proposals = engine->pending.proposals.sent.count;
+    group_run(&s->g, 60 * SK_S);
+    assert_int_equal(sound->peers.count, 1);
+    assert_int_equal(sound->home->applied, applied);
+    assert_int_equal(engine->pending.proposals.sent.count, proposals);
+
+    engine->backlog.halted = s->g.nodes[3].disk_stopped = stalled->attachment.controlling = false;
+    UNTIL(s, sound->peers.count == 2 && sk_mqtt_is_ready(stalled));
+    join(s, &s->devices[1], 3, true, 0);
+    close_site(s);
+}
+
+static void an_expulsion_outlasts_its_loss(void **state)
+{
+    site *s = open_with_edge();
+    sk_broker *stalled = &node_of(s, 3)->broker;
+    stalled->attachment.controlling = sk_engine_of(stalled->home)->backlog.halted = true;
+    s->g.post = lose_proposals_of_3;
+    join(s, &s->devices[0], 1, true, 0);
+    UNTIL(s, stalled->stall.stalled);
+    group_run(&s->g, 3 * stalled->env->config.request_timeout);
+    s->g.post = NULL;
+    expel_and_heal(s);
+}
+
+static void a_detached_node_is_expelled_though_it_awaits_an_entry(void **state)
+{
+    site *s = open_with_edge();
+    sk_broker *stalled = &node_of(s, 3)->broker;
+    stalled->attachment.controlling = sk_engine_of(stalled->home)->backlog.halted = true;
+    sk_mqtt_detach(stalled, NULL); // as for lack of a leader
+    expel_and_heal(s);
+}
+
+static void an_attachment_that_its_node_cannot_apply_ends(void **state)
+{
+    site *s = open_with_edge();
+    sk_broker *stalled = &node_of(s, 3)->broker;
+    s->g.nodes[3].disk_stopped = sk_engine_of(stalled->home)->backlog.halted = true;
+    sk_mqtt_detach(stalled, NULL);
+    UNTIL(s, stalled->stall.stalled);
+    expel_and_heal(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -628,6 +684,9 @@ int main(void)
         cmocka_unit_test(a_clean_session_ends_on_the_last_retained_message),
         cmocka_unit_test(a_state_that_loses_in_the_first_round_is_put_right_at_once),
         cmocka_unit_test(a_stalled_node_is_expelled_though_it_awaits_an_entry),
+        cmocka_unit_test(an_expulsion_outlasts_its_loss),
+        cmocka_unit_test(a_detached_node_is_expelled_though_it_awaits_an_entry),
+        cmocka_unit_test(an_attachment_that_its_node_cannot_apply_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -47,17 +47,20 @@ bool sk_mqtt_has_leader(const sk_broker *broker)
                                 : sk_peer_linked(broker->members, home->status.leader);
 }
 
-static void control(sk_broker *broker, const sk_mqtt_record *step)
+static void submit(sk_broker *broker, sk_future *future, const sk_mqtt_record *step)
 {
     sk_buffer entry = {0};
     sk_mqtt_entry_begin(&entry, 0, 0);
     sk_mqtt_record_write(&entry, step);
-    sk_engine *engine = sk_engine_of(broker->home);
-    // An earlier entry keeps the future until this node has applied it, and a stalled node cannot wait for that.
-    if (broker->attachment.controlling) sk_engine_submit_encoded(engine, NULL, 0, 2, sk_buffer_slice(&entry));
-    else sk_engine_submit_future(engine, &broker->attachment.control, 2, sk_buffer_slice(&entry));
-    broker->attachment.controlling = true;
+    future->resolved = &broker->resolved;
+    sk_engine_submit_future(sk_engine_of(broker->home), future, 2, sk_buffer_slice(&entry));
     sk_buffer_deinit(&entry);
+}
+
+static void control(sk_broker *broker, const sk_mqtt_record *step)
+{
+    broker->attachment.controlling = true;
+    submit(broker, &broker->attachment.control, step);
 }
 
 static void drop_waiters(sk_mqtt_lane *lane)
@@ -168,6 +171,22 @@ static void attach(sk_broker *broker)
                                    .bytes = {run, size}));
 }
 
+// The leader still hears a node that cannot apply, so it would not end the attachment and publish its clients' wills by
+// itself. And while that attachment is the oldest, nobody takes over this node's spool. One entry is enough: the engine
+// sends it to every leader until this node has applied it.
+static void withdraw(sk_broker *broker)
+{
+    sk_mqtt_attachment *own = &broker->attachment;
+    if (own->withdrawing || !(own->token || own->given_up)) return;
+    own->withdrawing = true;
+    // An unapplied ATTACH has a number that this node cannot know. An ATTACH of run 0 replaces it, and the leader expels
+    // that one because its run is over.
+    const uint8_t no_run = 0;
+    submit(broker, &own->withdrawal,
+           own->token ? SK_MQTT_RECORD(STEP_ATTACH, .node = broker->env->identity.node, .bytes = {&no_run, 1})
+                      : SK_MQTT_RECORD(STEP_EXPEL, .attachment = own->given_up));
+}
+
 const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_size)
 {
     sk_mqtt_attachment *own = &broker->attachment;
@@ -179,12 +198,10 @@ const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_siz
     sk_mqtt_stall_turn(broker, led);
     if (!own->id && broker->stall.stalled && !was_stalled)
         sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
-    if (own->id && broker->stall.stalled) {
-        sk_mqtt_detach(broker, "this node cannot apply the log");
-        // The leader still hears this node, so it would not end the old attachment and publish its clients' wills by
-        // itself. And while that attachment is the oldest, nobody takes over this node's spool.
-        control(broker, SK_MQTT_RECORD(STEP_EXPEL, .attachment = own->given_up));
-    }
+    if (own->id && broker->stall.stalled) sk_mqtt_detach(broker, "this node cannot apply the log");
+    // A detached node may not notice a stall, and an earlier entry holds back the ATTACH that would end `given_up`.
+    bool cannot_attach = own->controlling && !own->token && !own->leaving;
+    if (led && (broker->stall.stalled || cannot_attach)) withdraw(broker);
     if (broker->stopping || sk_members_is_leaving(broker->members)) leave(broker);
     else own->leaving = false;
     if (own->leaving) {
@@ -194,7 +211,7 @@ const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_siz
                                                       : "this node is stopping or leaving the cluster";
     }
     if (broker->stall.stalled) return "this node cannot apply the log";
-    if (own->id || own->controlling) return NULL;
+    if (own->id || own->controlling || own->withdrawing) return NULL;
     if (broker->home->status.remote) return "this node has no copy of the default space";
     // A port alone does not raise the level, so that the node can go back to its old program until a client comes.
     if (broker->env->level < SK_LEVEL_3) {
@@ -249,7 +266,7 @@ sk_ns sk_mqtt_attachment_deadline(const sk_broker *broker)
     const sk_mqtt_attachment *own = &broker->attachment;
     if (broker->stopping && !own->leaving) return 0;
     if (own->leaving) return own->id || own->given_up ? own->leave_by : SK_NEVER;
-    if (broker->stall.stalled) return SK_NEVER;
+    if (broker->stall.stalled || (!own->id && own->withdrawing)) return SK_NEVER;
     if (!own->id)
         return broker->env->level >= SK_LEVEL_3 && !own->controlling && sk_mqtt_has_leader(broker) ? 0 : SK_NEVER;
     if (!sk_mqtt_has_leader(broker)) return own->led_at + cut_off_after(broker);

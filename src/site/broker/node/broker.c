@@ -54,7 +54,7 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
                           .access = access,
                           .channels = channels,
                           .on = env->config.mqtt.on,
-                          .attachment = {.led_at = env->now, .control.resolved = &broker->resolved},
+                          .attachment = {.led_at = env->now},
                           .local = {.watch = sk_mqtt_recent_watch,
                                     .broker = broker,
                                     .reply_client = sk_mqtt_reply_connection,
@@ -127,6 +127,7 @@ void sk_broker_deinit(sk_broker *broker)
     for (size_t i = 0; tree_at(broker, i); i++) sk_tree_drop(tree_at(broker, i));
     sk_tree_garbage_deinit(&broker->garbage);
     sk_buffer *buffers[] = {&broker->attachment.control.reply,
+                            &broker->attachment.withdrawal.reply,
                             &broker->stall.read.reply,
                             &broker->last_routes.topic,
                             &broker->last_routes.found,
@@ -291,6 +292,10 @@ static void take_futures(sk_broker *broker)
         sk_future *future = SK_CONTAINER(broker->resolved.next, sk_future, link);
         sk_list_remove(&future->link);
         broker->changed = true;
+        if (future == &broker->attachment.withdrawal) {
+            broker->attachment.withdrawing = false;
+            continue;
+        }
         if (future == &broker->attachment.control) {
             broker->attachment.controlling = false;
             continue;

@@ -247,8 +247,10 @@ typedef struct sk_mqtt_attachment {
     sk_ns leading_since, watch_at; // for expelling: since when this node leads; when it looks next
     bool leaving;                  // it has begun to detach for good
     sk_ns leave_by;
-    sk_future control; // the result of an entry that attaches or expels
-    bool controlling;  // the engine has that future
+    sk_future control;    // the result of an entry that attaches or expels
+    bool controlling;     // the engine has that future
+    sk_future withdrawal; // the result of an entry that ends this node's attachment and cannot wait for `control`
+    bool withdrawing;     // the engine has that future
 } sk_mqtt_attachment;
 
 typedef struct sk_mqtt_stall {
@@ -437,7 +439,7 @@ struct sk_broker {
     uint64_t numbered;        // the last number given to an outgoing message, a subscription or a walk
     uint64_t tick;            // the logical clock of stamps
     sk_mqtt_lane log, direct; // through lanes.h
-    sk_list resolved;         // the resolved futures of both lanes' batches, and attachment.control
+    sk_list resolved;         // the resolved futures of both lanes' batches, and those of `attachment`
     sk_mqtt_budget budget;
     sk_mqtt_counts counts;
     sk_mqtt_local local; // what the MQTT commands read
