@@ -282,11 +282,12 @@ static void a_start_deletes_an_older_snapshot(void **state)
     assert_int_equal(sk_disk_run(engine_of(1)->env->disk, &older), SK_ENOENT);
 }
 
-// Node 3 loses its history, and a late sample meets that. No transfer succeeds until its log has stopped growing.
-static void fill_the_log_of_a_diverged_replica(void)
+// Node 3 loses its history, and a late sample meets that. No transfer succeeds until it is allowed.
+static void diverge(const char *first_command, uint64_t batches)
 {
     open_site((uint64_t[]){20000, 20000, 20000, 0});
-    add(0, 60);
+    MUST(say("%s", first_command));
+    add(0, batches);
     pass(5);
     sim_disk *disk = site.gateways[3].disk;
     for (size_t i = sim_disk_file_count(disk); i--;) {
@@ -302,8 +303,13 @@ static void fill_the_log_of_a_diverged_replica(void)
     engine->transfers.refuse_until = engine->history->exchange.retry_at = engine->env->now + 3600 * SK_S;
     pass(5);
     assert_true(engine->space.diverged);
+}
+
+static void fill_the_log_of_a_diverged_replica(void)
+{
+    diverge("PING", 60);
     for (int i = 0; i < 2000 && !HAS_TROUBLE(3, disk_full); i++) MUST(say("SET k %03000d", i));
-    assert_true(HAS_TROUBLE(3, disk_full) && engine->history->files.bytes < 200 * KIB);
+    assert_true(HAS_TROUBLE(3, disk_full) && engine_of(3)->history->files.bytes < 200 * KIB);
 }
 
 static void allow_transfers(void)
@@ -328,6 +334,29 @@ static void but_not_if_the_majority_needs_that_log(void **state)
     assert_true(engine_of(3)->space.diverged);
 }
 
+static void nor_if_a_space_of_its_own_does(void **state)
+{
+    diverge("SPACE CREATE own PREFIX own/ PROTOCOL primary OPTION nodes 3", 60);
+    while (sk_free_disk_bytes(engine_of(3)->all) > 700 * KIB) {
+        MUST(say("SET k %03000d", 0));
+        MUST(say("SET own/k %03000d", 0));
+    }
+    assert_true(engine_of(3)->space.diverged);
+}
+
+static void a_crdt_space_does_not_wait_for_a_history_that_cannot_fit(void **state)
+{
+    diverge("SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION memory-max 100mb", 260);
+    pass(20);
+    assert_true(engine_of(3)->space.diverged && engine_of(3)->history->cannot_fit);
+    for (int i = 0; i < 400; i++) {
+        MUST(say("SET edge/k%d %03000d", i % 50, i));
+        sim_site_run(&site, 50 * SK_MS);
+    }
+    pass(5);
+    assert_false(sk_wal_stats_of(engine_of(3)->all->wal).full);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, close_site)
 
 int main(void)
@@ -350,6 +379,8 @@ int main(void)
         TEST(a_start_deletes_an_older_snapshot),
         TEST(the_log_of_a_diverged_replica_leaves_room_for_a_peers_history),
         TEST(but_not_if_the_majority_needs_that_log),
+        TEST(nor_if_a_space_of_its_own_does),
+        TEST(a_crdt_space_does_not_wait_for_a_history_that_cannot_fit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -331,6 +331,18 @@ static bool can_others_go_on(const sk_members *members, const sk_health *health)
     return 2 * holders > voters;
 }
 
+// All spaces share the log. A primary space may stop for everybody without it. A mergeable one stops only here, which
+// is worth it if the history can come.
+static bool does_a_space_need_log(const sk_spaces *spaces, const sk_history *awaited)
+{
+    for (size_t i = 0; i < spaces->count; i++) {
+        const sk_space *space = spaces->list[i];
+        if (space->closing || space->kind->transient || space->status.remote) continue;
+        if (space->protocol->has_chosen_holders || (space->protocol->needs_no_majority && !awaited->fits)) return true;
+    }
+    return false;
+}
+
 // In every turn, since a log that catches up grows fast, and an election must not wait.
 static void keep_room_for_mending(sk_engines *engines, const sk_health *health)
 {
@@ -339,7 +351,8 @@ static void keep_room_for_mending(sk_engines *engines, const sk_health *health)
         sk_history *history = space->closing ? NULL : sk_engine_of(space)->history;
         if (!history) continue;
         bool keeps = space->diverged && !space->protocol->has_chosen_holders && space->status.leader &&
-                     !sk_space_leads(space) && can_others_go_on(space->members, health);
+                     !sk_space_leads(space) && can_others_go_on(space->members, health) &&
+                     !does_a_space_need_log(engines->spaces, history);
         bool gives_up = history->awaited && !keeps;
         history->awaited = keeps ? history_to_hold(engines, health) / 8 * 9 : 0; // files have some garbage
         if (gives_up) sk_wal_room_made(engines->wal);
