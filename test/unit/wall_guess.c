@@ -1,4 +1,5 @@
-// Which lone guesses of its peers a node goes on from, when its own clock is doubtful.
+// Which lone guesses of its peers a node goes on from, when its own clock is doubtful, and what a time to live
+// counts from when a peer's is.
 #include "node/members/wall.h"
 #include "test/support/group.h"
 
@@ -62,12 +63,49 @@ static void the_guess_of_a_doubtful_clock_outlasts_its_link(void **state)
     assert_int_equal(guessed_hours((peer_clock){.trust = SK_TRUST_DOUBTFUL, .hours = 5}, sound), 5);
 }
 
+// The site runs, and its log is an hour behind node 1's clock. One peer's clock is doubtful, and the other has no link.
+static bool ttl_counts_from_own_clock(uint64_t absent_behind_ms)
+{
+    group g;
+    group_prepare(&g, 3);
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g) == 1);
+    group_run(&g, SK_S);
+    sk_members *members = group_space(&g, 1)->members;
+    uint64_t own_ms = sk_wall_own_ms(members);
+    members->wall = (sk_own_wall){.is_back = true};
+    sk_wall_logged(members, (int64_t)(own_ms - HOUR_MS));
+    sk_wall_start(members);
+    for (size_t i = 0; i < members->peer_count; i++) members->peers[i].wall = (sk_peer_wall){0};
+
+    sk_wall_heard(members, &members->peers[0], own_ms - 5 * HOUR_MS, 0, SK_TRUST_DOUBTFUL, 0);
+    sk_wall_heard(members, &members->peers[1], own_ms - absent_behind_ms, 0, 0, 0);
+    members->peers[1].linked = false;
+    sk_wall wall = sk_wall_look(members);
+    members->peers[1].linked = true;
+    group_close(&g);
+    assert_int_equal(wall.now_ms, own_ms - HOUR_MS);
+    return wall.later_ms == own_ms;
+}
+
+static void a_log_that_lags_shortens_no_time_to_live(void **state)
+{
+    assert_true(ttl_counts_from_own_clock(0));
+}
+
+static void a_clock_that_is_outvoted_lengthens_no_time_to_live(void **state)
+{
+    assert_false(ttl_counts_from_own_clock(HOUR_MS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_clock_that_is_ahead_gains_no_say_by_losing_its_link),
         cmocka_unit_test(a_guess_that_no_sound_clock_contradicts_outlasts_its_link),
         cmocka_unit_test(the_guess_of_a_doubtful_clock_outlasts_its_link),
+        cmocka_unit_test(a_log_that_lags_shortens_no_time_to_live),
+        cmocka_unit_test(a_clock_that_is_outvoted_lengthens_no_time_to_live),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

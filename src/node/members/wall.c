@@ -257,7 +257,9 @@ static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
     if (fit && !wall->is_guess && !wall->runs_slow) return;
     wall->now_ms = wall->earliest_ms = now_ms;
     if (wall->is_guess && !own->is_back && own_ms > now_ms && own_ms <= tally.limit_ms) wall->now_ms = own_ms;
-    bool may_be_behind = wall->is_guess || (wall->are_apart && !wall->own_wrong);
+    // A peer that has more links than we have may go by the agreed clocks, and end a time to live by them.
+    bool lags = wall->agreed && !wall->true_ms && wall->sure_ms > now_ms;
+    bool may_be_behind = wall->is_guess || ((wall->are_apart || lags) && !wall->own_wrong);
     if (own_ms > wall->now_ms && is_possible(own_ms) && own->watch.trust != SK_TRUST_DOUBTFUL && may_be_behind)
         wall->later_ms = own_ms;
     wall->most_ms = wall->sure_ms = sk_min(wall->sure_ms, now_ms);
