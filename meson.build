@@ -171,7 +171,9 @@ foreach file : run_command(sources, 'src/daemon', check: true).stdout().split()
 endforeach
 daemon = static_library('daemon', daemon_parts, c_args: small_args, include_directories: include)
 daemon_dep = declare_dependency(link_with: daemon, include_directories: include, dependencies: [host_dep, client_dep, core_dep])
-skeind = executable('skeind', daemon_main, install: true, link_args: packed, include_directories: include, dependencies: [daemon_dep, host_dep, core_dep])
+# Linked whole, the core keeps the order of its folders. Parts that a node does not use then lie together, and stay out of memory.
+skeind = executable('skeind', daemon_main, install: true, link_args: packed, link_whole: small_args.length() > 0 ? core : [],
+                    include_directories: include, dependencies: [daemon_dep, host_dep, core_dep])
 cli_main = []
 cli_parts = []
 foreach file : run_command(sources, 'src/kit', 'src/import', 'src/connectors', 'src/agent', 'src/tools', 'src/cli', check: true).stdout().split()
