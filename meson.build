@@ -172,7 +172,10 @@ endforeach
 daemon = static_library('daemon', daemon_parts, c_args: small_args, include_directories: include)
 daemon_dep = declare_dependency(link_with: daemon, include_directories: include, dependencies: [host_dep, client_dep, core_dep])
 # Linked whole, the core keeps the order of its folders. Parts that a node does not use then lie together, and stay out of memory.
-skeind = executable('skeind', daemon_main, install: true, link_args: packed, link_whole: small_args.length() > 0 ? core : [],
+# Linux maps code in blocks of 64 KiB. With that alignment, each start maps the same ones.
+is_plain = small_args.length() > 0
+skeind = executable('skeind', daemon_main, install: true, link_whole: is_plain ? core : [],
+                    link_args: [packed, is_plain ? '-Wl,-z,max-page-size=65536' : []],
                     include_directories: include, dependencies: [daemon_dep, host_dep, core_dep])
 cli_main = []
 cli_parts = []
