@@ -59,7 +59,8 @@ class Base:
             if source:
                 self.compile[source.group(1)] = command
             elif program:
-                self.link[program.group(1)] = command
+                # An object can stand in for a library's own only if the library is not linked whole.
+                self.link[program.group(1)] = command.replace(" -Wl,--whole-archive", "")
         source = None
         for line in shell(["ninja", "-t", "deps"], self.build).split("\n"):
             name = line.strip()[3:]
