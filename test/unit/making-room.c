@@ -357,6 +357,31 @@ static void a_crdt_space_does_not_wait_for_a_history_that_cannot_fit(void **stat
     assert_false(sk_wal_stats_of(engine_of(3)->all->wal).full);
 }
 
+// The leader no longer has the entries that node 3 lacks, so writes wait for the transfer.
+static void the_history_still_fits_after_a_voter_has_died(void **state)
+{
+    fill_the_log_of_a_diverged_replica();
+    for (int i = 0; i < 800; i++) MUST(say("SET k %03000d", i));
+    sim_gateway_power_off(&site.gateways[2]);
+    pass(10);
+    allow_transfers();
+    pass(15);
+    MUST(say("SET k 0"));
+    expect_caught_up();
+}
+
+static void and_after_the_log_has_caught_up_during_a_voters_restart(void **state)
+{
+    fill_the_log_of_a_diverged_replica();
+    for (int i = 0; i < 100; i++) MUST(say("SET k %03000d", i));
+    sim_gateway_power_off(&site.gateways[2]);
+    pass(10);
+    MUST(say("SET k 0"));
+    sim_gateway_start(&site.gateways[2]);
+    allow_transfers();
+    expect_caught_up();
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, close_site)
 
 int main(void)
@@ -381,6 +406,8 @@ int main(void)
         TEST(but_not_if_the_majority_needs_that_log),
         TEST(nor_if_a_space_of_its_own_does),
         TEST(a_crdt_space_does_not_wait_for_a_history_that_cannot_fit),
+        TEST(the_history_still_fits_after_a_voter_has_died),
+        TEST(and_after_the_log_has_caught_up_during_a_voters_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

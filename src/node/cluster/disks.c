@@ -343,6 +343,12 @@ static bool does_a_space_need_log(const sk_spaces *spaces, const sk_history *awa
     return false;
 }
 
+// Files have some garbage. And as soon as the site needs our log, that takes all that the leader's still holds.
+static uint64_t room_for_mending(const sk_engines *engines, const sk_health *health)
+{
+    return history_to_hold(engines, health) / 8 * 9 + 2 * engines->env->config.wal.size_max;
+}
+
 // In every turn, since a log that catches up grows fast, and an election must not wait.
 static void keep_room_for_mending(sk_engines *engines, const sk_health *health)
 {
@@ -354,7 +360,7 @@ static void keep_room_for_mending(sk_engines *engines, const sk_health *health)
                      !sk_space_leads(space) && can_others_go_on(space->members, health) &&
                      !does_a_space_need_log(engines->spaces, history);
         bool gives_up = history->awaited && !keeps;
-        history->awaited = keeps ? history_to_hold(engines, health) / 8 * 9 : 0; // files have some garbage
+        history->awaited = keeps ? room_for_mending(engines, health) : 0;
         if (gives_up) sk_wal_room_made(engines->wal);
     }
 }
