@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/words.h"
 #include "kit/optional.h"
+#include "kit/terminal.h"
 #include "wire/codec.h"
 
 enum { SOURCES_MAX = 32 };
@@ -100,10 +101,21 @@ static backup_source *find_holder(sk_backup_fetcher *fetcher, sk_slice name)
     return NULL;
 }
 
+// A refused read names neither the space nor the cause. Its row of SPACE LIST has both.
+static void describe_missing(const sk_resp_value *space, char out[SK_BACKUP_LACK_SIZE])
+{
+    sk_slice name = sk_resp_field(space, "name")->text;
+    char why[SK_BACKUP_LACK_SIZE / 2];
+    sk_terminal_copy(why, sizeof why, sk_resp_field(space, "why")->text);
+    (void)snprintf(out, SK_BACKUP_LACK_SIZE, "the space %.*s, which no machine in reach serves: %s", (int)name.size,
+                   (const char *)name.data, *why ? why : "see skein status");
+}
+
 // NULL: the space is left out, or the backup has failed.
-static backup_source *choose_source(sk_backup_fetcher *fetcher, sk_slice name)
+static backup_source *choose_source(sk_backup_fetcher *fetcher, const sk_resp_value *space)
 {
     sk_server *node = fetcher->node;
+    sk_slice name = sk_resp_field(space, "name")->text;
     int code = try_space(node, name);
     if (!code || node->code) return fetcher->sources;
     char why[sizeof node->problem];
@@ -112,12 +124,15 @@ static backup_source *choose_source(sk_backup_fetcher *fetcher, sk_slice name)
     backup_source *holder = code == SK_EXIT_FAILED && !is_everywhere ? find_holder(fetcher, name) : NULL;
     if (holder) return holder;
     if (!fetcher->may_lack || is_everywhere) {
-        sk_server_fail(node, code, sk_slice_text(why));
+        char missing[SK_BACKUP_LACK_SIZE];
+        sk_buffer problem = {0};
+        describe_missing(space, missing);
+        sk_buffer_printf(&problem, "it needs %s (%s)", missing, why);
+        sk_server_fail(node, code, sk_buffer_slice(&problem));
+        sk_buffer_deinit(&problem);
         advise(node, name);
     } else if (!*fetcher->lack) {
-        (void)snprintf(fetcher->lack, sizeof fetcher->lack,
-                       "the space %.*s, which no machine in reach serves: see skein status", (int)name.size,
-                       (const char *)name.data);
+        describe_missing(space, fetcher->lack);
     }
     return NULL;
 }
@@ -134,7 +149,7 @@ static void open_sources(sk_backup_fetcher *fetcher)
     for (size_t i = 0; i < spaces.count && !fetcher->node->code; i++) {
         sk_slice name = sk_resp_field(&spaces.items[i], "name")->text;
         bool is_wanted = sk_backup_includes(fetcher->choice, name);
-        backup_source *chosen = is_wanted ? choose_source(fetcher, name) : NULL;
+        backup_source *chosen = is_wanted ? choose_source(fetcher, &spaces.items[i]) : NULL;
         if (chosen) chosen->is_used = true;
         is_split |= is_wanted && chosen != all;
         for (backup_source *other = all; other < all + SOURCES_MAX; other++) { // also those that are found later
@@ -307,6 +322,6 @@ void sk_backup_fetch(sk_backup_fetcher *fetcher, sk_backup_sink *sink, void *con
 void sk_backup_foresee(sk_backup_fetcher *fetcher)
 {
     open_sources(fetcher);
-    for_each_source(fetcher, ask_for_damage);
+    if (fetcher->may_lack) for_each_source(fetcher, ask_for_damage);
     close_sources(fetcher);
 }

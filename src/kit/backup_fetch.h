@@ -6,7 +6,7 @@
 #include "kit/server.h"
 #include "wire/backup.h"
 
-enum { SK_BACKUP_LACK_SIZE = 200 };
+enum { SK_BACKUP_LACK_SIZE = 320 };
 
 // Gets the records one at a time. It stops the backup by failing `node`.
 typedef void sk_backup_sink(sk_server *node, void *context, sk_slice record);
@@ -31,7 +31,7 @@ typedef struct sk_backup_fetcher {
 void sk_backup_fetch(sk_backup_fetcher *fetcher, sk_backup_sink *sink, void *context);
 // For a sink that takes long, to be called often: a node ends the backup of a reader that is silent for a minute.
 void sk_backup_keep_alive(sk_backup_fetcher *fetcher);
-// In place of a fetch: only sets `lack` to what a backup would lack now.
+// In place of a fetch: only sets `lack` to what a backup would lack now, or fails for a space that it may not lack.
 void sk_backup_foresee(sk_backup_fetcher *fetcher);
 
 #endif

@@ -194,12 +194,17 @@ uint64_t sk_saver_next_number(const sk_saver *saver)
     return next > saver->lineage.adopted ? next : saver->lineage.adopted;
 }
 
+bool sk_saver_may_lack(const sk_saver *saver)
+{
+    return saver->is_incremental && saver->lineage.epoch;
+}
+
 bool sk_saver_could_complete(sk_saver *saver)
 {
     sk_store *store = saver->archive.store;
     sk_server node;
     sk_server_init_node(&node, NULL, &store->connector->node, 0);
-    sk_backup_fetcher fetcher = {.node = &node, .choice = saver->choice, .may_lack = true};
+    sk_backup_fetcher fetcher = {.node = &node, .choice = saver->choice, .may_lack = sk_saver_may_lack(saver)};
     if (!sk_server_open(&node)) sk_backup_foresee(&fetcher);
     sk_server_deinit(&node);
     if (node.code) return sk_store_fail(store, true, "%s", node.problem);
@@ -269,7 +274,7 @@ static bool save_increment(sk_saver *saver, running_backup *backup, sk_backup_na
     sk_store *store = backup->store;
     backup->writer = sk_archive_writer_open(&saver->archive, &saver->scrub, &saver->newest, name);
     if (!backup->writer) return false;
-    sk_backup_fetcher fetcher = {.node = &backup->node, .choice = saver->choice, .may_lack = saver->lineage.epoch > 0};
+    sk_backup_fetcher fetcher = {.node = &backup->node, .choice = saver->choice, .may_lack = sk_saver_may_lack(saver)};
     store->on_wait = on_wait;
     store->context = &fetcher;
     if (!sk_server_open(&backup->node)) await_turn(saver, &backup->node);

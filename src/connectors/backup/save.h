@@ -38,6 +38,7 @@ bool sk_saver_list(sk_saver *saver); // lists the archives, and fails if the sit
 bool sk_saver_look(sk_saver *saver); // that, and judges the newest backup
 // Right after a look:
 uint64_t sk_saver_next_number(const sk_saver *saver);
+bool sk_saver_may_lack(const sk_saver *saver); // whether it can save a partial backup
 bool sk_saver_could_complete(sk_saver *saver); // whether a backup would lack nothing now
 bool sk_saver_save(sk_saver *saver, sk_backup_name name);
 bool sk_saver_prune(sk_saver *saver, size_t keep); // keeps so many complete backups, and as many partial ones

@@ -136,6 +136,8 @@ static int64_t go_round(sk_connector *connector)
     else sk_connector_forget_success(connector);
     if (age_s >= 0 || !job->expects) expect_next(connector, age_s >= 0 ? age_s : job->every_s);
     if (age_s < 0 || age_s >= job->every_s) {
+        // Waiting for a space costs only looks, and so does not earn the long pauses of a failed save.
+        if (!sk_saver_may_lack(saver) && !sk_saver_could_complete(saver)) return -1;
         if (!sk_connector_is_failing(connector)) report(connector, "saving");
         job->is_pruned = false;
         job->save_failed = !sk_saver_save(saver, next);
