@@ -659,6 +659,25 @@ static void an_attachment_that_its_node_cannot_apply_ends(void **state)
     expel_and_heal(s);
 }
 
+// Its disk works, so it takes messages as if it were cut off. Its attachment is the oldest once the others have new ones.
+static void an_unapplied_attachment_holds_up_no_spool(void **state)
+{
+    site *s = open_with_slow_subscriber(0);
+    sk_broker *behind = &node_of(s, 3)->broker;
+    crawl(s, 1);
+    sk_engine_of(behind->home)->backlog.halted = true;
+    for (sk_node_id id = 3; id; id--) {
+        sk_mqtt_detach(&node_of(s, id)->broker, NULL);
+        group_run(&s->g, SK_S);
+    }
+    join(s, &s->devices[SENSOR], 3, false, 0);
+    say_number(s, 0);
+    group_run(&s->g, 60 * SK_S);
+    assert_false(behind->stall.stalled);
+    expect_numbers(s, 1);
+    expel_and_heal(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -687,6 +706,7 @@ int main(void)
         cmocka_unit_test(an_expulsion_outlasts_its_loss),
         cmocka_unit_test(a_detached_node_is_expelled_though_it_awaits_an_entry),
         cmocka_unit_test(an_attachment_that_its_node_cannot_apply_ends),
+        cmocka_unit_test(an_unapplied_attachment_holds_up_no_spool),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

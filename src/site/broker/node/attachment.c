@@ -165,6 +165,7 @@ static void attach(sk_broker *broker)
     uint8_t run[SK_VARINT_SIZE_MAX];
     size_t size = (size_t)(sk_put_varint(run, run_of(identity->mark, identity->boot)) - run);
     broker->attachment.token = sk_prng_next(&broker->env->prng) | 1;
+    broker->stall.moved_at = broker->env->now;
     broker->keyspace->part_events = &broker->events.records;
     broker->keyspace->part_local = &broker->local;
     control(broker, SK_MQTT_RECORD(STEP_ATTACH, .node = identity->node, .token = broker->attachment.token,
@@ -187,6 +188,15 @@ static void withdraw(sk_broker *broker)
                       : SK_MQTT_RECORD(STEP_EXPEL, .attachment = own->given_up));
 }
 
+// A detached node whose disk works does not count as stalled. But an earlier entry may hold back the ATTACH that would
+// end `given_up`, or the node may get no nearer to its ATTACH. The leader's heartbeats wake it to notice that.
+static bool cannot_attach(const sk_broker *broker)
+{
+    const sk_mqtt_attachment *own = &broker->attachment;
+    if (own->id || !own->controlling || own->leaving) return false;
+    return !own->token || broker->env->now >= broker->stall.moved_at + expel_after(broker);
+}
+
 const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_size)
 {
     sk_mqtt_attachment *own = &broker->attachment;
@@ -199,9 +209,7 @@ const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_siz
     if (!own->id && broker->stall.stalled && !was_stalled)
         sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
     if (own->id && broker->stall.stalled) sk_mqtt_detach(broker, "this node cannot apply the log");
-    // A detached node may not notice a stall, and an earlier entry holds back the ATTACH that would end `given_up`.
-    bool cannot_attach = own->controlling && !own->token && !own->leaving;
-    if (led && (broker->stall.stalled || cannot_attach)) withdraw(broker);
+    if (led && (broker->stall.stalled || cannot_attach(broker))) withdraw(broker);
     if (broker->stopping || sk_members_is_leaving(broker->members)) leave(broker);
     else own->leaving = false;
     if (own->leaving) {

@@ -32,6 +32,7 @@ void sk_mqtt_stall_turn(sk_broker *broker, bool has_leader)
     bool follows = has_leader && !sk_space_leads(broker->home);
     bool works = broker->home->rehearsal || broker->home->partly_applied; // on a long entry, as all nodes do
     if (!follows || works || stall->applied != broker->home->applied) {
+        stall->moved_at = now;
         stall->since = 0;
         stall->stalled = false;
     }

@@ -258,6 +258,7 @@ typedef struct sk_mqtt_stall {
     uint64_t stalls;  // how often it has stalled since the start
     uint64_t applied; // the applied position at the last look
     sk_ns since;      // since when something has waited and nothing was applied; 0: not so
+    sk_ns moved_at;   // when the node last applied, followed no leader, or submitted an ATTACH
     sk_ns asked_at;   // 0: no read is under way
     sk_future read;
     sk_list answered; // holds `read` once it is resolved
