@@ -113,20 +113,38 @@ def new_site():
 def a_definition_is_not_enough():
     login = ("connector:up", "its-password")
     with new_site() as (site, ask):
-        ask("ACL", "SETUSER", login[0], "on", ">" + login[1], "topic-read=a/#")
+        ask("ACL", "SETUSER", login[0], "on", ">" + login[1], "topic-read=a/#", "topic-write=$SYS/#")
         codes = []
         for owner in "admin", "revoked", "disabled":
             if owner != "admin":
                 ask("ACL", "SETUSER", owner, "on", "topic-read=#")
-            pair = site.user(owner)
-            site.mqtt(1, owner, pair, clean=False, version=4).subscribe("private/#")
-            ask("CONNECTOR", "SET", "up", "kind", "bridge", "session", owner)
+            pair, name = site.user(owner), f"local.{owner}"
+            site.mqtt(1, name, pair, clean=False, version=4).subscribe("private/#")
+            ask("CONNECTOR", "SET", "up", "kind", "bridge", "session", name)
             if owner == "revoked":
                 site.skein("user", "revoke", owner)
             if owner == "disabled":
                 ask("ACL", "SETUSER", owner, "off")
-            codes.append(site.mqtt(1, owner, None if owner == "admin" else pair, clean=False, login=login).code)
+            codes.append(site.mqtt(1, name, None if owner == "admin" else pair, clean=False, login=login).code)
         expect(codes, [0x85] * 3)
+
+
+def takes_only_its_own_session():
+    login = ("connector:up", "its-password")
+    with new_site() as (site, ask):
+        admin = site.user("admin")
+        ask("ACL", "SETUSER", login[0], "on", ">" + login[1], "topic=#", "(+set ~bridge:up)", "topic-write=$SYS/broker/connection/far/state")
+        for name, is_own in ("panel", False), ("far", False), ("local.panel", False), ("local.skein.down", False), (SESSION, True), ("local.far", True):
+            client = site.mqtt(1, name, admin, clean=False, version=4)
+            client.subscribe("a/#")
+            client.goodbye()
+            ask("MQTT", "PUBLISH", "a/b", name, "QOS", 1)
+            ask("CONNECTOR", "SET", "up", "kind", "bridge", "session", name)
+            client = site.mqtt(1, name, clean=False, login=login)
+            expect((name, client.code), (name, 0 if is_own else 0x85))
+            if not is_own:
+                client = site.mqtt(1, name, admin, clean=False, login=login)
+            expect(client.payloads(1), [name])
 
 
 def keeps_its_local_username():
@@ -160,6 +178,7 @@ def keeps_its_local_username():
 
 def main():
     a_definition_is_not_enough()
+    takes_only_its_own_session()
     keeps_its_local_username()
     keeps_its_queue("admin", [None, "admin", None])
     keeps_its_queue("admin", ["admin"], STRICT)

@@ -3,11 +3,9 @@
 #include "acl/indirect.h"
 #include "base/alloc.h"
 #include "base/glob.h"
-#include "base/level.h"
 #include "base/words.h"
 #include "node/client/credential.h"
 #include "node/client/rights.h"
-#include "wire/connectors.h"
 
 void sk_admission_set(sk_client *client, const char *certified, const sk_admission_rules *rules)
 {
@@ -60,19 +58,10 @@ uint32_t sk_admission_certified(const sk_client *client)
     return user && user->on ? user->id : 0;
 }
 
-// A connector shows its runner's certificate only to get through TLS. Below level 6 it may still move to an older node,
-// where it would be the certificate's user, and that change of user would end its session.
-static bool is_connector(const sk_client *client, sk_slice name)
-{
-    return client->env->level >= SK_LEVEL_6 && !client->foreign_authority &&
-           sk_text_begins(name, sk_slice_text(SK_CONNECTOR_USER));
-}
-
 // A certificate overrules any other name. And many devices send one to a broker that never asked for it.
-bool sk_admission_checks_password(const sk_client *client, sk_slice name)
+bool sk_admission_checks_password(const sk_client *client, sk_slice name, bool ignores_certificate)
 {
-    bool certified =
-        !is_connector(client, name) && (certified_user(client) || (client->certified && client->anonymous));
+    bool certified = !ignores_certificate && (certified_user(client) || (client->certified && client->anonymous));
     const sk_user_table *table = &client->all->users->table;
     bool guest = client->anonymous && !sk_user_by_name(table, name);
     return name.size > 0 && !certified && !guest && table->version > 0 && sk_admission_knows(client, name);

@@ -1,6 +1,6 @@
 // Who an MQTT connection is, by the rules of the port that it came in at. At CONNECT:
 //
-//     if (sk_admission_checks_password(client, connect.user)) sk_login_begin ...; login = its user, 0 if refused
+//     if (sk_admission_checks_password(client, connect.user, false)) sk_login_begin ...; login = its user, 0 if refused
 //     else login = SK_USER_ANONYMOUS;
 //     user = sk_admission_user(client, login);          0: refuse; else sk_client_log_in
 #ifndef SK_NODE_CLIENT_ADMISSION_H
@@ -26,9 +26,10 @@ sk_slice sk_admission_fingerprint(const sk_client *client); // only if it is `ce
 // The user as whom the client could log in by a certificate of the cluster's authority, or 0.
 uint32_t sk_admission_certified(const sk_client *client);
 
-bool sk_admission_knows(const sk_client *client, sk_slice name);           // of a user or a device
-bool sk_admission_checks_password(const sk_client *client, sk_slice name); // empty: none was sent
-uint32_t sk_admission_user(sk_client *client, uint32_t login);             // notes the kind of its credential
+bool sk_admission_knows(const sk_client *client, sk_slice name); // of a user or a device
+// `name` is empty if none was sent.
+bool sk_admission_checks_password(const sk_client *client, sk_slice name, bool ignores_certificate);
+uint32_t sk_admission_user(sk_client *client, uint32_t login); // notes the kind of its credential
 // What %u stands for in the rights of the client, which has a user: nothing if it is anonymous.
 sk_slice sk_admission_name(const sk_client *client);
 

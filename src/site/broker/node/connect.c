@@ -333,8 +333,7 @@ static bool find_user(sk_mqtt_connection *connection, const sk_mqtt_connect *con
         return verdict == SK_MQTT_DECIDED;
     }
     if (!connection->login) {
-        if (!sk_admission_checks_password(client, connect->user) &&
-            !sk_mqtt_connector_checks_password(connection, connect)) {
+        if (!sk_admission_checks_password(client, connect->user, sk_mqtt_connector_uses_name(connection, connect))) {
             *user = sk_admission_user(client, SK_USER_ANONYMOUS);
             return true;
         }
