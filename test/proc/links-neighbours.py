@@ -1,8 +1,9 @@
 """What holds up one link, or one series of a link, holds up no other."""
+import contextlib
 import time
 
 from harness import RespError, check, expect, run, wait_for
-from mqtt import Brokers
+from mqtt import Brokers, Closed
 
 
 def refusals(site, commands):
@@ -101,6 +102,25 @@ def a_new_series_in_a_full_space_holds_up_no_other(site):
     expect((values("freezer"), values("new")), ([0, 1, 2], [1, 2]))
 
 
+def new_retained_topics_leave_room_for_readings(site):
+    site.create_space("yard", "crdt", "OPTION", "mqtt", "yes", "memory-max", "256kb")
+    site.call(1, "MQTT", "LINK", "yard:wind/+", "SERIES", "wind", "LABELS", "id")
+    sensor, gateway, phone = (site.connect(1, "") for _ in range(3))
+    expect(sensor.publish("yard:wind/old", 1, retain=True), 0)
+    with contextlib.suppress(Closed):
+        gateway.send(b"".join(gateway.publication(f"yard:seen/{number}", 1, 1, True) for number in range(2000)))
+        while True:
+            gateway.read()
+    reading = "2" + " " * 4000
+    expect([sensor.publish(f"yard:wind/{name}", reading, retain=True) for name in ("old", "new")], [0, 0x97])
+    for name in "old", "new":
+        wait_for("the reading is stored", lambda key=f"wind{{id={name}}}": float(site.call(1, "TS.GET", key)[1]) == 2, 60)
+    phone.subscribe("yard:wind/+")
+    expect(phone.payloads(1), [reading])
+    phone.quiet()
+    expect(sensor.publish("yard:seen/0", "", retain=True), 0)
+
+
 def main():
     with Brokers(1, ("--space-memory-max", "1mb")) as site:
         site.wait_all_serve()
@@ -113,6 +133,7 @@ def main():
         site.create_space("edge", "crdt", "OPTION", "mqtt", "yes")
         stuck_rows_at_their_quota_refuse_no_other_sensor(site)
         a_new_series_in_a_full_space_holds_up_no_other(site)
+        new_retained_topics_leave_room_for_readings(site)
 
 
 run(main)

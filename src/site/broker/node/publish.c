@@ -221,8 +221,7 @@ static bool refuse(sk_mqtt_connection *connection, const sk_mqtt_publish *publis
     return true;
 }
 
-#define NO_ROOM_TO_RETAIN \
-    "retained messages take a quarter of the default space's memory-max, or it has its share of that"
+#define NO_ROOM_TO_RETAIN "retained messages take a quarter of their space's memory-max, or it has its share of that"
 
 static void count_unretained(sk_broker *broker, const sk_mqtt_message *message)
 {
@@ -283,13 +282,25 @@ static bool publish_merged(sk_mqtt_connection *connection, const sk_mqtt_publish
                            sk_mqtt_message *message)
 {
     if (connection->retaining && !message->retain) return false; // it would overtake them
+    sk_broker *broker = connection->broker;
+    enum sk_mqtt_room room = message->retain ? sk_mqtt_room_to_retain_in(broker, space, message) : SK_MQTT_ROOM;
+    if (connection->retaining && room != SK_MQTT_ROOM) return false;
+    bool unretained = room == SK_MQTT_NO_ROOM;
+    if (unretained && !goes_on_unretained(broker, message)) {
+        if (connection->last_write) return false; // its earlier messages are answered first
+        (void)refuse_part(connection, message, true);
+        sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, NULL); // as by a full space, so that it sends this again
+        return true;
+    }
+    message->retain &= !unretained;
     enum sk_link_outcome obstacle = sk_mqtt_links_admit(connection, message, SK_MQTT_WAY_MERGED);
     if (sk_link_is_obstacle(obstacle)) return refuse_linked(connection, publish, obstacle);
-    connection->broker->counts.received++;
-    connection->broker->counts.payload_received += message->payload.size;
-    sk_mqtt_reason reason = obstacle == SK_LINK_REFUSED ? refuse_part(connection, message, false) : SK_MQTT_SUCCESS;
+    broker->counts.received++;
+    broker->counts.payload_received += message->payload.size;
+    sk_mqtt_reason reason =
+        unretained || obstacle == SK_LINK_REFUSED ? refuse_part(connection, message, unretained) : SK_MQTT_SUCCESS;
     if (publish->qos == 2 && !reason) sk_mqtt_unreleased_add(connection, publish->id);
-    sk_mqtt_merged_publish(connection->broker, (sk_mqtt_write_spec){.from = connection, .space = space}, *message);
+    sk_mqtt_merged_publish(broker, (sk_mqtt_write_spec){.from = connection, .space = space}, *message);
     return answer(connection, publish, reason);
 }
 
