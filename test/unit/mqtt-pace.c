@@ -678,6 +678,19 @@ static void an_unapplied_attachment_holds_up_no_spool(void **state)
     expel_and_heal(s);
 }
 
+static void start_3_alone(site *s, int wall_error_ms)
+{
+    sk_engine_of(group_space(&s->g, 3))->snapshot_wanted = true; // so that it still knows what was logged
+    group_run(&s->g, 3 * SK_S);
+    group_stop(&s->g, 3);
+    group_run(&s->g, 60 * SK_S);
+    s->g.nodes[3].wall_error_ms = wall_error_ms;
+    group_start(&s->g, 3);
+    for (sk_node_id id = 1; id < 3; id++) group_unlink(&s->g, id, 3);
+    group_run(&s->g, 5 * SK_S);
+    join(s, &s->devices[SENSOR], 3, false, 0);
+}
+
 // Node 3 starts alone with an old date. The log gets its messages with their true times, but the space keeps the old ones.
 static void a_clean_session_ends_on_the_last_message_of_a_lone_start(void **state)
 {
@@ -688,21 +701,42 @@ static void a_clean_session_ends_on_the_last_message_of_a_lone_start(void **stat
     valve->hear = hear_state;
     subscribe(s, valve, "edge/valve", 0, 0);
     group_run(&s->g, SK_S);
-    sk_engine_of(group_space(&s->g, 3))->snapshot_wanted = true; // so that it still knows of that message
-    group_run(&s->g, 3 * SK_S);
-    group_stop(&s->g, 3);
-    group_run(&s->g, 60 * SK_S);
-    s->g.nodes[3].wall_error_ms = -3600 * 1000;
-    group_start(&s->g, 3);
-    for (sk_node_id id = 1; id < 3; id++) group_unlink(&s->g, id, 3);
-    group_run(&s->g, 5 * SK_S);
-    join(s, &s->devices[SENSOR], 3, false, 0);
+    start_3_alone(s, -3600 * 1000);
     say(s, &s->devices[SENSOR], "edge/valve", "b", true);
     say(s, &s->devices[SENSOR], "edge/valve", "c", true);
     heal(s);
     crawl(s, 20);
     serve(s, valve);
     assert_non_null(strstr(call(s, "MQTT GET edge/valve"), "\nc\r"));
+    assert_int_equal(valve->messages, 'c');
+    close_site(s);
+}
+
+static enum post keep_edge_from_2(group *g, const letter *l)
+{
+    bool is_edge = l->frame.kind == SK_FRAME_PROTOCOL && l->frame.space != SK_SPACE_DEFAULT;
+    return l->to == 2 && is_edge ? POST_LOSE : POST_DELIVER;
+}
+
+static void a_lagging_replica_brings_back_no_message_of_an_earlier_lone_start(void **state)
+{
+    site *s = open_with_edge();
+    device *valve = &s->devices[OTHER];
+    join(s, valve, 2, false, 0);
+    valve->hear = hear_state;
+    subscribe(s, valve, "edge/valve", 0, 0);
+    start_3_alone(s, 0);
+    say(s, &s->devices[SENSOR], "edge/valve", "a", true);
+    heal(s);
+    crawl(s, 20);
+    call(s, "MQTT PUBLISH edge/valve b RETAIN");
+    crawl(s, 2);
+    start_3_alone(s, 0);
+    say(s, &s->devices[SENSOR], "edge/valve", "c", true);
+    heal(s);
+    s->g.post = keep_edge_from_2;
+    crawl(s, 20);
+    serve(s, valve);
     assert_int_equal(valve->messages, 'c');
     close_site(s);
 }
@@ -737,6 +771,7 @@ int main(void)
         cmocka_unit_test(an_attachment_that_its_node_cannot_apply_ends),
         cmocka_unit_test(an_unapplied_attachment_holds_up_no_spool),
         cmocka_unit_test(a_clean_session_ends_on_the_last_message_of_a_lone_start),
+        cmocka_unit_test(a_lagging_replica_brings_back_no_message_of_an_earlier_lone_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -175,14 +175,14 @@ static void on_message(sk_broker *broker, const sk_mqtt_record *event)
 
 // Subscribers without a queue may have had a later message from the space already, and must end on that one.
 // But this node's replica may also lack the message as yet. Times alone do not tell, since only the log gets the true
-// ones of a lone start. Messages of one such start have heard equally much of the log.
+// ones of a lone start. A message whose node had heard of the removed one is at least later than that.
 static void on_replaced(sk_broker *broker, const sk_mqtt_record *event)
 {
     sk_mqtt_message message, shown;
     sk_value row;
     if (!broker->attachment.id || !sk_mqtt_message_read(event->bytes, &message)) return;
     if (sk_tree_get(&broker->local.merged, message.topic, &row) && sk_mqtt_message_read(row.bytes, &shown) &&
-        shown.arrived_ms && (shown.arrived_ms >= message.arrived_ms || shown.heard == message.heard))
+        shown.arrived_ms && (shown.arrived_ms >= message.arrived_ms || shown.heard >= event->sequence))
         message = shown;
     sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
 }

@@ -367,6 +367,7 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_
     if (wanted) sk_mqtt_spool_add(broker, spec, sk_buffer_slice(&bytes));
     else if (message.qos) sk_mqtt_unrouted_add(broker, spec, sk_buffer_slice(&bytes));
     if (message.retain) {
+        sent.heard = broker->totals.sequence; // no link follows this copy, but on_replaced goes by it
         if (from) sk_mqtt_last_word_note(from, &sent);
         retain(broker, spec, sent);
     } else {

@@ -300,17 +300,23 @@ void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool sent_di
     publish(change, bytes, sent_directly, LOGGED, SK_ARRIVAL_UNTOLD);
 }
 
+static bool find_replaced(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard,
+                          sk_mqtt_retained *out)
+{
+    return message->retain && sk_mqtt_retained_get(keyspace, NULL, message->topic, out) && out->stamp.sequence <= heard;
+}
+
 bool sk_mqtt_merged_replaces(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard)
 {
-    sk_mqtt_retained old;
-    return message->retain && sk_mqtt_retained_get(keyspace, NULL, message->topic, &old) && old.stamp.sequence <= heard;
+    return find_replaced(keyspace, message, heard, &(sk_mqtt_retained){0});
 }
 
 static void replace_retained(sk_mqtt_change *change, const sk_mqtt_message *message, sk_slice bytes, uint64_t heard)
 {
-    if (!sk_mqtt_merged_replaces(change->keyspace, message, heard)) return;
+    sk_mqtt_retained old;
+    if (!find_replaced(change->keyspace, message, heard, &old)) return;
     sk_mqtt_retained_remove(change, message->topic);
-    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_REPLACED, .bytes = bytes));
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_REPLACED, .sequence = old.stamp.sequence, .bytes = bytes));
 }
 
 static void publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard, enum publishing way, uint8_t basis)

@@ -98,7 +98,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_EVENT_ADDED,          // generation        flags      id       filter     the flags are its options
     SK_MQTT_EVENT_MOVED_AHEAD,    // as MOVED, but only the extension has got it
     SK_MQTT_EVENT_MOVED_BEHIND,   // as MOVED, but only subscribers have got it
-    SK_MQTT_EVENT_REPLACED,       //                                       message    it has removed a retained one
+    SK_MQTT_EVENT_REPLACED,       //                   sequence            message    it has removed the one retained then
 };
 // clang-format on
 
