@@ -189,13 +189,15 @@ static void inherit_run(const sk_broker *broker, forwarder *one)
         one->sent_to = row.sequence;
 }
 
-// A mergeable space knows a repeat by its time and value. The equal readings of a burst may share both, so only a row
+// A mergeable space knows a repeat by its time and value. Another writer's sample may have both, so only a row
 // that may have been sent is repeatable. Its time is called sure, so that every leader puts it in the same place.
-static sk_batch_timing single_timing(const forwarder *one, const sk_space *space, uint64_t sequence)
+static void time_singly(const forwarder *one, const sk_space *space, sk_mqtt_waiting *row)
 {
     bool is_sure = space && space->machine->mergeable && space->env->level >= SK_LEVEL_6;
-    return (sk_batch_timing){
-        .step_ms = 1, .repeatable = sequence <= one->sent_to, .basis = is_sure ? SK_ARRIVAL_SURE : SK_ARRIVAL_UNTOLD};
+    row->write.time_ms += row->distinct.lead_ms;
+    row->write.timing = (sk_batch_timing){.step_ms = 1,
+                                          .repeatable = row->sequence <= one->sent_to && !row->distinct.is_shared,
+                                          .basis = is_sure ? SK_ARRIVAL_SURE : SK_ARRIVAL_UNTOLD};
 }
 
 static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
@@ -210,7 +212,7 @@ static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
     enum sk_link_outcome outcome = SK_LINK_WRITTEN;
     do {
         row.write.prefix_size = prefix_size;
-        if (one->singly) row.write.timing = single_timing(one, space, row.sequence);
+        if (one->singly) time_singly(one, space, &row);
         row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
         sk_link_write write = with_true_time(broker, row.write);
         sk_link_write_make(&write, command);

@@ -53,7 +53,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_LINK = 'L',         // link                 MAXLEN, RETENTION     its route's name; readings.h
     SK_MQTT_ROW_WAITING = 'Q',      // queue, sequence      the link's MAXLEN     waiting.h
     SK_MQTT_ROW_STUCK = 'J',        // queue                its last stuck row    waiting.h; level 6
-    SK_MQTT_ROW_LAST_TIME = 'T',    // queue[, 1: spooled]  the time of its last reading
+    SK_MQTT_ROW_LAST_TIME = 'T',    // queue                its last time         distinct_time.h
     SK_MQTT_ROW_RIGHTS = 'X',       // see readers.h
     SK_MQTT_ROW_MOVED = 'V',        // node                                       ranges of numbers: moved.h
     SK_MQTT_ROW_AHEAD = 'E',        // run, last number     the first number      ahead.h; level 6

@@ -25,6 +25,9 @@ static uint32_t queue_for(sk_mqtt_route_name link, bool admitted)
 
 // ---- Rows ----
 
+// A row's flags are a bit for `admitted`, a byte for the basis, and then its distinct time.
+enum { SHARED_SHIFT = 9, LEAD_SHIFT };
+
 static void read_row(uint64_t queue, uint64_t sequence, const sk_value *row, sk_mqtt_waiting *out)
 {
     sk_reader reader = sk_reader_make(row->bytes);
@@ -34,6 +37,7 @@ static void read_row(uint64_t queue, uint64_t sequence, const sk_value *row, sk_
     uint64_t flags = sk_read_varint(&reader);
     out->admitted = flags & 1;
     out->write.timing.basis = (uint8_t)(flags >> 1);
+    out->distinct = (sk_distinct_time){(uint32_t)(flags >> LEAD_SHIFT), flags >> SHARED_SHIFT & 1};
     out->write.link = sk_mqtt_route_parse(sk_read_sized(&reader));
     out->write.topic = sk_read_sized(&reader);
     out->write.payload = sk_read_bytes(&reader, sk_reader_left(&reader));
@@ -77,25 +81,26 @@ static bool first_not_stuck(const sk_keyspace *keyspace, uint32_t queue, sk_mqtt
     return sk_mqtt_waiting_after(keyspace, queue, stuck_to(keyspace, queue), out);
 }
 
-// A mergeable space knows a repeat only by its time and value, so readings for other spaces get distinct times here.
-// Spooled ones are counted apart. Behind the live ones they would pass, or meet, what their origin has written since.
-static uint64_t distinct_time(sk_mqtt_change *change, uint32_t queue, uint64_t time_ms, bool is_apart)
+// Below level 6, readings for other spaces get distinct times by their queue. Later ones only keep behind those.
+static uint64_t time_in_queue(sk_mqtt_change *change, uint32_t queue, uint64_t time_ms)
 {
-    const sk_mqtt_key *key = is_apart ? SK_MQTT_KEY2(LAST_TIME, queue, 1) : SK_MQTT_KEY1(LAST_TIME, queue);
+    const sk_mqtt_key *key = SK_MQTT_KEY1(LAST_TIME, queue);
     sk_value last;
     if (sk_mqtt_get(change->keyspace, key, &last) && last.meta >= time_ms &&
         last.meta - time_ms < SK_FREE_TIME_NEAR_MS / 2)
         time_ms = last.meta + 1;
-    sk_mqtt_put(change, key, (sk_slice){0}, time_ms);
+    if (change->totals.level < SK_LEVEL_6) sk_mqtt_put(change, key, (sk_slice){0}, time_ms);
     return time_ms;
 }
 
-static void add_row(sk_mqtt_change *change, uint32_t queue, const sk_link_write *write, bool admitted)
+static void add_row(sk_mqtt_change *change, uint32_t queue, const sk_link_write *write, bool admitted,
+                    sk_distinct_time distinct)
 {
+    uint64_t flags = (uint64_t)distinct.lead_ms << LEAD_SHIFT | (uint64_t)distinct.is_shared << SHARED_SHIFT;
     sk_buffer *value = &change->value;
     sk_buffer_clear(value);
     sk_write_varint(value, write->time_ms);
-    sk_write_varint(value, (uint64_t)write->timing.basis << 1 | admitted);
+    sk_write_varint(value, flags | (uint64_t)write->timing.basis << 1 | admitted);
     sk_write_sized(value, sk_mqtt_route_spell(&change->key, &write->link));
     sk_write_sized(value, write->topic);
     sk_buffer_append_slice(value, write->payload);
@@ -253,9 +258,12 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
                      (sk_link_news){SK_LINK_FAILED, write.topic, sk_slice_text("too many messages wait for links")});
         return;
     }
-    if (write.link.kind == SK_MQTT_ROUTE_FOREIGN_SERIES)
-        write.time_ms = distinct_time(change, queue, write.time_ms, is_spooled && write.level >= SK_LEVEL_6);
-    add_row(change, queue, &write, message->admitted);
+    sk_distinct_time distinct = {0};
+    if (write.link.kind == SK_MQTT_ROUTE_FOREIGN_SERIES) {
+        write.time_ms = time_in_queue(change, queue, write.time_ms);
+        if (write.level >= SK_LEVEL_6) distinct = sk_mqtt_distinct_time(change, &write, is_spooled);
+    }
+    add_row(change, queue, &write, message->admitted, distinct);
     if (is_stuck) mark_stuck(change, queue, change->totals.sequence);
 }
 

@@ -12,7 +12,7 @@
 // has gone, none counts as stuck, so all are tried once more, in order and before any new message.
 //
 //     STUCK     queue -> the sequence of its last stuck row; all rows before that are stuck too
-//     WAITING   queue, sequence -> varints: time, admitted; sized: the link's row, the topic; the payload
+//     WAITING   queue, sequence -> varints: time, flags; sized: the link's row, the topic; the payload
 //
 // The rows' quota is a quarter of memory-max. From three quarters of it on, a queue that has more than a small share
 // refuses those who can be told so (sk_mqtt_waiting_refuses); the rest is for the other queues, and for spools. What has
@@ -20,7 +20,7 @@
 #ifndef SK_SITE_BROKER_STATE_WAITING_H
 #define SK_SITE_BROKER_STATE_WAITING_H
 
-#include "site/broker/state/link_write.h"
+#include "site/broker/state/distinct_time.h"
 
 #define SK_MQTT_QUEUE_FOREIGN ((uint32_t)1 << 31) // set in the queues for other spaces
 
@@ -30,6 +30,7 @@ typedef struct sk_mqtt_waiting {
     uint32_t queue;
     uint64_t sequence;
     bool admitted;
+    sk_distinct_time distinct;
     sk_link_write write; // borrows from the table
 } sk_mqtt_waiting;
 

@@ -249,6 +249,18 @@ void sk_merge_ts_madd(sk_command_call *call)
 
 static void follow_link(adder *all, sk_slice key, const sk_batch_head *head);
 
+// The leader, whose times are sure, sends a message until all of it is stored. Each try could double a part that fits.
+static bool must_wait_whole(sk_command_call *call)
+{
+    sk_batch first;
+    if (!sk_batch_open_head(&first, call->argv[2]) || first.head.timing.basis != SK_ARRIVAL_SURE) return false;
+    for (size_t i = 1; i < call->argc; i += 2) {
+        enum sk_shown shown = sk_merge_find(call, call->argv[i], &(sk_value){0});
+        if (shown != SK_SHOWN_SERIES && shown != SK_SHOWN_NOTHING) return true;
+    }
+    return false;
+}
+
 void sk_merge_ts_ingest(sk_command_call *call)
 {
     adder all = {.call = call};
@@ -256,6 +268,10 @@ void sk_merge_ts_ingest(sk_command_call *call)
     sk_free_times times = {0};
     sk_series_options options = {0};
     if (!sk_call_has_batches(call)) return;
+    if (must_wait_whole(call)) {
+        sk_reply_error(&call->reply, SK_ERR_WRONGTYPE);
+        return;
+    }
     for (size_t i = 1; i < call->argc; i += 2) {
         sk_batch batch;
         sk_batch_open(&batch, call->argv[i + 1]);
