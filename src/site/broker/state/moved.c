@@ -108,6 +108,16 @@ static bool catch_up(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_
     return true;
 }
 
+static void tell_moved(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqtt_message message)
+{
+    const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
+    if (!extension || change->totals.level < SK_LEVEL_6) return;
+    if (step->kind == SK_MQTT_STEP_LONE) message.arrived_ms = 0;
+    if (step->kind != SK_MQTT_STEP_RESTATE) message.heard = step->heard;
+    if (message.heard > change->totals.sequence) message.heard = 0; // it is no sequence of this log
+    extension->moved(change, &message);
+}
+
 void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
 {
     bool at_level_4 = change->totals.level >= SK_LEVEL_4, is_behind = false;
@@ -132,6 +142,7 @@ void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mq
         sk_mqtt_tell(change, &(sk_mqtt_record){is_behind ? SK_MQTT_EVENT_MOVED_BEHIND : SK_MQTT_EVENT_MOVED,
                                                .attachment = attachment, .sequence = change->totals.sequence,
                                                .name = origin.will, .bytes = step->bytes});
+    tell_moved(change, step, message);
 }
 
 bool sk_mqtt_links_have_had(const sk_keyspace *keyspace, const sk_mqtt_origin *origin, uint64_t number)

@@ -84,11 +84,22 @@ static void set_feeds(sk_mqtt_change *change, sk_slice id, sk_slice key, bool ad
     sk_buffer_deinit(&name);
 }
 
+// See late_commands.h. The topic may be borrowed from the table.
+static void forget_stop(sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice topic)
+{
+    sk_buffer name = {0};
+    const sk_device_key *stop = SK_DEVICE_IN(STOP, topic, feed_name(&name, id, key));
+    if (sk_device_row_get(keyspace, stop, &(sk_value){0})) sk_device_row_remove(keyspace, stop);
+    sk_buffer_deinit(&name);
+}
+
 void sk_entity_save(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice items)
 {
     sk_entity old;
     sk_entity_get(change->keyspace, id, key, &old);
     if (sk_slice_equal(old.items, items)) return;
+    if (!sk_slice_equal(old.fields[SK_ENTITY_COMMAND], sk_entity_read(items).fields[SK_ENTITY_COMMAND]))
+        forget_stop(change->keyspace, id, key, old.fields[SK_ENTITY_COMMAND]);
     sk_outputs_wake(change, id);
     set_feeds(change, id, key, false);
     if (items.size) sk_device_row_put(change->keyspace, SK_DEVICE_IN(ENTITY, id, key), items, 0);

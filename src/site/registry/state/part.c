@@ -10,6 +10,7 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/greeting.h"
+#include "site/registry/state/late_commands.h"
 #include "site/registry/state/orders.h"
 #include "site/registry/state/output_commands.h"
 #include "site/registry/state/outputs.h"
@@ -278,7 +279,8 @@ static const sk_mqtt_extension extension = {is_reserved,
                                             sk_entities_have_topics,
                                             sk_devices_report,
                                             sk_greeting_for,
-                                            sk_availability_note_spared_will};
+                                            sk_availability_note_spared_will,
+                                            sk_late_commands_follow};
 
 static const char *const deleting[] = {"device|del", NULL};
 

@@ -8,7 +8,7 @@
 //   silence.h       how long a sleeping device has been waited for
 //   twin.h          desired and reported state
 //   orders.h        what becomes of desired set-points; order_rows.h stores that
-//   switches.h      orders that go to a command topic
+//   switches.h      orders that go to a command topic; late_commands.h keeps older ones from undoing a stop
 //   outputs.h       the wanted state of a switch that rules work
 //   restored.h      what waits after a restore
 //   find.h          searching the index; filter.h has the other conditions, and query.h reads them
@@ -69,6 +69,7 @@ enum sk_device_row {
     SK_DEVICE_ROW_TROUBLED = 'z',     // trouble    id/key
     SK_DEVICE_ROW_REPORTER = 'q',     // series     id/key    a mark of its value, or 0 if any sample is news
     SK_DEVICE_ROW_SERVICE = 'v',      //            id        the time when it was last disabled or enabled
+    SK_DEVICE_ROW_STOP = 't',         // topic      id/key    its sequence      see late_commands.c
 };
 // clang-format on
 

@@ -1,0 +1,175 @@
+// A panel's command waits in the spool of node 3, and a stop of the site passes it.
+#include "base/level.h"
+#include "test/support/mqtt_site.h"
+
+#define SWITCH "DEVICE ENTITY heater switch TYPE state COMMAND edge/heater "
+#define OFF    "DEVICE DESIRE heater '{\"switch\":\"off\"}'"
+
+static site *s;
+static device *heater, *panel;
+static char heard[64];
+
+static void order(const char *line)
+{
+    connection owner = {0};
+    group_connect(&s->g, 1, &owner);
+    const char *reply = group_ask(&s->g, 1, &owner, line);
+    if (reply[0] == '-') fail_msg("%s: %s", line, reply);
+    group_disconnect(&s->g, 1, &owner);
+}
+
+static void pass_seconds(int seconds)
+{
+    int64_t end_ms = group_wall_ms(&s->g) + (int64_t)seconds * 1000;
+    while (group_wall_ms(&s->g) < end_ms) step(s);
+}
+
+static void hear(device *self, const sk_mqtt_publish *message)
+{
+    size_t size = strlen(heard);
+    snprintf(heard + size, sizeof heard - size, "%.*s ", (int)message->payload.size, message->payload.data);
+}
+
+static void say(device *who, const char *payload)
+{
+    uint32_t before = who->pubacks;
+    publish(who, (sk_mqtt_publish){sk_slice_text("edge/heater"), sk_slice_text(payload), .qos = 1});
+    UNTIL(s, who->pubacks > before);
+}
+
+static enum post cut_off_3(group *g, const letter *l)
+{
+    return l->from == 3 || l->to == 3 ? POST_LOSE : POST_DELIVER;
+}
+
+static void begin_at(uint16_t level)
+{
+    s = open_site_at(8, level);
+    heater = &s->devices[0];
+    panel = &s->devices[1];
+    *heard = 0;
+    order("SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
+    order("DEVICE ADD heater");
+    order(SWITCH "SEND on ON SEND off OFF");
+    join(s, heater, 1, true, 0);
+    subscribe(s, heater, "edge/heater", 1, 0);
+    heater->hear = hear;
+    pass_seconds(1);
+    s->g.post = cut_off_3;
+    pass_seconds(6);
+    join(s, panel, 3, false, 0);
+    say(panel, "ON");
+}
+
+static void heal(void)
+{
+    pass_seconds(1);
+    s->g.post = NULL;
+    UNTIL(s, !node_of(s, 3)->broker.spool.messages.count);
+    pass_seconds(1);
+}
+
+static void end_with(const char *expected)
+{
+    heal();
+    assert_string_equal(heard, expected);
+    close_site(s);
+}
+
+static void a_cut_out_has_the_last_word(void **state)
+{
+    begin_at(0);
+    order("TS.CREATE casing LABELS __name__ casing");
+    order("RULE CREATE hot WHEN 'casing > 50' SEVERITY critical DESIRE heater '{\"switch\":\"off\"}' {} SWITCHONLY");
+    order("TS.ADD casing * 95");
+    UNTIL(s, *heard);
+    end_with("OFF ON OFF ");
+}
+
+static void a_persons_stop_waits_as_long_as_the_command(void **state)
+{
+    begin_at(0);
+    order(OFF);
+    pass_seconds(1);
+    drop(s, heater);
+    heal();
+    pass_seconds(70);
+    join(s, heater, 1, true, 0);
+    end_with("OFF ON OFF ");
+}
+
+static void a_later_start_in_the_cut_stands(void **state)
+{
+    begin_at(0);
+    order(OFF);
+    pass_seconds(6);
+    say(panel, "ON");
+    end_with("OFF ON OFF ON ");
+}
+
+static void a_later_start_at_another_node_stands(void **state)
+{
+    begin_at(0);
+    order(OFF);
+    join(s, &s->devices[2], 1, false, 0);
+    say(&s->devices[2], "ON");
+    end_with("OFF ON ON ");
+}
+
+static void a_clock_that_is_ahead_makes_no_command_newer(void **state)
+{
+    begin_at(0);
+    s->g.nodes[3].wall_error_ms = 3600000;
+    pass_seconds(2);
+    say(panel, "1");
+    order(OFF);
+    end_with("OFF ON OFF 1 OFF ");
+}
+
+static void a_start_ends_the_stop_and_is_not_repeated(void **state)
+{
+    begin_at(0);
+    say(panel, "OFF");
+    order(OFF);
+    order("DEVICE DESIRE heater '{\"switch\":\"on\"}'");
+    end_with("OFF ON ON OFF ");
+}
+
+static void a_toggle_is_not_repeated(void **state)
+{
+    begin_at(0);
+    order(SWITCH "SEND on PUSH SEND off PUSH");
+    order(OFF);
+    end_with("PUSH ON ");
+}
+
+static void a_stop_goes_with_its_topic(void **state)
+{
+    begin_at(0);
+    order(OFF);
+    order("DEVICE ENTITY heater switch TYPE state COMMAND edge/other SEND on ON SEND off OFF");
+    end_with("OFF ON ");
+}
+
+static void level_5_repeats_nothing(void **state)
+{
+    begin_at(SK_LEVEL_5);
+    order(OFF);
+    end_with("OFF ON ");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_cut_out_has_the_last_word),
+        cmocka_unit_test(a_persons_stop_waits_as_long_as_the_command),
+        cmocka_unit_test(a_later_start_in_the_cut_stands),
+        cmocka_unit_test(a_later_start_at_another_node_stands),
+        cmocka_unit_test(a_clock_that_is_ahead_makes_no_command_newer),
+        cmocka_unit_test(a_start_ends_the_stop_and_is_not_repeated),
+        cmocka_unit_test(a_toggle_is_not_repeated),
+        cmocka_unit_test(a_stop_goes_with_its_topic),
+        cmocka_unit_test(level_5_repeats_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
