@@ -105,7 +105,7 @@ def a_new_series_in_a_full_space_holds_up_no_other(site):
 def new_retained_topics_leave_room_for_readings(site):
     site.create_space("yard", "crdt", "OPTION", "mqtt", "yes", "memory-max", "256kb")
     site.call(1, "MQTT", "LINK", "yard:wind/+", "SERIES", "wind", "LABELS", "id")
-    sensor, gateway, phone = (site.connect(1, "") for _ in range(3))
+    sensor, gateway, phone = (site.connect(1, "", version=version) for version in (5, 4, 5))
     expect(sensor.publish("yard:wind/old", 1, retain=True), 0)
     with contextlib.suppress(Closed):
         gateway.send(b"".join(gateway.publication(f"yard:seen/{number}", 1, 1, True) for number in range(2000)))
@@ -118,7 +118,16 @@ def new_retained_topics_leave_room_for_readings(site):
     phone.subscribe("yard:wind/+")
     expect(phone.payloads(1), [reading])
     phone.quiet()
+    phone.subscribe("yard:status")
+    expect([sensor.publish(topic, reading, retain=True) for topic in ("yard:status", "yard:wind/old")], [0x97, 0])
+    expect(phone.receive().topic, "yard:status")
     expect(sensor.publish("yard:seen/0", "", retain=True), 0)
+
+
+def retained_topics_of_another_space_do_not_count(site):
+    site.create_space("shed", "crdt", "OPTION", "mqtt", "yes", "memory-max", "256kb")
+    site.call(1, "SET", "shed:plan", "x" * 230 * 1024)
+    expect(site.connect(1, "", version=4).publish("shed:status", "online", retain=True), 0)
 
 
 def main():
@@ -134,6 +143,7 @@ def main():
         stuck_rows_at_their_quota_refuse_no_other_sensor(site)
         a_new_series_in_a_full_space_holds_up_no_other(site)
         new_retained_topics_leave_room_for_readings(site)
+        retained_topics_of_another_space_do_not_count(site)
 
 
 run(main)

@@ -286,7 +286,10 @@ static bool publish_merged(sk_mqtt_connection *connection, const sk_mqtt_publish
     enum sk_mqtt_room room = message->retain ? sk_mqtt_room_to_retain_in(broker, space, message) : SK_MQTT_ROOM;
     if (connection->retaining && room != SK_MQTT_ROOM) return false;
     bool unretained = room == SK_MQTT_NO_ROOM;
-    if (unretained && !goes_on_unretained(broker, message)) {
+    // The room may never come, and a device that is closed for its status gets none of its readings through.
+    enum { STATUS_BYTES_MAX = 4096 };
+    bool is_told = connection->version == SK_MQTT_5 && message->payload.size <= STATUS_BYTES_MAX;
+    if (unretained && !is_told && !goes_on_unretained(broker, message)) {
         if (connection->last_write) return false; // its earlier messages are answered first
         (void)refuse_part(connection, message, true);
         sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, NULL); // as by a full space, so that it sends this again
