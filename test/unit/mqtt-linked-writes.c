@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <cmocka.h>
 #include "base/level.h"
 #include "base/list.h"
@@ -245,6 +246,42 @@ static void a_stuck_row_fails_the_link_as_it_is_now(void **state)
     close_space(&one);
 }
 
+static void above_the_quota_only_a_wrong_type_loses_rows(void **state)
+{
+    enum { COUNT = 200 };
+    static char payload[1000], filler[1024 * 1024];
+    memset(filler, 'f', sizeof filler - 1);
+    for (int variant = 0; variant < 16; variant++) {
+        bool is_new = variant & 1, is_stream = variant & 2, is_wrong = variant & 4, is_full = variant & 8;
+        if (!is_wrong && !is_full) continue;
+        space one;
+        sk_keyspace *keyspace = open_with_obstacle(&one, is_new ? SK_LEVEL_6 : SK_LEVEL_5);
+        const char *key = is_stream ? "s" : "air{id=bad}";
+        assert_int_not_equal(*mqtt(&one, 6, (const char *[]){"link", "t", "stream", "s", "maxlen", "999"}), '-');
+        call(&one, "set", "s", "a string");
+        publish(&one, is_stream ? "air/bad" : "t", "1"); // a small backlog is not to blame
+        for (int i = 1; i <= COUNT; i++) {
+            snprintf(payload, sizeof payload, "%-999d", i);
+            publish(&one, is_stream ? "t" : "air/bad", payload);
+        }
+        if (is_full) call(&one, "set", "filler", filler);
+        keyspace->limits.memory_max = sizeof filler;
+        if (!is_wrong) call(&one, "del", key, NULL);
+        keyspace->limits.memory_max /= 2; // the rows now exceed their quota
+        come_to_rest(keyspace);
+        sk_mqtt_totals totals = sk_mqtt_totals_of(keyspace);
+        uint64_t kept = sk_mqtt_count(keyspace, SK_MQTT_KEY(WAITING)) - 1;
+        assert_int_equal(sk_mqtt_waiting_is_full(keyspace, &totals), !(is_new && is_wrong));
+        assert_in_range(kept, is_new && is_wrong ? COUNT / 2 : COUNT, COUNT);
+        call(&one, "del", "s", "air{id=bad}");
+        keyspace->limits.memory_max = 0;
+        come_to_rest(keyspace);
+        expect_series(keyspace, "air{id=bad}", is_stream ? 1 : kept, is_stream ? 1 : COUNT);
+        assert_int_equal(strtoul(call(&one, "xlen", "s", NULL) + 1, NULL, 10), is_stream ? kept : 1);
+        close_space(&one);
+    }
+}
+
 static const char *ingest(space *one, uint8_t step_ms, sk_sample sample)
 {
     sk_buffer batch = {0};
@@ -381,6 +418,7 @@ int main(void)
         cmocka_unit_test(rows_behind_a_stuck_one_go_on_in_order),
         cmocka_unit_test(a_link_fails_for_as_long_as_a_row_is_stuck),
         cmocka_unit_test(a_stuck_row_fails_the_link_as_it_is_now),
+        cmocka_unit_test(above_the_quota_only_a_wrong_type_loses_rows),
         cmocka_unit_test(samples_without_a_time_never_replace_another),
         cmocka_unit_test(a_late_burst_stays_before_newer_readings),
         cmocka_unit_test(the_search_for_free_times_has_a_bound),

@@ -451,14 +451,17 @@ static void waiting_rows_hold_back_what_goes_ahead(void **state)
 {
     site *s = open_with_slow_subscriber(0);
     call(s, "MQTT LINK edge/far STREAM blocked MAXLEN 1");
-    call(s, "SET blocked 1");
     cut_and_spool(s);
+    call(s, "SPACE ALTER default OPTION memory-max 4mb");
+    crawl(s, 1);
+    call(s, "SETRANGE filler 1200000 x");
+    call(s, "SPACE ALTER default OPTION memory-max 1mb"); // so it is full
     heal(s);
     crawl(s, 3);
     const sk_broker *mover = &node_of(s, 3)->broker;
     assert_in_range(mover->totals.waiting_bytes, QUOTA, QUOTA * 3 / 2);
     assert_true(sk_mqtt_spool_deadline(mover) > s->g.now);
-    call(s, "DEL blocked");
+    call(s, "DEL filler");
     finish_numbers(s, 0);
 }
 

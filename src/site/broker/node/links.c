@@ -316,11 +316,27 @@ static void check_share(admission *in, const sk_keyspace *copy, const sk_slice *
     sk_buffer_deinit(&labels);
 }
 
+// A detached node's copy is old, and the key may have gone since. So it takes as much as can wait if the key has not.
+static enum sk_link_outcome check_detached(const admission *in, const linked *one, sk_slice command)
+{
+    sk_broker *broker = in->connection->broker;
+    const sk_keyspace *old = broker->keyspace;
+    if (one->write.level < SK_LEVEL_6 || !in->message->qos || sk_link_write_check(old, command) != SK_LINK_WRONG_TYPE)
+        return SK_LINK_WRITTEN;
+    const sk_link_write *write = &one->write;
+    uint64_t bytes = broker->links.doubtful_bytes + SK_MQTT_ROW_BYTES + write->link.filter.size +
+                     write->link.name.size + write->topic.size + write->payload.size;
+    if (bytes + broker->totals.waiting_bytes > sk_mqtt_bytes_max(old) / 2) return SK_LINK_WRONG_TYPE;
+    if (!in->pause) broker->links.doubtful_bytes = bytes;
+    return SK_LINK_WRITTEN;
+}
+
 static enum sk_link_outcome check_write(admission *in, const linked *one, sk_slice command, bool is_untimed)
 {
     sk_broker *broker = in->connection->broker;
     // What a node that is detached knows of the default space is old, and its messages wait in the spool.
-    sk_keyspace *copy = one->space == broker->home && !broker->attachment.id ? NULL : sk_mqtt_link_copy(one->space);
+    bool is_detached = one->space == broker->home && !broker->attachment.id;
+    sk_keyspace *copy = is_detached ? NULL : sk_mqtt_link_copy(one->space);
     need room = {one->space, .amount = command.size};
     sk_request_read read;
     sk_request_read_begin(&read, command);
@@ -339,6 +355,7 @@ static enum sk_link_outcome check_write(admission *in, const linked *one, sk_sli
         wrong |= found && (value.tag & SK_TYPE_MASK) != type;
     }
     sk_request_read_end(&read);
+    if (is_detached) return check_detached(in, one, command);
     if (!copy) return SK_LINK_WRITTEN;
     if (wrong) return SK_LINK_WRONG_TYPE;
     is_tight &= !in_reserve;
@@ -555,6 +572,7 @@ void sk_mqtt_links_take(sk_broker *broker)
 void sk_mqtt_links_turn(sk_broker *broker)
 {
     enum { SCRATCH_KEPT = 64 * 1024 };
+    if (broker->attachment.id) broker->links.doubtful_bytes = 0;
     sk_mqtt_link_queues_send(broker);
     sk_buffer_reset(&broker->command, SCRATCH_KEPT);
     sk_buffer_reset(&broker->links.last.command, SCRATCH_KEPT);

@@ -296,6 +296,7 @@ typedef struct sk_mqtt_links {
         sk_link_made made;
         sk_buffer command;
     } last;
+    uint64_t doubtful_bytes; // taken while detached, though the old copy shows a key of the wrong type
 } sk_mqtt_links;
 
 typedef struct sk_mqtt_link_queues {

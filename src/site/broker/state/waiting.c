@@ -264,7 +264,9 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
         if (write.level >= SK_LEVEL_6) distinct = sk_mqtt_distinct_time(change, &write, is_spooled);
     }
     add_row(change, queue, &write, message->admitted, distinct);
-    if (is_stuck) mark_stuck(change, queue, change->totals.sequence);
+    // Above the quota it is looked at once more, since it may have to be given up.
+    if (is_stuck && !sk_mqtt_waiting_is_full(keyspace, &change->totals))
+        mark_stuck(change, queue, change->totals.sequence);
 }
 
 static bool first_own(const sk_keyspace *keyspace, uint64_t from, sk_mqtt_waiting *out)
@@ -296,6 +298,15 @@ static bool has_untried(const sk_keyspace *keyspace, uint32_t queue, sk_buffer *
            check_keys(keyspace, row.write, command) != SK_LINK_LOCKED;
 }
 
+// Above the quota no spool moves, so one key of the wrong type would hold up everybody's readings and alarms.
+static bool must_give_up(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_mqtt_waiting row,
+                         sk_buffer *command)
+{
+    row.write.level = (unsigned)totals->level;
+    return totals->level >= SK_LEVEL_6 && sk_mqtt_waiting_is_full(keyspace, totals) &&
+           check_keys(keyspace, row.write, command) == SK_LINK_WRONG_TYPE && exceeds_share(keyspace, row.queue, true);
+}
+
 bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace)
 {
     sk_buffer command = {0};
@@ -304,7 +315,8 @@ bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace)
          !due && first_own(keyspace, first.sequence ? (uint64_t)first.queue + 1 : 0, &first);) {
         bool has_room = first.admitted || !sk_keyspace_is_full(keyspace, 0);
         bool linked = sk_mqtt_link_exists(keyspace, first.write.link);
-        due = has_untried(keyspace, first.queue, &command);
+        sk_mqtt_totals totals = sk_mqtt_totals_of(keyspace);
+        due = has_untried(keyspace, first.queue, &command) || must_give_up(keyspace, &totals, first, &command);
         if (due || (linked && !has_room)) continue;
         enum sk_link_outcome outcome = check_keys(keyspace, first.write, &command);
         due = linked ? !sk_link_is_obstacle(outcome) : outcome != SK_LINK_LOCKED;
@@ -330,12 +342,31 @@ static bool is_worth_trying(sk_mqtt_change *change, const sk_mqtt_waiting *row)
            !must_wait(keyspace, row, check_keys(keyspace, row->write, &change->command));
 }
 
+// Drops the first row behind the sequence, if that must be. The other stuck rows need no new try for it.
+static bool give_up_row(sk_mqtt_change *change, uint32_t queue, uint64_t after)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    sk_mqtt_waiting row;
+    if (!sk_mqtt_waiting_after(keyspace, queue, after, &row) ||
+        !must_give_up(keyspace, &change->totals, row, &change->command))
+        return false;
+    row.write.level = level_of(change);
+    sk_slice why = sk_slice_text("WRONGTYPE a key has the wrong type, and waiting messages were dropped");
+    if (sk_mqtt_link_exists(keyspace, row.write.link))
+        sk_link_note(change, row.write.level, present_id(keyspace, &row.write),
+                     (sk_link_news){SK_LINK_FAILED, row.write.topic, why});
+    remove_row(change, queue, row.sequence);
+    if (row.sequence == stuck_to(keyspace, queue)) sk_mqtt_remove(change, SK_MQTT_KEY1(STUCK, queue));
+    return true;
+}
+
 // Tries the first row behind the sequence. False: there is none, or it must go on waiting as before.
 static bool try_row(sk_mqtt_change *change, uint32_t queue, uint64_t after)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_mqtt_scan scan;
     sk_mqtt_waiting row;
+    if (give_up_row(change, queue, after)) return true;
     if (!sk_mqtt_first(&scan, keyspace, SK_MQTT_KEY2(WAITING, queue, after + 1), 1)) return false;
     read_row(queue, scan.number, &scan.value, &row);
     bool was_stuck = row.sequence <= stuck_to(keyspace, queue);
@@ -366,6 +397,7 @@ void sk_mqtt_waiting_work(sk_mqtt_change *change, int64_t *budget)
     sk_mqtt_waiting first;
     for (uint64_t from = 0; change->totals.waiting_bytes && *budget > 0 && first_own(change->keyspace, from, &first);
          from = (uint64_t)first.queue + 1) {
+        while (*budget > 0 && give_up_row(change, first.queue, 0)) *budget -= WRITE_COST;
         if (stuck_to(change->keyspace, first.queue) && try_row(change, first.queue, 0)) *budget -= WRITE_COST;
         while (*budget > 0 && try_row(change, first.queue, stuck_to(change->keyspace, first.queue)))
             *budget -= WRITE_COST;

@@ -16,7 +16,8 @@
 //
 // The rows' quota is a quarter of memory-max. From three quarters of it on, a queue that has more than a small share
 // refuses those who can be told so (sk_mqtt_waiting_refuses); the rest is for the other queues, and for spools. What has
-// been or will be acknowledged is never dropped for room; a will is.
+// been or will be acknowledged is never dropped for room; a will is. From level 6 on there is one exception: above the
+// whole quota, such a queue gives up its oldest rows that meet a wrong type.
 #ifndef SK_SITE_BROKER_STATE_WAITING_H
 #define SK_SITE_BROKER_STATE_WAITING_H
 
