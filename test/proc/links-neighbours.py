@@ -107,10 +107,11 @@ def new_retained_topics_leave_room_for_readings(site):
     site.call(1, "MQTT", "LINK", "yard:wind/+", "SERIES", "wind", "LABELS", "id")
     sensor, gateway, phone = (site.connect(1, "", version=version) for version in (5, 4, 5))
     expect(sensor.publish("yard:wind/old", 1, retain=True), 0)
-    with contextlib.suppress(Closed):
-        gateway.send(b"".join(gateway.publication(f"yard:seen/{number}", 1, 1, True) for number in range(2000)))
+    with contextlib.suppress(Closed, ConnectionError):
+        gateway.send(b"".join(gateway.publication(f"yard:seen/{number}", "x" * 1000, 1, True) for number in range(300)))
         while True:
             gateway.read()
+    site.call(1, "SET", "yard:ballast", "x" * 10000)  # the space shrinks when it forgets its recent changes
     reading = "2" + " " * 4000
     expect([sensor.publish(f"yard:wind/{name}", reading, retain=True) for name in ("old", "new")], [0, 0x97])
     for name in "old", "new":
