@@ -8,7 +8,6 @@
 #include "node/client/admission.h"
 #include "node/client/rights.h"
 #include "site/broker/node/connection.h"
-#include "site/broker/node/owner.h"
 
 // Whether a connector's definition names this client id. With a user, only that user's own connector counts.
 static bool is_defined(const sk_mqtt_connection *connection, const sk_user *user)
@@ -59,13 +58,11 @@ static bool is_granted(const sk_mqtt_connection *connection)
 
 // A definition can name any client id, and its author need not be an administrator. So the proof is the owner's
 // certificate, or the user's rights, which only an administrator can give.
-bool sk_mqtt_connector_resumes(const sk_mqtt_connection *connection, const sk_mqtt_session *held)
+bool sk_mqtt_connector_resumes(const sk_mqtt_connection *connection, const sk_user *owner, bool is_covered)
 {
-    const sk_broker *broker = connection->broker;
     const sk_user *user = sk_client_user(connection->client);
-    const sk_user *owner = sk_user_by_id(&broker->access->users->table, held->user);
-    if (broker->env->level < SK_LEVEL_6 || !user || !owner) return false;
+    if (connection->broker->env->level < SK_LEVEL_6 || !user) return false;
     if (!is_defined(connection, user->unrestricted ? NULL : user)) return false;
     if (user->unrestricted || sk_admission_certified(connection->client) == owner->id) return true;
-    return owner->unrestricted && is_granted(connection) && sk_mqtt_covers(connection, held, owner);
+    return owner->unrestricted && is_covered && is_granted(connection);
 }

@@ -9,7 +9,8 @@
 
 // Whether the name in this CONNECT counts in spite of a certificate.
 bool sk_mqtt_connector_uses_name(const sk_mqtt_connection *connection, const sk_mqtt_connect *connect);
-// Whether this is a bridge that takes back the session which it had as another user.
-bool sk_mqtt_connector_resumes(const sk_mqtt_connection *connection, const sk_mqtt_session *held);
+// Whether this is a bridge that takes back the session which it had as `owner`.
+// `is_covered`: the session holds nothing that the client could not have by itself.
+bool sk_mqtt_connector_resumes(const sk_mqtt_connection *connection, const sk_user *owner, bool is_covered);
 
 #endif

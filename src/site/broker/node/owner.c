@@ -94,7 +94,8 @@ static bool may_read_oldest(const sk_mqtt_connection *connection, const sk_mqtt_
            sk_mqtt_message_read(row.bytes, &message) && sk_topics_allow(&caller, SK_TOPIC_READ, message.topic);
 }
 
-bool sk_mqtt_covers(const sk_mqtt_connection *connection, const sk_mqtt_session *held, const sk_user *owner)
+// Whether the session holds nothing that the newcomer could not have by itself.
+static bool is_covered(const sk_mqtt_connection *connection, const sk_mqtt_session *held, const sk_user *owner)
 {
     sk_topic_caller caller = sk_mqtt_caller(connection);
     sk_mqtt_message will;
@@ -104,6 +105,12 @@ bool sk_mqtt_covers(const sk_mqtt_connection *connection, const sk_mqtt_session 
         return true;
     return may_read(connection, held, true) &&
            (!sk_mqtt_message_read(held->will, &will) || sk_topics_allow(&caller, SK_TOPIC_WRITE, will.topic));
+}
+
+static bool is_returning_bridge(const sk_mqtt_connection *connection, const sk_mqtt_session *held)
+{
+    const sk_user *owner = sk_user_by_id(&connection->broker->access->users->table, held->user);
+    return owner && sk_mqtt_connector_resumes(connection, owner, is_covered(connection, held, owner));
 }
 
 static enum sk_mqtt_succession succession(const sk_mqtt_connection *connection, const sk_mqtt_session *held)
@@ -123,9 +130,9 @@ static enum sk_mqtt_succession succession(const sk_mqtt_connection *connection, 
     if (held->user == SK_USER_DEVICE) return SK_MQTT_STARTS_ANEW; // it has lost its login, or we would not be here
     if (!owner) return held->user < users->next_id ? SK_MQTT_STARTS_ANEW : SK_MQTT_ID_REFUSED;
     bool is_guest = held->has_name && (!held->name.size || sk_slice_equal(held->name, own.name));
-    if (is_guest && sk_mqtt_covers(connection, held, owner)) return SK_MQTT_INHERITS;
+    if (is_guest && is_covered(connection, held, owner)) return SK_MQTT_INHERITS;
     if (is_administrator) return SK_MQTT_STARTS_ANEW;
-    bool is_free = !held->attachment && !has_backlog(broker, held) && sk_mqtt_covers(connection, held, owner);
+    bool is_free = !held->attachment && !has_backlog(broker, held) && is_covered(connection, held, owner);
     return is_free ? SK_MQTT_STARTS_ANEW : SK_MQTT_ID_REFUSED;
 }
 
@@ -136,8 +143,7 @@ enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connecti
     sk_mqtt_session held, own = login_of(connection);
     // A node that is cut off leaves sessions alone.
     bool has_row = broker->attachment.id && sk_mqtt_session_get(broker->keyspace, connection->id, &held);
-    if (has_row && (is_same_login(&own, &held) || sk_mqtt_connector_resumes(connection, &held)))
-        return SK_MQTT_INHERITS;
+    if (has_row && (is_same_login(&own, &held) || is_returning_bridge(connection, &held))) return SK_MQTT_INHERITS;
     if (earlier && earlier != connection && !earlier->generation) {
         sk_mqtt_session rowless = login_of(earlier);
         rowless.attachment = 1;

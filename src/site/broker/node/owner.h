@@ -20,8 +20,6 @@ enum sk_mqtt_succession { SK_MQTT_ID_REFUSED, SK_MQTT_STARTS_ANEW, SK_MQTT_INHER
 
 // For a connection that has logged in: by its id's session, and by this node's other connection with that id.
 enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connection);
-// Whether the session holds nothing that the newcomer could not have by itself.
-bool sk_mqtt_covers(const sk_mqtt_connection *connection, const sk_mqtt_session *held, const sk_user *owner);
 void sk_mqtt_refuse_id(sk_mqtt_connection *connection);          // closes it
 bool sk_mqtt_id_is_in_use(const sk_broker *broker, sk_slice id); // by a user, or for messages that are queued
 

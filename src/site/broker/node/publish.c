@@ -12,6 +12,7 @@
 #include "site/broker/node/limits.h"
 #include "site/broker/node/links.h"
 #include "site/broker/node/merged.h"
+#include "site/broker/node/merged_quota.h"
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/quotas.h"
 #include "site/broker/node/subscriptions.h"

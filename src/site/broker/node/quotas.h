@@ -13,8 +13,6 @@ enum sk_mqtt_room {
 };
 
 enum sk_mqtt_room sk_mqtt_room_to_retain(const sk_broker *broker, const sk_mqtt_message *message);
-// For a topic of a crdt or causal space. The room is unknown while this node's writes might use it up.
-enum sk_mqtt_room sk_mqtt_room_to_retain_in(const sk_broker *broker, sk_space *space, const sk_mqtt_message *message);
 // Each group that wants a message gets a copy. False: they would take more than half of the queues' bound.
 bool sk_mqtt_groups_have_room(sk_broker *broker, const sk_mqtt_message *message);
 // A retained change at QoS 0 may stay in the overlay only if its topic has a row that will last until it is saved.

@@ -14,14 +14,14 @@ enum {
     QUOTA_PER_ROW = 1024, // the rows count as sessions do, and must leave them most of their quota
 };
 
-typedef struct run {
+typedef struct time_run {
     uint64_t first, last;
-} run;
+} time_run;
 
 typedef struct given {
     uint64_t hash, kept_to_ms;
     size_t count;
-    run runs[RUNS_MAX];
+    time_run runs[RUNS_MAX];
 } given;
 
 static given given_to(sk_mqtt_change *change, sk_slice series)
@@ -33,7 +33,7 @@ static given given_to(sk_mqtt_change *change, sk_slice series)
     all.kept_to_ms = row.meta;
     for (sk_reader reader = sk_reader_make(row.bytes); all.count < RUNS_MAX && sk_reader_left(&reader);) {
         uint64_t first = sk_read_varint(&reader);
-        all.runs[all.count++] = (run){first, first + sk_read_varint(&reader)};
+        all.runs[all.count++] = (time_run){first, first + sk_read_varint(&reader)};
     }
     return all;
 }
@@ -48,14 +48,14 @@ static uint64_t pass_run(const given *all, uint64_t time_ms, bool is_spooled)
     return time_ms;
 }
 
-static void add_run(sk_mqtt_change *change, const given *all, run added)
+static void add_run(sk_mqtt_change *change, const given *all, time_run added)
 {
     uint64_t kept_to_ms = change->keyspace->clock_ms + (added.last - added.first) + KEPT_MS;
-    run runs[RUNS_MAX] = {added};
+    time_run runs[RUNS_MAX] = {added};
     size_t count = 1;
-    for (const run *old = all->runs; old < all->runs + all->count; old++) {
+    for (const time_run *old = all->runs; old < all->runs + all->count; old++) {
         if (old->first <= added.last + 1 && added.first <= old->last + 1)
-            runs[0] = (run){sk_min(runs[0].first, old->first), old->last > added.last ? old->last : runs[0].last};
+            runs[0] = (time_run){sk_min(runs[0].first, old->first), old->last > added.last ? old->last : runs[0].last};
         else if (count < RUNS_MAX) runs[count++] = *old;
         else if (old->last > runs[count - 1].last) runs[count - 1] = *old; // a spool must not push out a live burst
     }
@@ -102,7 +102,7 @@ static sk_distinct_time give(sk_mqtt_change *change, const sk_request *request, 
     sk_distinct_time time = {(uint32_t)lead_ms, .is_shared = lead_ms > LEAD_MS_MAX - KEPT_MS};
     for (sk_key key = {0}; sk_request_next_key(request, &key);) {
         given all = given_to(change, request->argv[key.at]);
-        if (all.count || make_room(change, all.hash)) add_run(change, &all, (run){time_ms, time_ms + lead_ms});
+        if (all.count || make_room(change, all.hash)) add_run(change, &all, (time_run){time_ms, time_ms + lead_ms});
         else time.is_shared = true;
     }
     return time;
