@@ -15,6 +15,8 @@
 #include "site/rules/node/unjudged.h"
 #include "site/rules/state/delay.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/old_reading.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/when.h"
@@ -208,6 +210,45 @@ static void follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_inpu
     if (is_trusted_again && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 
+static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input,
+                               const sk_watched_input *before, const sk_series *series)
+{
+    sk_sample reading = input->verdict.reading;
+    if (!self->values.gaps.switches) return;
+    if (before->wall_ms && reading.time != before->verdict.reading.time) {
+        // `heard_ms` takes a reading for punctual if its time is after the last look, which may be hours ago.
+        bool has_just_come = self->is_woken && input->space == look->space->id;
+        uint64_t age_ms = sk_minus(has_just_come ? look->wall_ms : input->memory.heard_ms, reading.time);
+        uint64_t moved_ms = sk_minus(reading.time, before->verdict.reading.time);
+        uint64_t passed_ms = sk_minus(moved_ms + age_ms, before->age_ms);
+        bool is_old = sk_reading_is_stale(age_ms, moved_ms, passed_ms) ||
+                      sk_reading_falls_behind(age_ms, moved_ms, passed_ms) || (before->is_old && isnan(reading.value));
+        input->is_old = is_old && sk_rule_starts_when(rule, !self->values.gaps.protects);
+        input->age_ms = age_ms;
+    }
+    if (input->is_old) {
+        sk_rule_readings room;
+        sk_series_reader reader;
+        sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+        uint64_t written_ms = sk_rule_later(input->memory.heard_ms, reading.time + input->age_ms);
+        uint64_t wait_ms = sk_old_reading_wait_ms(rule, &reader, sk_rule_later(look->wall_ms, reading.time),
+                                                  sk_minus(look->wall_ms, written_ms));
+        input->is_old = wait_ms > 0;
+        if (wait_ms && wait_ms <= SK_STALE_AGE_MS)
+            sk_inputs_plan(self->inputs, input, sk_earlier(input->due, look->space->env->now + wait_ms * SK_MS));
+    }
+    if (before->is_old && !input->is_old && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
+}
+
+// A result may have the name of its input. While that holds, a mark would keep the cut-out from tripping.
+static bool withholds_release(const sk_rule_query *self, const sk_look *look, const sk_rule *rule,
+                              const sk_watched_input *input)
+{
+    return input->is_old && self->values.gaps.protects &&
+           !sk_rule_row_exists(sk_keyspace_of(look->space->machine),
+                               SK_RULE_ROW(CONDITION, .id = rule->id, .name = sk_buffer_slice(&self->name)));
+}
+
 static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input,
                              const sk_series *series)
 {
@@ -243,7 +284,7 @@ static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule
         input->verdict.reading.value = input->last_value = NAN;
     }
     input->is_missing = true;
-    input->is_stale = false;
+    input->is_stale = input->is_old = false;
     input->is_unknown = is_input && sk_rule_tells_unknown(rule);
     if (is_input) sk_look_note_barred(look, rule, input->key);
     sk_look_needs(look, SK_SURVEY_SOON);
@@ -329,6 +370,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         else if (sk_input_lacks_news(self->inputs, &before)) find_lost_readings(self, look, input, series, before);
         if (keyspace) sk_backlog_follow_guess(&self->replay, input, &before, keyspace, series, look);
         follow_staleness(look, rule, input, &before);
+        follow_old_reading(self, look, rule, input, &before, series);
         sk_ns settles = look->space->env->now + input->guess.settles_in_ms * SK_MS;
         if (input->guess.settles_in_ms) sk_inputs_plan(self->inputs, input, sk_earlier(input->due, settles));
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
@@ -360,7 +402,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     // What a missing or old value keeps from holding is not known to be false.
     bool is_needed = sk_gaps_matter(&self->values.gaps, rule, selector);
     bool is_pending = input->is_idle ? input->was_just_retired && !look->is_survey
-                                     : input->is_stale || (input->is_missing && is_needed);
+                                     : input->is_stale || (input->is_missing && is_needed) ||
+                                           withholds_release(self, look, rule, input);
     sk_finding stale = {true, sk_buffer_slice(&self->name), .kind = SK_FOUND_STALE};
     if (is_pending && sk_rule_keeps_truth(rule, look->space->env->level))
         (void)sk_findings_add(look->findings, sk_keyspace_of(look->space->machine), &stale);

@@ -156,6 +156,12 @@ static void mark_withheld(sk_result_diff *self, const held_result *result, const
     else (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
 }
 
+static bool starts_by_old(const sk_result_diff *self, sk_result_doubts doubts, bool is_given, bool ends)
+{
+    if (self->values->gaps.protects) return ends && (doubts.flags & SK_DOUBT_OLD);
+    return !ends && (doubts.flags & (is_given ? SK_DOUBT_OLD : SK_DOUBT_OLD | SK_DOUBT_WAS_OLD));
+}
+
 // The marks come before the result's own finding, so that no step sees the finding without them.
 static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
 {
@@ -169,6 +175,7 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     bool is_fresh = result->is_fresh && (doubts.flags & SK_DOUBT_FRESH) && !ends_by_old; // G5
     bool is_stale = (doubts.flags & SK_DOUBT_STALE) && !is_fresh;
     is_stale |= (doubts.flags & SK_DOUBT_UNORDERED) && !ends && !is_fresh;
+    is_stale |= !is_fresh && starts_by_old(self, doubts, is_given, ends);
     result->is_old = (self->is_past || is_late || is_stale) && switches;
     if (result->is_old) (void)sk_findings_add(findings, keyspace_of(self), &mark);
     // What the known inputs give is true. Otherwise one dead probe would blind a cut-out on the hottest of several.
@@ -187,8 +194,9 @@ static void unmark_doubts(sk_result_diff *self, const held_result *result, sk_re
     sk_findings *findings = self->look->findings;
     sk_slice name = sk_buffer_slice(&result->name);
     if (result->is_old) return;
-    if ((doubts.flags & SK_DOUBT_FRESH) &&
-        sk_rule_row_exists(keyspace_of(self), SK_RULE_ROW(STALE, .id = findings->rule, .name = name)))
+    bool may_be_marked = (doubts.flags & SK_DOUBT_OLD) || // in this very look
+                         sk_rule_row_exists(keyspace_of(self), SK_RULE_ROW(STALE, .id = findings->rule, .name = name));
+    if ((doubts.flags & SK_DOUBT_FRESH) && may_be_marked)
         sk_findings_change(findings, &(sk_finding){.name = name, .kind = SK_FOUND_STALE});
     if (!(doubts.flags & (SK_DOUBT_MISSING | SK_DOUBT_STALE)) && !doubts.overdue_since_ms &&
         sk_rule_row_exists(keyspace_of(self), SK_RULE_ROW(UNSEEN, .id = findings->rule, .name = name)))
@@ -510,6 +518,7 @@ void sk_result_diff_end(sk_result_diff *self)
         result->has_lapsed |= is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts);
         if (!ends) mark_outdated(self, result, doubts);
         if (!ends) continue;
+        if ((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.protects) unmark_doubts(self, result, doubts);
         join_late_row(self, result);
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = doubts.flags & SK_DOUBT_RETIRED,

@@ -205,6 +205,8 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         if (!sk_rule_protects(rule)) doubts.flags |= SK_DOUBT_UNORDERED;
         if (sk_rule_protects(rule) || !sk_rule_rests_stopped(rule)) doubts.flags |= SK_DOUBT_CLOCK;
     }
+    bool has_value = !is_missing || (self->is_lasting && !isnan(input->verdict.reading.value));
+    if (input->is_old && !input->is_idle) doubts.flags |= has_value ? SK_DOUBT_OLD : SK_DOUBT_WAS_OLD;
     if (input->guess.ends_nothing && !input->is_idle) doubts.flags |= SK_DOUBT_CLOCK;
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
     if (input->backlog_ms && sk_backlog_goes_on(input, sk_input_own_time(input, wall_ms)))
@@ -259,7 +261,7 @@ static void try_value(sk_rule_values *self, const sk_look *look, const sk_watche
     enum sk_values_trial trial = is_taken ? SK_TRIAL_FRESH : SK_TRIAL_FILLED;
     bool is_unordered = input->guess.is_unordered && !input->is_idle && !self->gaps.protects;
     if (is_unordered && input->is_missing) self->trials |= SK_TRIAL_FRESH; // G5: it may never report again
-    if (is_taken ? !input->is_stale && !is_unordered : !can_fill(self, input)) return;
+    if (is_taken ? !input->is_stale && !input->is_old && !is_unordered : !can_fill(self, input)) return;
     self->trials |= trial;
     if (self->trial != trial) return;
     self->known.size = size;

@@ -71,6 +71,8 @@ typedef struct sk_result_doubts {
         SK_DOUBT_UPLOAD = 8192,     // for a rule that switches: G6 of gaps.h applies to an input
         SK_DOUBT_OUTDATED = 16384,  // for a rule that switches: an input is outdated
         SK_DOUBT_UNORDERED = 32768, // as STALE, but its end may stop a device (site/series/state/restamp.h)
+        SK_DOUBT_OLD = 65536,       // as STALE, but only for what starts or releases (state/old_reading.h)
+        SK_DOUBT_WAS_OLD = 131072,  // such an input gives no value now, so it taints only what is held for it
     } flags;
 } sk_result_doubts;
 

@@ -9,6 +9,7 @@
 #include "site/rules/state/inherited.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
@@ -511,6 +512,24 @@ static void note_staleness(const sk_rule_view *view, const sk_series_event *even
         view->track->flags |= SK_TRACK_RESENT;
 }
 
+// A write that ends with a reading which is ahead or not valid leaves the rule with an earlier one. Planning decides
+// when that counts.
+static void note_old_reading(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before,
+                             uint64_t now_ms)
+{
+    sk_rule_track *track = view->track;
+    sk_sample last;
+    if (event->to < track->seen || !view->rule->threshold || !sk_rule_keeps_truth(view->rule, view->level)) return;
+    uint64_t passed_ms = before->written_at ? view->clock_ms - before->written_at : 0;
+    bool is_usable = event->to <= sk_rule_series_now(view) && sk_series_last_until(view->reader, event->to, &last) &&
+                     sk_rule_is_valid(view->rule, last.value);
+    uint64_t time = is_usable ? event->to : event->from;
+    bool is_old = sk_reading_falls_behind(sk_minus(now_ms, time), sk_minus(time, before->written), passed_ms) ||
+                  time + SK_STALE_FOR_GOOD_MS <= event->to;
+    if (is_old || (track->flags & SK_TRACK_STALE)) track->flags |= SK_TRACK_OLD;
+    else if (is_usable && passed_ms >= SK_RULE_PACE_MS) track->flags &= ~(uint64_t)SK_TRACK_OLD; // a slow clock's
+}
+
 // Until a reading that is a moment ahead has its turn, the rule's state is still that of the stale one before it.
 // It is awaited for as long as a reading that has not come yet would be.
 static void stay_stale(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before)
@@ -588,6 +607,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     uint64_t now_ms = sk_minus(sk_device_clock_now(&device, view->wall_ms), keyspace->lead_ms);
     if (event->has_arrival_times) note_delay(keyspace, view, event, &before, now_ms);
     else note_staleness(view, event, &before, now_ms);
+    note_old_reading(view, event, &before, now_ms);
     stay_stale(view, event, &before);
     sk_rule_note_late_fill(view, event);
     queue_renewal(editor, view, event, after);

@@ -72,7 +72,7 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
 // A reading that makes no event may still be the first that tells of the present, or of the past (truth.h).
 static bool may_change_truth(const sk_series_event *event, const sk_rule_track *before, const sk_rule_track *track)
 {
-    return event->are_first || !before->written_at || ((before->flags ^ track->flags) & SK_TRACK_STALE) ||
+    return event->are_first || !before->written_at || ((before->flags ^ track->flags) & SK_TRACK_UNTRUSTED) ||
            (before->flags & ~track->flags & SK_TRACK_RAISED_LATE);
 }
 

@@ -101,7 +101,8 @@ static void move_listings(sk_rule_editor *editor, uint64_t id, sk_slice key, sk_
     for (size_t i = 0; i < SK_RULE_CLAIMS; i++) move_claim(editor, id, key, old.claims[i], new.claims[i]);
     list(editor, SK_RULE_ROW(FIRING, .id = id, .name = key), old.flags & SK_TRACK_FIRING, new.flags &SK_TRACK_FIRING);
     list(editor, SK_RULE_ROW(ABSENT, .id = id, .name = key), old.flags & SK_TRACK_ABSENT, new.flags &SK_TRACK_ABSENT);
-    list(editor, SK_RULE_ROW(STALE, .id = id, .name = key), old.flags & SK_TRACK_STALE, new.flags &SK_TRACK_STALE);
+    list(editor, SK_RULE_ROW(STALE, .id = id, .name = key), old.flags & SK_TRACK_UNTRUSTED,
+         new.flags &SK_TRACK_UNTRUSTED);
 }
 
 void sk_rule_track_replace(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *stored,

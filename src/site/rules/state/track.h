@@ -53,6 +53,9 @@ enum {
     SK_TRACK_OVERTAKEN = 4096,   // the window that was judged last has been
     SK_TRACK_RESENT = 8192,      // the last write has only brought the newest sample again, so it sets no pace
     SK_TRACK_CATCHES_UP = 16384, // it is STALE only until a reading that is a moment ahead has been judged
+    SK_TRACK_OLD = 32768,        // the reading that it goes by is (old_reading.h)
+    SK_TRACK_HELD_BACK = 65536,  // it is OLD, and its state would start or release something
+    SK_TRACK_UNTRUSTED = SK_TRACK_STALE | SK_TRACK_HELD_BACK, // with either, it has a STALE row
 };
 
 // See labels.h.

@@ -1,0 +1,59 @@
+#include "site/rules/state/old_reading.h"
+
+#include "base/numbers.h"
+#include "site/rules/state/readings.h"
+#include "site/rules/state/stale.h"
+#include "site/rules/state/track.h"
+#include "site/rules/state/truth.h"
+#include "site/series/format/description.h"
+
+enum { CONTACT_SAMPLES = 64 }; // so many of nothing but 0 and 1 show a contact
+
+bool sk_reading_falls_behind(uint64_t age_ms, uint64_t moved_ms, uint64_t passed_ms)
+{
+    uint64_t lost_ms = sk_minus(passed_ms, moved_ms);
+    return age_ms > SK_STALE_AGE_MS && lost_ms > sk_min(age_ms / 2, passed_ms / 10 + SK_STALE_FOR_GOOD_MS / 2);
+}
+
+bool sk_rule_starts_when(const sk_rule *rule, bool holds)
+{
+    if (sk_rule_protects(rule)) return !holds && !sk_rule_latches(rule);
+    return holds && !sk_rule_cuts_out(rule) && !rule->extras.until_ack;
+}
+
+// A contact or a set-point, whose last value counts at any age.
+static bool is_state(const sk_rule *rule, sk_series_reader *reader, sk_sample at)
+{
+    sk_description description = sk_description_of(reader->series->description);
+    if (sk_description_type(&description) == SK_QUANTITY_STATE) return true;
+    if (sk_description_hold_ms(&description) == SK_HOLD_CHANGE) return true;
+    if (sk_description_get(&description, SK_FIELD_UNIT).size) return false;
+    for (int i = 0; i < CONTACT_SAMPLES; i++) {
+        if (at.value != 0 && at.value != 1 && sk_rule_is_valid(rule, at.value)) return false;
+        if (!at.time || !sk_series_last_until(reader, at.time - 1, &at)) break;
+    }
+    return true;
+}
+
+// A forecast's sample is meant to last until the `next`. Its hold says so, or the like steps that lie ahead.
+static bool is_forecast(const sk_series *series, sk_sample last, sk_sample next)
+{
+    sk_description description = sk_description_of(series->description);
+    uint64_t step_ms = next.time - last.time;
+    return (uint64_t)sk_description_hold_ms(&description) >= step_ms || series->newest.time - next.time > step_ms / 2;
+}
+
+uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, uint64_t now_ms, uint64_t quiet_ms)
+{
+    sk_sample last, next;
+    uint64_t next_ms = sk_series_first_from(reader, now_ms + 1, &next) ? next.time - now_ms : SK_RULE_NEVER;
+    if (!sk_rule_last_valid(reader, rule, now_ms, &last)) return next_ms;
+    if (last.time + SK_STALE_AGE_MS >= now_ms) return 0;
+    bool has_next = sk_series_first_from(reader, last.time + 1, &next);
+    bool has_failed = has_next && !sk_rule_is_valid(rule, next.value);
+    bool is_replaced = has_failed || next_ms <= SK_STALE_AGE_MS;
+    if (has_next && !is_replaced && is_forecast(reader->series, last, next)) return 0;
+    if (last.time + SK_STALE_FOR_GOOD_MS <= now_ms && !is_state(rule, reader, last)) return next_ms;
+    if (rule->severity == SK_SEVERITY_CRITICAL && !sk_rule_protects(rule)) return 0; // it may sound a siren
+    return is_replaced ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
+}
