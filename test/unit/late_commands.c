@@ -1,5 +1,6 @@
 // A panel's command waits in the spool of node 3, and a stop of the site passes it.
 #include "base/level.h"
+#include "site/registry/state/output_rows.h"
 #include "test/support/mqtt_site.h"
 
 #define SWITCH "DEVICE ENTITY heater switch TYPE state COMMAND edge/heater "
@@ -42,7 +43,7 @@ static enum post cut_off_3(group *g, const letter *l)
     return l->from == 3 || l->to == 3 ? POST_LOSE : POST_DELIVER;
 }
 
-static void begin_at(uint16_t level)
+static void open_at(uint16_t level)
 {
     s = open_site_at(8, level);
     heater = &s->devices[0];
@@ -55,9 +56,19 @@ static void begin_at(uint16_t level)
     subscribe(s, heater, "edge/heater", 1, 0);
     heater->hear = hear;
     pass_seconds(1);
+}
+
+static void cut(void)
+{
     s->g.post = cut_off_3;
     pass_seconds(6);
     join(s, panel, 3, false, 0);
+}
+
+static void begin_at(uint16_t level)
+{
+    open_at(level);
+    cut();
     say(panel, "ON");
 }
 
@@ -158,6 +169,175 @@ static void level_5_repeats_nothing(void **state)
     end_with("OFF ON ");
 }
 
+static void restart_3(void)
+{
+    drop(s, panel);
+    group_stop(&s->g, 3);
+    s->g.nodes[3].wall_error_ms = -3600000; // it has no battery
+    group_start(&s->g, 3);
+    cut();
+}
+
+static void a_start_after_a_lone_restart_stands(void **state)
+{
+    open_at(0);
+    order(OFF);
+    pass_seconds(90);
+    cut();
+    restart_3();
+    say(panel, "ON");
+    restart_3();
+    end_with("OFF ON ");
+}
+
+static void a_stop_after_a_lone_restart_stands(void **state)
+{
+    open_at(0);
+    cut();
+    restart_3();
+    say(panel, "ON");
+    order(OFF);
+    restart_3();
+    end_with("OFF ON OFF ");
+}
+
+static void a_later_start_stands_for_a_device_in_the_cut(void **state)
+{
+    begin_at(0);
+    join(s, heater, 3, true, 0);
+    order(OFF);
+    pass_seconds(12);
+    say(panel, "ON");
+    heal();
+    join(s, heater, 3, true, 0);
+    end_with("ON ON OFF ON ");
+}
+
+static void a_stop_goes_with_its_device(void **state)
+{
+    begin_at(0);
+    order(OFF);
+    order("DEVICE DEL heater");
+    order("DEVICE ADD heater");
+    order(SWITCH "SEND on ON SEND off OFF");
+    end_with("OFF ON ");
+}
+
+// ---- A heater that reports ----
+
+static void report(sk_slice state)
+{
+    publish(heater, (sk_mqtt_publish){sk_slice_text("stat/heater"), state, .qos = 1});
+}
+
+static void obey(device *self, const sk_mqtt_publish *message)
+{
+    hear(self, message);
+    report(message->payload);
+}
+
+static void begin_reporting(const char *state)
+{
+    open_at(0);
+    order(SWITCH "TOPIC stat/heater SEND on ON SEND off OFF");
+    heater->hear = obey;
+    pass_seconds(1);
+    report(sk_slice_text(state));
+    cut();
+}
+
+static void cut_out(const char *word)
+{
+    char line[160];
+    snprintf(line, sizeof line,
+             "RULE CREATE hot WHEN 'casing > 50' SEVERITY critical DESIRE heater '{\"switch\":\"%s\"}' {} SWITCHONLY",
+             word);
+    order("TS.CREATE casing LABELS __name__ casing");
+    order(line);
+    order("TS.ADD casing * 95");
+    UNTIL(s, *heard);
+    pass_seconds(6);
+}
+
+static void a_start_by_hand_stands(void **state)
+{
+    begin_reporting("ON");
+    say(panel, "ON");
+    order(OFF);
+    pass_seconds(6);
+    report(sk_slice_text("ON"));
+    pass_seconds(20);
+    end_with("OFF ON ");
+}
+
+static void a_start_through_the_log_stands(void **state)
+{
+    begin_reporting("ON");
+    say(panel, "ON");
+    order(OFF);
+    pass_seconds(6);
+    order("MQTT PUBLISH edge/heater ON QOS 1");
+    pass_seconds(20);
+    end_with("OFF ON ON ");
+}
+
+static void a_report_from_before_the_stop_is_no_start(void **state)
+{
+    begin_reporting("ON");
+    say(panel, "ON");
+    heater->hear = hear;
+    order(OFF);
+    order("DEVICE DESIRE heater '{\"switch\":null}'");
+    pass_seconds(20);
+    end_with("OFF ON OFF ");
+}
+
+static void a_moments_run_is_no_start(void **state)
+{
+    begin_reporting("ON");
+    say(panel, "ON");
+    order(OFF);
+    pass_seconds(20);
+    report(sk_slice_text("ON"));
+    end_with("OFF ON OFF ");
+}
+
+static void end_with_alarm(void)
+{
+    heal();
+    pass_seconds(10);
+    assert_int_equal(sk_outputs_troubled(node_of(s, 1)->broker.keyspace, SK_OUTPUT_AGAINST), 1);
+    close_site(s);
+}
+
+static void a_retained_start_against_a_cut_out_is_told(void **state)
+{
+    begin_reporting("ON");
+    join(s, heater, 1, false, 0);
+    subscribe(s, heater, "edge/heater", 1, 0);
+    publish(panel, (sk_mqtt_publish){sk_slice_text("edge/heater"), sk_slice_text("ON"), .qos = 1, .retain = true});
+    cut_out("off");
+    end_with_alarm();
+}
+
+static void a_late_stop_against_a_critical_start_is_told(void **state)
+{
+    begin_reporting("OFF");
+    say(panel, "OFF");
+    cut_out("on");
+    end_with_alarm();
+}
+
+static void a_start_by_hand_yields_to_a_cut_out(void **state)
+{
+    begin_reporting("ON");
+    say(panel, "ON");
+    cut_out("off");
+    report(sk_slice_text("ON"));
+    pass_seconds(20);
+    end_with("OFF ON OFF ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -170,6 +350,17 @@ int main(void)
         cmocka_unit_test(a_toggle_is_not_repeated),
         cmocka_unit_test(a_stop_goes_with_its_topic),
         cmocka_unit_test(level_5_repeats_nothing),
+        cmocka_unit_test(a_start_after_a_lone_restart_stands),
+        cmocka_unit_test(a_stop_after_a_lone_restart_stands),
+        cmocka_unit_test(a_later_start_stands_for_a_device_in_the_cut),
+        cmocka_unit_test(a_stop_goes_with_its_device),
+        cmocka_unit_test(a_start_by_hand_stands),
+        cmocka_unit_test(a_start_through_the_log_stands),
+        cmocka_unit_test(a_report_from_before_the_stop_is_no_start),
+        cmocka_unit_test(a_moments_run_is_no_start),
+        cmocka_unit_test(a_retained_start_against_a_cut_out_is_told),
+        cmocka_unit_test(a_late_stop_against_a_critical_start_is_told),
+        cmocka_unit_test(a_start_by_hand_yields_to_a_cut_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -112,7 +112,6 @@ static void tell_moved(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mq
 {
     const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
     if (!extension || change->totals.level < SK_LEVEL_6) return;
-    if (step->kind == SK_MQTT_STEP_LONE) message.arrived_ms = 0;
     if (step->kind != SK_MQTT_STEP_RESTATE) message.heard = step->heard;
     if (message.heard > change->totals.sequence) message.heard = 0; // it is no sequence of this log
     extension->moved(change, &message);

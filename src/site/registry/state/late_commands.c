@@ -5,11 +5,14 @@
 #include "site/broker/state/publish.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/motors.h"
+#include "site/registry/state/switches.h"
+#include "site/registry/state/wanted.h"
 
 // These decide outcomes.
 enum {
     SKEW_MS = 5000,     // by which a cut-off node's clock may be ahead
     OUTLIVE_MS = 60000, // a device that gets the command at its last moment must get the stop too
+    STEADY_MS = 15000,  // a shorter run may be an older command's, with a stop right behind it
 };
 
 typedef struct last_stop {
@@ -97,6 +100,21 @@ static bool is_start(const sk_keyspace *keyspace, sk_slice id, sk_slice key, con
     return false;
 }
 
+// Something else has started the switch since, such as a hand, so a repeat would undo that. A cut-out may do so.
+static bool runs_again(const sk_mqtt_change *change, sk_slice id, sk_slice key, const last_stop *stop)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    if (keyspace->clock_ms < stop->sent_ms + STEADY_MS) return false;
+    sk_switch_report report = sk_switch_report_of(change, id, key, stop->word);
+    if (report.shows || report.time <= stop->sent_ms + (uint64_t)change->totals.wall_offset_ms ||
+        sk_entity_has_changed(change, id, key, keyspace->clock_ms - STEADY_MS))
+        return false;
+    sk_device_output output;
+    sk_output_get(keyspace, id, key, &output);
+    sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
+    return !wanted.ruled.is_cut_out || !sk_word_stops(wanted.ruled.word);
+}
+
 // Only queues get it, since other subscribers had the command before the stop. It waits there as long as that does.
 static void repeat(sk_mqtt_change *change, const sk_mqtt_message *late, sk_slice payload)
 {
@@ -121,7 +139,8 @@ static void follow(sk_mqtt_change *change, const sk_mqtt_message *message, sk_sl
         !is_start(keyspace, id, key, &entity, sk_buffer_slice(&payload))) {
         bool stops = sk_slice_equal(message->payload, sk_buffer_slice(&payload));
         if (!is_newer(change, message, &stop)) {
-            if (!stops && !stop.is_lifted && message->qos) repeat(change, message, sk_buffer_slice(&payload));
+            if (!stops && !stop.is_lifted && message->qos && !runs_again(change, id, key, &stop))
+                repeat(change, message, sk_buffer_slice(&payload));
         } else if (stop.is_lifted ? stops : is_start(keyspace, id, key, &entity, message->payload)) {
             stop.is_lifted = !stops;
             put_stop(keyspace, id, key, &stop);
