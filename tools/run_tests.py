@@ -44,8 +44,8 @@ CLUSTERS_ALL = 5  # with --all, whose tests wait even more
 BACKGROUND = ["nice", "-n", "15"]  # for CPU-bound work that runs beside them
 IDLE = ["chrt", "--idle", "0"]  # gets only the time that nobody else wants, and gives way at once
 # C tests that take more than ten seconds under the sanitizers and are left to --all.
-SLOW = {"paper/causal_catchup", "unit/damaged_files", "unit/long_run", "unit/mergeable", "unit/sim_world", "unit/space_drop", "unit/spaces",
-        "unit/tree", "unit/wal_crash", "unit/wal_damage", "unit/mqtt-bounds", "unit/rule_index"}
+SLOW = {"paper/causal_catchup", "unit/damaged_files", "unit/late_commands", "unit/long_run", "unit/mergeable", "unit/sim_world", "unit/space_drop",
+        "unit/spaces", "unit/tree", "unit/wal_crash", "unit/wal_damage", "unit/mqtt-bounds", "unit/rule_index"}
 # Long runs of whole nodes. Except in the long form they have SK_VERIFY and no sanitizers, which see nodes in sim/*-debug.
 OPTIMISED = set() if LONG else {"unit/long_run", "unit/sim_world", "unit/space_drop"}
 
