@@ -531,12 +531,11 @@ static void note_old_reading(const sk_rule_view *view, const sk_series_event *ev
 }
 
 // Until a reading that is a moment ahead has its turn, the rule's state is still that of the stale one before it.
-// It is awaited for as long as a reading that has not come yet would be.
 static void stay_stale(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before)
 {
     uint64_t now_ms = sk_rule_series_now(view);
     if (view->rule->window_ms || !(before->flags & ~view->track->flags & SK_TRACK_STALE)) return;
-    if (event->to > now_ms && event->to <= now_ms + SK_STALE_SETTLES_MS)
+    if (event->to > now_ms && event->to <= now_ms + SK_RULE_NEAR_MS)
         view->track->flags |= SK_TRACK_STALE | SK_TRACK_CATCHES_UP;
 }
 

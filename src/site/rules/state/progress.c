@@ -253,7 +253,7 @@ static void plan_settling(const sk_rule_view *view)
 // A present reading has been judged, or none is about to make an event. The next event is `due` at that wall time.
 static bool has_caught_up(const sk_rule_view *view, uint64_t due)
 {
-    return view->track->next + SK_RULE_NEAR_MS > sk_rule_series_now(view) || due > view->wall_ms + SK_STALE_SETTLES_MS;
+    return view->track->next + SK_RULE_NEAR_MS > sk_rule_series_now(view) || due > view->wall_ms + SK_RULE_NEAR_MS;
 }
 
 static void plan_old_reading(const sk_rule_view *view)
