@@ -512,6 +512,16 @@ static void note_staleness(const sk_rule_view *view, const sk_series_event *even
         view->track->flags |= SK_TRACK_RESENT;
 }
 
+// A write that ends with an error code shows a slow clock too, if a valid reading has come with it or the write before.
+static bool has_slow_clock(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before,
+                           uint64_t now_ms)
+{
+    sk_sample valid;
+    uint64_t age_ms = sk_minus(now_ms, event->to), passed_ms = view->clock_ms - before->written_at;
+    return age_ms > SK_STALE_AGE_MS && !sk_reading_is_stale(age_ms, sk_minus(event->to, before->written), passed_ms) &&
+           sk_rule_last_valid(view->reader, view->rule, event->to, &valid) && valid.time > before->written;
+}
+
 // A write that ends with a reading which is ahead or not valid leaves the rule with an earlier one. Planning decides
 // when that counts.
 static void note_old_reading(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before,
@@ -527,7 +537,8 @@ static void note_old_reading(const sk_rule_view *view, const sk_series_event *ev
     bool is_old = sk_reading_falls_behind(sk_minus(now_ms, time), sk_minus(time, before->written), passed_ms) ||
                   time + SK_STALE_FOR_GOOD_MS <= event->to;
     if (is_old || (track->flags & SK_TRACK_STALE)) track->flags |= SK_TRACK_OLD;
-    else if (is_usable && passed_ms >= SK_RULE_PACE_MS) track->flags &= ~(uint64_t)SK_TRACK_OLD; // a slow clock's
+    else if (passed_ms >= SK_RULE_PACE_MS && (is_usable || has_slow_clock(view, event, before, now_ms)))
+        track->flags &= ~(uint64_t)SK_TRACK_OLD; // it keeps pace
 }
 
 // Until a reading that is a moment ahead has its turn, the rule's state is still that of the stale one before it.
