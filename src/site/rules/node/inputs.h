@@ -64,6 +64,7 @@ typedef struct sk_watched_input {
     bool was_just_retired; // results that go with it are dropped, and not resolved
     bool is_old;           // see state/old_reading.h
     bool is_missing;       // the query does not get its value
+    bool knows_age;        // otherwise `age_ms` is an upper bound
     uint64_t age_ms;       // of its last reading, when that came
     uint64_t renewed_ms;   // see site/series/state/stamps.h
     uint64_t renewal;      // the space's clock when that last changed; unlike the wall clock, it is never set back

@@ -210,21 +210,37 @@ static void follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_inpu
     if (is_trusted_again && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 
+// For a reading that was there at the first look. It cannot have come while the site was dark.
+static uint64_t greatest_age(const sk_look *look, uint64_t time)
+{
+    sk_outage outage = sk_outage_last_return(sk_keyspace_of(look->space->machine));
+    uint64_t dark_ms = sk_rule_later(outage.lost_ms, sk_minus(outage.dark.to_ms, outage.dark.from_ms));
+    return sk_minus(look->wall_ms, time + (time < outage.dark.to_ms ? dark_ms : 0));
+}
+
 static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input,
                                const sk_watched_input *before, const sk_series *series)
 {
     sk_sample reading = input->verdict.reading;
     if (!self->values.gaps.switches) return;
-    if (before->wall_ms && reading.time != before->verdict.reading.time) {
+    if (!before->wall_ms) {
+        input->age_ms = greatest_age(look, reading.time);
+        input->knows_age = false;
+    } else if (reading.time != before->verdict.reading.time) {
         // `heard_ms` takes a reading for punctual if its time is after the last look, which may be hours ago.
         bool has_just_come = self->is_woken && input->space == look->space->id;
         uint64_t age_ms = sk_minus(has_just_come ? look->wall_ms : input->memory.heard_ms, reading.time);
         uint64_t moved_ms = sk_minus(reading.time, before->verdict.reading.time);
-        uint64_t passed_ms = sk_minus(moved_ms + age_ms, before->age_ms);
+        // In doubt, the clock was as slow then as it seems now.
+        uint64_t last_age_ms = before->knows_age ? before->age_ms
+                               : input->is_stale ? 0
+                                                 : sk_min(before->age_ms, age_ms);
+        uint64_t passed_ms = sk_minus(moved_ms + age_ms, last_age_ms);
         bool is_old = sk_reading_is_stale(age_ms, moved_ms, passed_ms) ||
                       sk_reading_falls_behind(age_ms, moved_ms, passed_ms) || (before->is_old && isnan(reading.value));
         input->is_old = is_old && sk_rule_starts_when(rule, !self->values.gaps.protects);
         input->age_ms = age_ms;
+        input->knows_age = true;
     }
     if (input->is_old) {
         sk_rule_readings room;
