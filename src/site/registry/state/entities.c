@@ -84,7 +84,7 @@ static void set_feeds(sk_mqtt_change *change, sk_slice id, sk_slice key, bool ad
     sk_buffer_deinit(&name);
 }
 
-// See late_commands.h. The topic may be borrowed from the table.
+// See last_stop.h. The topic may be borrowed from the table.
 static void forget_stop(sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice topic)
 {
     sk_buffer name = {0};

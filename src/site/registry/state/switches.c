@@ -8,7 +8,7 @@
 #include "site/broker/state/publish.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entity_readings.h"
-#include "site/registry/state/late_commands.h"
+#include "site/registry/state/last_stop.h"
 #include "site/registry/state/motors.h"
 #include "site/registry/state/siblings.h"
 #include "site/registry/state/zigbee2mqtt.h"
@@ -323,9 +323,9 @@ static void send_command(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
         sk_buffer_clear(&bytes);
         sk_mqtt_message_write(&bytes, &walk.message);
         sk_mqtt_publish_logged(change, sk_buffer_slice(&bytes), false);
-        sk_late_commands_note(change, sk_buffer_slice(&walk.id), sk_buffer_slice(&walk.key), word);
+        sk_last_stop_note(change, sk_buffer_slice(&walk.id), sk_buffer_slice(&walk.key), word);
     }
-    sk_late_commands_note(change, id, key, word);
+    sk_last_stop_note(change, id, key, word);
     change->keyspace->machine.work += walk.work;
     sk_zigbee_members_end(&walk);
     sk_buffer_deinit(&bytes);

@@ -69,7 +69,7 @@ enum sk_device_row {
     SK_DEVICE_ROW_TROUBLED = 'z',     // trouble    id/key
     SK_DEVICE_ROW_REPORTER = 'q',     // series     id/key    a mark of its value, or 0 if any sample is news
     SK_DEVICE_ROW_SERVICE = 'v',      //            id        the time when it was last disabled or enabled
-    SK_DEVICE_ROW_STOP = 't',         // topic      id/key    its sequence      see late_commands.c
+    SK_DEVICE_ROW_STOP = 't',         // topic      id/key    its sequence      see last_stop.h
 };
 // clang-format on
 
