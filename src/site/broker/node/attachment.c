@@ -165,7 +165,7 @@ static void attach(sk_broker *broker)
     uint8_t run[SK_VARINT_SIZE_MAX];
     size_t size = (size_t)(sk_put_varint(run, run_of(identity->mark, identity->boot)) - run);
     broker->attachment.token = sk_prng_next(&broker->env->prng) | 1;
-    broker->stall.moved_at = broker->env->now;
+    broker->attachment.asked_at = broker->env->now;
     broker->keyspace->part_events = &broker->events.records;
     broker->keyspace->part_local = &broker->local;
     control(broker, SK_MQTT_RECORD(STEP_ATTACH, .node = identity->node, .token = broker->attachment.token,
@@ -194,7 +194,8 @@ static bool cannot_attach(const sk_broker *broker)
 {
     const sk_mqtt_attachment *own = &broker->attachment;
     if (own->id || !own->controlling || own->leaving) return false;
-    return !own->token || broker->env->now >= broker->stall.moved_at + expel_after(broker);
+    sk_ns since = own->asked_at > broker->stall.moved_at ? own->asked_at : broker->stall.moved_at;
+    return !own->token || broker->env->now >= since + expel_after(broker);
 }
 
 const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_size)

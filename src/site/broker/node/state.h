@@ -251,6 +251,7 @@ typedef struct sk_mqtt_attachment {
     bool controlling;     // the engine has that future
     sk_future withdrawal; // the result of an entry that ends this node's attachment and cannot wait for `control`
     bool withdrawing;     // the engine has that future
+    sk_ns asked_at;       // when it last submitted an ATTACH
 } sk_mqtt_attachment;
 
 typedef struct sk_mqtt_stall {
@@ -258,7 +259,7 @@ typedef struct sk_mqtt_stall {
     uint64_t stalls;  // how often it has stalled since the start
     uint64_t applied; // the applied position at the last look
     sk_ns since;      // since when something has waited and nothing was applied; 0: not so
-    sk_ns moved_at;   // when the node last applied, followed no leader, or submitted an ATTACH
+    sk_ns moved_at;   // when the node last applied, or followed no leader
     sk_ns asked_at;   // 0: no read is under way
     sk_future read;
     sk_list answered; // holds `read` once it is resolved
