@@ -110,6 +110,27 @@ static void a_move_brings_no_judged_reading_before_a_rule(void **state)
     assert_string_equal(say("XLEN events"), ":4\r\n");
 }
 
+// By its time the reading follows a hot one, whose alarm has ended under the wrong date.
+static void a_right_stamp_alarms_while_the_space_is_still_ahead(void **state)
+{
+    MUST("RULE CREATE r SERIES FILTER kind=temp ABOVE 50 TO events");
+    MUST("TS.ADD s * 77 LABELS kind temp");
+    wait_ms(2000);
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, HOUR);
+    MUST("TS.ADD s * 1 LABELS kind temp");
+    wait_ms(2000);
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+    const int values[] = {78, 79, 2};
+    for (int i = 0; i < 3; i++)
+        ingest("s", (sk_batch_head){.timing.step_ms = 1}, true_ms(), 1, 1, values[i], values[i]);
+    wait_ms(1000);
+    assert_string_equal(say("XLEN events"), ":4\r\n");
+    set_clock(SK_CLOCK_FROM_SERVER);
+    MUST("TS.ADD s * 3 LABELS kind temp");
+    wait_ms(2000);
+    assert_string_equal(say("XLEN events"), ":4\r\n");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -117,6 +138,7 @@ int main(void)
         TEST(a_clock_that_comes_back_shows_what_it_had_hidden),
         TEST(a_reading_that_meets_a_step_back_counts_once),
         TEST(a_move_brings_no_judged_reading_before_a_rule),
+        TEST(a_right_stamp_alarms_while_the_space_is_still_ahead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -146,6 +146,16 @@ static bool ends_within_for(const sk_rule_view *view, sk_sample at)
     return false;
 }
 
+// The site stamps a time that it has leapt over once its clock is back, which this space may not know yet. The readings
+// that came between the two samples then lie beyond the leap, and may have ended an alarm.
+static bool has_leap_between(const sk_rule_view *view, const sk_series_event *event, uint64_t before, uint64_t time)
+{
+    sk_time_period leap;
+    return event->has_arrival_times &&
+           sk_time_period_after(sk_time_record(view->keyspace), SK_PERIOD_LEAPT, time, &leap) && leap.from_ms <= time &&
+           before <= leap.from_ms + SK_RULE_NEAR_MS;
+}
+
 // Not if it is too old, belongs to an alarm that the sample before it has had, or begins an excursion that is too short.
 static bool late_one_counts(const sk_rule_view *view, const sk_series_event *event, sk_sample sample)
 {
@@ -154,7 +164,8 @@ static bool late_one_counts(const sk_rule_view *view, const sk_series_event *eve
     if (!sk_rule_crosses(view, false, sample.value) || !sample.time) return true;
     bool begins = !sk_series_last_until(view->reader, sample.time - 1, &before) ||
                   !sk_rule_crosses(view, false, before.value) ||
-                  (view->level >= SK_LEVEL_6 && is_too_old(view, event, before.time));
+                  (view->level >= SK_LEVEL_6 &&
+                   (is_too_old(view, event, before.time) || has_leap_between(view, event, before.time, sample.time)));
     return begins && !ends_within_for(view, sample);
 }
 
