@@ -9,6 +9,7 @@
 #include "base/level.h"
 #include "base/list.h"
 #include "base/prng.h"
+#include "redis/keyspace/gap.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_entry.h"
 #include "site/broker/state/waiting.h"
@@ -229,6 +230,22 @@ static void a_link_fails_for_as_long_as_a_row_is_stuck(void **state)
     close_space(&one);
 }
 
+static void an_entry_that_writes_waiting_rows_needs_disks(void **state)
+{
+    space one;
+    sk_keyspace *keyspace = open_with_obstacle(&one, SK_LEVEL_6);
+    assert_int_not_equal(*mqtt(&one, 6, (const char *[]){"link", "t", "stream", "s", "maxlen", "9"}), '-');
+    call(&one, "set", "s", "a string");
+    publish(&one, "t", "1");
+    publish(&one, "air/bad", "1");
+    assert_int_equal(sk_reading_weight(keyspace, keyspace->clock_ms, (sk_slice){0}), 1);
+    call(&one, "del", "s", NULL);
+    assert_true(sk_reading_weight(keyspace, keyspace->clock_ms, (sk_slice){0}) >= SK_GAP_SKIP);
+    come_to_rest(keyspace);
+    assert_int_equal(sk_reading_weight(keyspace, keyspace->clock_ms, (sk_slice){0}), 1);
+    close_space(&one);
+}
+
 static void a_stuck_row_fails_the_link_as_it_is_now(void **state)
 {
     space one;
@@ -417,6 +434,7 @@ int main(void)
         cmocka_unit_test(a_large_stuck_write_is_seldom_tried),
         cmocka_unit_test(rows_behind_a_stuck_one_go_on_in_order),
         cmocka_unit_test(a_link_fails_for_as_long_as_a_row_is_stuck),
+        cmocka_unit_test(an_entry_that_writes_waiting_rows_needs_disks),
         cmocka_unit_test(a_stuck_row_fails_the_link_as_it_is_now),
         cmocka_unit_test(above_the_quota_only_a_wrong_type_loses_rows),
         cmocka_unit_test(samples_without_a_time_never_replace_another),

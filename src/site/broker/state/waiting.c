@@ -325,6 +325,17 @@ bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace)
     return due;
 }
 
+bool sk_mqtt_waiting_is_locked(const sk_keyspace *keyspace)
+{
+    sk_buffer command = {0};
+    bool locked = false;
+    sk_mqtt_waiting first;
+    for (uint64_t from = 0; !locked && first_own(keyspace, from, &first); from = (uint64_t)first.queue + 1)
+        locked = check_keys(keyspace, first.write, &command) == SK_LINK_LOCKED;
+    sk_buffer_deinit(&command);
+    return locked;
+}
+
 static bool must_wait(const sk_keyspace *keyspace, const sk_mqtt_waiting *row, enum sk_link_outcome outcome)
 {
     return outcome == SK_LINK_LOCKED ||

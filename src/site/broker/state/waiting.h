@@ -53,7 +53,8 @@ bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *
 
 void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message,
                          bool is_spooled);
-bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace); // a write to this space could be done now
+bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace);    // a write to this space could be done now
+bool sk_mqtt_waiting_is_locked(const sk_keyspace *keyspace); // the first of some queue waits for a lock
 bool sk_mqtt_waiting_has_own(const sk_keyspace *keyspace);
 void sk_mqtt_waiting_work(sk_mqtt_change *change, int64_t *budget); // does those
 void sk_mqtt_waiting_written(sk_mqtt_change *change, uint64_t queue,

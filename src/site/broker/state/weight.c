@@ -5,6 +5,7 @@
 #include "redis/transaction.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/link_entry.h"
+#include "site/broker/state/waiting.h"
 
 enum { FOR_DISKS = SK_GAP_SKIP }; // no reading weighs so much
 enum { OF_REGISTRY = 4 };         // the messages by which the registry tells of a change
@@ -128,6 +129,9 @@ uint32_t sk_mqtt_weigh_command(const sk_keyspace *keyspace, const sk_request *re
 // Any entry does the tasks that are due. One that is overdue was too long for an entry, and may be so again.
 uint32_t sk_mqtt_weigh_due(const sk_keyspace *keyspace, uint64_t clock_ms)
 {
+    // A waiting row would outlive the loss of its write, and be written again under another ID. A lock counts because
+    // the entry that ends it may be in the log already. Other obstacles can last for weeks, which would wear out a card.
+    if (sk_mqtt_waiting_is_due(keyspace) || sk_mqtt_waiting_is_locked(keyspace)) return FOR_DISKS;
     sk_mqtt_scan first;
     if (!sk_mqtt_first(&first, keyspace, SK_MQTT_KEY(AGENDA), 0) || first.number > clock_ms) return 0;
     uint64_t weight = sk_mqtt_rank(keyspace, SK_MQTT_KEY1(AGENDA, clock_ms + 1)) * OF_REGISTRY;
