@@ -372,6 +372,38 @@ static void later_writes_do_not_hide_a_missed_confirmation(void **state)
     close_site(s);
 }
 
+static void a_guess_that_was_ahead_keeps_its_note_through_a_restart(void **state)
+{
+    site *s = open_site(8);
+    char line[100];
+    (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
+    run(s, SK_S);
+    (void)say(s, "MQTT LINK edge/t SERIES t");
+    (void)say(s, "MQTT LINK edge/t SERIES edge/copy");
+    for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = (int64_t)365 * 24 * HOUR_MS;
+    run(s, 3 * SK_S);
+    (void)report(s, 1, "1");
+    for (sk_node_id id = 1; id <= NODES; id++) {
+        group_stop(&s->g, id);
+        s->g.nodes[id].wall_error_ms = 0;
+    }
+    group_start(&s->g, FIRST);
+    run(s, 40 * SK_S);
+    int64_t time_ms = stamp_copy(s);
+    assert_true(time_ms > group_wall_ms(&s->g) + HOUR_MS);
+    group_stop(&s->g, FIRST);
+    for (sk_node_id id = 1; id < FIRST; id++) group_start(&s->g, id);
+    run(s, 5 * SK_S);
+    snprintf(line, sizeof line, "NODE SETTIME %" PRId64 " FORCE", group_wall_ms(&s->g));
+    (void)say(s, line);
+    run(s, SK_S);
+    group_start(&s->g, FIRST);
+    run(s, 10 * SK_S);
+    snprintf(line, sizeof line, "TS.RANGE edge/copy{topic=edge/t} %" PRId64 " %" PRId64 " NOTES", time_ms, time_ms);
+    assert_non_null(strstr(say(s, line), "not sure of the time"));
+    close_site(s);
+}
+
 static enum post withholds_default_space(group *g, const letter *l)
 {
     return l->frame.space == SK_SPACE_DEFAULT ? POST_LOSE : POST_DELIVER;
@@ -529,6 +561,7 @@ int main(void)
         cmocka_unit_test(a_detached_node_is_not_awaited_under_the_same_guess),
         cmocka_unit_test(a_node_that_misses_the_confirmation_goes_on_guessing),
         cmocka_unit_test(later_writes_do_not_hide_a_missed_confirmation),
+        cmocka_unit_test(a_guess_that_was_ahead_keeps_its_note_through_a_restart),
         cmocka_unit_test(a_new_card_that_leads_keeps_the_date_of_the_system_space),
         cmocka_unit_test(a_new_card_that_starts_alone_guesses_from_entries_that_it_cannot_apply),
         cmocka_unit_test(a_saved_date_counts_after_months_without_a_write),

@@ -336,6 +336,15 @@ void sk_wall_note_mergeable_write(sk_members *members)
     widen_lone_period(own, now_ms - SK_WALL_SET_MS, now_ms + SK_WALL_SET_MS);
 }
 
+void sk_wall_note_lone_stamp(sk_members *members, uint64_t stamp_ms)
+{
+    sk_own_wall *own = &members->wall;
+    // One period for guesses that are far apart would put the note on all true readings between them.
+    bool is_apart = stamp_ms > own->lone_to_ms + (uint64_t)leap_ms || stamp_ms + (uint64_t)leap_ms < own->lone_from_ms;
+    if (!is_possible(stamp_ms) || (own->lone_to_ms && is_apart)) return;
+    widen_lone_period(own, stamp_ms - SK_WALL_SET_MS, stamp_ms + SK_WALL_SET_MS);
+}
+
 void sk_wall_end_guess(sk_members *members)
 {
     sk_own_wall *own = &members->wall;

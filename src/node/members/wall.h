@@ -70,6 +70,7 @@ uint64_t sk_wall_own_ms(sk_members *members); // this machine's clock, right or 
 sk_wall sk_wall_look(sk_members *members);
 bool sk_wall_guesses_alone(sk_members *members);
 void sk_wall_note_mergeable_write(sk_members *members);
+void sk_wall_note_lone_stamp(sk_members *members, uint64_t stamp_ms); // of an earlier start, or of another node
 // If the site's guess has proved wrong, our writes by it count as lone ones, for we may have learnt that late.
 void sk_wall_end_guess(sk_members *members);
 uint64_t sk_wall_lone_ms(sk_members *members); // our lone guess, if we have written by it; else 0

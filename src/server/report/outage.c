@@ -179,7 +179,9 @@ bool sk_outage_turn(sk_node *node)
 {
     sk_gap *gap = &node->gap;
     sk_ns now = node->env.now;
-    bool is_due = now >= gap->looked_at + look_pause, stored = gap->stores;
+    // Until the record has a lone guess, answers lack its note and a power cut loses it.
+    sk_ns pause = gap->stores && node->members.wall.lone_to_ms ? look_pause / 10 : look_pause;
+    bool is_due = now >= gap->looked_at + pause, stored = gap->stores;
     if (stored && !is_due) return false;
     // A node with peers has a turn at each heartbeat, unless its machine was frozen.
     bool has_slept = node->members.peer_count && now >= gap->looked_at + gap_min + 2 * node->health.detector.period;

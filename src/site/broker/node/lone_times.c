@@ -92,6 +92,8 @@ bool sk_mqtt_lone_restamp(sk_broker *broker, const sk_buffer *runs, uint64_t num
     uint64_t age_ms = outage.kind == SK_OUTAGE_GUESSED ? 0 : age_min / SK_MS;
     time_ms = sk_min(time_ms, sk_minus(sk_wall_look(broker->members).now_ms, age_ms));
     message->arrived_ms = time_ms;
+    // Its copies in mergeable series keep the old time, and a restart may have made their node forget that guess.
+    if (!number && lone_ms > time_ms + SK_STEP_MIN_MS) sk_wall_note_lone_stamp(broker->members, lone_ms);
     if (outage.kind == SK_OUTAGE_GUESSED && time_ms < outage.dark.from_ms) return false; // no confirmation will move it
     return is_exact && time_ms <= aged_ms + SK_STEP_MIN_MS;
 }
