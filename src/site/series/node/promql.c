@@ -21,11 +21,22 @@ static void warn_of_remote_spaces(sk_promql_answer *answer, const sk_spaces *spa
     }
 }
 
+// A log's time may be a little ahead of the clocks, and a query must see the sample that it has just stamped.
+static uint64_t present_ms(const sk_spaces *spaces)
+{
+    int64_t wall_ms = (int64_t)sk_wall_look(spaces->list[SK_SPACE_DEFAULT]->members).now_ms, now_ms = wall_ms;
+    for (size_t i = SK_SPACE_DEFAULT; i < spaces->count; i++) {
+        const sk_space *space = spaces->list[i];
+        int64_t stamp_ms = (int64_t)space->clock.applied_ms + space->clock.offset.ms;
+        if (stamp_ms > now_ms && stamp_ms <= wall_ms + SK_WALL_SET_MS) now_ms = stamp_ms;
+    }
+    return (uint64_t)now_ms;
+}
+
 sk_promql_answer *sk_promql_begin(sk_spaces *spaces, const sk_client *client, const sk_request *request,
                                   const sk_series_answer_rights *rights, sk_reply *refusal)
 {
-    sk_members *members = sk_engine_of(spaces->list[SK_SPACE_DEFAULT])->members;
-    sk_promql_setup setup = {sk_wall_look(members).now_ms, client->env->config.reply_size_max, rights};
+    sk_promql_setup setup = {present_ms(spaces), client->env->config.reply_size_max, rights};
     sk_promql_answer *answer = sk_promql_answer_open(request->argc, request->argv, &setup, refusal);
     if (answer && !client->bound) warn_of_remote_spaces(answer, spaces);
     return answer;
