@@ -52,7 +52,7 @@ bool sk_entities_have_topics(const sk_keyspace *keyspace)
 
 // ---- Changing ----
 
-static sk_slice feed_name(sk_buffer *out, sk_slice id, sk_slice key)
+sk_slice sk_entity_path(sk_buffer *out, sk_slice id, sk_slice key)
 {
     sk_buffer_set(out, id);
     sk_buffer_append_byte(out, '/');
@@ -71,7 +71,7 @@ static void set_feeds(sk_mqtt_change *change, sk_slice id, sk_slice key, bool ad
     sk_buffer_set(&copy, entity.items);
     for (sk_slice items = sk_buffer_slice(&copy), topic, template;
          sk_entity_next(&items, SK_ENTITY_FEED, &topic, &template);) {
-        const sk_device_key *feed = SK_DEVICE_IN(FEED, topic, feed_name(&name, id, key));
+        const sk_device_key *feed = SK_DEVICE_IN(FEED, topic, sk_entity_path(&name, id, key));
         if (adds) {
             sk_device_row_put(keyspace, feed, (sk_slice){0}, is_enabled);
             sk_entity_link_add_topic(change, topic);
@@ -88,7 +88,7 @@ static void set_feeds(sk_mqtt_change *change, sk_slice id, sk_slice key, bool ad
 static void forget_stop(sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice topic)
 {
     sk_buffer name = {0};
-    const sk_device_key *stop = SK_DEVICE_IN(STOP, topic, feed_name(&name, id, key));
+    const sk_device_key *stop = SK_DEVICE_IN(STOP, topic, sk_entity_path(&name, id, key));
     if (sk_device_row_get(keyspace, stop, &(sk_value){0})) sk_device_row_remove(keyspace, stop);
     sk_buffer_deinit(&name);
 }
@@ -193,7 +193,7 @@ void sk_entities_check(const sk_keyspace *keyspace)
     for (sk_slice id = {0}; expected && sk_device_row_after(keyspace, SK_DEVICE_KEY(RECORD, id), &id, NULL);) {
         for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity); entities++) {
             if (!entity.fields[SK_ENTITY_PROBLEM].size)
-                feeds += check_feeds(keyspace, feed_name(&name, id, key), &entity);
+                feeds += check_feeds(keyspace, sk_entity_path(&name, id, key), &entity);
         }
     }
     SK_ASSERT(entities == expected && feeds == rows_of(keyspace, SK_DEVICE_ROW_FEED));

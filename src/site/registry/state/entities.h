@@ -16,6 +16,7 @@ bool sk_entity_after(const sk_keyspace *keyspace, sk_slice id, sk_slice *key, sk
 bool sk_entity_is_enabled(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity);
 bool sk_entity_has_valid_topics(const sk_entity *entity); // by all of MQTT's rules, of which its format knows some
 bool sk_entities_have_topics(const sk_keyspace *keyspace);
+sk_slice sk_entity_path(sk_buffer *out, sk_slice id, sk_slice key); // ID/KEY, as rows under a topic name it
 
 // No argument below may be borrowed from a table.
 

@@ -22,10 +22,7 @@ void sk_last_stop_put(sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk
     sk_slice topic = entity.fields[SK_ENTITY_COMMAND];
     if (!topic.size || topic.size > SK_DEVICE_TOPIC_MAX) return;
     sk_buffer name = {0}, bytes = {0};
-    sk_buffer_set(&name, id);
-    sk_buffer_append_byte(&name, '/');
-    sk_buffer_append_slice(&name, key);
-    const sk_device_key *row = SK_DEVICE_IN(STOP, topic, sk_buffer_slice(&name));
+    const sk_device_key *row = SK_DEVICE_IN(STOP, topic, sk_entity_path(&name, id, key));
     if (stop) {
         sk_write_varint(&bytes, stop->sent_ms);
         sk_write_u8(&bytes, stop->is_lifted);
