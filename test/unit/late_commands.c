@@ -6,6 +6,8 @@
 #define SWITCH "DEVICE ENTITY heater switch TYPE state COMMAND edge/heater "
 #define OFF    "DEVICE DESIRE heater '{\"switch\":\"off\"}'"
 
+enum { NO_BATTERY_MS = -3600000 };
+
 static site *s;
 static device *heater, *panel;
 static char heard[64];
@@ -169,11 +171,11 @@ static void level_5_repeats_nothing(void **state)
     end_with("OFF ON ");
 }
 
-static void restart_3(void)
+static void restart_3(int64_t wall_error_ms)
 {
     drop(s, panel);
     group_stop(&s->g, 3);
-    s->g.nodes[3].wall_error_ms = -3600000; // it has no battery
+    s->g.nodes[3].wall_error_ms = wall_error_ms;
     group_start(&s->g, 3);
     cut();
 }
@@ -184,9 +186,9 @@ static void a_start_after_a_lone_restart_stands(void **state)
     order(OFF);
     pass_seconds(90);
     cut();
-    restart_3();
+    restart_3(NO_BATTERY_MS);
     say(panel, "ON");
-    restart_3();
+    restart_3(NO_BATTERY_MS);
     end_with("OFF ON ");
 }
 
@@ -194,10 +196,10 @@ static void a_stop_after_a_lone_restart_stands(void **state)
 {
     open_at(0);
     cut();
-    restart_3();
+    restart_3(NO_BATTERY_MS);
     say(panel, "ON");
     order(OFF);
-    restart_3();
+    restart_3(NO_BATTERY_MS);
     end_with("OFF ON OFF ");
 }
 
@@ -246,17 +248,21 @@ static void begin_reporting(const char *state)
     cut();
 }
 
-static void cut_out(const char *word)
+static void cut_out_with(const char *word, const char *terms)
 {
     char line[160];
     snprintf(line, sizeof line,
-             "RULE CREATE hot WHEN 'casing > 50' SEVERITY critical DESIRE heater '{\"switch\":\"%s\"}' {} SWITCHONLY",
-             word);
+             "RULE CREATE hot WHEN 'casing > 50' DESIRE heater '{\"switch\":\"%s\"}' {} SWITCHONLY %s", word, terms);
     order("TS.CREATE casing LABELS __name__ casing");
     order(line);
     order("TS.ADD casing * 95");
     UNTIL(s, *heard);
     pass_seconds(6);
+}
+
+static void cut_out(const char *word)
+{
+    cut_out_with(word, "SEVERITY critical");
 }
 
 static void a_start_by_hand_stands(void **state)
@@ -310,12 +316,17 @@ static void end_with_alarm(void)
     close_site(s);
 }
 
-static void a_retained_start_against_a_cut_out_is_told(void **state)
+static void begin_retained(void)
 {
     begin_reporting("ON");
     join(s, heater, 1, false, 0);
     subscribe(s, heater, "edge/heater", 1, 0);
     publish(panel, (sk_mqtt_publish){sk_slice_text("edge/heater"), sk_slice_text("ON"), .qos = 1, .retain = true});
+}
+
+static void a_retained_start_against_a_cut_out_is_told(void **state)
+{
+    begin_retained();
     cut_out("off");
     end_with_alarm();
 }
@@ -336,6 +347,114 @@ static void a_start_by_hand_yields_to_a_cut_out(void **state)
     report(sk_slice_text("ON"));
     pass_seconds(20);
     end_with("OFF ON OFF ");
+}
+
+static void a_cut_out_trusts_no_clock(void **state)
+{
+    begin_reporting("ON");
+    restart_3(20000);
+    say(panel, "ON");
+    cut_out("off");
+    pass_seconds(30);
+    restart_3(20000); // it forgets the command's age
+    end_with("OFF ON OFF ");
+}
+
+static void a_later_start_in_the_cut_yields_to_a_cut_out(void **state)
+{
+    begin_reporting("ON");
+    cut_out("off");
+    say(panel, "ON");
+    end_with("OFF ON OFF ");
+}
+
+static void a_cut_out_counts_for_a_switch_that_is_off_already(void **state)
+{
+    begin_reporting("ON");
+    heal();
+    order("TS.CREATE room LABELS __name__ room");
+    order("RULE CREATE warm WHEN 'room > 20' DESIRE heater '{\"switch\":\"off\"}' {} SWITCHONLY");
+    order("TS.ADD room * 25");
+    pass_seconds(10);
+    cut();
+    say(panel, "ON");
+    cut_out("off");
+    end_with("OFF OFF ON OFF ");
+}
+
+static void a_persons_start_ends_the_repeating_of_a_cut_out(void **state)
+{
+    begin_reporting("ON");
+    say(panel, "ON");
+    cut_out("off");
+    order("DEVICE DESIRE heater '{\"switch\":\"on\"}'");
+    end_with("OFF ON ON ");
+}
+
+static void a_timely_start_against_a_cut_out_stands_and_is_told(void **state)
+{
+    begin_reporting("ON");
+    cut_out("off");
+    join(s, &s->devices[2], 1, false, 0);
+    say(&s->devices[2], "ON");
+    pass_seconds(20);
+    assert_string_equal(heard, "OFF ON ");
+    end_with_alarm();
+}
+
+static void a_retained_start_comes_with_each_subscription(void **state)
+{
+    begin_retained();
+    heal();
+    pass_seconds(10);
+    cut_out("off");
+    join(s, heater, 1, false, 0);
+    subscribe(s, heater, "edge/heater", 1, 0);
+    pass_seconds(20);
+    assert_string_equal(heard, "ON OFF ON ");
+    end_with_alarm();
+}
+
+static void a_retained_start_against_a_lesser_cut_out_is_told(void **state)
+{
+    begin_retained();
+    cut_out_with("off", "SEVERITY warning");
+    heal();
+    pass_seconds(10);
+    assert_int_equal(sk_outputs_troubled(node_of(s, 1)->broker.keyspace, SK_OUTPUT_DIFFERS), 1);
+    close_site(s);
+}
+
+// ---- What only KEEP switches back ----
+
+static void end_kept(const char *word, const char *expected)
+{
+    cut_out_with(word, "SEVERITY critical KEEP");
+    heal();
+    pass_seconds(5);
+    assert_string_equal(heard, expected);
+    end_with_alarm();
+}
+
+static void keep_undoes_a_retained_start(void **state)
+{
+    begin_retained();
+    end_kept("off", "OFF ON OFF ");
+}
+
+static void keep_undoes_a_late_stop(void **state)
+{
+    begin_reporting("OFF");
+    say(panel, "OFF");
+    end_kept("on", "ON OFF ON ");
+}
+
+static void keep_undoes_a_start_on_another_topic(void **state)
+{
+    begin_reporting("ON");
+    subscribe(s, heater, "edge/all", 1, 0);
+    publish(panel, (sk_mqtt_publish){sk_slice_text("edge/all"), sk_slice_text("ON"), .qos = 1});
+    end_kept("off", "OFF ON OFF ");
 }
 
 int main(void)
@@ -361,6 +480,16 @@ int main(void)
         cmocka_unit_test(a_retained_start_against_a_cut_out_is_told),
         cmocka_unit_test(a_late_stop_against_a_critical_start_is_told),
         cmocka_unit_test(a_start_by_hand_yields_to_a_cut_out),
+        cmocka_unit_test(a_cut_out_trusts_no_clock),
+        cmocka_unit_test(a_later_start_in_the_cut_yields_to_a_cut_out),
+        cmocka_unit_test(a_cut_out_counts_for_a_switch_that_is_off_already),
+        cmocka_unit_test(a_persons_start_ends_the_repeating_of_a_cut_out),
+        cmocka_unit_test(a_timely_start_against_a_cut_out_stands_and_is_told),
+        cmocka_unit_test(a_retained_start_comes_with_each_subscription),
+        cmocka_unit_test(a_retained_start_against_a_lesser_cut_out_is_told),
+        cmocka_unit_test(keep_undoes_a_retained_start),
+        cmocka_unit_test(keep_undoes_a_late_stop),
+        cmocka_unit_test(keep_undoes_a_start_on_another_topic),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

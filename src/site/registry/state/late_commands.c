@@ -16,13 +16,20 @@ enum {
     STEADY_MS = 15000,  // a shorter run may be an older command's, with a stop right behind it
 };
 
-// In doubt it is not. A time in the future shows a wrong clock.
-static bool is_newer(const sk_mqtt_change *change, const sk_mqtt_message *message, const sk_last_stop *stop)
+static bool is_cut_out(const sk_keyspace *keyspace, sk_slice id, sk_slice key)
+{
+    sk_device_output output;
+    sk_output_get(keyspace, id, key, &output);
+    sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
+    return wanted.ruled.is_cut_out && sk_word_stops(wanted.ruled.word);
+}
+
+// By the clocks. A time in the future shows a wrong one.
+static bool seems_newer(const sk_mqtt_change *change, const sk_mqtt_message *message, const sk_last_stop *stop)
 {
     uint64_t offset_ms = (uint64_t)change->totals.wall_offset_ms;
-    return message->heard >= stop->sequence ||
-           (message->arrived_ms > stop->sent_ms + offset_ms + SKEW_MS &&
-            message->arrived_ms <= change->keyspace->clock_ms + offset_ms + SKEW_MS);
+    return message->arrived_ms > stop->sent_ms + offset_ms + SKEW_MS &&
+           message->arrived_ms <= change->keyspace->clock_ms + offset_ms + SKEW_MS;
 }
 
 // A toggle's stop is a start too.
@@ -36,19 +43,14 @@ static bool is_start(const sk_keyspace *keyspace, sk_slice id, sk_slice key, con
     return false;
 }
 
-// Something else has started the switch since, such as a hand, so a repeat would undo that. A cut-out may do so.
+// Something else has started the switch since, such as a hand, so a repeat would undo that.
 static bool runs_again(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_last_stop *stop)
 {
     const sk_keyspace *keyspace = change->keyspace;
     if (keyspace->clock_ms < stop->sent_ms + STEADY_MS) return false;
     sk_switch_report report = sk_switch_report_of(change, id, key, stop->word);
-    if (report.shows || report.time <= stop->sent_ms + (uint64_t)change->totals.wall_offset_ms ||
-        sk_entity_has_changed(change, id, key, keyspace->clock_ms - STEADY_MS))
-        return false;
-    sk_device_output output;
-    sk_output_get(keyspace, id, key, &output);
-    sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
-    return !wanted.ruled.is_cut_out || !sk_word_stops(wanted.ruled.word);
+    return !report.shows && report.time > stop->sent_ms + (uint64_t)change->totals.wall_offset_ms &&
+           !sk_entity_has_changed(change, id, key, keyspace->clock_ms - STEADY_MS);
 }
 
 // Only queues get it, since other subscribers had the command before the stop. It waits there as long as that does.
@@ -74,8 +76,11 @@ static void follow(sk_mqtt_change *change, const sk_mqtt_message *message, sk_sl
         sk_entity_get(keyspace, id, key, &entity) && sk_entity_command(&entity, sk_slice_text(stop.word), &payload) &&
         !is_start(keyspace, id, key, &entity, sk_buffer_slice(&payload))) {
         bool stops = sk_slice_equal(message->payload, sk_buffer_slice(&payload));
-        if (!is_newer(change, message, &stop)) {
-            if (!stops && !stop.is_lifted && message->qos && !runs_again(change, id, key, &stop))
+        bool is_unaware = message->heard < stop.sequence;
+        // A cut-out yields to no guess. A stop that seems newer may still bring it back into force.
+        bool is_firm = is_unaware && !stops && is_cut_out(keyspace, id, key);
+        if (is_firm || (is_unaware && !seems_newer(change, message, &stop))) {
+            if (!stops && !stop.is_lifted && message->qos && (is_firm || !runs_again(change, id, key, &stop)))
                 repeat(change, message, sk_buffer_slice(&payload));
         } else if (stop.is_lifted ? stops : is_start(keyspace, id, key, &entity, message->payload)) {
             stop.is_lifted = !stops;
