@@ -187,10 +187,43 @@ static void a_doubtful_clock_tips_no_vote_to_go_back(void **state)
     group_close(&g);
 }
 
+// All clocks leap by a year, and stand still in a power cut. The step back is then no measure of the reading's error.
+static void another_space_shifts_no_reading_by_an_outage(void **state)
+{
+    group g;
+    group_prepare(&g, 3);
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g));
+    group_run(&g, SK_S);
+    assert_string_equal(say(&g, RIGHT, "SPACE CREATE far PREFIX far/ PROTOCOL raft"), "+OK\r\n");
+    long long time_ms = 0;
+    for (int64_t years = 0; years < 2; years++) {
+        for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].wall_error_ms = years * 365 * 24 * HOUR_MS;
+        group_run(&g, 3 * SK_S);
+        (void)stamp(&g, "TS.ADD s * 1");
+        time_ms = stamp(&g, "TS.ADD far/s * 1");
+    }
+    group_run(&g, 3 * SK_S);
+    for (sk_node_id id = 1; id <= 3; id++) group_stop(&g, id);
+    g.now += HOUR_MS * SK_MS;
+    for (sk_node_id id = 1; id <= 3; id++) {
+        g.nodes[id].wall_error_ms -= HOUR_MS;
+        group_start(&g, id);
+    }
+    group_run(&g, 5 * SK_S);
+    for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].wall_error_ms = 0;
+    group_run(&g, 10 * SK_S);
+    assert_int_equal(stamp(&g, "TS.GET far/s"), time_ms);
+    assert_true(has_note(&g, "far/s", time_ms));
+    assert_true(llabs(stamp(&g, "TS.ADD far/s * 2") - group_wall_ms(&g)) < 1000);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_does_not_take_the_others_along),
                                        cmocka_unit_test(it_ends_no_key_early),
+                                       cmocka_unit_test(another_space_shifts_no_reading_by_an_outage),
                                        cmocka_unit_test(a_doubtful_clock_tips_no_vote_to_go_back),
                                        cmocka_unit_test(a_time_to_live_counts_from_the_later_clock),
                                        cmocka_unit_test(a_mergeable_series_does_not_go_back),

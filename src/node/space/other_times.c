@@ -147,7 +147,8 @@ sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
     if (outage.number <= latest->number || outage.kind == SK_OUTAGE_GUESSED) return (sk_outage){0};
     // It may have confirmed the same outage by itself, and deadlines must not lose that twice.
     bool is_second_step = outage.kind == SK_OUTAGE_CONFIRMED && outage.leap_ms;
-    if (latest->kind == SK_OUTAGE_CONFIRMED && !is_second_step &&
+    bool is_step_back = outage.dark.from_ms == outage.dark.to_ms && outage.step_ms < 0;
+    if (latest->kind == SK_OUTAGE_CONFIRMED && !is_second_step && !is_step_back &&
         outage.dark.from_ms < sk_shifted_ms(latest->dark.to_ms, latest->step_ms))
         outage.lost_ms = sk_minus(outage.lost_ms, latest->lost_ms);
     // This space has missed the guess, if there was one.

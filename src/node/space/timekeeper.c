@@ -37,6 +37,23 @@ static bool is_undoing(const sk_space *space, sk_step_back step, uint64_t wrong_
     return step.undoes_leaps && (matches || length_ms <= unproven_ms(space) || is_far);
 }
 
+// An outage since the leap shortens the step back by as much as nobody has counted of it. The step then does not say how
+// far ahead the earlier readings are.
+static bool may_hide_outage(const sk_space *space, sk_step_back step, uint64_t length_ms)
+{
+    const sk_outage *back = &space->clock.keeper.presumed;
+    const sk_tree *record = sk_time_record(sk_keyspace_in(space));
+    sk_time_period leap, dark;
+    if (!back->kind || back->dark.from_ms < step.since_ms) return false;
+    if (!sk_time_period_after(record, SK_PERIOD_LEAPT, step.since_ms, &leap)) return false;
+    if (length_ms + SK_STEP_MIN_MS > leap.to_ms - leap.from_ms) return false;
+    // A leap at a start includes that outage, so its length says nothing against clocks that have measured the next.
+    bool was_at_start =
+        sk_time_period_after(record, SK_PERIOD_DARK, step.since_ms, &dark) && dark.from_ms < step.since_ms;
+    bool is_measured = back->lost_ms && back->dark.to_ms + SK_STEP_MIN_MS > back->dark.from_ms;
+    return !was_at_start || !is_measured;
+}
+
 // The readings that the site has stamped since it went ahead count as a guess, which this ends.
 static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t true_ms)
 {
@@ -45,6 +62,7 @@ static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t tru
     sk_step_back step = sk_time_step_back(sk_keyspace_in(space), wrong_ms, true_ms);
     if (step.since_ms < true_ms && !is_undoing(space, step, wrong_ms, true_ms)) step.since_ms = true_ms;
     outage.dark.from_ms = outage.dark.to_ms = step.since_ms;
+    if (may_hide_outage(space, step, wrong_ms - true_ms)) outage.lost_ms = 1; // nobody knows how much
     return outage;
 }
 
@@ -84,7 +102,8 @@ static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outa
     }
     // At least 1, by which replicas tell a return from the end of a time without a majority.
     if (wall->true_ms) outage.lost_ms = now_ms > counted_ms ? now_ms - counted_ms : 1;
-    if (!wall->is_set) {
+    // Not even a time server measures an outage that began under a date ahead.
+    if (!wall->is_set || now_ms + SK_WALL_SLOW_MAX_MS < cut_ms) {
         outage.leap_ms = sk_minus(now_ms, cut_ms);
         clock->keeper.presumed = outage;
     }
@@ -339,10 +358,14 @@ sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *e
     int64_t offset_ms = envelope->flags & SK_ENVELOPE_OFFSET ? envelope->wall_offset_ms : clock->offset.ms;
     sk_time_period leap = {sk_shifted_ms(clock->applied_ms, clock->offset.ms), sk_shifted_ms(clock_ms, offset_ms)};
     if (leap.from_ms < SK_WALL_BEGIN_MS) return (sk_time_period){0};
+    uint64_t counted_ms = sk_shifted_ms(clock_ms, clock->offset.ms);
+    // The quiet time before a step is no part of it. But a long count may itself be an outage by wrong clocks.
+    if (leap.to_ms > counted_ms + SK_WALL_LEAP_MAX_MS && counted_ms <= leap.from_ms + SK_WALL_LEAP_MAX_MS)
+        leap.from_ms = counted_ms;
     if (leap.to_ms > leap.from_ms + SK_WALL_LEAP_MAX_MS) return leap;
     uint8_t control = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size ? envelope->command.data[0] : 0;
     bool is_outage = control == SK_CONTROL_OUTAGE || control == SK_CONTROL_PRESUMED; // it says itself what is unproven
-    leap.from_ms = sk_shifted_ms(clock_ms, clock->offset.ms);
+    leap.from_ms = counted_ms;
     return !is_outage && leap.to_ms > leap.from_ms ? leap : (sk_time_period){0};
 }
 

@@ -351,14 +351,14 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     }
 }
 
-// The site was sure, but ahead since the outage's empty period.
+// The site was sure, but ahead since the outage's empty period. If it has lost time since, the step is not the readings' error.
 static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
 {
     sk_time_period ahead = {outage->dark.to_ms, outage->now_ms - (uint64_t)outage->step_ms};
     sk_time_period watched = watched_period(keyspace);
     sk_step_back step = sk_time_step_back(keyspace, ahead.to_ms, outage->now_ms);
-    outage->moves_readings = step.is_one_leap && ahead.from_ms < ahead.to_ms && watched.from_ms <= step.since_ms &&
-                             ahead.from_ms <= step.since_ms + SK_LEAP_MIN_MS &&
+    outage->moves_readings = step.is_one_leap && !outage->lost_ms && ahead.from_ms < ahead.to_ms &&
+                             watched.from_ms <= step.since_ms && ahead.from_ms <= step.since_ms + SK_LEAP_MIN_MS &&
                              ahead.to_ms < sk_min(watched.to_ms, step.since_ms + SK_LEAP_WATCH_MS);
     uint64_t back_ms = sk_minus(outage->now_ms, sk_minus(ahead.to_ms, ahead.from_ms));
     end_periods_at(keyspace, SK_PERIOD_DARK, outage->moves_readings ? back_ms : outage->now_ms);

@@ -1,0 +1,51 @@
+// The date leaps a year ahead, the power fails for an hour, and then a time server sets the clock back.
+#include "test/support/cut_node.h"
+
+static bool has_reading_near(int64_t time_ms)
+{
+    return say("TS.RANGE s %" PRId64 " %" PRId64, time_ms - 400, time_ms + 400)[1] == '1';
+}
+
+// Returns its true time.
+static int64_t report(void)
+{
+    int64_t now_ms = true_ms();
+    MUST("TS.ADD s * 1");
+    wait_ms(MINUTE);
+    return now_ms;
+}
+
+static void readings_move_if_the_clock_has_run_on(void **state)
+{
+    for (int leaps_at_start = 0; leaps_at_start < 2; leaps_at_start++) {
+        report();
+        if (leaps_at_start) cut_power(HOUR, -HOUR - YEAR, SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER);
+        else site.error_ms = YEAR;
+        int64_t time_ms = report();
+        cut_power(HOUR, -HOUR, SK_CLOCK_FROM_BATTERY);
+        set_clock(SK_CLOCK_FROM_SERVER);
+        assert_true(has_reading_near(time_ms));
+    }
+}
+
+// The step back is an hour shorter than the leap.
+static void readings_stay_if_the_clock_has_stood_still(void **state)
+{
+    report();
+    site.error_ms = YEAR;
+    int64_t time_ms = report();
+    cut_power(HOUR, 0, SK_CLOCK_FROM_BATTERY);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_false(has_reading_near(time_ms + HOUR));
+    assert_true(has_reading_near(time_ms + YEAR));
+    assert_non_null(strstr(say("TS.RANGE s %" PRId64 " + NOTES", true_ms()), "not sure of the time"));
+    assert_true(has_reading_near(report()));
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
+    const struct CMUnitTest tests[] = {TEST(readings_move_if_the_clock_has_run_on),
+                                       TEST(readings_stay_if_the_clock_has_stood_still)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
