@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/level.h"
+#include "redis/commit/prepared.h"
 #include "redis/keyspace/site_time.h"
 #include "site/series/state/free_time.h"
 
@@ -327,6 +328,7 @@ bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace)
 
 bool sk_mqtt_waiting_is_locked(const sk_keyspace *keyspace)
 {
+    if (!sk_prepared_count(keyspace)) return false;
     sk_buffer command = {0};
     bool locked = false;
     sk_mqtt_waiting first;
