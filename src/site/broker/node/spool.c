@@ -360,6 +360,20 @@ static bool is_away(const sk_broker *broker, sk_node_id node)
     return !sk_peer_linked(broker->members, node) && !awaits_origin(broker, node);
 }
 
+// Whether the message must stay in the spool for a link that is stuck. Its origin's later ones keep behind it.
+static bool is_held(const sk_broker *broker, moved one)
+{
+    sk_mqtt_record step;
+    sk_mqtt_message message;
+    sk_mqtt_origin origin;
+    if (!sk_mqtt_waiting_is_full(broker->keyspace, &broker->totals) || !read_step(broker, &one, &step, &message))
+        return false;
+    if (step.number && sk_mqtt_origin_read(step.name, &origin) &&
+        sk_mqtt_links_have_had(broker->keyspace, &origin, step.number))
+        return false;
+    return sk_mqtt_waiting_holds(broker->keyspace, &broker->totals, &message);
+}
+
 // Places the cursor at the first message that this node should move. False: there is none.
 // Unless `after` is NULL, only origins behind that place's count.
 static bool seek_ours(const sk_broker *broker, const uint8_t *after, sk_tree_cursor *cursor)
@@ -382,7 +396,10 @@ static bool seek_ours(const sk_broker *broker, const uint8_t *after, sk_tree_cur
         if (passed) memcpy(from, last.bytes.data, KEY_SIZE);
         sk_tree_seek(cursor, &spool->messages, sk_slice_make(from, KEY_SIZE + (size_t)passed));
         sk_tree_cursor ahead = *cursor;
-        if (sk_tree_next(&ahead, &place, NULL) && memcmp(place.data, from, ORIGIN_SIZE) == 0) return true;
+        sk_value value;
+        if (sk_tree_next(&ahead, &place, &value) && memcmp(place.data, from, ORIGIN_SIZE) == 0 &&
+            !is_held(broker, entry_of(place, &value)))
+            return true;
     }
 }
 
@@ -482,7 +499,7 @@ static bool go_ahead_of(sk_broker *broker, sk_slice first)
     at.all.bytes = 0;
     while (!is_full && sk_tree_next(&cursor, &place, &value) && sk_text_begins(place, origin)) {
         moved one = entry_of(place, &value);
-        if (begins_to_await(broker, &one) || !log_step(broker, &one, &at.all)) break;
+        if (is_held(broker, one) || begins_to_await(broker, &one) || !log_step(broker, &one, &at.all)) break;
         memcpy(at.place, one.place, KEY_SIZE);
         is_full = ++count == MOVED_MAX || at.all.bytes >= MOVED_BYTES_MAX;
     }
@@ -538,7 +555,7 @@ static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
                 (count && memcmp(place.data, ((const moved *)(const void *)spool->moving.data)->key, ORIGIN_SIZE) != 0);
         if (ended) break;
         moved one = entry_of(place, &value);
-        if (!own && begins_to_await(broker, &one)) break;
+        if (is_held(broker, one) || (!own && begins_to_await(broker, &one))) break;
         (void)log_step(broker, &one, &all);
         sk_buffer_append(&spool->moving, &one, sizeof one);
     }
@@ -599,8 +616,8 @@ static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
     // Our time follows a confirmation as soon as that is logged, and would be passed on as a guess until it is applied.
     if (broker->home->clock.is_guess && broker->home->clock.offsets.count) return false;
     return broker->spool.messages.count && broker->attachment.id && !broker->attachment.leaving &&
-           !sk_mqtt_waiting_is_full(broker->keyspace, &broker->totals) && !sk_mqtt_lane_is_full(broker, &broker->log) &&
-           !sk_mqtt_added_is_due(broker) && seek_ours(broker, NULL, cursor);
+           !sk_mqtt_lane_is_full(broker, &broker->log) && !sk_mqtt_added_is_due(broker) &&
+           seek_ours(broker, NULL, cursor);
 }
 
 // A key that stayed would be moved again after a restart, however much later.

@@ -6,6 +6,7 @@
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/site_time.h"
 #include "site/series/state/free_time.h"
+#include "site/series/state/room.h"
 
 enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
 enum { SHARES = 32, SHARE_BYTES_MAX = 64 * 1024 }; // so do these
@@ -180,11 +181,11 @@ static unsigned level_of(const sk_mqtt_change *change)
     return change->totals.level > SK_LEVEL_4 ? (unsigned)change->totals.level : SK_LEVEL_4;
 }
 
-static sk_link_present present_of(const sk_mqtt_change *change)
+static sk_link_present present_of(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
 {
-    int64_t now_ms = (int64_t)change->keyspace->clock_ms + change->totals.wall_offset_ms;
-    if (level_of(change) < SK_LEVEL_6 || now_ms <= 0) return (sk_link_present){0};
-    return (sk_link_present){(uint64_t)now_ms, !sk_site_time_is_sure(change->keyspace)};
+    int64_t now_ms = (int64_t)keyspace->clock_ms + totals->wall_offset_ms;
+    if (totals->level < SK_LEVEL_6 || now_ms <= 0) return (sk_link_present){0};
+    return (sk_link_present){(uint64_t)now_ms, !sk_site_time_is_sure(keyspace)};
 }
 
 // `write` borrows nothing from the table, which the news change. `tells`: an obstacle is news too.
@@ -240,7 +241,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
                            .keyspace = sk_link_is_foreign(route->kind) ? NULL : keyspace,
                            .home = keyspace,
                            .publisher = &message->publisher,
-                           .present = present_of(change)};
+                           .present = present_of(keyspace, &change->totals)};
     // The row may wait for a gateway that is off, and that one's guess is not the site's.
     if (sk_link_is_foreign(route->kind) && write.level >= SK_LEVEL_6 && !message->arrived_ms)
         write.timing.basis = sk_site_time_is_sure(keyspace) ? SK_ARRIVAL_SURE : SK_ARRIVAL_GUESSED;
@@ -299,7 +300,7 @@ static bool has_untried(const sk_keyspace *keyspace, uint32_t queue, sk_buffer *
            check_keys(keyspace, row.write, command) != SK_LINK_LOCKED;
 }
 
-// Above the quota no spool moves, so one key of the wrong type would hold up everybody's readings and alarms.
+// Otherwise one key of the wrong type would hold up a spool, with all its other readings and their alarms.
 static bool must_give_up(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_mqtt_waiting row,
                          sk_buffer *command)
 {
@@ -389,7 +390,7 @@ static bool try_row(sk_mqtt_change *change, uint32_t queue, uint64_t after)
     read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &row);
     row.write.level = level_of(change);
     row.write.home = keyspace;
-    row.write.present = present_of(change);
+    row.write.present = present_of(keyspace, &change->totals);
     uint64_t id = present_id(keyspace, &row.write);
     // Other readings end the link's failure, but its alarm must stand while this one cannot be stored.
     bool tells = row.write.level >= SK_LEVEL_6 && sk_mqtt_link_exists(keyspace, row.write.link) &&
@@ -415,6 +416,62 @@ void sk_mqtt_waiting_work(sk_mqtt_change *change, int64_t *budget)
         while (*budget > 0 && try_row(change, first.queue, stuck_to(change->keyspace, first.queue)))
             *budget -= WRITE_COST;
     }
+}
+
+// ---- Spools ----
+
+// Whether only a full space keeps these readings out. A wrong type does not count, since such rows are given up.
+static bool lacks_room(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_link_write *write)
+{
+    if (!sk_keyspace_is_full(keyspace, 0)) return false;
+    sk_buffer command = {0};
+    bool lacks = check_keys(keyspace, *write, &command) == SK_LINK_WRITTEN && command.size;
+    if (lacks) {
+        sk_command_context context = {.wall_offset_ms = totals->wall_offset_ms, .level = (uint8_t)write->level};
+        sk_request_read read;
+        lacks = sk_request_read_begin(&read, sk_buffer_slice(&command)) &&
+                !sk_series_makes_room(keyspace, &context, &read.request);
+        sk_request_read_end(&read);
+    }
+    sk_buffer_deinit(&command);
+    return lacks;
+}
+
+static bool adds_to_backlog(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_route *route,
+                            const sk_mqtt_message *message)
+{
+    sk_value row;
+    if (!sk_link_writes(route->kind) || origin_follows(route, message) ||
+        !sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, route->number), &row))
+        return false;
+    sk_link_write write = {.link = sk_mqtt_route_parse(row.bytes),
+                           .bound = row.meta,
+                           .topic = message->topic,
+                           .payload = message->payload,
+                           .time_ms = message->arrived_ms,
+                           .timing.step_ms = 1,
+                           .level = (unsigned)totals->level,
+                           .keyspace = keyspace,
+                           .home = keyspace,
+                           .publisher = &message->publisher,
+                           .present = present_of(keyspace, totals)};
+    uint32_t queue = queue_for(write.link, message->admitted);
+    if (exceeds_share(keyspace, queue, false)) return true;
+    // Nothing waits behind stuck rows, so it joins them only for an obstacle of its own.
+    return stuck_to(keyspace, queue) && lacks_room(keyspace, totals, &write) && exceeds_share(keyspace, queue, true);
+}
+
+bool sk_mqtt_waiting_holds(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_message *message)
+{
+    if (!message->qos || !sk_mqtt_waiting_is_full(keyspace, totals)) return false;
+    sk_buffer found = {0}, key = {0};
+    sk_mqtt_routes routes = sk_mqtt_routes_of(keyspace, message->topic, &found, &key);
+    bool holds = false;
+    for (size_t i = 0; !holds && i < routes.count; i++)
+        holds = adds_to_backlog(keyspace, totals, &routes.list[i], message);
+    sk_buffer_deinit(&found);
+    sk_buffer_deinit(&key);
+    return holds;
 }
 
 // ---- Other spaces ----

@@ -17,7 +17,7 @@
 // The rows' quota is a quarter of memory-max. From three quarters of it on, a queue that has more than a small share
 // refuses those who can be told so (sk_mqtt_waiting_refuses); the rest is for the other queues, and for spools. What has
 // been or will be acknowledged is never dropped for room; a will is. From level 6 on there is one exception: above the
-// whole quota, such a queue gives up its oldest rows that meet a wrong type.
+// whole quota, such a queue gives up rows that meet a wrong type: its oldest, or new ones if the first waits for room.
 #ifndef SK_SITE_BROKER_STATE_WAITING_H
 #define SK_SITE_BROKER_STATE_WAITING_H
 
@@ -50,6 +50,9 @@ enum sk_mqtt_admission {
 // Room is short, and a link of this topic has a part in that.
 bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic,
                              enum sk_mqtt_admission admission);
+// The quota is exceeded, and this spooled message would add a row to a queue that has more than its share.
+// The log drops such a row of QoS 0, so that message is not held.
+bool sk_mqtt_waiting_holds(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_message *message);
 
 void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message,
                          bool is_spooled);

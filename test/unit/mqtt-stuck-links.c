@@ -1,0 +1,210 @@
+// A link whose waiting rows exceed their quota holds up only a spool whose next message would add to them.
+#include "base/level.h"
+#include "site/broker/node/spool.h"
+#include "test/support/mqtt_site.h"
+
+enum { READING = 4 * KB, BACKLOG = 2 * QUOTA / READING };
+
+// The reply lasts until the next one.
+static const char *ask_site(site *s, const char *line)
+{
+    static char reply[32 * KB];
+    connection owner = {0};
+    group_connect(&s->g, 2, &owner);
+    snprintf(reply, sizeof reply, "%s", group_ask(&s->g, 2, &owner, line));
+    group_disconnect(&s->g, 2, &owner);
+    return reply;
+}
+
+static void order(site *s, const char *line, const char *expected)
+{
+    const char *reply = ask_site(s, line);
+    if (reply[0] == '-' || !strstr(reply, expected)) fail_msg("%s: %s", line, reply);
+}
+
+static void say(site *s, sk_node_id id, const char *topic, int value, uint32_t count)
+{
+    char payload[READING];
+    snprintf(payload, sizeof payload, "%-*d", READING - 1, value);
+    device *sensor = &s->devices[id];
+    join(s, sensor, id, false, 0);
+    sensor->pubacks = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        publish(sensor, (sk_mqtt_publish){sk_slice_text(topic), sk_slice_text(payload), .qos = 1});
+        UNTIL(s, sensor->pubacks > i);
+    }
+    drop(s, sensor);
+    sensor->node = 0;
+}
+
+static void report_ovens(site *s, sk_node_id last, int value)
+{
+    char text[32], expected[16];
+    for (unsigned id = 1; id <= last; id++) {
+        snprintf(text, sizeof text, "edge/oven/%u", id);
+        say(s, id, text, value, 1);
+        group_run(&s->g, SK_S);
+        snprintf(text, sizeof text, "TS.GET oven{id=%u}", id);
+        snprintf(expected, sizeof expected, "+%d\r\n", value);
+        order(s, text, expected);
+    }
+}
+
+// Each node has an oven.
+static site *open_with_ovens(uint16_t level)
+{
+    site *s = open_site_at(8, level);
+    order(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes memory-max 8mb", "");
+    order(s, "SPACE CREATE other PREFIX other/ PROTOCOL raft", "");
+    order(s, "MQTT LINK edge/oven/+ SERIES oven LABELS id", "");
+    order(s, "RULE CREATE hot SERIES FILTER id=(1,2,3) ABOVE 90 SEVERITY critical", "");
+    group_run(&s->g, 2 * SK_S);
+    report_ovens(s, NODES, 20);
+    return s;
+}
+
+static void cut(site *s)
+{
+    group_run(&s->g, SK_S); // so that node 3 knows the routes
+    for (sk_node_id id = 1; id < 3; id++) group_unlink(&s->g, id, 3);
+    UNTIL(s, !node_of(s, 3)->broker.attachment.id);
+    group_run(&s->g, 2 * SK_S);
+}
+
+// Waits for so long that the oldest node would move the spool too.
+static void heal(site *s)
+{
+    for (sk_node_id id = 1; id < 3; id++) group_link(&s->g, id, 3);
+    group_run(&s->g, 20 * SK_S);
+}
+
+static void expect_alarms(site *s, sk_node_id last)
+{
+    report_ovens(s, last, 99);
+    for (unsigned id = 1; id <= last; id++) {
+        char key[32];
+        snprintf(key, sizeof key, "oven{id=%u}", id);
+        order(s, "ALARM LIST hot", key);
+    }
+    order(s, "INFO skein", "link_failing");
+    for (sk_node_id id = 1; id <= last; id++) assert_true(sk_mqtt_spool_deadline(&node_of(s, id)->broker) > s->g.now);
+    assert_in_range(node_of(s, 2)->broker.totals.waiting_bytes, QUOTA, QUOTA * 3 / 2);
+}
+
+// MQTT PUBLISH is refused before the quota is reached, but the quota can shrink.
+static void rows_for_another_space_hold_up_no_spool(void **state)
+{
+    for (int level = SK_LEVEL_5; level <= SK_LEVEL; level++) {
+        site *s = open_with_ovens((uint16_t)level);
+        char line[KB];
+        order(s, "SPACE ALTER default OPTION memory-max 1536kb", "");
+        order(s, "MQTT LINK t STREAM other/s MAXLEN 1000", "");
+        order(s, "SET other/s text", "");
+        group_run(&s->g, SK_S);
+        snprintf(line, sizeof line, "MQTT PUBLISH t %0900d", 1);
+        UNTIL(s, *ask_site(s, line) == '-');
+        report_ovens(s, NODES, 21);
+        order(s, "SPACE ALTER default OPTION memory-max 1mb", "");
+        group_run(&s->g, SK_S);
+        expect_alarms(s, NODES);
+        close_site(s);
+    }
+}
+
+// The link is made during the cut, so the log has to follow it.
+static void a_backlog_for_another_space_holds_up_only_its_node(void **state)
+{
+    for (int dies = 0; dies < 2; dies++) {
+        site *s = open_with_ovens(0);
+        cut(s);
+        order(s, "MQTT LINK edge/log STREAM other/s MAXLEN 1000", "");
+        order(s, "SET other/s text", "");
+        say(s, 3, "edge/log", 1, BACKLOG);
+        heal(s);
+        if (dies) group_stop(&s->g, 3);
+        group_run(&s->g, 10 * SK_S);
+        expect_alarms(s, 2);
+        order(s, "DEL other/s", "");
+        group_run(&s->g, 10 * SK_S);
+        order(s, "XLEN other/s", ":128\r\n");
+        close_site(s);
+    }
+}
+
+// The backlog is for a new series of the ovens' own link.
+static void a_full_space_goes_on_alarming(void **state)
+{
+    site *s = open_with_ovens(0);
+    order(s, "RULE CREATE quiet SERIES FILTER id=3 IDLE 15000 SEVERITY critical", "");
+    cut(s);
+    say(s, 3, "edge/oven/new", 1, BACKLOG);
+    order(s, "SPACE ALTER default OPTION memory-max 4mb", "");
+    group_run(&s->g, SK_S);
+    order(s, "SETRANGE filler 1048576 x", "");
+    order(s, "SPACE ALTER default OPTION memory-max 1mb", "");
+    heal(s);
+    say(s, 3, "edge/oven/3", 99, 1);
+    expect_alarms(s, 2);
+    order(s, "ALARM LIST quiet", "oven{id=3}");
+    order(s, "INFO skein", "space_full");
+    order(s, "DEL filler", "");
+    group_run(&s->g, 10 * SK_S);
+    order(s, "TS.RANGE oven{id=new} - +", "*128\r\n");
+    order(s, "ALARM LIST hot", "oven{id=3}");
+    close_site(s);
+}
+
+// None has so many rows that it gives any up.
+static void many_small_backlogs_hold_up_no_spool(void **state)
+{
+    enum { LINKS = 70 };
+    site *s = open_with_ovens(0);
+    char line[64];
+    for (int i = 0; i < LINKS; i++) {
+        snprintf(line, sizeof line, "MQTT LINK edge/log STREAM s%d MAXLEN 10", i);
+        order(s, line, "");
+    }
+    cut(s);
+    for (int i = 0; i < LINKS; i++) {
+        snprintf(line, sizeof line, "SET s%d text", i);
+        order(s, line, "");
+    }
+    say(s, 3, "edge/log", 1, 1);
+    heal(s);
+    expect_alarms(s, NODES);
+    close_site(s);
+}
+
+static void a_rule_misses_the_readings_behind_a_row_for_its_space(void **state)
+{
+    site *s = open_with_ovens(0);
+    order(s, "MQTT LINK r/+ SERIES other/w LABELS id", "");
+    order(s, "RULE CREATE other/quiet SERIES FILTER id=(a,b) IDLE 5000 SEVERITY critical TO other/alarms", "");
+    order(s, "MQTT PUBLISH r/a 1", "");
+    order(s, "SET other/w{id=bad} text", "");
+    order(s, "MQTT PUBLISH r/bad 1", "");
+    for (int i = 0; i < 20; i++) {
+        order(s, "MQTT PUBLISH r/a 1", "");
+        say(s, 1, "r/b", 1, 1);
+        group_run(&s->g, SK_S);
+    }
+    order(s, "ALARM LIST other/quiet", "w{id=a}");
+    order(s, "TS.RANGE other/w{id=b} - +", "*20\r\n");
+    order(s, "INFO skein", "link_failing");
+    order(s, "DEL other/w{id=bad}", "");
+    group_run(&s->g, 5 * SK_S);
+    order(s, "TS.RANGE other/w{id=a} - +", "*21\r\n");
+    close_site(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(rows_for_another_space_hold_up_no_spool),
+        cmocka_unit_test(a_backlog_for_another_space_holds_up_only_its_node),
+        cmocka_unit_test(a_full_space_goes_on_alarming),
+        cmocka_unit_test(many_small_backlogs_hold_up_no_spool),
+        cmocka_unit_test(a_rule_misses_the_readings_behind_a_row_for_its_space),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
