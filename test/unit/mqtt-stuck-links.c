@@ -37,6 +37,23 @@ static void say(site *s, sk_node_id id, const char *topic, int value, uint32_t c
     sensor->node = 0;
 }
 
+// Pairs of messages on node 3, of QoS 0 and 1.
+static void say_mixed(site *s, const char *topic, uint32_t pairs)
+{
+    char payload[READING];
+    snprintf(payload, sizeof payload, "%-*d", READING - 1, 1);
+    device *sensor = &s->devices[3];
+    join(s, sensor, 3, false, 0);
+    sensor->pubacks = 0;
+    for (uint32_t i = 0; i < pairs; i++) {
+        for (uint8_t qos = 0; qos < 2; qos++)
+            publish(sensor, (sk_mqtt_publish){sk_slice_text(topic), sk_slice_text(payload), .qos = qos});
+        UNTIL(s, sensor->pubacks > i);
+    }
+    drop(s, sensor);
+    sensor->node = 0;
+}
+
 static void report_ovens(site *s, sk_node_id last, int value)
 {
     char text[32], expected[16];
@@ -197,6 +214,61 @@ static void a_rule_misses_the_readings_behind_a_row_for_its_space(void **state)
     close_site(s);
 }
 
+// Cuts node 3 off, while the rows for other/s exceed the quota.
+static site *open_above_quota(void)
+{
+    site *s = open_with_ovens(0);
+    char line[KB];
+    order(s, "SPACE ALTER default OPTION memory-max 1536kb", "");
+    order(s, "MQTT LINK t STREAM other/s MAXLEN 1000", "");
+    order(s, "SET other/s text", "");
+    cut(s);
+    snprintf(line, sizeof line, "MQTT PUBLISH t %0900d", 1);
+    UNTIL(s, *ask_site(s, line) == '-');
+    order(s, "SPACE ALTER default OPTION memory-max 1mb", "");
+    return s;
+}
+
+static void a_wrong_type_loses_nothing_for_the_rows_of_another_link(void **state)
+{
+    site *s = open_above_quota();
+    order(s, "SET oven{id=bad} text", "");
+    say(s, 3, "edge/oven/bad", 1, 10);
+    heal(s);
+    expect_alarms(s, 2);
+    order(s, "DEL oven{id=bad}", "");
+    group_run(&s->g, 5 * SK_S);
+    order(s, "TS.RANGE oven{id=bad} - +", "*10\r\n");
+    close_site(s);
+}
+
+static void qos_0_is_not_lost_for_the_rows_of_another_link(void **state)
+{
+    site *s = open_above_quota();
+    order(s, "MQTT LINK edge/oven/m STREAM other/log MAXLEN 1000", "");
+    say_mixed(s, "edge/oven/m", 5);
+    heal(s);
+    order(s, "SPACE ALTER default OPTION memory-max 4mb", "");
+    group_run(&s->g, 5 * SK_S);
+    order(s, "XLEN other/log", ":10\r\n");
+    close_site(s);
+}
+
+static void further_stuck_links_add_no_rows(void **state)
+{
+    site *s = open_above_quota();
+    order(s, "MQTT LINK edge/log STREAM other/log MAXLEN 1000", "");
+    order(s, "SET other/log text", "");
+    say(s, 3, "edge/log", 1, BACKLOG / 2);
+    uint64_t before = node_of(s, 2)->broker.totals.waiting_bytes;
+    heal(s);
+    assert_int_equal(node_of(s, 2)->broker.totals.waiting_bytes, before);
+    order(s, "DEL other/s other/log", "");
+    group_run(&s->g, 5 * SK_S);
+    order(s, "XLEN other/log", ":64\r\n");
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -205,6 +277,9 @@ int main(void)
         cmocka_unit_test(a_full_space_goes_on_alarming),
         cmocka_unit_test(many_small_backlogs_hold_up_no_spool),
         cmocka_unit_test(a_rule_misses_the_readings_behind_a_row_for_its_space),
+        cmocka_unit_test(a_wrong_type_loses_nothing_for_the_rows_of_another_link),
+        cmocka_unit_test(qos_0_is_not_lost_for_the_rows_of_another_link),
+        cmocka_unit_test(further_stuck_links_add_no_rows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

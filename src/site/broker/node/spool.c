@@ -360,7 +360,7 @@ static bool is_away(const sk_broker *broker, sk_node_id node)
     return !sk_peer_linked(broker->members, node) && !awaits_origin(broker, node);
 }
 
-// Whether the message must stay in the spool for a link that is stuck. Its origin's later ones keep behind it.
+// Whether the message must stay in the spool for the waiting rows' quota. Its origin's later ones keep behind it.
 static bool is_held(const sk_broker *broker, moved one)
 {
     sk_mqtt_record step;

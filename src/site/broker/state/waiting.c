@@ -420,25 +420,23 @@ void sk_mqtt_waiting_work(sk_mqtt_change *change, int64_t *budget)
 
 // ---- Spools ----
 
-// Whether only a full space keeps these readings out. A wrong type does not count, since such rows are given up.
-static bool lacks_room(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_link_write *write)
+static bool meets_obstacle(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_link_write *write)
 {
-    if (!sk_keyspace_is_full(keyspace, 0)) return false;
     sk_buffer command = {0};
-    bool lacks = check_keys(keyspace, *write, &command) == SK_LINK_WRITTEN && command.size;
-    if (lacks) {
+    bool meets = sk_link_is_obstacle(check_keys(keyspace, *write, &command));
+    if (!meets && command.size && sk_keyspace_is_full(keyspace, 0)) {
         sk_command_context context = {.wall_offset_ms = totals->wall_offset_ms, .level = (uint8_t)write->level};
         sk_request_read read;
-        lacks = sk_request_read_begin(&read, sk_buffer_slice(&command)) &&
+        meets = sk_request_read_begin(&read, sk_buffer_slice(&command)) &&
                 !sk_series_makes_room(keyspace, &context, &read.request);
         sk_request_read_end(&read);
     }
     sk_buffer_deinit(&command);
-    return lacks;
+    return meets;
 }
 
-static bool adds_to_backlog(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_route *route,
-                            const sk_mqtt_message *message)
+static bool would_wait(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_route *route,
+                       const sk_mqtt_message *message)
 {
     sk_value row;
     if (!sk_link_writes(route->kind) || origin_follows(route, message) ||
@@ -455,20 +453,18 @@ static bool adds_to_backlog(const sk_keyspace *keyspace, const sk_mqtt_totals *t
                            .home = keyspace,
                            .publisher = &message->publisher,
                            .present = present_of(keyspace, totals)};
-    uint32_t queue = queue_for(write.link, message->admitted);
-    if (exceeds_share(keyspace, queue, false)) return true;
-    // Nothing waits behind stuck rows, so it joins them only for an obstacle of its own.
-    return stuck_to(keyspace, queue) && lacks_room(keyspace, totals, &write) && exceeds_share(keyspace, queue, true);
+    return sk_link_is_foreign(route->kind) ||
+           first_not_stuck(keyspace, queue_for(write.link, message->admitted), &(sk_mqtt_waiting){0}) ||
+           meets_obstacle(keyspace, totals, &write);
 }
 
 bool sk_mqtt_waiting_holds(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_message *message)
 {
-    if (!message->qos || !sk_mqtt_waiting_is_full(keyspace, totals)) return false;
+    if (!sk_mqtt_waiting_is_full(keyspace, totals)) return false;
     sk_buffer found = {0}, key = {0};
     sk_mqtt_routes routes = sk_mqtt_routes_of(keyspace, message->topic, &found, &key);
     bool holds = false;
-    for (size_t i = 0; !holds && i < routes.count; i++)
-        holds = adds_to_backlog(keyspace, totals, &routes.list[i], message);
+    for (size_t i = 0; !holds && i < routes.count; i++) holds = would_wait(keyspace, totals, &routes.list[i], message);
     sk_buffer_deinit(&found);
     sk_buffer_deinit(&key);
     return holds;

@@ -50,8 +50,8 @@ enum sk_mqtt_admission {
 // Room is short, and a link of this topic has a part in that.
 bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic,
                              enum sk_mqtt_admission admission);
-// The quota is exceeded, and this spooled message would add a row to a queue that has more than its share.
-// The log drops such a row of QoS 0, so that message is not held.
+// The quota is exceeded, and this spooled message cannot be written at once. Even a queue within its share must not
+// get it: one move could take it beyond that, and the log would drop rows for an excess that another link has caused.
 bool sk_mqtt_waiting_holds(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_message *message);
 
 void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message,
