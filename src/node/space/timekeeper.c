@@ -41,16 +41,18 @@ static bool is_undoing(const sk_space *space, sk_step_back step, uint64_t wrong_
 // far ahead the earlier readings are.
 static bool may_hide_outage(const sk_space *space, sk_step_back step, uint64_t length_ms)
 {
-    const sk_outage *back = &space->clock.keeper.presumed;
+    sk_outage back = space->clock.keeper.presumed;
+    if (!back.kind) back = sk_outage_last_return(sk_keyspace_in(space));
     const sk_tree *record = sk_time_record(sk_keyspace_in(space));
     sk_time_period leap, dark;
-    if (!back->kind || back->dark.from_ms < step.since_ms) return false;
+    if (back.kind != SK_OUTAGE_MEASURED || back.may_be_pause || back.dark.from_ms < step.since_ms) return false;
     if (!sk_time_period_after(record, SK_PERIOD_LEAPT, step.since_ms, &leap)) return false;
     if (length_ms + SK_STEP_MIN_MS > leap.to_ms - leap.from_ms) return false;
     // A leap at a start includes that outage, so its length says nothing against clocks that have measured the next.
     bool was_at_start =
         sk_time_period_after(record, SK_PERIOD_DARK, step.since_ms, &dark) && dark.from_ms < step.since_ms;
-    bool is_measured = back->lost_ms && back->dark.to_ms + SK_STEP_MIN_MS > back->dark.from_ms;
+    const uint64_t boot_max_ms = 5 * 60 * 1000; // even a clock that has stood still counts that
+    bool is_measured = back.lost_ms && back.dark.to_ms > back.dark.from_ms + boot_max_ms;
     return !was_at_start || !is_measured;
 }
 
@@ -86,6 +88,14 @@ static bool is_long(sk_time_period dark)
     return dark.to_ms >= dark.from_ms + SK_DARK_MIN_MS;
 }
 
+// The site would still follow a step back of any length that undoes most of that leap, and move readings by it.
+static bool has_just_leapt_far(const sk_space *space, uint64_t time_ms)
+{
+    sk_time_period leap;
+    return sk_time_period_before(sk_time_record(sk_keyspace_in(space)), SK_PERIOD_LEAPT, time_ms, &leap) &&
+           leap.to_ms - leap.from_ms > SK_WALL_LEAP_MAX_MS && time_ms < leap.to_ms + SK_LEAP_WATCH_MS;
+}
+
 static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     sk_space_clock *clock = &space->clock;
@@ -102,8 +112,10 @@ static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outa
     }
     // At least 1, by which replicas tell a return from the end of a time without a majority.
     if (wall->true_ms) outage.lost_ms = now_ms > counted_ms ? now_ms - counted_ms : 1;
-    // Not even a time server measures an outage that began under a date ahead.
-    if (!wall->is_set || now_ms + SK_WALL_SLOW_MAX_MS < cut_ms) {
+    // Not even a time server measures an outage that began under a date ahead. One that seems short needs an entry too.
+    bool may_be_ahead =
+        now_ms + SK_WALL_SLOW_MAX_MS < cut_ms || (!is_long(outage.dark) && has_just_leapt_far(space, cut_ms));
+    if (!wall->is_set || may_be_ahead) {
         outage.leap_ms = sk_minus(now_ms, cut_ms);
         clock->keeper.presumed = outage;
     }
