@@ -2,6 +2,7 @@
 // an hour ahead.
 #include <stdlib.h>
 #include "node/members/wall.h"
+#include "redis/keyspace/site_time.h"
 #include "test/support/group.h"
 
 enum { RIGHT = 1, OLD, AHEAD, NODES = 5, HOUR_MS = 3600 * 1000 };
@@ -187,35 +188,127 @@ static void a_doubtful_clock_tips_no_vote_to_go_back(void **state)
     group_close(&g);
 }
 
-// All clocks leap by a year, and stand still in a power cut. The step back is then no measure of the reading's error.
+// ---- Three machines whose date leaps ahead, and is put right after a power cut of an hour ----
+
+static const int64_t year_ms = (int64_t)365 * 24 * HOUR_MS;
+
+static enum sk_clock_source from_server(sk_node_host *host)
+{
+    return SK_CLOCK_FROM_SERVER;
+}
+
+static void serve_time(group *g)
+{
+    static sk_node_host_ops ops;
+    ops = group_host_ops;
+    ops.clock_source = from_server;
+    for (sk_node_id id = 1; id <= 3; id++) g->nodes[id].w.host.ops = &ops;
+}
+
+static void set_clocks(group *g, int64_t error_ms)
+{
+    for (sk_node_id id = 1; id <= 3; id++) g->nodes[id].wall_error_ms = error_ms;
+}
+
+// Returns the time of the reading in the other space.
+static long long report(group *g)
+{
+    group_run(g, 3 * SK_S);
+    (void)stamp(g, "TS.ADD s * 1");
+    long long time_ms = stamp(g, "TS.ADD far/s * 1");
+    group_run(g, 3 * SK_S);
+    return time_ms;
+}
+
+static void open_with_far_space(group *g)
+{
+    group_prepare(g, 3);
+    group_open(g);
+    GROUP_UNTIL(g, group_leader(g));
+    group_run(g, SK_S);
+    assert_string_equal(say(g, RIGHT, "SPACE CREATE far PREFIX far/ PROTOCOL raft"), "+OK\r\n");
+    (void)report(g);
+}
+
+static void stop_for_an_hour(group *g)
+{
+    for (sk_node_id id = 1; id <= 3; id++) {
+        if (g->nodes[id].w.node) group_stop(g, id);
+    }
+    g->now += HOUR_MS * SK_MS;
+}
+
+static void return_after_an_hour(group *g, int64_t error_ms)
+{
+    stop_for_an_hour(g);
+    set_clocks(g, error_ms);
+    for (sk_node_id id = 1; id <= 3; id++) group_start(g, id);
+}
+
+static void expect_it_stays(group *g, long long time_ms)
+{
+    group_run(g, 10 * SK_S);
+    assert_int_equal(stamp(g, "TS.GET far/s"), time_ms);
+    assert_true(has_note(g, "far/s", time_ms));
+    long long next_ms = stamp(g, "TS.ADD far/s * 2");
+    assert_true(llabs(next_ms - group_wall_ms(g)) < 1000);
+    assert_false(has_note(g, "far/s", next_ms));
+}
+
+// The clocks stand still in the power cut. The step back is then no measure of the reading's error.
 static void another_space_shifts_no_reading_by_an_outage(void **state)
 {
+    for (int leap_ends_guess = 0; leap_ends_guess < 2; leap_ends_guess++) {
+        group g;
+        open_with_far_space(&g);
+        if (leap_ends_guess) {
+            return_after_an_hour(&g, -2 * HOUR_MS);
+            assert_string_equal(say(&g, RIGHT, "SET k v"), "+OK\r\n");
+            assert_string_equal(say(&g, RIGHT, "SET far/k v"), "+OK\r\n");
+        }
+        set_clocks(&g, year_ms);
+        long long time_ms = report(&g);
+        return_after_an_hour(&g, year_ms - HOUR_MS);
+        group_run(&g, 5 * SK_S);
+        set_clocks(&g, 0);
+        expect_it_stays(&g, time_ms);
+        group_close(&g);
+    }
+}
+
+// To a machine that has missed the leap, the server's time is no fall. So the site returns without a guess.
+static void a_time_server_measures_no_outage_from_a_date_ahead(void **state)
+{
     group g;
-    group_prepare(&g, 3);
-    group_open(&g);
-    GROUP_UNTIL(&g, group_leader(&g));
-    group_run(&g, SK_S);
-    assert_string_equal(say(&g, RIGHT, "SPACE CREATE far PREFIX far/ PROTOCOL raft"), "+OK\r\n");
-    long long time_ms = 0;
-    for (int64_t years = 0; years < 2; years++) {
-        for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].wall_error_ms = years * 365 * 24 * HOUR_MS;
-        group_run(&g, 3 * SK_S);
-        (void)stamp(&g, "TS.ADD s * 1");
-        time_ms = stamp(&g, "TS.ADD far/s * 1");
-    }
+    open_with_far_space(&g);
+    group_stop(&g, 3);
     group_run(&g, 3 * SK_S);
-    for (sk_node_id id = 1; id <= 3; id++) group_stop(&g, id);
-    g.now += HOUR_MS * SK_MS;
-    for (sk_node_id id = 1; id <= 3; id++) {
-        g.nodes[id].wall_error_ms -= HOUR_MS;
-        group_start(&g, id);
-    }
-    group_run(&g, 5 * SK_S);
-    for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].wall_error_ms = 0;
-    group_run(&g, 10 * SK_S);
-    assert_int_equal(stamp(&g, "TS.GET far/s"), time_ms);
-    assert_true(has_note(&g, "far/s", time_ms));
-    assert_true(llabs(stamp(&g, "TS.ADD far/s * 2") - group_wall_ms(&g)) < 1000);
+    set_clocks(&g, year_ms);
+    long long time_ms = report(&g);
+    serve_time(&g);
+    return_after_an_hour(&g, 0);
+    expect_it_stays(&g, time_ms);
+    group_close(&g);
+}
+
+// The guess ends as soon as it has begun.
+static void a_space_that_misses_the_guess_steps_back_too(void **state)
+{
+    group g;
+    open_with_far_space(&g);
+    long long early_ms = stamp(&g, "TS.ADD far/week * 1 RETENTION 604800000");
+    set_clocks(&g, year_ms);
+    long long time_ms = report(&g);
+    (void)stamp(&g, "TS.ADD far/week * 2");
+    serve_time(&g);
+    return_after_an_hour(&g, 0);
+    expect_it_stays(&g, time_ms);
+    assert_int_equal(stamp(&g, "TS.RANGE far/week - +"), early_ms);
+    // Uplinks and rules know only the record of their own space.
+    const sk_space *far = g.nodes[RIGHT].w.node->spaces.list[SK_SPACE_DEFAULT + 1];
+    sk_time_period ahead;
+    assert_true(sk_time_period_after(sk_time_record(sk_keyspace_of(far->machine)), SK_PERIOD_AHEAD, 0, &ahead));
+    assert_in_range(time_ms, ahead.from_ms, ahead.to_ms);
     group_close(&g);
 }
 
@@ -224,6 +317,8 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_does_not_take_the_others_along),
                                        cmocka_unit_test(it_ends_no_key_early),
                                        cmocka_unit_test(another_space_shifts_no_reading_by_an_outage),
+                                       cmocka_unit_test(a_time_server_measures_no_outage_from_a_date_ahead),
+                                       cmocka_unit_test(a_space_that_misses_the_guess_steps_back_too),
                                        cmocka_unit_test(a_doubtful_clock_tips_no_vote_to_go_back),
                                        cmocka_unit_test(a_time_to_live_counts_from_the_later_clock),
                                        cmocka_unit_test(a_mergeable_series_does_not_go_back),

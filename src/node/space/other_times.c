@@ -135,6 +135,18 @@ static sk_outage find_guess_or_end(sk_space *space, const sk_wall *wall, const s
     return confirmed;
 }
 
+// Finds the period that the end of the site's guess has left in the future, if it began before the outage and this space
+// knows nothing of it.
+static bool has_missed_step_back(const sk_space *space, const sk_outage *outage, sk_time_period *ahead)
+{
+    const sk_tree *sites = sk_time_record(sk_keyspace_in(home_of(space))), *own = sk_time_record(sk_keyspace_in(space));
+    sk_time_period known;
+    if (outage->step_ms > -SK_LEAP_MIN_MS || sk_shifted_ms(outage->dark.to_ms, outage->step_ms) >= outage->dark.from_ms)
+        return false;
+    if (!sk_time_period_after(sites, SK_PERIOD_AHEAD, outage->dark.from_ms, ahead)) return false;
+    return !sk_time_period_after(own, SK_PERIOD_AHEAD, ahead->from_ms, &known) || known.from_ms >= ahead->to_ms;
+}
+
 sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
 {
     const sk_space *home = home_of(space);
@@ -153,6 +165,12 @@ sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
         outage.lost_ms = sk_minus(outage.lost_ms, latest->lost_ms);
     // This space has missed the guess, if there was one.
     if (outage.dark.from_ms == outage.dark.to_ms) return outage;
+    sk_time_period ahead;
+    if (has_missed_step_back(space, &outage, &ahead)) {
+        outage.dark.from_ms = outage.dark.to_ms = ahead.from_ms;
+        if (!outage.lost_ms) outage.lost_ms = 1; // so that its readings stay, as the site's have
+        return outage;
+    }
     outage.kind = SK_OUTAGE_MEASURED;
     outage.dark.to_ms = sk_shifted_ms(outage.dark.to_ms, outage.step_ms);
     outage.step_ms = 0;
