@@ -17,15 +17,21 @@ static int64_t report(void)
 
 static void readings_move_if_the_clock_has_run_on(void **state)
 {
-    for (int leaps_at_start = 0; leaps_at_start < 2; leaps_at_start++) {
-        report();
-        if (leaps_at_start) cut_power(HOUR, -HOUR - YEAR, SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER);
-        else site.error_ms = YEAR;
-        int64_t time_ms = report();
-        cut_power(HOUR, -HOUR, SK_CLOCK_FROM_BATTERY);
-        set_clock(SK_CLOCK_FROM_SERVER);
-        assert_true(has_reading_near(time_ms));
-    }
+    report();
+    site.error_ms = YEAR;
+    int64_t time_ms = report();
+    cut_power(HOUR, -HOUR, SK_CLOCK_FROM_BATTERY);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_true(has_reading_near(time_ms));
+}
+
+static void readings_move_after_a_leap_at_the_last_start(void **state)
+{
+    report();
+    cut_power(HOUR, -HOUR - YEAR, SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER);
+    int64_t time_ms = report();
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_true(has_reading_near(time_ms));
 }
 
 // The step back is shorter than the leap by the hour, less what the clock has counted while the machine booted.
@@ -53,6 +59,11 @@ static void readings_stay_after_a_leap_at_a_start(void **state)
     stand_still(true, SK_CLOCK_FROM_BATTERY, MINUTE);
 }
 
+static void readings_stay_if_the_clock_has_missed_a_part(void **state)
+{
+    stand_still(true, SK_CLOCK_FROM_BATTERY, 20 * MINUTE);
+}
+
 static void readings_stay_if_the_router_has_stood_still(void **state)
 {
     stand_still(false, SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER, 0);
@@ -67,8 +78,13 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
     const struct CMUnitTest tests[] = {
-        TEST(readings_move_if_the_clock_has_run_on), TEST(readings_stay_if_the_clock_has_stood_still),
-        TEST(readings_stay_after_a_leap_at_a_start), TEST(readings_stay_if_the_router_has_stood_still),
-        TEST(readings_stay_if_the_router_has_counted_its_boot)};
+        TEST(readings_move_if_the_clock_has_run_on),
+        TEST(readings_stay_if_the_clock_has_stood_still),
+        TEST(readings_stay_after_a_leap_at_a_start),
+        TEST(readings_stay_if_the_router_has_stood_still),
+        TEST(readings_stay_if_the_router_has_counted_its_boot),
+        TEST(readings_stay_if_the_clock_has_missed_a_part),
+        TEST(readings_move_after_a_leap_at_the_last_start),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

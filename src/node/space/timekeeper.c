@@ -44,16 +44,10 @@ static bool may_hide_outage(const sk_space *space, sk_step_back step, uint64_t l
     sk_outage back = space->clock.keeper.presumed;
     if (!back.kind) back = sk_outage_last_return(sk_keyspace_in(space));
     const sk_tree *record = sk_time_record(sk_keyspace_in(space));
-    sk_time_period leap, dark;
+    sk_time_period leap;
     if (back.kind != SK_OUTAGE_MEASURED || back.may_be_pause || back.dark.from_ms < step.since_ms) return false;
-    if (!sk_time_period_after(record, SK_PERIOD_LEAPT, step.since_ms, &leap)) return false;
-    if (length_ms + SK_STEP_MIN_MS > leap.to_ms - leap.from_ms) return false;
-    // A leap at a start includes that outage, so its length says nothing against clocks that have measured the next.
-    bool was_at_start =
-        sk_time_period_after(record, SK_PERIOD_DARK, step.since_ms, &dark) && dark.from_ms < step.since_ms;
-    const uint64_t boot_max_ms = 5 * 60 * 1000; // even a clock that has stood still counts that
-    bool is_measured = back.lost_ms && back.dark.to_ms > back.dark.from_ms + boot_max_ms;
-    return !was_at_start || !is_measured;
+    return sk_time_period_after(record, SK_PERIOD_LEAPT, step.since_ms, &leap) &&
+           length_ms + SK_STEP_MIN_MS <= leap.to_ms - leap.from_ms;
 }
 
 // The readings that the site has stamped since it went ahead count as a guess, which this ends.
