@@ -1,5 +1,6 @@
 // What people are told (site/rules/state/news.h), on a node whose time is simulated: single cases, and then whole bad days
 // with the default budget and the bounds that the manual promises.
+#include <malloc.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -294,6 +295,25 @@ static void Z13_the_reserve_serves_each_rule_once_and_ends(void **state)
     is_told(s, "", "hall firing firing, second firing firing");
 }
 
+// The turns of so many recipients move the alarm's row while the message is being confirmed.
+static void Z13_a_short_trouble_takes_the_turn_of_every_recipient(void **state)
+{
+    site *s = *state;
+    sk_buffer words = {0};
+    for (int i = 0; i < 32; i++) sk_buffer_printf(&words, " TO person%d", i);
+    succeed(s, "RULE CREATE the-freezer-is-too-warm EXTERNAL SEVERITY critical", "");
+    succeed(s, "RECEIVER SET r STREAM alarms DAILY 24", text_of(&words));
+    succeed(s, "ALARM SET the-freezer-is-too-warm first t", "");
+    succeed(s, "ALARM SET the-freezer-is-too-warm", "");
+    assert_string_equal(next(s, ""), "first firing resolved");
+    sk_buffer_printf(&words, " ALARMS%s", text_of(&s->tokens));
+    succeed(s, "RECEIVER NOTE r", text_of(&words));
+    assert_int_equal(succeed(s, "RECEIVER CONFIRM r", text_of(&words))->integer, 32);
+    sk_buffer_deinit(&words);
+    succeed(s, "ALARM SET the-freezer-is-too-warm second t", "");
+    is_told(s, "", "");
+}
+
 static void a_new_recipient_hears_of_what_is_firing(void **state)
 {
     site *s = *state;
@@ -573,6 +593,7 @@ int main(void)
         TEST(Z12_a_refused_alarm_goes_last),
         TEST(Z13_a_retry_is_free_and_a_repeat_is_not),
         TEST(Z13_the_reserve_serves_each_rule_once_and_ends),
+        TEST(Z13_a_short_trouble_takes_the_turn_of_every_recipient),
         TEST(a_new_recipient_hears_of_what_is_firing),
         TEST(only_those_with_equal_news_share_a_message),
         TEST(a_rule_that_becomes_critical_tells_of_what_is_firing),
@@ -581,5 +602,8 @@ int main(void)
         TEST(Z13_a_bad_day),
         TEST(Z13_a_day_with_too_many_critical_alarms),
     };
+#ifdef M_PERTURB
+    mallopt(M_PERTURB, 0x5a); // a row that was freed must not look as it did
+#endif
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -244,17 +244,21 @@ static bool is_critical_beginning(sk_news_look *look, const sk_news *news, const
 // Where several alarms of a rule follow each other, the first is the most urgent, and takes the rule's turn for all.
 static void take_turns(message_call *message, uint32_t to)
 {
+    const sk_recipients *recipients = &message->look.recipients;
     sk_buffer rule = {0};
     for (size_t at = message->tokens_at; at < message->call->argc; at++) {
         alarm_token token;
         sk_news news;
         if (!read_named(message, at, &token, &news) || sk_slice_equal(news.rule, sk_buffer_slice(&rule))) continue;
         sk_buffer_set(&rule, news.rule);
-        for (size_t i = 0; i < message->look.recipients.count; i++) {
-            const sk_recipient *recipient = &message->look.recipients.list[i];
+        // `news` is borrowed from the table, so all are judged before the first turn is written.
+        bool is_critical[SK_RECIPIENTS_MAX] = {0};
+        for (size_t i = 0; i < recipients->count; i++)
+            is_critical[i] = to >> i & 1 && is_critical_beginning(&message->look, &news, &token, &recipients->list[i]);
+        for (size_t i = 0; i < recipients->count; i++) {
             if (to >> i & 1)
-                sk_turn_take(&message->editor, &message->look, recipient, sk_buffer_slice(&rule),
-                             is_critical_beginning(&message->look, &news, &token, recipient));
+                sk_turn_take(&message->editor, &message->look, &recipients->list[i], sk_buffer_slice(&rule),
+                             is_critical[i]);
         }
     }
     sk_buffer_deinit(&rule);
