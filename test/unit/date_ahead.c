@@ -131,6 +131,139 @@ static void a_right_stamp_alarms_while_the_space_is_still_ahead(void **state)
     assert_string_equal(say("XLEN events"), ":4\r\n");
 }
 
+// ---- Readings that still wait for their time when the date is corrected ----
+
+static void watch_for_leaks(void)
+{
+    MUST("SPACE CREATE barn PREFIX barn: PROTOCOL raft");
+    wait_ms(3000);
+    MUST("TS.ADD s * 0 LABELS kind leak");
+    MUST("TS.ADD barn:s * 0 LABELS kind leak");
+    MUST("RULE CREATE r SERIES FILTER kind=leak ABOVE 0 TO events");
+    MUST("RULE CREATE barn:r SERIES FILTER kind=leak ABOVE 0 TO barn:events");
+    wait_ms(2000);
+}
+
+// In two leaps, so that the readings cannot move back.
+static void go_ahead_for_good(void)
+{
+    for (int hours = 1; hours <= 2; hours++) {
+        set_wrong_clock(SK_CLOCK_FROM_BATTERY, hours * HOUR);
+        MUST("SET other write");
+        MUST("SET barn:other write");
+        wait_ms(10000);
+    }
+}
+
+static void stamp_both(int64_t lead_ms, double value)
+{
+    stamp("s", true_ms() + site.error_ms + lead_ms, value);
+    stamp("barn:s", true_ms() + site.error_ms + lead_ms, value);
+}
+
+#define assert_events(count)                                             \
+    do {                                                                 \
+        wait_ms(10000);                                                  \
+        assert_string_equal(say("XLEN events"), ":" #count "\r\n");      \
+        assert_string_equal(say("XLEN barn:events"), ":" #count "\r\n"); \
+    } while (0)
+
+static void expect_one_leak(void)
+{
+    assert_events(1);
+    assert_true(llabs(site_ms() - true_ms()) < 1000);
+    stamp_both(0, 0);
+    assert_events(2);
+    wait_ms(3 * HOUR);
+    assert_events(2);
+}
+
+static void a_waiting_reading_alarms_at_a_step_back(void **state)
+{
+    watch_for_leaks();
+    go_ahead_for_good();
+    stamp_both(3000, 1);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    expect_one_leak();
+}
+
+static void a_waiting_reading_alarms_after_a_power_cut(void **state)
+{
+    watch_for_leaks();
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, YEAR);
+    stamp_both(4500, 1);
+    cut_power(MINUTE, YEAR - MINUTE, SK_CLOCK_FROM_SERVER);
+    expect_one_leak();
+}
+
+static void a_waiting_reading_that_moves_alarms_once(void **state)
+{
+    watch_for_leaks();
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, 2 * HOUR);
+    stamp_both(3000, 1);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    expect_one_leak();
+}
+
+static void a_reading_under_way_alarms_after_a_step_back(void **state)
+{
+    watch_for_leaks();
+    go_ahead_for_good();
+    set_clock(SK_CLOCK_FROM_SERVER);
+    stamp_both(2 * HOUR - 2500, 1);
+    expect_one_leak();
+}
+
+static void a_waiting_reading_ends_no_later_alarm(void **state)
+{
+    watch_for_leaks();
+    go_ahead_for_good();
+    stamp_both(3000, 0);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_events(0);
+    stamp_both(0, 1);
+    wait_ms(3 * HOUR);
+    assert_events(1);
+}
+
+static void a_new_rule_does_not_replay_a_wrong_date(void **state)
+{
+    watch_for_leaks();
+    go_ahead_for_good();
+    stamp_both(0, 1);
+    assert_events(1);
+    stamp_both(0, 0);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_events(2);
+    MUST("RULE CREATE new SERIES FILTER kind=leak ABOVE 0 TO events");
+    assert_events(2);
+    stamp_both(0, 0);
+    assert_events(2);
+}
+
+static void a_forecast_keeps_its_time_at_a_step_back(void **state)
+{
+    watch_for_leaks();
+    go_ahead_for_good();
+    MUST("TS.ADD s %" PRId64 " 1", true_ms() + 3 * HOUR);
+    MUST("TS.ADD barn:s %" PRId64 " 1", true_ms() + 3 * HOUR);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_events(0);
+    wait_ms(3 * HOUR);
+    assert_events(1);
+}
+
+static void a_reading_under_way_ends_no_newer_alarm(void **state)
+{
+    watch_for_leaks();
+    go_ahead_for_good();
+    set_clock(SK_CLOCK_FROM_SERVER);
+    stamp_both(0, 1);
+    assert_events(1);
+    stamp_both(2 * HOUR - 13000, 0);
+    assert_events(1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -139,6 +272,14 @@ int main(void)
         TEST(a_reading_that_meets_a_step_back_counts_once),
         TEST(a_move_brings_no_judged_reading_before_a_rule),
         TEST(a_right_stamp_alarms_while_the_space_is_still_ahead),
+        TEST(a_waiting_reading_alarms_at_a_step_back),
+        TEST(a_waiting_reading_alarms_after_a_power_cut),
+        TEST(a_waiting_reading_that_moves_alarms_once),
+        TEST(a_reading_under_way_alarms_after_a_step_back),
+        TEST(a_waiting_reading_ends_no_later_alarm),
+        TEST(a_new_rule_does_not_replay_a_wrong_date),
+        TEST(a_forecast_keeps_its_time_at_a_step_back),
+        TEST(a_reading_under_way_ends_no_newer_alarm),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

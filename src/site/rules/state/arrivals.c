@@ -359,17 +359,15 @@ static void skip_old_windows(const sk_rule_view *view, uint64_t time)
         track->next = end;
 }
 
-// A reading that was stamped a moment ahead under a wrong date may be its series' only one of that date. It must count as
-// seen, or the rule would not notice the step back, and never judge it.
-static void see_wrong_date(const sk_rule_view *view, const sk_series_event *event)
+// A reading with the site's wrong date may have been under way during the step back. A newer one may have overtaken it,
+// so it must neither end an alarm nor start a device.
+static bool follows_wrong_date(const sk_rule_view *view, const sk_series_event *event)
 {
-    uint64_t newest = event->series->newest.time;
     sk_time_period ahead;
-    if (view->level < SK_LEVEL_6 || !event->has_arrival_times || !view->rule->threshold) return;
-    if (newest < reached(view) || newest <= sk_rule_later(view->track->seen, view->wall_ms) + SK_RULE_NEAR_MS) return;
-    if (sk_time_period_after(sk_time_record(view->keyspace), SK_PERIOD_AHEAD, newest - SK_RULE_NEAR_MS, &ahead) &&
-        ahead.from_ms <= newest + SK_RULE_NEAR_MS)
-        view->track->seen = newest;
+    if (view->level < SK_LEVEL_6 || !event->has_arrival_times || !view->rule->threshold) return false;
+    if ((view->track->flags & SK_TRACK_FIRING) || starts(view)) return false;
+    return sk_time_period_after(sk_time_record(view->keyspace), SK_PERIOD_AHEAD, event->to - SK_RULE_NEAR_MS, &ahead) &&
+           ahead.from_ms <= event->to + SK_RULE_NEAR_MS;
 }
 
 // `device` is NULL unless the site's time is a guess, and the write brings its own times. False: the write is old, and
@@ -388,8 +386,8 @@ static bool follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
         time <= wall_ms + SK_RULE_NEAR_MS && wall_ms <= time + SK_RULE_NEAR_MS &&
         !(device && (sk_device_clock_awaits_later(device, time) || (is_old && sk_device_clock_ends_nothing(device))));
     bool is_ahead = time > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
-    bool follows = is_ahead && ((paced && !renews_forecast(view, event)) || (single && time > wall_ms + 31 * DAY_MS));
-    if (single && is_present) see_wrong_date(view, event);
+    bool follows = is_ahead && ((paced && !renews_forecast(view, event)) ||
+                                (single && (time > wall_ms + 31 * DAY_MS || follows_wrong_date(view, event))));
     if (time < track->seen && (time < reached(view) || track->seen > wall_ms + SK_RULE_NEAR_MS)) {
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
         follows = is_present ? track->seen > wall_ms : in_1970 || (is_believed && time + SK_RULE_NEAR_MS < track->seen);

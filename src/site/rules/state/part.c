@@ -292,8 +292,46 @@ static void flush(sk_keyspace *keyspace)
     }
 }
 
+// ---- Steps of the site's time ----
+
 // A device's clock has not stepped with the site's. With its old lead, a rule would reach samples before their time.
-static void shorten_leads(sk_keyspace *keyspace, uint64_t id, uint64_t step_ms)
+static bool shorten_lead(sk_rule_track *track, uint64_t step_ms)
+{
+    if (!track->ahead) return false;
+    track->ahead = sk_rule_later(sk_minus(track->ahead, step_ms), 1); // 0 would let sk_rules_follow_move move it
+    return true;
+}
+
+// A space that begins to guess may step back too.
+static uint64_t time_before_step(const sk_outage *outage)
+{
+    return outage->kind == SK_OUTAGE_CONFIRMED ? outage->now_ms - (uint64_t)outage->step_ms : outage->dark.from_ms;
+}
+
+// Samples that were a moment ahead have their turn now, or they would wait for the wrong date to come again. A space may
+// get a newer reading before it learns of the step, and they must not end that reading's alarm.
+static bool see_waiting(const sk_keyspace *keyspace, const sk_outage *outage, sk_slice key, sk_rule_track *track)
+{
+    uint64_t until = time_before_step(outage) + SK_RULE_NEAR_MS;
+    // A new space copies the last step too, and what lies further from the wrong date may be a forecast.
+    uint64_t from = sk_minus(until, SK_LEAP_MIN_MS);
+    if (outage->dark.from_ms > outage->now_ms) from = sk_min(from, outage->dark.from_ms);
+    if (track->flags & (SK_TRACK_FRESH | SK_TRACK_SET_BACK)) return false;
+    if (track->pending > until + 1 || track->pending + SK_RULE_NEAR_MS < from) return false;
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    sk_series_reader reader;
+    sk_sample last;
+    if (!sk_series_get(&store, key, &series)) return false;
+    sk_series_reader_init(&reader, &series);
+    if (!sk_series_last_until(&reader, until, &last) || last.time <= track->seen) return false;
+    sk_outranked outranked = sk_outranked_of(keyspace, key);
+    if ((track->flags & SK_TRACK_FIRING) && sk_is_outranked(&outranked, last.time)) return false;
+    track->seen = last.time;
+    return true;
+}
+
+static void follow_step(sk_keyspace *keyspace, uint64_t id, const sk_outage *outage, bool goes_back)
 {
     sk_rule_editor editor = {.keyspace = keyspace};
     sk_buffer key = {0};
@@ -301,8 +339,10 @@ static void shorten_leads(sk_keyspace *keyspace, uint64_t id, uint64_t step_ms)
     for (uint64_t i = 0; sk_rule_row_at(keyspace, SK_RULE_ROW(TRACK, .id = id), i, &name, &(sk_value){0}); i++) {
         sk_rule_track track;
         keyspace->machine.work++;
-        if (!sk_rule_track_get(keyspace, id, name, &track) || !track.ahead) continue;
-        track.ahead = sk_rule_later(sk_minus(track.ahead, step_ms), 1); // 0 would let sk_rules_follow_move move it
+        if (!sk_rule_track_get(keyspace, id, name, &track)) continue;
+        bool has_changed =
+            goes_back ? see_waiting(keyspace, outage, name, &track) : shorten_lead(&track, (uint64_t)outage->step_ms);
+        if (!has_changed) continue;
         track.due = 0;
         sk_buffer_set(&key, name);
         sk_rule_track_put(&editor, id, sk_buffer_slice(&key), &track);
@@ -319,11 +359,15 @@ static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
     sk_alarm_times_follow_outage(keyspace, outage); // the series are a lower part, and are told later
     if (outage->kind == SK_OUTAGE_MEASURED)         // no leader has told of one in which the clocks stood still
         sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, sk_min(outage->back_clock_ms, keyspace->clock_ms));
-    if (outage->kind != SK_OUTAGE_CONFIRMED || outage->step_ms < SK_STEP_MIN_MS) return;
+    bool goes_forward = outage->kind == SK_OUTAGE_CONFIRMED && outage->step_ms >= SK_STEP_MIN_MS;
+    bool goes_back = time_before_step(outage) > outage->now_ms + SK_RULE_NEAR_MS;
     // Readings from before the step seem older by it, though their sensors have had no time to send more.
-    sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, keyspace->clock_ms);
+    if (goes_forward) sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, keyspace->clock_ms);
     sk_rule rule;
-    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) shorten_leads(keyspace, rule.id, (uint64_t)outage->step_ms);
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        if (goes_forward || (goes_back && rule.threshold && !rule.window_ms))
+            follow_step(keyspace, rule.id, outage, goes_back);
+    }
 }
 
 static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
