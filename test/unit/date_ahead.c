@@ -264,6 +264,122 @@ static void a_reading_under_way_ends_no_newer_alarm(void **state)
     assert_events(1);
 }
 
+// ---- Rules that switch ----
+
+#define CUT_OUT "SEVERITY critical TO events DESIRE heater '{\"switch\":\"off\"}' '{\"switch\":\"on\"}'"
+#define STARTER "SEVERITY warning TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'"
+
+static void switch_by(const char *condition, const char *action, const char *hold)
+{
+    add_cut_out();
+    MUST("RULE DROP hot");
+    source = SK_CLOCK_FROM_BATTERY;
+    MUST("TS.ADD s * 0 HOLD %s LABELS __name__ leak", hold);
+    MUST("RULE CREATE r WHEN '%s' %s", condition, action);
+    wait_ms(2000);
+}
+
+static bool has_sent(const char *word)
+{
+    return strstr(say("XRANGE sent - +"), word);
+}
+
+static void expect_release_only_by_reading(void)
+{
+    assert_true(has_sent("OFF"));
+    assert_false(has_sent("ON"));
+    for (int i = 0; i < 3; i++) {
+        stamp("s", true_ms(), 0);
+        wait_ms(MINUTE);
+    }
+    assert_true(has_sent("ON"));
+}
+
+static void trip_before_a_reading_under_way(const char *condition)
+{
+    switch_by(condition, CUT_OUT, "10m");
+    go_ahead_for_good();
+    set_clock(SK_CLOCK_FROM_SERVER);
+    stamp("s", true_ms() + 2000, 1);
+    stamp("s", true_ms() + 2 * HOUR - 2500, 0);
+    wait_ms(MINUTE);
+    expect_release_only_by_reading();
+}
+
+static void a_reading_under_way_does_not_undo_a_waiting_trip(void **state)
+{
+    trip_before_a_reading_under_way("leak > 0");
+}
+
+static void a_reading_under_way_hides_no_newer_one_from_a_query(void **state)
+{
+    trip_before_a_reading_under_way("max(leak) > 0");
+}
+
+static void a_waiting_reading_starts_nothing_after_a_power_cut(void **state)
+{
+    switch_by("leak > 0", STARTER, "10m");
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, YEAR);
+    stamp("s", true_ms() + YEAR + 4000, 1);
+    cut_power(5 * HOUR, YEAR - 5 * HOUR, SK_CLOCK_FROM_SERVER);
+    wait_ms(MINUTE);
+    assert_false(has_sent("ON"));
+    stamp("s", true_ms(), 1);
+    wait_ms(MINUTE);
+    assert_true(has_sent("ON"));
+}
+
+static void a_waiting_reading_trips_after_a_power_cut(void **state)
+{
+    switch_by("leak > 0", CUT_OUT, "10m");
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, YEAR);
+    stamp("s", true_ms() + YEAR + 4000, 1);
+    cut_power(5 * HOUR, YEAR - 5 * HOUR, SK_CLOCK_FROM_SERVER);
+    wait_ms(MINUTE);
+    expect_release_only_by_reading();
+}
+
+static void trip_and_step_back(const char *condition)
+{
+    switch_by(condition, CUT_OUT, "change");
+    MUST("TS.ADD t * 0 HOLD change LABELS __name__ leak room cellar");
+    go_ahead_for_good();
+    stamp("s", true_ms() + 2 * HOUR, 1);
+    wait_ms(20000);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(10 * MINUTE);
+    assert_false(has_sent("ON"));
+    assert_non_null(strstr(say("ALARM LIST"), "has a clock that is ahead"));
+}
+
+static void a_step_back_releases_no_cut_out_on_a_query(void **state)
+{
+    trip_and_step_back("max(leak) > 0");
+    cut_power(MINUTE, -MINUTE, SK_CLOCK_FROM_SERVER);
+    wait_ms(3 * HOUR);
+    expect_release_only_by_reading();
+}
+
+static void a_step_back_releases_no_cut_out_on_a_look_back(void **state)
+{
+    trip_and_step_back("max_over_time(leak[1m]) > 0");
+    expect_release_only_by_reading();
+}
+
+static void a_forecast_that_ends_at_the_wrong_date_stays_known(void **state)
+{
+    switch_by("max(leak) > 0", STARTER, "change");
+    go_ahead_for_good();
+    int64_t now_ms = true_ms();
+    set_clock(SK_CLOCK_FROM_SERVER);
+    for (int i = 1; i <= 4; i++) MUST("TS.ADD s %" PRId64 " %d", now_ms + i * HOUR / 2, i == 2);
+    wait_ms(50 * MINUTE);
+    assert_string_equal(say("XLEN events"), ":0\r\n");
+    wait_ms(HOUR);
+    assert_true(has_sent("ON") && has_sent("OFF"));
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -280,6 +396,13 @@ int main(void)
         TEST(a_new_rule_does_not_replay_a_wrong_date),
         TEST(a_forecast_keeps_its_time_at_a_step_back),
         TEST(a_reading_under_way_ends_no_newer_alarm),
+        TEST(a_reading_under_way_does_not_undo_a_waiting_trip),
+        TEST(a_reading_under_way_hides_no_newer_one_from_a_query),
+        TEST(a_waiting_reading_starts_nothing_after_a_power_cut),
+        TEST(a_waiting_reading_trips_after_a_power_cut),
+        TEST(a_step_back_releases_no_cut_out_on_a_query),
+        TEST(a_step_back_releases_no_cut_out_on_a_look_back),
+        TEST(a_forecast_that_ends_at_the_wrong_date_stays_known),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -322,6 +322,13 @@ void sk_look_past_input(sk_look *look, sk_watched_input *input)
     note_judged(look, input, SK_RULE_NEVER);
 }
 
+static bool has_wrong_date(const sk_look *look, const sk_keyspace *keyspace, sk_slice key, uint64_t newest)
+{
+    if (newest <= look->wall_ms || !sk_rule_is_wrong_date(keyspace, newest)) return false;
+    sk_outranked outranked = sk_outranked_of(keyspace, key);
+    return !sk_is_outranked(&outranked, newest);
+}
+
 void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
                       sk_rule_input how)
 {
@@ -342,6 +349,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
         else if (newest > look->wall_ms && sk_stamp_of_newest(keyspace, input->key, how.series))
             how.present_time = newest;
     }
+    how.has_wrong_date = keyspace && has_wrong_date(look, keyspace, input->key, how.series->newest.time);
     if (input->guess.present_time) how.present_time = input->guess.present_time;
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;
@@ -385,6 +393,7 @@ void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *
     input->is_outdated = false;
     if (!look->back_ms || !series->filled || !sk_subject_is_outdated(keyspace, rule, name)) return;
     sk_rule_input how = {series, .lookback_ms = sk_look_lookback(look, input->space)};
+    how.has_wrong_date = has_wrong_date(look, keyspace, input->key, series->newest.time);
     bool is_heard = verdict->knowledge == SK_KNOWN && verdict->since_ms >= look->back_ms && !input->is_stale;
     input->is_outdated =
         (!is_heard || is_unjudged) && sk_darkness_has_outlasted(keyspace, rule, &how, verdict->reading.time);

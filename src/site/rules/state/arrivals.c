@@ -16,6 +16,7 @@
 #include "site/rules/state/search.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/truth.h"
+#include "site/rules/state/unknown.h"
 #include "site/series/format/description.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/stamps.h"
@@ -363,11 +364,11 @@ static void skip_old_windows(const sk_rule_view *view, uint64_t time)
 // so it must neither end an alarm nor start a device.
 static bool follows_wrong_date(const sk_rule_view *view, const sk_series_event *event)
 {
-    sk_time_period ahead;
     if (view->level < SK_LEVEL_6 || !event->has_arrival_times || !view->rule->threshold) return false;
     if ((view->track->flags & SK_TRACK_FIRING) || starts(view)) return false;
-    return sk_time_period_after(sk_time_record(view->keyspace), SK_PERIOD_AHEAD, event->to - SK_RULE_NEAR_MS, &ahead) &&
-           ahead.from_ms <= event->to + SK_RULE_NEAR_MS;
+    bool may_fire_first = view->track->queued || view->track->due <= view->wall_ms + SK_RULE_NEAR_MS;
+    if (may_fire_first && !sk_rule_crosses(view, false, view->reader->series->newest.value)) return false;
+    return sk_rule_is_wrong_date(view->keyspace, event->to);
 }
 
 // `device` is NULL unless the site's time is a guess, and the write brings its own times. False: the write is old, and

@@ -61,7 +61,7 @@ bool sk_darkness_has_outlasted(const sk_keyspace *keyspace, const sk_rule *rule,
     uint64_t hold_ms =
         rule->idle_ms ? rule->idle_ms : sk_rule_pace_ms(keyspace, rule, input->series, time, input->lookback_ms);
     if (hold_ms == UINT64_MAX) return false;
-    if (!sk_site_time_is_sure(keyspace)) return true;
+    if (!sk_site_time_is_sure(keyspace) || input->has_wrong_date) return true;
     sk_time_period dark = {.to_ms = sk_min(time, sk_outage_latest(keyspace).dark.from_ms)};
     for (size_t i = 0; sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_DARK, dark.to_ms, &dark); i++) {
         if (dark.to_ms - dark.from_ms > hold_ms || i == PERIODS_MAX) return true;

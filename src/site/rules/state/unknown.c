@@ -313,9 +313,53 @@ static uint64_t newest_that_counts(const sk_hearing *hearing, const sk_rule_inpu
     return facts->is_ahead ? newest : before.time;
 }
 
+bool sk_rule_is_wrong_date(const sk_keyspace *keyspace, uint64_t time)
+{
+    sk_time_period ahead;
+    return sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_AHEAD, sk_minus(time, NEAR_MS), &ahead) &&
+           ahead.from_ms <= time + NEAR_MS;
+}
+
+// A forecast has a hold, and goes on from the present without a gap, or has gone on since the step.
+static bool goes_on_as_forecast(const sk_hearing *hearing, const sk_series *series, sk_series_reader *reader)
+{
+    sk_sample before, after;
+    uint64_t hold_ms = declared_hold(series), now_ms = hearing->now_ms;
+    if (!hold_ms || !sk_series_last_until(reader, now_ms, &before) || !sk_series_first_from(reader, now_ms + 1, &after))
+        return false;
+    if (before.time > sk_outage_latest(site_of(hearing)).now_ms + AHEAD_MS) return true;
+    return after.time - before.time <= (hold_ms < FOR_EVER ? hold_ms : 2 * (series->newest.time - after.time));
+}
+
+// A reading that was under way during the step may land after a newer one, which then outranks nothing.
+static bool has_newer_reading(const sk_hearing *hearing, sk_series_reader *reader)
+{
+    sk_sample last;
+    return sk_series_last_until(reader, hearing->now_ms + NEAR_MS, &last) &&
+           last.time >= sk_outage_latest(site_of(hearing)).now_ms &&
+           !sk_rule_is_wrong_date(site_of(hearing), last.time);
+}
+
+// Whether a step back has left the last reading beyond a query's sight. An older one must not stand in for it, or it would
+// end the alarm and release the cut-out.
+static bool is_stranded(const sk_hearing *hearing, const sk_rule_input *input, input_facts *facts, bool was_astray)
+{
+    if (!input->has_wrong_date || !input->reach_ms || input->memory->future.present) return false;
+    if (facts->is_by_arrival && input->reads_present) return false;
+    if (!was_astray && has_newer_reading(hearing, &facts->reader)) return false;
+    return was_astray || (input->series->newest.time > hearing->now_ms + AHEAD_MS &&
+                          !goes_on_as_forecast(hearing, input->series, &facts->reader));
+}
+
 static void gather_facts(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input, input_facts *facts)
 {
+    bool was_astray = input->memory->astray_ms && input->memory->future.newest == input->series->newest.time + 1;
     uint64_t newest = newest_that_counts(hearing, input, facts), first_invalid = 0;
+    if (is_stranded(hearing, input, facts, was_astray)) {
+        newest = input->series->newest.time;
+        facts->is_ahead = true;
+        facts->is_by_arrival = input->reads_present; // it is the last value, which fills the gap
+    }
     bool knows_arrival = input->memory->heard_ms && newest == input->series->newest.time;
     uint64_t arrived_ms = sk_min(knows_arrival ? input->memory->heard_ms : newest, hearing->now_ms);
     sk_sample valid = facts->reader.series->newest;

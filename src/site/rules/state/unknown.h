@@ -104,6 +104,7 @@ typedef struct sk_rule_input {
     uint64_t reach_ms;     // of a query: it reads no older sample. 0: the rule follows the series' clock
     bool holds_values;     // the query also reads an older one, for as long as its value holds
     bool reads_present;    // the query gets its value from the verdict, and not from the samples
+    bool has_wrong_date;   // the newest sample lies where the site's date was ahead, and is not outranked
     sk_series_memory *memory;
 } sk_rule_input;
 
@@ -123,6 +124,8 @@ typedef struct sk_input_verdict {
     uint64_t until_ms; // time alone does not change these two before then
 } sk_input_verdict;
 
+// Whether the site has been at that time, or a moment before it, and has stepped back without its readings.
+bool sk_rule_is_wrong_date(const sk_keyspace *keyspace, uint64_t time);
 // With the rule's VALID and IDLE.
 sk_series_value sk_rule_value_at(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
                                  uint64_t at_ms);

@@ -13,6 +13,7 @@
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/switches.h"
 #include "site/rules/state/delay.h"
+#include "site/rules/state/device_clock.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/outdated.h"
@@ -473,8 +474,10 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     bool is_live =
         !cause && (sk_alarm_is_just_read(step, event) || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
     const char *manner = event->is_inherited && (last & HOLDS) ? "still" : "begins";
-    // FOR may run out on a reading from before a power cut.
-    bool is_outdated = !sk_alarm_is_just_read(step, event) && sk_subject_is_outdated(keyspace, step->rule, event->key);
+    // FOR may run out on a reading from before a power cut, and one with a wrong date may be as old.
+    bool has_wrong_date = event->time > step->now_ms + SK_RULE_NEAR_MS && sk_rule_is_wrong_date(keyspace, event->time);
+    bool is_outdated = (has_wrong_date || !sk_alarm_is_just_read(step, event)) &&
+                       sk_subject_is_outdated(keyspace, step->rule, event->key);
     uint64_t holds = HOLDS | HAS_HELD | (is_outdated ? last & IS_OUTDATED : 0);
     if (is_live && !(last & (IS_AWAITED | IS_DOUBTED))) send_wish(step, device, holds, manner);
     else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, holds | IS_UNSETTLED, "again");
