@@ -150,6 +150,7 @@ static sk_series_memory recall(const sk_look *look, const sk_watched_input *inpu
     }
     memory.astray_ms = carried_over(look, input, input->memory.astray_ms);
     memory.future = input->memory.future;
+    memory.stranding = input->memory.stranding;
     return memory;
 }
 
@@ -322,11 +323,11 @@ void sk_look_past_input(sk_look *look, sk_watched_input *input)
     note_judged(look, input, SK_RULE_NEVER);
 }
 
-static bool has_wrong_date(const sk_look *look, const sk_keyspace *keyspace, sk_slice key, uint64_t newest)
+static bool has_wrong_date(const sk_look *look, const sk_keyspace *keyspace, sk_slice key, uint64_t time)
 {
-    if (newest <= look->wall_ms || !sk_rule_is_wrong_date(keyspace, newest)) return false;
+    if (time <= look->wall_ms || !sk_rule_is_wrong_date(keyspace, time)) return false;
     sk_outranked outranked = sk_outranked_of(keyspace, key);
-    return !sk_is_outranked(&outranked, newest);
+    return !sk_is_outranked(&outranked, time);
 }
 
 void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
@@ -393,7 +394,7 @@ void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *
     input->is_outdated = false;
     if (!look->back_ms || !series->filled || !sk_subject_is_outdated(keyspace, rule, name)) return;
     sk_rule_input how = {series, .lookback_ms = sk_look_lookback(look, input->space)};
-    how.has_wrong_date = has_wrong_date(look, keyspace, input->key, series->newest.time);
+    how.has_wrong_date = has_wrong_date(look, keyspace, input->key, verdict->reading.time);
     bool is_heard = verdict->knowledge == SK_KNOWN && verdict->since_ms >= look->back_ms && !input->is_stale;
     input->is_outdated =
         (!is_heard || is_unjudged) && sk_darkness_has_outlasted(keyspace, rule, &how, verdict->reading.time);

@@ -332,30 +332,53 @@ static bool goes_on_as_forecast(const sk_hearing *hearing, const sk_series *seri
 }
 
 // A reading that was under way during the step may land after a newer one, which then outranks nothing.
-static bool has_newer_reading(const sk_hearing *hearing, sk_series_reader *reader)
+static bool has_newer_reading(const sk_hearing *hearing, sk_series_reader *reader, uint64_t until)
 {
     sk_sample last;
-    return sk_series_last_until(reader, hearing->now_ms + NEAR_MS, &last) &&
-           last.time >= sk_outage_latest(site_of(hearing)).now_ms &&
+    return sk_series_last_until(reader, until, &last) && last.time >= sk_outage_latest(site_of(hearing)).now_ms &&
            !sk_rule_is_wrong_date(site_of(hearing), last.time);
+}
+
+// What arrives well after the step is a forecast, or comes from a device's clock. It replaces a stranded reading only when
+// its time has come, since the query would read an older one until then.
+static void note_renewal(const sk_hearing *hearing, const sk_rule_input *input)
+{
+    const sk_series_future *future = &input->memory->future;
+    sk_series_stranding *stranding = &input->memory->stranding;
+    if (!input->has_wrong_date) {
+        *stranding = (sk_series_stranding){0};
+        return;
+    }
+    sk_outage latest = sk_outage_latest(site_of(hearing));
+    if (stranding->outage != latest.number) stranding->renewed_ms = 0;
+    stranding->outage = latest.number;
+    uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms;
+    bool has_grown = future->newest && newest >= future->newest;
+    uint64_t time = has_grown ? newest : future->late_time;
+    if (time < now_ms || now_ms <= latest.now_ms + AHEAD_MS) return;
+    uint64_t from_ms = has_grown && !stranding->is_stranded ? now_ms : time;
+    if (!stranding->renewed_ms || from_ms < stranding->renewed_ms) stranding->renewed_ms = from_ms;
 }
 
 // Whether a step back has left the last reading beyond a query's sight. An older one must not stand in for it, or it would
 // end the alarm and release the cut-out.
-static bool is_stranded(const sk_hearing *hearing, const sk_rule_input *input, input_facts *facts, bool was_astray)
+static bool is_stranded(const sk_hearing *hearing, const sk_rule_input *input, input_facts *facts)
 {
+    sk_series_stranding before = input->memory->stranding;
     if (!input->has_wrong_date || !input->reach_ms || input->memory->future.present) return false;
     if (facts->is_by_arrival && input->reads_present) return false;
-    if (!was_astray && has_newer_reading(hearing, &facts->reader)) return false;
-    return was_astray || (input->series->newest.time > hearing->now_ms + AHEAD_MS &&
-                          !goes_on_as_forecast(hearing, input->series, &facts->reader));
+    if (before.renewed_ms && before.renewed_ms <= hearing->now_ms) return false;
+    if (has_newer_reading(hearing, &facts->reader, hearing->now_ms + (before.is_stranded ? 0 : NEAR_MS))) return false;
+    return before.is_stranded || (input->series->newest.time > hearing->now_ms + AHEAD_MS &&
+                                  !goes_on_as_forecast(hearing, input->series, &facts->reader));
 }
 
 static void gather_facts(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input, input_facts *facts)
 {
-    bool was_astray = input->memory->astray_ms && input->memory->future.newest == input->series->newest.time + 1;
+    note_renewal(hearing, input);
     uint64_t newest = newest_that_counts(hearing, input, facts), first_invalid = 0;
-    if (is_stranded(hearing, input, facts, was_astray)) {
+    input->memory->stranding.is_stranded = is_stranded(hearing, input, facts);
+    if (input->memory->stranding.is_stranded) {
         newest = input->series->newest.time;
         facts->is_ahead = true;
         facts->is_by_arrival = input->reads_present; // it is the last value, which fills the gap

@@ -85,6 +85,13 @@ typedef struct sk_series_future {
 } sk_series_future;
 
 // What the leader remembers of a series from one look to the next. Zeroed: it has not seen it.
+// Whether a sample at a once wrong date is left over from then. Its time alone does not tell.
+typedef struct sk_series_stranding {
+    uint64_t outage;     // the number of the site's latest
+    uint64_t renewed_ms; // the series has been written since, which counts from this time. 0: not seen
+    bool is_stranded;    // at the last look
+} sk_series_stranding;
+
 typedef struct sk_series_memory {
     uint64_t newest;    // the time of its newest sample, plus 1
     uint64_t heard_ms;  // when that arrived; 0: not known
@@ -94,6 +101,7 @@ typedef struct sk_series_memory {
     uint64_t waited_ms; // for how long its route has been whole since the first return after that sample
     bool is_awaited;    // that time was running at the look
     sk_series_future future;
+    sk_series_stranding stranding;
 } sk_series_memory;
 
 typedef struct sk_rule_input {
