@@ -1,5 +1,6 @@
 // All clocks are a year ahead and come back, while readings are under way.
 #include "redis/keyspace/site_time.h"
+#include "site/rules/state/outdated.h"
 #include "test/support/cut_node.h"
 
 static int count_near(const char *key, int64_t time_ms)
@@ -380,6 +381,112 @@ static void a_forecast_that_ends_at_the_wrong_date_stays_known(void **state)
     assert_string_equal(say("XLEN events"), ":2\r\n");
 }
 
+// ---- The true time nears the once wrong date ----
+
+// The wrong date then lies from half an hour to two hours ahead.
+static void be_wrong_once(void)
+{
+    go_ahead_for_good();
+    wait_ms(30 * MINUTE);
+    MUST("SET other write");
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(5 * MINUTE);
+}
+
+static void a_fast_clock_starts_a_heater_at_the_wrong_date(void **state)
+{
+    switch_by("max(leak) > 0", STARTER, "10m");
+    MUST("DEL s");
+    MUST("TS.CREATE s LABELS __name__ leak");
+    be_wrong_once();
+    wait_ms(40 * MINUTE);
+    for (int i = 0; i < 10; i++) {
+        MUST("TS.ADD s %" PRId64 " %d", true_ms() + 90000, i >= 5);
+        wait_ms(MINUTE);
+        if (i == 1) cut_power(1000, -1000, SK_CLOCK_FROM_SERVER);
+    }
+    assert_true(has_sent("ON"));
+}
+
+static void a_new_forecast_counts_at_the_wrong_date(void **state)
+{
+    switch_by("max(leak) > 0", STARTER, "10m");
+    be_wrong_once();
+    for (int i = 0; i < 10; i++) MUST("TS.ADD s %" PRId64 " %d", true_ms() + (40 + 5 * i) * MINUTE, i == 2);
+    wait_ms(49 * MINUTE);
+    assert_false(has_sent("ON"));
+    wait_ms(3 * MINUTE);
+    assert_true(has_sent("ON"));
+}
+
+static void a_forecast_at_the_wrong_date_outlasts_a_brief_cut(void **state)
+{
+    switch_by("max(leak) > 0", STARTER, "1h");
+    be_wrong_once();
+    for (int i = 0; i < 4; i++) MUST("TS.ADD s %" PRId64 " 1", true_ms() + 30 * i * MINUTE);
+    wait_ms(MINUTE);
+    cut_power(10 * MINUTE, -10 * MINUTE, SK_CLOCK_FROM_SERVER);
+    wait_ms(MINUTE);
+    sk_rule rule;
+    assert_true(sk_rule_at(site.w.node->broker.keyspace, 0, &rule));
+    assert_false(sk_rule_is_outdated(site.w.node->broker.keyspace, &rule));
+}
+
+static void a_fast_clock_replaces_a_stranded_reading(void **state)
+{
+    trip_and_step_back("max(leak) > 0");
+    for (int value = 1; value >= 0; value--) {
+        assert_false(has_sent("ON"));
+        MUST("TS.ADD s %" PRId64 " %d", true_ms() + 20000, value);
+        wait_ms(6 * MINUTE);
+    }
+    assert_true(has_sent("ON"));
+}
+
+// ---- Windows that are open at a step back ----
+
+static void report_zeros(int count)
+{
+    for (int i = 0; i < count; i++) {
+        stamp("s", true_ms() + site.error_ms, 0);
+        wait_ms(10000);
+    }
+}
+
+static void step_back_within_window(const char *condition, const char *action)
+{
+    switch_by("leak > 9", action, "10m");
+    MUST("RULE DROP r");
+    go_ahead_for_good();
+    report_zeros(12);
+    MUST("RULE CREATE r SERIES FILTER __name__=leak WINDOW 60000 AGGREGATION %s %s", condition, action);
+    report_zeros(12);
+    while ((true_ms() + site.error_ms) % MINUTE >= 10000) report_zeros(1);
+    stamp("s", true_ms() + site.error_ms, 1);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report_zeros(1);
+}
+
+static void an_open_window_trips_a_cut_out(void **state)
+{
+    step_back_within_window("max ABOVE 0", CUT_OUT);
+    expect_release_only_by_reading();
+}
+
+static void an_open_window_alarms_but_starts_nothing(void **state)
+{
+    step_back_within_window("max ABOVE 0", STARTER);
+    report_zeros(18);
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+    assert_false(has_sent("ON"));
+}
+
+static void an_open_window_is_not_too_empty(void **state)
+{
+    step_back_within_window("count BELOW 3", CUT_OUT);
+    assert_false(has_sent("OFF"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -403,6 +510,13 @@ int main(void)
         TEST(a_step_back_releases_no_cut_out_on_a_query),
         TEST(a_step_back_releases_no_cut_out_on_a_look_back),
         TEST(a_forecast_that_ends_at_the_wrong_date_stays_known),
+        TEST(a_fast_clock_starts_a_heater_at_the_wrong_date),
+        TEST(a_new_forecast_counts_at_the_wrong_date),
+        TEST(a_forecast_at_the_wrong_date_outlasts_a_brief_cut),
+        TEST(a_fast_clock_replaces_a_stranded_reading),
+        TEST(an_open_window_trips_a_cut_out),
+        TEST(an_open_window_alarms_but_starts_nothing),
+        TEST(an_open_window_is_not_too_empty),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,6 +30,7 @@ enum {
     LOOK_BACK_MAX = 64,    // samples between CLEAR and the threshold
     LOOK_AHEAD_MAX = 1024, // samples within FOR
     RELEASE_SPAN_MS = 10 * 60 * 1000, // see believes_old
+    OPEN_SAMPLES_MAX = 128 * 1024,    // see queue_open_window
 };
 #define DAY_MS ((uint64_t)24 * 60 * 60 * 1000)
 
@@ -85,7 +86,7 @@ bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival
 {
     const sk_rule *rule = view->rule;
     sk_sample at = arrival->sample;
-    if (view->level < SK_LEVEL_5 || rule->severity || !arrival->is_late) return false;
+    if (view->level < SK_LEVEL_5 || rule->severity || rule->window_ms || !arrival->is_late) return false;
     if (!(view->track->flags & SK_TRACK_FIRING) || !sk_rule_crosses(view, false, at.value)) return false;
     for (int i = 0; i < LOOK_BACK_MAX && at.time && sk_series_last_until(view->reader, at.time - 1, &at); i++) {
         if (sk_rule_crosses(view, false, at.value)) return false;
@@ -102,7 +103,7 @@ bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arriv
 
 bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival *arrival)
 {
-    return view->level >= SK_LEVEL_6 && view->rule->for_ms && arrival->is_late &&
+    return view->level >= SK_LEVEL_6 && view->rule->for_ms && !view->rule->window_ms && arrival->is_late &&
            sk_rule_crosses(view, false, arrival->sample.value);
 }
 
@@ -325,6 +326,28 @@ static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, con
     track->next = sk_rule_first_end(view->rule, last.time + 1);
 }
 
+// No reading will close the windows that were open under the site's wrong date. As after a power cut, the series' next one
+// has them judged by what they hold. Their age is unknown, so they end no alarm, and switch only a cut-out.
+static void queue_open_window(sk_rule_editor *editor, const sk_rule_view *view, sk_slice key)
+{
+    const sk_rule *rule = view->rule;
+    const sk_rule_track *track = view->track;
+    if (view->level < SK_LEVEL_6 || !rule->window_ms || !rule->threshold || (track->flags & SK_TRACK_FIRING)) return;
+    if (track->seen <= view->wall_ms || !sk_rule_is_wrong_date(view->keyspace, track->seen)) return;
+    // A total or a difference may be small only because its window was cut short.
+    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL && sk_rule_crosses(view, false, 0)) return;
+    uint64_t last = sk_rule_first_end(rule, track->seen + SK_RULE_NEAR_MS), work = 0;
+    for (uint64_t end = sk_rule_pending(view, track->next); end <= last && work < OPEN_SAMPLES_MAX; work++) {
+        sk_rule_arrival window = {.sample.time = end, .is_late = !sk_rule_cuts_out(rule)};
+        if (sk_rule_judge(view, end, OPEN_SAMPLES_MAX, &window.sample.value, &work) == SK_RULE_EVENT) {
+            (void)enqueue(editor, view, key, window);
+            break;
+        }
+        end = sk_rule_pending(view, end + sk_rule_every(rule));
+    }
+    editor->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
+}
+
 // A step back may show only with its second write. The earlier ones then counted as late, and could end no alarm.
 static void queue_missed_end(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
@@ -393,6 +416,7 @@ static bool follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
         follows = is_present ? track->seen > wall_ms : in_1970 || (is_believed && time + SK_RULE_NEAR_MS < track->seen);
         if (follows) queue_unjudged(editor, view, event);
+        if (follows) queue_open_window(editor, view, event->key);
         if (follows) queue_missed_end(editor, view, event);
         if (follows) set_back(view, event->from);
         if (follows && !holds_alarm(track) && starts(view)) track->flags |= SK_TRACK_DOUBTED;
