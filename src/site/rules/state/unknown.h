@@ -84,14 +84,14 @@ typedef struct sk_series_future {
     bool is_clocks;       // the newest sample is a present reading, by a clock that is ahead of the site's
 } sk_series_future;
 
-// What the leader remembers of a series from one look to the next. Zeroed: it has not seen it.
 // Whether a sample at a once wrong date is left over from then. Its time alone does not tell.
 typedef struct sk_series_stranding {
-    uint64_t outage;     // the number of the site's latest
+    uint64_t outage;     // the number of the site's latest outage
     uint64_t renewed_ms; // the series has been written since, which counts from this time. 0: not seen
     bool is_stranded;    // at the last look
 } sk_series_stranding;
 
+// What the leader remembers of a series from one look to the next. Zeroed: it has not seen it.
 typedef struct sk_series_memory {
     uint64_t newest;    // the time of its newest sample, plus 1
     uint64_t heard_ms;  // when that arrived; 0: not known
