@@ -56,7 +56,9 @@ def subjects_of(simulator: str, pattern: re.Pattern[str]) -> list[Subject]:
 
 
 def turns(subjects: list[Subject]) -> Iterator[Subject]:
-    return itertools.cycle(subjects + [one for one in subjects if BROAD.fullmatch(one.name)] * (BROAD_TURNS - 1))
+    each = subjects + [one for one in subjects if BROAD.fullmatch(one.name)] * (BROAD_TURNS - 1)
+    # Some features run only on odd seeds or only on even ones. A round of odd length gives every subject both.
+    return itertools.cycle(each if len(each) % 2 else each + each[-1:])
 
 
 def run(subject: Subject, seed: int) -> Result:

@@ -29,3 +29,8 @@ with tempfile.TemporaryDirectory() as folder:
     replays = re.findall(r"replay: (.*)", output)
     assert (status, counts["all"], len(set(replays))) == (1, (2, 2), 2), output
     assert subprocess.run(replays[0].split(), stdout=subprocess.DEVNULL).returncode == 5
+
+    # Each of two subjects gets odd and even seeds.
+    _, _, output = fresh(folder, "^(raft|paxos) register$", "--count", "6")
+    runs = re.findall(r"^(\w+) register: \w+ seed (\d+)", output, re.M)
+    assert len({(name, int(seed) % 2) for name, seed in runs}) == 4, output
