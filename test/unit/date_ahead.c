@@ -487,6 +487,74 @@ static void an_open_window_is_not_too_empty(void **state)
     assert_false(has_sent("OFF"));
 }
 
+// ---- Reports of switches that a step back leaves ahead ----
+
+static void plug_says(const char *word)
+{
+    MUST("MQTT PUBLISH stat/heater %s QOS 1", word);
+    wait_ms(6000);
+}
+
+static void report_and_step_back(const char *before, const char *ahead)
+{
+    plug_says(before);
+    go_ahead_for_good();
+    plug_says(ahead);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(10000);
+}
+
+static void expect_repeats_until_off(void)
+{
+    wait_ms(15000);
+    plug_says("on");
+    assert_null(strstr(say("DEVICE ORDERS heater"), "confirmed"));
+    assert_true(strtol(say("XLEN sent") + 1, NULL, 10) > 1);
+    plug_says("off");
+    assert_non_null(strstr(say("DEVICE ORDERS heater"), "confirmed"));
+}
+
+static void a_cut_out_is_repeated_to_a_plug_that_was_started_ahead(void **state)
+{
+    switch_by("leak > 0", CUT_OUT, "change");
+    report_and_step_back("off", "on");
+    stamp("s", true_ms(), 1);
+    expect_repeats_until_off();
+    MUST("XTRIM sent MAXLEN 0");
+    wait_ms(3 * HOUR);
+    assert_null(strstr(say("ALARM LIST"), "against"));
+    assert_false(has_sent("OFF"));
+}
+
+static void a_toggle_that_was_stopped_ahead_is_not_started(void **state)
+{
+    switch_by("leak > 0", CUT_OUT, "change");
+    MUST("DEVICE ENTITY heater switch TYPE state TOPIC stat/heater COMMAND cmnd/heater SEND on FLIP SEND off FLIP");
+    report_and_step_back("on", "off");
+    stamp("s", true_ms(), 1);
+    wait_ms(MINUTE);
+    assert_false(has_sent("FLIP"));
+}
+
+static void a_new_report_wins_on_a_site_without_rules(void **state)
+{
+    add_cut_out();
+    MUST("RULE DROP hot");
+    report_and_step_back("off", "on");
+    MUST("DEVICE DESIRE heater '{\"switch\":\"off\"}'");
+    expect_repeats_until_off();
+}
+
+static void a_report_of_the_wrong_date_confirms_nothing_in_its_time(void **state)
+{
+    switch_by("leak > 0", CUT_OUT, "change");
+    report_and_step_back("on", "off");
+    plug_says("on");
+    wait_ms(3 * HOUR);
+    stamp("s", true_ms(), 1);
+    expect_repeats_until_off();
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -517,6 +585,10 @@ int main(void)
         TEST(an_open_window_trips_a_cut_out),
         TEST(an_open_window_alarms_but_starts_nothing),
         TEST(an_open_window_is_not_too_empty),
+        TEST(a_cut_out_is_repeated_to_a_plug_that_was_started_ahead),
+        TEST(a_toggle_that_was_stopped_ahead_is_not_started),
+        TEST(a_new_report_wins_on_a_site_without_rules),
+        TEST(a_report_of_the_wrong_date_confirms_nothing_in_its_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 #include "site/registry/state/motors.h"
 #include "site/registry/state/switches.h"
 #include "site/registry/state/wanted.h"
+#include "site/series/state/wrong_date.h"
 
 // These decide outcomes.
 enum {
@@ -49,6 +50,7 @@ static bool runs_again(const sk_mqtt_change *change, sk_slice id, sk_slice key, 
     const sk_keyspace *keyspace = change->keyspace;
     if (keyspace->clock_ms < stop->sent_ms + STEADY_MS) return false;
     sk_switch_report report = sk_switch_report_of(change, id, key, stop->word);
+    if (sk_is_wrong_date(keyspace, report.time)) return false; // it may be older than the stop
     return !report.shows && report.time > stop->sent_ms + (uint64_t)change->totals.wall_offset_ms &&
            !sk_entity_has_changed(change, id, key, keyspace->clock_ms - STEADY_MS);
 }

@@ -7,6 +7,7 @@
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/series/state/series.h"
+#include "site/series/state/wrong_date.h"
 
 static sk_appliance appliance_of(const sk_mqtt_change *change, sk_slice id, sk_slice key)
 {
@@ -75,17 +76,25 @@ bool sk_motor_opens_door(const sk_mqtt_change *change, sk_slice id, sk_slice key
                                             sk_text_is_among(entity.fields[SK_ENTITY_CLASS], "door garage gate"));
 }
 
-static bool has_changed(const sk_series *series, uint64_t since_wall_ms)
+static bool has_changed(const sk_mqtt_change *change, sk_slice name, const sk_series *series, uint64_t since_ms)
 {
     enum { RECENT_MAX = 64 }; // a change that is undone again shows only among so many reports
     sk_series_reader reader;
-    sk_sample before = series->newest;
+    const sk_keyspace *keyspace = change->keyspace;
+    uint64_t offset_ms = (uint64_t)change->totals.wall_offset_ms;
+    uint64_t wall_ms = keyspace->clock_ms + offset_ms, since_wall_ms = since_ms + offset_ms;
+    sk_sample last;
     if (!series->filled) return false;
+    bool has_wrong_date = sk_wrong_date_last(keyspace, name, series, wall_ms, &last);
+    uint64_t first = has_wrong_date ? sk_wrong_date_first(keyspace, name) : 0;
+    if (has_wrong_date && !first && last.time > wall_ms) return false; // it has been silent since the step back
+    sk_sample before = last;
     sk_series_reader_init(&reader, series);
     for (size_t i = 0; before.time > since_wall_ms; i++) {
+        if (before.time == first) return sk_switch_mark(series->newest.value) != sk_switch_mark(last.value);
         if (!sk_series_last_until(&reader, i < RECENT_MAX ? before.time - 1 : since_wall_ms, &before))
             return true; // its first report
-        if (sk_switch_mark(before.value) != sk_switch_mark(series->newest.value)) return true;
+        if (sk_switch_mark(before.value) != sk_switch_mark(last.value)) return true;
     }
     return false;
 }
@@ -99,7 +108,7 @@ bool sk_entity_has_changed(const sk_mqtt_change *change, sk_slice id, sk_slice k
     if (!sk_entity_get(change->keyspace, id, key, &entity)) return false;
     sk_entity_stored_in(change->keyspace, id, key, &entity, &name);
     bool has = sk_series_get(&store, sk_buffer_slice(&name), &series) &&
-               has_changed(&series, since_ms + (uint64_t)change->totals.wall_offset_ms);
+               has_changed(change, sk_buffer_slice(&name), &series, since_ms);
     sk_buffer_deinit(&name);
     return has;
 }

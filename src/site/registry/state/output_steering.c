@@ -146,7 +146,8 @@ static void follow_order(output_look *look)
 {
     sk_device_order *order = &look->order;
     if (look->is_set_point || !order->is_wished || !sk_words_agree(order->value, look->wanted.word)) return;
-    if (order->state >= SK_ORDER_FAILED && look->report.shows && sk_switch_has_answered(&look->report, order)) {
+    if (order->state >= SK_ORDER_FAILED && look->report.shows &&
+        sk_switch_has_answered(look->change->keyspace, &look->report, order)) {
         order->state = SK_ORDER_CONFIRMED;
         *order->why = 0;
     } else if (order->state == SK_ORDER_GIVEN && look->has_returned) {
@@ -284,7 +285,7 @@ static bool is_due_again(output_look *look)
     if (opens_without_cause(look)) return false;
     if (look->has_returned) return true;
     if ((is_cut_out(look) || is_kept(look)) && has_come(look, output->sent_ms + RETRY_MS)) return true;
-    output->awaits_report = !sk_switch_has_answered(&look->report, &look->order);
+    output->awaits_report = !sk_switch_has_answered(look->change->keyspace, &look->report, &look->order);
     return !output->awaits_report && pays(look);
 }
 

@@ -18,6 +18,7 @@
 #include "site/registry/state/replacement.h"
 #include "site/registry/state/store.h"
 #include "site/series/state/series.h"
+#include "site/series/state/wrong_date.h"
 
 enum { LISTED_MAX = 1000 };
 
@@ -120,8 +121,10 @@ static void announce_as(sk_mqtt_change *change, sk_slice id, const sk_buffer *an
 }
 
 // Appends the key, the series and the value of each entity that has a value, each with its size.
-static void list_states(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out)
+static void list_states(const sk_mqtt_change *change, sk_slice id, sk_buffer *out)
 {
+    const sk_keyspace *keyspace = change->keyspace;
+    uint64_t wall_ms = keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series series;
     sk_buffer name = {0};
@@ -129,9 +132,11 @@ static void list_states(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out
     for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
         sk_entity_stored_in(keyspace, id, key, &entity, &name);
         if (!sk_series_get(&store, sk_buffer_slice(&name), &series) || !series.filled) continue;
+        sk_sample last;
+        sk_wrong_date_last(keyspace, sk_buffer_slice(&name), &series, wall_ms, &last);
         sk_write_sized(out, key);
         sk_write_sized(out, sk_buffer_slice(&name));
-        sk_write_sized(out, sk_slice_make(&series.newest.value, sizeof series.newest.value));
+        sk_write_sized(out, sk_slice_make(&last.value, sizeof last.value));
     }
     sk_buffer_deinit(&name);
 }
@@ -155,8 +160,8 @@ static void exchange(sk_mqtt_change *change, sk_slice old, sk_slice fresh, bool 
     sk_buffer of_old = {0}, of_fresh = {0}, old_states = {0}, fresh_states = {0};
     (void)copy_announcements(keyspace, fresh, &of_fresh);
     (void)copy_announcements(keyspace, old, &of_old);
-    list_states(keyspace, old, &old_states);
-    list_states(keyspace, fresh, &fresh_states);
+    list_states(change, old, &old_states);
+    list_states(change, fresh, &fresh_states);
     exchange_ids(keyspace, old, fresh);
     mark_spare(keyspace, old, false);
     mark_spare(keyspace, fresh, leaves_spare);

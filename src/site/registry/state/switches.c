@@ -17,6 +17,7 @@
 #include "site/series/format/text.h"
 #include "site/series/state/series.h"
 #include "site/series/state/stamps.h"
+#include "site/series/state/wrong_date.h"
 
 // These decide outcomes.
 enum {
@@ -188,24 +189,46 @@ static bool shows(const sk_series *series, double sample, const char *value)
     return sk_sample_parse(sk_slice_text(value), &number) && fabs(sample - number) <= rounding * fabs(number);
 }
 
-static bool find_last_report(const sk_series *series, uint64_t wall_ms, sk_sample *out)
+static bool find_last_report(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_series *series,
+                             sk_sample *out)
 {
-    sk_series_reader reader;
+    const sk_keyspace *keyspace = change->keyspace;
+    uint64_t wall_ms = keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
     *out = series->newest;
-    if (!series->filled || out->time <= wall_ms + AHEAD_MS) return series->filled;
+    if (!series->filled) return false;
+    if (sk_is_wrong_date(keyspace, out->time)) {
+        sk_buffer name = {0};
+        sk_entity entity;
+        sk_entity_get(keyspace, id, key, &entity);
+        sk_entity_stored_in(keyspace, id, key, &entity, &name);
+        sk_wrong_date_last(keyspace, sk_buffer_slice(&name), series, wall_ms, out);
+        sk_buffer_deinit(&name);
+        return true;
+    }
+    if (out->time <= wall_ms + AHEAD_MS) return true;
+    sk_series_reader reader;
     sk_series_reader_init(&reader, series);
     return sk_series_last_until(&reader, wall_ms + AHEAD_MS, out);
 }
 
+// Whether the last report, which has this time, is new although it lies before the one that the order has seen.
+static bool has_stepped_back(const sk_keyspace *keyspace, const sk_device_order *order, uint64_t time)
+{
+    return time && time < order->seen_ms && sk_is_wrong_date(keyspace, order->seen_ms);
+}
+
 // Any sample since the command counts, since a relay with a timer may have fallen back already.
-static bool has_followed(const sk_series *series, sk_sample last, sk_device_order *order, uint64_t now_ms)
+static bool has_followed(const sk_keyspace *keyspace, const sk_series *series, sk_sample last, sk_device_order *order,
+                         uint64_t now_ms)
 {
     sk_series_reader reader;
     sk_sample sample;
     sk_series_reader_init(&reader, series);
+    if (has_stepped_back(keyspace, order, last.time)) order->seen_ms = last.time - 1;
     for (int i = 0; i < SAMPLES_AT_ONCE && order->seen_ms < last.time &&
                     sk_series_first_from(&reader, order->seen_ms + 1, &sample);
          i++) {
+        if (sk_is_wrong_date(keyspace, sample.time)) sample = last; // it may be older than the command
         if (shows(series, sample.value, order->value)) return true;
         order->is_spent |= order->former && order->former != sk_switch_mark(sample.value);
         order->seen_ms = sample.time;
@@ -239,8 +262,7 @@ static enum member_state judge_member(const sk_mqtt_change *change, const sk_zig
     sk_device_order order = {.seen_ms = since_ms + offset_ms};
     snprintf(order.value, sizeof order.value, "%s", member->word);
     if (!key.size || !find_series(keyspace, &store, id, key, &series, &(uint64_t){0})) return UNKNOWN;
-    if (find_last_report(&series, keyspace->clock_ms + offset_ms, &last) &&
-        has_followed(&series, last, &order, SETTLED_MS))
+    if (find_last_report(change, id, key, &series, &last) && has_followed(keyspace, &series, last, &order, SETTLED_MS))
         return FOLLOWS;
     // One that is away has an alarm of its own, so only a stop waits for it.
     return sk_switch_is_away(keyspace, id) && !sk_word_stops(member->word) ? UNKNOWN : LAGS;
@@ -355,9 +377,7 @@ sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, 
     sk_sample last;
     sk_switch_report report = {.is_toggle = *word && is_toggle(keyspace, id, key, word)};
     report.series = find_series(keyspace, &store, id, key, &series, &report.stamp);
-    if (!find_last_report(&series, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms, &last) ||
-        isnan(last.value))
-        return report;
+    if (!find_last_report(change, id, key, &series, &last) || isnan(last.value)) return report;
     report.mark = sk_switch_mark(last.value);
     report.time = last.time;
     report.lags = *word && judge_members(change, id, key, word, keyspace->clock_ms) == LAGS;
@@ -370,9 +390,10 @@ static bool is_unheard(const sk_device_order *order, uint64_t stamp)
     return order->stamp && order->stamp == stamp;
 }
 
-bool sk_switch_has_answered(const sk_switch_report *report, const sk_device_order *order)
+bool sk_switch_has_answered(const sk_keyspace *keyspace, const sk_switch_report *report, const sk_device_order *order)
 {
-    return !report->lags && report->time > order->seen_ms && !is_unheard(order, report->stamp);
+    bool is_new = report->time > order->seen_ms || has_stepped_back(keyspace, order, report->time);
+    return !report->lags && is_new && !is_unheard(order, report->stamp);
 }
 
 // Presence can be wrong, and a valve must close all the same. Only a new report shows that such a command has arrived.
@@ -380,7 +401,7 @@ static bool try_while_away(const sk_mqtt_change *change, sk_slice id, sk_slice k
 {
     uint64_t now_ms = change->keyspace->clock_ms;
     sk_switch_report report = sk_switch_report_of(change, id, key, order->value);
-    if (order->writes && report.shows && sk_switch_has_answered(&report, order)) {
+    if (order->writes && report.shows && sk_switch_has_answered(change->keyspace, &report, order)) {
         order->state = SK_ORDER_CONFIRMED;
         *order->why = 0;
         return false;
@@ -402,7 +423,7 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     uint64_t stamp;
     bool stores = find_series(keyspace, &store, id, key, &series, &stamp), is_out = order->state == SK_ORDER_WRITING;
     sk_sample last;
-    bool has_reported = find_last_report(&series, now_ms + (uint64_t)change->totals.wall_offset_ms, &last);
+    bool has_reported = find_last_report(change, id, key, &series, &last);
     bool is_once = sk_motor_is_told_once(change, id, key, order);
     if (is_out && !order->is_spent) order->is_spent = is_once || sk_motor_has_moved(change, id, key, order->sent_ms);
     if (!is_out && sk_motor_is_stop(change, id, key, order->value)) { // whatever presence says
@@ -410,7 +431,8 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         return true;
     }
     enum member_state members = is_out ? judge_members(change, id, key, order->value, order->sent_ms) : UNKNOWN;
-    bool is_shown = is_out && has_reported && !is_unheard(order, stamp) && has_followed(&series, last, order, now_ms);
+    bool is_shown =
+        is_out && has_reported && !is_unheard(order, stamp) && has_followed(keyspace, &series, last, order, now_ms);
     if (is_shown ? members != LAGS : members == FOLLOWS && now_ms >= order->sent_ms + SETTLED_MS) {
         order->state = SK_ORDER_CONFIRMED;
     } else if (!order->is_spent && sk_zigbee_group_forbids(change, id, key, order->value)) {

@@ -43,7 +43,7 @@ typedef struct sk_switch_report {
 sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
 // Whether the device has reported since the order's command. Zigbee2MQTT announces the state that it has sent, even if
 // the device has said nothing. Only the stamp shows that, since it has not moved.
-bool sk_switch_has_answered(const sk_switch_report *report, const sk_device_order *order);
+bool sk_switch_has_answered(const sk_keyspace *keyspace, const sk_switch_report *report, const sk_device_order *order);
 
 // A Zigbee group shows a start while one member does. Members that are held off or away do not count here, nor do those
 // that a person has stopped since the group's order.

@@ -18,6 +18,7 @@
 #include "site/rules/step/reach.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/stamps.h"
+#include "site/series/state/wrong_date.h"
 
 enum { SLEEP_MAX_MS = 24 * 60 * 60 * 1000, SUBJECT_WORK = 32, LINKS_MAX = 256, NAME_SHOWN_MAX = SK_ALARM_TEXT_MAX / 2 };
 
@@ -325,7 +326,7 @@ void sk_look_past_input(sk_look *look, sk_watched_input *input)
 
 static bool has_wrong_date(const sk_look *look, const sk_keyspace *keyspace, sk_slice key, uint64_t time)
 {
-    if (time <= look->wall_ms || !sk_rule_is_wrong_date(keyspace, time)) return false;
+    if (time <= look->wall_ms || !sk_is_wrong_date(keyspace, time)) return false;
     sk_outranked outranked = sk_outranked_of(keyspace, key);
     return !sk_is_outranked(&outranked, time);
 }

@@ -20,6 +20,7 @@
 #include "site/series/format/description.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/stamps.h"
+#include "site/series/state/wrong_date.h"
 #include "wire/codec.h"
 
 // All of these decide outcomes.
@@ -333,7 +334,7 @@ static void queue_open_window(sk_rule_editor *editor, const sk_rule_view *view, 
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
     if (view->level < SK_LEVEL_6 || !rule->window_ms || !rule->threshold || (track->flags & SK_TRACK_FIRING)) return;
-    if (track->seen <= view->wall_ms || !sk_rule_is_wrong_date(view->keyspace, track->seen)) return;
+    if (track->seen <= view->wall_ms || !sk_is_wrong_date(view->keyspace, track->seen)) return;
     // A total or a difference may be small only because its window was cut short.
     if (sk_rule_measure(rule) != SK_MEASURE_LEVEL && sk_rule_crosses(view, false, 0)) return;
     uint64_t last = sk_rule_first_end(rule, track->seen + SK_RULE_NEAR_MS), work = 0;
@@ -391,7 +392,7 @@ static bool follows_wrong_date(const sk_rule_view *view, const sk_series_event *
     if ((view->track->flags & SK_TRACK_FIRING) || starts(view)) return false;
     bool may_fire_first = view->track->queued || view->track->due <= view->wall_ms + SK_RULE_NEAR_MS;
     if (may_fire_first && !sk_rule_crosses(view, false, view->reader->series->newest.value)) return false;
-    return sk_rule_is_wrong_date(view->keyspace, event->to);
+    return sk_is_wrong_date(view->keyspace, event->to);
 }
 
 // `device` is NULL unless the site's time is a guess, and the write brings its own times. False: the write is old, and

@@ -11,6 +11,7 @@
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
+#include "site/series/state/wrong_date.h"
 
 enum { DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
 enum { BRIEF_RUNS_MS = 30 * 60 * 1000 }; // six times what a device gets to connect
@@ -313,13 +314,6 @@ static uint64_t newest_that_counts(const sk_hearing *hearing, const sk_rule_inpu
     return facts->is_ahead ? newest : before.time;
 }
 
-bool sk_rule_is_wrong_date(const sk_keyspace *keyspace, uint64_t time)
-{
-    sk_time_period ahead;
-    return sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_AHEAD, sk_minus(time, NEAR_MS), &ahead) &&
-           ahead.from_ms <= time + NEAR_MS;
-}
-
 // A forecast has a hold, and goes on from the present without a gap, or has gone on since the step.
 static bool goes_on_as_forecast(const sk_hearing *hearing, const sk_series *series, sk_series_reader *reader)
 {
@@ -336,7 +330,7 @@ static bool has_newer_reading(const sk_hearing *hearing, sk_series_reader *reade
 {
     sk_sample last;
     return sk_series_last_until(reader, until, &last) && last.time >= sk_outage_latest(site_of(hearing)).now_ms &&
-           !sk_rule_is_wrong_date(site_of(hearing), last.time);
+           !sk_is_wrong_date(site_of(hearing), last.time);
 }
 
 // What arrives well after the step is a forecast, or comes from a device's clock. It replaces a stranded reading only when

@@ -132,8 +132,6 @@ typedef struct sk_input_verdict {
     uint64_t until_ms; // time alone does not change these two before then
 } sk_input_verdict;
 
-// Whether the site has been at that time, or a moment before it, and has stepped back without its readings.
-bool sk_rule_is_wrong_date(const sk_keyspace *keyspace, uint64_t time);
 // With the rule's VALID and IDLE.
 sk_series_value sk_rule_value_at(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
                                  uint64_t at_ms);

@@ -20,6 +20,7 @@
 #include "site/rules/state/stale.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/step/subjects.h"
+#include "site/series/state/wrong_date.h"
 
 _Static_assert((int)SK_SEVERITY_CRITICAL == (int)SK_WISH_CRITICAL, "a wish has its rule's severity");
 
@@ -475,7 +476,7 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
         !cause && (sk_alarm_is_just_read(step, event) || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
     const char *manner = event->is_inherited && (last & HOLDS) ? "still" : "begins";
     // FOR may run out on a reading from before a power cut, and one with a wrong date may be as old.
-    bool has_wrong_date = event->time > step->now_ms + SK_RULE_NEAR_MS && sk_rule_is_wrong_date(keyspace, event->time);
+    bool has_wrong_date = event->time > step->now_ms + SK_RULE_NEAR_MS && sk_is_wrong_date(keyspace, event->time);
     bool is_outdated = (has_wrong_date || !sk_alarm_is_just_read(step, event)) &&
                        sk_subject_is_outdated(keyspace, step->rule, event->key);
     uint64_t holds = HOLDS | HAS_HELD | (is_outdated ? last & IS_OUTDATED : 0);

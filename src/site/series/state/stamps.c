@@ -2,6 +2,7 @@
 
 #include "base/numbers.h"
 #include "site/series/state/table.h"
+#include "site/series/state/wrong_date.h"
 
 enum { EARLIER_KEPT = 4 }; // it decides outcomes
 
@@ -87,7 +88,8 @@ typedef struct stamped {
     const sk_series *series;
     stamp_row row;
     bool is_held;
-    uint64_t lead_ms; // The sample's time is this far ahead of right clocks, while the site runs slow.
+    uint64_t lead_ms;   // The sample's time is this far ahead of right clocks, while the site runs slow.
+    sk_sample previous; // the reading that has arrived last
 } stamped;
 
 static bool says_danger(const stamped *one)
@@ -183,7 +185,7 @@ static bool is_measured(const stamped *one)
 {
     const sk_series *series = one->series;
     uint64_t stamp_ms = one->stamp.time_ms, last_ms = one->row.last.time_ms;
-    bool differs = !series->filled || one->sample.value != series->newest.value;
+    bool differs = !series->filled || one->sample.value != one->previous.value;
     // Before a series' first stamp, only the time of its last reading can show a repetition.
     if (!last_ms) return differs || stamp_ms > series->newest.time;
     return stamp_ms > last_ms || (stamp_ms == last_ms ? differs : shows_clock_set_back(one));
@@ -249,7 +251,8 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
                    &writer->series,
                    load_row(keyspace, key),
                    stamp.is_danger && is_held(keyspace, key),
-                   sk_min(keyspace->lead_ms, sample.time)};
+                   .lead_ms = sk_min(keyspace->lead_ms, sample.time)};
+    sk_wrong_date_last(keyspace, key, one.series, writer->wall_ms, &one.previous);
     if (is_sent_again(&one)) return false;
     if (is_doubtful_end(&one)) {
         if (!one.is_held) sk_series_row_put(keyspace, SK_SERIES_ROW_DOUBTED, key, (sk_slice){0}, 0);
@@ -295,8 +298,8 @@ bool sk_stamp_is_doubted(const sk_keyspace *keyspace, sk_slice key, uint64_t run
 
 void sk_stamp_forget(sk_keyspace *keyspace, sk_slice key)
 {
-    static const enum sk_series_row_kind kinds[] = {SK_SERIES_ROW_STAMP, SK_SERIES_ROW_DOUBTED,
-                                                    SK_SERIES_ROW_UNORDERED};
+    static const enum sk_series_row_kind kinds[] = {SK_SERIES_ROW_STAMP, SK_SERIES_ROW_DOUBTED, SK_SERIES_ROW_UNORDERED,
+                                                    SK_SERIES_ROW_BEHIND};
     for (size_t i = 0; sk_series_table(keyspace)->count && i < sizeof kinds / sizeof *kinds; i++) {
         if (sk_series_row_get(keyspace, kinds[i], key, &(sk_value){0})) sk_series_row_remove(keyspace, kinds[i], key);
     }

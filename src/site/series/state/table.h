@@ -15,6 +15,7 @@
 //     ENDING    nothing                          -> see ending.c; from level 5 on
 //     GUESSED   a series' key                    -> see restamp.c; from level 6 on
 //     UNORDERED a series' key                    -> a first time; the end             see restamp.h (level 6)
+//     BEHIND    a series' key                    -> a first time; the last            see wrong_date.h (level 6)
 //     HOLD      a series' key                    -> nothing; that clock               an import suspends RAW
 //     DESCRIPTION  a pattern                     -> the owner's fields for new series (patterns.h); from level 5 on
 //     POLICY    a policy's name                  -> its settings; the series that its scan has found
@@ -26,7 +27,7 @@
 //     DROPPING  nothing                          -> see drop_oldest.c and redis/keyspace/data.h
 //
 // Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
-// ten rows for each series.
+// eleven rows for each series.
 #ifndef SK_SITE_SERIES_STATE_TABLE_H
 #define SK_SITE_SERIES_STATE_TABLE_H
 
@@ -40,6 +41,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_SCAN = 3,
     SK_SERIES_ROW_RELEASE = 4,
     SK_SERIES_ROW_ABSENCES = 'A',
+    SK_SERIES_ROW_BEHIND = 'B',
     SK_SERIES_ROW_DOUBTED = 'D',
     SK_SERIES_ROW_REMOVED = 'R',
     SK_SERIES_ROW_RECEIPT = 'U',
