@@ -555,6 +555,36 @@ static void a_report_of_the_wrong_date_confirms_nothing_in_its_time(void **state
     expect_repeats_until_off();
 }
 
+static void expect_cut_out_to_wait(void)
+{
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(10000);
+    stamp("s", true_ms(), 1);
+    wait_ms(10000);
+    assert_null(strstr(say("DEVICE ORDERS heater"), "confirmed"));
+    expect_repeats_until_off();
+}
+
+static void a_report_just_before_the_step_is_recorded_wins(void **state)
+{
+    switch_by("leak > 0", CUT_OUT, "change");
+    go_ahead_for_good();
+    plug_says("off");
+    site.error_ms = 0;
+    forget_that_clock_was_ahead();
+    MUST("MQTT PUBLISH stat/heater on QOS 1");
+    expect_cut_out_to_wait();
+}
+
+static void a_right_report_wins_while_the_space_is_still_ahead(void **state)
+{
+    switch_by("leak > 0", CUT_OUT, "change");
+    go_ahead_for_good();
+    plug_says("off");
+    stamp("switch{device=heater}", true_ms(), 1);
+    expect_cut_out_to_wait();
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -589,6 +619,8 @@ int main(void)
         TEST(a_toggle_that_was_stopped_ahead_is_not_started),
         TEST(a_new_report_wins_on_a_site_without_rules),
         TEST(a_report_of_the_wrong_date_confirms_nothing_in_its_time),
+        TEST(a_report_just_before_the_step_is_recorded_wins),
+        TEST(a_right_report_wins_while_the_space_is_still_ahead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

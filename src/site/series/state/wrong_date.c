@@ -28,14 +28,26 @@ static arrivals load_row(const sk_keyspace *keyspace, sk_slice key)
     return (arrivals){sk_read_u64(&reader), row.meta};
 }
 
+static bool has_leapt_over(const sk_keyspace *keyspace, uint64_t time, uint64_t newest)
+{
+    sk_time_period leap;
+    return sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_LEAPT, time, &leap) && leap.from_ms <= time &&
+           leap.to_ms <= newest + NEAR_MS;
+}
+
 static void note_late(sk_keyspace *keyspace, const sk_series_event *late)
 {
     uint64_t newest = late->series->newest.time, now_ms = late->wall_ms;
     uint64_t time = late->to <= now_ms + PRESENT_MS ? late->to : late->from;
     bool is_history = time + PRESENT_MS < now_ms && !late->has_arrival_times && !late->step_ms;
-    if (is_history || !sk_is_wrong_date(keyspace, newest)) return;
+    if (is_history) return;
+    // The leader's clock, or only that of the stamping node, may be back before the step is recorded.
+    bool is_recorded = sk_is_wrong_date(keyspace, newest);
+    bool is_early = !is_recorded && late->has_arrival_times && !late->step_ms &&
+                    (newest > now_ms + NEAR_MS || has_leapt_over(keyspace, time, newest));
+    if (!is_recorded && !is_early) return;
     arrivals known = load_row(keyspace, late->key);
-    uint64_t before = known.last ? known.last : newest;
+    uint64_t before = known.last || is_early ? known.last : newest;
     if (time < before && before <= now_ms) return; // it was overtaken
     uint8_t first[8];
     (void)sk_put_u64(first, known.last ? known.first : late->from);
