@@ -1,4 +1,5 @@
 // A device whose "offline" its gateway has dropped becomes lost by the gateway's timeout, and a live one does not.
+#include "site/registry/state/entities.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "test/support/mqtt_site.h"
 
@@ -8,7 +9,7 @@
     "\"devices\":{\"late\":{\"availability\":{\"timeout\":0.4}}}}}"
 #define MAINS "[{\"ieee_address\":\"pinged\",\"interview_completed\":true,\"power_source\":\"DC Source\"}]"
 
-static const char *const names[] = {"repeated", "unheard", "late", "pinged", "alive", "unread"};
+static const char *const names[] = {"repeated", "unheard", "late", "pinged", "alive", "unread", "ahead"};
 
 static void say(site *s, const char *topic_format, const char *name, const char *payload, bool retain)
 {
@@ -44,6 +45,23 @@ static void announce(site *s, const char *name)
     say(s, "homeassistant/sensor/%s/config", name, payload, true);
     say(s, "stick/%s/availability", name, "online", true);
     report(s, name, "1", 1);
+}
+
+// As a wrong date leaves one behind.
+static void add_reading_ahead(site *s, const char *name)
+{
+    sk_slice id = sk_slice_text(name), key = {0};
+    sk_entity entity;
+    sk_buffer series = {0};
+    connection owner;
+    char command[120];
+    assert_true(sk_entity_after(node_of(s, 1)->broker.keyspace, id, &key, &entity));
+    sk_entity_series(&series, id, key, &entity);
+    snprintf(command, sizeof command, "TS.ADD %.*s 4000000000000 1", (int)series.size, (const char *)series.data);
+    group_connect(&s->g, 1, &owner);
+    assert_string_equal(group_ask(&s->g, 1, &owner, command), ":4000000000000\r\n");
+    group_disconnect(&s->g, 1, &owner);
+    sk_buffer_deinit(&series);
 }
 
 // In long turns, which cost less.
@@ -85,6 +103,8 @@ static void silent_devices_are_given_up(void **state)
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) announce(s, names[i]);
     assert_int_equal(sk_zigbee_timeout_ms(node_of(s, 1)->broker.keyspace, sk_slice_text("pinged")),
                      (6 + 300 + 25) * 1000);
+    add_reading_ahead(s, "ahead");
+    add_reading_ahead(s, "alive");
 
     // An outage that outlasts the timeout of six seconds. The gateway may have heard them all meanwhile.
     drop(s, &s->devices[0]);
@@ -93,12 +113,12 @@ static void silent_devices_are_given_up(void **state)
     pass_seconds(s, 2);
     expect_lost(s, "");
     pass_seconds(s, 9);
-    expect_lost(s, "repeated unheard");
+    expect_lost(s, "repeated unheard"); // the silence of "ahead" counts only from the first look
     pass_seconds(s, 18);
-    expect_lost(s, "repeated unheard late");
+    expect_lost(s, "repeated unheard late ahead");
     say(s, "stick/%s/availability", "unheard", "online", true);
     pass_seconds(s, 2);
-    expect_lost(s, "repeated late");
+    expect_lost(s, "repeated late ahead");
     close_site(s);
 }
 

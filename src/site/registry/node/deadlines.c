@@ -79,11 +79,13 @@ static uint64_t silence_ms_of(sk_devices *devices, sk_slice id)
     const sk_broker *broker = devices->broker;
     life_sign sign = sign_of(devices, id);
     uint64_t stored_ms = sk_zigbee_last_reading(broker->keyspace, id).arrival_ms;
+    uint64_t wall_ms = sk_wall_look(broker->members).now_ms;
+    if (stored_ms > wall_ms + SK_WALL_SLOW_MAX_MS) stored_ms = 0; // a wrong date says nothing of the arrival
     if (!sign.at && !stored_ms) {
         sign.at = broker->env->now;
         keep_sign(devices, id, sign);
     }
-    uint64_t silence_ms = sk_minus(sk_wall_look(broker->members).now_ms, stored_ms);
+    uint64_t silence_ms = sk_minus(wall_ms, stored_ms);
     return sign.at ? sk_min(silence_ms, (broker->env->now - sign.at) / SK_MS) : silence_ms;
 }
 
