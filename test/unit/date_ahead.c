@@ -585,6 +585,38 @@ static void a_right_report_wins_while_the_space_is_still_ahead(void **state)
     expect_cut_out_to_wait();
 }
 
+// ---- Meters ----
+
+static void read_meter(int count, int value, int step)
+{
+    for (int i = 0; i < count; i++) {
+        MUST("TS.ADD s * %d", value + i * step);
+        wait_ms(2 * MINUTE);
+    }
+}
+
+static void a_meter_fails_to_zero_behind_a_wrong_date(void **state)
+{
+    switch_by("leak > 0", CUT_OUT, "change");
+    MUST("RULE DROP r");
+    MUST("DEL s");
+    MUST("TS.CREATE s TYPE counter LABELS __name__ water");
+    MUST("RULE CREATE burst WHEN 'increase(water[10m]) > 500' EVERY 1m TO events");
+    read_meter(5, 1000, 1);
+    for (int days = 1; days <= 2; days++) {
+        set_wrong_clock(SK_CLOCK_FROM_BATTERY, days * DAY);
+        read_meter(1, 1005, 0);
+    }
+    set_clock(SK_CLOCK_FROM_SERVER);
+    read_meter(10, 1010, 1);
+    read_meter(50, 0, 0);
+    assert_null(strstr(say("ALARM LIST"), "sees no use"));
+    read_meter(25, 0, 0);
+    assert_non_null(strstr(say("ALARM LIST"), "sees no use"));
+    read_meter(5, 1020, 1);
+    assert_non_null(strstr(say("XREVRANGE events + - COUNT 1"), "resolved"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -621,6 +653,7 @@ int main(void)
         TEST(a_report_of_the_wrong_date_confirms_nothing_in_its_time),
         TEST(a_report_just_before_the_step_is_recorded_wins),
         TEST(a_right_report_wins_while_the_space_is_still_ahead),
+        TEST(a_meter_fails_to_zero_behind_a_wrong_date),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

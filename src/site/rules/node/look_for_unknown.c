@@ -414,7 +414,10 @@ void sk_look_at_zeros(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
                       const sk_series *series)
 {
     bool warns = false, has_warned = input->zeros.warns;
-    if (series->newest.value != 0 && !isnan(series->newest.value)) {
+    const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine);
+    sk_sample last = series->newest;
+    if (keyspace) sk_wrong_date_last(keyspace, input->key, series, look->wall_ms, &last);
+    if (last.value != 0 && !isnan(last.value)) {
         input->zeros = (sk_input_zeros){0};
     } else if (series->description.size && sk_rule_tells_unknown(rule) && look->space->env->level >= SK_LEVEL_6) {
         sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_ZEROS));
@@ -422,7 +425,7 @@ void sk_look_at_zeros(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
         sk_slice subject = sk_buffer_slice(&look->text);
         bool has_alarm = is_reported_unknown(look, rule, subject);
         warns = (has_alarm || !is_reported_unknown(look, rule, name)) &&
-                sk_zeros_are_suspect(&input->zeros, series, has_alarm, &look->work) &&
+                sk_zeros_are_suspect(&input->zeros, series, last, has_alarm, &look->work) &&
                 !sk_reading_route_of_series(&look->hearing, series).is_disabled;
         if (warns && look->is_survey)
             sk_look_complain(look, rule, subject,

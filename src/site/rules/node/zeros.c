@@ -29,9 +29,9 @@ static bool is_reading(sk_sample sample)
 }
 
 // The last reading before the zeros. These may be millions, so it probes at growing distances, and then bisects.
-static bool find_reading(sk_series_reader *reader, uint64_t earliest, sk_sample *out)
+static bool find_reading(sk_series_reader *reader, uint64_t earliest, uint64_t newest, sk_sample *out)
 {
-    uint64_t newest = reader->series->newest.time, low = newest, high;
+    uint64_t low = newest, high;
     do {
         if (low <= earliest) return false;
         high = low;
@@ -51,14 +51,13 @@ static bool find_reading(sk_series_reader *reader, uint64_t earliest, sk_sample 
 }
 
 // An open alarm outlasts the reading before its zeros, which may expire or pass out of reach.
-static void search(sk_input_zeros *zeros, const sk_series *series, bool has_alarm, uint64_t *work)
+static void search(sk_input_zeros *zeros, const sk_series *series, uint64_t newest, bool has_alarm, uint64_t *work)
 {
-    uint64_t newest = series->newest.time;
     uint64_t earliest = sk_rule_later(zeros->searched_to, sk_minus(newest, (uint64_t)SEARCHED_HOURS * HOUR_MS));
     sk_series_reader reader;
     sk_sample reading, zero;
     sk_series_reader_init(&reader, series);
-    if (find_reading(&reader, earliest, &reading) && sk_series_first_from(&reader, reading.time + 1, &zero)) {
+    if (find_reading(&reader, earliest, newest, &reading) && sk_series_first_from(&reader, reading.time + 1, &zero)) {
         zeros->read = reading.time;
         zeros->warns_from = sk_zeros_are_daily(&reader, reading.time) ? 0 : zero.time + LASTING_MS;
     } else if (has_alarm && !zeros->searched_to) {
@@ -69,15 +68,16 @@ static void search(sk_input_zeros *zeros, const sk_series *series, bool has_alar
     *work += reader.work / SK_SERIES_WORK_SAMPLES;
 }
 
-bool sk_zeros_are_suspect(sk_input_zeros *zeros, const sk_series *series, bool has_alarm, uint64_t *work)
+bool sk_zeros_are_suspect(sk_input_zeros *zeros, const sk_series *series, sk_sample last, bool has_alarm,
+                          uint64_t *work)
 {
-    uint64_t newest = series->newest.time;
+    uint64_t newest = last.time;
     sk_meter_terms terms;
     sk_meter_terms_read(series->description, &terms);
     if (!terms.is_counter || terms.zeros_restart || !series->filled) return false;
-    if (isnan(series->newest.value)) return has_alarm;
+    if (isnan(last.value)) return has_alarm;
     if (newest < zeros->searched_to) *zeros = (sk_input_zeros){0};
-    if (newest >= zeros->searched_to + SEARCH_PAUSE_MS) search(zeros, series, has_alarm, work);
+    if (newest >= zeros->searched_to + SEARCH_PAUSE_MS) search(zeros, series, newest, has_alarm, work);
     return zeros->warns_from && zeros->warns_from <= zeros->searched_to &&
            sk_meter_next_exchange(&terms, (int64_t)zeros->read) > (int64_t)newest;
 }

@@ -5,8 +5,9 @@
 
 #include "site/rules/node/inputs.h"
 
-// Of a series whose newest sample is zero or invalid. It reads the past only now and then, and adds that to `work`.
-bool sk_zeros_are_suspect(sk_input_zeros *zeros, const sk_series *series, bool has_alarm, uint64_t *work);
+// Of a series whose `last` reading is zero or invalid. It reads the past only now and then, and adds that to `work`.
+bool sk_zeros_are_suspect(sk_input_zeros *zeros, const sk_series *series, sk_sample last, bool has_alarm,
+                          uint64_t *work);
 // Whether the meter also fell a day before the zeros that follow its reading at `read`.
 bool sk_zeros_are_daily(sk_series_reader *reader, uint64_t read);
 
