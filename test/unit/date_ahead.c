@@ -617,6 +617,65 @@ static void a_meter_fails_to_zero_behind_a_wrong_date(void **state)
     assert_non_null(strstr(say("XREVRANGE events + - COUNT 1"), "resolved"));
 }
 
+// ---- Lost devices ----
+
+static void probe_says(const char *availability)
+{
+    MUST("MQTT PUBLISH there %s QOS 1", availability);
+    if (!strcmp(availability, "online")) MUST("MQTT PUBLISH probe OFF QOS 1");
+    wait_ms(10 * MINUTE);
+}
+
+static void lose_probe_ahead(void)
+{
+    switch_by("leak > 0", CUT_OUT, "change");
+    MUST("RULE DROP r");
+    MUST("DEVICE ADOPT HOMEASSISTANT");
+    MUST("MQTT PUBLISH homeassistant/binary_sensor/probe/wet/config "
+         "'{\"dev\":{\"ids\":\"probe\"},\"stat_t\":\"probe\",\"avty_t\":\"there\"}' RETAIN");
+    probe_says("online");
+    MUST("RULE CREATE r WHEN '{device=\"probe\"} > 0' TO events");
+    MUST("RULE CREATE q WHEN 'max({device=\"probe\"}) > 0' TO events");
+    go_ahead_for_good();
+    probe_says("offline");
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+}
+
+static void a_loss_alarms_behind_a_wrong_date(void **state)
+{
+    lose_probe_ahead();
+    probe_says("online");
+    set_clock(SK_CLOCK_FROM_SERVER);
+    probe_says("online");
+    MUST("DEL events");
+    probe_says("offline");
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+    probe_says("online");
+    assert_string_equal(say("XLEN events"), ":4\r\n");
+}
+
+static void a_step_back_ends_no_loss(void **state)
+{
+    lose_probe_ahead();
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(10 * MINUTE);
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+    probe_says("online");
+    assert_string_equal(say("XLEN events"), ":4\r\n");
+}
+
+static void a_device_that_was_lost_ahead_still_alarms(void **state)
+{
+    lose_probe_ahead();
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(MINUTE);
+    MUST("DEL events");
+    MUST("MQTT PUBLISH probe ON QOS 1");
+    wait_ms(MINUTE);
+    assert_non_null(strstr(say("XRANGE events - +"), "wet is on"));
+    assert_non_null(strstr(say("XRANGE events - +"), "1: max("));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -654,6 +713,9 @@ int main(void)
         TEST(a_report_just_before_the_step_is_recorded_wins),
         TEST(a_right_report_wins_while_the_space_is_still_ahead),
         TEST(a_meter_fails_to_zero_behind_a_wrong_date),
+        TEST(a_loss_alarms_behind_a_wrong_date),
+        TEST(a_step_back_ends_no_loss),
+        TEST(a_device_that_was_lost_ahead_still_alarms),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

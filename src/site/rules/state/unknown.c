@@ -451,6 +451,19 @@ static sk_series_value present_value(const sk_hearing *hearing, const sk_rule *r
     return sk_series_value_at(&setup, input->series, hearing->now_ms);
 }
 
+// A loss that began under a wrong date has not happened yet by its time, so the value would seem to hold again.
+// A reading that has come since the step back counts, as after any loss.
+static bool is_lost_ahead(const sk_hearing *hearing, sk_presence presence, uint64_t read_ms)
+{
+    if (presence.state != SK_PRESENCE_LOST || presence.since_ms <= hearing->now_ms ||
+        !sk_is_wrong_date(hearing->registry, presence.since_ms))
+        return false;
+    if (read_ms > hearing->now_ms + NEAR_MS)
+        return sk_is_wrong_date(hearing->registry, read_ms) && read_ms <= presence.since_ms;
+    uint64_t back_ms = sk_outage_latest(hearing->registry).now_ms;
+    return read_ms + NEAR_MS < back_ms && back_ms <= hearing->now_ms + NEAR_MS;
+}
+
 // When the value stops being known, and why.
 static uint64_t find_end(const sk_hearing *hearing, const sk_rule_input *input, const input_facts *facts,
                          const sk_series_value *value, uint64_t hold_ms, sk_input_verdict *verdict)
@@ -511,6 +524,10 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
     uint64_t delay_ms = rule->idle_ms ? 0 : rule->unknown_ms;
     sk_input_verdict verdict = {.holds_on = hold_ms == FOR_EVER, .since_ms = sk_rule_later(facts.heard_ms, 1)};
     sk_series_value value = present_value(hearing, rule, input, &facts, route);
+    if (verdict.holds_on && sk_series_value_holds(&value) && is_lost_ahead(hearing, route->presence, value.time)) {
+        value.state = SK_VALUE_LOST;
+        value.since_ms = facts.heard_ms;
+    }
     uint64_t end_ms = find_end(hearing, input, &facts, &value, hold_ms, &verdict);
     // What has arrived and is no use is no fault of the route.
     bool blames_route = verdict.reason == SK_IS_SILENT;
