@@ -626,7 +626,7 @@ static void probe_says(const char *availability)
     wait_ms(10 * MINUTE);
 }
 
-static void lose_probe_ahead(void)
+static void lose_probe_ahead(bool moves_readings)
 {
     switch_by("leak > 0", CUT_OUT, "change");
     MUST("RULE DROP r");
@@ -636,14 +636,15 @@ static void lose_probe_ahead(void)
     probe_says("online");
     MUST("RULE CREATE r WHEN '{device=\"probe\"} > 0' TO events");
     MUST("RULE CREATE q WHEN 'max({device=\"probe\"}) > 0' TO events");
-    go_ahead_for_good();
+    if (moves_readings) set_wrong_clock(SK_CLOCK_FROM_BATTERY, DAY);
+    else go_ahead_for_good();
     probe_says("offline");
     assert_string_equal(say("XLEN events"), ":2\r\n");
 }
 
 static void a_loss_alarms_behind_a_wrong_date(void **state)
 {
-    lose_probe_ahead();
+    lose_probe_ahead(false);
     probe_says("online");
     set_clock(SK_CLOCK_FROM_SERVER);
     probe_says("online");
@@ -656,7 +657,7 @@ static void a_loss_alarms_behind_a_wrong_date(void **state)
 
 static void a_step_back_ends_no_loss(void **state)
 {
-    lose_probe_ahead();
+    lose_probe_ahead(false);
     set_clock(SK_CLOCK_FROM_SERVER);
     wait_ms(10 * MINUTE);
     assert_string_equal(say("XLEN events"), ":2\r\n");
@@ -666,13 +667,24 @@ static void a_step_back_ends_no_loss(void **state)
 
 static void a_device_that_was_lost_ahead_still_alarms(void **state)
 {
-    lose_probe_ahead();
+    lose_probe_ahead(false);
     set_clock(SK_CLOCK_FROM_SERVER);
     wait_ms(MINUTE);
     MUST("DEL events");
     MUST("MQTT PUBLISH probe ON QOS 1");
     wait_ms(MINUTE);
     assert_non_null(strstr(say("XRANGE events - +"), "wet is on"));
+    assert_non_null(strstr(say("XRANGE events - +"), "1: max("));
+}
+
+static void a_move_of_readings_ends_no_loss(void **state)
+{
+    lose_probe_ahead(true);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(10 * MINUTE);
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+    MUST("MQTT PUBLISH probe ON QOS 1");
+    wait_ms(MINUTE);
     assert_non_null(strstr(say("XRANGE events - +"), "1: max("));
 }
 
@@ -716,6 +728,7 @@ int main(void)
         TEST(a_loss_alarms_behind_a_wrong_date),
         TEST(a_step_back_ends_no_loss),
         TEST(a_device_that_was_lost_ahead_still_alarms),
+        TEST(a_move_of_readings_ends_no_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -455,13 +455,15 @@ static sk_series_value present_value(const sk_hearing *hearing, const sk_rule *r
 // A reading that has come since the step back counts, as after any loss.
 static bool is_lost_ahead(const sk_hearing *hearing, sk_presence presence, uint64_t read_ms)
 {
-    if (presence.state != SK_PRESENCE_LOST || presence.since_ms <= hearing->now_ms ||
-        !sk_is_wrong_date(hearing->registry, presence.since_ms))
-        return false;
+    if (presence.state != SK_PRESENCE_LOST || presence.since_ms <= hearing->now_ms) return false;
+    sk_outage step = sk_outage_latest(hearing->registry);
+    // Readings may have moved back with the step, but the loss has not.
+    bool is_left = step.step_ms < 0 && presence.since_ms >= step.dark.from_ms &&
+                   presence.since_ms <= step.now_ms + (uint64_t)-step.step_ms;
+    if (!is_left && !sk_is_wrong_date(hearing->registry, presence.since_ms)) return false;
     if (read_ms > hearing->now_ms + NEAR_MS)
         return sk_is_wrong_date(hearing->registry, read_ms) && read_ms <= presence.since_ms;
-    uint64_t back_ms = sk_outage_latest(hearing->registry).now_ms;
-    return read_ms + NEAR_MS < back_ms && back_ms <= hearing->now_ms + NEAR_MS;
+    return read_ms + NEAR_MS < step.now_ms && step.now_ms <= hearing->now_ms + NEAR_MS;
 }
 
 // When the value stops being known, and why.
