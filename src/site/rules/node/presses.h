@@ -8,6 +8,7 @@
 
 // The time of the latest press that the input stands for: a word of a state, and `off` a millisecond later. Presses with
 // other words may follow it, as `release` follows `hold`. 0: the series does not end so.
-uint64_t sk_last_press_ms(const sk_watched_input *input, const sk_series *series);
+uint64_t sk_last_press_ms(const sk_keyspace *keyspace, const sk_watched_input *input, const sk_series *series,
+                          uint64_t wall_ms);
 
 #endif

@@ -404,7 +404,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     sk_look_shift(look, input->lag_ms);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (!input->renewed_ms && !is_empty && !is_barred && rule->extras.until_ack && selector->look_back_ms)
-        input->renewed_ms = sk_last_press_ms(input, series);
+        input->renewed_ms = sk_last_press_ms(keyspace, input, series, look->wall_ms);
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back
         input->renewal =
             input->renewed_ms && input->renewed_ms <= look->wall_ms + SK_STAMP_AHEAD_MS ? look->clock_ms : 0;
