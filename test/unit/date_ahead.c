@@ -688,6 +688,102 @@ static void a_move_of_readings_ends_no_loss(void **state)
     assert_non_null(strstr(say("XRANGE events - +"), "1: max("));
 }
 
+static void expect_no_end(void)
+{
+    wait_ms(10 * MINUTE);
+    assert_null(strstr(say("XRANGE events - +"), "resolved"));
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+}
+
+static void a_loss_outlasts_a_step_back_and_a_cut(void **state)
+{
+    lose_probe_ahead(true);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    site_cut_power(2 * MINUTE * SK_MS);
+    expect_no_end();
+}
+
+static void a_reading_that_stays_ahead_ends_no_loss(void **state)
+{
+    lose_probe_ahead(false);
+    probe_says("online");
+    MUST("DEL events");
+    probe_says("offline");
+    set_clock(SK_CLOCK_FROM_SERVER);
+    expect_no_end();
+    site_cut_power(2 * MINUTE * SK_MS);
+    expect_no_end();
+    wait_ms(2 * HOUR);
+    expect_no_end();
+    site_cut_power(2 * MINUTE * SK_MS);
+    expect_no_end();
+}
+
+static void expect_absence_behind_wrong_date(const char *labels, const char *word)
+{
+    switch_by("leak > 0", CUT_OUT, "change");
+    MUST("RULE DROP r");
+    MUST("DEVICE ADOPT HOMIE");
+    MUST("MQTT PUBLISH homie/hub/$homie 4.0 RETAIN");
+    MUST("MQTT PUBLISH homie/hub/$state ready RETAIN");
+    wait_ms(MINUTE);
+    MUST("DEVICE ADD probe VIA hub");
+    MUST("TS.ADD wet * 0 HOLD change LABELS __name__ wet %s", labels);
+    MUST("RULE CREATE r WHEN 'wet > 0' TO events");
+    wait_ms(MINUTE);
+    go_ahead_for_good();
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, DAY);
+    MUST("MQTT PUBLISH homie/hub/$state %s RETAIN", word);
+    wait_ms(90 * MINUTE);
+    assert_non_null(strstr(say("ALARM LIST"), "firing"));
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(70 * MINUTE); // a goodbye gets its patience anew
+    assert_non_null(strstr(say("ALARM LIST"), "firing"));
+}
+
+static void a_gateway_stays_lost_behind_a_wrong_date(void **state)
+{
+    expect_absence_behind_wrong_date("device probe", "lost");
+    assert_string_equal(say("XLEN events"), ":1\r\n");
+}
+
+static void a_goodbye_counts_behind_a_wrong_date(void **state)
+{
+    expect_absence_behind_wrong_date("device hub", "disconnected");
+}
+
+// ---- Buttons ----
+
+static void press(void)
+{
+    MUST("MQTT PUBLISH k/action single");
+    wait_ms(MINUTE);
+}
+
+static void a_press_renews_an_alarm_behind_a_wrong_date(void **state)
+{
+    switch_by("leak > 0", CUT_OUT, "change");
+    MUST("RULE DROP r");
+    MUST("DEVICE ADOPT HOMEASSISTANT");
+    MUST("MQTT PUBLISH homeassistant/device_automation/k/action_single/config '{\"dev\":{\"ids\":\"k\"},"
+         "\"type\":\"action\",\"subtype\":\"single\",\"payload\":\"single\",\"topic\":\"k/action\"}' RETAIN");
+    wait_ms(2000);
+    press();
+    MUST("RULE CREATE help WHEN 'max_over_time(button[10m]) > 0' TO events DESIRE heater "
+         "'{\"switch\":\"on\"}' '{\"switch\":\"off\"}' UNTILACK");
+    go_ahead_for_good();
+    press();
+    set_clock(SK_CLOCK_FROM_SERVER);
+    press();
+    for (int i = 0; i < 2; i++) {
+        MUST("ALARM ACK help 1");
+        wait_ms(MINUTE);
+        assert_null(strstr(say("XREVRANGE events + - COUNT 1"), "firing"));
+        press();
+        assert_non_null(strstr(say("XREVRANGE events + - COUNT 1"), "firing"));
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -729,6 +825,11 @@ int main(void)
         TEST(a_step_back_ends_no_loss),
         TEST(a_device_that_was_lost_ahead_still_alarms),
         TEST(a_move_of_readings_ends_no_loss),
+        TEST(a_loss_outlasts_a_step_back_and_a_cut),
+        TEST(a_reading_that_stays_ahead_ends_no_loss),
+        TEST(a_gateway_stays_lost_behind_a_wrong_date),
+        TEST(a_goodbye_counts_behind_a_wrong_date),
+        TEST(a_press_renews_an_alarm_behind_a_wrong_date),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,9 @@
 #include "site/registry/state/absence.h"
 
 #include "base/level.h"
+#include "base/numbers.h"
 #include "site/registry/state/gateway.h"
+#include "wire/codec.h"
 
 static sk_absence absence_of(sk_presence presence, int64_t end)
 {
@@ -45,4 +47,30 @@ void sk_absence_device_goes(sk_mqtt_change *change, sk_slice id)
     if (last.kind == SK_ABSENCE_LEFT && last.end - last.from < SK_GOODBYE_PATIENCE_MS) last.kind = SK_ABSENCE_LOST;
     sk_absence_record(change->keyspace, id, last);
     sk_absence_record_removal(change->keyspace, id, last.end);
+}
+
+// A device that is online keeps its time, since its outputs would take a new one for a return.
+static void redate(sk_keyspace *keyspace, sk_slice id, uint64_t silence_ms, const sk_outage *step)
+{
+    sk_presence presence = sk_presence_of(keyspace, id);
+    bool moves = step->moves_readings && presence.since_ms >= step->dark.to_ms;
+    uint64_t since_ms = sk_min(sk_minus(presence.since_ms, moves ? -(uint64_t)step->step_ms : 0), step->now_ms);
+    if (presence.state < SK_PRESENCE_OFFLINE || presence.since_ms <= step->now_ms) return;
+    uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
+    uint8_t *end = sk_put_varint(sk_put_varint(sk_put_varint(bytes, presence.state), since_ms), presence.attachment);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(PRESENCE, id), sk_slice_make(bytes, (size_t)(end - bytes)), silence_ms);
+}
+
+void sk_absences_follow_outage(sk_mqtt_change *change, const sk_outage *outage)
+{
+    if (change->totals.level < SK_LEVEL_6 || outage->kind != SK_OUTAGE_CONFIRMED || outage->step_ms > -SK_STEP_MIN_MS)
+        return;
+    sk_buffer id = {0};
+    sk_value row;
+    for (sk_slice next;
+         sk_device_row_after(change->keyspace, SK_DEVICE_KEY(PRESENCE, sk_buffer_slice(&id)), &next, &row);) {
+        sk_buffer_set(&id, next);
+        redate(change->keyspace, sk_buffer_slice(&id), row.meta, outage);
+    }
+    sk_buffer_deinit(&id);
 }

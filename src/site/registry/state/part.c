@@ -180,6 +180,7 @@ static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
     sk_mqtt_change change;
     sk_mqtt_change_begin(&change, keyspace);
     change.totals.wall_offset_ms = (int64_t)outage->now_ms - (int64_t)keyspace->clock_ms;
+    sk_absences_follow_outage(&change, outage);
     sk_orders_follow_outage(&change, outage);
     sk_outputs_follow_outage(&change, outage);
     sk_mqtt_change_end(&change);

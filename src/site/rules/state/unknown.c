@@ -433,6 +433,16 @@ sk_series_value sk_rule_value_at(const sk_hearing *hearing, const sk_rule *rule,
     return sk_series_value_at(&setup, input->series, at_ms);
 }
 
+// A reading with a wrong date came before the step back, though a new leader sees it only later.
+static uint64_t arrival_of_newest(const sk_hearing *hearing, const sk_rule_input *input, const sk_reading_route *route)
+{
+    uint64_t heard_ms = input->memory->heard_ms, newest = input->series->newest.time;
+    sk_presence presence = route->presence.state >= SK_PRESENCE_OFFLINE ? route->presence : route->of_broken;
+    bool precedes_absence = presence.state >= SK_PRESENCE_OFFLINE && newest > heard_ms + NEAR_MS &&
+                            sk_is_wrong_date(hearing->registry, newest);
+    return precedes_absence ? sk_min(heard_ms, presence.since_ms - 1) : heard_ms;
+}
+
 // A reading counts from its arrival, so that a clock which is behind does no harm.
 static sk_series_value present_value(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
                                      const input_facts *facts, const sk_reading_route *route)
@@ -446,24 +456,9 @@ static sk_series_value present_value(const sk_hearing *hearing, const sk_rule *r
         setup.heard_time = facts->newest_time;
         setup.heard_ms = sk_min(facts->newest_time, hearing->now_ms);
     } else if (is_present || facts->is_by_arrival) {
-        setup.heard_ms = input->memory->heard_ms;
+        setup.heard_ms = arrival_of_newest(hearing, input, route);
     }
     return sk_series_value_at(&setup, input->series, hearing->now_ms);
-}
-
-// A loss that began under a wrong date has not happened yet by its time, so the value would seem to hold again.
-// A reading that has come since the step back counts, as after any loss.
-static bool is_lost_ahead(const sk_hearing *hearing, sk_presence presence, uint64_t read_ms)
-{
-    if (presence.state != SK_PRESENCE_LOST || presence.since_ms <= hearing->now_ms) return false;
-    sk_outage step = sk_outage_latest(hearing->registry);
-    // Readings may have moved back with the step, but the loss has not.
-    bool is_left = step.step_ms < 0 && presence.since_ms >= step.dark.from_ms &&
-                   presence.since_ms <= step.now_ms + (uint64_t)-step.step_ms;
-    if (!is_left && !sk_is_wrong_date(hearing->registry, presence.since_ms)) return false;
-    if (read_ms > hearing->now_ms + NEAR_MS)
-        return sk_is_wrong_date(hearing->registry, read_ms) && read_ms <= presence.since_ms;
-    return read_ms + NEAR_MS < step.now_ms && step.now_ms <= hearing->now_ms + NEAR_MS;
 }
 
 // When the value stops being known, and why.
@@ -526,10 +521,6 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
     uint64_t delay_ms = rule->idle_ms ? 0 : rule->unknown_ms;
     sk_input_verdict verdict = {.holds_on = hold_ms == FOR_EVER, .since_ms = sk_rule_later(facts.heard_ms, 1)};
     sk_series_value value = present_value(hearing, rule, input, &facts, route);
-    if (verdict.holds_on && sk_series_value_holds(&value) && is_lost_ahead(hearing, route->presence, value.time)) {
-        value.state = SK_VALUE_LOST;
-        value.since_ms = facts.heard_ms;
-    }
     uint64_t end_ms = find_end(hearing, input, &facts, &value, hold_ms, &verdict);
     // What has arrived and is no use is no fault of the route.
     bool blames_route = verdict.reason == SK_IS_SILENT;
