@@ -1,13 +1,11 @@
 #include "site/series/state/events.h"
 
 #include "redis/part.h"
-#include "site/series/state/wrong_date.h"
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
 {
     bool removes = event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_DROPPING;
     if (sk_series_is_hidden(event->series) && !removes) return;
-    sk_wrong_date_hear(keyspace, event);
     bool is_present = event->from + SK_SERIES_OLD_MS >= event->wall_ms && event->to <= event->wall_ms;
     // This comes first, so that `hear` finds what it has noted.
     if ((event->kind == SK_SERIES_ADDED && !is_present) || event->kind == SK_SERIES_LATE) {

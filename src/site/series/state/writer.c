@@ -15,6 +15,7 @@
 #include "base/numbers.h"
 #include "site/series/format/description.h"
 #include "site/series/state/backfill.h"
+#include "site/series/state/wrong_date.h"
 
 static sk_tree *chunks_of(const sk_series_writer *writer)
 {
@@ -408,6 +409,7 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     event.handle = writer->handle;
     event.list = (const void *)writer->listed.data;
     if (event.kind != SK_SERIES_REMOVING) event.step_ms = writer->step_ms;
+    if (!sk_series_is_hidden(event.series)) sk_wrong_date_hear(writer->keyspace, &event);
     sk_series_tell(writer->keyspace, &event);
 }
 
