@@ -195,9 +195,13 @@ static void yield_to_device(output_look *look)
 {
     sk_device_output *output = look->output;
     const sk_wanted *wanted = &look->wanted;
-    if (!differs(look) || output->person_ends_ms) return;
-    // Whoever stands in for a blind rule that refreshes must hear that the device has stopped.
-    if (*output->person && !sk_word_stops(output->person) && wanted->refresh_ms && *wanted->blind_rule) return;
+    // Whoever stands in for a blind rule that refreshes must hear that the device has stopped. Their order stays only
+    // for that alarm, so it must not shield a later start from the safe word.
+    bool stands_in = *output->person && !sk_word_stops(output->person) && wanted->refresh_ms && *wanted->blind_rule;
+    bool has_stopped = output->differs_since_ms && look->now_ms >= output->differs_since_ms + SETTLE_MS;
+    bool is_other = differs(look);
+    bool has_ended = stands_in ? has_stopped && look->report.shows : is_other;
+    if (!has_ended || output->person_ends_ms) return;
     if (*output->person) *output->person = 0;
     else if (wanted->ruled.reason == SK_WISH_LATCHED && wanted->rule_count == 1 && !wanted->keeps && !is_cut_out(look))
         *output->latch = *output->ruled = 0;
