@@ -52,7 +52,8 @@ class Sites(Machines):
 
     def signal_runner(self, number, how):
         for pid in family(self.runners[number].pid):
-            os.kill(pid, how)
+            with contextlib.suppress(ProcessLookupError):  # A runner that wakes ends its keepers.
+                os.kill(pid, how)
 
     def wait_words(self, number, words):
         enter(number)
