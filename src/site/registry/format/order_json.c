@@ -74,18 +74,22 @@ static void write_text(sk_buffer *out, const char *name, const char *text)
     sk_json_append_string(out, sk_slice_text(text), SK_JSON_SHORTEST);
 }
 
-static uint64_t read_number(sk_slice json, const char *name)
+static sk_slice member(sk_slice json, const char *name)
+{
+    return sk_json_member(json, sk_slice_text(name));
+}
+
+static uint64_t read_number(sk_slice value)
 {
     int64_t number;
-    sk_slice text = sk_json_member(json, sk_slice_text(name));
-    return text.size && sk_number_parse(text, &number) && number > 0 ? (uint64_t)number : 0;
+    return value.size && sk_number_parse(value, &number) && number > 0 ? (uint64_t)number : 0;
 }
 
 // One that is too long is read as empty.
-static void read_text(sk_slice json, const char *name, char *out, size_t size)
+static void read_text(sk_slice value, char *out, size_t size)
 {
     sk_buffer text = {0};
-    sk_json_append_unquoted(&text, sk_json_member(json, sk_slice_text(name)));
+    sk_json_append_unquoted(&text, value);
     *sk_slice_put((uint8_t *)out, sk_buffer_part(&text, 0, text.size < size ? text.size : 0)) = 0;
     sk_buffer_deinit(&text);
 }
@@ -95,7 +99,7 @@ static unsigned read_choice(sk_slice json, const char *name, const short_name *c
 {
     short_name text;
     unsigned at = 0;
-    read_text(json, name, text, sizeof text);
+    read_text(member(json, name), text, sizeof text);
     while (at < count && strcmp(text, choices[at]) != 0) at++;
     return at;
 }
@@ -111,16 +115,27 @@ void sk_order_write(sk_buffer *out, const sk_device_order *order)
     sk_buffer_append_byte(out, '}');
 }
 
+static void read_field(sk_device_order *order, sk_slice name, sk_slice value)
+{
+    for (const struct order_field *field = fields; name.size && field < FIELDS_END; field++) {
+        if (*name.data != (uint8_t)*field->name || !sk_slice_equal(name, sk_slice_text(field->name))) continue;
+        void *at = (char *)order + field->offset;
+        if (field->text_size) read_text(value, memset(at, 0, field->text_size), field->text_size);
+        else *(uint64_t *)at = read_number(value);
+    }
+}
+
 sk_device_order sk_order_read(sk_slice json)
 {
     sk_device_order order = {
         .state = (enum sk_order_state)(read_choice(json, "state", states, SK_ORDER_STATES) % SK_ORDER_STATES),
         .terms.mode = (enum sk_order_mode)(read_choice(json, "mode", modes, SK_ORDER_MODES) % SK_ORDER_MODES)};
-    for (const struct order_field *field = fields; field < FIELDS_END; field++) {
-        void *at = (char *)&order + field->offset;
-        if (field->text_size) read_text(json, field->name, at, field->text_size);
-        else *(uint64_t *)at = read_number(json, field->name);
+    sk_buffer name = {0};
+    for (sk_slice quoted, value; sk_json_next(&json, &quoted, &value) && quoted.size; sk_buffer_clear(&name)) {
+        sk_json_append_unquoted(&name, quoted);
+        read_field(&order, sk_buffer_slice(&name), value);
     }
+    sk_buffer_deinit(&name);
     return order;
 }
 
@@ -137,8 +152,8 @@ void sk_order_event_write(sk_buffer *out, const char *point, const sk_order_even
 sk_order_event sk_order_event_read(sk_slice json)
 {
     sk_order_event event = {.news = (enum sk_order_news)read_choice(json, "news", news, SK_ORDER_NEWS_COUNT),
-                            .revision = read_number(json, "revision"),
-                            .ticket = read_number(json, "ticket")};
-    read_text(json, "why", event.why, sizeof event.why);
+                            .revision = read_number(member(json, "revision")),
+                            .ticket = read_number(member(json, "ticket"))};
+    read_text(member(json, "why"), event.why, sizeof event.why);
     return event;
 }
