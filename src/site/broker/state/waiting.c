@@ -220,6 +220,23 @@ static bool origin_follows(const sk_mqtt_route *route, const sk_mqtt_message *me
            (sk_link_is_foreign(route->kind) || (message->gathered && route->kind == SK_MQTT_ROUTE_SERIES));
 }
 
+// The result borrows from the link's row and from the message.
+static sk_link_write write_of(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_value *link,
+                              const sk_mqtt_message *message)
+{
+    return (sk_link_write){.link = sk_mqtt_route_parse(link->bytes),
+                           .bound = link->meta,
+                           .topic = message->topic,
+                           .payload = message->payload,
+                           .time_ms = message->arrived_ms,
+                           .timing.step_ms = 1,
+                           .level = (unsigned)totals->level,
+                           .keyspace = keyspace,
+                           .home = keyspace,
+                           .publisher = &message->publisher,
+                           .present = present_of(keyspace, totals)};
+}
+
 void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message,
                          bool is_spooled)
 {
@@ -228,20 +245,12 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
     if (origin_follows(route, message) || !sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, route->number), &row)) return;
     int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
     sk_buffer_set(&change->link, row.bytes);
-    sk_link_write write = {.link = sk_mqtt_route_parse(sk_buffer_slice(&change->link)),
-                           .bound = row.meta,
-                           .topic = message->topic,
-                           .payload = message->payload,
-                           .account = message->account,
-                           .time_ms = message->arrived_ms ? message->arrived_ms
-                                      : now_ms > 0        ? (uint64_t)now_ms
-                                                          : 0,
-                           .timing = {.step_ms = 1, .basis = message->basis},
-                           .level = level_of(change),
-                           .keyspace = sk_link_is_foreign(route->kind) ? NULL : keyspace,
-                           .home = keyspace,
-                           .publisher = &message->publisher,
-                           .present = present_of(keyspace, &change->totals)};
+    row.bytes = sk_buffer_slice(&change->link);
+    sk_link_write write = write_of(keyspace, &change->totals, &row, message);
+    write.account = message->account;
+    write.timing.basis = message->basis;
+    if (!write.time_ms && now_ms > 0) write.time_ms = (uint64_t)now_ms;
+    if (sk_link_is_foreign(route->kind)) write.keyspace = NULL;
     // The row may wait for a gateway that is off, and that one's guess is not the site's.
     if (sk_link_is_foreign(route->kind) && write.level >= SK_LEVEL_6 && !message->arrived_ms)
         write.timing.basis = sk_site_time_is_sure(keyspace) ? SK_ARRIVAL_SURE : SK_ARRIVAL_GUESSED;
@@ -442,17 +451,7 @@ static bool would_wait(const sk_keyspace *keyspace, const sk_mqtt_totals *totals
     if (!sk_link_writes(route->kind) || origin_follows(route, message) ||
         !sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, route->number), &row))
         return false;
-    sk_link_write write = {.link = sk_mqtt_route_parse(row.bytes),
-                           .bound = row.meta,
-                           .topic = message->topic,
-                           .payload = message->payload,
-                           .time_ms = message->arrived_ms,
-                           .timing.step_ms = 1,
-                           .level = (unsigned)totals->level,
-                           .keyspace = keyspace,
-                           .home = keyspace,
-                           .publisher = &message->publisher,
-                           .present = present_of(keyspace, totals)};
+    sk_link_write write = write_of(keyspace, totals, &row, message);
     return sk_link_is_foreign(route->kind) ||
            first_not_stuck(keyspace, queue_for(write.link, message->admitted), &(sk_mqtt_waiting){0}) ||
            meets_obstacle(keyspace, totals, &write);
