@@ -3,7 +3,6 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "site/registry/state/gateway.h"
-#include "wire/codec.h"
 
 static sk_absence absence_of(sk_presence presence, int64_t end)
 {
@@ -53,12 +52,10 @@ void sk_absence_device_goes(sk_mqtt_change *change, sk_slice id)
 static void redate(sk_keyspace *keyspace, sk_slice id, uint64_t silence_ms, const sk_outage *step)
 {
     sk_presence presence = sk_presence_of(keyspace, id);
-    bool moves = step->moves_readings && presence.since_ms >= step->dark.to_ms;
-    uint64_t since_ms = sk_min(sk_minus(presence.since_ms, moves ? -(uint64_t)step->step_ms : 0), step->now_ms);
     if (presence.state < SK_PRESENCE_OFFLINE || presence.since_ms <= step->now_ms) return;
-    uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
-    uint8_t *end = sk_put_varint(sk_put_varint(sk_put_varint(bytes, presence.state), since_ms), presence.attachment);
-    sk_device_row_put(keyspace, SK_DEVICE_KEY(PRESENCE, id), sk_slice_make(bytes, (size_t)(end - bytes)), silence_ms);
+    bool moves = step->moves_readings && presence.since_ms >= step->dark.to_ms;
+    presence.since_ms = sk_min(sk_minus(presence.since_ms, moves ? -(uint64_t)step->step_ms : 0), step->now_ms);
+    sk_presence_put_row(keyspace, id, presence, silence_ms);
 }
 
 void sk_absences_follow_outage(sk_mqtt_change *change, const sk_outage *outage)

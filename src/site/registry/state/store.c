@@ -195,11 +195,8 @@ static void visit_presence(const listing *in, sk_presence presence)
 
 static void put_presence(sk_mqtt_change *change, sk_slice id, sk_presence presence)
 {
-    uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
     if (!presence.since_ms) presence.since_ms = change->keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
-    uint8_t *end =
-        sk_put_varint(sk_put_varint(sk_put_varint(bytes, presence.state), presence.since_ms), presence.attachment);
-    sk_device_row_put(change->keyspace, SK_DEVICE_KEY(PRESENCE, id), sk_slice_make(bytes, (size_t)(end - bytes)), 0);
+    sk_presence_put_row(change->keyspace, id, presence, 0);
     visit_presence(&(listing){put_row, change->keyspace, id}, presence);
 }
 

@@ -176,6 +176,14 @@ sk_presence sk_presence_in(const sk_tree *table, sk_slice id)
     return presence;
 }
 
+void sk_presence_put_row(sk_keyspace *keyspace, sk_slice id, sk_presence presence, uint64_t silence_ms)
+{
+    uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
+    uint8_t *end =
+        sk_put_varint(sk_put_varint(sk_put_varint(bytes, presence.state), presence.since_ms), presence.attachment);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(PRESENCE, id), sk_slice_make(bytes, (size_t)(end - bytes)), silence_ms);
+}
+
 // ---- Topics ----
 
 enum sk_device_topic sk_device_topic_of(sk_slice topic, sk_slice *id)

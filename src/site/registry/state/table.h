@@ -143,6 +143,8 @@ const char *sk_presence_name(enum sk_presence_state state);
 sk_slice sk_presence_term(enum sk_presence_state state);
 sk_presence sk_presence_of(const sk_keyspace *keyspace, sk_slice id);
 sk_presence sk_presence_in(const sk_tree *table, sk_slice id);
+// Leaves the index as it is, so a new state or attachment needs sk_presence_set.
+void sk_presence_put_row(sk_keyspace *keyspace, sk_slice id, sk_presence presence, uint64_t silence_ms);
 
 // ---- Topics ----
 
