@@ -7,6 +7,9 @@
 #include "redis/part.h"
 #include "node/space/space.h"
 
+// As an outage's `lost_ms`, this says that the count was interrupted, though no loss could be measured. It is logged.
+enum { SK_LOST_SOME_MS = 1 };
+
 enum {
     SK_DARK_MIN_MS = 10 * 1000,        // an election or a restart is no outage
     SK_SECOND_STEP_MIN_MS = 60 * 1000, // a smaller step may be drift

@@ -168,7 +168,7 @@ sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
     sk_time_period ahead;
     if (has_missed_step_back(space, &outage, &ahead)) {
         outage.dark.from_ms = outage.dark.to_ms = ahead.from_ms;
-        if (!outage.lost_ms) outage.lost_ms = 1; // so that its readings stay, as the site's have
+        if (!outage.lost_ms) outage.lost_ms = SK_LOST_SOME_MS; // so that its readings stay, as the site's have
         return outage;
     }
     outage.kind = SK_OUTAGE_MEASURED;

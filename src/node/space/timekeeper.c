@@ -58,7 +58,7 @@ static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t tru
     sk_step_back step = sk_time_step_back(sk_keyspace_in(space), wrong_ms, true_ms);
     if (step.since_ms < true_ms && !is_undoing(space, step, wrong_ms, true_ms)) step.since_ms = true_ms;
     outage.dark.from_ms = outage.dark.to_ms = step.since_ms;
-    if (may_hide_outage(space, step, wrong_ms - true_ms)) outage.lost_ms = 1; // nobody knows how much
+    if (may_hide_outage(space, step, wrong_ms - true_ms)) outage.lost_ms = SK_LOST_SOME_MS;
     return outage;
 }
 
@@ -104,8 +104,8 @@ static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outa
         outage.leap_ms = sk_minus(outage.now_ms, counted_ms) + (clock->is_guess ? latest->leap_ms : 0);
         return outage;
     }
-    // At least 1, by which replicas tell a return from the end of a time without a majority.
-    if (wall->true_ms) outage.lost_ms = now_ms > counted_ms ? now_ms - counted_ms : 1;
+    // Never 0, by which replicas tell a return from the end of a time without a majority.
+    if (wall->true_ms) outage.lost_ms = now_ms > counted_ms ? now_ms - counted_ms : SK_LOST_SOME_MS;
     // Not even a time server measures an outage that began under a date ahead. One that seems short needs an entry too.
     bool may_be_ahead =
         now_ms + SK_WALL_SLOW_MAX_MS < cut_ms || (!is_long(outage.dark) && has_just_leapt_far(space, cut_ms));
