@@ -50,6 +50,9 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
     } else if (*output.missed && wanted.ruled.reason == SK_WISH_LATCHED && !output.differs_since_ms) {
         sk_buffer_printf(out, "a program wants it %s, but %s has latched it %s: order the state that you want",
                          output.missed, output.latch_rule, output.latch);
+    } else if (*output.missed && wanted.ruled.reason == SK_WISH_SAFE && !*output.person && !output.differs_since_ms) {
+        sk_buffer_printf(out, "it was ordered %s, but the blind rule %s wants it %s: order the state that you want",
+                         output.missed, wanted.rule, wanted.word);
     } else if (*output.missed && !output.differs_since_ms) {
         sk_buffer_printf(out, "a program wanted it %s during its repair or timed start: order the state that you want",
                          output.missed);

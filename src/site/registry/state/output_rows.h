@@ -28,7 +28,7 @@ typedef struct sk_device_output {
     uint64_t is_automatic;            // that order is a machine's
     uint64_t hides_stop;              // it is a machine's repair, and a person's stop without a time stands too
     uint64_t owes_stop;               // a start's time is over, and the stop that ends it has yet to arrive
-    char missed[SK_ORDER_VALUE_SIZE]; // a program's last word, which somebody's stop has kept from the device
+    char missed[SK_ORDER_VALUE_SIZE]; // the last word of a program or a stand-in, which a stop has kept from the device
     uint64_t repeats_until_ms;        // until then, a program's start counts as a repeat
     uint64_t repeats_closing;         // the repeated start closes a door or a blind
     uint64_t is_vetoed;               // a person has stopped what that program keeps starting

@@ -202,6 +202,12 @@ static void yield_to_device(output_look *look)
     bool is_other = differs(look);
     bool has_ended = stands_in ? has_stopped && look->report.shows : is_other;
     if (!has_ended || output->person_ends_ms) return;
+    if (stands_in && wanted->ruled.reason == SK_WISH_SAFE && sk_word_stops(wanted->ruled.word) && !output->is_passive &&
+        !look->report.is_toggle) {
+        memcpy(output->missed, output->person, sizeof output->missed); // the alarm outlasts the order
+        output->missed_is_late = false;
+        output->is_owed = true;
+    }
     if (*output->person) *output->person = 0;
     else if (wanted->ruled.reason == SK_WISH_LATCHED && wanted->rule_count == 1 && !wanted->keeps && !is_cut_out(look))
         *output->latch = *output->ruled = 0;
