@@ -737,7 +737,7 @@ static void expect_absence_behind_wrong_date(const char *labels, const char *wor
     wait_ms(90 * MINUTE);
     assert_non_null(strstr(say("ALARM LIST"), "firing"));
     set_clock(SK_CLOCK_FROM_SERVER);
-    wait_ms(70 * MINUTE); // a goodbye gets its patience anew
+    wait_ms(70 * MINUTE);
     assert_non_null(strstr(say("ALARM LIST"), "firing"));
 }
 

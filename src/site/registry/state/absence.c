@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "site/registry/state/gateway.h"
+#include "site/registry/state/presence_series.h"
 
 static sk_absence absence_of(sk_presence presence, int64_t end)
 {
@@ -48,13 +49,25 @@ void sk_absence_device_goes(sk_mqtt_change *change, sk_slice id)
     sk_absence_record_removal(change->keyspace, id, last.end);
 }
 
+// A goodbye keeps the patience that it has used up, or its device's values would hold again. It goes back no further,
+// since the step may be longer than its error.
+static uint64_t latest_goodbye_ms(uint64_t since_ms, const sk_outage *step)
+{
+    // If nobody knows since when the site was ahead, `dark` lies at the present.
+    bool precedes_error = since_ms < sk_min(step->dark.to_ms, step->now_ms) && step->dark.to_ms != step->now_ms;
+    uint64_t age_ms = sk_minus(step->now_ms - (uint64_t)step->step_ms, since_ms);
+    return precedes_error ? since_ms : sk_minus(step->now_ms, sk_min(age_ms, SK_GOODBYE_PATIENCE_MS));
+}
+
 // A device that is online keeps its time, since its outputs would take a new one for a return.
 static void redate(sk_keyspace *keyspace, sk_slice id, uint64_t silence_ms, const sk_outage *step)
 {
     sk_presence presence = sk_presence_of(keyspace, id);
-    if (presence.state < SK_PRESENCE_OFFLINE || presence.since_ms <= step->now_ms) return;
+    uint64_t latest_ms =
+        presence.state == SK_PRESENCE_OFFLINE ? latest_goodbye_ms(presence.since_ms, step) : step->now_ms;
+    if (presence.state < SK_PRESENCE_OFFLINE || presence.since_ms <= latest_ms) return;
     bool moves = step->moves_readings && presence.since_ms >= step->dark.to_ms;
-    presence.since_ms = sk_min(sk_minus(presence.since_ms, moves ? -(uint64_t)step->step_ms : 0), step->now_ms);
+    presence.since_ms = sk_min(sk_minus(presence.since_ms, moves ? -(uint64_t)step->step_ms : 0), latest_ms);
     sk_presence_put_row(keyspace, id, presence, silence_ms);
 }
 
@@ -68,6 +81,8 @@ void sk_absences_follow_outage(sk_mqtt_change *change, const sk_outage *outage)
          sk_device_row_after(change->keyspace, SK_DEVICE_KEY(PRESENCE, sk_buffer_slice(&id)), &next, &row);) {
         sk_buffer_set(&id, next);
         redate(change->keyspace, sk_buffer_slice(&id), row.meta, outage);
+        bool is_lost = sk_presence_of(change->keyspace, sk_buffer_slice(&id)).state == SK_PRESENCE_LOST;
+        sk_presence_series_follow(change, sk_buffer_slice(&id), is_lost);
     }
     sk_buffer_deinit(&id);
 }

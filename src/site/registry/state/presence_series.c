@@ -37,6 +37,23 @@ static void add_sample(sk_mqtt_change *change, sk_slice key, sk_sample sample)
     sk_buffer_deinit(&reply);
 }
 
+// Samples that a step back has left ahead say nothing of the present, so that gets one of its own.
+static void follow_present(sk_mqtt_change *change, sk_slice key, sk_sample sample)
+{
+    enum { NEAR_MS = 1000 }; // changes within a millisecond lie just ahead. It decides outcomes
+    sk_series_store store = sk_series_store_of(change->keyspace);
+    sk_series series;
+    if (!sk_series_get(&store, key, &series) || !series.filled || series.newest.time <= sample.time + NEAR_MS) return;
+    sk_series_reader reader;
+    sk_sample last;
+    sk_series_reader_init(&reader, &series);
+    if (sk_series_last_until(&reader, sample.time + NEAR_MS, &last)) {
+        if (last.value == sample.value) return;
+        if (sample.time <= last.time) sample.time = last.time + 1;
+    }
+    add_sample(change, key, sample);
+}
+
 void sk_presence_series_follow(sk_mqtt_change *change, sk_slice id, bool is_lost)
 {
     if (change->totals.level < SK_LEVEL_5) return;
@@ -45,13 +62,15 @@ void sk_presence_series_follow(sk_mqtt_change *change, sk_slice id, bool is_lost
     sk_buffer key = {0};
     sk_presence_append_key(&key, id);
     bool has_samples = sk_series_get(&store, sk_buffer_slice(&key), &series) && series.filled;
+    int64_t wall_ms = (int64_t)change->keyspace->clock_ms + change->totals.wall_offset_ms;
+    sk_sample present = {wall_ms > 0 ? (uint64_t)wall_ms : 0, !is_lost};
     if (is_lost != (has_samples && series.newest.value == 0)) {
-        int64_t wall_ms = (int64_t)change->keyspace->clock_ms + change->totals.wall_offset_ms;
-        sk_sample sample = {wall_ms > 0 ? (uint64_t)wall_ms : 0, !is_lost};
+        sk_sample sample = present;
         // It must be the newest, also within one millisecond and after the clock was set back.
         if (has_samples && sample.time <= series.newest.time)
             sample.time = series.newest.time + (series.newest.time < SK_TIME_MAX);
         add_sample(change, sk_buffer_slice(&key), sample);
     }
+    if (change->totals.level >= SK_LEVEL_6) follow_present(change, sk_buffer_slice(&key), present);
     sk_buffer_deinit(&key);
 }
