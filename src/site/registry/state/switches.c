@@ -189,6 +189,11 @@ static bool shows(const sk_series *series, double sample, const char *value)
     return sk_sample_parse(sk_slice_text(value), &number) && fabs(sample - number) <= rounding * fabs(number);
 }
 
+static uint64_t latest_report_ms(const sk_mqtt_change *change)
+{
+    return change->keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms + AHEAD_MS;
+}
+
 static bool find_last_report(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_series *series,
                              sk_sample *out)
 {
@@ -205,10 +210,10 @@ static bool find_last_report(const sk_mqtt_change *change, sk_slice id, sk_slice
         sk_buffer_deinit(&name);
         return true;
     }
-    if (out->time <= wall_ms + AHEAD_MS) return true;
+    if (out->time <= latest_report_ms(change)) return true;
     sk_series_reader reader;
     sk_series_reader_init(&reader, series);
-    return sk_series_last_until(&reader, wall_ms + AHEAD_MS, out);
+    return sk_series_last_until(&reader, latest_report_ms(change), out);
 }
 
 // Whether the last report, which has this time, is new although it lies before the one that the order has seen.
@@ -218,13 +223,16 @@ static bool has_stepped_back(const sk_keyspace *keyspace, const sk_device_order 
 }
 
 // Any sample since the command counts, since a relay with a timer may have fallen back already.
-static bool has_followed(const sk_keyspace *keyspace, const sk_series *series, sk_sample last, sk_device_order *order,
+// An earlier one counts only if it is known to be the last. One that a step back has left ahead may hide a later one.
+static bool has_followed(const sk_mqtt_change *change, const sk_series *series, sk_sample last, sk_device_order *order,
                          uint64_t now_ms)
 {
+    const sk_keyspace *keyspace = change->keyspace;
     sk_series_reader reader;
     sk_sample sample;
     sk_series_reader_init(&reader, series);
     if (has_stepped_back(keyspace, order, last.time)) order->seen_ms = last.time - 1;
+    if (last.time > latest_report_ms(change)) order->seen_ms = last.time; // so it is no answer, now or in its time
     for (int i = 0; i < SAMPLES_AT_ONCE && order->seen_ms < last.time &&
                     sk_series_first_from(&reader, order->seen_ms + 1, &sample);
          i++) {
@@ -233,7 +241,8 @@ static bool has_followed(const sk_keyspace *keyspace, const sk_series *series, s
         order->is_spent |= order->former && order->former != sk_switch_mark(sample.value);
         order->seen_ms = sample.time;
     }
-    return now_ms >= order->sent_ms + SETTLED_MS && shows(series, last.value, order->value);
+    bool may_hide_one = last.time == series->newest.time && sk_is_wrong_date(keyspace, last.time);
+    return !may_hide_one && now_ms >= order->sent_ms + SETTLED_MS && shows(series, last.value, order->value);
 }
 
 bool sk_switch_is_away(const sk_keyspace *keyspace, sk_slice id)
@@ -262,10 +271,11 @@ static enum member_state judge_member(const sk_mqtt_change *change, const sk_zig
     sk_device_order order = {.seen_ms = since_ms + offset_ms};
     snprintf(order.value, sizeof order.value, "%s", member->word);
     if (!key.size || !find_series(keyspace, &store, id, key, &series, &(uint64_t){0})) return UNKNOWN;
-    if (find_last_report(change, id, key, &series, &last) && has_followed(keyspace, &series, last, &order, SETTLED_MS))
-        return FOLLOWS;
+    bool has_reported = find_last_report(change, id, key, &series, &last), stops = sk_word_stops(member->word);
+    if (has_reported && has_followed(change, &series, last, &order, SETTLED_MS)) return FOLLOWS;
+    if (has_reported && !stops && shows(&series, last.value, order.value)) return UNKNOWN; // under a wrong date
     // One that is away has an alarm of its own, so only a stop waits for it.
-    return sk_switch_is_away(keyspace, id) && !sk_word_stops(member->word) ? UNKNOWN : LAGS;
+    return sk_switch_is_away(keyspace, id) && !stops ? UNKNOWN : LAGS;
 }
 
 static bool begin_walk(sk_zigbee_members *walk, const sk_mqtt_change *change, sk_slice id, sk_slice key,
@@ -380,6 +390,7 @@ sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, 
     if (!find_last_report(change, id, key, &series, &last) || isnan(last.value)) return report;
     report.mark = sk_switch_mark(last.value);
     report.time = last.time;
+    report.is_ahead = last.time > latest_report_ms(change);
     report.lags = *word && judge_members(change, id, key, word, keyspace->clock_ms) == LAGS;
     report.shows = *word && (shows(&series, last.value, word) || sk_motor_is_stop(change, id, key, word));
     return report;
@@ -393,7 +404,7 @@ static bool is_unheard(const sk_device_order *order, uint64_t stamp)
 bool sk_switch_has_answered(const sk_keyspace *keyspace, const sk_switch_report *report, const sk_device_order *order)
 {
     bool is_new = report->time > order->seen_ms || has_stepped_back(keyspace, order, report->time);
-    return !report->lags && is_new && !is_unheard(order, report->stamp);
+    return !report->lags && !report->is_ahead && is_new && !is_unheard(order, report->stamp);
 }
 
 // Presence can be wrong, and a valve must close all the same. Only a new report shows that such a command has arrived.
@@ -432,7 +443,7 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     }
     enum member_state members = is_out ? judge_members(change, id, key, order->value, order->sent_ms) : UNKNOWN;
     bool is_shown =
-        is_out && has_reported && !is_unheard(order, stamp) && has_followed(keyspace, &series, last, order, now_ms);
+        is_out && has_reported && !is_unheard(order, stamp) && has_followed(change, &series, last, order, now_ms);
     if (is_shown ? members != LAGS : members == FOLLOWS && now_ms >= order->sent_ms + SETTLED_MS) {
         order->state = SK_ORDER_CONFIRMED;
     } else if (!order->is_spent && sk_zigbee_group_forbids(change, id, key, order->value)) {

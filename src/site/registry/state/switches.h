@@ -36,6 +36,7 @@ typedef struct sk_switch_report {
     uint64_t mark, time; // 0: it has reported nothing
     uint64_t stamp;      // when a gateway last heard the device; 0: none says so
     bool shows;
+    bool is_ahead;  // a step back of the date has left it in the future
     bool lags;      // it is a group, and a member does not show the word
     bool is_toggle; // another word has the same command
 } sk_switch_report;
