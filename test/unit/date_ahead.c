@@ -453,7 +453,7 @@ static void report_zeros(int count)
     }
 }
 
-static void step_back_within_window(const char *condition, const char *action)
+static void step_back_within_window(const char *condition, const char *action, int64_t early_ms)
 {
     switch_by("leak > 9", action, "10m");
     MUST("RULE DROP r");
@@ -462,20 +462,27 @@ static void step_back_within_window(const char *condition, const char *action)
     MUST("RULE CREATE r SERIES FILTER __name__=leak WINDOW 60000 AGGREGATION %s %s", condition, action);
     report_zeros(12);
     while ((true_ms() + site.error_ms) % MINUTE >= 10000) report_zeros(1);
-    stamp("s", true_ms() + site.error_ms, 1);
+    if (early_ms) wait_ms(MINUTE); // so that no other reading is near its window
+    stamp("s", true_ms() + site.error_ms + early_ms, 1);
     set_clock(SK_CLOCK_FROM_SERVER);
     report_zeros(1);
 }
 
 static void an_open_window_trips_a_cut_out(void **state)
 {
-    step_back_within_window("max ABOVE 0", CUT_OUT);
+    step_back_within_window("max ABOVE 0", CUT_OUT, 0);
+    expect_release_only_by_reading();
+}
+
+static void an_open_window_trips_by_a_reading_that_came_early(void **state)
+{
+    step_back_within_window("max ABOVE 0", CUT_OUT, 300);
     expect_release_only_by_reading();
 }
 
 static void an_open_window_alarms_but_starts_nothing(void **state)
 {
-    step_back_within_window("max ABOVE 0", STARTER);
+    step_back_within_window("max ABOVE 0", STARTER, 0);
     report_zeros(18);
     assert_string_equal(say("XLEN events"), ":2\r\n");
     assert_false(has_sent("ON"));
@@ -483,7 +490,7 @@ static void an_open_window_alarms_but_starts_nothing(void **state)
 
 static void an_open_window_is_not_too_empty(void **state)
 {
-    step_back_within_window("count BELOW 3", CUT_OUT);
+    step_back_within_window("count BELOW 3", CUT_OUT, 0);
     assert_false(has_sent("OFF"));
 }
 
@@ -812,6 +819,7 @@ int main(void)
         TEST(a_forecast_at_the_wrong_date_outlasts_a_brief_cut),
         TEST(a_fast_clock_replaces_a_stranded_reading),
         TEST(an_open_window_trips_a_cut_out),
+        TEST(an_open_window_trips_by_a_reading_that_came_early),
         TEST(an_open_window_alarms_but_starts_nothing),
         TEST(an_open_window_is_not_too_empty),
         TEST(a_cut_out_is_repeated_to_a_plug_that_was_started_ahead),

@@ -327,6 +327,18 @@ static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, con
     track->next = sk_rule_first_end(view->rule, last.time + 1);
 }
 
+// The time of the series' last reading before the site has stepped back. 0: the site has not.
+static uint64_t last_at_wrong_date(const sk_rule_view *view)
+{
+    const sk_rule_track *track = view->track;
+    // A space may follow the clocks back before it learns of the step. Without a lead, the rule has gone by those.
+    bool is_back = !track->ahead && track->seen > view->wall_ms + SK_STALE_AGE_MS;
+    if (track->seen <= view->wall_ms || !(is_back || sk_is_wrong_date(view->keyspace, track->seen))) return 0;
+    // A reading that came a moment ahead of its time is not seen until the next write.
+    return track->written > track->seen && sk_is_wrong_date(view->keyspace, track->written) ? track->written
+                                                                                            : track->seen;
+}
+
 // No reading will close the windows that were open under the site's wrong date. As after a power cut, the series' next one
 // has them judged by what they hold. Their age is unknown, so they end no alarm, and switch only a cut-out.
 static void queue_open_window(sk_rule_editor *editor, const sk_rule_view *view, sk_slice key)
@@ -334,10 +346,11 @@ static void queue_open_window(sk_rule_editor *editor, const sk_rule_view *view, 
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
     if (view->level < SK_LEVEL_6 || !rule->window_ms || !rule->threshold || (track->flags & SK_TRACK_FIRING)) return;
-    if (track->seen <= view->wall_ms || !sk_is_wrong_date(view->keyspace, track->seen)) return;
+    uint64_t stranded = last_at_wrong_date(view);
+    if (!stranded) return;
     // A total or a difference may be small only because its window was cut short.
     if (sk_rule_measure(rule) != SK_MEASURE_LEVEL && sk_rule_crosses(view, false, 0)) return;
-    uint64_t last = sk_rule_first_end(rule, track->seen + SK_RULE_NEAR_MS), work = 0;
+    uint64_t last = sk_rule_first_end(rule, stranded + SK_RULE_NEAR_MS), work = 0;
     for (uint64_t end = sk_rule_pending(view, track->next); end <= last && work < OPEN_SAMPLES_MAX; work++) {
         sk_rule_arrival window = {.sample.time = end, .is_late = !sk_rule_cuts_out(rule)};
         if (sk_rule_judge(view, end, OPEN_SAMPLES_MAX, &window.sample.value, &work) == SK_RULE_EVENT) {
