@@ -112,6 +112,14 @@ static bool is_backlog(const sk_look *look, const sk_watched_input *before, sk_s
     return sk_reading_is_stale(age_ms, news.to - last, sk_minus(look->wall_ms, before->memory.heard_ms));
 }
 
+// Readings up to `to` have come among those of a wrong date, which must not be judged again. Returns where they begin.
+static uint64_t after_stranded(sk_series_reader *reader, const sk_series_future *before, uint64_t to)
+{
+    sk_sample first;
+    if (!sk_series_first_from(reader, before->past + 1, &first)) return to;
+    return sk_min(first.time + (first.time == before->next), to);
+}
+
 void sk_backlog_find(sk_rule_backlog *self, const sk_condition *condition, sk_watched_input *input,
                      const sk_series *series, const sk_watched_input *before, const sk_look *look)
 {
@@ -125,6 +133,8 @@ void sk_backlog_find(sk_rule_backlog *self, const sk_condition *condition, sk_wa
     uint64_t from = sk_rule_later(seen, sk_minus(look->wall_ms, SK_LATE_MAX_MS));
     // Samples that only a step of the site's clock has brought into the past have been seen before.
     if (before->memory.newest <= look->wall_ms) from = sk_rule_later(from, sk_min(before->memory.newest, to));
+    if (self->moments && input->memory.future.present && before->memory.future.past)
+        from = sk_rule_later(from, after_stranded(&reader, &before->memory.future, to));
     if (!sk_series_first_from(&reader, from, &first) || first.time > to) return;
     sk_series_news news = {.from = first.time, .to = to, .kind = SK_SAMPLES_ADDED};
     if (self->moments && is_superseded(self, look, input, news)) {

@@ -324,11 +324,42 @@ void sk_look_past_input(sk_look *look, sk_watched_input *input)
     note_judged(look, input, SK_RULE_NEVER);
 }
 
-static bool has_wrong_date(const sk_look *look, const sk_keyspace *keyspace, sk_slice key, uint64_t time)
+// A space without rules keeps no marks, but its series know which reading has come behind a wrong date.
+static sk_outranked outranked_of(const sk_look *look, const sk_keyspace *keyspace, sk_slice key,
+                                 const sk_series *series)
 {
-    if (time <= look->wall_ms || !sk_is_wrong_date(keyspace, time)) return false;
-    sk_outranked outranked = sk_outranked_of(keyspace, key);
+    sk_sample last;
+    if (!keyspace) return (sk_outranked){0};
+    if (keyspace != keyspace_of(look) && !sk_rule_at(keyspace, 0, &(sk_rule){0}) &&
+        sk_wrong_date_last(keyspace, key, series, look->wall_ms, &last))
+        return (sk_outranked){last.time, .newest = series->newest.time};
+    return sk_outranked_of(keyspace, key);
+}
+
+static bool has_wrong_date(const sk_look *look, const sk_keyspace *keyspace, sk_slice key, const sk_series *series,
+                           uint64_t time)
+{
+    if (time <= look->wall_ms || !sk_hearing_is_wrong_date(&look->hearing, keyspace, time)) return false;
+    sk_outranked outranked = outranked_of(look, keyspace, key, series);
     return !sk_is_outranked(&outranked, time);
+}
+
+// A step back makes the leader forget its inputs. What it then finds at the wrong date was in the past a moment ago.
+static bool had_run_out(const sk_look *look, const sk_watched_input *input, uint64_t newest)
+{
+    if (input->wall_ms) return input->memory.newest == newest + 1 && input->verdict.knowledge != SK_KNOWN;
+    sk_outage latest = sk_outage_latest(keyspace_of(look));
+    return latest.step_ms <= -SK_LEAP_MIN_MS && look->wall_ms <= latest.now_ms + SK_LEAP_MIN_MS;
+}
+
+// A new leader cannot tell when a sample with a once wrong date has arrived, so it goes on from the last one's finding.
+static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice name, sk_series_memory *memory)
+{
+    sk_value row;
+    bool is_unknown = sk_rule_row_get(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name), &row);
+    if (is_unknown) memory->heard_ms = sk_min(memory->heard_ms, (uint64_t)sk_double_of(row.meta));
+    memory->stranding.is_stranded =
+        is_unknown || sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(STALE, .id = rule->id, .name = name));
 }
 
 void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
@@ -336,22 +367,27 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
 {
     const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine);
     sk_reading_route route = sk_reading_route_of_series(&look->hearing, how.series);
+    uint64_t newest = how.series->newest.time;
+    bool was_wrong = sk_hearing_is_wrong_date(&look->hearing, keyspace, newest);
+    how.keyspace = keyspace;
+    how.had_run_out = was_wrong && had_run_out(look, input, newest);
     input->memory = recall(look, input, how.series);
+    if (was_wrong && how.reach_ms && !input->wall_ms) inherit_stranding(look, rule, name, &input->memory);
     if (heard_ms) input->memory.heard_ms = heard_ms;
     count_wait(look, &route, input);
     bool had_pace = input->memory.pace_ms;
     how.memory = &input->memory;
     how.lookback_ms = sk_look_lookback(look, input->space);
     how.unread_ms = keyspace ? sk_series_unread_since(keyspace, input->key, how.series) : 0;
-    if (keyspace && (input->guess.has_offset || sk_rule_keeps_truth(rule, look->space->env->level))) {
-        sk_outranked outranked = sk_outranked_of(keyspace, input->key);
-        uint64_t newest = how.series->newest.time;
+    bool goes_by_arrival = input->guess.has_offset || sk_rule_keeps_truth(rule, look->space->env->level);
+    if (keyspace && (was_wrong || goes_by_arrival)) {
+        sk_outranked outranked = outranked_of(look, keyspace, input->key, how.series);
         if (sk_is_outranked(&outranked, newest)) how.present_time = outranked.present;
         // A gateway's reading has the time of its arrival, so it lies ahead only if the site's clock was set back.
-        else if (newest > look->wall_ms && sk_stamp_of_newest(keyspace, input->key, how.series))
+        else if (goes_by_arrival && newest > look->wall_ms && sk_stamp_of_newest(keyspace, input->key, how.series))
             how.present_time = newest;
     }
-    how.has_wrong_date = keyspace && has_wrong_date(look, keyspace, input->key, how.series->newest.time);
+    how.has_wrong_date = has_wrong_date(look, keyspace, input->key, how.series, newest);
     if (input->guess.present_time) how.present_time = input->guess.present_time;
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;
@@ -395,7 +431,7 @@ void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *
     input->is_outdated = false;
     if (!look->back_ms || !series->filled || !sk_subject_is_outdated(keyspace, rule, name)) return;
     sk_rule_input how = {series, .lookback_ms = sk_look_lookback(look, input->space)};
-    how.has_wrong_date = has_wrong_date(look, keyspace, input->key, verdict->reading.time);
+    how.has_wrong_date = has_wrong_date(look, keyspace, input->key, series, verdict->reading.time);
     bool is_heard = verdict->knowledge == SK_KNOWN && verdict->since_ms >= look->back_ms && !input->is_stale;
     input->is_outdated =
         (!is_heard || is_unjudged) && sk_darkness_has_outlasted(keyspace, rule, &how, verdict->reading.time);

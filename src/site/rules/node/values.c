@@ -200,6 +200,10 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     } else if (is_missing && rule->for_ms && selector->is_input && !selector->counts && is_cut_off(look, input)) {
         doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut must not begin FOR anew
     }
+    // Its window may be full of readings whose wrong date has come.
+    if (input->memory.stranding.is_stranded && self->gaps.only_starts && !selector->reads_present && !input->is_idle &&
+        sk_hearing_is_wrong_date(&look->hearing, NULL, wall_ms))
+        doubts.flags |= SK_DOUBT_STALE;
     // Also while it is missing, since its last value may stand for it.
     if (input->guess.is_unordered && !input->is_idle) {
         if (!sk_rule_protects(rule)) doubts.flags |= SK_DOUBT_UNORDERED;

@@ -93,6 +93,17 @@ static const sk_keyspace *site_of(const sk_hearing *hearing)
     return hearing->registry ? hearing->registry : hearing->own;
 }
 
+// A mergeable space has no record of its own, and keeps even the readings that the other spaces move.
+bool sk_hearing_is_wrong_date(const sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t time)
+{
+    if (keyspace) return sk_is_wrong_date(keyspace, time);
+    const sk_keyspace *site = site_of(hearing);
+    sk_time_period kept;
+    return sk_is_wrong_date(site, time) ||
+           (sk_time_period_after(sk_time_record(site), SK_PERIOD_UNMOVED, sk_minus(time, NEAR_MS), &kept) &&
+            kept.from_ms <= time + NEAR_MS);
+}
+
 // Each return gives a device `connect_ms` to find the site again. If cuts keep coming before that time is over, it would
 // hide a dead sensor for good, so it then lapses. After a longer run it is given again.
 static uint64_t left_after(const sk_hearing *hearing, sk_listening listening, uint64_t wait_ms, uint64_t connect_ms)
@@ -295,14 +306,19 @@ static uint64_t newest_that_counts(const sk_hearing *hearing, const sk_rule_inpu
     bool has_before = sk_series_last_until(&facts->reader, sk_min(near_ms, newest - 1), &before);
     if (!has_before) before.time = 0;
     if (newest > near_ms && !sk_series_first_from(&facts->reader, near_ms + 1, &after)) after = input->series->newest;
-    if (is_same) note_others(hearing, input, before);
+    // A mergeable space marks no sample as outranked, so only memory tells a new reading from one whose date has come.
+    bool is_unmarked = !input->keyspace && sk_hearing_is_wrong_date(hearing, NULL, newest);
+    sk_sample other;
+    bool was_there = is_unmarked && before.time && before.time == future->next &&
+                     sk_series_last_until(&facts->reader, before.time - 1, &other);
+    if (is_same) note_others(hearing, input, was_there ? other : before);
     else note_newest(hearing, input, before, after);
     future->from = sk_rule_later(future->present, sk_min(before.time, now_ms - 1)) + 1;
     future->count = sk_series_count(input->series, future->from, newest);
     future->late_time = 0;
 
     bool is_forecast = has_before && input->reach_ms && declared_hold(input->series);
-    facts->is_by_arrival = future->present ? !is_forecast : future->is_clocks && input->reads_present;
+    facts->is_by_arrival = future->present ? !is_forecast || is_unmarked : future->is_clocks && input->reads_present;
     if (facts->is_by_arrival) return future->present ? future->present : newest;
     if (newest <= now_ms + (input->reach_ms ? AHEAD_MS : FAR_AHEAD_MS)) return newest;
     // A new leader has seen nothing arrive.
@@ -326,11 +342,12 @@ static bool goes_on_as_forecast(const sk_hearing *hearing, const sk_series *seri
 }
 
 // A reading that was under way during the step may land after a newer one, which then outranks nothing.
-static bool has_newer_reading(const sk_hearing *hearing, sk_series_reader *reader, uint64_t until)
+static bool has_newer_reading(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader,
+                              uint64_t until)
 {
     sk_sample last;
     return sk_series_last_until(reader, until, &last) && last.time >= sk_outage_latest(site_of(hearing)).now_ms &&
-           !sk_is_wrong_date(site_of(hearing), last.time);
+           !sk_hearing_is_wrong_date(hearing, input->keyspace, last.time);
 }
 
 // What arrives well after the step is a forecast, or comes from a device's clock. It replaces a stranded reading only when
@@ -362,15 +379,29 @@ static bool is_stranded(const sk_hearing *hearing, const sk_rule_input *input, i
     if (!input->has_wrong_date || !input->reach_ms || input->memory->future.present) return false;
     if (facts->is_by_arrival && input->reads_present) return false;
     if (before.renewed_ms && before.renewed_ms <= hearing->now_ms) return false;
-    if (has_newer_reading(hearing, &facts->reader, hearing->now_ms + (before.is_stranded ? 0 : NEAR_MS))) return false;
-    return before.is_stranded || (input->series->newest.time > hearing->now_ms + AHEAD_MS &&
-                                  !goes_on_as_forecast(hearing, input->series, &facts->reader));
+    if (has_newer_reading(hearing, input, &facts->reader, hearing->now_ms + (before.is_stranded ? 0 : NEAR_MS)))
+        return false;
+    if (before.is_stranded) return true;
+    return input->series->newest.time > hearing->now_ms + AHEAD_MS &&
+           (input->had_run_out || !goes_on_as_forecast(hearing, input->series, &facts->reader));
+}
+
+static void note_neighbours(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader)
+{
+    sk_series_future *future = &input->memory->future;
+    uint64_t newest = input->series->newest.time, until = sk_rule_later(hearing->now_ms, future->present);
+    sk_sample sample;
+    future->past = future->next = 0;
+    if ((newest <= until && !future->present) || !sk_hearing_is_wrong_date(hearing, input->keyspace, newest)) return;
+    if (sk_series_last_until(reader, until, &sample)) future->past = sample.time;
+    if (sk_series_first_from(reader, until + 1, &sample)) future->next = sample.time;
 }
 
 static void gather_facts(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input, input_facts *facts)
 {
     note_renewal(hearing, input);
     uint64_t newest = newest_that_counts(hearing, input, facts), first_invalid = 0;
+    note_neighbours(hearing, input, &facts->reader);
     input->memory->stranding.is_stranded = is_stranded(hearing, input, facts);
     if (input->memory->stranding.is_stranded) {
         newest = input->series->newest.time;

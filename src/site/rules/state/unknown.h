@@ -44,6 +44,8 @@ struct sk_hearing {
 
 // Sets all but the first three.
 void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t clock_ms, uint64_t now_ms);
+// As sk_is_wrong_date, but `keyspace` is NULL for a mergeable space.
+bool sk_hearing_is_wrong_date(const sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t time);
 
 // As sk_series_pace_ms, but a rule with a safe word or REFRESH waits for at most five intervals of a regular sensor.
 uint64_t sk_rule_pace_ms(const sk_keyspace *site, const sk_rule *rule, const sk_series *series, uint64_t time,
@@ -79,6 +81,7 @@ typedef struct sk_series_future {
     uint64_t newest;      // as in sk_series_memory, at the last look
     uint64_t lead_ms;     // how far ahead that was at its arrival
     uint64_t from, count; // so many samples were still to come then, from that time on
+    uint64_t past, next;  // with a wrong date, the times of the samples on both sides of the last look; 0: none
     uint64_t late_time;   // of the last sample that the journal has called late
     uint64_t present;     // the time of a present reading that has come after the newest sample; 0: none has
     bool is_clocks;       // the newest sample is a present reading, by a clock that is ahead of the site's
@@ -106,13 +109,15 @@ typedef struct sk_series_memory {
 
 typedef struct sk_rule_input {
     const sk_series *series;
-    uint64_t unread_ms;    // see retired.h
-    uint64_t present_time; // of the reading that outranks the newest sample (outranked.h); 0: none is known to
-    uint64_t lookback_ms;  // the least hold that is observed
-    uint64_t reach_ms;     // of a query: it reads no older sample. 0: the rule follows the series' clock
-    bool holds_values;     // the query also reads an older one, for as long as its value holds
-    bool reads_present;    // the query gets its value from the verdict, and not from the samples
-    bool has_wrong_date;   // the newest sample lies where the site's date was ahead, and is not outranked
+    const sk_keyspace *keyspace; // of the series; NULL: it is in a mergeable space
+    uint64_t unread_ms;          // see retired.h
+    uint64_t present_time;       // of the reading that outranks the newest sample (outranked.h); 0: none is known to
+    uint64_t lookback_ms;        // the least hold that is observed
+    uint64_t reach_ms;           // of a query: it reads no older sample. 0: the rule follows the series' clock
+    bool holds_values;           // the query also reads an older one, for as long as its value holds
+    bool reads_present;          // the query gets its value from the verdict, and not from the samples
+    bool has_wrong_date;         // the newest sample lies where the site's date was ahead, and is not outranked
+    bool had_run_out;            // the rule has seen these samples end or lapse, so they are no forecast
     sk_series_memory *memory;
 } sk_rule_input;
 

@@ -1,0 +1,180 @@
+// Readings stay in the future after a step back, and the site then lives through their wrong date.
+#include "test/support/cut_node.h"
+
+#define ALARM   "SEVERITY warning TO events"
+#define STARTER ALARM " DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'"
+#define CUT_OUT "SEVERITY critical TO events DESIRE heater '{\"switch\":\"off\"}' '{\"switch\":\"on\"}'"
+
+static const char *key; // in the rule's space, in another ordered one, or in a mergeable one
+
+static int open_with_key(void **state)
+{
+    key = *state;
+    return site_open(state);
+}
+
+static void report(int value, int minutes)
+{
+    for (int i = 0; i < 2 * minutes; i++) {
+        MUST("TS.ADD %s * %d", key, value);
+        wait_ms(29000);
+    }
+}
+
+static void watch(const char *condition, const char *action)
+{
+    add_cut_out();
+    MUST("RULE DROP hot");
+    MUST("SPACE CREATE barn PREFIX barn: PROTOCOL raft");
+    MUST("SPACE CREATE edge PREFIX edge: PROTOCOL crdt");
+    source = SK_CLOCK_FROM_BATTERY;
+    wait_ms(3000);
+    MUST("TS.ADD %s * 0 HOLD 3m LABELS __name__ leak", key);
+    MUST("RULE CREATE r WHEN '%s' UNKNOWN 1m %s", condition, action);
+    wait_ms(2000);
+}
+
+static void leap_to(int minutes)
+{
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, minutes * MINUTE);
+    MUST("SET other write");
+    MUST("SET barn:other write");
+    wait_ms(10000);
+}
+
+static void forget_events(void)
+{
+    MUST("XTRIM events MAXLEN 0");
+    MUST("XTRIM sent MAXLEN 0");
+}
+
+// Leaves readings of `last` from 10 to 12 minutes ahead, and so many `minutes` of the other value before them.
+static void strand_in_one_leap(int minutes, int last)
+{
+    leap_to(12);
+    report(!last, minutes);
+    report(last, 2);
+    MUST("SET other write");
+    forget_events();
+    set_clock(SK_CLOCK_FROM_SERVER);
+}
+
+static void strand(int minutes, int last)
+{
+    leap_to(6);
+    strand_in_one_leap(minutes, last);
+}
+
+static void restart_after(int minutes)
+{
+    wait_ms(minutes * MINUTE);
+    cut_power(1000, -1000, SK_CLOCK_FROM_SERVER);
+}
+
+static bool has(const char *stream, const char *word)
+{
+    return strstr(say("XRANGE %s - +", stream), word);
+}
+
+static void expect_on_only_by_reading(int value)
+{
+    assert_false(has("sent", "ON"));
+    assert_true(has("events", "absent"));
+    assert_false(has("events", "resolved"));
+    report(value, 3);
+    assert_true(has("sent", "ON"));
+}
+
+static void a_new_leader_releases_no_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    strand(4, 1);
+    restart_after(8);
+    restart_after(4);
+    wait_ms(MINUTE);
+    expect_on_only_by_reading(0);
+}
+
+static void one_leap_releases_no_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    strand_in_one_leap(4, 1);
+    wait_ms(8 * MINUTE);
+    expect_on_only_by_reading(0);
+}
+
+static void a_step_back_among_readings_releases_no_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    strand(12, 1);
+    restart_after(0);
+    wait_ms(3 * MINUTE);
+    expect_on_only_by_reading(0);
+}
+
+static void a_step_back_among_readings_starts_nothing(void **state)
+{
+    watch("max_over_time(leak[1m]) > 0", STARTER);
+    strand(12, 0);
+    wait_ms(3 * MINUTE);
+    expect_on_only_by_reading(1);
+}
+
+static void a_live_sensor_keeps_its_alarm(void **state)
+{
+    watch("max(leak) > 0", ALARM);
+    strand(4, 0);
+    report(1, 1);
+    assert_true(has("events", "firing"));
+    forget_events();
+    report(1, 7);
+    restart_after(0);
+    report(1, 6);
+    assert_string_equal(say("XLEN events"), ":0\r\n");
+}
+
+static void a_pulse_alarms_among_stranded_readings(void **state)
+{
+    watch("max(leak) > 0", ALARM);
+    strand(4, 1);
+    report(0, 8);
+    forget_events();
+    MUST("TS.ADD %s * 1", key);
+    wait_ms(100);
+    report(0, 1);
+    assert_true(has("events", "firing") && has("events", "resolved"));
+}
+
+static void a_sensor_that_dies_after_the_step_stays_absent(void **state)
+{
+    watch("max(leak) > 0", ALARM);
+    strand(2, 0);
+    report(1, 1);
+    forget_events();
+    restart_after(5);
+    wait_ms(7 * MINUTE);
+    assert_true(has("events", "absent"));
+    assert_false(has("events", "resolved"));
+}
+
+int main(void)
+{
+#define TEST(name, key)                                          \
+    {                                                            \
+        #name " " key, name, open_with_key, site_close, (char[]) \
+        {                                                        \
+            key                                                  \
+        }                                                        \
+    }
+#define IN_EACH_SPACE(name) TEST(name, "s"), TEST(name, "barn:s"), TEST(name, "edge:s")
+    const struct CMUnitTest tests[] = {
+        IN_EACH_SPACE(a_new_leader_releases_no_cut_out),
+        TEST(one_leap_releases_no_cut_out, "edge:s"),
+        IN_EACH_SPACE(a_step_back_among_readings_releases_no_cut_out),
+        IN_EACH_SPACE(a_step_back_among_readings_starts_nothing),
+        IN_EACH_SPACE(a_live_sensor_keeps_its_alarm),
+        IN_EACH_SPACE(a_pulse_alarms_among_stranded_readings),
+        IN_EACH_SPACE(a_sensor_that_dies_after_the_step_stays_absent),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
