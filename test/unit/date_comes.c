@@ -133,6 +133,19 @@ static void a_live_sensor_keeps_its_alarm(void **state)
     assert_string_equal(say("XLEN events"), ":0\r\n");
 }
 
+static void stranded_readings_in_a_window_release_no_cut_out(void **state)
+{
+    watch("avg_over_time(leak[1m]) > 0.9", CUT_OUT);
+    strand(4, 0);
+    report(1, 2);
+    assert_true(has("sent", "OFF"));
+    forget_events();
+    report(1, 12);
+    assert_false(has("sent", "ON"));
+    report(0, 3);
+    assert_true(has("sent", "ON"));
+}
+
 static void a_pulse_alarms_among_stranded_readings(void **state)
 {
     watch("max(leak) > 0", ALARM);
@@ -173,6 +186,7 @@ int main(void)
         IN_EACH_SPACE(a_step_back_among_readings_releases_no_cut_out),
         IN_EACH_SPACE(a_step_back_among_readings_starts_nothing),
         IN_EACH_SPACE(a_live_sensor_keeps_its_alarm),
+        IN_EACH_SPACE(stranded_readings_in_a_window_release_no_cut_out),
         IN_EACH_SPACE(a_pulse_alarms_among_stranded_readings),
         IN_EACH_SPACE(a_sensor_that_dies_after_the_step_stays_absent),
     };

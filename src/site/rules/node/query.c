@@ -352,6 +352,18 @@ static void find_lost_readings(sk_rule_query *self, const sk_look *look, sk_watc
     sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
 }
 
+// Only a space with rules marks its outranked samples. Elsewhere the leader watches those of a wrong date go by. At its
+// first look it takes one that is near for a sign that others have.
+static sk_outranked follow_strays(const sk_keyspace *keyspace, sk_watched_input *input, const sk_watched_input *before)
+{
+    const sk_series_memory *memory = before->wall_ms ? &before->memory : &input->memory;
+    uint64_t until = input->wall_ms + (before->wall_ms ? SK_PRESENT_SLACK_MS : SK_STALE_AGE_MS);
+    bool has_strays = memory->future.present || memory->stranding.is_stranded;
+    if (has_strays && memory->future.next && memory->future.next <= until) input->stray_ms = input->wall_ms;
+    sk_outranked marks = keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0};
+    return marks.newest ? marks : (sk_outranked){.passed = input->stray_ms};
+}
+
 // `series` is NULL if it has gone. True: the query may give something else now.
 static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input,
                         const sk_series *series)
@@ -394,8 +406,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
         if (self->values.gaps.switches && selector->is_evidence && selector->look_back_ms)
             sk_gaps_weigh_input(&self->values.gaps, sk_keyspace_of(look->space->machine), rule, selector, series,
-                                keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0},
-                                sk_series_online_since(&look->hearing, series), input);
+                                follow_strays(keyspace, input, &before), sk_series_online_since(&look->hearing, series),
+                                input);
     }
     remember_input(look, rule, input, &before);
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
