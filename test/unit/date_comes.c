@@ -1,4 +1,6 @@
 // Readings stay in the future after a step back, and the site then lives through their wrong date.
+#include "base/calendar.h"
+#include "server/report/promises.h"
 #include "test/support/cut_node.h"
 
 #define ALARM   "SEVERITY warning TO events"
@@ -146,6 +148,39 @@ static void stranded_readings_in_a_window_release_no_cut_out(void **state)
     assert_true(has("sent", "ON"));
 }
 
+static long long minute_after(const char *text, const char *words)
+{
+    char written[32];
+    sk_date date;
+    int64_t ms = 0;
+    assert_non_null(text = strstr(text, words));
+    snprintf(written, sizeof written, "%.16s:00", text + strlen(words));
+    assert_true(sk_date_read(sk_slice_text(written), &date) && sk_date_to_ms(&date, &ms));
+    return ms;
+}
+
+static void the_alarms_period_deletes_them_all(void **state)
+{
+    watch("max_over_time(leak[1m]) > 0", STARTER);
+    strand(0, 1);
+    report(0, 2);
+    sk_promises list;
+    sk_promises_judge(site.w.node, 0, &list);
+    for (size_t i = 0; i < list.rows.count; i++) {
+        const sk_promise *one = sk_promises_at(&list, i);
+        if (strcmp(one->name, "time") != 0) continue;
+        const char *period = strstr(one->text, " between ");
+        assert_non_null(period);
+        MUST("TS.DEL %s %lld %lld", key, minute_after(period, " between "), minute_after(period, " and "));
+    }
+    sk_promises_deinit(&list);
+    forget_events();
+    report(0, 14);
+    assert_false(has("sent", "ON"));
+    report(1, 1);
+    assert_true(has("sent", "ON"));
+}
+
 static void a_pulse_alarms_among_stranded_readings(void **state)
 {
     watch("max(leak) > 0", ALARM);
@@ -187,6 +222,8 @@ int main(void)
         IN_EACH_SPACE(a_step_back_among_readings_starts_nothing),
         IN_EACH_SPACE(a_live_sensor_keeps_its_alarm),
         IN_EACH_SPACE(stranded_readings_in_a_window_release_no_cut_out),
+        TEST(the_alarms_period_deletes_them_all, "s"),
+        TEST(the_alarms_period_deletes_them_all, "barn:s"),
         IN_EACH_SPACE(a_pulse_alarms_among_stranded_readings),
         IN_EACH_SPACE(a_sensor_that_dies_after_the_step_stays_absent),
     };

@@ -145,10 +145,11 @@ static bool judge_readings_ahead(const judgement *self, const sk_keyspace *keysp
         !sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_AHEAD, latest.now_ms + SK_LEAP_MIN_MS, &ahead) ||
         ahead.from_ms > latest.now_ms - (uint64_t)latest.step_ms || ahead.to_ms < ahead.from_ms + SK_STEP_MIN_MS)
         return false;
+    uint64_t end_ms = ahead.to_ms + 60 * 1000; // the text drops the seconds, and the owner deletes by it
     add(self, SK_PROMISE_BROKEN, "time", "The site's date was ahead",
         PRINT("The site's date was ahead, and the readings of that time still lie between %s and %s UTC. New ones will "
-              "land among them: see 'Clocks' in docs/manual/network.md",
-              sk_date_minute_text(ahead.from_ms, from), sk_date_minute_text(ahead.to_ms, until)));
+              "land among them, and rules may read both: see 'A wrong date' in docs/manual/network.md",
+              sk_date_minute_text(ahead.from_ms, from), sk_date_minute_text(end_ms, until)));
     return true;
 }
 
