@@ -205,6 +205,40 @@ static void a_sensor_that_dies_after_the_step_stays_absent(void **state)
     assert_false(has("events", "resolved"));
 }
 
+// The site is at a date that was once wrong, but has no readings from then.
+static void reach_empty_date(void)
+{
+    leap_to(6);
+    leap_to(600);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    MUST("SET other write");
+    MUST("SET barn:other write");
+    wait_ms(12 * MINUTE);
+    forget_events();
+}
+
+static void a_sensor_that_returns_at_a_restart_trips_its_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    reach_empty_date();
+    MUST("TS.ADD %s * 1", key);
+    restart_after(0);
+    wait_ms(MINUTE);
+    assert_true(has("sent", "OFF") && has("events", "resolved"));
+}
+
+static void a_forecast_goes_on_after_a_gap(void **state)
+{
+    watch("max(leak) > 0", STARTER);
+    reach_empty_date();
+    int64_t now_ms = site_ms();
+    for (int i = 0; i < 25; i++)
+        if (i < 4 || i > 8) MUST("TS.ADD %s %lld %d", key, (long long)(now_ms + i * MINUTE), i == 14);
+    restart_after(1);
+    wait_ms(15 * MINUTE);
+    assert_true(has("sent", "ON"));
+}
+
 int main(void)
 {
 #define TEST(name, key)                                          \
@@ -226,6 +260,8 @@ int main(void)
         TEST(the_alarms_period_deletes_them_all, "barn:s"),
         IN_EACH_SPACE(a_pulse_alarms_among_stranded_readings),
         IN_EACH_SPACE(a_sensor_that_dies_after_the_step_stays_absent),
+        IN_EACH_SPACE(a_sensor_that_returns_at_a_restart_trips_its_cut_out),
+        IN_EACH_SPACE(a_forecast_goes_on_after_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -345,19 +345,33 @@ static bool has_wrong_date(const sk_look *look, const sk_keyspace *keyspace, sk_
 }
 
 // A step back makes the leader forget its inputs. What it then finds at the wrong date was in the past a moment ago.
-static bool had_run_out(const sk_look *look, const sk_watched_input *input, uint64_t newest)
+static bool had_run_out(const sk_look *look, const sk_keyspace *keyspace, const sk_watched_input *input,
+                        uint64_t newest)
 {
-    if (input->wall_ms) return input->memory.newest == newest + 1 && input->verdict.knowledge != SK_KNOWN;
+    // Samples that the query has already read by their times are a forecast, which may have gaps.
+    if (input->wall_ms)
+        return input->memory.newest == newest + 1 && input->verdict.knowledge != SK_KNOWN &&
+               !sk_hearing_is_wrong_date(&look->hearing, keyspace, input->verdict.reading.time);
     sk_outage latest = sk_outage_latest(keyspace_of(look));
     return latest.step_ms <= -SK_LEAP_MIN_MS && look->wall_ms <= latest.now_ms + SK_LEAP_MIN_MS;
 }
 
+// The newest sample may be a reading that no leader has judged, unless it lies ahead or the absence has outlasted others.
+static bool may_have_returned(const sk_look *look, const sk_series *series, uint64_t since_ms)
+{
+    uint64_t from = since_ms + SK_RULE_NEAR_MS, to = sk_minus(series->newest.time, SK_STALE_AGE_MS);
+    return series->newest.time <= look->wall_ms + SK_RULE_NEAR_MS && (from > to || !sk_series_count(series, from, to));
+}
+
 // A new leader cannot tell when a sample with a once wrong date has arrived, so it goes on from the last one's finding.
-static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice name, sk_series_memory *memory)
+static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice name, const sk_series *series,
+                              sk_series_memory *memory)
 {
     sk_value row;
     bool is_unknown = sk_rule_row_get(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name), &row);
-    if (is_unknown) memory->heard_ms = sk_min(memory->heard_ms, (uint64_t)sk_double_of(row.meta));
+    uint64_t since_ms = is_unknown ? (uint64_t)sk_double_of(row.meta) : memory->heard_ms;
+    if (may_have_returned(look, series, since_ms)) return;
+    memory->heard_ms = sk_min(memory->heard_ms, since_ms);
     memory->stranding.is_stranded =
         is_unknown || sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(STALE, .id = rule->id, .name = name));
 }
@@ -370,9 +384,9 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     uint64_t newest = how.series->newest.time;
     bool was_wrong = sk_hearing_is_wrong_date(&look->hearing, keyspace, newest);
     how.keyspace = keyspace;
-    how.had_run_out = was_wrong && had_run_out(look, input, newest);
+    how.had_run_out = was_wrong && had_run_out(look, keyspace, input, newest);
     input->memory = recall(look, input, how.series);
-    if (was_wrong && how.reach_ms && !input->wall_ms) inherit_stranding(look, rule, name, &input->memory);
+    if (was_wrong && how.reach_ms && !input->wall_ms) inherit_stranding(look, rule, name, how.series, &input->memory);
     if (heard_ms) input->memory.heard_ms = heard_ms;
     count_wait(look, &route, input);
     bool had_pace = input->memory.pace_ms;
