@@ -148,6 +148,32 @@ static void stranded_readings_in_a_window_release_no_cut_out(void **state)
     assert_true(has("sent", "ON"));
 }
 
+static void report_often(int value, int every_s, int minutes)
+{
+    for (int i = 0; i < 60 * minutes / every_s; i++) {
+        MUST("TS.ADD %s * %d", key, value);
+        wait_ms(every_s * 1000 - 13); // so that no two fall into one millisecond
+    }
+}
+
+static void close_stranded_readings_release_no_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    leap_to(6);
+    leap_to(12);
+    report_often(0, 2, 3);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report(1, 2);
+    assert_true(has("sent", "OFF"));
+    forget_events();
+    report_often(1, 10, 8);
+    restart_after(0);
+    report_often(1, 10, 5);
+    assert_false(has("sent", "ON"));
+    report(0, 3);
+    assert_true(has("sent", "ON"));
+}
+
 static long long minute_after(const char *text, const char *words)
 {
     char written[32];
@@ -258,6 +284,7 @@ int main(void)
         IN_EACH_SPACE(stranded_readings_in_a_window_release_no_cut_out),
         TEST(the_alarms_period_deletes_them_all, "s"),
         TEST(the_alarms_period_deletes_them_all, "barn:s"),
+        IN_EACH_SPACE(close_stranded_readings_release_no_cut_out),
         IN_EACH_SPACE(a_pulse_alarms_among_stranded_readings),
         IN_EACH_SPACE(a_sensor_that_dies_after_the_step_stays_absent),
         IN_EACH_SPACE(a_sensor_that_returns_at_a_restart_trips_its_cut_out),

@@ -236,6 +236,20 @@ sk_result_doubts sk_rule_values_doubts(const sk_rule_values *self, sk_slice set)
 
 // ---- Gathering ----
 
+// No journal tells which readings of another space are new, and which are left from a wrong date that has come. An ordered
+// space knows only its last one. A mergeable space does not even know that, so a cut-out waits for one that is surely new.
+static bool may_be_stranded(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input,
+                            uint64_t time)
+{
+    if (input->space == look->space->id || input->is_idle || !self->gaps.protects) return false;
+    const sk_space *space = sk_spaces_find(look->space->all, input->space);
+    const sk_keyspace *keyspace = space ? sk_keyspace_of(space->machine) : NULL;
+    if (time != SK_MOMENT_PRESENT) return sk_hearing_is_wrong_date(&look->hearing, keyspace, time);
+    const sk_series_future *future = &input->memory.future;
+    uint64_t last = input->verdict.reading.time;
+    return !keyspace && future->past && last != future->arrived && sk_hearing_is_wrong_date(&look->hearing, NULL, last);
+}
+
 static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule, const sk_watched_input *input,
                        uint64_t time)
 {
@@ -248,6 +262,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     }
     if (input->lag_ms) sk_ordered_put(&self->lags, lag_key(input->key), &input->lag_ms, sizeof input->lag_ms);
     note_doubts(self, rule, input, is_missing, look);
+    if (may_be_stranded(self, look, input, time)) add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_CLOCK});
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
         (is_missing && (!self->is_lasting || input->verdict.is_bygone)))

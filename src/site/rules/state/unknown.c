@@ -391,6 +391,8 @@ static void note_neighbours(const sk_hearing *hearing, const sk_rule_input *inpu
     sk_series_future *future = &input->memory->future;
     uint64_t newest = input->series->newest.time, until = sk_rule_later(hearing->now_ms, future->present);
     sk_sample sample;
+    if (future->past && future->present > future->past && (!future->next || future->present < future->next))
+        future->arrived = future->present;
     future->past = future->next = 0;
     if ((newest <= until && !future->present) || !sk_hearing_is_wrong_date(hearing, input->keyspace, newest)) return;
     if (sk_series_last_until(reader, until, &sample)) future->past = sample.time;

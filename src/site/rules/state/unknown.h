@@ -82,6 +82,7 @@ typedef struct sk_series_future {
     uint64_t lead_ms;     // how far ahead that was at its arrival
     uint64_t from, count; // so many samples were still to come then, from that time on
     uint64_t past, next;  // with a wrong date, the times of the samples on both sides of the last look; 0: none
+    uint64_t arrived;     // the last reading that has appeared between those two, and so is surely new
     uint64_t late_time;   // of the last sample that the journal has called late
     uint64_t present;     // the time of a present reading that has come after the newest sample; 0: none has
     bool is_clocks;       // the newest sample is a present reading, by a clock that is ahead of the site's
