@@ -128,6 +128,39 @@ static void a_later_report_confirms_without_an_answer(void **state)
     assert_true(is_confirmed());
 }
 
+// The plug reports only changes, and runs already. A start that counted as failed would be given again at its next report.
+static void expect_stop_at_the_plug_to_stand(void)
+{
+    MUST("RULE DROP r");
+    MUST("RULE CREATE pump WHEN 'leak > 0' TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'");
+    MUST("DEL sent");
+    trip();
+    wait_ms(3 * MINUTE);
+    assert_non_null(strstr(say("XRANGE sent - +"), "ON"));
+    MUST("DEL sent");
+    plug_says("off");
+    wait_ms(MINUTE);
+    assert_string_equal(say("XLEN sent"), ":0\r\n");
+}
+
+static void it_restarts_nothing_that_a_hand_has_stopped(void **state)
+{
+    go_ahead();
+    plug_says("on");
+    step_back();
+    expect_stop_at_the_plug_to_stand();
+}
+
+static void a_true_report_in_the_once_wrong_period_restarts_nothing(void **state)
+{
+    go_ahead();
+    step_back();
+    wait_ms(15 * MINUTE);
+    plug_says("on");
+    wait_ms(HOUR);
+    expect_stop_at_the_plug_to_stand();
+}
+
 // Zigbee2MQTT announces the group's new state, whatever its member does.
 static void order_group_of_stranded_member(const char *word, const char *payload)
 {
@@ -176,6 +209,8 @@ int main(void)
         TEST(it_is_no_answer_to_a_failed_order),
         TEST(it_confirms_nothing_after_a_right_stamp_under_a_wrong_leader),
         TEST(a_later_report_confirms_without_an_answer),
+        TEST(it_restarts_nothing_that_a_hand_has_stopped),
+        TEST(a_true_report_in_the_once_wrong_period_restarts_nothing),
         TEST(it_confirms_no_stop_of_a_group),
         TEST(it_holds_up_no_start_of_a_group),
     };

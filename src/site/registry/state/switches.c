@@ -223,7 +223,8 @@ static bool has_stepped_back(const sk_keyspace *keyspace, const sk_device_order 
 }
 
 // Any sample since the command counts, since a relay with a timer may have fallen back already.
-// An earlier one counts only if it is known to be the last. One that a step back has left ahead may hide a later one.
+// An earlier one that a step back has left ahead may hide a later one, so it confirms no stop. A start is not doubted,
+// since one that has failed is given again when a hand or a timer stops the device.
 static bool has_followed(const sk_mqtt_change *change, const sk_series *series, sk_sample last, sk_device_order *order,
                          uint64_t now_ms)
 {
@@ -242,7 +243,8 @@ static bool has_followed(const sk_mqtt_change *change, const sk_series *series, 
         order->seen_ms = sample.time;
     }
     bool may_hide_one = last.time == series->newest.time && sk_is_wrong_date(keyspace, last.time);
-    return !may_hide_one && now_ms >= order->sent_ms + SETTLED_MS && shows(series, last.value, order->value);
+    if (may_hide_one && sk_word_stops(order->value)) return false;
+    return now_ms >= order->sent_ms + SETTLED_MS && shows(series, last.value, order->value);
 }
 
 bool sk_switch_is_away(const sk_keyspace *keyspace, sk_slice id)
@@ -271,11 +273,10 @@ static enum member_state judge_member(const sk_mqtt_change *change, const sk_zig
     sk_device_order order = {.seen_ms = since_ms + offset_ms};
     snprintf(order.value, sizeof order.value, "%s", member->word);
     if (!key.size || !find_series(keyspace, &store, id, key, &series, &(uint64_t){0})) return UNKNOWN;
-    bool has_reported = find_last_report(change, id, key, &series, &last), stops = sk_word_stops(member->word);
-    if (has_reported && has_followed(change, &series, last, &order, SETTLED_MS)) return FOLLOWS;
-    if (has_reported && !stops && shows(&series, last.value, order.value)) return UNKNOWN; // under a wrong date
+    if (find_last_report(change, id, key, &series, &last) && has_followed(change, &series, last, &order, SETTLED_MS))
+        return FOLLOWS;
     // One that is away has an alarm of its own, so only a stop waits for it.
-    return sk_switch_is_away(keyspace, id) && !stops ? UNKNOWN : LAGS;
+    return sk_switch_is_away(keyspace, id) && !sk_word_stops(member->word) ? UNKNOWN : LAGS;
 }
 
 static bool begin_walk(sk_zigbee_members *walk, const sk_mqtt_change *change, sk_slice id, sk_slice key,
