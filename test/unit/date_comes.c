@@ -253,6 +253,35 @@ static void a_sensor_that_returns_at_a_restart_trips_its_cut_out(void **state)
     assert_true(has("sent", "OFF") && has("events", "resolved"));
 }
 
+static void a_distant_stranded_reading_holds_no_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    leap_to(6);
+    leap_to(600);
+    report(0, 1);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report(1, 15);
+    assert_true(has("sent", "OFF"));
+    forget_events();
+    MUST("TS.ADD %s * 0", key);
+    wait_ms(MINUTE);
+    assert_true(has("sent", "ON"));
+}
+
+static void a_forecast_releases_its_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    reach_empty_date();
+    report(0, 1);
+    int64_t now_ms = site_ms();
+    for (int i = 0; i < 25; i++) MUST("TS.ADD %s %lld %d", key, (long long)(now_ms + i * MINUTE), i < 4);
+    wait_ms(2 * MINUTE);
+    assert_true(has("sent", "OFF"));
+    forget_events();
+    wait_ms(4 * MINUTE);
+    assert_true(has("sent", "ON"));
+}
+
 static void a_forecast_goes_on_after_a_gap(void **state)
 {
     watch("max(leak) > 0", STARTER);
@@ -288,6 +317,8 @@ int main(void)
         IN_EACH_SPACE(a_pulse_alarms_among_stranded_readings),
         IN_EACH_SPACE(a_sensor_that_dies_after_the_step_stays_absent),
         IN_EACH_SPACE(a_sensor_that_returns_at_a_restart_trips_its_cut_out),
+        IN_EACH_SPACE(a_distant_stranded_reading_holds_no_cut_out),
+        IN_EACH_SPACE(a_forecast_releases_its_cut_out),
         IN_EACH_SPACE(a_forecast_goes_on_after_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -246,6 +246,7 @@ static bool may_be_stranded(const sk_rule_values *self, const sk_look *look, con
     const sk_keyspace *keyspace = space ? sk_keyspace_of(space->machine) : NULL;
     if (time != SK_MOMENT_PRESENT) return sk_hearing_is_wrong_date(&look->hearing, keyspace, time);
     const sk_series_future *future = &input->memory.future;
+    if (!future->present && input->memory.stranding.renewed_ms) return false; // a forecast from after the step
     uint64_t last = input->verdict.reading.time;
     return !keyspace && future->past && last != future->arrived && sk_hearing_is_wrong_date(&look->hearing, NULL, last);
 }
