@@ -8,11 +8,11 @@ static void probe_says(const char *word)
 }
 
 // Also adds a heater, whose commands go to the stream `sent`.
-static void add_probe(void)
+static void add_probe(enum sk_clock_source by)
 {
     add_cut_out();
     MUST("RULE DROP hot");
-    source = SK_CLOCK_FROM_BATTERY;
+    source = by;
     MUST("DEVICE ADOPT HOMIE");
     MUST("MQTT PUBLISH homie/probe/$homie 4.0 RETAIN");
     probe_says("ready");
@@ -26,13 +26,15 @@ static void leap_to(int64_t error_ms)
 }
 
 // The probe leaves after the clocks have leapt so many times by an hour.
-static void expect_heater_to_stay_off(int leaps, int64_t ahead_ms, int64_t away_ms)
+static void expect_heater_to_stay_off(const char *condition, enum sk_clock_source by, int leaps, int64_t ahead_ms,
+                                      int64_t away_ms)
 {
-    add_probe();
+    add_probe(by);
     MUST("TS.ADD air * 0 HOLD change LABELS __name__ air device probe");
-    MUST("RULE CREATE r WHEN 'air < 4' TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}' SAFE off");
+    MUST("RULE CREATE r WHEN '%s' TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}' SAFE off",
+         condition);
     for (int i = 1; i <= leaps; i++) {
-        set_wrong_clock(SK_CLOCK_FROM_BATTERY, i * HOUR);
+        set_wrong_clock(by, i * HOUR);
         MUST("TS.ADD air * %d", -i);
         wait_ms(ahead_ms);
     }
@@ -53,17 +55,28 @@ static void expect_heater_to_stay_off(int leaps, int64_t ahead_ms, int64_t away_
 
 static void a_goodbye_that_lies_ahead_gets_no_new_patience(void **state)
 {
-    expect_heater_to_stay_off(4, MINUTE, 90 * MINUTE);
+    expect_heater_to_stay_off("air < 4", SK_CLOCK_FROM_BATTERY, 4, MINUTE, 90 * MINUTE);
 }
 
 static void a_goodbye_that_seems_recent_gets_no_new_patience(void **state)
 {
-    expect_heater_to_stay_off(2, MINUTE, 130 * MINUTE);
+    expect_heater_to_stay_off("air < 4", SK_CLOCK_FROM_BATTERY, 2, MINUTE, 130 * MINUTE);
 }
 
 static void a_goodbye_long_after_the_leap_gets_no_new_patience(void **state)
 {
-    expect_heater_to_stay_off(2, 30 * HOUR, 130 * MINUTE);
+    expect_heater_to_stay_off("air < 4", SK_CLOCK_FROM_BATTERY, 2, 30 * HOUR, 130 * MINUTE);
+}
+
+// A leap that a time server bears out counts as darkness.
+static void a_goodbye_that_moves_into_darkness_gets_no_new_patience(void **state)
+{
+    expect_heater_to_stay_off("air < 4", SK_CLOCK_FROM_SERVER, 3, 6000, 126 * MINUTE);
+}
+
+static void a_reading_that_seems_to_follow_the_goodbye_gets_no_patience(void **state)
+{
+    expect_heater_to_stay_off("min(air) < 4", SK_CLOCK_FROM_BATTERY, 2, 6000, 150 * MINUTE);
 }
 
 static void expect_presence(bool is_there)
@@ -75,7 +88,7 @@ static void expect_presence(bool is_there)
 
 static void expect_presence_to_go_on(bool moves_readings)
 {
-    add_probe();
+    add_probe(SK_CLOCK_FROM_BATTERY);
     if (!moves_readings) leap_to(HOUR);
     leap_to(moves_readings ? DAY : 2 * HOUR);
     probe_says("lost");
@@ -109,6 +122,8 @@ int main(void)
         TEST(a_goodbye_that_lies_ahead_gets_no_new_patience),
         TEST(a_goodbye_that_seems_recent_gets_no_new_patience),
         TEST(a_goodbye_long_after_the_leap_gets_no_new_patience),
+        TEST(a_goodbye_that_moves_into_darkness_gets_no_new_patience),
+        TEST(a_reading_that_seems_to_follow_the_goodbye_gets_no_patience),
         TEST(presence_goes_on_behind_a_wrong_date),
         TEST(presence_goes_on_after_a_move_of_readings),
     };

@@ -68,6 +68,11 @@ static void redate(sk_keyspace *keyspace, sk_slice id, uint64_t silence_ms, cons
     if (presence.state < SK_PRESENCE_OFFLINE || presence.since_ms <= latest_ms) return;
     bool moves = step->moves_readings && presence.since_ms >= step->dark.to_ms;
     presence.since_ms = sk_min(sk_minus(presence.since_ms, moves ? -(uint64_t)step->step_ms : 0), latest_ms);
+    // A leap may have counted as darkness, and a time early in that would be taken for a guess, and moved to its end.
+    sk_time_period dark;
+    if (sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_DARK, presence.since_ms, &dark) &&
+        presence.since_ms <= dark.from_ms + SK_GUESS_WAIT_MS)
+        presence.since_ms = sk_min(presence.since_ms, dark.from_ms);
     sk_presence_put_row(keyspace, id, presence, silence_ms);
 }
 

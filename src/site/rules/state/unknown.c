@@ -471,8 +471,9 @@ static uint64_t arrival_of_newest(const sk_hearing *hearing, const sk_rule_input
 {
     uint64_t heard_ms = input->memory->heard_ms, newest = input->series->newest.time;
     sk_presence presence = route->presence.state >= SK_PRESENCE_OFFLINE ? route->presence : route->of_broken;
-    bool precedes_absence = presence.state >= SK_PRESENCE_OFFLINE && newest > heard_ms + NEAR_MS &&
-                            sk_is_wrong_date(hearing->registry, newest);
+    if (presence.state < SK_PRESENCE_OFFLINE || !sk_is_wrong_date(hearing->registry, newest)) return heard_ms;
+    sk_outage latest = sk_outage_latest(hearing->registry);
+    bool precedes_absence = newest > heard_ms + NEAR_MS || newest <= latest.now_ms + NEAR_MS;
     return precedes_absence ? sk_min(heard_ms, presence.since_ms - 1) : heard_ms;
 }
 
