@@ -174,6 +174,39 @@ static void close_stranded_readings_release_no_cut_out(void **state)
     assert_true(has("sent", "ON"));
 }
 
+// The sensor reports only changes, and the last stranded reading then becomes the newest.
+static void the_last_stranded_reading_releases_no_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    MUST("TS.ALTER %s HOLD change", key);
+    strand(4, 0);
+    report(1, 8);
+    assert_true(has("sent", "OFF"));
+    forget_events();
+    restart_after(0);
+    restart_after(8);
+    wait_ms(3 * MINUTE);
+    assert_false(has("sent", "ON"));
+    MUST("TS.ADD %s * 0", key);
+    wait_ms(2 * MINUTE);
+    assert_true(has("sent", "ON"));
+}
+
+static void a_guess_that_was_behind_holds_no_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    MUST("TS.ALTER %s HOLD change", key);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report(1, 1);
+    cut_power(10 * MINUTE, 0, SK_CLOCK_FROM_CARD);
+    report(1, 1);
+    forget_events();
+    MUST("TS.ADD %s * 0", key);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(MINUTE);
+    assert_true(has("sent", "ON"));
+}
+
 static long long minute_after(const char *text, const char *words)
 {
     char written[32];
@@ -314,6 +347,8 @@ int main(void)
         TEST(the_alarms_period_deletes_them_all, "s"),
         TEST(the_alarms_period_deletes_them_all, "barn:s"),
         IN_EACH_SPACE(close_stranded_readings_release_no_cut_out),
+        IN_EACH_SPACE(the_last_stranded_reading_releases_no_cut_out),
+        TEST(a_guess_that_was_behind_holds_no_cut_out, "edge:s"),
         IN_EACH_SPACE(a_pulse_alarms_among_stranded_readings),
         IN_EACH_SPACE(a_sensor_that_dies_after_the_step_stays_absent),
         IN_EACH_SPACE(a_sensor_that_returns_at_a_restart_trips_its_cut_out),

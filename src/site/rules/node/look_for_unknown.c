@@ -148,6 +148,7 @@ static sk_series_memory recall(const sk_look *look, const sk_watched_input *inpu
             earliest_ms = sk_minus(now_ms, sk_minus(look->clock_ms, look->inputs->polled_ms));
         memory.heard_ms = time >= earliest_ms && time <= now_ms ? time : now_ms;
         memory.lag_ms = sk_minus(earliest_ms, time);
+        memory.saw_newest = true;
     }
     memory.astray_ms = carried_over(look, input, input->memory.astray_ms);
     memory.future = input->memory.future;

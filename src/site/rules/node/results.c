@@ -465,10 +465,18 @@ static bool awaits_present(const sk_result_diff *self, held_result *result, sk_r
     return result->backlog_ms && self->look->wall_ms - result->backlog_ms < BACKLOG_WAIT_MS;
 }
 
+static uint64_t begin_of(const sk_result_diff *self, const held_result *result)
+{
+    if (result->began_ms) return result->began_ms;
+    return sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
+}
+
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
 static bool may_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
     if ((doubts.flags & SK_DOUBT_CLOCK) && !result->is_late) return false;
+    // A reading from before the result began is not what ends it, so a quiet second sensor holds nothing.
+    if (doubts.stranded_ms && !result->is_late && doubts.stranded_ms > begin_of(self, result)) return false;
     if (is_hidden(self, result, doubts) || has_clash(self, sk_buffer_slice(&result->set))) return false;
     bool awaits_reading = self->results->backlog->moments && self->values->known.size;
     return !result->is_late || time_of(self) || self->moment.is_early || (doubts.flags & SK_DOUBT_RETIRED) ||
@@ -478,10 +486,7 @@ static bool may_end(const sk_result_diff *self, const held_result *result, sk_re
 // One input's backlog may lead through times before another input has begun the result.
 static bool precedes(const sk_result_diff *self, const held_result *result)
 {
-    if (!self->is_past) return false;
-    if (result->began_ms) return self->moment.time < result->began_ms;
-    return self->moment.time <
-           sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
+    return self->is_past && self->moment.time < begin_of(self, result);
 }
 
 static void end_trials(sk_rule_results *results, uint64_t group)

@@ -137,6 +137,7 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     if (!sk_ordered_get(&self->doubts, key, &more, sizeof more)) return;
     all->flags |= more.flags;
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
+    all->stranded_ms = sk_rule_later(all->stranded_ms, more.stranded_ms);
     if (more.renewal > all->renewal || (more.renewal == all->renewal && more.renewed_ms > all->renewed_ms)) {
         all->renewal = more.renewal;
         all->renewed_ms = more.renewed_ms;
@@ -238,17 +239,21 @@ sk_result_doubts sk_rule_values_doubts(const sk_rule_values *self, sk_slice set)
 
 // No journal tells which readings of another space are new, and which are left from a wrong date that has come. An ordered
 // space knows only its last one. A mergeable space does not even know that, so a cut-out waits for one that is surely new.
-static bool may_be_stranded(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input,
-                            uint64_t time)
+static void doubt_stranded(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, uint64_t time)
 {
-    if (input->space == look->space->id || input->is_idle || !self->gaps.protects) return false;
+    if (input->space == look->space->id || input->is_idle || !self->gaps.protects) return;
     const sk_space *space = sk_spaces_find(look->space->all, input->space);
     const sk_keyspace *keyspace = space ? sk_keyspace_of(space->machine) : NULL;
-    if (time != SK_MOMENT_PRESENT) return sk_hearing_is_wrong_date(&look->hearing, keyspace, time);
-    const sk_series_future *future = &input->memory.future;
-    if (!future->present && input->memory.stranding.renewed_ms) return false; // a forecast from after the step
-    uint64_t last = input->verdict.reading.time;
-    return !keyspace && future->past && last != future->arrived && sk_hearing_is_wrong_date(&look->hearing, NULL, last);
+    sk_result_doubts doubts = {.flags = SK_DOUBT_CLOCK};
+    if (time == SK_MOMENT_PRESENT) {
+        const sk_series_future *future = &input->memory.future;
+        time = input->verdict.reading.time;
+        bool is_forecast = !future->present && input->memory.stranding.renewed_ms; // from after the step
+        bool is_new = time == future->arrived || (input->memory.saw_newest && !future->past);
+        if (keyspace || is_forecast || is_new) return;
+        if (!future->past) doubts = (sk_result_doubts){.stranded_ms = time}; // all have gone by
+    }
+    if (sk_hearing_is_wrong_date(&look->hearing, keyspace, time)) add_doubts(self, input, doubts);
 }
 
 static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule, const sk_watched_input *input,
@@ -263,7 +268,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     }
     if (input->lag_ms) sk_ordered_put(&self->lags, lag_key(input->key), &input->lag_ms, sizeof input->lag_ms);
     note_doubts(self, rule, input, is_missing, look);
-    if (may_be_stranded(self, look, input, time)) add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_CLOCK});
+    doubt_stranded(self, look, input, time);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
         (is_missing && (!self->is_lasting || input->verdict.is_bygone)))

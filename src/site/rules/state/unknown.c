@@ -98,10 +98,14 @@ bool sk_hearing_is_wrong_date(const sk_hearing *hearing, const sk_keyspace *keys
 {
     if (keyspace) return sk_is_wrong_date(keyspace, time);
     const sk_keyspace *site = site_of(hearing);
-    sk_time_period kept;
-    return sk_is_wrong_date(site, time) ||
-           (sk_time_period_after(sk_time_record(site), SK_PERIOD_UNMOVED, sk_minus(time, NEAR_MS), &kept) &&
-            kept.from_ms <= time + NEAR_MS);
+    const sk_tree *record = sk_time_record(site);
+    sk_time_period kept, dark;
+    if (sk_is_wrong_date(site, time)) return true;
+    if (!sk_time_period_after(record, SK_PERIOD_UNMOVED, sk_minus(time, NEAR_MS), &kept) ||
+        kept.from_ms > time + NEAR_MS)
+        return false;
+    // A guess that was behind begins within its power cut, and has left nothing in the future.
+    return !sk_time_period_after(record, SK_PERIOD_DARK, kept.from_ms, &dark) || dark.from_ms > kept.from_ms;
 }
 
 // Each return gives a device `connect_ms` to find the site again. If cuts keep coming before that time is over, it would

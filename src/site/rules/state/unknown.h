@@ -104,6 +104,7 @@ typedef struct sk_series_memory {
     uint64_t pace_ms;   // its observed hold without any floor; 0: not yet calculated
     uint64_t waited_ms; // for how long its route has been whole since the first return after that sample
     bool is_awaited;    // that time was running at the look
+    bool saw_newest;    // it has arrived between two looks of this leader
     sk_series_future future;
     sk_series_stranding stranding;
 } sk_series_memory;
