@@ -207,6 +207,23 @@ static void a_guess_that_was_behind_holds_no_cut_out(void **state)
     assert_true(has("sent", "ON"));
 }
 
+static void a_quiet_sensor_from_a_long_guess_holds_no_cut_out(void **state)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report(1, 1);
+    cut_power(10 * MINUTE, 0, SK_CLOCK_FROM_CARD);
+    report(1, 1);
+    MUST("TS.ADD edge:quiet * 0 HOLD change LABELS __name__ leak room hall");
+    report(1, 12);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report(1, 1);
+    restart_after(0);
+    forget_events();
+    report(0, 3);
+    assert_true(has("sent", "ON"));
+}
+
 static long long minute_after(const char *text, const char *words)
 {
     char written[32];
@@ -349,6 +366,7 @@ int main(void)
         IN_EACH_SPACE(close_stranded_readings_release_no_cut_out),
         IN_EACH_SPACE(the_last_stranded_reading_releases_no_cut_out),
         TEST(a_guess_that_was_behind_holds_no_cut_out, "edge:s"),
+        TEST(a_quiet_sensor_from_a_long_guess_holds_no_cut_out, "edge:s"),
         IN_EACH_SPACE(a_pulse_alarms_among_stranded_readings),
         IN_EACH_SPACE(a_sensor_that_dies_after_the_step_stays_absent),
         IN_EACH_SPACE(a_sensor_that_returns_at_a_restart_trips_its_cut_out),

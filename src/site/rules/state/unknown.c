@@ -93,19 +93,26 @@ static const sk_keyspace *site_of(const sk_hearing *hearing)
     return hearing->registry ? hearing->registry : hearing->own;
 }
 
+static bool is_in_ended_period(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time)
+{
+    sk_time_period period;
+    return sk_time_period_after(record, kind, time, &period) && period.from_ms <= time && period.to_ms != UINT64_MAX;
+}
+
 // A mergeable space has no record of its own, and keeps even the readings that the other spaces move.
 bool sk_hearing_is_wrong_date(const sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t time)
 {
     if (keyspace) return sk_is_wrong_date(keyspace, time);
     const sk_keyspace *site = site_of(hearing);
     const sk_tree *record = sk_time_record(site);
-    sk_time_period kept, dark;
+    sk_time_period kept;
     if (sk_is_wrong_date(site, time)) return true;
     if (!sk_time_period_after(record, SK_PERIOD_UNMOVED, sk_minus(time, NEAR_MS), &kept) ||
         kept.from_ms > time + NEAR_MS)
         return false;
-    // A guess that was behind begins within its power cut, and has left nothing in the future.
-    return !sk_time_period_after(record, SK_PERIOD_DARK, kept.from_ms, &dark) || dark.from_ms > kept.from_ms;
+    // A guess that was behind has left nothing in the future. It is on record, or else begins within its power cut.
+    return !is_in_ended_period(record, SK_PERIOD_GUESSED, time) &&
+           !is_in_ended_period(record, SK_PERIOD_DARK, kept.from_ms);
 }
 
 // Each return gives a device `connect_ms` to find the site again. If cuts keep coming before that time is over, it would
