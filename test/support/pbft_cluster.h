@@ -2,7 +2,7 @@
 // first `members` processes are the members, and each further one is a twin: a second process with a liar's key.
 //
 // For honest processes it checks all along, and notes the first failure in `wrong`:
-//   all apply the same batches; their requests run once, in order, and only if they were submitted
+//   all apply the same batches; their requests run once, in order, and only if they were submitted and not refused
 //   a read sees all that any of them had applied; the time is not ahead by more than the skew
 //   no TIMEOUT hides a COMMIT of its sender; only true snapshots are vouched for
 #ifndef SK_TEST_SUPPORT_PBFT_CLUSTER_H
@@ -15,7 +15,7 @@
 #include "sim/base/liar.h"
 #include "sim/base/stub_signer.h"
 
-enum { PROCESSES_MAX = 10, VIEWS_WATCHED = 64, WALL_START_MS = 1000 * 1000, READ_SHIFT = 32 };
+enum { PROCESSES_MAX = 10, VIEWS_WATCHED = 64, WALL_START_MS = 1000 * 1000, READ_SHIFT = 32, SUBMIT_REQUEST = 2 };
 
 typedef struct packet {
     unsigned from, to; // processes; in `held`, `to` is a member
@@ -181,6 +181,10 @@ static inline void carry_out(cluster *c, unsigned i)
         } else if (effect->kind == SK_EFFECT_QUERY) {
             demand(c, p->liar || p->machine.position >= effect->query.request >> READ_SHIFT, "a read is stale");
             p->reads--;
+        } else if (effect->kind == SK_EFFECT_REFUSE) {
+            // The node would submit it again. If the refused one ran too, its number would run twice.
+            demand(c, effect->refuse.why == SK_EBUSY && effect->refuse.request == SUBMIT_REQUEST, "a wrong refusal");
+            p->submitted--;
         } else if (effect->kind == SK_EFFECT_SNAPSHOT_OFFERED) {
             transmit(c, i, effect->snapshot_offered.to - 1, (sk_slice){0});
         }
@@ -338,12 +342,15 @@ static inline void cluster_close(cluster *c)
 
 // ---- Running ----
 
-static inline void submit(cluster *c, unsigned i)
+// False: the replica has refused it.
+static inline bool submit(cluster *c, unsigned i)
 {
     process *p = &c->processes[i];
     uint8_t request[12];
-    sk_put_u32(sk_put_u32(sk_put_u32(request, i), ++p->submitted), p->first_of_life);
-    step(c, i, (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = 1, .command = {request, sizeof request}}});
+    uint32_t number = ++p->submitted;
+    sk_put_u32(sk_put_u32(sk_put_u32(request, i), number), p->first_of_life);
+    step(c, i, (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {SUBMIT_REQUEST, .command = {request, sizeof request}}});
+    return p->submitted == number;
 }
 
 static inline void begin_read(cluster *c, unsigned i)
@@ -447,13 +454,19 @@ static inline bool is_done(cluster *c)
 // Liveness: once the network is calm, every honest member gets a write through, whatever the liars go on to do.
 static inline void heal(cluster *c)
 {
+    unsigned refused = 0;
     connect_all(c);
     for (unsigned i = 0; i < c->members; i++) {
         for (unsigned member = 0; member < c->members; member++) set_link(c, i, member, true);
-        if (!c->processes[i].liar && !c->processes[i].off) submit(c, i);
+        if (!c->processes[i].liar && !c->processes[i].off && !submit(c, i)) refused |= 1u << i;
     }
-    for (sk_ns end = c->now + 300 * SK_S; !is_done(c) && c->now < end && !c->wrong;) run_for(c, 50 * SK_MS);
-    demand(c, is_done(c), "stuck after healing");
+    for (sk_ns end = c->now + 300 * SK_S; (refused || !is_done(c)) && c->now < end && !c->wrong;) {
+        run_for(c, 50 * SK_MS);
+        for (unsigned i = 0; i < c->members; i++) {
+            if ((refused >> i & 1) && submit(c, i)) refused ^= 1u << i;
+        }
+    }
+    demand(c, !refused && is_done(c), "stuck after healing");
 }
 
 #endif

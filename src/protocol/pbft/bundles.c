@@ -11,7 +11,7 @@
 // A read is answered once a bundle that was made after it is committed (B14).
 #include "protocol/pbft/replica.h"
 
-enum { BYTES_KEPT = 64 * 1024, WAITING_SIZE_MAX = 8 * SK_BUNDLE_SIZE_MAX };
+enum { BYTES_KEPT = 64 * 1024 };
 
 // Signatures cost the same for any size of bundle. So after a large one, the next waits for its clients: half as
 // long as that one took, so that a slow machine gets bundles as large as a fast one.
@@ -27,11 +27,25 @@ static bool refuses(sk_pbft_replica *r, uint64_t request, bool full)
     return true;
 }
 
+static size_t bundle_size_max(const sk_pbft_replica *r)
+{
+    return r->limits.message_bytes_max < SK_BUNDLE_SIZE_MAX ? r->limits.message_bytes_max : SK_BUNDLE_SIZE_MAX;
+}
+
+// Only the next bundle waits here. Further requests stay with the node, which drops them when they time out. Otherwise
+// an overloaded space would order nothing but requests that their clients have given up.
+static bool is_outbox_full(const sk_pbft_replica *r)
+{
+    const sk_pbft_outbox *outbox = &r->outbox;
+    return outbox->count >= r->limits.pending_max || outbox->count >= SK_BUNDLE_COUNT_MAX ||
+           outbox->requests.size > bundle_size_max(r);
+}
+
 void sk_pbft_on_submit(sk_pbft_replica *r, uint64_t request, sk_slice command)
 {
     sk_pbft_outbox *outbox = &r->outbox;
     SK_ASSERT(command.size + SK_VARINT_SIZE_MAX <= SK_BUNDLE_SIZE_MAX);
-    if (refuses(r, request, outbox->count >= r->limits.pending_max || outbox->requests.size > WAITING_SIZE_MAX)) return;
+    if (refuses(r, request, is_outbox_full(r))) return;
     sk_write_sized(&outbox->requests, command);
     outbox->count++;
 }
@@ -148,7 +162,7 @@ static sk_ns seal_at(const sk_pbft_replica *r)
     const sk_pbft_outbox *outbox = &r->outbox;
     bool wanted = outbox->count || outbox->reads.count || outbox->checkpoint || r->recovering;
     if (!wanted || r->members[r->self].slot.bytes.size) return SK_NEVER;
-    return outbox->count < outbox->expected && outbox->count < SK_BUNDLE_COUNT_MAX ? outbox->linger_until : 0;
+    return outbox->count < outbox->expected && !is_outbox_full(r) ? outbox->linger_until : 0;
 }
 
 static void seal(sk_pbft_replica *r)
@@ -156,10 +170,11 @@ static void seal(sk_pbft_replica *r)
     sk_pbft_outbox *outbox = &r->outbox;
     sk_reader reader = sk_reader_make(sk_buffer_slice(&outbox->requests));
     size_t size = 0;
-    for (outbox->sealed = 0; outbox->count && outbox->sealed < SK_BUNDLE_COUNT_MAX; outbox->sealed++, outbox->count--) {
+    SK_ASSERT(outbox->count <= SK_BUNDLE_COUNT_MAX);
+    for (outbox->sealed = 0; outbox->count; outbox->sealed++, outbox->count--) {
         sk_read_sized(&reader);
         size_t end = outbox->requests.size - sk_reader_left(&reader);
-        if (outbox->sealed && (end > SK_BUNDLE_SIZE_MAX || end > r->limits.message_bytes_max)) break;
+        if (outbox->sealed && end > bundle_size_max(r)) break;
         size = end;
     }
     make_own(r, sk_buffer_part(&outbox->requests, 0, size));
