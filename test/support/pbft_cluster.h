@@ -161,6 +161,11 @@ static inline void on_apply(cluster *c, process *p, const sk_effect *effect)
     *hash = p->machine.hash;
 }
 
+static inline bool has_full_bundle(const sk_pbft_replica *r)
+{
+    return r->outbox.count == SK_BUNDLE_COUNT_MAX || r->outbox.requests.size > r->limits.message_bytes_max;
+}
+
 static inline void carry_out(cluster *c, unsigned i)
 {
     process *p = &c->processes[i];
@@ -184,6 +189,7 @@ static inline void carry_out(cluster *c, unsigned i)
         } else if (effect->kind == SK_EFFECT_REFUSE) {
             // The node would submit it again. If the refused one ran too, its number would run twice.
             demand(c, effect->refuse.why == SK_EBUSY && effect->refuse.request == SUBMIT_REQUEST, "a wrong refusal");
+            demand(c, p->liar || has_full_bundle(replica_at(c, i)), "a request was refused though there was room");
             p->submitted--;
         } else if (effect->kind == SK_EFFECT_SNAPSHOT_OFFERED) {
             transmit(c, i, effect->snapshot_offered.to - 1, (sk_slice){0});

@@ -33,7 +33,7 @@ static size_t bundle_size_max(const sk_pbft_replica *r)
 }
 
 // Only the next bundle waits here. Further requests stay with the node, which drops them when they time out. Otherwise
-// an overloaded space would order nothing but requests that their clients have given up.
+// an overloaded space would build up a backlog of requests that their clients have given up.
 static bool is_outbox_full(const sk_pbft_replica *r)
 {
     const sk_pbft_outbox *outbox = &r->outbox;
