@@ -350,7 +350,7 @@ static void trip_and_step_back(const char *condition)
     set_clock(SK_CLOCK_FROM_SERVER);
     wait_ms(10 * MINUTE);
     assert_false(has_sent("ON"));
-    assert_non_null(strstr(say("ALARM LIST"), "has a clock that is ahead"));
+    assert_non_null(strstr(say("ALARM LIST"), "while the site's date was ahead"));
 }
 
 static void a_step_back_releases_no_cut_out_on_a_query(void **state)

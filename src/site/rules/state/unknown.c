@@ -522,6 +522,7 @@ static uint64_t find_end(const sk_hearing *hearing, const sk_rule_input *input, 
     if (!input->is_uncovered && !facts->is_ahead && !lags) memory->astray_ms = 0;
     else if (!memory->astray_ms) memory->astray_ms = hearing->now_ms;
     if (!memory->astray_ms) return end_ms;
+    verdict->is_stranded = memory->stranding.is_stranded;
     verdict->reason = input->is_uncovered ? SK_IS_UNCOVERED : facts->is_ahead ? SK_IS_AHEAD : SK_IS_LAGGING;
     return verdict->since_ms = sk_min(memory->astray_ms, hearing->now_ms);
 }
@@ -614,7 +615,10 @@ void sk_input_verdict_explain(const sk_input_verdict *verdict, const sk_reading_
         [SK_IS_LAGGING] = " has a clock that is behind, so the query does not see its readings",
         [SK_IS_UNCOVERED] = " has not reported since its last reading was deleted"};
     enum sk_presence_state state = route->presence.state;
-    sk_buffer_append_text(out, reasons[verdict->reason]);
+    if (verdict->reason == SK_IS_AHEAD && verdict->is_stranded)
+        sk_buffer_append_text(out,
+                              " last reported while the site's date was ahead, so the query does not see that reading");
+    else sk_buffer_append_text(out, reasons[verdict->reason]);
     if (verdict->reason == SK_IS_SILENT && (state == SK_PRESENCE_LOST || state == SK_PRESENCE_OFFLINE))
         sk_buffer_printf(out, ", and its device is %s", sk_presence_name(state));
 }

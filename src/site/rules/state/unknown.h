@@ -131,6 +131,7 @@ typedef struct sk_input_verdict {
     // Why it is, or will be, unknown.
     enum { SK_IS_SILENT, SK_IS_INVALID, SK_IS_AHEAD, SK_IS_LAGGING, SK_IS_UNCOVERED } reason;
     bool holds_on;     // its value has no hold that ends
+    bool is_stranded;  // it is ahead because the site's date was
     bool spans_breaks; // its wait has ended, though its route has not been whole for a hold
     bool
         is_bygone; // its last reading is uncovered, or from before its device was enabled, so it stands in for no other
