@@ -192,6 +192,43 @@ static void the_last_stranded_reading_releases_no_cut_out(void **state)
     assert_true(has("sent", "ON"));
 }
 
+// Only the mergeable space keeps the readings, and the last of them says that all is well.
+static void trip_behind_one_leap(void)
+{
+    watch("max(leak) > 0", CUT_OUT);
+    MUST("TS.ALTER %s HOLD change", key);
+    strand_in_one_leap(4, 0);
+    report(1, 2);
+    assert_true(has("sent", "OFF"));
+    forget_events();
+}
+
+static void expect_on_only_by_next_reading(void)
+{
+    wait_ms(3 * MINUTE);
+    assert_false(has("sent", "ON"));
+    MUST("TS.ADD %s * 0", key);
+    wait_ms(2 * MINUTE);
+    assert_true(has("sent", "ON"));
+}
+
+static void a_power_cut_as_the_date_comes_releases_no_cut_out(void **state)
+{
+    trip_behind_one_leap();
+    cut_power(15 * MINUTE, -15 * MINUTE, SK_CLOCK_FROM_SERVER);
+    expect_on_only_by_next_reading();
+}
+
+static void a_long_guess_as_the_date_comes_releases_no_cut_out(void **state)
+{
+    trip_behind_one_leap();
+    cut_power(10 * MINUTE, 0, SK_CLOCK_FROM_CARD);
+    wait_ms(15 * MINUTE);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    restart_after(1);
+    expect_on_only_by_next_reading();
+}
+
 static void a_guess_that_was_behind_holds_no_cut_out(void **state)
 {
     watch("max(leak) > 0", CUT_OUT);
@@ -365,6 +402,8 @@ int main(void)
         TEST(the_alarms_period_deletes_them_all, "barn:s"),
         IN_EACH_SPACE(close_stranded_readings_release_no_cut_out),
         IN_EACH_SPACE(the_last_stranded_reading_releases_no_cut_out),
+        TEST(a_power_cut_as_the_date_comes_releases_no_cut_out, "edge:s"),
+        TEST(a_long_guess_as_the_date_comes_releases_no_cut_out, "edge:s"),
         TEST(a_guess_that_was_behind_holds_no_cut_out, "edge:s"),
         TEST(a_quiet_sensor_from_a_long_guess_holds_no_cut_out, "edge:s"),
         IN_EACH_SPACE(a_pulse_alarms_among_stranded_readings),

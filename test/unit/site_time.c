@@ -36,16 +36,17 @@ static void a_confirmation_corrects_the_record(void **state)
 {
     static const struct {
         int length_ms, step_ms;
-        const char *dark, *guessed;
-    } cases[] = {{MINUTE, HOUR, "[0 3660)", ""},
-                 {HOUR, HOUR, "[0 60)[3660 7260)", "[60 3660)"},
-                 {HOUR, 300, "[0 60)", ""},
-                 {MINUTE, -20000, "[0 40)", ""},
-                 {MINUTE, -HOUR, "", "[-3480 120)"}};
+        const char *dark, *guessed, *unmoved_ahead;
+    } cases[] = {{MINUTE, HOUR, "[0 3660)", "", ""},
+                 {HOUR, HOUR, "[0 60)[3660 7260)", "[60 3660)", ""},
+                 {HOUR, 300, "[0 60)", "", ""},
+                 {MINUTE, -20000, "[0 40)", "", "[60 120)"},
+                 {MINUTE, -HOUR, "", "[-3480 120)", ""}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         sk_keyspace *keyspace = guess_for((uint64_t)cases[i].length_ms, cases[i].step_ms);
         expect_periods(keyspace, SK_PERIOD_DARK, cases[i].dark);
         expect_periods(keyspace, SK_PERIOD_GUESSED, cases[i].guessed);
+        expect_periods(keyspace, SK_PERIOD_UNMOVED_AHEAD, cases[i].unmoved_ahead);
         keyspace->machine.ops->close(&keyspace->machine);
     }
 }

@@ -408,7 +408,7 @@ static void on_lone_guess(sk_space *space, sk_reader *reader)
     sk_time_period period = {.from_ms = sk_read_varint(reader)};
     period.to_ms = sk_read_varint(reader);
     if (!sk_reader_done(reader)) return;
-    if (space->id == SK_SPACE_DEFAULT) sk_time_note_lone_guess(keyspace, period);
+    if (space->id == SK_SPACE_DEFAULT) sk_time_note_lone_guess(keyspace, sk_stored_until_ms(space), period);
     else sk_time_note_guessed(keyspace, sk_stored_until_ms(space), period);
 }
 

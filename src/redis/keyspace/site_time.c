@@ -63,6 +63,23 @@ bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind,
     return find_period(record, kind, time_ms, true, out);
 }
 
+static bool is_near_period(const sk_keyspace *keyspace, enum sk_time_period_kind kind, uint64_t time_ms)
+{
+    sk_time_period period;
+    return sk_time_period_after(sk_time_record(keyspace), kind, sk_minus(time_ms, UNDER_WAY_MS), &period) &&
+           period.from_ms <= time_ms + UNDER_WAY_MS;
+}
+
+bool sk_is_wrong_date(const sk_keyspace *keyspace, uint64_t time_ms)
+{
+    return is_near_period(keyspace, SK_PERIOD_AHEAD, time_ms);
+}
+
+bool sk_is_wrong_mergeable_date(const sk_keyspace *site, uint64_t time_ms)
+{
+    return sk_is_wrong_date(site, time_ms) || is_near_period(site, SK_PERIOD_UNMOVED_AHEAD, time_ms);
+}
+
 static void remove_period(sk_keyspace *keyspace, enum sk_time_period_kind kind, sk_time_period period)
 {
     uint8_t room[NAME_SIZE];
@@ -110,10 +127,17 @@ void sk_time_note_guessed(sk_keyspace *keyspace, uint64_t now_ms, sk_time_period
     if (period.to_ms > now_ms) add_period(keyspace, SK_PERIOD_AHEAD, period);
 }
 
-void sk_time_note_lone_guess(sk_keyspace *keyspace, sk_time_period period)
+// The period of a guess that was right may end a moment after the present.
+static void note_unmoved(sk_keyspace *keyspace, uint64_t now_ms, sk_time_period period)
+{
+    add_period(keyspace, SK_PERIOD_UNMOVED, period);
+    if (period.to_ms > now_ms + SK_STEP_MIN_MS) add_period(keyspace, SK_PERIOD_UNMOVED_AHEAD, period);
+}
+
+void sk_time_note_lone_guess(sk_keyspace *keyspace, uint64_t now_ms, sk_time_period period)
 {
     sk_outage latest = sk_outage_latest(keyspace);
-    add_period(keyspace, SK_PERIOD_UNMOVED, period);
+    note_unmoved(keyspace, now_ms, period);
     // The messages that it passes on lie before the site's return, and are as much a guess as later readings.
     if (latest.kind == SK_OUTAGE_GUESSED)
         add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){latest.dark.from_ms, UINT64_MAX});
@@ -343,7 +367,7 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     if (!may_be_slip(outage)) end_periods_at(keyspace, SK_PERIOD_LEAPT, back_ms);
     guess.to_ms++; // a reading may have come in the same millisecond
     if (outage->moves_readings) {
-        add_period(keyspace, SK_PERIOD_UNMOVED, guess);
+        note_unmoved(keyspace, outage->now_ms, guess);
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){outage->dark.from_ms, back_ms});
     } else {
         sk_time_note_guessed(keyspace, outage->now_ms, guess);
@@ -364,7 +388,7 @@ static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
     end_periods_at(keyspace, SK_PERIOD_DARK, outage->moves_readings ? back_ms : outage->now_ms);
     end_periods_at(keyspace, SK_PERIOD_LEAPT, step.undoes_leaps ? back_ms : outage->now_ms);
     if (ahead.from_ms < ahead.to_ms) ahead.to_ms++; // a reading may have come in the same millisecond
-    if (outage->moves_readings) add_period(keyspace, SK_PERIOD_UNMOVED, ahead);
+    if (outage->moves_readings) note_unmoved(keyspace, outage->now_ms, ahead);
     else sk_time_note_guessed(keyspace, outage->now_ms, ahead);
 }
 

@@ -41,7 +41,8 @@ enum sk_time_period_kind {
     SK_PERIOD_GUESSED = 'g',
     SK_PERIOD_AHEAD = 'a', // guessed, and left in the future by a step back
     SK_PERIOD_LEAPT = 'l',
-    SK_PERIOD_UNMOVED = 'm', // guessed in mergeable spaces, which cannot move their readings as the others have
+    SK_PERIOD_UNMOVED = 'm',       // guessed in mergeable spaces, which cannot move their readings as the others have
+    SK_PERIOD_UNMOVED_AHEAD = 'n', // likewise, and left in the future
 };
 
 // A reader that outlasts writes takes a snapshot of it. An empty tree is an empty record.
@@ -54,11 +55,15 @@ static inline const sk_tree *sk_time_record(const sk_keyspace *keyspace)
 bool sk_time_period_after(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out);
 // Finds the last period that has ended by `time_ms`.
 bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out);
+// Whether the space has been at that time, or a moment before it, and has stepped back without its readings.
+bool sk_is_wrong_date(const sk_keyspace *keyspace, uint64_t time_ms);
+// The same for a mergeable space. It has no record of its own, and keeps even the readings that the other spaces move.
+bool sk_is_wrong_mergeable_date(const sk_keyspace *site, uint64_t time_ms);
 
 // Readings with guessed times stay in that period, which may reach beyond the present.
 void sk_time_note_guessed(sk_keyspace *keyspace, uint64_t now_ms, sk_time_period period);
 // A node has stamped writes by a guess of its own (node/members/wall.h).
-void sk_time_note_lone_guess(sk_keyspace *keyspace, sk_time_period period);
+void sk_time_note_lone_guess(sk_keyspace *keyspace, uint64_t now_ms, sk_time_period period);
 // A message of such a node has got this time in place of a true one, so its note must outlast a confirmation.
 void sk_time_note_unplaced(sk_keyspace *keyspace, uint64_t time_ms);
 

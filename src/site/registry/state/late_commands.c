@@ -2,13 +2,13 @@
 
 #include <stdio.h>
 #include "mqtt/topic.h"
+#include "redis/keyspace/site_time.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/last_stop.h"
 #include "site/registry/state/motors.h"
 #include "site/registry/state/switches.h"
 #include "site/registry/state/wanted.h"
-#include "site/series/state/wrong_date.h"
 
 // These decide outcomes.
 enum {

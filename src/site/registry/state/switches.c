@@ -5,6 +5,7 @@
 #include "base/json_read.h"
 #include "base/level.h"
 #include "base/words.h"
+#include "redis/keyspace/site_time.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entity_readings.h"

@@ -20,7 +20,6 @@
 #include "site/series/format/description.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/stamps.h"
-#include "site/series/state/wrong_date.h"
 #include "wire/codec.h"
 
 // All of these decide outcomes.

@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "promql/pace.h"
 #include "promql/request.h"
+#include "redis/keyspace/site_time.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/readings.h"
@@ -11,7 +12,6 @@
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
-#include "site/series/state/wrong_date.h"
 
 enum { DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
 enum { BRIEF_RUNS_MS = 30 * 60 * 1000 }; // six times what a device gets to connect
@@ -93,26 +93,9 @@ static const sk_keyspace *site_of(const sk_hearing *hearing)
     return hearing->registry ? hearing->registry : hearing->own;
 }
 
-static bool is_in_ended_period(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time)
-{
-    sk_time_period period;
-    return sk_time_period_after(record, kind, time, &period) && period.from_ms <= time && period.to_ms != UINT64_MAX;
-}
-
-// A mergeable space has no record of its own, and keeps even the readings that the other spaces move.
 bool sk_hearing_is_wrong_date(const sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t time)
 {
-    if (keyspace) return sk_is_wrong_date(keyspace, time);
-    const sk_keyspace *site = site_of(hearing);
-    const sk_tree *record = sk_time_record(site);
-    sk_time_period kept;
-    if (sk_is_wrong_date(site, time)) return true;
-    if (!sk_time_period_after(record, SK_PERIOD_UNMOVED, sk_minus(time, NEAR_MS), &kept) ||
-        kept.from_ms > time + NEAR_MS)
-        return false;
-    // A guess that was behind has left nothing in the future. It is on record, or else begins within its power cut.
-    return !is_in_ended_period(record, SK_PERIOD_GUESSED, time) &&
-           !is_in_ended_period(record, SK_PERIOD_DARK, kept.from_ms);
+    return keyspace ? sk_is_wrong_date(keyspace, time) : sk_is_wrong_mergeable_date(site_of(hearing), time);
 }
 
 // Each return gives a device `connect_ms` to find the site again. If cuts keep coming before that time is over, it would

@@ -20,7 +20,6 @@
 #include "site/rules/state/stale.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/step/subjects.h"
-#include "site/series/state/wrong_date.h"
 
 _Static_assert((int)SK_SEVERITY_CRITICAL == (int)SK_WISH_CRITICAL, "a wish has its rule's severity");
 

@@ -12,13 +12,6 @@ typedef struct arrivals {
     uint64_t first, last;
 } arrivals;
 
-bool sk_is_wrong_date(const sk_keyspace *keyspace, uint64_t time)
-{
-    sk_time_period ahead;
-    return sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_AHEAD, sk_minus(time, NEAR_MS), &ahead) &&
-           ahead.from_ms <= time + NEAR_MS;
-}
-
 static arrivals load_row(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_value row;

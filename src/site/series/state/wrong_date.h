@@ -8,9 +8,6 @@
 
 #include "site/series/state/events.h"
 
-// Whether the site has been at that time, or a moment before it, and has stepped back without its readings.
-bool sk_is_wrong_date(const sk_keyspace *keyspace, uint64_t time);
-
 void sk_wrong_date_hear(sk_keyspace *keyspace, const sk_series_event *event);
 // The reading that has arrived last. False: the newest sample has no wrong date, and `out` is that one.
 bool sk_wrong_date_last(const sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms,
