@@ -1,4 +1,4 @@
-// A step back of the date has left a switch's "off" ahead, and nothing records that its "on" came later.
+// A step back of the date has left a switch's "off" ahead, and the times do not show that its "on" came later.
 #include "test/support/cut_node.h"
 
 #define PLUG "switch{device=heater}"
@@ -47,6 +47,13 @@ static void rename_and_back(void)
     MUST("RENAME aside " PLUG);
 }
 
+// A copy has the samples, but not the order of their arrival.
+static void restore_from_copy(void)
+{
+    MUST("COPY " PLUG " aside");
+    MUST("RENAME aside " PLUG);
+}
+
 static bool is_confirmed(void)
 {
     return strstr(say("DEVICE ORDERS heater"), "confirmed");
@@ -67,11 +74,11 @@ static void expect_wait_for_answer(void)
     assert_true(is_confirmed());
 }
 
-static void it_confirms_nothing_after_a_rename(void **state)
+static void it_confirms_nothing_in_a_copy(void **state)
 {
     strand_off();
     plug_says("on");
-    rename_and_back();
+    restore_from_copy();
     trip();
     expect_wait_for_answer();
 }
@@ -80,7 +87,7 @@ static void it_confirms_nothing_once_its_time_has_passed(void **state)
 {
     strand_off();
     plug_says("on");
-    rename_and_back();
+    restore_from_copy();
     wait_ms(25 * MINUTE);
     trip();
     expect_wait_for_answer();
@@ -91,7 +98,7 @@ static void it_is_no_answer_to_an_order_under_way(void **state)
     strand_off();
     plug_says("on");
     trip();
-    rename_and_back();
+    restore_from_copy();
     expect_wait_for_answer();
 }
 
@@ -102,7 +109,7 @@ static void it_is_no_answer_to_a_failed_order(void **state)
     trip();
     wait_ms(130000);
     assert_non_null(strstr(say("DEVICE ORDERS heater"), "failed"));
-    rename_and_back();
+    restore_from_copy();
     MUST("TS.ADD " PLUG " %" PRId64 " 1", true_ms() - DAY); // so that the output is looked at
     expect_wait_for_answer();
 }
@@ -117,6 +124,38 @@ static void it_confirms_nothing_after_a_right_stamp_under_a_wrong_leader(void **
     step_back();
     trip();
     expect_wait_for_answer();
+}
+
+static void make_toggle(void)
+{
+    MUST("DEVICE ENTITY heater switch TYPE state TOPIC stat/heater COMMAND cmnd/heater SEND on FLIP SEND off FLIP");
+}
+
+static bool has_flipped(void)
+{
+    return strstr(say("XRANGE sent - +"), "FLIP");
+}
+
+static void a_toggle_is_stopped_after_a_rename(void **state)
+{
+    strand_off();
+    make_toggle();
+    plug_says("on");
+    rename_and_back();
+    trip();
+    assert_true(has_flipped());
+}
+
+static void a_toggle_is_not_started_after_a_rename(void **state)
+{
+    go_ahead();
+    make_toggle();
+    plug_says("on");
+    step_back();
+    plug_says("off");
+    rename_and_back();
+    trip();
+    assert_false(has_flipped());
 }
 
 static void a_later_report_confirms_without_an_answer(void **state)
@@ -203,11 +242,13 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
     const struct CMUnitTest tests[] = {
-        TEST(it_confirms_nothing_after_a_rename),
+        TEST(it_confirms_nothing_in_a_copy),
         TEST(it_confirms_nothing_once_its_time_has_passed),
         TEST(it_is_no_answer_to_an_order_under_way),
         TEST(it_is_no_answer_to_a_failed_order),
         TEST(it_confirms_nothing_after_a_right_stamp_under_a_wrong_leader),
+        TEST(a_toggle_is_stopped_after_a_rename),
+        TEST(a_toggle_is_not_started_after_a_rename),
         TEST(a_later_report_confirms_without_an_answer),
         TEST(it_restarts_nothing_that_a_hand_has_stopped),
         TEST(a_true_report_in_the_once_wrong_period_restarts_nothing),

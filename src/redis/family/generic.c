@@ -108,9 +108,11 @@ static void rename_key(sk_command_call *call, bool only_new)
     bool taken = only_new && sk_keyspace_find(call->keyspace, to, &other);
     if (!taken && !sk_slice_equal(from, to)) {
         if (!sk_site_releases(call, to, &value)) return;
+        const sk_collection_type *type = sk_type_of(value.tag);
         sk_keyspace_put(call->keyspace, to, value);
+        if (type->renaming) type->renaming(call->keyspace, from, to);
         sk_keyspace_remove(call->keyspace, from);
-        if (sk_type_of(value.tag)->renamed) sk_type_of(value.tag)->renamed(call->keyspace, from, to);
+        if (type->renamed) type->renamed(call->keyspace, from, to);
     }
     if (only_new) sk_reply_integer(&call->reply, !taken);
     else sk_reply_simple(&call->reply, "OK");

@@ -72,6 +72,7 @@ typedef struct sk_collection_type {
     void (*index_all)(sk_key_index *index, const sk_tree *keys, size_t count);
     void (*enter)(sk_keyspace *keyspace, sk_slice key, const sk_value *value); // before it is stored; indexes it too
     void (*leave)(sk_keyspace *keyspace, sk_slice key, const sk_value *value); // before it goes
+    void (*renaming)(sk_keyspace *keyspace, sk_slice from, sk_slice to);       // while both keys hold it
     void (*renamed)(sk_keyspace *keyspace, sk_slice from, sk_slice to);        // afterwards
     // The keys that a transaction locks with this one; borrowed. Returns their number.
     size_t (*linked)(const sk_keyspace *keyspace, sk_slice key, sk_slice out[SK_LINKED_KEYS_MAX]);

@@ -22,6 +22,7 @@
 #include "site/series/state/table.h"
 #include "site/series/state/write.h"
 #include "site/series/state/views.h"
+#include "site/series/state/wrong_date.h"
 
 enum { SAMPLES_PER_EXPIRED = 64 };
 
@@ -108,6 +109,7 @@ static const sk_collection_type type = {.number = SK_TYPE_SERIES,
                                         .index_all = sk_series_index_all,
                                         .enter = enter,
                                         .leave = leave,
+                                        .renaming = sk_wrong_date_copy,
                                         .renamed = sk_series_renamed,
                                         .linked = sk_series_downsampling_keys,
                                         .views = sk_series_view_suffixes,

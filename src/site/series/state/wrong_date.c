@@ -21,6 +21,13 @@ static arrivals load_row(const sk_keyspace *keyspace, sk_slice key)
     return (arrivals){sk_read_u64(&reader), row.meta};
 }
 
+static void store_row(sk_keyspace *keyspace, sk_slice key, arrivals row)
+{
+    uint8_t first[8];
+    (void)sk_put_u64(first, row.first);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_BEHIND, key, sk_slice_make(first, sizeof first), row.last);
+}
+
 static bool has_leapt_over(const sk_keyspace *keyspace, uint64_t time, uint64_t newest)
 {
     sk_time_period leap;
@@ -42,9 +49,7 @@ static void note_late(sk_keyspace *keyspace, const sk_series_event *late)
     arrivals known = load_row(keyspace, late->key);
     uint64_t before = known.last || is_early ? known.last : newest;
     if (time < before && before <= now_ms) return; // it was overtaken
-    uint8_t first[8];
-    (void)sk_put_u64(first, known.last ? known.first : late->from);
-    sk_series_row_put(keyspace, SK_SERIES_ROW_BEHIND, late->key, sk_slice_make(first, sizeof first), time);
+    store_row(keyspace, late->key, (arrivals){known.last ? known.first : late->from, time});
 }
 
 // What still comes with the wrong date was under way during the step, and is older than any present reading.
@@ -54,6 +59,12 @@ void sk_wrong_date_hear(sk_keyspace *keyspace, const sk_series_event *event)
     if (event->kind == SK_SERIES_LATE) note_late(keyspace, event);
     if (event->kind == SK_SERIES_ADDED && load_row(keyspace, event->key).last)
         sk_series_row_remove(keyspace, SK_SERIES_ROW_BEHIND, event->key);
+}
+
+void sk_wrong_date_copy(sk_keyspace *keyspace, sk_slice from, sk_slice to)
+{
+    arrivals known = load_row(keyspace, from);
+    if (known.last) store_row(keyspace, to, known);
 }
 
 bool sk_wrong_date_last(const sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms,

@@ -9,6 +9,7 @@
 #include "site/series/state/events.h"
 
 void sk_wrong_date_hear(sk_keyspace *keyspace, const sk_series_event *event);
+void sk_wrong_date_copy(sk_keyspace *keyspace, sk_slice from, sk_slice to); // the row, for a series that is renamed
 // The reading that has arrived last. False: the newest sample has no wrong date, and `out` is that one.
 bool sk_wrong_date_last(const sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms,
                         sk_sample *out);
