@@ -333,7 +333,7 @@ static uint64_t last_at_wrong_date(const sk_rule_view *view)
     // A space may follow the clocks back before it learns of the step. Without a lead, the rule has gone by those.
     bool is_back = !track->ahead && track->seen > view->wall_ms + SK_STALE_AGE_MS;
     if (track->seen <= view->wall_ms || !(is_back || sk_is_wrong_date(view->keyspace, track->seen))) return 0;
-    // A reading that came a moment ahead of its time is not seen until the next write.
+    // A reading that was under way during the step has not been seen.
     return track->written > track->seen && sk_is_wrong_date(view->keyspace, track->written) ? track->written
                                                                                             : track->seen;
 }
@@ -689,6 +689,9 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     bool is_stray = event->to > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
     if ((track->flags & SK_TRACK_SET_BACK) && event->to > track->seen && !is_stray && !is_correction)
         track->seen = event->to;
+    // A reading that is a moment ahead takes the rule to the present, where queue_open_window looks after a step back.
+    if (view->level >= SK_LEVEL_6 && view->rule->window_ms && !is_stray && event->to > sk_rule_series_now(view))
+        track->seen = sk_rule_later(track->seen, sk_rule_series_now(view));
 }
 
 // ---- Samples that move ----
