@@ -102,6 +102,61 @@ static void an_early_reading_alarms_in_a_space_that_learns_late(void **state)
     }
 }
 
+static void report_right_zeros(int count)
+{
+    for (int i = 0; i < count; i++) {
+        stamp("s", true_ms(), 0);
+        wait_ms(10000);
+    }
+}
+
+static void peak_before_right_stamps(const char *action, bool moves_readings, int64_t wrong_for_ms)
+{
+    watch_windows("max ABOVE 0", action);
+    if (moves_readings) set_wrong_clock(SK_CLOCK_FROM_BATTERY, HOUR);
+    else go_ahead_for_good();
+    wait_ms(wrong_for_ms);
+    report_zeros(12);
+    MUST("XTRIM events MAXLEN 0");
+    begin_window();
+    stamp("s", true_ms() + site.error_ms, 1);
+    report_right_zeros(12);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    report_right_zeros(18);
+    assert_string_equal(say("XLEN events"), ":2\r\n");
+}
+
+static void an_open_window_trips_after_right_stamps_under_a_wrong_leader(void **state)
+{
+    peak_before_right_stamps(CUT_OUT, false, 3 * HOUR);
+    assert_true(has_sent("OFF") && has_sent("ON"));
+}
+
+static void an_open_window_starts_nothing_after_right_stamps(void **state)
+{
+    peak_before_right_stamps(STARTER, false, 0);
+    assert_false(has_sent("ON"));
+}
+
+static void an_open_window_that_moves_alarms_once_after_right_stamps(void **state)
+{
+    peak_before_right_stamps(CUT_OUT, true, 0);
+}
+
+// The date is right, though the backlog keeps pace like a clock that was set back.
+static void a_backlog_cuts_no_window_short(void **state)
+{
+    watch_windows("avg ABOVE 0.9", CUT_OUT);
+    begin_window();
+    stamp("s", true_ms() + 300, 1);
+    for (int i = 0; i < 10; i++) {
+        stamp("s", true_ms() - 10 * MINUTE, 0);
+        wait_ms(1000);
+    }
+    report_zeros(12);
+    assert_string_equal(say("XLEN events"), ":0\r\n");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -109,6 +164,10 @@ int main(void)
         TEST(the_only_reading_of_a_wrong_date_trips_though_it_came_early),
         TEST(a_reading_under_way_trips_its_window),
         TEST(an_early_reading_alarms_in_a_space_that_learns_late),
+        TEST(an_open_window_trips_after_right_stamps_under_a_wrong_leader),
+        TEST(an_open_window_starts_nothing_after_right_stamps),
+        TEST(an_open_window_that_moves_alarms_once_after_right_stamps),
+        TEST(a_backlog_cuts_no_window_short),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,6 +20,7 @@
 #include "site/series/format/description.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/stamps.h"
+#include "site/series/state/wrong_date.h"
 #include "wire/codec.h"
 
 // All of these decide outcomes.
@@ -327,12 +328,14 @@ static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, con
 }
 
 // The time of the series' last reading before the site has stepped back. 0: the site has not.
-static uint64_t last_at_wrong_date(const sk_rule_view *view)
+static uint64_t last_at_wrong_date(const sk_rule_view *view, sk_slice key)
 {
     const sk_rule_track *track = view->track;
-    // A space may follow the clocks back before it learns of the step. Without a lead, the rule has gone by those.
-    bool is_back = !track->ahead && track->seen > view->wall_ms + SK_STALE_AGE_MS;
-    if (track->seen <= view->wall_ms || !(is_back || sk_is_wrong_date(view->keyspace, track->seen))) return 0;
+    // The space, or only the node that stamps, may follow the clocks back before the step is recorded. Without a lead,
+    // the rule has gone by those.
+    bool is_back =
+        !track->ahead && (track->seen > view->wall_ms + SK_STALE_AGE_MS || sk_wrong_date_first(view->keyspace, key));
+    if (!is_back && (track->seen <= view->wall_ms || !sk_is_wrong_date(view->keyspace, track->seen))) return 0;
     // A reading that was under way during the step has not been seen.
     return track->written > track->seen && sk_is_wrong_date(view->keyspace, track->written) ? track->written
                                                                                             : track->seen;
@@ -345,7 +348,7 @@ static void queue_open_window(sk_rule_editor *editor, const sk_rule_view *view, 
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
     if (view->level < SK_LEVEL_6 || !rule->window_ms || !rule->threshold || (track->flags & SK_TRACK_FIRING)) return;
-    uint64_t stranded = last_at_wrong_date(view);
+    uint64_t stranded = last_at_wrong_date(view, key);
     if (!stranded) return;
     // A total or a difference may be small only because its window was cut short.
     if (sk_rule_measure(rule) != SK_MEASURE_LEVEL && sk_rule_crosses(view, false, 0)) return;
