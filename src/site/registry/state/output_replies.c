@@ -54,9 +54,10 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         sk_buffer_printf(out, "it was ordered %s, but the blind rule %s wants it %s: order the state that you want",
                          output.missed, wanted.rule, wanted.word);
     } else if (*output.missed && !output.differs_since_ms) {
-        sk_buffer_printf(
-            out, "the order %s has given way to a repair, a timed start or a safe word: order the state that you want",
-            output.missed);
+        sk_buffer_printf(out,
+                         "it was ordered %s, but a repair, a timed start or a safe word has overruled that: "
+                         "order the state that you want",
+                         output.missed);
     } else if (output.lacks_member) {
         sk_buffer_printf(out, "%s%s wants it %s, but a member of the group reports otherwise: order that state again",
                          *output.person ? "a person" : "the rule ", *output.person ? "" : wanted.rule, wanted.word);

@@ -133,8 +133,7 @@ typedef struct sk_input_verdict {
     bool holds_on;     // its value has no hold that ends
     bool is_stranded;  // it is ahead because the site's date was
     bool spans_breaks; // its wait has ended, though its route has not been whole for a hold
-    bool
-        is_bygone; // its last reading is uncovered, or from before its device was enabled, so it stands in for no other
+    bool is_bygone;    // its last reading stands in for no other: it is uncovered, or older than its device's enabling
     uint64_t since_ms; // of its last valid reading; never 0
     uint64_t next_ms;  // time alone does not change the verdict before then
 
