@@ -10,12 +10,8 @@
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level)
 {
-    return (sk_rule_gaps){condition,
-                          sk_rule_keeps_truth(rule, level),
-                          .protects = sk_rule_protects(rule),
-                          .only_starts = sk_rule_only_starts(rule),
-                          .trips = sk_rule_protects(rule) || sk_rule_cuts_out(rule),
-                          .grace_ms = rule->unknown_ms};
+    return (sk_rule_gaps){condition, sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
+                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
 }
 
 static bool may_run_out(const sk_rule_gaps *gaps, const sk_condition_selector *selector)

@@ -18,7 +18,6 @@
 //       rule's alarm does not wait for that, but its start does (state/outdated.h).
 //   G8  Of what a meter has used in a gap, a look-back gets only its share by time. Across a seam that share is not known.
 //       A stop then gets none while a confirmation may yet tell it, and afterwards all, if it looks back so far.
-//   G9  An uncovered input (state/uncovered.h) is missing, and has no last value. Only a cut-out still reads it, to trip.
 #ifndef SK_SITE_RULES_NODE_GAPS_H
 #define SK_SITE_RULES_NODE_GAPS_H
 
@@ -30,7 +29,6 @@ typedef struct sk_rule_gaps {
     bool switches;     // the rule switches; otherwise nothing here applies
     bool protects;     // see state/evidence.h
     bool only_starts;  // likewise
-    bool trips;        // it protects, or its first word is a cut-out
     uint64_t grace_ms; // the time that the option UNKNOWN gives
     uint64_t looks;
 } sk_rule_gaps;

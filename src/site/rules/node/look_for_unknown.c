@@ -15,7 +15,6 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/stale.h"
-#include "site/rules/state/uncovered.h"
 #include "site/rules/step/reach.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/stamps.h"
@@ -404,9 +403,6 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
             how.present_time = newest;
     }
     how.has_wrong_date = has_wrong_date(look, keyspace, input->key, how.series, newest);
-    how.is_uncovered = keyspace && rule->watches == SK_RULE_QUERY &&
-                       sk_rule_keeps_truth(rule, look->space->env->level) &&
-                       sk_series_is_uncovered(keyspace, input->key, how.series);
     if (input->guess.present_time) how.present_time = input->guess.present_time;
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;

@@ -21,7 +21,7 @@ static const known_value *known_at(const sk_rule_values *self, size_t index)
                                                           : NULL;
 }
 
-static sk_ordered_key series_key(sk_slice series)
+static sk_ordered_key lag_key(sk_slice series)
 {
     return SK_ORDERED_KEY(sk_hash64(0, series.data, series.size), 0, 0);
 }
@@ -57,11 +57,8 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
     if (!selector->reads_present) {
         if (!self->history->next(self->history, out, work)) return false;
         if (!sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site)) out->labels = (sk_slice){0};
-        if (self->hidden.tree.count && out->labels.size &&
-            sk_ordered_get(&self->hidden, series_key(out->stored.key), NULL, 0))
-            out->labels = (sk_slice){0};
         if (self->lags.tree.count && out->labels.size &&
-            sk_ordered_get(&self->lags, series_key(out->stored.key), &out->stored.lag_ms, sizeof out->stored.lag_ms))
+            sk_ordered_get(&self->lags, lag_key(out->stored.key), &out->stored.lag_ms, sizeof out->stored.lag_ms))
             out->newest += out->stored.lag_ms;
         // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
         out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
@@ -263,20 +260,18 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
                        uint64_t time)
 {
     sk_sample reading = input->verdict.reading;
-    bool is_missing = input->is_missing, is_uncovered = input->verdict.reason == SK_IS_UNCOVERED && !input->is_idle;
-    if (is_uncovered && !self->gaps.trips) sk_ordered_put(&self->hidden, series_key(input->key), NULL, 0);
-    if (time != SK_MOMENT_PRESENT && !is_uncovered && (sk_input_site_time(input, reading.time) > time || is_missing)) {
+    bool is_missing = input->is_missing;
+    if (time != SK_MOMENT_PRESENT && (sk_input_site_time(input, reading.time) > time || is_missing)) {
         sk_look_shift(look, -input->lag_ms);
         is_missing = !sk_look_back(look, rule, input, sk_input_own_time(input, time), &reading);
         sk_look_shift(look, input->lag_ms);
     }
-    if (input->lag_ms) sk_ordered_put(&self->lags, series_key(input->key), &input->lag_ms, sizeof input->lag_ms);
+    if (input->lag_ms) sk_ordered_put(&self->lags, lag_key(input->key), &input->lag_ms, sizeof input->lag_ms);
     note_doubts(self, rule, input, is_missing, look);
     doubt_stranded(self, look, input, time);
     look->work++;
-    bool counts = is_uncovered ? self->gaps.trips && (self->is_lasting || input->verdict.may_trip)
-                               : !is_missing || (self->is_lasting && !input->verdict.is_bygone);
-    if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) || !counts)
+    if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
+        (is_missing && (!self->is_lasting || input->verdict.is_bygone)))
         return;
     known_value value = {input,
                          {(int64_t)sk_min(sk_input_site_time(input, reading.time), look->wall_ms), reading.value}};
@@ -337,7 +332,6 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);
-    sk_ordered_clear(&self->hidden);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
@@ -358,5 +352,4 @@ void sk_rule_values_clear(sk_rule_values *self)
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);
-    sk_ordered_clear(&self->hidden);
 }

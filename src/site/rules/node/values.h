@@ -33,7 +33,6 @@ typedef struct sk_rule_values {
     sk_ordered doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
     sk_ordered lags;   // hash of a key: the lag of its input, if that has one (stamping.h)
     sk_ordered gapped; // hash of a key, selector: the sk_input_gap of its input, if that has one
-    sk_ordered hidden; // hash of a key: its history is left out (G9 of gaps.h)
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series
     int64_t back_ms;   // in SK_TRIAL_RECENT, `history` begins then

@@ -21,7 +21,6 @@
 #include "site/rules/state/review_row.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/truth.h"
-#include "site/rules/state/uncovered.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/state/index.h"
 
@@ -165,7 +164,6 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
         sk_device_clock clock =
             sk_device_clock_of(keyspace, event->key, event->series->newest.time, keyspace->clock_ms);
         sk_series_note_late(&editor, event->key, event->series, event->to);
-        sk_uncovered_follow_late(&editor, event);
         sk_outranked_note(&editor, event, &clock);
     }
     // The hook hear_old has had the others.
@@ -387,22 +385,21 @@ static bool is_urgent(const sk_request *request)
     return !strcmp(request->command->name, "alarm|ack");
 }
 
-const sk_part sk_part_rules = {
-    .hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
-                                                      .hear_old = sk_late_runs_note,
-                                                      .hear_removal = sk_uncovered_follow_removal,
-                                                      .correct = correct,
-                                                      .redescribe = redescribe,
-                                                      .settle = sk_rules_settle,
-                                                      .needs = needs_series,
-                                                      .retired_since = sk_series_retired_in},
-    .hooks[SK_PART_registry] = &(const sk_registry_hooks){.loss_changes = device_changes,
-                                                          .labels_change = device_labels_change,
-                                                          .retires = device_retires,
-                                                          .returns = device_returns},
-    .deleting = telling,
-    .is_urgent = is_urgent,
-    .has_prefix = has_prefix,
-    .flush = flush,
-    .outage = follow_outage,
-    .stream_changes = stream_changes};
+const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
+                                                                                 .hear_old = sk_late_runs_note,
+                                                                                 .correct = correct,
+                                                                                 .redescribe = redescribe,
+                                                                                 .settle = sk_rules_settle,
+                                                                                 .needs = needs_series,
+                                                                                 .retired_since = sk_series_retired_in},
+                               .hooks[SK_PART_registry] =
+                                   &(const sk_registry_hooks){.loss_changes = device_changes,
+                                                              .labels_change = device_labels_change,
+                                                              .retires = device_retires,
+                                                              .returns = device_returns},
+                               .deleting = telling,
+                               .is_urgent = is_urgent,
+                               .has_prefix = has_prefix,
+                               .flush = flush,
+                               .outage = follow_outage,
+                               .stream_changes = stream_changes};

@@ -119,14 +119,13 @@ void sk_series_forget_marks(sk_rule_editor *editor, sk_slice key)
     sk_rule_row_discard(editor, SK_RULE_ROW(RETIRED, .name = key));
     sk_rule_row_discard(editor, SK_RULE_ROW(UNREAD, .name = key));
     sk_rule_row_discard(editor, SK_RULE_ROW(OUTRANKED, .name = key));
-    sk_rule_row_discard(editor, SK_RULE_ROW(UNCOVERED, .name = key));
     sk_rule_row_discard(editor, SK_RULE_ROW(LATE, .name = key));
 }
 
 void sk_series_forget_all_marks(sk_rule_editor *editor)
 {
     static const enum sk_rule_row_kind kinds[] = {SK_RULE_ROW_RETIRED, SK_RULE_ROW_UNREAD, SK_RULE_ROW_OUTRANKED,
-                                                  SK_RULE_ROW_UNCOVERED, SK_RULE_ROW_LATE};
+                                                  SK_RULE_ROW_LATE};
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         for (sk_rule_row row = {.kind = kinds[i]};
              sk_rule_row_at(editor->keyspace, &(sk_rule_row){.kind = kinds[i]}, 0, &row.name, &(sk_value){0});)

@@ -13,7 +13,6 @@
 //   findings.h     what the leader has found for a query, or of the nodes' health
 //   arrivals.h     silence, late samples, and clocks that are wrong
 //   outranked.h    samples that are stamped ahead, and older than the present value
-//   uncovered.h    older readings that a deletion has made the last
 //   outdated.h     what a rule knows only from before a power cut
 //   late_runs.h    samples that have come late, and how far a query has judged them
 //   evidence.h     whether a window can be believed, for a rule that switches
@@ -63,7 +62,6 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_SPARED = 'p',     //                      a number in the outbox up to which it holds only wishes
     SK_RULE_ROW_WISHER = 'f',     //             rule     its space     (it has delivered wishes under this name)
     SK_RULE_ROW_OUTRANKED = 'j',  //             series   its newest    see outranked.h
-    SK_RULE_ROW_UNCOVERED = 'x',  //             series   its newest    see uncovered.h
     SK_RULE_ROW_LATE = 'b',       //             series                 see late_runs.h
     SK_RULE_ROW_BOUNDED = 'd',    //                                    see room.h
     // With an id:

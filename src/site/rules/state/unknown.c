@@ -502,11 +502,11 @@ static uint64_t find_end(const sk_hearing *hearing, const sk_rule_input *input, 
     verdict->reason = facts->invalid_ms ? SK_IS_INVALID : SK_IS_SILENT;
     uint64_t reach_ms = sk_rule_later(input->reach_ms, input->holds_values ? hold_ms : 0);
     bool lags = input->reach_ms && memory->lag_ms > reach_ms && end_ms > hearing->now_ms;
-    if (!input->is_uncovered && !facts->is_ahead && !lags) memory->astray_ms = 0;
+    if (!facts->is_ahead && !lags) memory->astray_ms = 0;
     else if (!memory->astray_ms) memory->astray_ms = hearing->now_ms;
     if (!memory->astray_ms) return end_ms;
     verdict->is_stranded = memory->stranding.is_stranded;
-    verdict->reason = input->is_uncovered ? SK_IS_UNCOVERED : facts->is_ahead ? SK_IS_AHEAD : SK_IS_LAGGING;
+    verdict->reason = facts->is_ahead ? SK_IS_AHEAD : SK_IS_LAGGING;
     return verdict->since_ms = sk_min(memory->astray_ms, hearing->now_ms);
 }
 
@@ -553,7 +553,6 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
     uint64_t end_ms = find_end(hearing, input, &facts, &value, hold_ms, &verdict);
     // What has arrived and is no use is no fault of the route.
     bool blames_route = verdict.reason == SK_IS_SILENT;
-    if (input->is_uncovered && !verdict.holds_on) delay_ms += hold_ms; // its next reading is not yet overdue
     uint64_t due_ms = end_ms + delay_ms;
     uint64_t wait_ms = (verdict.holds_on ? 0 : hold_ms) + delay_ms;
     if (blames_route && !route->broken.size) {
@@ -580,11 +579,10 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                                                              : SK_UNKNOWN;
     verdict.next_ms = now_ms < due_ms && due_ms < FOR_EVER ? due_ms : SK_RULE_NEVER;
     if (verdict.holds_on) verdict.next_ms = sk_min(verdict.next_ms, value.until_ms);
-    verdict.is_bygone = input->is_uncovered || (verdict.knowledge != SK_KNOWN && facts.heard_ms < route->enabled_ms);
+    verdict.is_bygone = verdict.knowledge != SK_KNOWN && facts.heard_ms < route->enabled_ms;
     verdict.reading = (sk_sample){value.time, value.value};
     // For as long as the rule excuses a silence, as after a burst or with IGNORE, its query must not lose the value.
     verdict.holds = verdict.knowledge == SK_KNOWN && (sk_series_value_holds(&value) || value.state == SK_VALUE_SILENT);
-    verdict.may_trip = input->is_uncovered && sk_series_value_holds(&value);
     verdict.until_ms = sk_min(value.until_ms, now_ms < end_ms && end_ms < FOR_EVER ? end_ms : SK_RULE_NEVER);
     return verdict;
 }
@@ -595,8 +593,7 @@ void sk_input_verdict_explain(const sk_input_verdict *verdict, const sk_reading_
         [SK_IS_SILENT] = " is silent",
         [SK_IS_INVALID] = " sends no valid readings",
         [SK_IS_AHEAD] = " has a clock that is ahead, so the query does not see its readings",
-        [SK_IS_LAGGING] = " has a clock that is behind, so the query does not see its readings",
-        [SK_IS_UNCOVERED] = " has not reported since its last reading was deleted"};
+        [SK_IS_LAGGING] = " has a clock that is behind, so the query does not see its readings"};
     enum sk_presence_state state = route->presence.state;
     if (verdict->reason == SK_IS_AHEAD && verdict->is_stranded)
         sk_buffer_append_text(out,

@@ -100,7 +100,7 @@ typedef struct sk_series_memory {
     uint64_t newest;    // the time of its newest sample, plus 1
     uint64_t heard_ms;  // when that arrived; 0: not known
     uint64_t lag_ms;    // it was at least so old then
-    uint64_t astray_ms; // since when its clock or a deletion has kept it out of the query
+    uint64_t astray_ms; // since when its clock has kept it out of the query
     uint64_t pace_ms;   // its observed hold without any floor; 0: not yet calculated
     uint64_t waited_ms; // for how long its route has been whole since the first return after that sample
     bool is_awaited;    // that time was running at the look
@@ -120,7 +120,6 @@ typedef struct sk_rule_input {
     bool reads_present;          // the query gets its value from the verdict, and not from the samples
     bool has_wrong_date;         // the newest sample lies where the site's date was ahead, and is not outranked
     bool had_run_out;            // the rule has seen these samples end or lapse, so they are no forecast
-    bool is_uncovered;           // see uncovered.h
     sk_series_memory *memory;
 } sk_rule_input;
 
@@ -128,19 +127,17 @@ enum sk_knowledge { SK_KNOWN, SK_WAITS, SK_UNKNOWN, SK_BEHIND };
 
 typedef struct sk_input_verdict {
     enum sk_knowledge knowledge;
-    // Why it is, or will be, unknown.
-    enum { SK_IS_SILENT, SK_IS_INVALID, SK_IS_AHEAD, SK_IS_LAGGING, SK_IS_UNCOVERED } reason;
-    bool holds_on;     // its value has no hold that ends
+    enum { SK_IS_SILENT, SK_IS_INVALID, SK_IS_AHEAD, SK_IS_LAGGING } reason; // why it is, or will be, unknown
+    bool holds_on;                                                           // its value has no hold that ends
     bool is_stranded;  // it is ahead because the site's date was
     bool spans_breaks; // its wait has ended, though its route has not been whole for a hold
-    bool is_bygone;    // its last reading stands in for no other: it is uncovered, or older than its device's enabling
+    bool is_bygone;    // its last reading is from before its device was enabled again, so it stands in for no other
     uint64_t since_ms; // of its last valid reading; never 0
     uint64_t next_ms;  // time alone does not change the verdict before then
 
     sk_sample reading; // the last, calibrated; NaN if it is not valid
     bool holds;        // a query is to calculate with it
-    bool may_trip;     // it is uncovered and has not run out, so a cut-out still calculates with it
-    uint64_t until_ms; // time alone does not change these three before then
+    uint64_t until_ms; // time alone does not change these two before then
 } sk_input_verdict;
 
 // With the rule's VALID and IDLE.

@@ -14,12 +14,6 @@ void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
             if (hooks->hear_old) hooks->hear_old(keyspace, event);
         }
     }
-    if (event->kind == SK_SERIES_REMOVING && (event->from > event->series->horizon || event->step_ms)) {
-        SK_EACH_PART (part, NULL, hooks[SK_PART_series]) {
-            const sk_series_hooks *hooks = part->hooks[SK_PART_series];
-            if (hooks->hear_removal) hooks->hear_removal(keyspace, event);
-        }
-    }
     SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
         if (hooks->hear) hooks->hear(keyspace, event);

@@ -67,8 +67,6 @@ typedef struct sk_series_hooks {
     void (*hear)(sk_keyspace *keyspace, const sk_series_event *event);
     // Also, of ADDED and LATE, if a sample is LATE, ahead or older than SK_SERIES_OLD_MS, even for a part without state.
     void (*hear_old)(sk_keyspace *keyspace, const sk_series_event *event);
-    // Likewise of REMOVING, if the samples move, or older ones may stay. Retention leaves none.
-    void (*hear_removal)(sk_keyspace *keyspace, const sk_series_event *event);
     // While the key space `is_appending`, a part may put off what all samples do to one row. Now it must write that.
     void (*settle)(sk_keyspace *keyspace);
     sk_device_labels_finder *find_device;
