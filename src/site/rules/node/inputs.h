@@ -68,6 +68,7 @@ typedef struct sk_watched_input {
     uint64_t age_ms;       // of its last reading, when that came
     uint64_t renewed_ms;   // see site/series/state/stamps.h
     uint64_t renewal;      // the space's clock when that last changed; unlike the wall clock, it is never set back
+    uint64_t deleted_ms;   // see sk_wrong_date_deleted_ms
     unsigned word;         // as in sk_promql_stored
     size_t selector;
     sk_slice labels; // a set

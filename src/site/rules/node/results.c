@@ -471,12 +471,20 @@ static uint64_t begin_of(const sk_result_diff *self, const held_result *result)
     return sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
 }
 
+// A later cut-out has begun by the readings that are left, so they may end it. A set-point may not be written for months.
+static bool precedes_deletion(const sk_result_diff *self, const held_result *result, uint64_t deleted_ms)
+{
+    uint64_t began_ms = begin_of(self, result);
+    return began_ms <= deleted_ms || sk_hearing_is_wrong_date(&self->look->hearing, NULL, began_ms);
+}
+
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
 static bool may_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
     if ((doubts.flags & SK_DOUBT_CLOCK) && !result->is_late) return false;
     // A reading from before the result began is not what ends it, so a quiet second sensor holds nothing.
     if (doubts.stranded_ms && !result->is_late && doubts.stranded_ms > begin_of(self, result)) return false;
+    if (doubts.deleted_ms && !result->is_late && precedes_deletion(self, result, doubts.deleted_ms)) return false;
     if (is_hidden(self, result, doubts) || has_clash(self, sk_buffer_slice(&result->set))) return false;
     bool awaits_reading = self->results->backlog->moments && self->values->known.size;
     return !result->is_late || time_of(self) || self->moment.is_early || (doubts.flags & SK_DOUBT_RETIRED) ||

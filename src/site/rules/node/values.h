@@ -54,6 +54,7 @@ typedef struct sk_result_doubts {
     uint64_t renewed_ms;       // when an input last reported a danger that may be new; 0: none has
     uint64_t renewal;          // that input's `renewal`
     uint64_t stranded_ms;      // the latest time of a reading that may be left from a wrong date; 0: none may
+    uint64_t deleted_ms;       // of a cut-out: when an input's last reading was deleted for its wrong date; 0: none was
     sk_evidence evidence;
     enum {
         SK_DOUBT_MISSING = 1,

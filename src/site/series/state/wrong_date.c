@@ -10,6 +10,7 @@ enum { NEAR_MS = 5000, PRESENT_MS = 60 * 1000 };
 
 typedef struct arrivals {
     uint64_t first, last;
+    uint64_t deleted_ms; // when the last one was deleted; then none has come since the step, and `first` is 0
 } arrivals;
 
 static arrivals load_row(const sk_keyspace *keyspace, sk_slice key)
@@ -18,14 +19,15 @@ static arrivals load_row(const sk_keyspace *keyspace, sk_slice key)
     bool has_any = sk_series_row_at(keyspace, SK_SERIES_ROW_BEHIND, 0, &(sk_slice){0}, &row); // allocates nothing
     if (!has_any || !sk_series_row_get(keyspace, SK_SERIES_ROW_BEHIND, key, &row)) return (arrivals){0};
     sk_reader reader = sk_reader_make(row.bytes);
-    return (arrivals){sk_read_u64(&reader), row.meta};
+    uint64_t first = sk_read_u64(&reader);
+    return (arrivals){first, row.meta, sk_reader_left(&reader) ? sk_read_u64(&reader) : 0};
 }
 
 static void store_row(sk_keyspace *keyspace, sk_slice key, arrivals row)
 {
-    uint8_t first[8];
-    (void)sk_put_u64(first, row.first);
-    sk_series_row_put(keyspace, SK_SERIES_ROW_BEHIND, key, sk_slice_make(first, sizeof first), row.last);
+    uint8_t bytes[2 * 8], *end = sk_put_u64(bytes, row.first);
+    if (row.deleted_ms) end = sk_put_u64(end, row.deleted_ms);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_BEHIND, key, sk_slice_make(bytes, (size_t)(end - bytes)), row.last);
 }
 
 // A clock that is back stamps a time that the site has leapt over, or one that lies behind by just as much as it has leapt.
@@ -51,13 +53,25 @@ static void note_late(sk_keyspace *keyspace, const sk_series_event *late)
     arrivals known = load_row(keyspace, late->key);
     uint64_t before = known.last || is_early ? known.last : newest;
     if (time < before && before <= now_ms) return; // it was overtaken
-    store_row(keyspace, late->key, (arrivals){known.last ? known.first : late->from, time});
+    store_row(keyspace, late->key, (arrivals){known.first ? known.first : late->from, .last = time});
+}
+
+static void note_deletion(sk_keyspace *keyspace, const sk_series_event *removing)
+{
+    uint64_t newest = removing->series->newest.time;
+    bool takes_newest = removing->series->filled && removing->from <= newest && newest <= removing->to;
+    if (!takes_newest || removing->step_ms || newest <= removing->wall_ms || !sk_is_wrong_date(keyspace, newest))
+        return;
+    if (load_row(keyspace, removing->key).first) return; // a later reading has come
+    store_row(keyspace, removing->key, (arrivals){.last = newest, .deleted_ms = removing->wall_ms});
 }
 
 // What still comes with the wrong date was under way during the step, and is older than any present reading.
 void sk_wrong_date_hear(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    if (event->level < SK_LEVEL_6 || event->from > event->wall_ms + PRESENT_MS) return;
+    if (event->level < SK_LEVEL_6) return;
+    if (event->kind == SK_SERIES_REMOVING) note_deletion(keyspace, event);
+    if (event->from > event->wall_ms + PRESENT_MS) return;
     if (event->kind == SK_SERIES_LATE) note_late(keyspace, event);
     if (event->kind == SK_SERIES_ADDED && load_row(keyspace, event->key).last)
         sk_series_row_remove(keyspace, SK_SERIES_ROW_BEHIND, event->key);
@@ -87,4 +101,10 @@ bool sk_wrong_date_last(const sk_keyspace *keyspace, sk_slice key, const sk_seri
 uint64_t sk_wrong_date_first(const sk_keyspace *keyspace, sk_slice key)
 {
     return load_row(keyspace, key).first;
+}
+
+uint64_t sk_wrong_date_deleted_ms(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+{
+    arrivals known = load_row(keyspace, key);
+    return known.last >= series->newest.time ? known.deleted_ms : 0; // an undo is no reading either
 }

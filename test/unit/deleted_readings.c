@@ -1,0 +1,228 @@
+// Readings that a wrong date has left ahead are deleted. The older one that remains releases no cut-out.
+#include "test/support/cut_node.h"
+
+#define STARTER "SEVERITY warning TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'"
+#define CUT_OUT "SEVERITY critical TO events DESIRE heater '{\"switch\":\"off\"}' '{\"switch\":\"on\"}'"
+
+typedef struct setting {
+    const char *key; // in the rule's space, or in another
+    const char *rule;
+} setting;
+
+static setting given;
+
+static int open_with_setting(void **state)
+{
+    given = *(const setting *)*state;
+    return site_open(state);
+}
+
+static bool has(const char *stream, const char *word)
+{
+    return strstr(say("XRANGE %s - +", stream), word);
+}
+
+// The end of an absent alarm is another event, with the state "resolved".
+static bool has_ended(void)
+{
+    return has("events", "event\r\n$8\r\nresolved");
+}
+
+static void forget_events(void)
+{
+    MUST("XTRIM events MAXLEN 0");
+    MUST("XTRIM sent MAXLEN 0");
+}
+
+// Returns a time just before the first reading.
+static long long report_to(const char *key, int value, int minutes)
+{
+    long long from_ms = site_ms() - 1000;
+    for (int i = 0; i < 3 * minutes; i++) {
+        MUST("TS.ADD %s * %d", key, value);
+        wait_ms(20000);
+    }
+    return from_ms;
+}
+
+static long long report(int value, int minutes)
+{
+    return report_to(given.key, value, minutes);
+}
+
+static void watch(const char *action)
+{
+    add_cut_out();
+    MUST("RULE DROP hot");
+    MUST("SPACE CREATE barn PREFIX barn: PROTOCOL raft");
+    source = SK_CLOCK_FROM_BATTERY;
+    wait_ms(3000);
+    MUST("TS.ADD %s * 0 HOLD change LABELS __name__ leak room cellar", given.key);
+    MUST("RULE CREATE r %s UNKNOWN 1m %s", given.rule, action);
+    wait_ms(2000);
+}
+
+// The plug follows the rule, so that each further command is news.
+static void delete_from(long long from_ms, const char *plug)
+{
+    MUST("MQTT PUBLISH stat/heater %s QOS 1", plug);
+    wait_ms(1000);
+    forget_events();
+    MUST("TS.DEL %s %lld +", given.key, from_ms);
+}
+
+static void restart(void)
+{
+    cut_power(1000, -1000, SK_CLOCK_FROM_SERVER);
+}
+
+static void expect_on_only_by_reading(int value)
+{
+    wait_ms(5 * MINUTE);
+    assert_false(has("sent", "ON"));
+    restart();
+    wait_ms(5 * MINUTE);
+    assert_false(has("sent", "ON"));
+    assert_false(has_ended());
+    report(value, 3);
+    assert_true(has("sent", "ON") && has_ended());
+}
+
+static void go_ahead_for_good(void)
+{
+    for (int hours = 1; hours <= 2; hours++) {
+        set_wrong_clock(SK_CLOCK_FROM_BATTERY, hours * HOUR);
+        MUST("SET other write");
+        MUST("SET barn:other write");
+        wait_ms(10000);
+    }
+}
+
+static void report_at_wrong_date(int value)
+{
+    go_ahead_for_good();
+    report(0, 10);
+    report(value, 3);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(3 * MINUTE);
+}
+
+static void trip_at_wrong_date(void)
+{
+    watch(CUT_OUT);
+    report_at_wrong_date(1);
+    assert_true(has("sent", "OFF"));
+}
+
+static void it_releases_no_cut_out(void **state)
+{
+    trip_at_wrong_date();
+    delete_from(site_ms(), "off");
+    expect_on_only_by_reading(0);
+}
+
+static void nor_does_it_when_the_wrong_date_comes(void **state)
+{
+    trip_at_wrong_date();
+    delete_from(site_ms(), "off");
+    wait_ms(3 * HOUR);
+    expect_on_only_by_reading(0);
+}
+
+static void delete_and_undo(int minutes)
+{
+    trip_at_wrong_date();
+    MUST("MQTT PUBLISH stat/heater off QOS 1");
+    wait_ms(1000);
+    forget_events();
+    MUST("TS.DEL %s %lld + TRASH", given.key, (long long)site_ms());
+    wait_ms(minutes * MINUTE);
+    sk_resp_value trash = ask_value(&site.w, &site.client, "TRASH LIST");
+    MUST("TS.UNDO %" PRId64, sk_resp_field(trash.items, "id")->integer);
+    sk_resp_value_deinit(&trash);
+    expect_on_only_by_reading(0);
+}
+
+static void nor_does_an_undo(void **state)
+{
+    delete_and_undo(1);
+}
+
+static void nor_does_an_undo_amid_the_wrong_date(void **state)
+{
+    delete_and_undo(106);
+}
+
+// The series is a limit here, and is never written again.
+static void delete_a_limit(const char *action)
+{
+    watch(action);
+    MUST("TS.ADD casing * -1 HOLD change LABELS __name__ casing");
+    report_at_wrong_date(9);
+    delete_from(site_ms(), "on");
+    wait_ms(MINUTE);
+}
+
+static void a_later_cut_out_trips_and_ends(void **state)
+{
+    delete_a_limit(CUT_OUT);
+    report_to("casing", 5, 3);
+    assert_true(has("sent", "OFF"));
+    MUST("MQTT PUBLISH stat/heater off QOS 1");
+    forget_events();
+    report_to("casing", -1, 3);
+    assert_true(has("sent", "ON"));
+}
+
+static void a_thermostat_goes_on_working(void **state)
+{
+    delete_a_limit(STARTER);
+    MUST("MQTT PUBLISH stat/heater off QOS 1");
+    report_to("casing", 5, 3);
+    assert_true(has("sent", "ON"));
+    MUST("MQTT PUBLISH stat/heater on QOS 1");
+    forget_events();
+    report_to("casing", -1, 3);
+    assert_true(has("sent", "OFF"));
+}
+
+static void deleting_a_false_reading_ends_its_cut_out(void **state)
+{
+    watch(CUT_OUT);
+    long long from_ms = report(1, 1);
+    assert_true(has("sent", "OFF"));
+    delete_from(from_ms, "off");
+    wait_ms(MINUTE);
+    assert_true(has("sent", "ON"));
+}
+
+#define PLAIN        "SERIES FILTER __name__=leak ABOVE 0"
+#define PLAIN_WINDOW "SERIES FILTER __name__=leak WINDOW 60000 AGGREGATION max ABOVE 0"
+#define PRESENT      "WHEN 'max(leak) > 0'"
+#define LIMIT        "WHEN 'max(casing) > max(leak)'"
+#define EACH         "WHEN 'abs(leak) > 0'"
+#define WINDOW       "WHEN 'max(max_over_time(leak[1m])) > 0'"
+
+int main(void)
+{
+#define TEST(name, key, rule)                                                    \
+    {                                                                            \
+        #name " " key " " #rule, name, open_with_setting, site_close, &(setting) \
+        {                                                                        \
+            key, rule                                                            \
+        }                                                                        \
+    }
+#define QUERIES(name) \
+    TEST(name, "s", PRESENT), TEST(name, "s", WINDOW), TEST(name, "barn:s", PRESENT), TEST(name, "barn:s", WINDOW)
+#define ALL_RULES(name) QUERIES(name), TEST(name, "s", EACH), TEST(name, "s", PLAIN), TEST(name, "s", PLAIN_WINDOW)
+    const struct CMUnitTest tests[] = {
+        ALL_RULES(it_releases_no_cut_out),
+        QUERIES(nor_does_it_when_the_wrong_date_comes),
+        QUERIES(nor_does_an_undo),
+        QUERIES(nor_does_an_undo_amid_the_wrong_date),
+        TEST(a_later_cut_out_trips_and_ends, "s", LIMIT),
+        TEST(a_thermostat_goes_on_working, "s", LIMIT),
+        TEST(deleting_a_false_reading_ends_its_cut_out, "s", PRESENT),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
