@@ -129,7 +129,7 @@ typedef struct sk_input_verdict {
     enum sk_knowledge knowledge;
     enum { SK_IS_SILENT, SK_IS_INVALID, SK_IS_AHEAD, SK_IS_LAGGING } reason; // why it is, or will be, unknown
     bool holds_on;                                                           // its value has no hold that ends
-    bool is_stranded;  // it is ahead because the site's date was
+    bool is_stranded;                                                        // it is ahead because the site's date was
     bool spans_breaks; // its wait has ended, though its route has not been whole for a hold
     bool is_bygone;    // its last reading is from before its device was enabled again, so it stands in for no other
     uint64_t since_ms; // of its last valid reading; never 0
