@@ -110,12 +110,11 @@ static void report_right_zeros(int count)
     }
 }
 
-static void peak_before_right_stamps(const char *action, bool moves_readings, int64_t wrong_for_ms)
+static void peak_before_right_stamps(const char *action, bool moves_readings)
 {
     watch_windows("max ABOVE 0", action);
     if (moves_readings) set_wrong_clock(SK_CLOCK_FROM_BATTERY, HOUR);
     else go_ahead_for_good();
-    wait_ms(wrong_for_ms);
     report_zeros(12);
     MUST("XTRIM events MAXLEN 0");
     begin_window();
@@ -128,19 +127,19 @@ static void peak_before_right_stamps(const char *action, bool moves_readings, in
 
 static void an_open_window_trips_after_right_stamps_under_a_wrong_leader(void **state)
 {
-    peak_before_right_stamps(CUT_OUT, false, 3 * HOUR);
+    peak_before_right_stamps(CUT_OUT, false);
     assert_true(has_sent("OFF") && has_sent("ON"));
 }
 
 static void an_open_window_starts_nothing_after_right_stamps(void **state)
 {
-    peak_before_right_stamps(STARTER, false, 0);
+    peak_before_right_stamps(STARTER, false);
     assert_false(has_sent("ON"));
 }
 
 static void an_open_window_that_moves_alarms_once_after_right_stamps(void **state)
 {
-    peak_before_right_stamps(CUT_OUT, true, 0);
+    peak_before_right_stamps(CUT_OUT, true);
 }
 
 // The date is right, though the backlog keeps pace like a clock that was set back.

@@ -158,31 +158,6 @@ static void a_toggle_is_not_started_after_a_rename(void **state)
     assert_false(has_flipped());
 }
 
-// It lies behind the newest report as one with a right stamp does, but not by the site's lead.
-static void a_delayed_report_starts_no_toggle(void **state)
-{
-    go_ahead();
-    make_toggle();
-    wait_ms(25 * MINUTE);
-    plug_says("off");
-    ingest(PLUG, (sk_batch_head){.timing.step_ms = 1}, site_ms() - 15 * MINUTE, 1, 1, 1, 1);
-    step_back();
-    trip();
-    assert_false(has_flipped());
-}
-
-static void a_toggle_is_stopped_after_a_right_stamp_under_a_wrong_leader(void **state)
-{
-    go_ahead();
-    make_toggle();
-    wait_ms(25 * MINUTE);
-    plug_says("off");
-    ingest(PLUG, (sk_batch_head){.timing.step_ms = 1}, true_ms(), 1, 1, 1, 1);
-    step_back();
-    trip();
-    assert_true(has_flipped());
-}
-
 static void a_later_report_confirms_without_an_answer(void **state)
 {
     strand_off();
@@ -274,8 +249,6 @@ int main(void)
         TEST(it_confirms_nothing_after_a_right_stamp_under_a_wrong_leader),
         TEST(a_toggle_is_stopped_after_a_rename),
         TEST(a_toggle_is_not_started_after_a_rename),
-        TEST(a_delayed_report_starts_no_toggle),
-        TEST(a_toggle_is_stopped_after_a_right_stamp_under_a_wrong_leader),
         TEST(a_later_report_confirms_without_an_answer),
         TEST(it_restarts_nothing_that_a_hand_has_stopped),
         TEST(a_true_report_in_the_once_wrong_period_restarts_nothing),

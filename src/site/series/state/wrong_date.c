@@ -30,13 +30,11 @@ static void store_row(sk_keyspace *keyspace, sk_slice key, arrivals row)
     sk_series_row_put(keyspace, SK_SERIES_ROW_BEHIND, key, sk_slice_make(bytes, (size_t)(end - bytes)), row.last);
 }
 
-// A clock that is back stamps a time that the site has leapt over, or one that lies behind by just as much as it has leapt.
-static bool is_stamped_back(const sk_keyspace *keyspace, uint64_t time, uint64_t newest, uint64_t now_ms)
+static bool has_leapt_over(const sk_keyspace *keyspace, uint64_t time, uint64_t newest)
 {
     sk_time_period leap;
-    bool is_leapt = sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_LEAPT, time, &leap) &&
-                    leap.from_ms <= time && leap.to_ms <= newest + NEAR_MS;
-    return is_leapt || sk_time_step_back(keyspace, now_ms, time).is_exact;
+    return sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_LEAPT, time, &leap) && leap.from_ms <= time &&
+           leap.to_ms <= newest + NEAR_MS;
 }
 
 static void note_late(sk_keyspace *keyspace, const sk_series_event *late)
@@ -48,7 +46,7 @@ static void note_late(sk_keyspace *keyspace, const sk_series_event *late)
     // The leader's clock, or only that of the stamping node, may be back before the step is recorded.
     bool is_recorded = sk_is_wrong_date(keyspace, newest);
     bool is_early = !is_recorded && late->has_arrival_times && !late->step_ms &&
-                    (newest > now_ms + NEAR_MS || is_stamped_back(keyspace, time, newest, now_ms));
+                    (newest > now_ms + NEAR_MS || has_leapt_over(keyspace, time, newest));
     if (!is_recorded && !is_early) return;
     arrivals known = load_row(keyspace, late->key);
     uint64_t before = known.last || is_early ? known.last : newest;
