@@ -51,6 +51,17 @@ static void a_confirmation_corrects_the_record(void **state)
     }
 }
 
+static void a_lone_guess_beyond_the_sites_is_no_wrong_date(void **state)
+{
+    sk_keyspace *keyspace = keyspace_of(sk_keyspace_open(&(sk_keyspace_limits){0}));
+    sk_outage outage = {SK_OUTAGE_GUESSED, {cut_ms, cut_ms + MINUTE}, BACK_CLOCK, .now_ms = cut_ms + MINUTE};
+    sk_outage_apply(keyspace, outage);
+    sk_time_note_lone_guess(keyspace, outage.now_ms, (sk_time_period){outage.now_ms, outage.now_ms + MINUTE});
+    expect_periods(keyspace, SK_PERIOD_UNMOVED, "[60 120)");
+    assert_false(sk_is_wrong_mergeable_date(keyspace, outage.now_ms + MINUTE / 2));
+    keyspace->machine.ops->close(&keyspace->machine);
+}
+
 static void only_deadlines_from_before_lose_time(void **state)
 {
     sk_outage outage = {.back_clock_ms = BACK_CLOCK, .lost_ms = HOUR};
@@ -64,6 +75,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_confirmation_corrects_the_record),
+        cmocka_unit_test(a_lone_guess_beyond_the_sites_is_no_wrong_date),
         cmocka_unit_test(only_deadlines_from_before_lose_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -137,10 +137,13 @@ static void note_unmoved(sk_keyspace *keyspace, uint64_t now_ms, sk_time_period 
 void sk_time_note_lone_guess(sk_keyspace *keyspace, uint64_t now_ms, sk_time_period period)
 {
     sk_outage latest = sk_outage_latest(keyspace);
-    note_unmoved(keyspace, now_ms, period);
+    if (latest.kind != SK_OUTAGE_GUESSED) {
+        note_unmoved(keyspace, now_ms, period);
+        return;
+    }
+    add_period(keyspace, SK_PERIOD_UNMOVED, period); // what lies beyond the site's guess need not lie in the future
     // The messages that it passes on lie before the site's return, and are as much a guess as later readings.
-    if (latest.kind == SK_OUTAGE_GUESSED)
-        add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){latest.dark.from_ms, UINT64_MAX});
+    add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){latest.dark.from_ms, UINT64_MAX});
 }
 
 void sk_time_note_unplaced(sk_keyspace *keyspace, uint64_t time_ms)
