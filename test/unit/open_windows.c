@@ -143,17 +143,43 @@ static void an_open_window_that_moves_alarms_once_after_right_stamps(void **stat
 }
 
 // The date is right, though the backlog keeps pace like a clock that was set back.
-static void a_backlog_cuts_no_window_short(void **state)
+static void peak_before_backlog(void)
 {
-    watch_windows("avg ABOVE 0.9", CUT_OUT);
     begin_window();
     stamp("s", true_ms() + 300, 1);
     for (int i = 0; i < 10; i++) {
         stamp("s", true_ms() - 10 * MINUTE, 0);
         wait_ms(1000);
     }
-    report_zeros(12);
+    report_zeros(18);
+}
+
+static void a_backlog_cuts_no_window_short(void **state)
+{
+    watch_windows("avg ABOVE 0.9", CUT_OUT);
+    peak_before_backlog();
     assert_string_equal(say("XLEN events"), ":0\r\n");
+}
+
+// The site has leapt over the backlog's times.
+static void expect_events_after_a_cut(const char *condition, const char *count)
+{
+    watch_windows(condition, CUT_OUT);
+    cut_power(10 * MINUTE, -10 * MINUTE, SK_CLOCK_FROM_BATTERY);
+    report_zeros(12);
+    MUST("XTRIM events MAXLEN 0");
+    peak_before_backlog();
+    assert_string_equal(say("XLEN events"), count);
+}
+
+static void nor_does_one_from_a_power_cut(void **state)
+{
+    expect_events_after_a_cut("avg ABOVE 0.9", ":0\r\n");
+}
+
+static void a_maximum_before_such_a_backlog_alarms_once(void **state)
+{
+    expect_events_after_a_cut("max ABOVE 0", ":2\r\n");
 }
 
 int main(void)
@@ -167,6 +193,8 @@ int main(void)
         TEST(an_open_window_starts_nothing_after_right_stamps),
         TEST(an_open_window_that_moves_alarms_once_after_right_stamps),
         TEST(a_backlog_cuts_no_window_short),
+        TEST(nor_does_one_from_a_power_cut),
+        TEST(a_maximum_before_such_a_backlog_alarms_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

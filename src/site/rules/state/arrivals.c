@@ -331,10 +331,10 @@ static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, con
 static uint64_t last_at_wrong_date(const sk_rule_view *view, sk_slice key)
 {
     const sk_rule_track *track = view->track;
-    // The space, or only the node that stamps, may follow the clocks back before the step is recorded. Without a lead,
-    // the rule has gone by those.
-    bool is_back =
-        !track->ahead && (track->seen > view->wall_ms + SK_STALE_AGE_MS || sk_wrong_date_first(view->keyspace, key));
+    // If only the node that stamps is back, its readings look like a backlog, after which the window would fill further.
+    bool may_be_back = sk_rule_crosses_for_good(view->rule, false) && sk_wrong_date_first(view->keyspace, key);
+    // A space may follow the clocks back before it learns of the step. Without a lead, the rule has gone by those.
+    bool is_back = !track->ahead && (track->seen > view->wall_ms + SK_STALE_AGE_MS || may_be_back);
     if (!is_back && (track->seen <= view->wall_ms || !sk_is_wrong_date(view->keyspace, track->seen))) return 0;
     // A reading that was under way during the step has not been seen.
     return track->written > track->seen && sk_is_wrong_date(view->keyspace, track->written) ? track->written

@@ -21,8 +21,7 @@ static double value_so_far(const sk_rule_view *view, uint64_t end, uint64_t *wor
     return value;
 }
 
-// A maximum never falls as its window fills, and a minimum never rises.
-static bool crosses_for_good(const sk_rule *rule, bool firing)
+bool sk_rule_crosses_for_good(const sk_rule *rule, bool firing)
 {
     if (rule->of_change || (rule->threshold != SK_RULE_ABOVE && rule->threshold != SK_RULE_BELOW)) return false;
     bool rises = (rule->threshold == SK_RULE_ABOVE) != firing;
@@ -45,6 +44,6 @@ bool sk_rule_is_overtaken(const sk_rule_view *view, uint64_t end, bool firing, u
     // A part of a window says little about a total or a difference, so an upload changes nothing until there is a whole one.
     if (!is_level) return is_late && isnan(latest) && (firing || (flags_before & SK_TRACK_FIRING));
     bool follows_pause = whole > end && isnan(latest) && !(flags_before & SK_TRACK_OVERTAKEN);
-    return (is_late || follows_pause || crosses_for_good(rule, firing)) &&
+    return (is_late || follows_pause || sk_rule_crosses_for_good(rule, firing)) &&
            sk_rule_crosses(view, firing, value_so_far(view, open, work));
 }

@@ -13,6 +13,9 @@
 // Before the track is planned again. It sets SK_TRACK_FILLED_LATE, which lasts until the closed windows are judged.
 void sk_rule_note_late_fill(const sk_rule_view *view, const sk_series_event *event);
 
+// Whether an open window's turn from `firing` is final. A maximum never falls as its window fills, and a minimum never rises.
+bool sk_rule_crosses_for_good(const sk_rule *rule, bool firing);
+
 // `firing` is the verdict of the window that ends at `end`. `flags_before` are the track's from before the windows that
 // have closed together with it.
 bool sk_rule_is_overtaken(const sk_rule_view *view, uint64_t end, bool firing, uint64_t flags_before, uint64_t *work);
