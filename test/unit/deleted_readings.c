@@ -163,15 +163,65 @@ static void delete_a_limit(const char *action)
     wait_ms(MINUTE);
 }
 
-static void a_later_cut_out_trips_and_ends(void **state)
+static void trip_and_end_after(int minutes)
 {
     delete_a_limit(CUT_OUT);
+    wait_ms(minutes * MINUTE);
     report_to("casing", 5, 3);
     assert_true(has("sent", "OFF"));
     MUST("MQTT PUBLISH stat/heater off QOS 1");
     forget_events();
     report_to("casing", -1, 3);
     assert_true(has("sent", "ON"));
+}
+
+static void a_later_cut_out_trips_and_ends(void **state)
+{
+    trip_and_end_after(1);
+}
+
+static void so_does_one_amid_the_wrong_date(void **state)
+{
+    trip_and_end_after(108);
+}
+
+static void a_fast_sensor_releases_it(void **state)
+{
+    trip_at_wrong_date();
+    delete_from(site_ms(), "off");
+    for (int i = 0; i < 45; i++) {
+        MUST("TS.ADD %s %lld 0", given.key, (long long)site_ms() + 90000);
+        wait_ms(20000);
+    }
+    assert_true(has("sent", "ON"));
+}
+
+static void a_quiet_second_sensor_holds_nothing(void **state)
+{
+    watch(CUT_OUT);
+    MUST("TS.ADD hall * 0 HOLD change LABELS __name__ leak room hall");
+    go_ahead_for_good();
+    report_to("hall", 0, 1);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(3 * MINUTE);
+    report(1, 1);
+    MUST("TS.DEL hall %lld +", (long long)site_ms());
+    delete_from(site_ms(), "off");
+    report(0, 3);
+    assert_true(has("sent", "ON"));
+}
+
+static void deleting_only_the_tail_ends_no_alarm(void **state)
+{
+    watch("SEVERITY critical TO events");
+    go_ahead_for_good();
+    report(1, 3);
+    report(2, 1);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(3 * MINUTE);
+    delete_from(site_ms() + 115 * MINUTE, "off");
+    wait_ms(5 * MINUTE);
+    assert_false(has_ended());
 }
 
 static void a_thermostat_goes_on_working(void **state)
@@ -221,6 +271,10 @@ int main(void)
         QUERIES(nor_does_an_undo),
         QUERIES(nor_does_an_undo_amid_the_wrong_date),
         TEST(a_later_cut_out_trips_and_ends, "s", LIMIT),
+        TEST(so_does_one_amid_the_wrong_date, "s", LIMIT),
+        TEST(a_fast_sensor_releases_it, "s", PRESENT),
+        TEST(a_quiet_second_sensor_holds_nothing, "s", PRESENT),
+        QUERIES(deleting_only_the_tail_ends_no_alarm),
         TEST(a_thermostat_goes_on_working, "s", LIMIT),
         TEST(deleting_a_false_reading_ends_its_cut_out, "s", PRESENT),
     };

@@ -475,7 +475,9 @@ static uint64_t begin_of(const sk_result_diff *self, const held_result *result)
 static bool precedes_deletion(const sk_result_diff *self, const held_result *result, uint64_t deleted_ms)
 {
     uint64_t began_ms = begin_of(self, result);
-    return began_ms <= deleted_ms || sk_hearing_is_wrong_date(&self->look->hearing, NULL, began_ms);
+    // One that has begun under the wrong date was loaded anew at the step back.
+    return began_ms <= deleted_ms ||
+           (!result->began_ms && sk_hearing_is_wrong_date(&self->look->hearing, NULL, began_ms));
 }
 
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.

@@ -61,6 +61,11 @@ static void note_deletion(sk_keyspace *keyspace, const sk_series_event *removing
     if (!takes_newest || removing->step_ms || newest <= removing->wall_ms || !sk_is_wrong_date(keyspace, newest))
         return;
     if (load_row(keyspace, removing->key).first) return; // a later reading has come
+    sk_series_reader reader;
+    sk_sample left;
+    sk_series_reader_init(&reader, removing->series);
+    bool has_left = removing->from && sk_series_last_until(&reader, removing->from - 1, &left);
+    if (has_left && left.value == removing->series->newest.value) return; // a quiet sensor must hold nothing
     store_row(keyspace, removing->key, (arrivals){.last = newest, .deleted_ms = removing->wall_ms});
 }
 
@@ -69,10 +74,13 @@ void sk_wrong_date_hear(sk_keyspace *keyspace, const sk_series_event *event)
 {
     if (event->level < SK_LEVEL_6) return;
     if (event->kind == SK_SERIES_REMOVING) note_deletion(keyspace, event);
-    if (event->from > event->wall_ms + PRESENT_MS) return;
-    if (event->kind == SK_SERIES_LATE) note_late(keyspace, event);
-    if (event->kind == SK_SERIES_ADDED && load_row(keyspace, event->key).last)
-        sk_series_row_remove(keyspace, SK_SERIES_ROW_BEHIND, event->key);
+    bool is_ahead = event->from > event->wall_ms + PRESENT_MS;
+    if (event->kind == SK_SERIES_LATE && !is_ahead) note_late(keyspace, event);
+    if (event->kind != SK_SERIES_ADDED) return;
+    arrivals known = load_row(keyspace, event->key);
+    // After a deletion, a sensor whose own clock is fast is in order again too.
+    bool is_in_order = !is_ahead || (known.deleted_ms && !sk_is_wrong_date(keyspace, event->from));
+    if (known.last && is_in_order) sk_series_row_remove(keyspace, SK_SERIES_ROW_BEHIND, event->key);
 }
 
 void sk_wrong_date_copy(sk_keyspace *keyspace, sk_slice from, sk_slice to)
@@ -86,8 +94,9 @@ bool sk_wrong_date_last(const sk_keyspace *keyspace, sk_slice key, const sk_seri
 {
     *out = series->newest;
     if (!series->filled || !sk_is_wrong_date(keyspace, out->time)) return false;
-    uint64_t last = load_row(keyspace, key).last;
-    if (!last) return true;
+    arrivals known = load_row(keyspace, key);
+    uint64_t last = known.last;
+    if (!last || known.deleted_ms) return true;
     sk_series_reader reader;
     sk_sample found;
     sk_series_reader_init(&reader, series);
