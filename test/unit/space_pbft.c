@@ -96,15 +96,16 @@ static void B09_a_liar_cannot_pile_up_replies(void **state)
     open_owners(&g);
     sk_buffer bytes = {0};
     sk_envelope envelope = {.flags = SK_ENVELOPE_ORIGIN, .origin = 4, .boot = 1};
+    const sk_dedup *dedup = &engine_at(&g, 1)->space.dedup;
     while (envelope.number++ < 2 * SK_BUNDLE_COUNT_MAX) {
         sk_buffer_clear(&bytes);
         sk_envelope_write(&bytes, &envelope);
         sk_engine_step(engine_at(&g, 4), (sk_event){.kind = SK_EVENT_SUBMIT,
                                                     .submit = {.request = 1, .command = sk_buffer_slice(&bytes)}});
+        // Its replica takes one bundle at a time.
+        if (envelope.number % SK_BUNDLE_COUNT_MAX == 0) GROUP_UNTIL(&g, sk_dedup_last(dedup, 4, 1) == envelope.number);
     }
     sk_buffer_deinit(&bytes);
-    const sk_dedup *dedup = &engine_at(&g, 1)->space.dedup;
-    GROUP_UNTIL(&g, sk_dedup_last(dedup, 4, 1) == 2 * SK_BUNDLE_COUNT_MAX);
     assert_int_equal(dedup->list[dedup->count - 1].replies.count, SK_BUNDLE_COUNT_MAX);
     group_close(&g);
 }
