@@ -1,5 +1,6 @@
 // A step back of the site's date may leave readings ahead. Their times then no longer show which one has come last, so
-// such a series has a row from its next reading on, until it is in order again. It decides outcomes, from level 6 on.
+// such a series has a row from its next reading on, until it is in order again. It also gets one if its last reading is
+// deleted before then. The row decides outcomes, from level 6 on.
 //
 //     ----1----4-----5--------2----3----->    readings, numbered by arrival
 //            first  last          newest
