@@ -4,19 +4,30 @@
 #include "base/numbers.h"
 #include "promql/walk.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level)
 {
-    return (sk_rule_gaps){condition, sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
-                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
+    bool switches = sk_rule_keeps_truth(rule, level);
+    return (sk_rule_gaps){condition,
+                          switches,
+                          .protects = sk_rule_protects(rule),
+                          .only_starts = sk_rule_only_starts(rule),
+                          .heeds_vetoes = switches && sk_rule_starts_when(rule, true),
+                          .grace_ms = rule->unknown_ms};
 }
 
 static bool may_run_out(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
 {
     return !gaps->switches || (selector->counts && !gaps->protects);
+}
+
+bool sk_gaps_are_told(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
+{
+    return selector->is_input || (gaps->heeds_vetoes && selector->has_veto);
 }
 
 bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector)

@@ -275,7 +275,8 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     how.reads_present = selector->reads_present;
     if (range_ms || !(selector->reads_present || self->compares_newest))
         how.reach_ms = (range_ms ? range_ms : sk_look_lookback(look, input->space)) + selector->extra_reach_ms;
-    sk_look_at_input(look, rule, input, selector->is_input ? sk_buffer_slice(&self->name) : (sk_slice){0}, 0, how);
+    bool is_told = sk_gaps_are_told(&self->values.gaps, selector);
+    sk_look_at_input(look, rule, input, is_told ? sk_buffer_slice(&self->name) : (sk_slice){0}, 0, how);
     if (selector->is_input && selector->measure != SK_MEASURE_LEVEL && !selector->counts)
         sk_look_at_zeros(look, rule, input, sk_buffer_slice(&self->name), series);
     bool is_out_of_reach = series->newest.time + how.reach_ms <= look->wall_ms && !selector->counts;
@@ -293,7 +294,7 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
 // It counts as dead. If it counted as gone, its alarm would end and its cut-out be released.
 static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input)
 {
-    bool is_input = self->condition.selectors[input->selector].is_input;
+    bool is_told = sk_gaps_are_told(&self->values.gaps, &self->condition.selectors[input->selector]);
     if (!input->is_missing) input->turned_in = self->values.gaps.looks + 1;
     if (!input->verdict.since_ms) { // this leader has never read it
         input->verdict.since_ms = look->wall_ms;
@@ -301,8 +302,8 @@ static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule
     }
     input->is_missing = true;
     input->is_stale = input->is_old = false;
-    input->is_unknown = is_input && sk_rule_tells_unknown(rule);
-    if (is_input) sk_look_note_barred(look, rule, input->key);
+    input->is_unknown = is_told && sk_rule_tells_unknown(rule);
+    if (is_told) sk_look_note_barred(look, rule, input->key);
     sk_look_needs(look, SK_SURVEY_SOON);
     sk_inputs_plan(self->inputs, input, SK_NEVER);
 }

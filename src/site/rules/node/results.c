@@ -31,6 +31,7 @@ typedef struct held_result {
     bool is_late;                 // a late reading has begun it, and no other has come since
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
     bool awaits_upload;           // it began during an upload, and starts nothing yet (G6)
+    bool is_vetoed;               // a missing input might end it, so it starts nothing (G9)
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
 } held_result;
@@ -100,6 +101,8 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
         held_result *result = hold(results, its_group, subject, sk_buffer_slice(&set));
         result->is_inherited = sk_alarm_is_inherited(keyspace, rule, subject);
         result->is_late = sk_rule_row_exists(keyspace, SK_RULE_ROW(BEGUN_LATE, .id = rule, .name = subject));
+        result->is_vetoed =
+            sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row) && row.bytes.size;
     }
     sk_buffer_deinit(&set);
     sk_buffer_deinit(&spelled);
@@ -162,21 +165,31 @@ static bool starts_by_old(const sk_result_diff *self, sk_result_doubts doubts, b
     return !ends && (doubts.flags & (is_given ? SK_DOUBT_OLD : SK_DOUBT_OLD | SK_DOUBT_WAS_OLD));
 }
 
+// For its device, such a result does not hold.
+static bool starts_nothing(const held_result *result)
+{
+    return result->is_late || result->awaits_upload || result->is_vetoed;
+}
+
+static sk_finding stale_mark_of(const held_result *result)
+{
+    return (sk_finding){true, sk_buffer_slice(&result->name), sk_slice_text(starts_nothing(result) ? "late" : ""),
+                        .kind = SK_FOUND_STALE};
+}
+
 // The marks come before the result's own finding, so that no step sees the finding without them.
 static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
 {
     sk_findings *findings = self->look->findings;
-    sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE};
+    sk_finding mark = stale_mark_of(result);
     bool switches = self->values->gaps.switches;
     bool is_given = result->evaluation == self->results->evaluations, is_live = doubts.flags & SK_DOUBT_LIVE;
-    bool is_late = result->is_late || result->awaits_upload;
-    mark.bytes = sk_slice_text(is_late ? "late" : "");
     bool ends_by_old = ends && self->moment.input && self->moment.input->is_stale;
     bool is_fresh = result->is_fresh && (doubts.flags & SK_DOUBT_FRESH) && !ends_by_old; // G5
     bool is_stale = (doubts.flags & SK_DOUBT_STALE) && !is_fresh;
     is_stale |= (doubts.flags & SK_DOUBT_UNORDERED) && !ends && !is_fresh;
     is_stale |= !is_fresh && starts_by_old(self, doubts, is_given, ends);
-    result->is_old = (self->is_past || is_late || is_stale) && switches;
+    result->is_old = (self->is_past || starts_nothing(result) || is_stale) && switches;
     if (result->is_old) (void)sk_findings_add(findings, keyspace_of(self), &mark);
     // What the known inputs give is true. Otherwise one dead probe would blind a cut-out on the hottest of several.
     if ((ends && switches) || (is_given && !self->values->is_lasting && (is_live || !switches))) return;
@@ -414,16 +427,22 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
     result->is_fresh = is_among(self, &results->fresh, result);
-    bool was_awaiting = result->awaits_upload;
+    bool was_awaiting = result->awaits_upload, was_vetoed = result->is_vetoed;
     result->awaits_upload =
         (begins || was_late || was_awaiting) && (doubts.flags & SK_DOUBT_UPLOAD) && !self->values->gaps.protects;
+    bool started_nothing = was_late || was_awaiting || was_vetoed;
+    if (!self->moment.is_late)
+        result->is_vetoed = ((doubts.flags & SK_DOUBT_VETO) && result->needs_gap) ||
+                            ((doubts.flags & SK_DOUBT_LOST_VETO) && (begins || started_nothing));
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
-    // The present has taken it over, though by a stale reading.
-    if ((was_late || was_awaiting) && !result->is_late && !result->awaits_upload && result->is_old)
-        sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
-    if (begins) unmark_doubts(self, result, doubts);
+    // A mark that is there already has to change its kind, as when the present takes over by a stale reading.
+    if (result->is_old && started_nothing != starts_nothing(result) && (started_nothing || result->is_vetoed)) {
+        sk_finding mark = stale_mark_of(result);
+        sk_findings_change(self->look->findings, &mark);
+    }
+    if (begins || was_vetoed) unmark_doubts(self, result, doubts);
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/numbers.h"
+#include "site/rules/state/vetoes.h"
 #include "site/series/format/site_scope.h"
 
 enum { PERIOD_MIN_MS = 500 }; // it bounds the cost of a rule
@@ -221,6 +222,7 @@ bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
             self, self->expr,
             (sk_condition_selector){.reads_present = true, .is_input = true, .is_required = true, .is_evidence = true});
     find_differences(self);
+    sk_condition_find_vetoes(self);
     return self->expr != NULL;
 }
 

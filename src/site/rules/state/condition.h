@@ -30,6 +30,7 @@ typedef struct sk_condition_selector {
     bool is_required;         // the rule cannot hold without such series
     bool counts;              // a window without samples is an answer
     bool is_evidence;         // its values count, and not only whether there are any
+    bool has_veto;            // the query may give a result only because such a series is missing (vetoes.h)
     const sk_expr *join;      // the join that takes it as one side, with unchanged labels; NULL: none
     uint64_t extra_reach_ms;  // how far the subqueries around it reach back
     uint64_t look_back_ms;    // that reach, plus its own window and all offsets

@@ -248,6 +248,11 @@ static bool is_whole(const sk_evidence *evidence, uint64_t now_ms)
     return evidence->whole_ms <= now_ms && (!evidence->due_ms || now_ms <= evidence->due_ms);
 }
 
+bool sk_evidence_is_overdue(const sk_evidence *evidence, uint64_t now_ms)
+{
+    return !evidence->is_of_events && evidence->due_ms && now_ms > evidence->due_ms;
+}
+
 // The judgement before this one must have been of a whole look-back too, or the condition may have held all the while.
 enum sk_truth_cause sk_evidence_cause_of_beginning(const sk_evidence *evidence, uint64_t now_ms)
 {

@@ -65,6 +65,7 @@ void sk_evidence_merge(sk_evidence *all, const sk_evidence *more);
 
 bool sk_rule_only_starts(const sk_rule *rule); // E8: it is not critical, and neither protects nor cuts out
 
+bool sk_evidence_is_overdue(const sk_evidence *evidence, uint64_t now_ms); // a regular input is in a gap that matters
 enum sk_truth_cause sk_evidence_cause_of_beginning(const sk_evidence *evidence, uint64_t now_ms);
 // The condition was last seen to hold at `held_ms`.
 bool sk_evidence_witnesses_end(const sk_evidence *evidence, uint64_t held_ms, uint64_t now_ms);

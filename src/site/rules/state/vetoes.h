@@ -1,0 +1,17 @@
+// A query leaves out what is missing, and that alone can make it give a result. A series has a *veto* if its
+// readings might end such a result. These have one:
+//
+//     t < 4 unless on() window > 0        each window
+//     sum(power) < 1000                   each power
+//     max(casing) < 60                    each casing, but none in max(casing) > 80
+//     increase(water[5m]) < 10            each meter, since a silence makes an amount smaller
+//
+// The members of a mean stand in for each other. A selector that asks whether there are samples is answered by a silence.
+#ifndef SK_SITE_RULES_STATE_VETOES_H
+#define SK_SITE_RULES_STATE_VETOES_H
+
+#include "site/rules/state/condition.h"
+
+void sk_condition_find_vetoes(sk_condition *condition); // sets `has_veto` of its selectors
+
+#endif
