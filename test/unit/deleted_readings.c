@@ -129,6 +129,15 @@ static void nor_does_it_when_the_wrong_date_comes(void **state)
     expect_on_only_by_reading(0);
 }
 
+static void nor_does_an_upload_of_an_old_reading(void **state)
+{
+    trip_at_wrong_date();
+    delete_from(site_ms(), "off");
+    wait_ms(MINUTE);
+    MUST("TS.ADD %s %lld 0", given.key, (long long)site_ms() - 10 * MINUTE);
+    expect_on_only_by_reading(0);
+}
+
 static void delete_and_undo(int minutes)
 {
     trip_at_wrong_date();
@@ -191,6 +200,17 @@ static void a_fast_sensor_releases_it(void **state)
     delete_from(site_ms(), "off");
     for (int i = 0; i < 45; i++) {
         MUST("TS.ADD %s %lld 0", given.key, (long long)site_ms() + 90000);
+        wait_ms(20000);
+    }
+    assert_true(has("sent", "ON"));
+}
+
+static void so_does_a_slow_one(void **state)
+{
+    trip_at_wrong_date();
+    delete_from(site_ms(), "off");
+    for (int i = 0; i < 18; i++) {
+        MUST("TS.ADD %s %lld 0", given.key, (long long)site_ms() - 3 * MINUTE);
         wait_ms(20000);
     }
     assert_true(has("sent", "ON"));
@@ -268,11 +288,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ALL_RULES(it_releases_no_cut_out),
         QUERIES(nor_does_it_when_the_wrong_date_comes),
+        ALL_RULES(nor_does_an_upload_of_an_old_reading),
         QUERIES(nor_does_an_undo),
         QUERIES(nor_does_an_undo_amid_the_wrong_date),
         TEST(a_later_cut_out_trips_and_ends, "s", LIMIT),
         TEST(so_does_one_amid_the_wrong_date, "s", LIMIT),
         TEST(a_fast_sensor_releases_it, "s", PRESENT),
+        TEST(so_does_a_slow_one, "s", PRESENT),
+        TEST(so_does_a_slow_one, "s", PLAIN),
         TEST(a_quiet_second_sensor_holds_nothing, "s", PRESENT),
         QUERIES(deleting_only_the_tail_ends_no_alarm),
         TEST(a_thermostat_goes_on_working, "s", LIMIT),

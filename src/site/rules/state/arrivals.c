@@ -209,6 +209,8 @@ static void take_replacement(sk_rule_editor *editor, const sk_rule_view *view, s
     sk_sample present;
     if (view->level < SK_LEVEL_6 || !view->rule->threshold || view->track->seen != intake->after) return;
     if (!sk_series_last_until(view->reader, intake->after, &present) || present.time >= reached(view)) return;
+    // If it was deleted for its wrong date, an older sample only seems to be in its place.
+    if (present.time < intake->after && sk_is_wrong_date(view->keyspace, intake->after)) return;
     if (present.time >= event->from && present.time <= event->to)
         intake->taken +=
             enqueue(editor, view, event->key, (sk_rule_arrival){.sample = present, .after = intake->after});

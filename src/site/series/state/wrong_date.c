@@ -78,6 +78,8 @@ void sk_wrong_date_hear(sk_keyspace *keyspace, const sk_series_event *event)
     if (event->kind == SK_SERIES_LATE && !is_ahead) note_late(keyspace, event);
     if (event->kind != SK_SERIES_ADDED) return;
     arrivals known = load_row(keyspace, event->key);
+    // An upload may be older than what was deleted. A slow clock passes this time by itself.
+    if (event->to + PRESENT_MS < known.deleted_ms) return;
     // After a deletion, a sensor whose own clock is fast is in order again too.
     bool is_in_order = !is_ahead || (known.deleted_ms && !sk_is_wrong_date(keyspace, event->from));
     if (known.last && is_in_order) sk_series_row_remove(keyspace, SK_SERIES_ROW_BEHIND, event->key);

@@ -17,7 +17,7 @@ bool sk_wrong_date_last(const sk_keyspace *keyspace, sk_slice key, const sk_seri
 // The time of the first reading that has arrived after the newest sample. 0: none has.
 uint64_t sk_wrong_date_first(const sk_keyspace *keyspace, sk_slice key);
 // When the last reading was deleted for its wrong date. Its value was true, so an older one is no news. 0: it was not, or
-// another has come since.
+// another has come since. An upload of readings from before the deletion does not count.
 uint64_t sk_wrong_date_deleted_ms(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 
 #endif
