@@ -1,4 +1,5 @@
-// Readings that a wrong date has left ahead are deleted. The older one that remains releases no cut-out.
+// Readings that a wrong date has left ahead are deleted. The older one that remains releases no cut-out, and
+// starts no device.
 #include "test/support/cut_node.h"
 
 #define STARTER "SEVERITY warning TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'"
@@ -256,6 +257,94 @@ static void a_thermostat_goes_on_working(void **state)
     assert_true(has("sent", "OFF"));
 }
 
+// The heater has run by the reading from before the wrong date, and the deleted ones have stopped it.
+static void uncover_a_start(const char *action)
+{
+    watch(action);
+    report(1, 3);
+    MUST("MQTT PUBLISH stat/heater on QOS 1");
+    report_at_wrong_date(0);
+    assert_true(has("sent", "OFF"));
+    delete_from(site_ms(), "off");
+    wait_ms(5 * MINUTE);
+}
+
+static void it_starts_no_device(void **state)
+{
+    uncover_a_start(STARTER);
+    assert_false(has("sent", "ON"));
+    restart();
+    wait_ms(5 * MINUTE);
+    assert_false(has("sent", "ON"));
+    report(1, 3);
+    assert_true(has("sent", "ON"));
+}
+
+static void nor_does_an_upload_start_one(void **state)
+{
+    uncover_a_start(STARTER);
+    MUST("TS.ADD %s %lld 1", given.key, (long long)site_ms() - 10 * MINUTE);
+    wait_ms(5 * MINUTE);
+    assert_false(has("sent", "ON"));
+}
+
+static void one_reading_starts_it(void **state)
+{
+    uncover_a_start(STARTER);
+    assert_true(has("events", "firing"));
+    MUST("TS.ADD %s * 1", given.key);
+    wait_ms(15000);
+    assert_true(has("sent", "ON"));
+}
+
+static void a_critical_rule_does_not_wait(void **state)
+{
+    uncover_a_start("SEVERITY critical TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'");
+    assert_true(has("sent", "ON"));
+}
+
+static void another_sensor_starts_and_stops_it(void **state)
+{
+    uncover_a_start(STARTER);
+    MUST("TS.ADD hall * 1 HOLD change LABELS __name__ leak room hall");
+    wait_ms(MINUTE);
+    assert_true(has("sent", "ON"));
+    MUST("MQTT PUBLISH stat/heater on QOS 1");
+    forget_events();
+    report_to("hall", 0, 1);
+    assert_true(has("sent", "OFF"));
+}
+
+static void a_running_device_goes_on(void **state)
+{
+    watch(STARTER);
+    report(1, 1);
+    MUST("MQTT PUBLISH stat/heater on QOS 1");
+    go_ahead_for_good();
+    report(2, 13);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    wait_ms(3 * MINUTE);
+    delete_from(site_ms(), "on");
+    wait_ms(5 * MINUTE);
+    restart();
+    wait_ms(5 * MINUTE);
+    assert_false(has("sent", "OFF"));
+}
+
+static void an_older_limit_counts_from_the_next_reading(void **state)
+{
+    watch(STARTER);
+    MUST("TS.ADD casing * -1 HOLD change LABELS __name__ casing");
+    report_at_wrong_date(9);
+    report_to("casing", 5, 1);
+    delete_from(site_ms(), "off");
+    wait_ms(MINUTE);
+    assert_false(has("sent", "ON"));
+    MUST("TS.ADD casing * 5");
+    wait_ms(15000);
+    assert_true(has("sent", "ON"));
+}
+
 static void deleting_a_false_reading_ends_its_cut_out(void **state)
 {
     watch(CUT_OUT);
@@ -299,6 +388,14 @@ int main(void)
         TEST(a_quiet_second_sensor_holds_nothing, "s", PRESENT),
         QUERIES(deleting_only_the_tail_ends_no_alarm),
         TEST(a_thermostat_goes_on_working, "s", LIMIT),
+        ALL_RULES(it_starts_no_device),
+        ALL_RULES(nor_does_an_upload_start_one),
+        TEST(one_reading_starts_it, "s", PRESENT),
+        TEST(one_reading_starts_it, "barn:s", PRESENT),
+        TEST(a_critical_rule_does_not_wait, "s", PRESENT),
+        TEST(another_sensor_starts_and_stops_it, "s", EACH),
+        TEST(a_running_device_goes_on, "s", PRESENT),
+        TEST(an_older_limit_counts_from_the_next_reading, "s", LIMIT),
         TEST(deleting_a_false_reading_ends_its_cut_out, "s", PRESENT),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

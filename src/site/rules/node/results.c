@@ -84,7 +84,7 @@ void sk_rule_results_clear(sk_rule_results *results)
 }
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
-                          const sk_label_choice *group)
+                          const sk_label_choice *group, bool only_starts)
 {
     sk_buffer set = {0}, spelled = {0};
     sk_slice subject;
@@ -98,6 +98,9 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
         bool is_whole = sk_slice_equal(subject, sk_buffer_slice(&spelled)) || (group->keeps && !group->list.count);
         uint64_t its_group = is_whole ? sk_label_choice_hash(group, sk_buffer_slice(&set)) : LAST_GROUP;
         held_result *result = hold(results, its_group, subject, sk_buffer_slice(&set));
+        // A mark may outlast its reason until the next survey, and must not release a cut-out then.
+        if (only_starts && sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row))
+            result->awaits_upload = row.bytes.size;
         result->is_inherited = sk_alarm_is_inherited(keyspace, rule, subject);
         result->is_late = sk_rule_row_exists(keyspace, SK_RULE_ROW(BEGUN_LATE, .id = rule, .name = subject));
     }
@@ -486,7 +489,8 @@ static bool may_end(const sk_result_diff *self, const held_result *result, sk_re
     if ((doubts.flags & SK_DOUBT_CLOCK) && !result->is_late) return false;
     // A reading from before the result began is not what ends it, so a quiet second sensor holds nothing.
     if (doubts.stranded_ms && !result->is_late && doubts.stranded_ms > begin_of(self, result)) return false;
-    if (doubts.deleted_ms && !result->is_late && precedes_deletion(self, result, doubts.deleted_ms)) return false;
+    bool awaits_report = doubts.deleted_ms && self->values->gaps.protects && !result->is_late;
+    if (awaits_report && precedes_deletion(self, result, doubts.deleted_ms)) return false;
     if (is_hidden(self, result, doubts) || has_clash(self, sk_buffer_slice(&result->set))) return false;
     bool awaits_reading = self->results->backlog->moments && self->values->known.size;
     return !result->is_late || time_of(self) || self->moment.is_early || (doubts.flags & SK_DOUBT_RETIRED) ||

@@ -139,6 +139,7 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
     all->stranded_ms = sk_rule_later(all->stranded_ms, more.stranded_ms);
     all->deleted_ms = sk_rule_later(all->deleted_ms, more.deleted_ms);
+    all->reported_ms = sk_rule_later(all->reported_ms, more.reported_ms);
     if (more.renewal > all->renewal || (more.renewal == all->renewal && more.renewed_ms > all->renewed_ms)) {
         all->renewal = more.renewal;
         all->renewed_ms = more.renewed_ms;
@@ -222,7 +223,8 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     // Evidence is of the present. A replay needs none, since it switches nothing.
     if (!input->is_idle && !self->replays)
         doubts.evidence = sk_evidence_shifted(input->evidence, (uint64_t)input->lag_ms);
-    if (self->gaps.protects && !input->is_idle) doubts.deleted_ms = input->deleted_ms;
+    if (!input->is_idle) doubts.deleted_ms = input->deleted_ms;
+    if (!input->is_idle && !input->deleted_ms) doubts.reported_ms = input->memory.heard_ms;
     if (doubts.flags || doubts.renewed_ms || doubts.deleted_ms || doubts.evidence.heard_ms || doubts.evidence.whole_ms)
         add_doubts(self, input, doubts);
 }
@@ -234,6 +236,9 @@ sk_result_doubts sk_rule_values_doubts(const sk_rule_values *self, sk_slice set)
         if (sk_condition_may_give(&self->condition->selectors[i], set))
             merge_doubts(self, doubts_key(self, i, set), &all);
     }
+    // Only the deletion can have begun such a result. Any input ends the wait, since a set-point may never be written.
+    if (self->gaps.only_starts && self->condition->is_momentary && all.deleted_ms > all.reported_ms)
+        all.flags |= SK_DOUBT_UPLOAD;
     return all;
 }
 

@@ -54,7 +54,8 @@ typedef struct sk_result_doubts {
     uint64_t renewed_ms;       // when an input last reported a danger that may be new; 0: none has
     uint64_t renewal;          // that input's `renewal`
     uint64_t stranded_ms;      // the latest time of a reading that may be left from a wrong date; 0: none may
-    uint64_t deleted_ms;       // of a cut-out: when an input's last reading was deleted for its wrong date; 0: none was
+    uint64_t deleted_ms;       // when an input's last reading was deleted for its wrong date; 0: none was
+    uint64_t reported_ms;      // of a rule that switches: when any of the other inputs last reported
     sk_evidence evidence;
     enum {
         SK_DOUBT_MISSING = 1,
@@ -70,7 +71,7 @@ typedef struct sk_result_doubts {
         SK_DOUBT_REPLAYED = 1024,   // for any rule: the step of a backlog is for some input
         SK_DOUBT_BACKLOG = 2048,    // for any rule: an input's backlog goes on
         SK_DOUBT_CLOCK = 4096,      // for any rule: an input's reading may be a stray (state/device_clock.h)
-        SK_DOUBT_UPLOAD = 8192,     // for a rule that switches: G6 of gaps.h applies to an input
+        SK_DOUBT_UPLOAD = 8192,     // for a rule that switches: G6 of gaps.h applies, or a start waits after a deletion
         SK_DOUBT_OUTDATED = 16384,  // for a rule that switches: an input is outdated
         SK_DOUBT_UNORDERED = 32768, // as STALE, but its end may stop a device (site/series/state/restamp.h)
         SK_DOUBT_OLD = 65536,       // as STALE, but only for what starts or releases (state/old_reading.h)
