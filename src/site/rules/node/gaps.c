@@ -16,7 +16,7 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
                           switches,
                           .protects = sk_rule_protects(rule),
                           .only_starts = sk_rule_only_starts(rule),
-                          .heeds_vetoes = switches && sk_rule_starts_when(rule, true),
+                          .starts = switches && sk_rule_starts_when(rule, true),
                           .grace_ms = rule->unknown_ms};
 }
 
@@ -27,7 +27,7 @@ static bool may_run_out(const sk_rule_gaps *gaps, const sk_condition_selector *s
 
 bool sk_gaps_are_told(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
 {
-    return selector->is_input || (gaps->heeds_vetoes && selector->has_veto);
+    return selector->is_input || (gaps->starts && selector->has_veto);
 }
 
 bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector)

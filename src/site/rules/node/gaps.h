@@ -31,7 +31,7 @@ typedef struct sk_rule_gaps {
     bool switches;     // the rule switches; otherwise nothing here applies
     bool protects;     // see state/evidence.h
     bool only_starts;  // likewise
-    bool heeds_vetoes; // its first word starts something, so G9 applies
+    bool starts;       // its first word starts something, so G9 applies
     uint64_t grace_ms; // the time that the option UNKNOWN gives
     uint64_t looks;
 } sk_rule_gaps;

@@ -491,7 +491,7 @@ static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
     if (!self->knows_results)
         sk_rule_results_load(&self->results, sk_keyspace_of(look->space->machine), rule->id, &self->condition.group,
-                             self->values.gaps.only_starts);
+                             self->values.gaps.starts);
     if (!self->knows_results) sk_moments_add_present(&self->moments, 0);
     self->knows_results = true;
     sk_rule_results_wake(&self->results, &self->moments);

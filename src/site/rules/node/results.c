@@ -30,8 +30,7 @@ typedef struct held_result {
     bool is_old;                  // it is marked as stale
     bool is_late;                 // a late reading has begun it, and no other has come since
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
-    bool awaits_upload;           // it began during an upload, and starts nothing yet (G6)
-    bool is_vetoed;               // a missing input might end it, so it starts nothing (G9)
+    bool awaits_readings;         // those that are yet to come might end it, so it starts nothing (G6 and G9)
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
 } held_result;
@@ -85,7 +84,7 @@ void sk_rule_results_clear(sk_rule_results *results)
 }
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
-                          const sk_label_choice *group, bool only_starts)
+                          const sk_label_choice *group, bool starts)
 {
     sk_buffer set = {0}, spelled = {0};
     sk_slice subject;
@@ -100,12 +99,10 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
         uint64_t its_group = is_whole ? sk_label_choice_hash(group, sk_buffer_slice(&set)) : LAST_GROUP;
         held_result *result = hold(results, its_group, subject, sk_buffer_slice(&set));
         // A mark may outlast its reason until the next survey, and must not release a cut-out then.
-        if (only_starts && sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row))
-            result->awaits_upload = row.bytes.size;
+        if (starts && sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row))
+            result->awaits_readings = row.bytes.size;
         result->is_inherited = sk_alarm_is_inherited(keyspace, rule, subject);
         result->is_late = sk_rule_row_exists(keyspace, SK_RULE_ROW(BEGUN_LATE, .id = rule, .name = subject));
-        result->is_vetoed =
-            sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row) && row.bytes.size;
     }
     sk_buffer_deinit(&set);
     sk_buffer_deinit(&spelled);
@@ -171,7 +168,7 @@ static bool starts_by_old(const sk_result_diff *self, sk_result_doubts doubts, b
 // For its device, such a result does not hold.
 static bool starts_nothing(const held_result *result)
 {
-    return result->is_late || result->awaits_upload || result->is_vetoed;
+    return result->is_late || result->awaits_readings;
 }
 
 static sk_finding stale_mark_of(const held_result *result)
@@ -395,6 +392,13 @@ static void join_late_row(const sk_result_diff *self, held_result *result)
     if (result->joined.time && lasted_ms > self->results->for_ms) add_note(self, result, result->joined);
 }
 
+// `is_new`: for its device, the result has not held so far.
+static bool awaits_readings(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts, bool is_new)
+{
+    if ((doubts.flags & SK_DOUBT_VETO) && result->needs_gap) return true;
+    return is_new && (doubts.flags & (SK_DOUBT_UPLOAD | SK_DOUBT_LOST_VETO)) && !self->values->gaps.protects;
+}
+
 void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
 {
     if (is_beside_replay(self, set)) return;
@@ -430,22 +434,18 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
     result->is_fresh = is_among(self, &results->fresh, result);
-    bool was_awaiting = result->awaits_upload, was_vetoed = result->is_vetoed;
-    result->awaits_upload =
-        (begins || was_late || was_awaiting) && (doubts.flags & SK_DOUBT_UPLOAD) && !self->values->gaps.protects;
-    bool started_nothing = was_late || was_awaiting || was_vetoed;
+    bool was_awaiting = result->awaits_readings, started_nothing = was_late || was_awaiting;
     if (!self->moment.is_late)
-        result->is_vetoed = ((doubts.flags & SK_DOUBT_VETO) && result->needs_gap) ||
-                            ((doubts.flags & SK_DOUBT_LOST_VETO) && (begins || started_nothing));
+        result->awaits_readings = awaits_readings(self, result, doubts, begins || started_nothing);
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
     // A mark that is there already has to change its kind, as when the present takes over by a stale reading.
-    if (result->is_old && started_nothing != starts_nothing(result) && (started_nothing || result->is_vetoed)) {
+    if (result->is_old && started_nothing != starts_nothing(result) && (started_nothing || result->awaits_readings)) {
         sk_finding mark = stale_mark_of(result);
         sk_findings_change(self->look->findings, &mark);
     }
-    if (begins || was_vetoed) unmark_doubts(self, result, doubts);
+    if (begins || was_awaiting) unmark_doubts(self, result, doubts);
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,

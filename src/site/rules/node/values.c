@@ -182,7 +182,7 @@ static unsigned doubts_of_veto(const sk_rule_values *self, const sk_rule *rule, 
                                bool is_missing, uint64_t wall_ms)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!self->gaps.heeds_vetoes || !selector->has_veto || input->is_idle) return 0;
+    if (!self->gaps.starts || !selector->has_veto || input->is_idle) return 0;
     if (can_fill(self, input)) return is_missing ? SK_DOUBT_VETO : 0;
     bool is_overdue = sk_evidence_is_overdue(&input->evidence, sk_input_own_time(input, wall_ms));
     bool rests = input->verdict.knowledge == SK_KNOWN && input->verdict.holds_on && !input->is_unknown;
