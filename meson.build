@@ -219,6 +219,11 @@ if plain or (get_option('b_sanitize') != 'none' and not get_option('fuzz'))
 endif
 # There are hundreds of tests, and these linkers take a third or half of the usual one's time.
 test_linker = get_option('b_lto') or meson.is_cross_build() ? [] : cc.first_supported_link_argument('-fuse-ld=lld', '-fuse-ld=gold')
+# The sanitizers' tables make a test large. At a fixed address they need no relocations; at a high one, a small number taken for
+# a pointer still faults. Ninja keeps the cores busy without lld's threads.
+if get_option('b_sanitize') != 'none' and test_linker.contains('-fuse-ld=lld')
+    test_linker += ['-no-pie', '-Wl,--image-base=0x60000000', '-Wl,--threads=1', '-Wl,-O0', '-Wl,--build-id=none']
+endif
 
 # Fuzz targets: with -Dfuzz=true (clang) for libFuzzer, else with a main that replays a corpus and mutations of it.
 foreach file : tests.contains('fuzz') ? run_command(sources, '--depth1', 'test/fuzz', check: true).stdout().split() : []
