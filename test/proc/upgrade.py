@@ -40,7 +40,7 @@ def build_release(commit, targets="skeind"):
 
 
 def build_in(folder, commit, targets):
-    """Without optimisation, which takes a third of the time."""
+    """Without optimisation, which takes a third of the time. Nothing is compiled twice, so CC keeps Meson from using ccache."""
     program = os.path.join(folder, "build", "skeind")
     if all(os.path.exists(os.path.join(folder, "build", target)) for target in targets.split()):
         return program
@@ -50,8 +50,8 @@ def build_in(folder, commit, targets):
         cannot_run(f"this checkout lacks commit {commit[:8]}; git fetch --unshallow brings it")
     shutil.rmtree(os.path.join(folder, "build"), ignore_errors=True)
     subprocess.run(["tar", "-x"], cwd=folder, input=subprocess.check_output(["git", "archive", commit], cwd=ROOT), check=True)
-    for command in "meson setup build -Dtests= -Doptimization=0 -Dwerror=false", f"ninja -C build -j 2 {targets}":
-        done = subprocess.run(["nice", *command.split()], cwd=folder, capture_output=True, text=True, env={**os.environ, "CCACHE_DEPEND": "1"})
+    for command in "meson setup build -Dtests= -Doptimization=0 -Dwerror=false -Dc_args=-pipe", f"ninja -C build -j 2 {targets}":
+        done = subprocess.run(["nice", *command.split()], cwd=folder, capture_output=True, text=True, env={"CC": "cc", **os.environ})
         check(done.returncode == 0, f"{command}: {done.stdout[-2000:]}{done.stderr}")
     return program
 
