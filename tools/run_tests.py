@@ -240,12 +240,14 @@ def run_all(runner, tests, to_build, clusters_max):
     """Process tests start as soon as the daemon is built. The other builds and tests use the CPU that they leave.
 
     Simulations come last. They need neither disk nor clock, so they go on during the tests that run alone, which mostly wait.
+    The first of them are those of a seed file, which use only one core and would leave the others idle at the end.
     """
     can_idle = any(test.alone for test in tests) and subprocess.run(["env", *IDLE, "true"], capture_output=True).returncode == 0
     seconds = test_times.remembered()
     shared = sorted((test for test in tests if not test.alone), key=lambda test: (test.name != BARE, -seconds.get(test.name, 0)))
     clusters = [test for test in shared if test.name.startswith(("proc/", BARE)) and all(kind == "release" for kind, _ in test.needs)]
-    simulated = [test for test in shared if can_idle and test.command[0].endswith("/skein-sim")]
+    simulated = sorted((test for test in shared if can_idle and test.command[0].endswith("/skein-sim")),
+                       key=lambda test: "--seed-file" not in test.command)
     others = sorted((test for test in shared if test not in clusters + simulated),
                     key=lambda test: (not test.name.startswith("proc/"), not test.builds))
     building, others_done = threading.Lock(), threading.Event()
