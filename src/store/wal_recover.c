@@ -100,7 +100,7 @@ static uint64_t next_magic(sk_wal_window *window, uint64_t offset)
         size_t piece = left < READ_PIECE ? (size_t)left : READ_PIECE;
         const uint8_t *bytes = sk_wal_window_get(window, offset, piece);
         for (size_t i = 0; i + sizeof magic <= piece; i += 8)
-            if (memcmp(bytes + i, magic, sizeof magic) == 0) return offset + i;
+            if (bytes[i] == magic[0] && memcmp(bytes + i, magic, sizeof magic) == 0) return offset + i;
         offset += sk_wal_aligned(piece);
     }
     return window->size;
