@@ -4,20 +4,20 @@
 #include "base/numbers.h"
 #include "promql/walk.h"
 #include "redis/keyspace/site_time.h"
-#include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
 
+// A hold is short if it is no longer than either of these: a time, and a number of the sensor's usual pauses.
+enum { SHORT_HOLD_MS = 10 * 60 * 1000, SHORT_HOLD_PAUSES = 4 };
+
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level)
 {
-    bool switches = sk_rule_keeps_truth(rule, level);
-    return (sk_rule_gaps){condition,
-                          switches,
-                          .protects = sk_rule_protects(rule),
-                          .only_starts = sk_rule_only_starts(rule),
-                          .starts = switches && sk_rule_starts_when(rule, true),
-                          .grace_ms = rule->unknown_ms};
+    sk_rule_gaps gaps = {condition, sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
+                         .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
+    // A rule with UNTILACK sounds a siren.
+    gaps.heeds_vetoes = gaps.switches && gaps.only_starts && !rule->extras.until_ack && sk_rule_tells_unknown(rule);
+    return gaps;
 }
 
 static bool may_run_out(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
@@ -25,15 +25,33 @@ static bool may_run_out(const sk_rule_gaps *gaps, const sk_condition_selector *s
     return !gaps->switches || (selector->counts && !gaps->protects);
 }
 
-bool sk_gaps_are_told(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
-{
-    return selector->is_input || (gaps->starts && selector->has_veto);
-}
-
 bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector)
 {
     if (gaps->switches && selector->reads_present) return true; // also behind `unless`
     return selector->is_input && (sk_rule_tells_unknown(rule) || !may_run_out(gaps, selector));
+}
+
+bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
+                       const sk_series *series, uint64_t now_ms)
+{
+    return gaps->heeds_vetoes && selector->has_veto &&
+           !sk_series_tells_events(rule, series, now_ms + SK_PRESENT_SLACK_MS, selector->counts);
+}
+
+// A look-back feels a silence before the sensor's hold has ended. With a long hold that may be a rest, of which nobody
+// is told.
+uint64_t sk_gaps_last_whole(const sk_rule_gaps *gaps, const sk_condition_selector *selector,
+                            const sk_watched_input *input, uint64_t wall_ms)
+{
+    const sk_evidence *evidence = &input->evidence;
+    const sk_input_verdict *verdict = &input->verdict;
+    uint64_t now_ms = sk_input_own_time(input, wall_ms);
+    if (verdict->knowledge != SK_KNOWN || input->is_unknown) return input->last_time;
+    uint64_t short_ms = sk_rule_later(SHORT_HOLD_MS, SHORT_HOLD_PAUSES * evidence->pause_ms);
+    if (!evidence->pause_ms || verdict->next_ms > verdict->since_ms + short_ms + gaps->grace_ms) return 0;
+    if (selector->measure != SK_MEASURE_LEVEL && now_ms < evidence->whole_ms) return evidence->gap_ms;
+    bool is_late = now_ms > evidence->expected_ms || now_ms > evidence->due_ms;
+    return is_late ? input->last_time : 0;
 }
 
 // Returns NaN if there is no valid value.
@@ -166,6 +184,12 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
                                      .measure = selector->measure,
                                      .runs_empty = !holds_values && !selector->counts};
     input->evidence = sk_evidence_of(rule, &question);
+    if (input->has_veto) {
+        sk_rule_readings room;
+        sk_series_reader reader;
+        sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+        input->last_time = last_valid_time(&reader, rule, question.until);
+    }
     if (may_run_out(gaps, selector) && input->evidence.is_of_events) input->evidence = (sk_evidence){0};
     // A window that a lagging clock keeps empty has counted nothing.
     bool is_passed_by = input->verdict.reading.time + selector->look_back_ms <= input->verdict.since_ms;

@@ -18,8 +18,8 @@
 //       rule's alarm does not wait for that, but its start does (state/outdated.h).
 //   G8  Of what a meter has used in a gap, a look-back gets only its share by time. Across a seam that share is not known.
 //       A stop then gets none while a confirmation may yet tell it, and afterwards all, if it looks back so far.
-//   G9  A result starts nothing while it needs an input with a veto (state/vetoes.h) to be missing. If that input has no
-//       last value to tell by, a result that begins meanwhile starts nothing. Either raises its alarm, and so does the input.
+//   G9  A rule that only starts something is also tried with each lost input that has a veto (state/vetoes.h) as it last
+//       was. A result begins only if it is given both ways. The rule tells of such an input, so with UNKNOWN OFF none has one.
 #ifndef SK_SITE_RULES_NODE_GAPS_H
 #define SK_SITE_RULES_NODE_GAPS_H
 
@@ -31,17 +31,21 @@ typedef struct sk_rule_gaps {
     bool switches;     // the rule switches; otherwise nothing here applies
     bool protects;     // see state/evidence.h
     bool only_starts;  // likewise
-    bool starts;       // its first word starts something, so G9 applies
+    bool heeds_vetoes; // G9
     uint64_t grace_ms; // the time that the option UNKNOWN gives
     uint64_t looks;
 } sk_rule_gaps;
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level);
 
-// Whether the rule tells when a series of this selector is unknown.
-bool sk_gaps_are_told(const sk_rule_gaps *gaps, const sk_condition_selector *selector);
 // Whether a result is in doubt while a series of this selector is missing.
 bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector);
+// G9. The silence of a series of events is an answer.
+bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
+                       const sk_series *series, uint64_t now_ms);
+// G9, for an input that looks back. Returns when it was last whole, by its own clock. 0: it is not lost.
+uint64_t sk_gaps_last_whole(const sk_rule_gaps *gaps, const sk_condition_selector *selector,
+                            const sk_watched_input *input, uint64_t wall_ms);
 // After each judgement of an input that is not idle.
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                           const sk_series *series, const sk_watched_input *before, sk_watched_input *input);

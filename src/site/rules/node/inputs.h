@@ -99,6 +99,8 @@ typedef struct sk_watched_input {
     uint64_t corrected_in; // likewise, in which `correction` last changed
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
     sk_evidence evidence;  // if its selector looks back
+    bool has_veto;         // G9 of gaps.h
+    uint64_t last_time;    // of its last valid reading, if it has a veto and looks back
     uint64_t stray_ms;     // when a sample of a wrong date last came into its window; 0: none has
     sk_input_edge edge;    // likewise
     sk_input_gap gap;      // likewise

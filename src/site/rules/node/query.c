@@ -275,7 +275,8 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     how.reads_present = selector->reads_present;
     if (range_ms || !(selector->reads_present || self->compares_newest))
         how.reach_ms = (range_ms ? range_ms : sk_look_lookback(look, input->space)) + selector->extra_reach_ms;
-    bool is_told = sk_gaps_are_told(&self->values.gaps, selector);
+    input->has_veto = sk_gaps_give_veto(&self->values.gaps, rule, selector, series, look->wall_ms);
+    bool is_told = selector->is_input || input->has_veto;
     sk_look_at_input(look, rule, input, is_told ? sk_buffer_slice(&self->name) : (sk_slice){0}, 0, how);
     if (selector->is_input && selector->measure != SK_MEASURE_LEVEL && !selector->counts)
         sk_look_at_zeros(look, rule, input, sk_buffer_slice(&self->name), series);
@@ -294,7 +295,8 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
 // It counts as dead. If it counted as gone, its alarm would end and its cut-out be released.
 static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input)
 {
-    bool is_told = sk_gaps_are_told(&self->values.gaps, &self->condition.selectors[input->selector]);
+    const sk_condition_selector *selector = &self->condition.selectors[input->selector];
+    bool is_told = selector->is_input || (selector->has_veto && self->values.gaps.heeds_vetoes);
     if (!input->is_missing) input->turned_in = self->values.gaps.looks + 1;
     if (!input->verdict.since_ms) { // this leader has never read it
         input->verdict.since_ms = look->wall_ms;
@@ -491,7 +493,7 @@ static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
     if (!self->knows_results)
         sk_rule_results_load(&self->results, sk_keyspace_of(look->space->machine), rule->id, &self->condition.group,
-                             self->values.gaps.starts);
+                             self->values.gaps.only_starts);
     if (!self->knows_results) sk_moments_add_present(&self->moments, 0);
     self->knows_results = true;
     sk_rule_results_wake(&self->results, &self->moments);

@@ -30,7 +30,7 @@ typedef struct held_result {
     bool is_old;                  // it is marked as stale
     bool is_late;                 // a late reading has begun it, and no other has come since
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
-    bool awaits_readings;         // those that are yet to come might end it, so it starts nothing (G6 and G9)
+    bool awaits_upload;           // it began during an upload, and starts nothing yet (G6)
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
 } held_result;
@@ -80,11 +80,12 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->fresh);
     sk_ordered_clear(&results->resumed);
     sk_ordered_clear(&results->recent);
+    sk_ordered_clear(&results->unvetoed);
     sk_ordered_clear(&results->filled_before);
 }
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
-                          const sk_label_choice *group, bool starts)
+                          const sk_label_choice *group, bool only_starts)
 {
     sk_buffer set = {0}, spelled = {0};
     sk_slice subject;
@@ -99,8 +100,8 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
         uint64_t its_group = is_whole ? sk_label_choice_hash(group, sk_buffer_slice(&set)) : LAST_GROUP;
         held_result *result = hold(results, its_group, subject, sk_buffer_slice(&set));
         // A mark may outlast its reason until the next survey, and must not release a cut-out then.
-        if (starts && sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row))
-            result->awaits_readings = row.bytes.size;
+        if (only_starts && sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row))
+            result->awaits_upload = row.bytes.size;
         result->is_inherited = sk_alarm_is_inherited(keyspace, rule, subject);
         result->is_late = sk_rule_row_exists(keyspace, SK_RULE_ROW(BEGUN_LATE, .id = rule, .name = subject));
     }
@@ -165,31 +166,21 @@ static bool starts_by_old(const sk_result_diff *self, sk_result_doubts doubts, b
     return !ends && (doubts.flags & (is_given ? SK_DOUBT_OLD : SK_DOUBT_OLD | SK_DOUBT_WAS_OLD));
 }
 
-// For its device, such a result does not hold.
-static bool starts_nothing(const held_result *result)
-{
-    return result->is_late || result->awaits_readings;
-}
-
-static sk_finding stale_mark_of(const held_result *result)
-{
-    return (sk_finding){true, sk_buffer_slice(&result->name), sk_slice_text(starts_nothing(result) ? "late" : ""),
-                        .kind = SK_FOUND_STALE};
-}
-
 // The marks come before the result's own finding, so that no step sees the finding without them.
 static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
 {
     sk_findings *findings = self->look->findings;
-    sk_finding mark = stale_mark_of(result);
+    sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE};
     bool switches = self->values->gaps.switches;
     bool is_given = result->evaluation == self->results->evaluations, is_live = doubts.flags & SK_DOUBT_LIVE;
+    bool is_late = result->is_late || result->awaits_upload;
+    mark.bytes = sk_slice_text(is_late ? "late" : "");
     bool ends_by_old = ends && self->moment.input && self->moment.input->is_stale;
     bool is_fresh = result->is_fresh && (doubts.flags & SK_DOUBT_FRESH) && !ends_by_old; // G5
     bool is_stale = (doubts.flags & SK_DOUBT_STALE) && !is_fresh;
     is_stale |= (doubts.flags & SK_DOUBT_UNORDERED) && !ends && !is_fresh;
     is_stale |= !is_fresh && starts_by_old(self, doubts, is_given, ends);
-    result->is_old = (self->is_past || starts_nothing(result) || is_stale) && switches;
+    result->is_old = (self->is_past || is_late || is_stale) && switches;
     if (result->is_old) (void)sk_findings_add(findings, keyspace_of(self), &mark);
     // What the known inputs give is true. Otherwise one dead probe would blind a cut-out on the hottest of several.
     if ((ends && switches) || (is_given && !self->values->is_lasting && (is_live || !switches))) return;
@@ -243,7 +234,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
     else if (may_begin || sk_ordered_get(&results->held, key, &(held_result *){0}, sizeof(held_result *)))
-        sk_ordered_put(&results->resumed, key, NULL, 0);
+        sk_ordered_put(self->values->trial == SK_TRIAL_RESUMED ? &results->resumed : &results->unvetoed, key, NULL, 0);
 }
 
 static bool is_among(const sk_result_diff *self, const sk_ordered *set, const held_result *result)
@@ -392,13 +383,6 @@ static void join_late_row(const sk_result_diff *self, held_result *result)
     if (result->joined.time && lasted_ms > self->results->for_ms) add_note(self, result, result->joined);
 }
 
-// `is_new`: for its device, the result has not held so far.
-static bool awaits_readings(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts, bool is_new)
-{
-    if ((doubts.flags & SK_DOUBT_VETO) && result->needs_gap) return true;
-    return is_new && (doubts.flags & (SK_DOUBT_UPLOAD | SK_DOUBT_LOST_VETO)) && !self->values->gaps.protects;
-}
-
 void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
 {
     if (is_beside_replay(self, set)) return;
@@ -411,6 +395,8 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(held_result *));
     bool is_tried = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED);
     if (begins && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
+    bool is_vetoed = (self->trials & SK_TRIAL_VETOES) && !sk_ordered_get(&results->unvetoed, key, NULL, 0);
+    if (is_vetoed && (begins || result->is_old)) return; // G9
     if (!begins) extend_late_row(self, result, value, may_begin);
     if (!begins && self->values->replays) result->replayed = results->evaluations;
     if (begins ? !may_begin : self->values->replays && !result->is_late) return;
@@ -434,18 +420,16 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
     result->is_fresh = is_among(self, &results->fresh, result);
-    bool was_awaiting = result->awaits_readings, started_nothing = was_late || was_awaiting;
-    if (!self->moment.is_late)
-        result->awaits_readings = awaits_readings(self, result, doubts, begins || started_nothing);
+    bool was_awaiting = result->awaits_upload;
+    result->awaits_upload =
+        (begins || was_late || was_awaiting) && (doubts.flags & SK_DOUBT_UPLOAD) && !self->values->gaps.protects;
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
-    // A mark that is there already has to change its kind, as when the present takes over by a stale reading.
-    if (result->is_old && started_nothing != starts_nothing(result) && (started_nothing || result->awaits_readings)) {
-        sk_finding mark = stale_mark_of(result);
-        sk_findings_change(self->look->findings, &mark);
-    }
-    if (begins || was_awaiting) unmark_doubts(self, result, doubts);
+    // The present has taken it over, though by a stale reading.
+    if ((was_late || was_awaiting) && !result->is_late && !result->awaits_upload && result->is_old)
+        sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
+    if (begins) unmark_doubts(self, result, doubts);
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,
@@ -533,6 +517,7 @@ static void end_trials(sk_rule_results *results, uint64_t group)
     sk_ordered_clear(&results->fresh);
     sk_ordered_clear(&results->resumed);
     sk_ordered_clear(&results->recent);
+    sk_ordered_clear(&results->unvetoed);
 }
 
 void sk_result_diff_end(sk_result_diff *self)

@@ -61,8 +61,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             sk_ordered_get(&self->lags, lag_key(out->stored.key), &out->stored.lag_ms, sizeof out->stored.lag_ms))
             out->newest += out->stored.lag_ms;
         // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
-        out->stored.holds_on =
-            sk_gaps_are_told(&self->gaps, selector) && (selector->expr->range_ms || selector->extra_reach_ms);
+        out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
         sk_input_gap gap;
         if (self->gapped.tree.count && out->labels.size &&
             sk_ordered_get(&self->gapped, gapped_key(out->stored.key, self->selector), &gap, sizeof gap)) {
@@ -177,19 +176,6 @@ static void note_gap(const sk_rule_values *self, const sk_watched_input *input, 
     if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;
 }
 
-// A window feels a silence before the sensor's hold has ended. One that may be silent for good, as a button, is not lost.
-static unsigned doubts_of_veto(const sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input,
-                               bool is_missing, uint64_t wall_ms)
-{
-    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!self->gaps.starts || !selector->has_veto || input->is_idle) return 0;
-    if (can_fill(self, input)) return is_missing ? SK_DOUBT_VETO : 0;
-    bool is_overdue = sk_evidence_is_overdue(&input->evidence, sk_input_own_time(input, wall_ms));
-    bool rests = input->verdict.knowledge == SK_KNOWN && input->verdict.holds_on && !input->is_unknown;
-    bool is_lost = (is_overdue || (is_missing && !selector->counts)) && !rests;
-    return is_lost && sk_rule_tells_unknown(rule) ? SK_DOUBT_LOST_VETO : 0;
-}
-
 // Whether the input was not overdue when the site went dark, and has not had its hold since the return.
 static bool is_cut_off(const sk_look *look, const sk_watched_input *input)
 {
@@ -217,7 +203,6 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     } else if (is_missing && rule->for_ms && selector->is_input && !selector->counts && is_cut_off(look, input)) {
         doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut must not begin FOR anew
     }
-    doubts.flags |= doubts_of_veto(self, rule, input, is_missing, wall_ms);
     // Its window may be full of readings whose wrong date has come.
     if (input->memory.stranding.is_stranded && self->gaps.only_starts && !selector->reads_present && !input->is_idle &&
         sk_hearing_is_wrong_date(&look->hearing, NULL, wall_ms))
@@ -301,6 +286,13 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     sk_buffer_append(&self->known, &value, sizeof value);
 }
 
+static void add_last_value(sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
+    known_value value = {input, {(int64_t)look->wall_ms, input->last_value}};
+    if (input->word) value.sample.value = sk_promql_word_value(input->last_value, input->word);
+    sk_buffer_append(&self->known, &value, sizeof value);
+}
+
 // `size` is that of the known values before the input's was taken.
 static void try_value(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
 {
@@ -312,10 +304,21 @@ static void try_value(sk_rule_values *self, const sk_look *look, const sk_watche
     self->trials |= trial;
     if (self->trial != trial) return;
     self->known.size = size;
-    if (is_taken) return;
-    known_value value = {input, {(int64_t)look->wall_ms, input->last_value}};
-    if (input->word) value.sample.value = sk_promql_word_value(input->last_value, input->word);
-    sk_buffer_append(&self->known, &value, sizeof value);
+    if (!is_taken) add_last_value(self, look, input);
+}
+
+// G9 of gaps.h. A look-back is moved to where it was last whole, as that of a slow clock is.
+static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (!input->has_veto || input->is_idle) return;
+    uint64_t whole_ms = selector->reads_present ? 0 : sk_gaps_last_whole(&self->gaps, selector, input, look->wall_ms);
+    if (!whole_ms && (self->known.size > size || !can_fill(self, input))) return;
+    self->trials |= SK_TRIAL_VETOES;
+    if (self->trial != SK_TRIAL_VETOES) return;
+    int64_t lag_ms = (int64_t)look->wall_ms - (int64_t)whole_ms;
+    if (whole_ms) sk_ordered_put(&self->lags, lag_key(input->key), &lag_ms, sizeof lag_ms);
+    else add_last_value(self, look, input);
 }
 
 // G7 and G8 of gaps.h. They are of the present, and a replay switches nothing.
@@ -363,7 +366,8 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         self->is_abandoned = false;
         take_value(self, look, rule, input, moment.time);
         if (self->gaps.switches) try_value(self, look, input, size);
-        note_resumption(self, input);
+        try_veto(self, look, input, size);
+        if (self->trial != SK_TRIAL_VETOES) note_resumption(self, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
 }

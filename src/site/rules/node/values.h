@@ -15,7 +15,8 @@ enum sk_values_trial {
     SK_TRIAL_FRESH,       // inputs with old readings are left out
     SK_TRIAL_RESUMED = 4, // the readings before the gap of G7 are left out
     SK_TRIAL_RECENT = 8,  // all that is outdated is left out (state/outdated.h)
-    SK_TRIALS_ALL = 15
+    SK_TRIAL_VETOES = 16, // each lost input with a veto is as it last was (G9)
+    SK_TRIALS_ALL = 31
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -76,8 +77,6 @@ typedef struct sk_result_doubts {
         SK_DOUBT_UNORDERED = 32768, // as STALE, but its end may stop a device (site/series/state/restamp.h)
         SK_DOUBT_OLD = 65536,       // as STALE, but only for what starts or releases (state/old_reading.h)
         SK_DOUBT_WAS_OLD = 131072,  // such an input gives no value now, so it taints only what is held for it
-        SK_DOUBT_VETO = 262144,     // G9 of gaps.h: an input with a veto is missing, and has a last value
-        SK_DOUBT_LOST_VETO = 524288, // such an input has none
     } flags;
 } sk_result_doubts;
 

@@ -61,6 +61,17 @@ static series_rhythm rhythm_of(sk_series_reader *reader, const sk_rule *rule, sk
     return rhythm;
 }
 
+bool sk_series_tells_events(const sk_rule *rule, const sk_series *series, uint64_t until, bool counts)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample last;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    if (!sk_rule_last_valid(&reader, rule, until, &last) || (!counts && last.value != 1)) return false;
+    series_rhythm rhythm = rhythm_of(&reader, rule, last, BURST_MS);
+    return !rhythm.is_regular && (counts || !(rhythm.has_zero || rhythm.has_other));
+}
+
 static bool reports_only_changes(const sk_series *series, uint64_t time, const series_rhythm *rhythm)
 {
     sk_description description = sk_description_of(series->description);
@@ -246,11 +257,6 @@ bool sk_rule_only_starts(const sk_rule *rule)
 static bool is_whole(const sk_evidence *evidence, uint64_t now_ms)
 {
     return evidence->whole_ms <= now_ms && (!evidence->due_ms || now_ms <= evidence->due_ms);
-}
-
-bool sk_evidence_is_overdue(const sk_evidence *evidence, uint64_t now_ms)
-{
-    return !evidence->is_of_events && evidence->due_ms && now_ms > evidence->due_ms;
 }
 
 // The judgement before this one must have been of a whole look-back too, or the condition may have held all the while.

@@ -60,12 +60,14 @@ typedef struct sk_evidence_question {
 
 // It may read the series' files, so it decides nothing at apply.
 sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *question);
+// Whether the series only says that something has happened, at no fixed pace. Unless a window `counts` it, that takes
+// nothing but ones.
+bool sk_series_tells_events(const sk_rule *rule, const sk_series *series, uint64_t until, bool counts);
 sk_evidence sk_evidence_shifted(sk_evidence evidence, uint64_t by_ms); // as a clock that is so far ahead has it
 void sk_evidence_merge(sk_evidence *all, const sk_evidence *more);
 
 bool sk_rule_only_starts(const sk_rule *rule); // E8: it is not critical, and neither protects nor cuts out
 
-bool sk_evidence_is_overdue(const sk_evidence *evidence, uint64_t now_ms); // a regular input is in a gap that matters
 enum sk_truth_cause sk_evidence_cause_of_beginning(const sk_evidence *evidence, uint64_t now_ms);
 // The condition was last seen to hold at `held_ms`.
 bool sk_evidence_witnesses_end(const sk_evidence *evidence, uint64_t held_ms, uint64_t now_ms);

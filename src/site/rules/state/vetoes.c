@@ -68,7 +68,7 @@ static void mark(sk_condition *condition, const sk_expr *expr, enum veto veto)
 // NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
 static void walk(sk_condition *condition, const sk_expr *expr, unsigned needs, enum veto veto)
 {
-    if (expr->has_offset || expr->at) return; // what is missing now does not change the past
+    if (expr->at) return; // what is missing now does not change that time
     if (expr->kind == SK_EXPR_SELECTOR) mark(condition, expr, veto);
     if (expr->kind == SK_EXPR_CALL) {
         if (asks_for_samples(expr->function->code)) return;
