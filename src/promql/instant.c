@@ -123,11 +123,10 @@ static bool find_hold(sk_instant *self)
 
 static enum sk_value_state reason_of(const sk_value_span *span, bool is_invalid)
 {
-    static const enum sk_value_state reasons[SK_ABSENCE_KINDS] = {[SK_ABSENCE_NONE] = SK_VALUE_SILENT,
-                                                                  [SK_ABSENCE_LEFT] = SK_VALUE_LEFT,
-                                                                  [SK_ABSENCE_LOST] = SK_VALUE_LOST,
-                                                                  [SK_ABSENCE_DARK] = SK_VALUE_DARK,
-                                                                  [SK_ABSENCE_REMOVED] = SK_VALUE_REMOVED};
+    static const enum sk_value_state reasons[SK_ABSENCE_KINDS] = {
+        [SK_ABSENCE_NONE] = SK_VALUE_SILENT,     [SK_ABSENCE_LEFT] = SK_VALUE_LEFT,
+        [SK_ABSENCE_LOST] = SK_VALUE_LOST,       [SK_ABSENCE_DARK] = SK_VALUE_DARK,
+        [SK_ABSENCE_REMOVED] = SK_VALUE_REMOVED, [SK_ABSENCE_UNREAD] = SK_VALUE_INVALID};
     return is_invalid && span->absence != SK_ABSENCE_REMOVED ? SK_VALUE_INVALID : reasons[span->absence];
 }
 

@@ -49,7 +49,7 @@ sk_value_span sk_reception_cut(const sk_reception *reception, int64_t declared_m
         if (end < time) end = after(time, sk_goodbye_patience_ms(declared_ms));
         if (declared_ms == SK_HOLD_OBSERVED && kind != SK_ABSENCE_REMOVED) raise_to(&end, span.sure_end);
         lower_to(&span.held_end, end);
-        span.absence = kind;
+        if (span.absence != SK_ABSENCE_REMOVED) span.absence = kind;
     }
     span.is_resumed = time <= reception->doubted && declared_ms != SK_HOLD_OBSERVED;
     lower_to(&span.sure_end, span.is_resumed ? time : span.held_end);

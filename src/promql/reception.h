@@ -13,7 +13,7 @@
 
 #include "promql/pace.h"
 
-// The numbers are stored. Where several apply, the last is the reason.
+// The numbers are stored. Where several apply, a removal is the reason, and otherwise the last.
 enum sk_absence_kind {
     SK_ABSENCE_NONE,
     SK_ABSENCE_PATCHY, // several absences whose times were not kept; it makes guesses, and ends nothing
@@ -21,6 +21,7 @@ enum sk_absence_kind {
     SK_ABSENCE_LOST,
     SK_ABSENCE_DARK,    // the site itself was down
     SK_ABSENCE_REMOVED, // the device was removed or the series retired, so nobody misses the value
+    SK_ABSENCE_UNREAD,  // the sensor has sent something that is no number
     SK_ABSENCE_KINDS,
 };
 

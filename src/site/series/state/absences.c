@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/numbers.h"
 #include "redis/part.h"
+#include "site/series/format/description.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
@@ -77,28 +78,33 @@ static size_t closest_pair(sk_slice row)
 }
 
 // The absence replaces what the row had for its time. Later absences exist only if the clock has been set back.
-static void append(sk_keyspace *keyspace, sk_slice device, sk_absence absence)
+static void write_row(sk_keyspace *keyspace, sk_slice old, sk_absence absence, sk_buffer *row)
 {
-    sk_slice old = row_of(sk_series_table(keyspace), device);
     uint64_t room = keyspace->limits.memory_max / TABLE_PART;
     bool is_crowded = room && sk_series_table(keyspace)->bytes > room;
     size_t count = count_of(old),
            merged = count >= (is_crowded ? CROWDED_MAX : SK_ABSENCES_MAX) ? closest_pair(old) : count;
-    sk_buffer row = {0};
     bool is_written = false;
     for (size_t i = 0; i < count; i++) {
         sk_absence item = item_at(old, i);
         if (i == merged) item = (sk_absence){SK_ABSENCE_PATCHY, item.from, item_at(old, ++i).end};
         if (item.from >= absence.end && item.end != INT64_MAX) {
-            if (!is_written) write_item(&row, absence);
+            if (!is_written) write_item(row, absence);
             is_written = true;
         } else if (item.end > absence.from) {
             item.end = absence.from;
         }
-        write_item(&row, item);
+        write_item(row, item);
     }
-    if (!is_written) write_item(&row, absence);
+    if (!is_written) write_item(row, absence);
     keyspace->machine.work += 1 + count / SK_SERIES_WORK_SAMPLES;
+}
+
+static void append(sk_keyspace *keyspace, sk_slice device, sk_absence absence)
+{
+    sk_slice old = row_of(sk_series_table(keyspace), device);
+    sk_buffer row = {0};
+    write_row(keyspace, old, absence, &row);
     if (row.size) sk_series_row_put(keyspace, SK_SERIES_ROW_ABSENCES, device, sk_buffer_slice(&row), 0);
     else if (old.size) sk_series_row_remove(keyspace, SK_SERIES_ROW_ABSENCES, device);
     sk_buffer_deinit(&row);
@@ -144,6 +150,31 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms)
     return was_overdue;
 }
 
+// The row's number is the time of the sample that was the newest at its last absence.
+void sk_absence_record_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms)
+{
+    sk_description description = sk_description_of(series->description);
+    sk_value old;
+    if (!series->filled || sk_description_hold_ms(&description) != SK_HOLD_CHANGE) return;
+    if (!sk_series_row_get(keyspace, SK_SERIES_ROW_UNREAD, key, &old)) old = (sk_value){0};
+    else if (old.meta == series->newest.time) return;
+    sk_buffer row = {0};
+    if (now_ms < (int64_t)series->newest.time) now_ms = (int64_t)series->newest.time; // its clock is fast
+    write_row(keyspace, old.bytes, (sk_absence){SK_ABSENCE_UNREAD, now_ms, INT64_MAX}, &row);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_UNREAD, key, sk_buffer_slice(&row), series->newest.time);
+    sk_buffer_deinit(&row);
+}
+
+void sk_absence_copy_unread(sk_keyspace *keyspace, sk_slice from, sk_slice to)
+{
+    sk_value old;
+    if (!sk_series_row_get(keyspace, SK_SERIES_ROW_UNREAD, from, &old)) return;
+    sk_buffer row = {0};
+    sk_buffer_set(&row, old.bytes);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_UNREAD, to, sk_buffer_slice(&row), old.meta);
+    sk_buffer_deinit(&row);
+}
+
 // ---- The records ----
 
 void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out)
@@ -176,7 +207,10 @@ sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keysp
         records.devices = site->metadata.tables[SK_TABLE_DEVICES];
         records.time = *sk_time_record(site);
     }
-    if (own) records.rules = own->metadata.tables[SK_TABLE_RULES];
+    if (own) {
+        records.rules = own->metadata.tables[SK_TABLE_RULES];
+        records.own_rows = *sk_series_table(own);
+    }
     SK_EACH_PART (part, NULL, hooks[SK_PART_series]) {
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
         if (hooks->find_absence && records.devices.count) records.find_absence = hooks->find_absence;
@@ -204,14 +238,16 @@ bool sk_absence_guess_after(const sk_absence_records *records, uint64_t time_ms,
 
 void sk_absence_records_hold(sk_absence_records *records)
 {
-    sk_tree *trees[] = {&records->rows, &records->devices, &records->time, &records->rules, &records->kept};
+    sk_tree *trees[] = {&records->rows,  &records->devices,  &records->time,
+                        &records->rules, &records->own_rows, &records->kept};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++)
         *trees[i] = trees[i]->count ? sk_tree_snapshot(trees[i]) : (sk_tree){0};
 }
 
 void sk_absence_records_release(sk_absence_records *records)
 {
-    sk_tree *trees[] = {&records->rows, &records->devices, &records->time, &records->rules, &records->kept};
+    sk_tree *trees[] = {&records->rows,  &records->devices,  &records->time,
+                        &records->rules, &records->own_rows, &records->kept};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) {
         if (trees[i]->count) sk_tree_drop(trees[i]);
     }
@@ -230,6 +266,20 @@ static sk_absence absence_of_site(const sk_absence_records *records, sk_slice la
     return absence;
 }
 
+// A sample that has come since the last absence began may be stamped before it, by a slow clock or in the same message.
+static sk_slice unread_row_of(const sk_absence_records *records, sk_slice key, const sk_series *series)
+{
+    sk_buffer name = {0};
+    sk_value row;
+    sk_buffer_append_byte(&name, SK_SERIES_ROW_UNREAD);
+    sk_buffer_append_slice(&name, key);
+    if (!sk_tree_get(&records->own_rows, sk_buffer_slice(&name), &row)) row = (sk_value){0};
+    sk_buffer_deinit(&name);
+    bool is_over = series->newest.time > row.meta && (int64_t)series->newest.time <= last_of(row.bytes).from;
+    if (row.bytes.size && is_over) row.bytes.size -= ITEM_SIZE;
+    return row.bytes;
+}
+
 void sk_series_absences_init(sk_series_absences *absences, const sk_absence_records *records, sk_slice key,
                              const sk_series *series, int64_t declared_ms)
 {
@@ -238,6 +288,8 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
     absences->records = records;
     absences->patience_ms = sk_goodbye_patience_ms(declared_ms);
     absences->retired_ms = records->retired_since ? (int64_t)records->retired_since(&records->rules, key, series) : 0;
+    bool may_be_unread = declared_ms == SK_HOLD_CHANGE && records->own_rows.count;
+    absences->unread = may_be_unread ? unread_row_of(records, key, series) : (sk_slice){0};
     absences->count = 0;
     for (; id.size && absences->count < SK_ABSENCE_DEVICES_MAX; absences->count++) {
         sk_absence *present = &absences->devices[absences->count].present;
@@ -325,6 +377,7 @@ sk_reception sk_series_reception(const sk_series_absences *absences, int64_t tim
         take_past(absences, absences->devices[i].past, time, &reception);
         take(absences, absences->devices[i].present, time, &reception);
     }
+    take_past(absences, absences->unread, time, &reception);
     if (absences->of_site.kind) take(absences, absences->of_site, time, &reception);
     if (absences->retired_ms)
         take(absences, (sk_absence){SK_ABSENCE_REMOVED, absences->retired_ms, INT64_MAX}, time, &reception);

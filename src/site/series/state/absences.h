@@ -1,15 +1,17 @@
-// When a series could not be heard (promql/reception.h). That is gathered from five records:
+// When a series could not be heard (promql/reception.h). That is gathered from six records:
 //
 //     the registry's presence   the absence that lasts now, of the device in the label `device` and of its gateways
 //     an ABSENCES row           a device's earlier ones, and its removal; from level 6 on
 //     the row of another site   for its copies (origin.h): from when that site is overdue
 //     the site's time           darkness (redis/keyspace/site_time.h)
 //     the rules' table          that the owner has retired the series
+//     an UNREAD row             in the series' own space: each time that its sensor began to send no number. A later
+//                               sample counts as usual, so such an absence lasts until the next, and samples pay nothing
 //
 // None lies in the series, so a loss costs the same for any number of series in any space, and no retention takes it.
 //
 // A row is a list of a kind in a byte and two times of eight bytes. Invariants: the absences ascend and do not overlap,
-// and only a removal at the end, or a site's one absence, may be open. A full row makes one PATCHY absence of the two that span the least time.
+// and only the last may be open. Of a device's, only a removal is. A full row makes one PATCHY absence of the two that span the least time.
 #ifndef SK_SITE_SERIES_STATE_ABSENCES_H
 #define SK_SITE_SERIES_STATE_ABSENCES_H
 
@@ -31,6 +33,10 @@ void sk_absence_end_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_
 // meanwhile, so no absence is kept of that time. True: it was overdue.
 bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 
+// In the series' own space. Only a value with the hold `change` needs it, since any other runs out.
+void sk_absence_record_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms);
+void sk_absence_copy_unread(sk_keyspace *keyspace, sk_slice from, sk_slice to); // for a series that is renamed
+
 // ---- Reading ----
 
 void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out);  // Appends each site's name after a blank.
@@ -41,7 +47,7 @@ uint64_t sk_absence_ms_within(const sk_keyspace *keyspace, sk_slice device, sk_t
 
 // The records are borrowed until a space is written. Zeroed records have no absences.
 typedef struct sk_absence_records {
-    sk_tree rows, devices, time, rules;
+    sk_tree rows, devices, time, rules, own_rows;
     sk_tree
         kept; // its periods of `kept_kind` are guessed in this space, though the default space has moved its readings
     enum sk_time_period_kind kept_kind;
@@ -65,6 +71,7 @@ typedef struct sk_series_absences {
     const sk_absence_records *records;
     int64_t patience_ms, retired_ms;
     sk_absence of_site; // For a copy, this is the absence of the site that sent it.
+    sk_slice unread;    // its UNREAD row
     size_t count;
     struct {
         sk_slice past;

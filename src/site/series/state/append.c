@@ -127,7 +127,10 @@ static void tell(sk_series_writes *writes, sk_slice key, enum sk_series_event_ki
     sk_series_close(writes);
     sk_series_store store = sk_series_store_of(writes->keyspace);
     sk_series_event event = {kind, key, &series, .wall_ms = writes->wall_ms, .level = writes->level};
-    if (sk_series_get(&store, key, &series)) sk_series_tell(writes->keyspace, &event);
+    if (!sk_series_get(&store, key, &series)) return;
+    if (kind == SK_SERIES_UNREADABLE && writes->level >= SK_LEVEL_6)
+        sk_absence_record_unread(writes->keyspace, key, &series, (int64_t)writes->wall_ms);
+    sk_series_tell(writes->keyspace, &event);
 }
 
 // A claim also shows that its site is there. After an absence the claim appears anew, so that the rules look again.

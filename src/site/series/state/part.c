@@ -4,6 +4,7 @@
 #include "redis/table.h"
 #include "site/series/format/batch.h"
 #include "site/series/format/description.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/describe.h"
 #include "site/series/state/downsample.h"
@@ -96,6 +97,12 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
     return sk_series_policies_have_prefix(keyspace, prefix) || sk_series_patterns_have_prefix(keyspace, prefix);
 }
 
+static void copy_rows(sk_keyspace *keyspace, sk_slice from, sk_slice to)
+{
+    sk_wrong_date_copy(keyspace, from, to);
+    sk_absence_copy_unread(keyspace, from, to);
+}
+
 static const sk_collection_type type = {.number = SK_TYPE_SERIES,
                                         .name = "TSDB-TYPE",
                                         .encoding = {"raw", "raw"},
@@ -109,7 +116,7 @@ static const sk_collection_type type = {.number = SK_TYPE_SERIES,
                                         .index_all = sk_series_index_all,
                                         .enter = enter,
                                         .leave = leave,
-                                        .renaming = sk_wrong_date_copy,
+                                        .renaming = copy_rows,
                                         .renamed = sk_series_renamed,
                                         .linked = sk_series_downsampling_keys,
                                         .views = sk_series_view_suffixes,

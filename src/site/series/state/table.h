@@ -16,6 +16,7 @@
 //     GUESSED   a series' key                    -> see restamp.c; from level 6 on
 //     UNORDERED a series' key                    -> a first time; the end             see restamp.h (level 6)
 //     BEHIND    a series' key                    -> a first time; the last            see wrong_date.h (level 6)
+//     UNREAD    a series' key                    -> see absences.h; from level 6 on
 //     HOLD      a series' key                    -> nothing; that clock               an import suspends RAW
 //     DESCRIPTION  a pattern                     -> the owner's fields for new series (patterns.h); from level 5 on
 //     POLICY    a policy's name                  -> its settings; the series that its scan has found
@@ -27,7 +28,7 @@
 //     DROPPING  nothing                          -> see drop_oldest.c and redis/keyspace/data.h
 //
 // Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
-// eleven rows for each series.
+// twelve rows for each series.
 #ifndef SK_SITE_SERIES_STATE_TABLE_H
 #define SK_SITE_SERIES_STATE_TABLE_H
 
@@ -52,6 +53,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_GUESSED = 'g',
     SK_SERIES_ROW_HOLD = 'h',
     SK_SERIES_ROW_KNOWN_TIME = 'k',
+    SK_SERIES_ROW_UNREAD = 'n',
     SK_SERIES_ROW_POLICY = 'p',
     SK_SERIES_ROW_SKIPPED = 's',
     SK_SERIES_ROW_STAMP = 't',
