@@ -7,9 +7,10 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
+#include "site/series/format/description.h"
 
-// A hold is short if it is no longer than either of these: a time, and a number of the sensor's usual pauses.
-enum { SHORT_HOLD_MS = 10 * 60 * 1000, SHORT_HOLD_PAUSES = 4 };
+// These bound how long a start may wait for a veto before anybody is told.
+enum { SHORT_MS = 15 * 60 * 1000, SHORT_PAUSES = 4, SHORT_DECLARED_MS = 60 * 60 * 1000 };
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level)
 {
@@ -38,20 +39,15 @@ bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_c
            !sk_series_tells_events(rule, series, now_ms + SK_PRESENT_SLACK_MS, selector->counts);
 }
 
-// A look-back feels a silence before the sensor's hold has ended. With a long hold that may be a rest, of which nobody
-// is told.
-uint64_t sk_gaps_last_whole(const sk_rule_gaps *gaps, const sk_condition_selector *selector,
-                            const sk_watched_input *input, uint64_t wall_ms)
+uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watched_input *input, uint64_t wall_ms)
 {
     const sk_evidence *evidence = &input->evidence;
-    const sk_input_verdict *verdict = &input->verdict;
     uint64_t now_ms = sk_input_own_time(input, wall_ms);
-    if (verdict->knowledge != SK_KNOWN || input->is_unknown) return input->last_time;
-    uint64_t short_ms = sk_rule_later(SHORT_HOLD_MS, SHORT_HOLD_PAUSES * evidence->pause_ms);
-    if (!evidence->pause_ms || verdict->next_ms > verdict->since_ms + short_ms + gaps->grace_ms) return 0;
-    if (selector->measure != SK_MEASURE_LEVEL && now_ms < evidence->whole_ms) return evidence->gap_ms;
-    bool is_late = now_ms > evidence->expected_ms || now_ms > evidence->due_ms;
-    return is_late ? input->last_time : 0;
+    if (input->verdict.knowledge != SK_KNOWN || input->is_unknown) return input->last_time;
+    if (!input->is_awaited) return 0;
+    bool is_short_amount = selector->measure != SK_MEASURE_LEVEL && selector->look_back_ms <= SHORT_MS;
+    if (is_short_amount && now_ms < evidence->whole_ms && evidence->last_gap_ms) return evidence->last_gap_ms;
+    return now_ms > evidence->expected_ms || now_ms > evidence->due_ms ? input->last_time : 0;
 }
 
 // Returns NaN if there is no valid value.
@@ -167,6 +163,22 @@ static bool awaits_length(const sk_keyspace *site, uint64_t look_back_ms)
     return look_back_ms <= SK_GUESS_WAIT_MS || sk_outage_may_move_readings(&outage, site->clock_ms);
 }
 
+// G9. A look-back feels a silence before the sensor's hold has ended. With a long hold that may be a rest, of which
+// nobody is told.
+static void follow_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_evidence_question *question,
+                        sk_watched_input *input)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_description description = sk_description_of(question->series->description);
+    bool is_declared = sk_description_hold_ms(&description) != SK_HOLD_OBSERVED;
+    uint64_t pause_ms = input->evidence.pause_ms;
+    uint64_t short_ms = sk_rule_later(is_declared ? SHORT_DECLARED_MS : SHORT_MS, SHORT_PAUSES * pause_ms);
+    input->is_awaited = pause_ms && input->verdict.next_ms <= input->verdict.since_ms + short_ms + gaps->grace_ms;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, question->series));
+    input->last_time = last_valid_time(&reader, rule, question->until);
+}
+
 void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, const sk_rule *rule,
                          const sk_condition_selector *selector, const sk_series *series, sk_outranked outranked,
                          uint64_t online_ms, sk_watched_input *input)
@@ -184,12 +196,7 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
                                      .measure = selector->measure,
                                      .runs_empty = !holds_values && !selector->counts};
     input->evidence = sk_evidence_of(rule, &question);
-    if (input->has_veto) {
-        sk_rule_readings room;
-        sk_series_reader reader;
-        sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
-        input->last_time = last_valid_time(&reader, rule, question.until);
-    }
+    if (input->has_veto) follow_veto(gaps, rule, &question, input);
     if (may_run_out(gaps, selector) && input->evidence.is_of_events) input->evidence = (sk_evidence){0};
     // A window that a lagging clock keeps empty has counted nothing.
     bool is_passed_by = input->verdict.reading.time + selector->look_back_ms <= input->verdict.since_ms;

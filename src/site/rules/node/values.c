@@ -57,9 +57,8 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
     if (!selector->reads_present) {
         if (!self->history->next(self->history, out, work)) return false;
         if (!sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site)) out->labels = (sk_slice){0};
-        if (self->lags.tree.count && out->labels.size &&
-            sk_ordered_get(&self->lags, lag_key(out->stored.key), &out->stored.lag_ms, sizeof out->stored.lag_ms))
-            out->newest += out->stored.lag_ms;
+        if (self->lags.tree.count && out->labels.size)
+            (void)sk_ordered_get(&self->lags, lag_key(out->stored.key), &out->stored.lag_ms, sizeof out->stored.lag_ms);
         // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
         out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
         sk_input_gap gap;
@@ -67,7 +66,9 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             sk_ordered_get(&self->gapped, gapped_key(out->stored.key, self->selector), &gap, sizeof gap)) {
             out->stored.read_from = self->trial == SK_TRIAL_RESUMED ? (int64_t)gap.resumed_ms : 0;
             out->stored.counts_from = (int64_t)gap.counts_from;
+            if (gap.lag_ms) out->stored.lag_ms = gap.lag_ms;
         }
+        out->newest += out->stored.lag_ms;
         if (self->trial == SK_TRIAL_RECENT) out->stored.read_from = self->back_ms;
         return true;
     }
@@ -224,7 +225,7 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     if (!input->is_idle && !self->replays)
         doubts.evidence = sk_evidence_shifted(input->evidence, (uint64_t)input->lag_ms);
     if (!input->is_idle) doubts.deleted_ms = input->deleted_ms;
-    if (!input->is_idle && !input->deleted_ms) doubts.reported_ms = input->memory.heard_ms;
+    if (!input->is_idle && !input->deleted_ms) doubts.reported_ms = input->verdict.since_ms;
     if (doubts.flags || doubts.renewed_ms || doubts.deleted_ms || doubts.evidence.heard_ms || doubts.evidence.whole_ms)
         add_doubts(self, input, doubts);
 }
@@ -312,12 +313,12 @@ static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     if (!input->has_veto || input->is_idle) return;
-    uint64_t whole_ms = selector->reads_present ? 0 : sk_gaps_last_whole(&self->gaps, selector, input, look->wall_ms);
+    uint64_t whole_ms = selector->reads_present ? 0 : sk_gaps_last_whole(selector, input, look->wall_ms);
     if (!whole_ms && (self->known.size > size || !can_fill(self, input))) return;
     self->trials |= SK_TRIAL_VETOES;
     if (self->trial != SK_TRIAL_VETOES) return;
-    int64_t lag_ms = (int64_t)look->wall_ms - (int64_t)whole_ms;
-    if (whole_ms) sk_ordered_put(&self->lags, lag_key(input->key), &lag_ms, sizeof lag_ms);
+    sk_input_gap gap = {.lag_ms = (int64_t)look->wall_ms - (int64_t)whole_ms};
+    if (whole_ms) sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
     else add_last_value(self, look, input);
 }
 
@@ -366,8 +367,8 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         self->is_abandoned = false;
         take_value(self, look, rule, input, moment.time);
         if (self->gaps.switches) try_value(self, look, input, size);
+        note_resumption(self, input);
         try_veto(self, look, input, size);
-        if (self->trial != SK_TRIAL_VETOES) note_resumption(self, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
 }

@@ -65,9 +65,11 @@ bool sk_series_tells_events(const sk_rule *rule, const sk_series *series, uint64
 {
     sk_rule_readings room;
     sk_series_reader reader;
-    sk_sample last;
+    sk_sample first, last;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
     if (!sk_rule_last_valid(&reader, rule, until, &last) || (!counts && last.value != 1)) return false;
+    // A contact may have been open for longer than the rhythm looks back.
+    if (!counts && sk_rule_first_valid(&reader, rule, 0, &first) && first.value != 1) return false;
     series_rhythm rhythm = rhythm_of(&reader, rule, last, BURST_MS);
     return !rhythm.is_regular && (counts || !(rhythm.has_zero || rhythm.has_other));
 }
@@ -139,6 +141,7 @@ static void note_gap(const sk_evidence_question *question, uint64_t from, uint64
     evidence->whole_ms = sk_rule_later(evidence->whole_ms, whole_ms);
     evidence->borne_out_ms = sk_rule_later(evidence->borne_out_ms, to + reach_of(question) + 1);
     evidence->gap_ms = from;
+    evidence->last_gap_ms = sk_rule_later(evidence->last_gap_ms, from);
 }
 
 // Goes back from the sample at `time`, in strides of up to a pause, until a whole look-back is without a gap.

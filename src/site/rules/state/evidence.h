@@ -40,6 +40,7 @@ typedef struct sk_evidence {
     uint64_t due_ms;       // when a gap begins to matter, unless a reading comes first; 0: never
     uint64_t pause_ms;     // the longest pause that is usual for any input
     uint64_t gap_ms;       // the last reading before the recent gaps
+    uint64_t last_gap_ms;  // the last reading before the latest of them, for one input and by its clock
     uint64_t whole_ms;     // when those gaps cease to matter; 0: there are none
     uint64_t borne_out_ms; // a condition that still holds at this time does not rest on the gaps
     bool is_of_events;     // the readings come at no fixed pace, or only say that something has happened
