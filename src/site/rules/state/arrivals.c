@@ -660,6 +660,15 @@ static void pass_waiting(sk_rule_editor *editor, const sk_rule_view *view, const
     (void)sk_rule_look(view);
 }
 
+// A clock that has fallen back and stands still overwrites one old sample again and again. The rule learns nothing of
+// the present from that, so it is no sign of life.
+static bool rewrites_old_sample(const sk_rule_view *view, const sk_series_event *event)
+{
+    const sk_rule_track *track = view->track;
+    return view->level >= SK_LEVEL_6 && event->kind == SK_SERIES_LATE && !event->listed && !event->has_arrival_times &&
+           event->to == track->written && event->to < sk_min(track->seen, event->series->newest.time);
+}
+
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
     sk_rule_track *track = view->track;
@@ -670,6 +679,10 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     }
     if (event->is_history) {
         skip_history(view, event);
+        return;
+    }
+    if (rewrites_old_sample(view, event)) {
+        sk_rule_count_add(editor, view->rule->name, SK_RULE_LATE, event->count);
         return;
     }
     uint64_t after = track->seen;
