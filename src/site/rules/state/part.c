@@ -212,8 +212,10 @@ static void device_changes(sk_keyspace *keyspace, sk_slice id)
     }
 }
 
-static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice id)
+// `anew`: the rule judges the last reading of each series again, unless it is still at work on it.
+static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice id, bool anew)
 {
+    sk_rule_editor editor = {.keyspace = keyspace};
     sk_filter filter = {1, {{.name = sk_slice_text("device"), .values = id}}};
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series_search search;
@@ -223,7 +225,11 @@ static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice 
         sk_rule_track track;
         if (!search.matches) continue;
         bool had = sk_rule_track_get(keyspace, rule->id, search.key, &track);
-        note_series(&(sk_rule_editor){.keyspace = keyspace}, rule, &event, had, &track, NULL);
+        if (anew && had && !track.queued && track.due == SK_RULE_NEVER && !(track.flags & SK_TRACK_FIRING)) {
+            track.flags |= SK_TRACK_GONE;
+            sk_rule_track_put(&editor, rule->id, search.key, &track);
+        }
+        note_series(&editor, rule, &event, had, &track, NULL);
     }
     keyspace->machine.work += search.work;
 }
@@ -233,7 +239,7 @@ static void device_labels_change(sk_keyspace *keyspace, sk_slice id)
 {
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
-        if (rule.has_device_labels) look_at_device(keyspace, &rule, id);
+        if (rule.has_device_labels) look_at_device(keyspace, &rule, id, false);
     }
 }
 
@@ -245,6 +251,15 @@ static void device_retires(sk_keyspace *keyspace, sk_slice id, uint64_t now_ms)
 static void device_returns(sk_keyspace *keyspace, sk_slice id, uint64_t left_ms)
 {
     sk_series_revive_device(&(sk_rule_editor){.keyspace = keyspace}, id, left_ms);
+}
+
+// Its removal has ended its alarms. A sensor that reports only changes would not raise them again.
+static void device_is_restored(sk_keyspace *keyspace, sk_slice id)
+{
+    sk_rule rule;
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        if (sk_rule_is_of_series(&rule) && rule.threshold && rule.severity) look_at_device(keyspace, &rule, id, true);
+    }
 }
 
 // ---- Sources that go ----
@@ -396,7 +411,8 @@ const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks)
                                    &(const sk_registry_hooks){.loss_changes = device_changes,
                                                               .labels_change = device_labels_change,
                                                               .retires = device_retires,
-                                                              .returns = device_returns},
+                                                              .returns = device_returns,
+                                                              .restores = device_is_restored},
                                .deleting = telling,
                                .is_urgent = is_urgent,
                                .has_prefix = has_prefix,
