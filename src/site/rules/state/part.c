@@ -22,6 +22,7 @@
 #include "site/rules/state/room.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
+#include "site/series/format/description.h"
 #include "site/series/state/index.h"
 
 // ---- Series ----
@@ -212,7 +213,8 @@ static void device_changes(sk_keyspace *keyspace, sk_slice id)
     }
 }
 
-// `anew`: the rule judges the last reading of each series again, unless it is still at work on it.
+// `anew`: the rule judges each value with the hold `change` again, unless it is still at work on it. Any other may have
+// run out, and its sensor will report.
 static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice id, bool anew)
 {
     sk_rule_editor editor = {.keyspace = keyspace};
@@ -225,6 +227,8 @@ static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice 
         sk_rule_track track;
         if (!search.matches) continue;
         bool had = sk_rule_track_get(keyspace, rule->id, search.key, &track);
+        sk_description description = sk_description_of(search.series.description);
+        if (anew && sk_description_hold_ms(&description) != SK_HOLD_CHANGE) continue;
         if (anew && had && !track.queued && track.due == SK_RULE_NEVER && !(track.flags & SK_TRACK_FIRING)) {
             track.flags |= SK_TRACK_GONE;
             sk_rule_track_put(&editor, rule->id, search.key, &track);

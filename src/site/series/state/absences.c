@@ -150,29 +150,64 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms)
     return was_overdue;
 }
 
-// The row's number is the time of the sample that was the newest at its last absence.
-void sk_absence_record_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms)
+static sk_slice unread_row_of(const sk_tree *rows, sk_slice key)
+{
+    const uint8_t kind = SK_SERIES_ROW_UNREAD;
+    sk_slice first;
+    sk_value row;
+    // Most spaces have none, and each write asks.
+    if (!rows->count || !sk_tree_at(rows, sk_tree_rank(rows, sk_slice_make(&kind, 1)), &first, &row) ||
+        first.data[0] != kind)
+        return (sk_slice){0};
+    sk_buffer name = {0};
+    sk_buffer_append_byte(&name, kind);
+    sk_buffer_append_slice(&name, key);
+    bool found = sk_tree_get(rows, sk_buffer_slice(&name), &row);
+    sk_buffer_deinit(&name);
+    return found ? row.bytes : (sk_slice){0};
+}
+
+// It takes `row`.
+static void put_unread(sk_keyspace *keyspace, sk_slice key, sk_buffer *row)
+{
+    if (row->size) sk_series_row_put(keyspace, SK_SERIES_ROW_UNREAD, key, sk_buffer_slice(row), 0);
+    else sk_series_row_remove(keyspace, SK_SERIES_ROW_UNREAD, key);
+    sk_buffer_deinit(row);
+}
+
+void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms)
 {
     sk_description description = sk_description_of(series->description);
-    sk_value old;
     if (!series->filled || sk_description_hold_ms(&description) != SK_HOLD_CHANGE) return;
-    if (!sk_series_row_get(keyspace, SK_SERIES_ROW_UNREAD, key, &old)) old = (sk_value){0};
-    else if (old.meta == series->newest.time) return;
-    sk_buffer row = {0};
+    sk_slice old = unread_row_of(sk_series_table(keyspace), key);
+    if (last_of(old).end == INT64_MAX) return;
     if (now_ms < (int64_t)series->newest.time) now_ms = (int64_t)series->newest.time; // its clock is fast
-    write_row(keyspace, old.bytes, (sk_absence){SK_ABSENCE_UNREAD, now_ms, INT64_MAX}, &row);
-    sk_series_row_put(keyspace, SK_SERIES_ROW_UNREAD, key, sk_buffer_slice(&row), series->newest.time);
-    sk_buffer_deinit(&row);
+    sk_buffer row = {0};
+    write_row(keyspace, old, (sk_absence){SK_ABSENCE_UNREAD, now_ms, INT64_MAX}, &row);
+    put_unread(keyspace, key, &row);
+}
+
+// A slow clock or an upload may stamp the sample before the absence began. That is then dropped, or it would end the sample.
+void sk_absence_end_unread(sk_keyspace *keyspace, sk_slice key, uint64_t time)
+{
+    sk_slice old = unread_row_of(sk_series_table(keyspace), key);
+    sk_absence last = last_of(old);
+    if (last.end != INT64_MAX) return;
+    sk_buffer row = {0};
+    sk_buffer_append(&row, old.data, old.size - ITEM_SIZE);
+    last.end = (int64_t)sk_min(time, INT64_MAX - 1);
+    write_item(&row, last);
+    keyspace->machine.work += 1 + count_of(old) / SK_SERIES_WORK_SAMPLES;
+    put_unread(keyspace, key, &row);
 }
 
 void sk_absence_copy_unread(sk_keyspace *keyspace, sk_slice from, sk_slice to)
 {
-    sk_value old;
-    if (!sk_series_row_get(keyspace, SK_SERIES_ROW_UNREAD, from, &old)) return;
+    sk_slice old = unread_row_of(sk_series_table(keyspace), from);
+    if (!old.size) return;
     sk_buffer row = {0};
-    sk_buffer_set(&row, old.bytes);
-    sk_series_row_put(keyspace, SK_SERIES_ROW_UNREAD, to, sk_buffer_slice(&row), old.meta);
-    sk_buffer_deinit(&row);
+    sk_buffer_set(&row, old);
+    put_unread(keyspace, to, &row);
 }
 
 // ---- The records ----
@@ -266,20 +301,6 @@ static sk_absence absence_of_site(const sk_absence_records *records, sk_slice la
     return absence;
 }
 
-// A sample that has come since the last absence began may be stamped before it, by a slow clock or in the same message.
-static sk_slice unread_row_of(const sk_absence_records *records, sk_slice key, const sk_series *series)
-{
-    sk_buffer name = {0};
-    sk_value row;
-    sk_buffer_append_byte(&name, SK_SERIES_ROW_UNREAD);
-    sk_buffer_append_slice(&name, key);
-    if (!sk_tree_get(&records->own_rows, sk_buffer_slice(&name), &row)) row = (sk_value){0};
-    sk_buffer_deinit(&name);
-    bool is_over = series->newest.time > row.meta && (int64_t)series->newest.time <= last_of(row.bytes).from;
-    if (row.bytes.size && is_over) row.bytes.size -= ITEM_SIZE;
-    return row.bytes;
-}
-
 void sk_series_absences_init(sk_series_absences *absences, const sk_absence_records *records, sk_slice key,
                              const sk_series *series, int64_t declared_ms)
 {
@@ -288,8 +309,7 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
     absences->records = records;
     absences->patience_ms = sk_goodbye_patience_ms(declared_ms);
     absences->retired_ms = records->retired_since ? (int64_t)records->retired_since(&records->rules, key, series) : 0;
-    bool may_be_unread = declared_ms == SK_HOLD_CHANGE && records->own_rows.count;
-    absences->unread = may_be_unread ? unread_row_of(records, key, series) : (sk_slice){0};
+    absences->unread = declared_ms == SK_HOLD_CHANGE ? unread_row_of(&records->own_rows, key) : (sk_slice){0};
     absences->count = 0;
     for (; id.size && absences->count < SK_ABSENCE_DEVICES_MAX; absences->count++) {
         sk_absence *present = &absences->devices[absences->count].present;

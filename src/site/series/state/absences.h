@@ -5,10 +5,9 @@
 //     the row of another site   for its copies (origin.h): from when that site is overdue
 //     the site's time           darkness (redis/keyspace/site_time.h)
 //     the rules' table          that the owner has retired the series
-//     an UNREAD row             in the series' own space: each time that its sensor began to send no number. A later
-//                               sample counts as usual, so such an absence lasts until the next, and samples pay nothing
+//     an UNREAD row             in the series' own space: from a reading that is no number to the next sample; from level 6 on
 //
-// None lies in the series, so a loss costs the same for any number of series in any space, and no retention takes it.
+// None lies in the series, so a device's loss costs the same for any number of series in any space, and no retention takes it.
 //
 // A row is a list of a kind in a byte and two times of eight bytes. Invariants: the absences ascend and do not overlap,
 // and only the last may be open. Of a device's, only a removal is. A full row makes one PATCHY absence of the two that span the least time.
@@ -34,7 +33,8 @@ void sk_absence_end_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_
 bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 
 // In the series' own space. Only a value with the hold `change` needs it, since any other runs out.
-void sk_absence_record_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms);
+void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms);
+void sk_absence_end_unread(sk_keyspace *keyspace, sk_slice key, uint64_t time); // the time of a new sample
 void sk_absence_copy_unread(sk_keyspace *keyspace, sk_slice from, sk_slice to); // for a series that is renamed
 
 // ---- Reading ----

@@ -129,7 +129,7 @@ static void tell(sk_series_writes *writes, sk_slice key, enum sk_series_event_ki
     sk_series_event event = {kind, key, &series, .wall_ms = writes->wall_ms, .level = writes->level};
     if (!sk_series_get(&store, key, &series)) return;
     if (kind == SK_SERIES_UNREADABLE && writes->level >= SK_LEVEL_6)
-        sk_absence_record_unread(writes->keyspace, key, &series, (int64_t)writes->wall_ms);
+        sk_absence_begin_unread(writes->keyspace, key, &series, (int64_t)writes->wall_ms);
     sk_series_tell(writes->keyspace, &event);
 }
 

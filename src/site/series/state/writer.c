@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "data/tree_fit.h"
 #include "redis/keyspace/collection.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/ending.h"
@@ -410,6 +411,7 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     event.list = (const void *)writer->listed.data;
     if (event.kind != SK_SERIES_REMOVING) event.step_ms = writer->step_ms;
     if (!sk_series_is_hidden(event.series)) sk_wrong_date_hear(writer->keyspace, &event);
+    if (event.kind == SK_SERIES_ADDED) sk_absence_end_unread(writer->keyspace, event.key, event.from);
     sk_series_tell(writer->keyspace, &event);
 }
 
