@@ -264,6 +264,13 @@ static void doubt_stranded(sk_rule_values *self, const sk_look *look, const sk_w
     if (sk_hearing_is_wrong_date(&look->hearing, keyspace, time)) add_doubts(self, input, doubts);
 }
 
+// Without its value behind `unless`, a contact that sends no number would start the device that it has kept off.
+static bool outlasts_null(const sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input)
+{
+    return !self->condition->selectors[input->selector].is_input && rule->texts[SK_RULE_DEVICE].size &&
+           input->verdict.holds_on && input->verdict.reason == SK_IS_INVALID && !sk_rule_cuts_out(rule);
+}
+
 static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule, const sk_watched_input *input,
                        uint64_t time)
 {
@@ -279,7 +286,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     doubt_stranded(self, look, input, time);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
-        (is_missing && (!self->is_lasting || input->verdict.is_bygone)))
+        (is_missing && (!(self->is_lasting || outlasts_null(self, rule, input)) || input->verdict.is_bygone)))
         return;
     known_value value = {input,
                          {(int64_t)sk_min(sk_input_site_time(input, reading.time), look->wall_ms), reading.value}};

@@ -66,6 +66,8 @@ bool sk_series_tells_events(const sk_rule *rule, const sk_series *series, uint64
     sk_rule_readings room;
     sk_series_reader reader;
     sk_sample first, last;
+    sk_description description = sk_description_of(series->description);
+    if (!counts && sk_description_hold_ms(&description) == SK_HOLD_CHANGE) return false;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
     if (!sk_rule_last_valid(&reader, rule, until, &last) || (!counts && last.value != 1)) return false;
     // A contact may have been open for longer than the rhythm looks back.

@@ -4,6 +4,7 @@
 #include "site/rules/state/index.h"
 #include "site/rules/state/search.h"
 #include "site/series/format/origin.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/index.h"
 #include "site/series/state/value.h"
 #include "wire/codec.h"
@@ -49,7 +50,11 @@ uint64_t sk_series_retired_in(const sk_tree *table, sk_slice key, const sk_serie
 
 uint64_t sk_series_unread_since(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
-    return marked_since(sk_rule_table(keyspace), SK_RULE_ROW(UNREAD, .name = key), series);
+    uint64_t since_ms = marked_since(sk_rule_table(keyspace), SK_RULE_ROW(UNREAD, .name = key), series);
+    if (since_ms) return since_ms;
+    // A space without rules makes no marks. Behind a sample that is ahead, no reading would end the series' own absence.
+    since_ms = sk_absence_unread_since(keyspace, key);
+    return since_ms > series->newest.time ? since_ms : 0;
 }
 
 bool sk_series_retire(sk_rule_editor *editor, sk_slice key, const sk_series *series, uint64_t now_ms)

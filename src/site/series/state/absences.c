@@ -179,7 +179,7 @@ void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_serie
 {
     sk_description description = sk_description_of(series->description);
     if (!series->filled || sk_description_hold_ms(&description) != SK_HOLD_CHANGE) return;
-    sk_slice old = unread_row_of(sk_series_table(keyspace), key);
+    sk_slice old = sk_absence_unread_row(keyspace, key);
     if (last_of(old).end == INT64_MAX) return;
     if (now_ms < (int64_t)series->newest.time) now_ms = (int64_t)series->newest.time; // its clock is fast
     sk_buffer row = {0};
@@ -190,7 +190,7 @@ void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_serie
 // A slow clock or an upload may stamp the sample before the absence began. That is then dropped, or it would end the sample.
 void sk_absence_end_unread(sk_keyspace *keyspace, sk_slice key, uint64_t time)
 {
-    sk_slice old = unread_row_of(sk_series_table(keyspace), key);
+    sk_slice old = sk_absence_unread_row(keyspace, key);
     sk_absence last = last_of(old);
     if (last.end != INT64_MAX) return;
     sk_buffer row = {0};
@@ -201,16 +201,26 @@ void sk_absence_end_unread(sk_keyspace *keyspace, sk_slice key, uint64_t time)
     put_unread(keyspace, key, &row);
 }
 
-void sk_absence_copy_unread(sk_keyspace *keyspace, sk_slice from, sk_slice to)
+sk_slice sk_absence_unread_row(const sk_keyspace *keyspace, sk_slice key)
 {
-    sk_slice old = unread_row_of(sk_series_table(keyspace), from);
-    if (!old.size) return;
-    sk_buffer row = {0};
-    sk_buffer_set(&row, old);
-    put_unread(keyspace, to, &row);
+    return unread_row_of(sk_series_table(keyspace), key);
+}
+
+void sk_absence_put_unread_row(sk_keyspace *keyspace, sk_slice key, sk_slice row)
+{
+    if (!row.size) return;
+    sk_buffer copy = {0};
+    sk_buffer_set(&copy, row);
+    put_unread(keyspace, key, &copy);
 }
 
 // ---- The records ----
+
+uint64_t sk_absence_unread_since(const sk_keyspace *keyspace, sk_slice key)
+{
+    sk_absence last = last_of(sk_absence_unread_row(keyspace, key));
+    return last.end == INT64_MAX ? (uint64_t)last.from : 0;
+}
 
 void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out)
 {

@@ -1,6 +1,7 @@
 #include "site/series/state/copies.h"
 
 #include "base/numbers.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/resolutions.h"
 #include "wire/codec.h"
 
@@ -17,6 +18,7 @@ sk_series_note sk_series_note_of(const sk_trash_item *item)
     note.former_retention_ms = sk_read_varint(&in);
     note.given_retention_ms = sk_read_varint(&in);
     note.former_resolutions = sk_read_sized(&in);
+    if (sk_reader_left(&in)) note.unread = sk_read_sized(&in);
     return note;
 }
 
@@ -49,6 +51,7 @@ static void store(sk_keyspace *keyspace, sk_trash_item item, const sk_series_not
     sk_write_varint(&bytes, note->former_retention_ms);
     sk_write_varint(&bytes, note->given_retention_ms);
     sk_write_sized(&bytes, note->former_resolutions);
+    if (note->unread.size) sk_write_sized(&bytes, note->unread);
     item.bytes = sk_buffer_slice(&bytes);
     sk_trash_put(keyspace, &item);
     sk_buffer_deinit(&bytes);
@@ -79,6 +82,7 @@ void sk_series_keep(sk_keyspace *keyspace, uint64_t id, sk_slice key, enum sk_ke
                             .former_retention_ms = series.settings.retention_ms,
                             .given_retention_ms = given_retention_ms,
                             .former_resolutions = what == SK_KEEP_COPY ? (sk_slice){0} : series.resolutions,
+                            .unread = what == SK_KEEP_COPY ? sk_absence_unread_row(keyspace, key) : (sk_slice){0},
                             .is_new = what == SK_KEEP_SETTINGS_OF_NEW});
     if (what != SK_KEEP_COPY) return;
     sk_trash_put_copy(keyspace, id, key, value);

@@ -18,6 +18,7 @@ typedef struct sk_series_note {
     uint64_t changed_from;
     uint64_t former_retention_ms, given_retention_ms;
     sk_slice former_resolutions;
+    sk_slice unread; // of a copy: its UNREAD row (absences.h), if it had one
     bool is_overtaken;
     bool has_left; // a series with its key is another one
     bool is_new;   // it came after the policy of its deletion

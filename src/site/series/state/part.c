@@ -100,7 +100,7 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
 static void copy_rows(sk_keyspace *keyspace, sk_slice from, sk_slice to)
 {
     sk_wrong_date_copy(keyspace, from, to);
-    sk_absence_copy_unread(keyspace, from, to);
+    sk_absence_put_unread_row(keyspace, to, sk_absence_unread_row(keyspace, from));
 }
 
 static const sk_collection_type type = {.number = SK_TYPE_SERIES,

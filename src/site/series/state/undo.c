@@ -7,6 +7,7 @@
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/series/format/description.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/events.h"
 #include "site/series/state/overwritten.h"
@@ -221,7 +222,10 @@ static const char *undo_one(undoing *self, const sk_trash_item *item)
     uint64_t retention_ms = present.settings.retention_ms;
     sk_branch *copy = sk_collection_open(keyspace, SK_TYPE_SERIES);
     if (has_copy) become(copy, sk_value_branch(&kept));
-    if (has_copy && !exists) put_back(self, copy, kept.meta);
+    if (has_copy && !exists) {
+        sk_absence_put_unread_row(keyspace, self->key, self->note.unread);
+        put_back(self, copy, kept.meta);
+    }
     sk_trash_remove(keyspace, self->id, SK_ITEM_SERIES, self->key, false);
     if (has_copy && exists) merge(self, copy);
     else if (exists) restore_settings(self, &former);
