@@ -27,6 +27,7 @@ typedef struct sk_look {
     // These belong to the slice under way.
     uint64_t clock_ms, wall_ms, work;
     uint64_t lookback_ms; // the lookback of `space`
+    uint64_t raised_ms;   // see sk_rule_watcher
     uint64_t back_ms;     // the end of the power cut, if the rule is outdated (state/outdated.h); else 0
     sk_series_store store;
 

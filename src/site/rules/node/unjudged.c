@@ -44,6 +44,10 @@ sk_unjudged sk_unjudged_after(sk_look *look, bool was_first)
         if (outage.kind == SK_OUTAGE_CONFIRMED) unjudged.to = sk_min(unjudged.to, outage.dark.to_ms);
     }
     unjudged.from = sk_minus(unjudged.from, REACH_MS);
+    // What came before has been judged, though an older level keeps no record of that.
+    if (look->raised_ms)
+        unjudged.from =
+            sk_rule_later(unjudged.from, sk_minus(look->wall_ms, sk_minus(look->clock_ms, look->raised_ms)));
     return unjudged;
 }
 

@@ -330,9 +330,11 @@ static void follow_state(sk_rule_watcher *self, const sk_space *space, const sk_
 {
     uint64_t outage_ms = sk_outage_latest(keyspace).now_ms, stamp = sk_rule_stamp(keyspace);
     sk_hearing hearing;
+    bool is_raised = self->level && self->level < SK_LEVEL_6 && space->env->level >= SK_LEVEL_6;
     // After an outage, what it remembers may be by a guessed time.
     if (self->outage_ms != outage_ms || self->level != space->env->level) sk_rule_watcher_stop(self);
     self->level = space->env->level;
+    if (is_raised) self->raised_ms = sk_space_clock_now(&space->clock);
     if (self->serial != serial_of(keyspace) ||
         (self->stamp != stamp && !sk_rule_stamped_since(keyspace, self->stamp, &(sk_stamped_rules){0})))
         list_rules(self, keyspace);
@@ -512,6 +514,7 @@ static bool begin_look(sk_rule_watcher *self, const sk_space *space, const sk_ru
     self->findings.rule = rule->id;
     self->findings.next_ms = sk_space_clock_now(&space->clock) + turn->pause / SK_MS;
     sk_look_begin(&self->look, space, rule, &turn->inputs, &self->findings, is_survey);
+    self->look.raised_ms = self->raised_ms;
     return !rule->paused;
 }
 

@@ -34,6 +34,7 @@ typedef struct sk_rule_watcher {
     uint64_t circumstances, outage_ms;
     uint64_t stamp, of_marks; // the table's, and the hash of its rows that concern all rules
     unsigned level;
+    uint64_t raised_ms;    // by the space's clock, when it saw the level rise to 6; 0: it has not
     sk_ns plain_due;       // when rules on series and devices take up what has been written; at most each five seconds
     bool are_all_woken;    // no survey has begun since the circumstances changed
     bool has_away_devices; // of which any reading may be a sign of life
