@@ -16,8 +16,8 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
 {
     sk_rule_gaps gaps = {condition, sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
-    // A rule with UNTILACK sounds a siren.
-    gaps.heeds_vetoes = gaps.switches && gaps.only_starts && !rule->extras.until_ack && sk_rule_tells_unknown(rule);
+    gaps.tells_vetoes = gaps.switches && !sk_rule_cuts_out(rule) && !gaps.protects && sk_rule_tells_unknown(rule);
+    gaps.heeds_vetoes = gaps.tells_vetoes && gaps.only_starts && !rule->extras.until_ack; // a siren must sound
     return gaps;
 }
 
@@ -35,7 +35,7 @@ bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_cond
 bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                        const sk_series *series, uint64_t now_ms)
 {
-    return gaps->heeds_vetoes && selector->has_veto &&
+    return gaps->tells_vetoes && selector->has_veto &&
            !sk_series_tells_events(rule, series, now_ms + SK_PRESENT_SLACK_MS, selector->counts);
 }
 

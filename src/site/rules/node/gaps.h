@@ -31,7 +31,8 @@ typedef struct sk_rule_gaps {
     bool switches;     // the rule switches; otherwise nothing here applies
     bool protects;     // see state/evidence.h
     bool only_starts;  // likewise
-    bool heeds_vetoes; // G9
+    bool tells_vetoes; // it raises an alarm for a lost input with a veto
+    bool heeds_vetoes; // and G9 applies
     uint64_t grace_ms; // the time that the option UNKNOWN gives
     uint64_t looks;
 } sk_rule_gaps;

@@ -296,7 +296,7 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
 static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input)
 {
     const sk_condition_selector *selector = &self->condition.selectors[input->selector];
-    bool is_told = selector->is_input || (selector->has_veto && self->values.gaps.heeds_vetoes);
+    bool is_told = selector->is_input || (selector->has_veto && self->values.gaps.tells_vetoes);
     if (!input->is_missing) input->turned_in = self->values.gaps.looks + 1;
     if (!input->verdict.since_ms) { // this leader has never read it
         input->verdict.since_ms = look->wall_ms;

@@ -319,7 +319,7 @@ static void try_value(sk_rule_values *self, const sk_look *look, const sk_watche
 static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!input->has_veto || input->is_idle) return;
+    if (!self->gaps.heeds_vetoes || !input->has_veto || input->is_idle) return;
     uint64_t whole_ms = selector->reads_present ? 0 : sk_gaps_last_whole(selector, input, look->wall_ms);
     if (!whole_ms && (self->known.size > size || !can_fill(self, input))) return;
     self->trials |= SK_TRIAL_VETOES;
