@@ -213,6 +213,17 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
     }
 }
 
+// Only of a present value does the rule know the last one, and so its sign.
+static void mark_veto(void *context, const sk_expr *expr, enum sk_veto veto)
+{
+    sk_condition *self = context;
+    for (size_t i = 0; i < self->count; i++) {
+        sk_condition_selector *selector = &self->selectors[i];
+        if (selector->expr == expr && selector->is_evidence)
+            selector->has_veto = veto == SK_VETO || selector->reads_present;
+    }
+}
+
 bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
 {
     *self = (sk_condition){.is_momentary = true};
@@ -222,7 +233,7 @@ bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
             self, self->expr,
             (sk_condition_selector){.reads_present = true, .is_input = true, .is_required = true, .is_evidence = true});
     find_differences(self);
-    sk_condition_find_vetoes(self);
+    if (self->expr) sk_vetoes_visit(self->expr, mark_veto, self);
     return self->expr != NULL;
 }
 

@@ -3,8 +3,6 @@
 // Which values of an expression bring the query nearer to a result. These are bits, and with none any value will do.
 enum { HIGH = 1, LOW = 2, EITHER = HIGH | LOW };
 
-enum veto { NO_VETO, VETO_IF_NEGATIVE, VETO };
-
 static unsigned reversed(unsigned needs)
 {
     return (needs & HIGH ? LOW : 0) | (needs & LOW ? HIGH : 0);
@@ -45,46 +43,36 @@ static bool gives_amount(enum sk_function_code code)
     return code == SK_FN_SUM_OVER_TIME || (code >= SK_FN_INTEGRATE && code <= SK_FN_DELTA);
 }
 
-static enum veto veto_of_arguments(enum sk_function_code code, unsigned needs)
+static enum sk_veto veto_of_arguments(enum sk_function_code code, unsigned needs)
 {
-    if (gives_amount(code)) return needs & LOW ? VETO : NO_VETO;
-    if (!needs || !sk_function_aggregates(code) || code == SK_FN_AVG || code == SK_FN_QUANTILE) return NO_VETO;
-    if (code == SK_FN_SUM) return needs & LOW ? VETO : VETO_IF_NEGATIVE;
-    if (code == SK_FN_MAX || code == SK_FN_TOPK || code == SK_FN_COUNT) return needs & LOW ? VETO : NO_VETO;
-    if (code == SK_FN_MIN || code == SK_FN_BOTTOMK) return needs & HIGH ? VETO : NO_VETO;
-    return VETO;
-}
-
-// Only of a present value does the rule know the last one, and so its sign.
-static void mark(sk_condition *condition, const sk_expr *expr, enum veto veto)
-{
-    for (size_t i = 0; i < condition->count; i++) {
-        sk_condition_selector *selector = &condition->selectors[i];
-        if (selector->expr == expr && selector->is_evidence)
-            selector->has_veto = veto >= (selector->reads_present ? VETO_IF_NEGATIVE : VETO);
-    }
+    if (gives_amount(code)) return needs & LOW ? SK_VETO : SK_NO_VETO;
+    if (!needs || !sk_function_aggregates(code) || code == SK_FN_AVG || code == SK_FN_QUANTILE) return SK_NO_VETO;
+    if (code == SK_FN_SUM) return needs & LOW ? SK_VETO : SK_VETO_IF_NEGATIVE;
+    if (code == SK_FN_MAX || code == SK_FN_TOPK || code == SK_FN_COUNT) return needs & LOW ? SK_VETO : SK_NO_VETO;
+    if (code == SK_FN_MIN || code == SK_FN_BOTTOMK) return needs & HIGH ? SK_VETO : SK_NO_VETO;
+    return SK_VETO;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
-static void walk(sk_condition *condition, const sk_expr *expr, unsigned needs, enum veto veto)
+static void walk(const sk_expr *expr, unsigned needs, enum sk_veto veto, sk_veto_visitor *visit, void *context)
 {
     if (expr->at) return; // what is missing now does not change that time
-    if (expr->kind == SK_EXPR_SELECTOR) mark(condition, expr, veto);
+    if (expr->kind == SK_EXPR_SELECTOR && veto) visit(context, expr, veto);
     if (expr->kind == SK_EXPR_CALL) {
         if (asks_for_samples(expr->function->code)) return;
-        enum veto own = veto_of_arguments(expr->function->code, needs);
+        enum sk_veto own = veto_of_arguments(expr->function->code, needs);
         if (own > veto) veto = own;
         if (needs && !is_monotone(expr->function->code)) needs = EITHER;
     }
     bool is_binary = expr->kind == SK_EXPR_BINARY;
     for (size_t i = 0; i < expr->argument_count; i++) {
         bool excludes = is_binary && expr->binary == SK_BINARY_UNLESS && i == 1;
-        walk(condition, expr->arguments[i], is_binary ? needs_of_operand(expr, i == 1, needs) : needs,
-             excludes ? VETO : veto);
+        walk(expr->arguments[i], is_binary ? needs_of_operand(expr, i == 1, needs) : needs, excludes ? SK_VETO : veto,
+             visit, context);
     }
 }
 
-void sk_condition_find_vetoes(sk_condition *condition)
+void sk_vetoes_visit(const sk_expr *query, sk_veto_visitor *visit, void *context)
 {
-    if (condition->expr) walk(condition, condition->expr, 0, NO_VETO);
+    walk(query, 0, SK_NO_VETO, visit, context);
 }

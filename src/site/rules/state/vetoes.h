@@ -10,8 +10,12 @@
 #ifndef SK_SITE_RULES_STATE_VETOES_H
 #define SK_SITE_RULES_STATE_VETOES_H
 
-#include "site/rules/state/condition.h"
+#include "promql/syntax.h"
 
-void sk_condition_find_vetoes(sk_condition *condition); // sets `has_veto` of its selectors
+enum sk_veto { SK_NO_VETO, SK_VETO_IF_NEGATIVE, SK_VETO };
+
+// Calls `visit` for each selector that may have a veto.
+typedef void sk_veto_visitor(void *context, const sk_expr *selector, enum sk_veto veto);
+void sk_vetoes_visit(const sk_expr *query, sk_veto_visitor *visit, void *context);
 
 #endif
