@@ -264,11 +264,13 @@ static void doubt_stranded(sk_rule_values *self, const sk_look *look, const sk_w
     if (sk_hearing_is_wrong_date(&look->hearing, keyspace, time)) add_doubts(self, input, doubts);
 }
 
-// Without its value behind `unless`, a contact that sends no number would start the device that it has kept off.
+// Without its value behind `unless`, a contact that sends no number would start the device that it has kept off. From
+// level 6 on, it keeps no siren silent.
 static bool outlasts_null(const sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input)
 {
-    return !self->condition->selectors[input->selector].is_input && rule->texts[SK_RULE_DEVICE].size &&
-           input->verdict.holds_on && input->verdict.reason == SK_IS_INVALID && !sk_rule_cuts_out(rule);
+    if (self->condition->selectors[input->selector].is_input || !rule->texts[SK_RULE_DEVICE].size) return false;
+    if (!input->verdict.holds_on || input->verdict.reason != SK_IS_INVALID) return false;
+    return self->gaps.switches ? self->gaps.only_starts && !rule->extras.until_ack : !sk_rule_cuts_out(rule);
 }
 
 static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule, const sk_watched_input *input,

@@ -52,7 +52,7 @@ uint64_t sk_series_unread_since(const sk_keyspace *keyspace, sk_slice key, const
 {
     uint64_t since_ms = marked_since(sk_rule_table(keyspace), SK_RULE_ROW(UNREAD, .name = key), series);
     if (since_ms) return since_ms;
-    // A space without rules makes no marks. Behind a sample that is ahead, no reading would end the series' own absence.
+    // A space without rules makes no marks. Behind a sample that is ahead, the series' own absence has no true beginning.
     since_ms = sk_absence_unread_since(keyspace, key);
     return since_ms > series->newest.time ? since_ms : 0;
 }

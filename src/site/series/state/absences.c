@@ -188,14 +188,17 @@ void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_serie
 }
 
 // A slow clock or an upload may stamp the sample before the absence began. That is then dropped, or it would end the sample.
-void sk_absence_end_unread(sk_keyspace *keyspace, sk_slice key, uint64_t time)
+void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    sk_slice old = sk_absence_unread_row(keyspace, key);
+    sk_slice key = event->key, old = sk_absence_unread_row(keyspace, key);
     sk_absence last = last_of(old);
     if (last.end != INT64_MAX) return;
+    // A late sample may be a present reading, behind one that is ahead or in its place.
+    bool is_present = event->wall_ms && event->to + SK_SERIES_OLD_MS >= sk_min((uint64_t)last.from, event->wall_ms);
+    if (event->kind != SK_SERIES_ADDED && !(event->kind == SK_SERIES_LATE && is_present)) return;
     sk_buffer row = {0};
     sk_buffer_append(&row, old.data, old.size - ITEM_SIZE);
-    last.end = (int64_t)sk_min(time, INT64_MAX - 1);
+    last.end = (int64_t)sk_min(event->from, INT64_MAX - 1);
     write_item(&row, last);
     keyspace->machine.work += 1 + count_of(old) / SK_SERIES_WORK_SAMPLES;
     put_unread(keyspace, key, &row);

@@ -411,7 +411,7 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     event.list = (const void *)writer->listed.data;
     if (event.kind != SK_SERIES_REMOVING) event.step_ms = writer->step_ms;
     if (!sk_series_is_hidden(event.series)) sk_wrong_date_hear(writer->keyspace, &event);
-    if (event.kind == SK_SERIES_ADDED) sk_absence_end_unread(writer->keyspace, event.key, event.from);
+    if (event.kind != SK_SERIES_REMOVING) sk_absence_end_unread(writer->keyspace, &event);
     sk_series_tell(writer->keyspace, &event);
 }
 
