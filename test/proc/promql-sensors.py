@@ -156,6 +156,9 @@ def bills(site):
         bills = [say("export", "handed", "--by", "day", "--aggregate", "increase", "--from", f"1970-01-01T{first}", "--to", f"1970-01-01T{last}")[1]
                  for first, last in (("00:00", end), (start, "23:59"))]
         expect(sum(float(bill.split(",")[1]) for bill in bills), 96)
+    for first, last, steps in (15 * MINUTE - 1000, 30 * MINUTE, 2), (0, 59 * MINUTE, 3):  # milliseconds are meant as they are
+        bounds = "--by", "day", "--from", str(first), "--to", str(last)
+        expect(say("export", "handed", "--aggregate", "increase", *bounds)[1], f"1970-01-01T00:00:00Z,{steps}")
     for expression, is_noted in ("increase(share[1d]) / scalar(sum(increase(share[1d])))", True), ("increase(share[1d]) * 2", False):
         expect("gap in" in say("query", expression, "--during", "1970-01-01", "--tz", "UTC")[1], is_noted)
     rows = list(map(json.loads, export("--during", "2025", "--json")))

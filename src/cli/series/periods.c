@@ -3,7 +3,9 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "import/sheets/dates.h"
 #include "import/sheets/zones.h"
 
 enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS };
@@ -61,17 +63,33 @@ bool sk_period_read(const char *text, sk_window *out)
     return true;
 }
 
-uint64_t sk_period_edge(uint64_t bound)
+// A count of milliseconds, or an age, falls on the 59th second by chance.
+static bool is_date(const char *text)
 {
-    if (bound > SK_TIME_MAX - HOUR_MS) return bound;
-    uint64_t end = hour_of(bound).end;
-    if (end - bound <= 1000 || end - bound == MINUTE_MS) return end;
-    return bound + (bound % MINUTE_MS == MINUTE_MS - 1000 ? 1000 : bound % 1000 == 999);
+    sk_written_date written;
+    return text && text[strspn(text, "0123456789")] && sk_written_date_read(sk_slice_text(text), &written);
 }
 
-uint64_t sk_period_first_edge(uint64_t from, uint64_t end)
+static uint64_t edge_of(uint64_t bound, const char *text)
 {
-    return sk_period_edge(from) < end ? sk_period_edge(from) : from;
+    if (bound > SK_TIME_MAX - HOUR_MS) return bound;
+    if (is_date(text)) {
+        uint64_t end = hour_of(bound).end;
+        if (end - bound <= 1000 || end - bound == MINUTE_MS) return end;
+        if (bound % MINUTE_MS == MINUTE_MS - 1000) return bound + 1000;
+    }
+    return bound + (bound % 1000 == 999);
+}
+
+uint64_t sk_period_last_edge(const sk_series_session *session)
+{
+    return edge_of(session->to, sk_cli_value(session->arguments, "--to"));
+}
+
+uint64_t sk_period_first_edge(const sk_series_session *session, uint64_t end)
+{
+    uint64_t edge = edge_of(session->from, sk_cli_value(session->arguments, "--from"));
+    return edge < end ? edge : session->from;
 }
 
 // The time includes its offset, so that an hour which a change of the clocks repeats can be told apart.

@@ -220,7 +220,7 @@ static int ask_for_periods(sk_series_session *session, const uint64_t *edges, si
 static int evaluate_periods(sk_series_session *session)
 {
     const sk_arguments *arguments = session->arguments;
-    uint64_t end = session->to == SK_TIME_MAX ? session->now_ms : sk_period_edge(session->to);
+    uint64_t end = session->to == SK_TIME_MAX ? session->now_ms : sk_period_last_edge(session);
     bool has_start = sk_cli_value(arguments, "--from") || sk_cli_value(arguments, "--during");
     if (!has_start || session->from >= end || sk_cli_value(arguments, "--step") ||
         sk_cli_value(arguments, "--lookback"))
@@ -229,7 +229,7 @@ static int evaluate_periods(sk_series_session *session)
             "a query by periods needs --during, or --from before its end, and takes neither --step nor --lookback");
     uint64_t *edges = sk_alloc((PERIODS_MAX + 1) * sizeof *edges);
     size_t count = 0;
-    for (edges[0] = sk_period_first_edge(session->from, end); edges[count] < end && count < PERIODS_MAX; count++)
+    for (edges[0] = sk_period_first_edge(session, end); edges[count] < end && count < PERIODS_MAX; count++)
         edges[count + 1] = sk_cli_value(arguments, "--by") ? sk_min(sk_period_at(session, edges[count]).end, end) : end;
     int code = edges[count] < end ? sk_cli_usage(arguments->verb, "a query has at most %d periods", PERIODS_MAX)
                                   : ask_for_periods(session, edges, count);

@@ -59,9 +59,9 @@ static int choose_question(total_export *job)
     bool has_edge = job->shift;
     for (size_t i = 0; job->takes_edges && i < sizeof walked / sizeof *walked; i++)
         has_edge |= sk_slice_equal_nocase(sk_slice_text(job->aggregator), walked[i]);
-    job->end = sk_period_edge(session->to);
+    job->end = sk_period_last_edge(session);
     job->end += job->end == session->to && !has_edge;
-    job->from = has_edge ? sk_period_first_edge(session->from, job->end) : session->from;
+    job->from = has_edge ? sk_period_first_edge(session, job->end) : session->from;
     job->watches_edges = !dated && job->takes_edges && sk_slice_equal_nocase(sk_slice_text(job->aggregator), "sum");
     return code;
 }
