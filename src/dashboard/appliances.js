@@ -1,5 +1,5 @@
 // A thermostat, lamp, blind, lock or siren as one row. The node says which readings belong together.
-import { rounded } from "./description.js";
+import { NOT_VALID, reading, rounded } from "./description.js";
 import { actAtOnce, openForm } from "./dialog.js";
 import { make, quiet, text } from "./elements.js";
 import { capital } from "./model.js";
@@ -23,7 +23,7 @@ function wordOf(present) {
 }
 
 /** @param {Present} [present] @returns {Child} */
-const amountOf = (present) => present?.value !== undefined && [rounded(present.value), present.description.unit && [" ", text(present.description.unit)]];
+const amountOf = (present) => present?.value !== undefined && reading(rounded(present.value), { unit: present.description.unit });
 /** @param {string} [word] */
 const drawState = (word) => (word ? make("b", "", text(word)) : quiet("–"));
 
@@ -68,9 +68,10 @@ function setThermostat(setpoint, mode, title) {
 const KINDS = {
   climate(main, part, title) {
     const room = part("temperature"), target = wordOf(part("mode")) === "off" ? "off" : amountOf(main);
+    const missing = room?.value === undefined ? "–" : room.value === "NaN" && NOT_VALID;
     return {
       title: "Thermostat", dated: room?.value === undefined ? main : room,
-      value: [room?.value === undefined ? quiet("–") : [make("b", "", rounded(room.value)), " ", quiet(text(room.description.unit))], target && make("small", "quiet", "set to ", target)],
+      value: [missing ? quiet(missing) : [make("b", "", rounded(room.value)), " ", quiet(text(room.description.unit))], target && make("small", "quiet", "set to ", target)],
       controls: action(needsOf(main), "Set", () => setThermostat(main, part("mode"), title), "small"),
     };
   },

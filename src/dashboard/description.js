@@ -24,10 +24,12 @@ export function rounded(value) {
   return Number(value).toLocaleString("en", size < 1000 ? { maximumSignificantDigits: 4 } : { maximumFractionDigits: 1 }).replaceAll(",", "\u202f");
 }
 
+export const NOT_VALID = "not valid"; // in place of an error code
+
 // A value as its word, or with its unit. `number` is the value as text.
 /** @param {number | string} number @param {Description} description */
 export function reading(number, { unit, words = [] } = {}) {
-  const word = words[Number(number)];
+  const word = number === "NaN" ? NOT_VALID : words[Number(number)];
   return word ? text(word) : [number, unit ? [" ", text(unit)] : ""];
 }
 

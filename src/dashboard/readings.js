@@ -3,7 +3,7 @@
 import { applianceOf, partsOf } from "./appliances.js";
 import { askAll, askEvery, fieldsOf, isSure, sure } from "./client.js";
 import { now, timeOf } from "./clock.js";
-import { descriptionOf, rounded } from "./description.js";
+import { descriptionOf, NOT_VALID, rounded } from "./description.js";
 import { goTo, make, problem, quiet, since, text } from "./elements.js";
 import { isAhead, presentOf } from "./present.js";
 import { drawOrders, drawSwitch, wordsToSend } from "./switches.js";
@@ -120,7 +120,7 @@ function titleAmong(one, all) {
 /** @param {Present} present */
 function drawValue({ value, description: { unit, words = [] } }) {
   if (value === undefined) return quiet("–");
-  const word = words[Number(value)];
+  const word = value === "NaN" ? NOT_VALID : words[Number(value)];
   return word ? make("b", "", text(word)) : [make("b", "", rounded(value)), unit && [" ", quiet(text(unit))]];
 }
 

@@ -43,6 +43,11 @@ async function presentValues() {
   await shows(".present", `7 ${MARKUP}`);
   await look("home", true);
   if (!onPhone) await snap("picture", { clip: { x: 40, y: 0, width: 1200, height: 776 } });
+  const boiler = house.keyOf("Boiler", "temperature");
+  call("TS.ALTER", boiler, "VALID", "0,50");
+  await page.reload();
+  await shows(".device", /^BoilerTemperature.* agonot valid$/);
+  call("TS.ALTER", boiler, "VALID", "");
 }
 
 async function search() {

@@ -94,5 +94,5 @@ export async function openHouse() {
     all.push({ name: "New blind", id: "cover2" });
     await announce("cover2", APPLIANCES[1]);
   }
-  return { report, commands, renewBlind, close: () => client.end(true) };
+  return { report, commands, keyOf, renewBlind, close: () => client.end(true) };
 }
