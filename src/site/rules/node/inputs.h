@@ -57,6 +57,7 @@ typedef struct sk_watched_input {
     bool is_unknown;         // the rule's grace is over, or its alarm for the series is still open
     bool is_stale;           // see state/stale.h
     bool is_outdated;        // see state/outdated.h
+    bool warns_of_clock;     // see state/stuck_clock.h
     uint64_t stale_since_ms; // by the space's clock
     sk_input_zeros zeros;
 

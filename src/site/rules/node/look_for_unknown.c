@@ -15,6 +15,7 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/stuck_clock.h"
 #include "site/rules/step/reach.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/stamps.h"
@@ -377,6 +378,24 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
         is_unknown || sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(STALE, .id = rule->id, .name = name));
 }
 
+// Returns when to look again.
+static uint64_t look_at_clock(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_stuck_clock stuck)
+{
+    uint64_t from_ms = stuck.since_ms + rule->unknown_ms, until_ms = stuck.until_ms + rule->unknown_ms;
+    bool is_suspect = stuck.since_ms && look->wall_ms < until_ms, warns = is_suspect && from_ms <= look->wall_ms;
+    if (warns && look->is_survey) {
+        sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
+        sk_buffer_append_slice(&look->text, input->key);
+        sk_look_complain(
+            look, rule, sk_buffer_slice(&look->text),
+            "may miss readings, since a sensor's clock seems to have fallen back and to stand still. Check ",
+            input->key);
+    }
+    if (warns != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
+    input->warns_of_clock = warns;
+    return warns ? until_ms : is_suspect ? from_ms : SK_RULE_NEVER;
+}
+
 void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
                       sk_rule_input how)
 {
@@ -424,6 +443,10 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     input->is_idle = false;
     bool is_reported = has_alarm && verdict.knowledge == SK_WAITS && is_alarmed(look, rule, name, SK_ALARM_ACTIVE);
     uint64_t next_ms = sk_min(verdict.next_ms, has_alarm ? vouch_for_wait(look, &verdict, is_reported) : SK_RULE_NEVER);
+    // Any other sensor falls silent.
+    bool may_hide = has_alarm && keyspace && verdict.holds_on;
+    sk_stuck_clock stuck = may_hide ? sk_stuck_clock_of(keyspace, input->key, how.series) : (sk_stuck_clock){0};
+    next_ms = sk_min(next_ms, look_at_clock(look, rule, input, stuck));
     note_judged(look, input, sk_min(next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 
@@ -544,7 +567,7 @@ static sk_ns safe_until(const sk_look *look, const sk_rule *rule, const sk_watch
 {
     const sk_input_verdict *verdict = &input->verdict;
     if (!verdict->holds || verdict->reason != SK_IS_SILENT || input->is_unknown || input->is_outdated ||
-        rule->has_range)
+        input->warns_of_clock || rule->has_range)
         return 0;
     uint64_t until_ms = sk_min(verdict->since_ms + look->lookback_ms, verdict->until_ms);
     return look->space->env->now + sk_min(sk_minus(until_ms, look->wall_ms), SLEEP_MAX_MS) * SK_MS;

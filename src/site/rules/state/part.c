@@ -20,6 +20,7 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/review_row.h"
 #include "site/rules/state/room.h"
+#include "site/rules/state/stuck_clock.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/format/description.h"
@@ -144,6 +145,12 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     bool has_earlier_timer = track.timer && (!before->timer || track.timer < before->timer);
     if (track.due < before->due || has_earlier_timer || track.queued > before->queued)
         sk_rule_stamp_change_for(editor, rule->id, event->level);
+}
+
+static void hear_old(sk_keyspace *keyspace, const sk_series_event *event)
+{
+    sk_late_runs_note(keyspace, event);
+    sk_stuck_clock_note(keyspace, event);
 }
 
 static void hear(sk_keyspace *keyspace, const sk_series_event *event)
@@ -405,7 +412,7 @@ static bool is_urgent(const sk_request *request)
 }
 
 const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
-                                                                                 .hear_old = sk_late_runs_note,
+                                                                                 .hear_old = hear_old,
                                                                                  .correct = correct,
                                                                                  .redescribe = redescribe,
                                                                                  .settle = sk_rules_settle,

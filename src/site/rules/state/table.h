@@ -15,6 +15,7 @@
 //   outranked.h    samples that are stamped ahead, and older than the present value
 //   outdated.h     what a rule knows only from before a power cut
 //   late_runs.h    samples that have come late, and how far a query has judged them
+//   stuck_clock.h  a sensor that may put all its readings into one old sample
 //   evidence.h     whether a window can be believed, for a rule that switches
 //   unknown.h      series whose value is not known, and whose fault that is
 //   retired.h      series that rules pass by
@@ -63,6 +64,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_WISHER = 'f',     //             rule     its space     (it has delivered wishes under this name)
     SK_RULE_ROW_OUTRANKED = 'j',  //             series   its newest    see outranked.h
     SK_RULE_ROW_LATE = 'b',       //             series                 see late_runs.h
+    SK_RULE_ROW_STUCK = 'q',      //             series   its newest    see stuck_clock.h
     SK_RULE_ROW_BOUNDED = 'd',    //                                    see room.h
     // With an id:
     SK_RULE_ROW_NAME = 'R',       //                                    the rule's; see index.h

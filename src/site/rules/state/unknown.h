@@ -21,10 +21,12 @@
 #define SK_SUBJECT_BARRED "(barred) "              // and the key of an input that the rule's user may no longer read
 #define SK_SUBJECT_UNITS  sk_slice_text("(units)") // see node/units.h
 #define SK_SUBJECT_ZEROS  "(zeros) "               // and the key of a counter; see node/zeros.h
+#define SK_SUBJECT_CLOCK  "(clock) "               // and the key of a series; see stuck_clock.h
 
 static inline bool sk_subject_only_warns(sk_slice subject)
 {
-    return sk_slice_equal(subject, SK_SUBJECT_UNITS) || sk_text_begins(subject, sk_slice_text(SK_SUBJECT_ZEROS));
+    return sk_slice_equal(subject, SK_SUBJECT_UNITS) || sk_text_begins(subject, sk_slice_text(SK_SUBJECT_ZEROS)) ||
+           sk_text_begins(subject, sk_slice_text(SK_SUBJECT_CLOCK));
 }
 
 enum { SK_AWAY_MS = 60 * 60 * 1000 }; // a device that has said goodbye may stay offline for so long

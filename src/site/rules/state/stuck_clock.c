@@ -1,0 +1,69 @@
+#include "site/rules/state/stuck_clock.h"
+
+#include "base/level.h"
+#include "site/series/format/description.h"
+#include "wire/codec.h"
+
+// These decide outcomes.
+enum { SUSPECT_MS = 24 * 60 * 60 * 1000 };
+#define RESET_MS ((uint64_t)365 * 24 * 60 * 60 * 1000) // no buffer is so old
+
+typedef struct last_late {
+    uint64_t time; // plus 1; 0: there is none
+    sk_stuck_clock stuck;
+} last_late;
+
+// The time outlasts newer samples, since a clock may fall back to the same one again.
+static last_late last_late_of(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+{
+    sk_value row;
+    if (!sk_rule_row_get(keyspace, SK_RULE_ROW(STUCK, .name = key), &row)) return (last_late){0};
+    sk_reader reader = sk_reader_make(row.bytes);
+    last_late last = {.time = sk_read_u64(&reader)};
+    if (row.meta != series->newest.time) return last;
+    last.stuck.since_ms = sk_read_u64(&reader);
+    last.stuck.until_ms = sk_read_u64(&reader);
+    return last;
+}
+
+sk_stuck_clock sk_stuck_clock_of(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+{
+    return last_late_of(keyspace, key, series).stuck;
+}
+
+static bool may_hold_on(const sk_series *series)
+{
+    sk_description description = sk_description_of(series->description);
+    int64_t hold_ms = sk_description_hold_ms(&description);
+    return !series->source.size && (hold_ms == SK_HOLD_CHANGE || hold_ms == SK_HOLD_OBSERVED);
+}
+
+static bool is_sign(const sk_series_event *event)
+{
+    const sk_series *series = event->series;
+    if (event->from != event->to || event->has_arrival_times || event->to + SK_SERIES_OLD_MS >= event->wall_ms)
+        return false;
+    if (!event->listed || event->count > 1) return true;
+    return event->to + RESET_MS < series->newest.time && sk_series_count(series, 0, event->to) == 1;
+}
+
+void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
+{
+    if (event->level < SK_LEVEL_6 || event->kind != SK_SERIES_LATE || event->is_history || event->step_ms) return;
+    // Another space does not know whether a query of the default one reads it.
+    if ((keyspace->is_default && !sk_rule_table(keyspace)->count) || !may_hold_on(event->series)) return;
+    uint64_t newest = event->series->newest.time;
+    last_late last = last_late_of(keyspace, event->key, event->series);
+    bool is_same = last.time == event->to + 1 && event->to < newest;
+    if (!event->listed && !is_same) return; // a correction
+    sk_stuck_clock stuck = {0};
+    if (is_sign(event)) {
+        bool goes_on = is_same && event->wall_ms < last.stuck.until_ms;
+        stuck = (sk_stuck_clock){goes_on ? last.stuck.since_ms : event->wall_ms, event->wall_ms + SUSPECT_MS};
+    }
+    uint8_t bytes[3 * 8];
+    sk_put_u64(sk_put_u64(sk_put_u64(bytes, event->to + 1), stuck.since_ms), stuck.until_ms);
+    sk_rule_row_put(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(STUCK, .name = event->key),
+                    sk_slice_make(bytes, sizeof bytes), newest);
+    keyspace->machine.work++;
+}
