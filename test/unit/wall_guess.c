@@ -1,5 +1,5 @@
 // Which lone guesses of its peers a node goes on from, when its own clock is doubtful, and what a time to live
-// counts from when a peer's is.
+// counts from when a peer's is. Also what the clocks of peers are worth once their links are lost.
 #include "node/members/wall.h"
 #include "test/support/group.h"
 
@@ -98,6 +98,83 @@ static void a_clock_that_is_outvoted_lengthens_no_time_to_live(void **state)
     assert_false(ttl_counts_from_own_clock(HOUR_MS));
 }
 
+static enum sk_clock_source source;
+
+static enum sk_clock_source clock_source(sk_node_host *host)
+{
+    return source;
+}
+
+typedef struct cut_off {
+    enum sk_clock_trust peers[2];
+    enum sk_clock_source set_by;
+    bool is_back;
+} cut_off;
+
+typedef struct outcome {
+    uint64_t hours; // ahead of the log
+    bool is_guess, is_confirmed, own_wrong;
+} outcome;
+
+// Node 1 has lost both links. Its peers' clocks were an hour ahead of the log, and its own is now set to five hours ahead.
+static outcome after_a_step(cut_off scene)
+{
+    group g;
+    group_prepare(&g, 3);
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g) == 1);
+    group_run(&g, SK_S);
+    sk_members *members = group_space(&g, 1)->members;
+    sk_node_host *host = members->env->host;
+    const sk_node_host_ops *before = host->ops;
+    sk_node_host_ops ops = *before;
+    ops.clock_source = clock_source;
+    host->ops = &ops;
+    source = scene.set_by;
+    uint64_t logged_ms = sk_wall_own_ms(members) - 5 * HOUR_MS;
+    members->wall = (sk_own_wall){.is_back = scene.is_back};
+    sk_wall_logged(members, (int64_t)logged_ms);
+    sk_wall_start(members);
+    members->wall.watch.trust = SK_TRUST_SET;
+    for (size_t i = 0; i < 2; i++) {
+        members->peers[i].wall = (sk_peer_wall){0};
+        sk_wall_heard(members, &members->peers[i], logged_ms + HOUR_MS, 0, scene.peers[i], 0);
+        members->peers[i].linked = false;
+    }
+    sk_wall wall = sk_wall_look(members);
+    members->peers[0].linked = members->peers[1].linked = true;
+    host->ops = before;
+    group_close(&g);
+    return (outcome){(wall.now_ms - logged_ms) / HOUR_MS, wall.is_guess, wall.true_ms != 0, wall.own_wrong};
+}
+
+static void absent_doubtful_clocks_outvote_no_time_server(void **state)
+{
+    outcome found = after_a_step((cut_off){{SK_TRUST_DOUBTFUL, SK_TRUST_DOUBTFUL}, .set_by = SK_CLOCK_FROM_SERVER});
+    assert_int_equal(found.hours, 5);
+    assert_true(found.is_confirmed && !found.is_guess && !found.own_wrong);
+}
+
+static void a_step_against_absent_doubtful_clocks_confirms_nothing(void **state)
+{
+    cut_off scene = {{SK_TRUST_DOUBTFUL, SK_TRUST_DOUBTFUL}, .set_by = SK_CLOCK_FROM_CARD};
+    outcome found = after_a_step(scene);
+    assert_true(found.is_guess && !found.is_confirmed);
+    scene.is_back = true;
+    found = after_a_step(scene);
+    assert_int_equal(found.hours, 0);
+    assert_false(found.is_guess || found.is_confirmed);
+}
+
+static void an_absent_sound_clock_still_outvotes_a_step(void **state)
+{
+    for (enum sk_clock_trust other = SK_TRUST_ORDINARY; other <= SK_TRUST_SET; other++) {
+        outcome found = after_a_step((cut_off){{SK_TRUST_ORDINARY, other}, .set_by = SK_CLOCK_FROM_SERVER});
+        assert_int_equal(found.hours, 1);
+        assert_true(found.own_wrong);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -106,6 +183,9 @@ int main(void)
         cmocka_unit_test(the_guess_of_a_doubtful_clock_outlasts_its_link),
         cmocka_unit_test(a_log_that_lags_shortens_no_time_to_live),
         cmocka_unit_test(a_clock_that_is_outvoted_lengthens_no_time_to_live),
+        cmocka_unit_test(absent_doubtful_clocks_outvote_no_time_server),
+        cmocka_unit_test(a_step_against_absent_doubtful_clocks_confirms_nothing),
+        cmocka_unit_test(an_absent_sound_clock_still_outvotes_a_step),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -176,7 +176,7 @@ static bool add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust
 
 // A saved date lies in the past, so the latest is the best. But of two sound clocks that are apart, one may be ahead. It
 // would end the others' deadlines, so neither it nor what its node has guessed by it counts, even once its link is lost.
-static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint64_t floor_ms)
+static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint64_t floor_ms, bool with_absent)
 {
     uint64_t logged_ms = logged_now_ms(members), sound_lone_ms = 0, absent_lone_ms = 0;
     int64_t running_ms = (int64_t)(members->env->now / SK_MS);
@@ -187,9 +187,10 @@ static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint
     for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
         int64_t ms = (int64_t)own_ms + peer->wall.ahead_ms;
         uint64_t lone_ms = peer->wall.lone_ms ? (uint64_t)(peer->wall.lone_ms + running_ms) : 0;
+        bool counts = peer->linked || with_absent;
         bool is_sound = peer->wall.known && peer->votes &&
-                        add_clock(peer->linked ? &tally : &absent, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
-        uint64_t *latest_ms = peer->linked ? &sound_lone_ms : &absent_lone_ms;
+                        add_clock(counts ? &tally : &absent, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
+        uint64_t *latest_ms = counts ? &sound_lone_ms : &absent_lone_ms;
         if (!is_sound) raise_guess(&tally, lone_ms);
         else if (lone_ms > *latest_ms && lone_ms <= tally.limit_ms) *latest_ms = lone_ms;
     }
@@ -223,15 +224,28 @@ static uint64_t lead_over(const sk_members *members, uint64_t clocks_ms)
     return lead_ms > (members->wall.runs_slow ? 0 : SK_WALL_SET_MS) && lead_ms <= SK_WALL_SLOW_MAX_MS ? lead_ms : 0;
 }
 
+// Peers without a link keep their votes in by_clocks(), so a doubt about their clocks must outlast the link too.
+static bool is_outvoted_by_doubtful(const sk_members *members, uint64_t own_ms, uint64_t floor_ms, const sk_wall *wall)
+{
+    if (!wall->own_wrong) return false;
+    clock_tally linked = tally_clocks(members, own_ms, floor_ms, false);
+    clock_tally all = tally_clocks(members, own_ms, floor_ms, true);
+    return !is_in_doubt(members, &linked) && is_in_doubt(members, &all);
+}
+
 static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
 {
     sk_own_wall *own = &members->wall;
-    clock_tally tally = tally_clocks(members, own_ms, own->is_bare ? 0 : logged_now_ms(members) - SK_CLOCK_FALL_MS);
+    uint64_t floor_ms = own->is_bare ? 0 : logged_now_ms(members) - SK_CLOCK_FALL_MS;
+    bool with_absent = is_outvoted_by_doubtful(members, own_ms, floor_ms, wall);
+    clock_tally tally = tally_clocks(members, own_ms, floor_ms, with_absent);
+    // Our clock may as well have jumped wrong, and the absent peers cannot tell us.
+    if (with_absent && !sk_wall_is_from(members, SK_CLOCK_FROM_SERVER)) tally.set_ms = 0;
     wall->in_doubt = is_in_doubt(members, &tally);
     wall->is_set = tally.set_ms != 0;
     wall->true_ms = confirmed_ms(members, &tally, wall);
     if (wall->in_doubt && !wall->true_ms) {
-        clock_tally with_fallen = tally_clocks(members, own_ms, 0);
+        clock_tally with_fallen = tally_clocks(members, own_ms, 0, with_absent);
         wall->fallen_ms = confirmed_ms(members, &with_fallen, wall);
         // If the site was running slow when it went off, clocks that are a little behind have no old date.
         bool was_slow = (!own->is_back || own->is_guess) && logged_now_ms(members) < own->slow_until_ms;

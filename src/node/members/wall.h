@@ -20,6 +20,8 @@
 // has written tells its peers, so that the site's guess begins no earlier. Else the site may go on from another time.
 //
 // Members that we have not heard from since our start do not count. One that has no link only breaks a tie.
+// If such members outvote our clock, they are weighed as if they had links, so that doubtful ones still have no say. A clock
+// that has been set then counts only while a time server vouches for ours.
 //
 // For each peer we keep how far its clock is ahead of ours. A delayed frame can only make that smaller, so the greatest
 // value counts until either clock is set.
