@@ -64,7 +64,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_WISHER = 'f',     //             rule     its space     (it has delivered wishes under this name)
     SK_RULE_ROW_OUTRANKED = 'j',  //             series   its newest    see outranked.h
     SK_RULE_ROW_LATE = 'b',       //             series                 see late_runs.h
-    SK_RULE_ROW_STUCK = 'q',      //             series   its newest    see stuck_clock.h
+    SK_RULE_ROW_STUCK = 'z',      //             series   its newest    see stuck_clock.h
     SK_RULE_ROW_BOUNDED = 'd',    //                                    see room.h
     // With an id:
     SK_RULE_ROW_NAME = 'R',       //                                    the rule's; see index.h
