@@ -12,7 +12,8 @@ typedef struct sk_registry_hooks {
     void (*retires)(sk_keyspace *keyspace, sk_slice id, uint64_t wall_ms);
     // It is enabled, and what was retired before `left_ms` stays so. With 0, its removal is undone.
     void (*returns)(sk_keyspace *keyspace, sk_slice id, uint64_t left_ms);
-    void (*restores)(sk_keyspace *keyspace, sk_slice id); // after that, if it is the same hardware; from level 6 on
+    // After that, if it is the same hardware. From level 6 on.
+    void (*restores)(sk_keyspace *keyspace, sk_slice id, uint64_t wall_ms);
 } sk_registry_hooks;
 
 #endif

@@ -72,10 +72,11 @@ static void restore_record(sk_mqtt_change *change, sk_slice id, sk_device old)
     sk_device_draft_deinit(&draft);
     sk_adoption_review(change, id);
     if (old.fields[SK_DEVICE_DISABLED].size) return;
+    uint64_t wall_ms = change->keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
     SK_EACH_PART (part, change->keyspace, hooks[SK_PART_registry]) {
         const sk_registry_hooks *hooks = part->hooks[SK_PART_registry];
         hooks->returns(change->keyspace, id, 0);
-        if (change->totals.level >= SK_LEVEL_6) hooks->restores(change->keyspace, id);
+        if (change->totals.level >= SK_LEVEL_6) hooks->restores(change->keyspace, id, wall_ms);
     }
 }
 

@@ -23,8 +23,8 @@
 #include "site/rules/state/stuck_clock.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
-#include "site/series/format/description.h"
 #include "site/series/state/index.h"
+#include "site/series/state/value.h"
 
 // ---- Series ----
 
@@ -220,9 +220,16 @@ static void device_changes(sk_keyspace *keyspace, sk_slice id)
     }
 }
 
-// `anew`: the rule judges each value with the hold `change` again, unless it is still at work on it. Any other may have
-// run out, and its sensor will report.
-static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice id, bool anew)
+// By its hold alone, since its device has been away.
+static bool has_run_out(const sk_series *series, uint64_t wall_ms)
+{
+    sk_series_value value =
+        sk_series_value_at(&(sk_value_setup){0}, series, sk_rule_later(wall_ms, series->newest.time));
+    return !sk_series_value_holds(&value);
+}
+
+// Unless `anew_ms` is 0, the rule judges each value again that still holds at that wall time, if it is not at work on it.
+static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice id, uint64_t anew_ms)
 {
     sk_rule_editor editor = {.keyspace = keyspace};
     sk_filter filter = {1, {{.name = sk_slice_text("device"), .values = id}}};
@@ -234,9 +241,8 @@ static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice 
         sk_rule_track track;
         if (!search.matches) continue;
         bool had = sk_rule_track_get(keyspace, rule->id, search.key, &track);
-        sk_description description = sk_description_of(search.series.description);
-        if (anew && sk_description_hold_ms(&description) != SK_HOLD_CHANGE) continue;
-        if (anew && had && !track.queued && track.due == SK_RULE_NEVER && !(track.flags & SK_TRACK_FIRING)) {
+        if (anew_ms && has_run_out(&search.series, anew_ms)) continue;
+        if (anew_ms && had && !track.queued && track.due == SK_RULE_NEVER && !(track.flags & SK_TRACK_FIRING)) {
             track.flags |= SK_TRACK_GONE;
             sk_rule_track_put(&editor, rule->id, search.key, &track);
         }
@@ -250,7 +256,7 @@ static void device_labels_change(sk_keyspace *keyspace, sk_slice id)
 {
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
-        if (rule.has_device_labels) look_at_device(keyspace, &rule, id, false);
+        if (rule.has_device_labels) look_at_device(keyspace, &rule, id, 0);
     }
 }
 
@@ -265,11 +271,12 @@ static void device_returns(sk_keyspace *keyspace, sk_slice id, uint64_t left_ms)
 }
 
 // Its removal has ended its alarms. A sensor that reports only changes would not raise them again.
-static void device_is_restored(sk_keyspace *keyspace, sk_slice id)
+static void device_is_restored(sk_keyspace *keyspace, sk_slice id, uint64_t wall_ms)
 {
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
-        if (sk_rule_is_of_series(&rule) && rule.threshold && rule.severity) look_at_device(keyspace, &rule, id, true);
+        if (sk_rule_is_of_series(&rule) && rule.threshold && rule.severity)
+            look_at_device(keyspace, &rule, id, wall_ms);
     }
 }
 
