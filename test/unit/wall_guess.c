@@ -108,7 +108,7 @@ static enum sk_clock_source clock_source(sk_node_host *host)
 typedef struct cut_off {
     enum sk_clock_trust peers[2];
     enum sk_clock_source set_by;
-    bool is_back;
+    bool is_back, loses_server;
 } cut_off;
 
 typedef struct outcome {
@@ -142,6 +142,10 @@ static outcome after_a_step(cut_off scene)
         members->peers[i].linked = false;
     }
     sk_wall wall = sk_wall_look(members);
+    if (scene.loses_server) {
+        source = SK_CLOCK_FROM_CARD;
+        wall = sk_wall_look(members);
+    }
     members->peers[0].linked = members->peers[1].linked = true;
     host->ops = before;
     group_close(&g);
@@ -155,10 +159,17 @@ static void absent_doubtful_clocks_outvote_no_time_server(void **state)
     assert_true(found.is_confirmed && !found.is_guess && !found.own_wrong);
 }
 
+static void a_time_that_a_server_has_set_outlasts_the_server(void **state)
+{
+    cut_off scene = {{SK_TRUST_DOUBTFUL, SK_TRUST_DOUBTFUL}, SK_CLOCK_FROM_SERVER, true, .loses_server = true};
+    assert_int_equal(after_a_step(scene).hours, 5);
+}
+
 static void a_step_against_absent_doubtful_clocks_confirms_nothing(void **state)
 {
     cut_off scene = {{SK_TRUST_DOUBTFUL, SK_TRUST_DOUBTFUL}, .set_by = SK_CLOCK_FROM_CARD};
     outcome found = after_a_step(scene);
+    assert_int_equal(found.hours, 5);
     assert_true(found.is_guess && !found.is_confirmed);
     scene.is_back = true;
     found = after_a_step(scene);
@@ -184,6 +195,7 @@ int main(void)
         cmocka_unit_test(a_log_that_lags_shortens_no_time_to_live),
         cmocka_unit_test(a_clock_that_is_outvoted_lengthens_no_time_to_live),
         cmocka_unit_test(absent_doubtful_clocks_outvote_no_time_server),
+        cmocka_unit_test(a_time_that_a_server_has_set_outlasts_the_server),
         cmocka_unit_test(a_step_against_absent_doubtful_clocks_confirms_nothing),
         cmocka_unit_test(an_absent_sound_clock_still_outvotes_a_step),
     };

@@ -24,6 +24,7 @@ typedef struct sk_own_wall {
     bool known;
     int64_t ahead_ms;  // wall clock minus monotonic clock, at the last reading
     uint32_t sets;     // how often the wall clock has jumped since the start
+    uint64_t vouched;  // `sets` plus 1 when we last saw a time server vouch for it; 0: never
     sk_ns warned;      // when we last logged that it is wrong; 0: never
     int64_t logged_ms; // the default space's time of day minus the monotonic clock, if `is_logged`
     bool is_logged;

@@ -233,6 +233,15 @@ static bool is_outvoted_by_doubtful(const sk_members *members, uint64_t own_ms, 
     return !is_in_doubt(members, &linked) && is_in_doubt(members, &all);
 }
 
+// The kernel withdraws a server's word after some hours without one, though the clock has not moved.
+static bool is_vouched_for(sk_members *members)
+{
+    sk_own_wall *own = &members->wall;
+    uint64_t number = (uint64_t)own->sets + 1;
+    if (own->vouched != number && sk_wall_is_from(members, SK_CLOCK_FROM_SERVER)) own->vouched = number;
+    return own->vouched == number;
+}
+
 static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
 {
     sk_own_wall *own = &members->wall;
@@ -240,7 +249,7 @@ static void weigh_doubts(sk_members *members, uint64_t own_ms, sk_wall *wall)
     bool with_absent = is_outvoted_by_doubtful(members, own_ms, floor_ms, wall);
     clock_tally tally = tally_clocks(members, own_ms, floor_ms, with_absent);
     // Our clock may as well have jumped wrong, and the absent peers cannot tell us.
-    if (with_absent && !sk_wall_is_from(members, SK_CLOCK_FROM_SERVER)) tally.set_ms = 0;
+    if (with_absent && !is_vouched_for(members)) tally.set_ms = 0;
     wall->in_doubt = is_in_doubt(members, &tally);
     wall->is_set = tally.set_ms != 0;
     wall->true_ms = confirmed_ms(members, &tally, wall);

@@ -21,7 +21,7 @@
 //
 // Members that we have not heard from since our start do not count. One that has no link only breaks a tie.
 // If such members outvote our clock, they are weighed as if they had links, so that doubtful ones still have no say. A clock
-// that has been set then counts only while a time server vouches for ours.
+// that has been set then counts only once a time server has vouched for ours.
 //
 // For each peer we keep how far its clock is ahead of ours. A delayed frame can only make that smaller, so the greatest
 // value counts until either clock is set.
