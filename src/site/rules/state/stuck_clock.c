@@ -38,12 +38,13 @@ static bool may_hold_on(const sk_series *series)
     return !series->source.size && (hold_ms == SK_HOLD_CHANGE || hold_ms == SK_HOLD_OBSERVED);
 }
 
-static bool is_sign(const sk_series_event *event)
+// `is_same`: the last old write had that time too.
+static bool is_sign(const sk_series_event *event, bool is_same)
 {
     const sk_series *series = event->series;
     if (event->from != event->to || event->has_arrival_times || event->to + SK_SERIES_OLD_MS >= event->wall_ms)
         return false;
-    if (!event->listed || event->count > 1) return true;
+    if (is_same || event->count > 1) return true;
     return event->to + RESET_MS < series->newest.time && sk_series_count(series, 0, event->to) == 1;
 }
 
@@ -53,14 +54,14 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
     // Another space does not know whether a query of the default one reads it.
     if ((keyspace->is_default && !sk_rule_table(keyspace)->count) || !may_hold_on(event->series)) return;
     uint64_t newest = event->series->newest.time;
+    if (event->to >= newest && !event->listed) return; // the present value, which rules judge
     last_late last = last_late_of(keyspace, event->key, event->series);
-    bool is_same = last.time == event->to + 1 && event->to < newest;
-    if (!event->listed && !is_same) return; // a correction
+    bool is_same = !event->listed && last.time == event->to + 1;
+    bool is_suspect = last.stuck.since_ms <= event->wall_ms && event->wall_ms < last.stuck.until_ms;
+    if (is_suspect && !event->listed && !is_same) return; // a correction ends no suspicion
     sk_stuck_clock stuck = {0};
-    if (is_sign(event)) {
-        bool goes_on = is_same && event->wall_ms < last.stuck.until_ms;
-        stuck = (sk_stuck_clock){goes_on ? last.stuck.since_ms : event->wall_ms, event->wall_ms + SUSPECT_MS};
-    }
+    if (is_sign(event, is_same))
+        stuck = (sk_stuck_clock){is_suspect ? last.stuck.since_ms : event->wall_ms, event->wall_ms + SUSPECT_MS};
     uint8_t bytes[3 * 8];
     sk_put_u64(sk_put_u64(sk_put_u64(bytes, event->to + 1), stuck.since_ms), stuck.until_ms);
     sk_rule_row_put(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(STUCK, .name = event->key),

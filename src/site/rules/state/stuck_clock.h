@@ -2,8 +2,8 @@
 // sensor then falls silent (arrivals.c), but a value that holds until it changes never does. A write of the same value
 // leaves no trace, so the first change may be the only sign. From level 6 on such a series is *suspect* after
 //
-//     a change of the late sample that has arrived last, or
-//     a late sample that precedes all others, and the newest by more than a year.
+//     two old writes in a row with one time and different values, or
+//     a write whose time precedes all others, and the newest by more than a year.
 //
 // A person may write the same. So a rule only warns, in its alarm SK_SUBJECT_CLOCK, and judges and switches as before.
 // The suspicion ends with a sample at another time, or a day after its last sign.
