@@ -43,7 +43,14 @@ uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watc
 {
     const sk_evidence *evidence = &input->evidence;
     uint64_t now_ms = sk_input_own_time(input, wall_ms);
-    if (input->verdict.knowledge != SK_KNOWN || input->is_unknown) return input->last_time;
+    bool is_lost = input->verdict.knowledge != SK_KNOWN || input->is_unknown;
+    // At its last reading, the look-back of a steady input shows the time before its last change. Its level goes on to
+    // the present. Anything else ends with its hold, since a value that went on would make each difference zero.
+    if (is_lost && input->is_steady && input->last_time) {
+        if (selector->measure == SK_MEASURE_LEVEL) return now_ms;
+        if (input->verdict.holds_on) return sk_rule_later(input->last_time, input->verdict.ended_ms);
+    }
+    if (is_lost) return input->last_time;
     if (!input->is_awaited) return 0;
     bool is_short_amount = selector->measure != SK_MEASURE_LEVEL && selector->look_back_ms <= SHORT_MS;
     if (is_short_amount && now_ms < evidence->whole_ms && evidence->last_gap_ms) return evidence->last_gap_ms;
@@ -196,14 +203,15 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
                                      .measure = selector->measure,
                                      .runs_empty = !holds_values && !selector->counts};
     input->evidence = sk_evidence_of(rule, &question);
+    bool is_of_steps = is_taken_by(gaps->condition->expr, selector->expr, sk_sample_walk_is_for_meters);
     if (input->has_veto) follow_veto(gaps, rule, &question, input);
+    input->is_steady = input->for_sensors && holds_values && !is_of_steps && !input->evidence.pause_ms;
     if (may_run_out(gaps, selector) && input->evidence.is_of_events) input->evidence = (sk_evidence){0};
     // A window that a lagging clock keeps empty has counted nothing.
     bool is_passed_by = input->verdict.reading.time + selector->look_back_ms <= input->verdict.since_ms;
     if (!holds_values && is_passed_by && input->evidence.pause_ms) input->evidence.due_ms = input->verdict.since_ms - 1;
     if (holds_values) follow_upload(rule, series, selector->look_back_ms, input);
-    bool is_meter = holds_values && !selector->extra_reach_ms &&
-                    is_taken_by(gaps->condition->expr, selector->expr, sk_sample_walk_is_for_meters);
+    bool is_meter = holds_values && !selector->extra_reach_ms && is_of_steps;
     input->gap = is_meter ? find_long_step(site, rule, &question, input) : (sk_input_gap){0};
     uint64_t resumed_ms = find_resumption(rule, &question, input->wall_ms);
     if (gaps->only_starts) input->gap.resumed_ms = sk_rule_later(input->gap.resumed_ms, resumed_ms);

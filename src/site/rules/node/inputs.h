@@ -32,6 +32,7 @@ typedef struct sk_input_gap {
     uint64_t resumed_ms;  // G7: the first reading after it; 0: there is no trial
     uint64_t counts_from; // G8: what a meter has used in it before then is left out; 0: nothing is
     int64_t lag_ms;       // in the trial of G9, the look-back ends so much earlier; 0: it is not moved
+    uint64_t lasts_from;  // in that trial, the reading at this time goes on holding; 0: none does
 } sk_input_gap;
 
 // The zeros that a counter shows (zeros.h), by its own clock. Zeroed while it shows anything else.
@@ -104,6 +105,7 @@ typedef struct sk_watched_input {
     bool has_veto;         // G9 of gaps.h
     uint64_t last_time;    // of its last valid reading, if it has a veto and looks back
     bool is_awaited;       // likewise: it reports regularly, and its hold is short
+    bool is_steady;        // likewise: the look-back takes its values as they hold, and it reports only changes
     uint64_t stray_ms;     // when a sample of a wrong date last came into its window; 0: none has
     sk_input_edge edge;    // likewise
     sk_input_gap gap;      // likewise

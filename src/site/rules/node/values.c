@@ -66,6 +66,8 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             sk_ordered_get(&self->gapped, gapped_key(out->stored.key, self->selector), &gap, sizeof gap)) {
             out->stored.read_from = self->trial == SK_TRIAL_RESUMED ? (int64_t)gap.resumed_ms : 0;
             out->stored.counts_from = (int64_t)gap.counts_from;
+            out->stored.lasts_from = (int64_t)gap.lasts_from;
+            if (gap.lasts_from) out->stored.hold_ms = SK_HOLD_CHANGE;
             if (gap.lag_ms) out->stored.lag_ms = gap.lag_ms;
         }
         out->newest += out->stored.lag_ms;
@@ -86,10 +88,11 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     self->opened = series->key.data ? NULL : &known_at(self, series->store)->sample;
     if (self->opened) return false;
     self->read_from = series->read_from;
+    self->lasts_from = series->lasts_from;
     base->counts_from = series->counts_from;
     bool has_presence = self->history->open(self->history, series);
     base->meter = self->history->meter;
-    return has_presence;
+    return has_presence && !self->lasts_from;
 }
 
 static bool is_time_guessed(sk_promql_source *base, int64_t from, int64_t end)
@@ -104,6 +107,12 @@ static void leave_out_before(sk_promql_block *block, int64_t time)
     for (; block->count && !block->buckets && block->samples->time < time; block->count--) block->samples++;
 }
 
+static void leave_out_after(sk_promql_block *block, int64_t time)
+{
+    while (block->count && block->buckets && block->buckets[block->count - 1].first.time > time) block->count--;
+    while (block->count && !block->buckets && block->samples[block->count - 1].time > time) block->count--;
+}
+
 static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_track track, int64_t time, bool back,
                                       sk_promql_block *out, uint64_t *work, sk_buffer *why)
 {
@@ -111,6 +120,13 @@ static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_tra
     if (self->opened) {
         *out = (sk_promql_block){self->opened, .count = back ? self->opened->time <= time : self->opened->time >= time};
         return SK_PROMQL_READ;
+    }
+    if (self->lasts_from) {
+        bool is_after = time > self->lasts_from;
+        enum sk_promql_read result =
+            self->history->read(self->history, track, is_after ? self->lasts_from : time, back, out, work, why);
+        if (result == SK_PROMQL_READ) leave_out_after(out, is_after && !back ? INT64_MIN : self->lasts_from);
+        return result;
     }
     bool is_cut = self->read_from && track == SK_TRACK_VALUES, is_before = is_cut && time < self->read_from;
     enum sk_promql_read result =
@@ -122,7 +138,8 @@ static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_tra
 static sk_reception find_reception(sk_promql_source *base, int64_t time, double *scale)
 {
     sk_rule_values *self = (sk_rule_values *)base;
-    return self->opened ? sk_reception_clear() : self->history->reception(self->history, time, scale);
+    return self->opened || self->lasts_from ? sk_reception_clear()
+                                            : self->history->reception(self->history, time, scale);
 }
 
 // ---- Doubts ----
@@ -327,6 +344,7 @@ static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched
     self->trials |= SK_TRIAL_VETOES;
     if (self->trial != SK_TRIAL_VETOES) return;
     sk_input_gap gap = {.lag_ms = (int64_t)look->wall_ms - (int64_t)whole_ms};
+    if (input->is_steady) gap.lasts_from = input->last_time;
     if (whole_ms) sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
     else add_last_value(self, look, input);
 }

@@ -42,6 +42,7 @@ typedef struct sk_rule_values {
     size_t selector, at;            // the position of the search under way
     const sk_promql_sample *opened; // NULL: the open series is one of `history`
     int64_t read_from;              // the open series' samples before this time are left out
+    int64_t lasts_from;             // unless it is 0, so are its absences, and its samples after this time
 } sk_rule_values;
 
 // Takes the group's values at the moment. `history` may be NULL for a momentary condition.

@@ -577,6 +577,7 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                         : now_ms < due_ms                    ? SK_WAITS
                         : blames_route && route->broken.size ? SK_BEHIND
                                                              : SK_UNKNOWN;
+    verdict.ended_ms = sk_min(end_ms, now_ms);
     verdict.next_ms = now_ms < due_ms && due_ms < FOR_EVER ? due_ms : SK_RULE_NEVER;
     if (verdict.holds_on) verdict.next_ms = sk_min(verdict.next_ms, value.until_ms);
     verdict.is_bygone = verdict.knowledge != SK_KNOWN && facts.heard_ms < route->enabled_ms;

@@ -135,6 +135,7 @@ typedef struct sk_input_verdict {
     bool spans_breaks; // its wait has ended, though its route has not been whole for a hold
     bool is_bygone;    // its last reading is from before its device was enabled again, so it stands in for no other
     uint64_t since_ms; // of its last valid reading; never 0
+    uint64_t ended_ms; // when its value stopped being known; the present, if it has not
     uint64_t next_ms;  // time alone does not change the verdict before then
 
     sk_sample reading; // the last, calibrated; NaN if it is not valid
