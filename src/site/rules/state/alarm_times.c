@@ -48,12 +48,22 @@ bool sk_event_ids_are_ahead(const sk_keyspace *keyspace, sk_slice stream, uint64
     return sk_stream_get_head(find_stream(keyspace, stream)).last.ms > now_ms + SK_STEP_MIN_MS;
 }
 
+static bool is_moved(const sk_outage *outage, uint64_t time_ms)
+{
+    uint64_t end_ms = outage->now_ms - (uint64_t)outage->step_ms + AHEAD_MS;
+    return outage->moves_readings && time_ms >= outage->dark.from_ms && time_ms <= end_ms;
+}
+
+uint64_t sk_confirmed_time(const sk_outage *outage, uint64_t time_ms)
+{
+    return is_moved(outage, time_ms) ? time_ms + (uint64_t)outage->step_ms : time_ms;
+}
+
 // The time was taken from the readings of `series`, or from the site if that is empty. False: the time stays.
 static bool move(const confirmation *self, sk_slice series, uint64_t *time_ms)
 {
     const sk_outage *outage = self->outage;
-    uint64_t end_ms = outage->now_ms - (uint64_t)outage->step_ms + AHEAD_MS;
-    if (!outage->moves_readings || *time_ms < outage->dark.from_ms || *time_ms > end_ms) return false;
+    if (!is_moved(outage, *time_ms)) return false;
     if (series.size && sk_restamp_keeps(self->keyspace, series, *time_ms)) return false;
     *time_ms += (uint64_t)outage->step_ms;
     return true;

@@ -14,5 +14,7 @@ void sk_alarm_times_follow_outage(sk_keyspace *keyspace, const sk_outage *outage
 const char *sk_alarm_time_note(const sk_keyspace *keyspace, uint64_t time_ms); // NULL: that time is no guess
 // Whether a new entry of this stream would get an ID in the future, and so needs the field `at`.
 bool sk_event_ids_are_ahead(const sk_keyspace *keyspace, sk_slice stream, uint64_t now_ms);
+// What becomes of a time that was taken from the site's clock, when a guess is confirmed.
+uint64_t sk_confirmed_time(const sk_outage *outage, uint64_t time_ms);
 
 #endif

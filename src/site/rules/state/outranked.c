@@ -58,3 +58,13 @@ void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *
     if (marks.newest > marks.present) sk_outranked_put(editor, removing->key, marks);
     else sk_rule_row_remove(editor, SK_RULE_ROW(OUTRANKED, .name = removing->key));
 }
+
+// Without this, the present readings would seem to be outranked once they have moved forward.
+void sk_outranked_follow_move(sk_rule_editor *editor, const sk_series_event *removing)
+{
+    sk_outranked marks = sk_outranked_of(editor->keyspace, removing->key);
+    if (!marks.newest || marks.present < removing->from || marks.present > removing->to) return;
+    marks.present += (uint64_t)removing->step_ms;
+    if (marks.newest > marks.present) sk_outranked_put(editor, removing->key, marks);
+    else sk_rule_row_remove(editor, SK_RULE_ROW(OUTRANKED, .name = removing->key));
+}

@@ -16,10 +16,11 @@ typedef struct sk_outranked {
     uint64_t passed; // the last outranked one before `present`; 0: none
 } sk_outranked;
 
-// These three decide outcomes.
+// These four decide outcomes.
 void sk_outranked_put(sk_rule_editor *editor, sk_slice key, sk_outranked marks);
 void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, const sk_device_clock *clock);
 void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *removing);
+void sk_outranked_follow_move(sk_rule_editor *editor, const sk_series_event *removing);
 sk_outranked sk_outranked_of(const sk_keyspace *keyspace, sk_slice key);
 
 static inline bool sk_is_outranked(const sk_outranked *outranked, uint64_t time)

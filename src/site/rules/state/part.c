@@ -153,14 +153,25 @@ static void hear_old(sk_keyspace *keyspace, const sk_series_event *event)
     sk_stuck_clock_note(keyspace, event);
 }
 
+static void follow_move(sk_rule_editor *editor, const sk_series_event *event)
+{
+    sk_series_marks_follow_move(editor, event);
+    sk_stuck_clock_follow_move(editor->keyspace, event);
+    if (event->kind != SK_SERIES_REMOVING) return;
+    sk_outranked_follow_move(editor, event);
+    sk_rules_follow_move(editor, event);
+}
+
 static void hear(sk_keyspace *keyspace, const sk_series_event *event)
 {
     sk_rule_editor editor = {.keyspace = keyspace};
     sk_rule_search search;
     sk_rule_journal_note(keyspace, event);
     if (event->kind == SK_SERIES_REMOVING) sk_outranked_follow_removal(&editor, event);
-    if (event->step_ms && event->kind == SK_SERIES_REMOVING) sk_rules_follow_move(&editor, event);
-    if (event->step_ms) return;
+    if (event->step_ms) {
+        follow_move(&editor, event);
+        return;
+    }
     if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_ASKING)
         return;
     if (event->kind == SK_SERIES_UNREADABLE) {
@@ -388,6 +399,7 @@ static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_silences_follow_outage(keyspace, outage);
     sk_late_runs_follow_outage(keyspace, outage);
+    sk_series_marks_follow_outage(&(sk_rule_editor){.keyspace = keyspace}, outage);
     sk_rules_outdate(keyspace, outage);
     sk_alarm_times_follow_outage(keyspace, outage); // the series are a lower part, and are told later
     if (outage->kind == SK_OUTAGE_MEASURED)         // no leader has told of one in which the clocks stood still

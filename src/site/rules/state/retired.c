@@ -1,6 +1,8 @@
 #include "site/rules/state/retired.h"
 
+#include "base/numbers.h"
 #include "promql/pace.h"
+#include "site/rules/state/alarm_times.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/search.h"
 #include "site/series/format/origin.h"
@@ -28,13 +30,18 @@ static uint64_t marked_since(const sk_tree *table, const sk_rule_row *row, const
     return sk_read_u64(&reader);
 }
 
+static void put_mark(sk_rule_editor *editor, const sk_rule_row *row, uint64_t since_ms, uint64_t newest)
+{
+    uint8_t bytes[sizeof since_ms];
+    sk_put_u64(bytes, since_ms ? since_ms : 1);
+    sk_rule_row_put(editor, row, sk_slice_make(bytes, sizeof bytes), newest);
+}
+
 // False: it has the mark already.
 static bool mark(sk_rule_editor *editor, const sk_rule_row *row, const sk_series *series, uint64_t now_ms)
 {
-    uint8_t bytes[sizeof now_ms];
     if (marked_since(sk_rule_table(editor->keyspace), row, series)) return false;
-    sk_put_u64(bytes, now_ms ? now_ms : 1);
-    sk_rule_row_put(editor, row, sk_slice_make(bytes, sizeof bytes), newest_of(series));
+    put_mark(editor, row, now_ms, newest_of(series));
     return true;
 }
 
@@ -117,6 +124,43 @@ void sk_series_note_late(sk_rule_editor *editor, sk_slice key, const sk_series *
         uint64_t since_ms = marked_since(sk_rule_table(editor->keyspace), &row, series);
         if (since_ms && time + CLOCKS_APART_MS >= since_ms) sk_rule_row_remove(editor, &row);
     }
+}
+
+void sk_series_marks_follow_move(sk_rule_editor *editor, const sk_series_event *event)
+{
+    for (size_t i = 0; i < sizeof mark_kinds / sizeof *mark_kinds; i++) {
+        const sk_rule_row row = {.kind = mark_kinds[i], .name = event->key};
+        sk_value value;
+        if (!sk_rule_row_get(editor->keyspace, &row, &value)) continue;
+        // Marks that have ended go before the samples do. So any that is left afterwards belongs to the newest.
+        if (event->kind != SK_SERIES_REMOVING)
+            put_mark(editor, &row, sk_get_u64(value.bytes.data), newest_of(event->series));
+        else if (value.meta != newest_of(event->series)) sk_rule_row_remove(editor, &row);
+    }
+}
+
+static void move_marks(sk_rule_editor *editor, enum sk_rule_row_kind kind, const sk_outage *outage)
+{
+    sk_buffer key = {0};
+    sk_slice name;
+    sk_value value;
+    for (uint64_t i = 0; sk_rule_row_at(editor->keyspace, &(sk_rule_row){.kind = kind}, i, &name, &value); i++) {
+        uint64_t old_ms = sk_get_u64(value.bytes.data),
+                 new_ms = sk_min(sk_confirmed_time(outage, old_ms), outage->now_ms);
+        editor->keyspace->machine.work++;
+        if (new_ms == old_ms) continue;
+        sk_buffer_set(&key, name);
+        put_mark(editor, &(sk_rule_row){.kind = kind, .name = sk_buffer_slice(&key)}, new_ms, value.meta);
+    }
+    sk_buffer_deinit(&key);
+}
+
+void sk_series_marks_follow_outage(sk_rule_editor *editor, const sk_outage *outage)
+{
+    if (outage->kind != SK_OUTAGE_CONFIRMED) return;
+    move_marks(editor, SK_RULE_ROW_UNREAD, outage);
+    // The registry keeps the time when a device was disabled, and enabling it revives no series that retired earlier.
+    if (outage->step_ms > 0) move_marks(editor, SK_RULE_ROW_RETIRED, outage);
 }
 
 void sk_series_forget_marks(sk_rule_editor *editor, sk_slice key)

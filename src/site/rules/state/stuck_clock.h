@@ -18,7 +18,8 @@ typedef struct sk_stuck_clock {
     uint64_t since_ms, until_ms;
 } sk_stuck_clock;
 
-void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event); // it decides outcomes
+void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event);        // it decides outcomes
+void sk_stuck_clock_follow_move(sk_keyspace *keyspace, const sk_series_event *event); // likewise; of each with a step
 sk_stuck_clock sk_stuck_clock_of(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 
 #endif

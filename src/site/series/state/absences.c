@@ -5,6 +5,7 @@
 #include "redis/part.h"
 #include "site/series/format/description.h"
 #include "site/series/format/origin.h"
+#include "site/series/state/index.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
 
@@ -192,7 +193,7 @@ void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event)
 {
     sk_slice key = event->key, old = sk_absence_unread_row(keyspace, key);
     sk_absence last = last_of(old);
-    if (last.end != INT64_MAX) return;
+    if (last.end != INT64_MAX || event->step_ms) return;
     // A late sample may be a present reading, behind one that is ahead or in its place.
     bool is_present = event->wall_ms && event->to + SK_SERIES_OLD_MS >= sk_min((uint64_t)last.from, event->wall_ms);
     if (event->kind != SK_SERIES_ADDED && !(event->kind == SK_SERIES_LATE && is_present)) return;
@@ -202,6 +203,52 @@ void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event)
     write_item(&row, last);
     keyspace->machine.work += 1 + count_of(old) / SK_SERIES_WORK_SAMPLES;
     put_unread(keyspace, key, &row);
+}
+
+static int64_t moved(int64_t time, sk_window window, int64_t step_ms)
+{
+    return window.from <= (uint64_t)time && (uint64_t)time < window.end ? time + step_ms : time;
+}
+
+static int64_t newest_time_of(const sk_keyspace *keyspace, sk_slice key)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    return sk_series_get(&store, key, &series) ? (int64_t)series.newest.time : 0;
+}
+
+void sk_absence_move_unread(sk_keyspace *keyspace, sk_slice key, sk_window window, int64_t step_ms)
+{
+    sk_slice old = sk_absence_unread_row(keyspace, key);
+    if (!old.size) return;
+    sk_buffer row = {0};
+    for (size_t i = 0; i < count_of(old); i++) {
+        sk_absence item = item_at(old, i);
+        item = (sk_absence){item.kind, moved(item.from, window, step_ms), moved(item.end, window, step_ms)};
+        int64_t least = last_of(sk_buffer_slice(&row)).end, newest = 0;
+        if (item.end == INT64_MAX) newest = newest_time_of(keyspace, key);
+        if (item.from < least) item.from = least;
+        if (item.from < newest) item.from = newest;
+        write_item(&row, item);
+    }
+    keyspace->machine.work += 1 + count_of(old) / SK_SERIES_WORK_SAMPLES;
+    put_unread(keyspace, key, &row);
+}
+
+void sk_absence_step_back_unread(sk_keyspace *keyspace, uint64_t now_ms)
+{
+    sk_buffer key = {0};
+    sk_slice name;
+    sk_value row;
+    for (uint64_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_UNREAD, i, &name, &row); i++) {
+        sk_absence last = last_of(row.bytes);
+        keyspace->machine.work++;
+        if (last.end != INT64_MAX || last.from <= (int64_t)now_ms) continue;
+        sk_buffer_set(&key, name);
+        sk_window beginning = {(uint64_t)last.from, (uint64_t)last.from + 1};
+        sk_absence_move_unread(keyspace, sk_buffer_slice(&key), beginning, (int64_t)now_ms - last.from);
+    }
+    sk_buffer_deinit(&key);
 }
 
 sk_slice sk_absence_unread_row(const sk_keyspace *keyspace, sk_slice key)

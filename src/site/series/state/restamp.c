@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/index.h"
 #include "site/series/state/retention.h"
@@ -206,6 +207,16 @@ static bool may_have_left(const sk_keyspace *keyspace, const sk_outage *outage, 
     return false;
 }
 
+// A reading that was no number may have come at any time of the guess. Among brought samples it stays with those.
+static sk_window unread_window(const sk_outage *outage, guessed_times times, uint64_t guess_end)
+{
+    sk_window window = {sk_min(outage->dark.from_ms + 1, times.stamped.from), guess_end + AHEAD_MS};
+    if (window.end < times.stamped.end) window.end = times.stamped.end;
+    if (times.brought.from >= times.stamped.end) window.end = sk_min(window.end, times.brought.from);
+    else if (times.brought.end > window.from) window.from = times.brought.end;
+    return window;
+}
+
 // Returns false if the series' readings stay where they are.
 static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice key, guessed_times times,
                         uint64_t *work)
@@ -227,8 +238,10 @@ static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice
     *work += more;
     sk_buffer samples = {0};
     bool is_read = copy_samples(&series, window, &samples);
-    if (is_read && samples.size)
+    if (is_read && samples.size) {
         move_samples(keyspace, &rest, key, (const sk_sample *)(void *)samples.data, samples.size / sizeof(sk_sample));
+        sk_absence_move_unread(keyspace, key, unread_window(outage, times, guess_end), rest.step_ms);
+    }
     sk_buffer_deinit(&samples);
     return is_read;
 }
@@ -292,5 +305,7 @@ void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
         else if (times.floor) sk_series_row_remove(keyspace, SK_SERIES_ROW_UNORDERED, sk_buffer_slice(&key));
     }
     sk_buffer_deinit(&key);
-    if (outage->step_ms <= -SK_STEP_MIN_MS) recover_horizons(keyspace, outage, work);
+    if (outage->step_ms > -SK_STEP_MIN_MS) return;
+    sk_absence_step_back_unread(keyspace, outage->now_ms);
+    recover_horizons(keyspace, outage, work);
 }
