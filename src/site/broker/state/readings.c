@@ -294,7 +294,8 @@ static void add_unreadable(payload_walk *all, size_t depth, const field_choice *
     }
     sk_buffer_clear(&all->batch);
     all->head_size = 0;
-    sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
+    bool has_time = all->link->level >= SK_LEVEL_6 && all->out->has_own_time && !all->twin.other_ms;
+    sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true, .unread_ms = has_time ? all->time_ms : 0});
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
 }
 

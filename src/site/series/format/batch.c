@@ -132,6 +132,7 @@ void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
     if (head->description.size) sk_write_sized(out, head->description);
     if (head->writer.size) sk_write_sized(out, head->writer);
     if (head->progress.size) sk_write_sized(out, head->progress);
+    if (head->unread_ms) sk_write_varint(out, head->unread_ms); // in place of the samples
 }
 
 void sk_batch_add(sk_buffer *out, uint64_t before, sk_sample sample)
@@ -186,8 +187,16 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
     return !batch->rest.bad && flags <= FLAG_LABELS_IN_KEY && batch->head.retention_ms <= SK_TIME_MAX;
 }
 
+static bool read_unread_time(sk_batch *batch)
+{
+    bool has_time = sk_reader_left(&batch->rest);
+    uint64_t time = batch->head.unread_ms = has_time ? sk_read_varint(&batch->rest) : 0;
+    return sk_reader_done(&batch->rest) && time <= SK_TIME_MAX && (time || !has_time);
+}
+
 static bool count_samples(sk_batch *batch)
 {
+    if (batch->head.is_unreadable) return read_unread_time(batch);
     sk_reader all = batch->rest;
     for (uint64_t time = 0; sk_reader_left(&all); batch->count++) {
         time += sk_unzigzag(read_short(&all));
@@ -195,7 +204,6 @@ static bool count_samples(sk_batch *batch)
         if (time > SK_TIME_MAX || all.bad || sk_reader_left(&all) < bits) return false;
         all.at += bits;
     }
-    if (batch->head.is_unreadable && batch->count) return false;
     return sk_reader_done(&all);
 }
 

@@ -65,6 +65,7 @@ typedef struct sk_batch_head {
     sk_slice description;
 
     bool is_unreadable; // from level 5 on: it has no samples, since a reading has come that is no number
+    uint64_t unread_ms; // from level 6 on, and only with that: the time that the reading has brought; 0: none
 
     // From level 5 on, and only in a command's first batch: the account (account.h) that has sent all of them.
     sk_slice writer;

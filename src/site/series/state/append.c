@@ -121,15 +121,17 @@ static const char *take_words(sk_series_writes *writes, sk_slice words)
     return error;
 }
 
-static void tell(sk_series_writes *writes, sk_slice key, enum sk_series_event_kind kind)
+// `unread_ms`: see batch.h. A time that does not follow the newest sample may be a stuck clock's, so the arrival counts.
+static void tell(sk_series_writes *writes, sk_slice key, enum sk_series_event_kind kind, uint64_t unread_ms)
 {
     sk_series series;
     sk_series_close(writes);
     sk_series_store store = sk_series_store_of(writes->keyspace);
     sk_series_event event = {kind, key, &series, .wall_ms = writes->wall_ms, .level = writes->level};
     if (!sk_series_get(&store, key, &series)) return;
+    if (unread_ms <= series.newest.time || unread_ms > writes->wall_ms) unread_ms = writes->wall_ms;
     if (kind == SK_SERIES_UNREADABLE && writes->level >= SK_LEVEL_6)
-        sk_absence_begin_unread(writes->keyspace, key, &series, (int64_t)writes->wall_ms);
+        sk_absence_begin_unread(writes->keyspace, key, &series, (int64_t)unread_ms);
     sk_series_tell(writes->keyspace, &event);
 }
 
@@ -142,7 +144,8 @@ static void hear_claim(sk_series_writes *writes, sk_slice key, const sk_batch_he
     sk_series_close(writes);
     if (sk_uplink_progress_read(head->progress, &progress))
         sk_receipt_renew(writes->keyspace, key, site, &progress, writes->wall_ms);
-    if (sk_absence_hear_site(writes->keyspace, site, (int64_t)writes->wall_ms)) tell(writes, key, SK_SERIES_APPEARED);
+    if (sk_absence_hear_site(writes->keyspace, site, (int64_t)writes->wall_ms))
+        tell(writes, key, SK_SERIES_APPEARED, 0);
 }
 
 static bool reserve_takes(sk_series_writes *writes, sk_slice key)
@@ -208,7 +211,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
     sk_series_writes *writes = &in->writes;
     sk_batch_head *head = &batch->head;
     if (head->is_unreadable) {
-        tell(writes, key, SK_SERIES_UNREADABLE);
+        tell(writes, key, SK_SERIES_UNREADABLE, head->unread_ms);
         sk_stamp_note_gap(writes->keyspace, key);
         return;
     }

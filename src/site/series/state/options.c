@@ -111,6 +111,7 @@ static bool is_known_at(const sk_batch_head *head, unsigned level)
 {
     if ((head->is_copy || head->stamp.time_ms || head->twin.other_ms || head->timing.basis) && level < SK_LEVEL_6)
         return false;
+    if (head->unread_ms && level < SK_LEVEL_6) return false;
     if ((head->is_unreadable || head->writer.size) && level < SK_LEVEL_5) return false;
     if ((head->is_history || head->timing.step_ms || head->changed_ms) && level < SK_LEVEL_4) return false;
     return sk_description_level(head->description) <= level;
@@ -127,7 +128,7 @@ bool sk_call_has_batches(sk_command_call *call)
     }
     for (size_t i = 2; i < call->argc; i += 2) {
         if (!sk_batch_list_open(&list, call->argv[i]) ||
-            (list.has_new_head && !is_known_at(&list.batch.head, call->context->level)))
+            ((list.has_new_head || list.batch.head.unread_ms) && !is_known_at(&list.batch.head, call->context->level)))
             return sk_call_fail(call, SK_ERR_BAD_BATCH);
         sk_keyspace_pace(call->keyspace, 1 + list.batch.count / SK_SERIES_WORK_SAMPLES);
         samples += list.batch.count;
