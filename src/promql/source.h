@@ -23,6 +23,7 @@ typedef struct sk_promql_stored {
     int64_t read_from;   // the source's own: earlier samples are left out
     int64_t counts_from; // likewise; see sk_promql_source
     int64_t lasts_from;  // likewise: the sample at this time holds, whatever has followed it
+    bool shows_unread;   // likewise: a reading that is no number ends its value, even in a rule
     bool for_sensors;    // its space has chosen sensors' arithmetic (walk.h)
     bool holds_on;       // with that, it keeps its value while it has shown no pace (pace.h)
     unsigned word;       // the source's own: 0, or which word of a state this series stands for

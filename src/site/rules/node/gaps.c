@@ -18,6 +18,9 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
     gaps.tells_vetoes = gaps.switches && !sk_rule_cuts_out(rule) && !gaps.protects && sk_rule_tells_unknown(rule);
     gaps.heeds_vetoes = gaps.tells_vetoes && gaps.only_starts && !rule->extras.until_ack; // a siren must sound
+    // Such a contact must not start the device that it has kept off. From level 6 on, it keeps no siren silent.
+    gaps.outlasts_null = rule->texts[SK_RULE_DEVICE].size &&
+                         (gaps.switches ? gaps.only_starts && !rule->extras.until_ack : !sk_rule_cuts_out(rule));
     return gaps;
 }
 

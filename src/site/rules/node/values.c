@@ -61,6 +61,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             (void)sk_ordered_get(&self->lags, lag_key(out->stored.key), &out->stored.lag_ms, sizeof out->stored.lag_ms);
         // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
         out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
+        out->stored.shows_unread = !selector->is_input && !self->gaps.outlasts_null;
         sk_input_gap gap;
         if (self->gapped.tree.count && out->labels.size &&
             sk_ordered_get(&self->gapped, gapped_key(out->stored.key, self->selector), &gap, sizeof gap)) {
@@ -281,13 +282,10 @@ static void doubt_stranded(sk_rule_values *self, const sk_look *look, const sk_w
     if (sk_hearing_is_wrong_date(&look->hearing, keyspace, time)) add_doubts(self, input, doubts);
 }
 
-// Without its value behind `unless`, a contact that sends no number would start the device that it has kept off. From
-// level 6 on, it keeps no siren silent.
-static bool outlasts_null(const sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input)
+static bool outlasts_null(const sk_rule_values *self, const sk_watched_input *input)
 {
-    if (self->condition->selectors[input->selector].is_input || !rule->texts[SK_RULE_DEVICE].size) return false;
-    if (!input->verdict.holds_on || input->verdict.reason != SK_IS_INVALID) return false;
-    return self->gaps.switches ? self->gaps.only_starts && !rule->extras.until_ack : !sk_rule_cuts_out(rule);
+    return self->gaps.outlasts_null && !self->condition->selectors[input->selector].is_input &&
+           input->verdict.holds_on && input->verdict.reason == SK_IS_INVALID;
 }
 
 static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule, const sk_watched_input *input,
@@ -305,7 +303,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     doubt_stranded(self, look, input, time);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
-        (is_missing && (!(self->is_lasting || outlasts_null(self, rule, input)) || input->verdict.is_bygone)))
+        (is_missing && (!(self->is_lasting || outlasts_null(self, input)) || input->verdict.is_bygone)))
         return;
     known_value value = {input,
                          {(int64_t)sk_min(sk_input_site_time(input, reading.time), look->wall_ms), reading.value}};
