@@ -48,9 +48,10 @@ uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watc
     uint64_t now_ms = sk_input_own_time(input, wall_ms);
     bool is_lost = input->verdict.knowledge != SK_KNOWN || input->is_unknown;
     // At its last reading, the look-back of a steady input shows the time before its last change. Its level goes on to
-    // the present. Anything else ends with its hold, since a value that went on would make each difference zero.
+    // the present, unless it cycles as an oven does. Anything else ends with its hold, since a value that went on would
+    // make each difference zero.
     if (is_lost && input->is_steady && input->last_time) {
-        if (selector->measure == SK_MEASURE_LEVEL) return now_ms;
+        if (selector->measure == SK_MEASURE_LEVEL && !input->is_cycling) return now_ms;
         if (input->verdict.holds_on) return sk_rule_later(input->last_time, input->verdict.ended_ms);
     }
     if (is_lost) return input->last_time;
@@ -173,6 +174,19 @@ static bool awaits_length(const sk_keyspace *site, uint64_t look_back_ms)
     return look_back_ms <= SK_GUESS_WAIT_MS || sk_outage_may_move_readings(&outage, site->clock_ms);
 }
 
+static bool changes_twice(sk_series_reader *reader, uint64_t from, uint64_t until)
+{
+    enum { SAMPLES_MAX = 64 };
+    sk_sample at, before;
+    int changes = 0;
+    if (!sk_series_last_until(reader, until, &at)) return false;
+    for (int i = 0; i < SAMPLES_MAX && at.time > from && sk_series_last_until(reader, at.time - 1, &before); i++) {
+        if (before.value != at.value && ++changes == 2) return true;
+        at = before;
+    }
+    return false;
+}
+
 // G9. A look-back feels a silence before the sensor's hold has ended. With a long hold that may be a rest, of which
 // nobody is told.
 static void follow_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_evidence_question *question,
@@ -187,6 +201,9 @@ static void follow_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_
     input->is_awaited = pause_ms && input->verdict.next_ms <= input->verdict.since_ms + short_ms + gaps->grace_ms;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, question->series));
     input->last_time = last_valid_time(&reader, rule, question->until);
+    bool is_lost = input->verdict.knowledge != SK_KNOWN || input->is_unknown;
+    uint64_t from = sk_minus(input->verdict.ended_ms, question->look_back_ms);
+    input->is_cycling = is_lost && !pause_ms && changes_twice(&reader, from, input->last_time);
 }
 
 void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, const sk_rule *rule,

@@ -106,6 +106,7 @@ typedef struct sk_watched_input {
     uint64_t last_time;    // of its last valid reading, if it has a veto and looks back
     bool is_awaited;       // likewise: it reports regularly, and its hold is short
     bool is_steady;        // likewise: the look-back takes its values as they hold, and it reports only changes
+    bool is_cycling;       // likewise: its value changed more than once in its last look-back
     uint64_t stray_ms;     // when a sample of a wrong date last came into its window; 0: none has
     sk_input_edge edge;    // likewise
     sk_input_gap gap;      // likewise
