@@ -8,6 +8,7 @@
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/alarm_times.h"
 #include "site/rules/state/arrivals.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/journal.h"
 #include "site/rules/state/search.h"
@@ -286,6 +287,8 @@ static void device_is_restored(sk_keyspace *keyspace, sk_slice id, uint64_t wall
 {
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        // The sensor may have been lost before, and its old value must not undo a safe word.
+        if (rule.extras.safe.size && sk_rule_only_starts(&rule)) continue;
         if (sk_rule_is_of_series(&rule) && rule.threshold && rule.severity)
             look_at_device(keyspace, &rule, id, wall_ms);
     }
