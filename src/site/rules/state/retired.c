@@ -145,8 +145,8 @@ static void move_marks(sk_rule_editor *editor, enum sk_rule_row_kind kind, const
     sk_slice name;
     sk_value value;
     for (uint64_t i = 0; sk_rule_row_at(editor->keyspace, &(sk_rule_row){.kind = kind}, i, &name, &value); i++) {
-        uint64_t old_ms = sk_get_u64(value.bytes.data),
-                 new_ms = sk_min(sk_confirmed_time(outage, old_ms), outage->now_ms);
+        uint64_t old_ms = sk_get_u64(value.bytes.data), new_ms = sk_confirmed_time(outage, old_ms);
+        if (kind == SK_RULE_ROW_UNREAD) new_ms = sk_min(new_ms, outage->now_ms);
         editor->keyspace->machine.work++;
         if (new_ms == old_ms) continue;
         sk_buffer_set(&key, name);

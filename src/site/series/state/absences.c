@@ -195,7 +195,7 @@ void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event)
     sk_absence last = last_of(old);
     if (last.end != INT64_MAX || event->step_ms) return;
     // A late sample may be a present reading, behind one that is ahead or in its place.
-    bool is_present = event->wall_ms && event->to + SK_SERIES_OLD_MS >= sk_min((uint64_t)last.from, event->wall_ms);
+    bool is_present = event->wall_ms && event->to + SK_SERIES_OLD_MS >= event->wall_ms;
     if (event->kind != SK_SERIES_ADDED && !(event->kind == SK_SERIES_LATE && is_present)) return;
     sk_buffer row = {0};
     sk_buffer_append(&row, old.data, old.size - ITEM_SIZE);
