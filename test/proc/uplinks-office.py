@@ -157,6 +157,22 @@ def absences_cross(office: Nodes) -> None:
         a_connector_tells_of_changes(shop, office)
 
 
+def a_null_crosses(office: Nodes) -> None:
+    """The probe breaks before its reading has gone out, and lies in a space with a prefix."""
+    with Machines(1) as shop:
+        shop.call(1, "SPACE", "CREATE", "cold", "PREFIX", "cold:", "PROTOCOL", "raft")
+        key = "cold:chill"
+        shop.call(1, "TS.ADD", key, NOW - HOUR, -18, "HOLD", "change", "LABELS", "__name__", "chill")
+        shop.call(1, "TS.INGEST", key, b"\x20\x00\x00")  # what a link makes of a null
+        shop.call(1, "UPLINK", "CREATE", "cold:out", "SERIES", "WITH", "DESCRIPTIONS")
+        shop.skein("connector", "add", "main", "uplink", "--uplink", "cold:out", "--site", "north", "--to", f"redis://{office.address(1)}")
+        wait_for("its hold arrives", lambda: office.call(1, "EXISTS", f"north/{key}") and described(office, f"north/{key}", "hold"), 90)
+        wait_for("the value ends", lambda: values(office, "sum(chill) or vector(0)") == ["0"], 150)
+        expect(float(office.call(1, "TS.GET", f"north/{key}")[1]), -18)
+        shop.call(1, "TS.ADD", key, "*", -2)
+        wait_for("the next reading counts", lambda: values(office, "sum(chill) or vector(0)") == ["-2"], 90)
+
+
 def a_restore_names_the_branches(office: Nodes) -> None:
     skein("backup", office.path("backup"), "-p", office.port(1))
     said = skein("restore", office.path("backup"), "--dir", office.path("restored"))
@@ -234,6 +250,7 @@ def main() -> None:
         an_echo_ends(shop, office)
         changes_spare_copies(shop, office)
         a_total_tells_of_what_stayed_behind(shop, office)
+        a_null_crosses(office)
 
 
 run(main)

@@ -134,3 +134,18 @@ void sk_ingest_append_absences(sk_buffer *out, const sk_resp_value *devices, con
     sk_buffer_deinit(&stored);
     sk_buffer_deinit(&batch);
 }
+
+void sk_ingest_append_unread(sk_buffer *out, const sk_resp_value *series, sk_slice prefix)
+{
+    sk_buffer text = {0};
+    for (size_t i = 0; i + 1 < series->count; i += 2) {
+        sk_buffer_set(&text, prefix);
+        sk_buffer_append_slice(&text, series->items[i].text);
+        sk_write_sized(out, sk_buffer_slice(&text));
+        sk_buffer_clear(&text);
+        sk_batch_begin(&text,
+                       &(sk_batch_head){.is_unreadable = true, .unread_ms = (uint64_t)series->items[i + 1].integer});
+        sk_write_sized(out, sk_buffer_slice(&text));
+    }
+    sk_buffer_deinit(&text);
+}

@@ -33,5 +33,7 @@ void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, 
 // Appends a sized key and a sized batch for each device in a list of UPLINK NEXT ABSENCES. The batch adds them to the
 // copy of the device's presence (site/series/state/presence.h), which ends its values at the receiver.
 void sk_ingest_append_absences(sk_buffer *out, const sk_resp_value *devices, const char *site, const char *login);
+// Likewise for the keys and times of series whose sensors send no number. `prefix` is that of their space.
+void sk_ingest_append_unread(sk_buffer *out, const sk_resp_value *series, sk_slice prefix);
 
 #endif

@@ -75,6 +75,7 @@ void sk_receiver_close(sk_receiver *receiver)
     sk_free(receiver->state);
     sk_packer_close(receiver->packer);
     sk_buffer_deinit(&receiver->absences);
+    sk_buffer_deinit(&receiver->unread);
     sk_buffer_deinit(&receiver->why);
     sk_buffer_deinit(&receiver->plain);
     sk_buffer_deinit(&receiver->payload);

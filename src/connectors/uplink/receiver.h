@@ -79,6 +79,7 @@ struct sk_receiver {
     void *state;                 // the kind's, zeroed at first
     sk_ns claim_at;              // when the kind is to claim the name `site` again
     sk_buffer absences;          // from sk_ingest_append_absences. The kind sends them with its claim, and clears this
+    sk_buffer unread;            // likewise, from sk_ingest_append_unread
     sk_uplink_progress progress; // for the claim; without a name, there is none
     sk_buffer why, plain, payload;
     sk_arena texts;

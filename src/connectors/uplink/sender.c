@@ -36,10 +36,10 @@ typedef struct uplink_sender {
     sk_delivery_state delivery;
     sk_uplink_batch batch, earlier;
     sk_ack_pace pace;
-    sk_held_records held;   // confirmed, and not yet acknowledged (pace.h)
-    sk_ns read_at;          // of the last batch
-    sk_ns absences_at;      // when they are next asked for
-    uint64_t absences_hash; // of the last answer
+    sk_held_records held;                // confirmed, and not yet acknowledged (pace.h)
+    sk_ns read_at;                       // of the last batch
+    sk_ns absences_at;                   // when they are next asked for
+    uint64_t absences_hash, unread_hash; // of the last answer
     uplink_side here, there;
     int code; // not 0: give up
 } uplink_sender;
@@ -172,7 +172,7 @@ static void note_progress(uplink_sender *sender, const sk_resp_value *info)
             (struct sk_late_batch){(uint64_t)late->items[i].integer, (uint64_t)late->items[i + 1].integer};
     }
     if (now.resent_to && (now.resend_ms != receiver->progress.resend_ms || !receiver->progress.resent_to))
-        receiver->claim_at = sender->absences_at = sender->absences_hash = 0;
+        receiver->claim_at = sender->absences_at = sender->absences_hash = sender->unread_hash = 0;
     const sk_deleted_periods *told = &receiver->progress.guessed;
     (void)sk_deleted_periods_read(sk_resp_field(info, "guessed")->text, &now.guessed);
     if (now.guessed.count != told->count || memcmp(now.guessed.list, told->list, told->count * sizeof *told->list) != 0)
@@ -192,7 +192,7 @@ static void look_at_uplink(uplink_sender *sender)
                          sk_minus((uint64_t)sk_resp_field(info, "depth")->integer, sender->held.count));
 }
 
-static bool ask_for_absences(uplink_sender *sender, sk_buffer *out)
+static bool ask_for_absences(uplink_sender *sender, sk_buffer *out, sk_buffer *unread)
 {
     const sk_receiver *receiver = sender->receiver;
     sk_server *node = sender->node;
@@ -202,6 +202,8 @@ static bool ask_for_absences(uplink_sender *sender, sk_buffer *out)
                                  sk_slice_text("ABSENCES"), sk_buffer_slice(&after)};
         if (sk_server_call(node, 5, argv)) break;
         sk_ingest_append_absences(out, sk_resp_item(node->reply, 0), receiver->site, receiver->user);
+        size_t prefix_size = sk_minus(strlen(sender->name), sk_resp_item(node->reply, 3)->text.size);
+        sk_ingest_append_unread(unread, sk_resp_item(node->reply, 2), sk_slice_make(sender->name, prefix_size));
         sk_buffer_set(&after, sk_resp_item(node->reply, 1)->text);
     } while (after.size);
     sk_buffer_deinit(&after);
@@ -213,17 +215,24 @@ static void look_for_absences(uplink_sender *sender)
 {
     sk_receiver *receiver = sender->receiver;
     if (!receiver->site_token || !sender->asks_meaning || sk_client_now() < sender->absences_at) return;
-    sk_buffer all = {0};
-    if (ask_for_absences(sender, &all)) {
+    sk_buffer all = {0}, unread = {0};
+    if (ask_for_absences(sender, &all, &unread)) {
         uint64_t hash = sk_hash64(0, all.data, all.size);
         if (all.size && hash != sender->absences_hash) {
             sk_buffer_set(&receiver->absences, sk_buffer_slice(&all));
             receiver->claim_at = 0;
         }
         sender->absences_hash = hash;
+        hash = sk_hash64(0, unread.data, unread.size);
+        if (hash != sender->unread_hash) { // even an empty list, since a null that has ended must not be tried again
+            sk_buffer_set(&receiver->unread, sk_buffer_slice(&unread));
+            if (unread.size) receiver->claim_at = 0;
+        }
+        sender->unread_hash = hash;
         sender->absences_at = sk_client_now() + absences_period;
     }
     sk_buffer_deinit(&all);
+    sk_buffer_deinit(&unread);
 }
 
 // ---- Batches ----

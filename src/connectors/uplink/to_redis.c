@@ -231,10 +231,10 @@ static bool must_wait(sk_receiver *receiver, const sk_resp_value *reply)
 }
 
 // Those that are refused, as for lack of room, are sent again with the next claim.
-static bool send_absences(sk_receiver *receiver)
+static bool send_absences(sk_receiver *receiver, sk_buffer *list)
 {
     size_t count = 0;
-    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&receiver->absences)); sk_reader_left(&rest); count++) {
+    for (sk_reader rest = sk_reader_make(sk_buffer_slice(list)); sk_reader_left(&rest); count++) {
         sk_uplink_record record = {.key = sk_read_sized(&rest)};
         request(receiver, "TS.INGEST", &record, (sk_slice[]){sk_read_sized(&rest)}, 1, 0);
     }
@@ -244,7 +244,7 @@ static bool send_absences(sk_receiver *receiver)
         if (must_wait(receiver, reply)) return false;
         are_taken &= reply->count == 1;
     }
-    if (are_taken) sk_buffer_clear(&receiver->absences);
+    if (are_taken) sk_buffer_clear(list);
     return true;
 }
 
@@ -263,7 +263,8 @@ static bool claim_name(sk_receiver *receiver)
     if (must_wait(receiver, reply)) return false;
     if (!sk_error_is(sk_resp_item(reply, 3)->text, SK_ERROR_OTHER_SITE)) {
         receiver->claim_at = sk_client_now() + claim_period;
-        return reply->count != 1 || send_absences(receiver);
+        return reply->count != 1 ||
+               (send_absences(receiver, &receiver->absences) && send_absences(receiver, &receiver->unread));
     }
     to->failure = sk_receiver_say(receiver, SK_DELIVERY_NOT_NOW,
                                   "another site is called %s there: choose another --site, or if this site replaces "

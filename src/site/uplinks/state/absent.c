@@ -9,8 +9,10 @@
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
 #include "site/series/state/presence.h"
+#include "site/series/state/table.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/resend.h"
+#include "site/uplinks/state/shortcut.h"
 
 // A sender asks every minute, so older absences have gone out before its last ACK. The rest is for a guessed time.
 enum { OVERLAP_MS = 60 * 60 * 1000 };
@@ -99,6 +101,26 @@ static sk_slice device_after(const sk_keyspace *site, sk_slice id)
     return away.size && sk_slice_compare(away, known) < 0 ? away : known;
 }
 
+// A series is left out until its samples have gone, since those would end the gap at the receiver. Returns the count.
+static size_t reply_unread(sk_command_call *call, const sk_uplink *uplink)
+{
+    const sk_keyspace *keyspace = call->keyspace;
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    sk_slice key;
+    size_t count = 0;
+    for (uint64_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_UNREAD, i, &key, &(sk_value){0}); i++) {
+        uint64_t since_ms = sk_absence_unread_since(keyspace, key);
+        if (!since_ms || !sk_series_get(&store, key, &series) || sk_labels_are_of_copy(series.labels)) continue;
+        if (!sk_uplink_selects(keyspace, uplink, key, &series) || sk_uplink_series_waits(keyspace, uplink, key))
+            continue;
+        sk_reply_bulk(&call->reply, key);
+        sk_reply_integer(&call->reply, (int64_t)(since_ms > series.newest.time ? since_ms : series.newest.time + 1));
+        count += 2;
+    }
+    return count;
+}
+
 void sk_uplink_reply_absences(sk_command_call *call, const sk_uplink *uplink, uint64_t since_ms, sk_slice after)
 {
     sk_machine *home = uplink->maker ? NULL : call->context->site;
@@ -112,12 +134,17 @@ void sk_uplink_reply_absences(sk_command_call *call, const sk_uplink *uplink, ui
     absence_walk walk = {call, uplink, sk_absence_records_of(site, NULL, now_ms), (int64_t)since_ms, 0};
     // While readings may still move, the end of the power cut may too.
     sk_outage outage = sk_outage_latest(call->keyspace);
-    bool tells = uplink->kind == SK_UPLINK_SERIES && sk_uplink_may_know_devices(uplink) &&
-                 !sk_outage_may_move_readings(&outage, call->context->clock_ms);
+    bool is_settled =
+        uplink->kind == SK_UPLINK_SERIES && !sk_outage_may_move_readings(&outage, call->context->clock_ms);
+    bool tells = is_settled && sk_uplink_may_know_devices(uplink);
     sk_slice id = tells ? after : (sk_slice){0};
-    sk_reply_array(&call->reply, 2);
+    sk_reply_array(&call->reply, 4);
     size_t begin = call->reply.out->size;
     for (size_t i = 0; tells && i < DEVICES_MAX && (id = device_after(site, id)).size; i++) reply_device(&walk, id);
     sk_reply_insert_head(&call->reply, begin, sk_reply_array, walk.count);
     sk_reply_bulk(&call->reply, id);
+    begin = call->reply.out->size;
+    size_t unread = is_settled && !id.size ? reply_unread(call, uplink) : 0;
+    sk_reply_insert_head(&call->reply, begin, sk_reply_array, unread);
+    sk_reply_bulk(&call->reply, sk_uplink_name(uplink));
 }

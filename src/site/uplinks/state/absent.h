@@ -6,8 +6,10 @@
 #include "site/series/state/series.h"
 #include "site/uplinks/state/table.h"
 
-// Looks at the next few devices behind the id `after`. Replies a list, and the id from which to go on, or an empty one.
-// An item has the key of a device's presence, its id, and the times at which its absences began and ended, in turn.
+// Looks at the next few devices behind the id `after`. Replies a list, the id from which to go on or an empty one,
+// the series whose sensors now send no number, and the uplink's name. Only the last part has such series, as keys
+// and times. An item of the list has the key of a device's presence, its id, and the times at which its absences
+// began and ended, in turn.
 // A device counts if it was absent since `since_ms`, and the uplink sends a value of it that holds until it changes.
 void sk_uplink_reply_absences(sk_command_call *call, const sk_uplink *uplink, uint64_t since_ms, sk_slice after);
 

@@ -145,6 +145,13 @@ static bool find_row(const sk_keyspace *keyspace, uint64_t epoch, sk_slice key, 
     return true;
 }
 
+bool sk_uplink_series_waits(const sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key)
+{
+    found_row row;
+    if (key.size > KEY_SIZE_MAX) return uplink->depth > 0;
+    return find_row(keyspace, uplink->epoch, key, NULL, &row) && row.count;
+}
+
 // False, here and below: it has done nothing, and the event must go the long way.
 static bool count_fresh(sk_keyspace *keyspace, known_uplink *uplink, const found_row *row, const sk_series_event *event)
 {

@@ -12,5 +12,7 @@
 // Tells all uplinks of series, by the shortcut where it can.
 void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event);
 void sk_uplinks_settle(sk_keyspace *keyspace); // writes the depths
+// Whether a sample of the series may wait. For a very long key it says whether any sample does.
+bool sk_uplink_series_waits(const sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key);
 
 #endif
