@@ -752,6 +752,22 @@ static void move_place(const sk_rule_view *view, const sk_series_event *event)
     track->written = moved(event, track->written);
 }
 
+// Readings that got the wrong date before the site leapt to it do not move, so those that have not had their turn
+// would wait for that date. They count as late, since a newer one may have overtaken them. They are too few for a FOR.
+static void queue_left_behind(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+{
+    const sk_rule *rule = view->rule;
+    uint64_t seen = view->track->seen, first = sk_rule_later(reached(view), moved(event, event->to) + SK_RULE_NEAR_MS);
+    if (event->step_ms > 0 || seen < event->from || seen > event->to) return;
+    if (!rule->threshold || rule->window_ms || rule->for_ms) return;
+    sample_intake intake = {.has_ended = true};
+    for (sk_sample sample = {.time = first};
+         sk_series_first_from(view->reader, sample.time, &sample) && sample.time < event->from; sample.time++) {
+        sk_rule_arrival arrival = {sample, sk_minus(moved(event, event->from), 1), .is_late = true};
+        if (!changes_nothing(view, &intake, sample.value) && !enqueue(editor, view, event->key, arrival)) return;
+    }
+}
+
 // The samples from `first` on have not had their turn, but may land behind the rule's place.
 static void queue_passed(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event, uint64_t first)
 {
@@ -782,6 +798,7 @@ void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event)
         if (track->flags & SK_TRACK_FRESH) {
             track->next = moved(event, track->next);
         } else {
+            queue_left_behind(editor, &view, event);
             move_place(&view, event);
             queue_passed(editor, &view, event, first);
         }
