@@ -23,17 +23,19 @@ typedef struct sk_promql_stored {
     int64_t read_from;   // the source's own: earlier samples are left out
     int64_t counts_from; // likewise; see sk_promql_source
     int64_t lasts_from;  // likewise: the sample at this time holds, whatever has followed it
-    bool shows_unread;   // likewise: a reading that is no number ends its value, even in a rule
-    bool for_sensors;    // its space has chosen sensors' arithmetic (walk.h)
-    bool holds_on;       // with that, it keeps its value while it has shown no pace (pace.h)
     unsigned word;       // the source's own: 0, or which word of a state this series stands for
     unsigned unused;     // when it is opened: fields of its buckets (enum sk_rollup_field) that may be left as NaN
-    bool has_range;      // it has a valid range. A reading outside it is left out,
-    bool marks_invalid;  // or is NaN, if this is set when it is opened
-    bool is_counter;     // as it is declared
     uint32_t unit;       // the same for series whose values have the same unit; 0: not known
+
+    // These are bits, since a query keeps this record for each of its series.
+    bool shows_unread : 1;  // the source's own: a reading that is no number ends its value, even in a rule
+    bool for_sensors : 1;   // its space has chosen sensors' arithmetic (walk.h)
+    bool holds_on : 1;      // with that, it keeps its value while it has shown no pace (pace.h)
+    bool has_range : 1;     // it has a valid range. A reading outside it is left out,
+    bool marks_invalid : 1; // or is NaN, if this is set when it is opened
+    bool is_counter : 1;    // as it is declared
     bool
-        counts_steps; // when it is opened: it gives readings without offset and scale, and the reader scales their steps
+        counts_steps : 1; // when it is opened: it gives readings without offset and scale; the reader scales their steps
 } sk_promql_stored;
 
 typedef struct sk_promql_found {
