@@ -65,6 +65,7 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
     uint64_t newest = event->series->newest.time;
     if (event->to >= newest && !event->listed) return; // the present value, which rules judge
     last_late last = last_late_of(keyspace, event->key, newest);
+    if (event->has_arrival_times && !last.time) return; // the site's own stamps never repeat, and need no row
     bool is_same = !event->listed && last.time == event->to + 1;
     bool is_suspect = last.stuck.since_ms <= event->wall_ms && event->wall_ms < last.stuck.until_ms;
     if (is_suspect && !event->listed && !is_same) return; // a correction ends no suspicion
