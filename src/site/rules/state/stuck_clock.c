@@ -40,11 +40,14 @@ sk_stuck_clock sk_stuck_clock_of(const sk_keyspace *keyspace, sk_slice key, cons
     return last_late_of(keyspace, key, series->newest.time).stuck;
 }
 
+// Without a declared hold, only a contact does, or a series of fewer than three reports beside the late one (pace.h).
+// Any other falls silent, and needs no row.
 static bool may_hold_on(const sk_series *series)
 {
     sk_description description = sk_description_of(series->description);
     int64_t hold_ms = sk_description_hold_ms(&description);
-    return !series->source.size && (hold_ms == SK_HOLD_CHANGE || hold_ms == SK_HOLD_OBSERVED);
+    bool may_lack_pace = series->newest.value == 0 || series->newest.value == 1 || series->stored <= 3;
+    return !series->source.size && (hold_ms == SK_HOLD_CHANGE || (hold_ms == SK_HOLD_OBSERVED && may_lack_pace));
 }
 
 // `is_same`: the last old write had that time too.
