@@ -412,7 +412,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     bool had_pace = input->memory.pace_ms;
     how.memory = &input->memory;
     how.lookback_ms = sk_look_lookback(look, input->space);
-    how.unread_ms = keyspace ? sk_series_unread_since(keyspace, input->key, how.series) : 0;
+    how.unread_ms = sk_series_unread_since(keyspace, input->key, how.series);
     bool goes_by_arrival = input->guess.has_offset || sk_rule_keeps_truth(rule, look->space->env->level);
     if (keyspace && (was_wrong || goes_by_arrival)) {
         sk_outranked outranked = outranked_of(look, keyspace, input->key, how.series);

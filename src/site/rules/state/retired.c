@@ -8,6 +8,7 @@
 #include "site/series/format/origin.h"
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
+#include "site/series/state/merged_gaps.h"
 #include "site/series/state/value.h"
 #include "wire/codec.h"
 
@@ -57,6 +58,7 @@ uint64_t sk_series_retired_in(const sk_tree *table, sk_slice key, const sk_serie
 
 uint64_t sk_series_unread_since(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
+    if (!keyspace) return sk_merged_open_gap(series).since_ms;
     uint64_t since_ms = marked_since(sk_rule_table(keyspace), SK_RULE_ROW(UNREAD, .name = key), series);
     if (since_ms) return since_ms;
     // A space without rules makes no marks. Behind a sample that is ahead, the series' own absence has no true beginning.

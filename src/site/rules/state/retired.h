@@ -12,6 +12,7 @@
 // These give a wall time. 0: the series is not so.
 uint64_t sk_series_retired_since(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 uint64_t sk_series_retired_in(const sk_tree *table, sk_slice key, const sk_series *series);
+// `keyspace` is NULL for a series of a mergeable space.
 uint64_t sk_series_unread_since(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 
 // False: it was retired already. `key` is not borrowed from the table.

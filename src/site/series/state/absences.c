@@ -6,6 +6,7 @@
 #include "site/series/format/description.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/index.h"
+#include "site/series/state/merged_gaps.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
 
@@ -370,6 +371,7 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
     absences->patience_ms = sk_goodbye_patience_ms(declared_ms);
     absences->retired_ms = records->retired_since ? (int64_t)records->retired_since(&records->rules, key, series) : 0;
     absences->unread = declared_ms == SK_HOLD_CHANGE ? unread_row_of(&records->own_rows, key) : (sk_slice){0};
+    absences->merged = declared_ms == SK_HOLD_CHANGE && key.size && series->store ? series : NULL;
     absences->count = 0;
     for (; id.size && absences->count < SK_ABSENCE_DEVICES_MAX; absences->count++) {
         sk_absence *present = &absences->devices[absences->count].present;
@@ -458,6 +460,11 @@ sk_reception sk_series_reception(const sk_series_absences *absences, int64_t tim
         take(absences, absences->devices[i].present, time, &reception);
     }
     take_past(absences, absences->unread, time, &reception);
+    if (absences->merged) {
+        int64_t next;
+        take(absences, sk_merged_gap_at(absences->merged, time, &next), time, &reception);
+        sk_reception_limit(&reception, next);
+    }
     if (absences->of_site.kind) take(absences, absences->of_site, time, &reception);
     if (absences->retired_ms)
         take(absences, (sk_absence){SK_ABSENCE_REMOVED, absences->retired_ms, INT64_MAX}, time, &reception);

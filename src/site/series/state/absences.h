@@ -5,7 +5,8 @@
 //     the row of another site   for its copies (origin.h): from when that site is overdue
 //     the site's time           darkness (redis/keyspace/site_time.h)
 //     the rules' table          that the owner has retired the series
-//     an UNREAD row             in the series' own space: from a reading that is no number to the next sample; from level 6 on
+//     an UNREAD row             in the series' own space: from a reading that is no number to the next sample; from level 6 on.
+//                               A mergeable space has marks instead (merged_gaps.h)
 //
 // None lies in the series, so a device's loss costs the same for any number of series in any space, and no retention takes it.
 //
@@ -78,8 +79,9 @@ void sk_absence_records_release(sk_absence_records *records);
 typedef struct sk_series_absences {
     const sk_absence_records *records;
     int64_t patience_ms, retired_ms;
-    sk_absence of_site; // For a copy, this is the absence of the site that sent it.
-    sk_slice unread;    // its UNREAD row
+    sk_absence of_site;      // For a copy, this is the absence of the site that sent it.
+    sk_slice unread;         // its UNREAD row
+    const sk_series *merged; // in place of that, if it is in a mergeable space; borrowed
     size_t count;
     struct {
         sk_slice past;

@@ -1,10 +1,12 @@
 // The commands of series in a mergeable space (slices.h).
+#include "base/level.h"
 #include "resp/error_codes.h"
 #include "site/series/state/read_commands.h"
 #include "redis/keyspace/expiry.h"
 #include "redis/mergespace/data.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/free_time.h"
+#include "site/series/state/merged_gaps.h"
 #include "site/series/state/options.h"
 #include "site/series/state/record.h"
 #include "redis/part.h"
@@ -92,6 +94,9 @@ typedef struct adder {
     bool is_open, changed;
     bool reminds;     // the card is written again, so that the series outlives a DEL that has not seen these samples
     sk_series series; // without its labels
+    bool has_arrival_times;
+    sk_open_gap gap;
+    sk_sample mark; // to be written when the series is closed (merged_gaps.h); a time of 0: none
     size_t count;
     sk_sample tail[SK_CHUNK_SAMPLES_MAX + 1];
 } adder;
@@ -135,16 +140,57 @@ static void pack(adder *self)
     self->reminds = true;
 }
 
-static void close_series(adder *self)
+static void read_tail(adder *self, sk_slice name)
+{
+    sk_series_store store = store_of(self->call);
+    uint8_t id[SK_SLICE_ID_SIZE];
+    id_of(self, 0, id);
+    store.clock_ms = 0; // a tail that has expired but is still there may have done so by a wrong clock
+    self->count = sk_slice_read(&store, sk_slice_key(&self->call->mergespace->more, name, id), self->tail);
+    self->key = name;
+}
+
+static void add_to_tail(adder *self, sk_sample sample)
+{
+    sk_sample merged[2];
+    size_t at = sk_samples_find(self->tail, self->count, sample.time);
+    if (at < self->count && self->tail[at].time == sample.time) {
+        sk_samples_merge(&sample, 1, self->tail + at, 1, merged);
+        sample = merged[0];
+    } else {
+        memmove(self->tail + at + 1, self->tail + at, (self->count++ - at) * sizeof sample);
+    }
+    self->tail[at] = sample;
+    self->changed = true;
+    if (self->count > SK_CHUNK_SAMPLES_MAX) pack(self);
+}
+
+static void write_tail(adder *self)
 {
     uint8_t id[SK_SLICE_ID_SIZE];
+    if (self->count > SK_TAIL_MAX) pack(self);
+    id_of(self, 0, id);
+    put_slice(self, id, self->tail, self->count);
+}
+
+static void write_mark(sk_command_call *call, sk_slice key, const sk_series *series, sk_sample mark)
+{
+    adder marks = {.call = call, .series = *series};
+    sk_buffer name = {0};
+    read_tail(&marks, sk_merged_marks_name(&name, key));
+    add_to_tail(&marks, mark);
+    write_tail(&marks);
+    sk_buffer_deinit(&name);
+}
+
+static void close_series(adder *self)
+{
     sk_series_card card;
     if (self->is_open && self->changed) {
-        if (self->count > SK_TAIL_MAX) pack(self);
-        id_of(self, 0, id);
-        put_slice(self, id, self->tail, self->count);
+        write_tail(self);
         if (self->reminds && !find_card(self->call, self->key, &card)) put_card(self->call, self->key, &card);
     }
+    if (self->is_open && self->mark.time) write_mark(self->call, self->key, &self->series, self->mark);
     self->is_open = false;
 }
 
@@ -160,34 +206,29 @@ static const char *open_series(adder *self, sk_slice key, const sk_series_card *
     const char *error = find_card(call, key, &card);
     if (error) return error;
     sk_series_store store = store_of(call);
-    uint8_t id[SK_SLICE_ID_SIZE];
     self->series = card.series;
-    if (card.series.settings.retention_ms) sk_series_get(&store, key, &self->series);
-    id_of(self, 0, id);
-    store.clock_ms = 0; // a tail that has expired but is still there may have done so by a wrong clock
-    self->count = sk_slice_read(&store, sk_slice_key(&call->mergespace->more, key, id), self->tail);
-    self->key = key;
+    if (card.series.settings.retention_ms || sk_series_may_have_gaps(&card.series))
+        sk_series_get(&store, key, &self->series);
+    self->gap = sk_merged_open_gap(&self->series);
+    self->mark.time = 0;
+    read_tail(self, key);
     self->is_open = true;
     self->changed = false;
     self->reminds = !self->count && !is_new;
     return NULL;
 }
 
+static void end_gap(adder *self, uint64_t time)
+{
+    (void)sk_merged_gap_void(&self->gap, time, self->has_arrival_times, sk_merge_wall_ms(self->call), &self->mark);
+}
+
 static const char *add(adder *self, sk_sample sample)
 {
-    sk_sample merged[2];
     if (sample.time < self->series.horizon) return SK_ERR_TOO_OLD;
     self->series.horizon = sk_slices_horizon(&self->series, sample.time, sk_merge_wall_ms(self->call));
-    size_t at = sk_samples_find(self->tail, self->count, sample.time);
-    if (at < self->count && self->tail[at].time == sample.time) {
-        sk_samples_merge(&sample, 1, self->tail + at, 1, merged);
-        sample = merged[0];
-    } else {
-        memmove(self->tail + at + 1, self->tail + at, (self->count++ - at) * sizeof sample);
-    }
-    self->tail[at] = sample;
-    self->changed = true;
-    if (self->count > SK_CHUNK_SAMPLES_MAX) pack(self);
+    add_to_tail(self, sample);
+    end_gap(self, sample.time);
     return NULL;
 }
 
@@ -252,13 +293,27 @@ static void follow_link(adder *all, sk_slice key, const sk_batch_head *head);
 // The leader, whose times are sure, sends a message until all of it is stored. Each try could double a part that fits.
 static bool must_wait_whole(sk_command_call *call)
 {
-    sk_batch first;
-    if (!sk_batch_open_head(&first, call->argv[2]) || first.head.timing.basis != SK_ARRIVAL_SURE) return false;
+    sk_batch batch;
+    if (!sk_batch_open_head(&batch, call->argv[2]) || batch.head.timing.basis != SK_ARRIVAL_SURE) return false;
     for (size_t i = 1; i < call->argc; i += 2) {
         enum sk_shown shown = sk_merge_find(call, call->argv[i], &(sk_value){0});
-        if (shown != SK_SHOWN_SERIES && shown != SK_SHOWN_NOTHING) return true;
+        if (shown == SK_SHOWN_SERIES || shown == SK_SHOWN_NOTHING) continue;
+        if (!sk_batch_open_head(&batch, call->argv[i + 1]) || !batch.head.is_unreadable) return true;
     }
     return false;
+}
+
+static void begin_gap(adder *all, sk_slice key, const sk_batch_head *head)
+{
+    sk_command_call *call = all->call;
+    sk_series_card card;
+    sk_series series;
+    sk_sample mark;
+    if (find_card(call, key, &card) || !sk_series_may_have_gaps(&card.series)) return;
+    close_series(all);
+    sk_series_store store = store_of(call);
+    if (sk_series_get(&store, key, &series) && sk_merged_gap_begin(&series, head, sk_merge_wall_ms(call), &mark))
+        write_mark(call, key, &series, mark);
 }
 
 void sk_merge_ts_ingest(sk_command_call *call)
@@ -276,6 +331,10 @@ void sk_merge_ts_ingest(sk_command_call *call)
         sk_batch batch;
         sk_batch_open(&batch, call->argv[i + 1]);
         if (batch.head.is_rename) continue; // this space renames nothing
+        if (batch.head.is_unreadable && call->context->level >= SK_LEVEL_6) {
+            begin_gap(&all, call->argv[i], &batch.head);
+            continue;
+        }
         if (batch.head.changed_ms) follow_link(&all, call->argv[i], &batch.head);
         options.settings.retention_ms = batch.head.retention_ms;
         const char *error =
@@ -289,12 +348,16 @@ void sk_merge_ts_ingest(sk_command_call *call)
         const char *first = error;
         size_t refused = error ? batch.count : 0;
         sk_free_times_next_batch(&times, batch.head.timing);
+        all.has_arrival_times = batch.head.timing.step_ms != 0;
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample);) {
             sk_series_store store = store_of(call);
             // A repeat is known by its time, so what may come again does not follow our clock.
             if (times.timing.step_ms && !times.timing.repeatable && times.timing.basis != SK_ARRIVAL_SURE)
                 sample.time += own_clock_lead_ms(&all, sample.time, times.timing.step_ms);
-            if (!sk_free_time_merged(&times, &store, all.key, all.tail, all.count, &sample)) continue;
+            if (!sk_free_time_merged(&times, &store, all.key, all.tail, all.count, &sample)) {
+                end_gap(&all, sample.time); // what came before this repeat has been repeated too
+                continue;
+            }
             if (times.timing.step_ms) all.series.horizon = 0; // a reading is kept, since our clock may be ahead
             const char *refusal = add(&all, sample);
             if (refusal && !refused++) first = refusal;
@@ -321,7 +384,7 @@ static bool is_large(sk_command_call *call, sk_slice series)
 // Gives slices the deadlines of these settings; NULL: clears them. False: the budget is used up, the error has been
 // replied, and the same command will go on from there. So that it knows the slices that are done, the deadlines of a
 // large series are rounded up.
-static bool change_slices(sk_command_call *call, sk_slice series, const sk_series_settings *settings, size_t *budget)
+static bool change_named(sk_command_call *call, sk_slice series, const sk_series_settings *settings, size_t *budget)
 {
     sk_mergespace *space = call->mergespace;
     uint64_t grain = settings && is_large(call, series) ? DEADLINE_GRAIN_MS : 1;
@@ -348,6 +411,16 @@ static bool change_slices(sk_command_call *call, sk_slice series, const sk_serie
                         "ERR TSDB: partly done: in a mergeable space a command changes at most %d chunks of samples. "
                         "Repeat it until it succeeds",
                         SLICES_CHANGED_MAX);
+    return whole;
+}
+
+// The marks come last, so that no gap ends before its samples have gone.
+static bool change_slices(sk_command_call *call, sk_slice series, const sk_series_settings *settings, size_t *budget)
+{
+    sk_buffer name = {0};
+    bool whole = change_named(call, series, settings, budget) &&
+                 change_named(call, sk_merged_marks_name(&name, series), settings, budget);
+    sk_buffer_deinit(&name);
     return whole;
 }
 
@@ -468,7 +541,11 @@ static sk_series_sizes sizes_of(sk_command_call *call, sk_slice key, uint64_t ho
 
 uint64_t sk_merge_slices_bytes(sk_command_call *call, sk_slice key)
 {
-    return call->mergespace->state.hidden ? sizes_of(call, key, 0).bytes : 0;
+    if (!call->mergespace->state.hidden) return 0;
+    sk_buffer name = {0};
+    uint64_t bytes = sizes_of(call, key, 0).bytes + sizes_of(call, sk_merged_marks_name(&name, key), 0).bytes;
+    sk_buffer_deinit(&name);
+    return bytes;
 }
 
 void sk_merge_ts_info(sk_command_call *call)

@@ -301,7 +301,10 @@ static sk_reception find_reception(sk_promql_source *base, int64_t time, double 
     if (!self->absences.records)
         sk_series_absences_init(&self->absences, &self->spaces[self->open.store]->absences, self->open.key,
                                 &self->timelines[SK_TRACK_VALUES].series, self->open.hold_ms);
-    if (self->holds_unread && !self->open.shows_unread) self->absences.unread = (sk_slice){0};
+    if (self->holds_unread && !self->open.shows_unread) {
+        self->absences.unread = (sk_slice){0};
+        self->absences.merged = NULL;
+    }
     sk_reception reception = sk_series_reception(&self->absences, time);
     if (!self->open.counts_steps) return reception;
     // A step that ends on a date of the calibration was used before it.

@@ -294,21 +294,26 @@ uint64_t sk_slices_horizon(const sk_series *series, uint64_t newest, uint64_t wa
                                                                                    : series->horizon;
 }
 
-static bool get(const sk_series_store *store, sk_slice key, sk_series *out)
+void sk_slices_open(const sk_series_store *store, sk_slice name, sk_series *out)
 {
-    sk_value entry;
-    sk_series_card card;
     sk_sample block[SK_CHUNK_SAMPLES_MAX];
-    if (!find_marked(store, key, &entry) || (entry.tag & SK_TAG_HIDDEN)) return false;
-    sk_series_card_read(&entry, &card);
-    *out = card.series;
     out->load = load;
     out->store = store;
-    out->key = key;
+    out->key = name;
     size_t count = load(out, SK_TIME_MAX, true, block, &(uint64_t){0});
     if (count) out->newest = block[count - 1];
     out->horizon = sk_slices_horizon(out, out->newest.time, store->clock_ms);
     out->filled = count && out->newest.time >= out->horizon;
+}
+
+static bool get(const sk_series_store *store, sk_slice key, sk_series *out)
+{
+    sk_value entry;
+    sk_series_card card;
+    if (!find_marked(store, key, &entry) || (entry.tag & SK_TAG_HIDDEN)) return false;
+    sk_series_card_read(&entry, &card);
+    *out = card.series;
+    sk_slices_open(store, key, out);
     return true;
 }
 
