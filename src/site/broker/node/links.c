@@ -56,6 +56,7 @@ static linked linked_of(sk_broker *broker, const sk_mqtt_message *message, sk_mq
                             .time_ms = message->arrived_ms ? message->arrived_ms : wall.now_ms,
                             .timing.step_ms = 1,
                             .level = broker->env->level,
+                            .may_be_blind = broker->env->level >= SK_LEVEL_6,
                             .home = broker->keyspace,
                             .publisher = &message->publisher,
                             .present = sk_mqtt_link_present(broker, wall)}};
@@ -186,8 +187,7 @@ sk_ns sk_mqtt_links_log_at(const sk_mqtt_connection *connection, const sk_mqtt_m
         if (!sk_link_makes_series(routes.list[i].kind) || !row_of(broker, &routes.list[i], &row)) continue;
         linked one = linked_at(broker, message, &routes.list[i], &row);
         sk_slice command;
-        (void)make_write(broker, &one, &command);
-        has_samples |= command.size > 0;
+        has_samples |= make_write(broker, &one, &command).has_samples;
         gather_ms = sk_min(gather_ms, gather_ms_of(broker, one.write.link));
     }
     return has_samples && gather_ms ? broker->env->now + (gather_ms - sk_broker_now_ms(broker) % gather_ms) * SK_MS : 0;

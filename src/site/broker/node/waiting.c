@@ -212,6 +212,7 @@ static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
     enum sk_link_outcome outcome = SK_LINK_WRITTEN;
     do {
         row.write.prefix_size = prefix_size;
+        row.write.may_be_blind = broker->env->level >= SK_LEVEL_6;
         if (one->singly) time_singly(one, space, &row);
         row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
         sk_link_write write = with_true_time(broker, row.write);

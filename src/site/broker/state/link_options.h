@@ -56,6 +56,7 @@ typedef struct sk_readings_link {
     bool is_own;      // it leaves out commands to devices, and topics that have entities
     // Not NULL: its series in this key space are told of readings that are no numbers. The caller sets it.
     const struct sk_keyspace *keyspace;
+    bool is_blind; // in place of that, from level 6 on: every key is told, and its space passes over those of no series
 } sk_readings_link;
 
 sk_readings_link sk_readings_link_of(sk_mqtt_route_name row, uint64_t retention_ms);

@@ -80,15 +80,19 @@ static bool read_message(const sk_link_write *write, sk_mqtt_route_name row, sk_
     if (!link.describes || write->level > link.level) link.level = write->level;
     if (write->level >= SK_LEVEL_4) link.timing = write->timing;
     if (write->level >= SK_LEVEL_5) link.keyspace = write->keyspace;
+    link.is_blind = write->may_be_blind && !link.keyspace;
     link.present = write->present;
     readings->words = (sk_buffer){0};
+    readings->has_only_words = false;
     *made = (sk_link_made){.is_whole = true};
     if (link.is_own && !is_report(write)) return false;
     sk_mqtt_message message = {.topic = write->topic, .payload = write->payload};
     bool any = write->home && sk_link_is_of_entities(row)
                    ? sk_mqtt_extension_in(NULL)->read_entities(write->home, readings, &link, &message, write->time_ms)
                    : sk_readings_init(readings, &link, &message, write->time_ms);
-    *made = (sk_link_made){readings->news, readings->is_whole, any && !readings->has_own_time, readings->work};
+    bool has_samples = any && !(link.is_blind && readings->has_only_words);
+    *made = (sk_link_made){readings->news, readings->is_whole, has_samples && !readings->has_own_time, readings->work,
+                           has_samples};
     return any;
 }
 
@@ -170,6 +174,13 @@ sk_slice sk_link_obstacle_reply(enum sk_link_outcome obstacle)
     }
 }
 
+// A blind link names a key for each word of a message. Whatever lies there must not hold up the readings beside it.
+static bool is_word(size_t argc, const sk_slice *argv, size_t at)
+{
+    sk_batch batch;
+    return at + 1 < argc && sk_batch_open_head(&batch, argv[at + 1]) && batch.head.is_unreadable;
+}
+
 static bool has_wrong_type(const sk_keyspace *keyspace, sk_slice command)
 {
     sk_request_read read;
@@ -178,7 +189,8 @@ static bool has_wrong_type(const sk_keyspace *keyspace, sk_slice command)
         enum sk_key_type type = sk_slice_equal_nocase(read.argv[0], "xadd") ? SK_TYPE_STREAM : SK_TYPE_SERIES;
         sk_value value;
         for (sk_key key = {0}; !wrong && sk_request_next_key(&read.request, &key);)
-            wrong = sk_keyspace_recall(keyspace, read.argv[key.at], &value) && (value.tag & SK_TYPE_MASK) != type;
+            wrong = sk_keyspace_recall(keyspace, read.argv[key.at], &value) && (value.tag & SK_TYPE_MASK) != type &&
+                    !(type == SK_TYPE_SERIES && is_word(read.request.argc, read.argv, key.at));
     }
     sk_request_read_end(&read);
     return wrong;
@@ -229,13 +241,14 @@ static bool is_locked(const sk_keyspace *keyspace, size_t argc, const sk_slice *
 }
 
 // As sk_link_write_check. Sets `creates` if a series is not there yet.
-static enum sk_link_outcome check_series(sk_keyspace *keyspace, size_t argc, const sk_slice *argv, bool *creates)
+static enum sk_link_outcome check_series(sk_keyspace *keyspace, unsigned level, size_t argc, const sk_slice *argv,
+                                         bool *creates)
 {
     if (is_locked(keyspace, argc, argv)) return SK_LINK_LOCKED;
     sk_series_found found;
     for (size_t i = 1; i < argc; i += 2) {
         enum sk_found what = sk_series_find(keyspace, argv[i], &found);
-        if (what == SK_WRONG) return SK_LINK_WRONG_TYPE;
+        if (what == SK_WRONG && !(level >= SK_LEVEL_6 && is_word(argc, argv, i))) return SK_LINK_WRONG_TYPE;
         *creates |= what == SK_ABSENT;
     }
     return SK_LINK_WRITTEN;
@@ -260,7 +273,7 @@ static enum sk_link_outcome append_checked(sk_keyspace *keyspace, const sk_comma
 enum sk_link_outcome sk_link_append(sk_keyspace *keyspace, const sk_command_context *context, size_t argc,
                                     const sk_slice *argv, sk_buffer *reply)
 {
-    enum sk_link_outcome outcome = check_series(keyspace, argc, argv, &(bool){false});
+    enum sk_link_outcome outcome = check_series(keyspace, context->level, argc, argv, &(bool){false});
     if (sk_link_is_obstacle(outcome)) return meet_obstacle(outcome, reply);
     return append_checked(keyspace, context, argc, argv, reply);
 }
@@ -297,7 +310,7 @@ static enum sk_link_outcome append_readings(sk_keyspace *keyspace, const sk_comm
                                             const sk_link_write *write, sk_readings *readings, sk_buffer *reply)
 {
     bool creates = !write->keyspace;
-    enum sk_link_outcome outcome = check_series(keyspace, readings->argc, readings->argv, &creates);
+    enum sk_link_outcome outcome = check_series(keyspace, context->level, readings->argc, readings->argv, &creates);
     if (sk_link_is_obstacle(outcome)) return meet_obstacle(outcome, reply);
     sk_buffer first = {0};
     if (creates && has_maker(write)) name_maker(write, readings, &first);

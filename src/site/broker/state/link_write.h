@@ -17,6 +17,7 @@ typedef struct sk_link_write {
     sk_batch_timing timing;
     unsigned level;
     const sk_keyspace *keyspace; // a copy of its space, or NULL; see sk_readings_link
+    bool may_be_blind;           // the cluster is at level 6, though a write that has waited is read at level 4
     const sk_keyspace *home;     // the default space, which knows the devices, or NULL
     const uint64_t *publisher;   // of the message. NULL: the write has waited, and was not left out before that
     sk_link_present present;
@@ -43,6 +44,7 @@ typedef struct sk_link_made {
     bool is_whole;     // see sk_readings
     bool is_untimed;   // its samples have `time_ms`
     uint64_t work;
+    bool has_samples; // or tells a series that exists of a reading that is no number
 } sk_link_made;
 
 // Replaces `command`. That is empty if the message holds no reading.

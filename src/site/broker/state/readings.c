@@ -259,12 +259,13 @@ static bool has_series(const payload_walk *all)
 
 static void add(payload_walk *all, size_t depth, const field_choice *chosen, double value, sk_slice word)
 {
-    bool is_full = all->count == sk_readings_max(all->link);
+    size_t count = all->count - (all->link->is_blind ? all->unreadable_count : 0); // words displace no reading
+    bool is_full = count == sk_readings_max(all->link);
     if (!is_full && !spell_key(all, depth, chosen)) {
         all->loss = "the key of a series would have more than 1024 bytes";
         return;
     }
-    if (is_full || (all->count >= SK_READINGS_MAX && !has_series(all))) {
+    if (is_full || (count >= SK_READINGS_MAX && !has_series(all))) {
         all->loss = SK_LINK_OVERFLOW;
         return;
     }
@@ -275,28 +276,43 @@ static void add(payload_walk *all, size_t depth, const field_choice *chosen, dou
     write_batch(all, depth, value, word);
 }
 
+static bool hears_unreadable(const sk_readings_link *link)
+{
+    return link->keyspace || link->is_blind;
+}
+
+static void write_unreadable(payload_walk *all)
+{
+    const sk_readings_link *link = all->link;
+    bool has_own_time = all->out->has_own_time;
+    sk_batch_head head = {.is_unreadable = true};
+    // A blind link also tells the time of arrival, since the message may have waited for long.
+    bool tells_time = link->is_blind || (link->level >= SK_LEVEL_6 && has_own_time);
+    if (tells_time && !all->twin.other_ms) head.unread_ms = all->time_ms;
+    if (link->is_blind && !has_own_time) head.timing = link->timing;
+    sk_buffer_clear(&all->batch);
+    all->head_size = 0;
+    sk_batch_begin(&all->batch, &head);
+    sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
+}
+
 // Only a series that exists is told, so that the other words of a message cost no write. A sensor's null or
 // error may make it, but not the word by which a device says that it is there.
 static void add_unreadable(payload_walk *all, size_t depth, const field_choice *chosen, sk_slice text)
 {
-    if (!all->link->keyspace || all->count == sk_readings_max(all->link) || !spell_key(all, depth, chosen)) return;
+    const sk_readings_link *link = all->link;
+    size_t count = link->is_blind ? all->unreadable_count : all->count;
+    if (!hears_unreadable(link) || count == sk_readings_max(link) || !spell_key(all, depth, chosen)) return;
     sk_slice key = sk_buffer_slice(&all->key);
-    bool exists = has_series(all);
+    bool exists = link->is_blind || has_series(all);
     if (!exists && all->count >= SK_READINGS_MAX) return;
     bool is_presence = sk_slice_equal_nocase(text, "online") || sk_slice_equal_nocase(text, "offline");
     if (!(exists || (!is_presence && sk_series_is_expected(all->link->keyspace, key))) || has_key(all)) return;
     all->count++;
     all->unreadable_count++;
     sk_write_sized(&all->out->words, key);
-    if (!exists) {
-        write_batch(all, depth, NAN, (sk_slice){0});
-        return;
-    }
-    sk_buffer_clear(&all->batch);
-    all->head_size = 0;
-    bool has_time = all->link->level >= SK_LEVEL_6 && all->out->has_own_time && !all->twin.other_ms;
-    sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true, .unread_ms = has_time ? all->time_ms : 0});
-    sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
+    if (exists) write_unreadable(all);
+    else write_batch(all, depth, NAN, (sk_slice){0});
 }
 
 static bool read_number(sk_slice text, double *out)
@@ -445,7 +461,7 @@ static void read_payload(payload_walk *all, sk_slice topic, sk_slice payload)
     if (!is_read && !is_comma) all->loss = "it is neither a number nor JSON";
     if (!is_read && all->link->level >= SK_LEVEL_6 && sk_payload_resembles_json(payload))
         all->loss = SK_LINK_BROKEN_JSON;
-    if ((all->loss && !all->link->keyspace) || !take_time(all, json, time)) return;
+    if ((all->loss && !hears_unreadable(all->link)) || !take_time(all, json, time)) return;
     enum sk_json_type type = sk_json_type_of(json);
     if (all->link->has_leaf && type != SK_JSON_OBJECT && type != SK_JSON_ARRAY)
         all->path[0] = take_leaf(all->link->filter, &topic);
@@ -476,6 +492,7 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
     readings->work = fits ? payload.size / 64 : 0;
     if (!fits) all.loss = "it has more than 64 KiB";
     else if (payload.size) read_payload(&all, message->topic, payload);
+    readings->has_only_words = all.count == all.unreadable_count;
     readings->is_whole = !all.loss && (all.count || !payload.size);
     if (all.loss)
         readings->news =

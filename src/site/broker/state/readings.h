@@ -23,6 +23,7 @@ typedef struct sk_readings {
     sk_slice argv[1 + 2 * SK_READINGS_KNOWN_MAX]; // a TS.INGEST
     bool is_whole;                                // it gave samples and lost none, or has none to give
     bool has_own_time;                            // else Skein chose it, mostly as `now_ms`: it must replace no sample
+    bool has_only_words;                          // all its batches are of readings that are no numbers
     sk_link_news news;                            // what its link's owner should know; borrows from the message
     uint64_t work;
     sk_buffer words;

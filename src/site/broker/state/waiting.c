@@ -295,6 +295,7 @@ static enum sk_link_outcome check_keys(const sk_keyspace *keyspace, sk_link_writ
 {
     if (!sk_link_makes_series(write.link.kind)) write.payload = sk_slice_text("");
     write.home = keyspace;
+    write.may_be_blind = sk_mqtt_totals_of(keyspace).level >= SK_LEVEL_6;
     sk_link_write_make(&write, command);
     return sk_link_write_check(keyspace, sk_buffer_slice(command));
 }
@@ -399,6 +400,7 @@ static bool try_row(sk_mqtt_change *change, uint32_t queue, uint64_t after)
     read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &row);
     row.write.level = level_of(change);
     row.write.home = keyspace;
+    row.write.may_be_blind = row.write.level >= SK_LEVEL_6;
     row.write.present = present_of(keyspace, &change->totals);
     uint64_t id = present_id(keyspace, &row.write);
     // Other readings end the link's failure, but its alarm must stand while this one cannot be stored.

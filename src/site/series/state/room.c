@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "redis/table.h"
+#include "site/series/format/batch.h"
 #include "site/series/state/balance.h"
 
 static size_t word_at(const sk_request *request, size_t from, const char *word)
@@ -28,9 +29,20 @@ static bool gather(const sk_request *request, uint64_t wall_ms, sk_buffer *all)
     return all->size > before;
 }
 
+// Its gaps take little room (absences.h), and the readings that wait behind it might free some.
+static bool has_only_unreadable(const sk_request *request)
+{
+    sk_batch batch;
+    bool is_so = request->command->run == sk_run_ts_ingest;
+    for (size_t i = 2; is_so && i < request->argc; i += 2)
+        is_so = sk_batch_open_head(&batch, request->argv[i]) && batch.head.is_unreadable;
+    return is_so;
+}
+
 static enum sk_fit fit_of_request(const sk_keyspace *keyspace, const sk_command_context *context,
                                   const sk_request *request)
 {
+    if (context->level >= SK_LEVEL_6 && has_only_unreadable(request)) return SK_FITS;
     sk_buffer all = {0};
     bool adds_samples = context->level >= SK_LEVEL_4 && gather(request, sk_balance_wall_ms(keyspace, context), &all);
     enum sk_fit fit = adds_samples ? sk_balance_fit(keyspace, context, &all) : SK_FITS_NOT;

@@ -1,0 +1,190 @@
+// A null in a mergeable space ends a held value on every node, whichever has taken it and whenever the others hear of it.
+#include <inttypes.h>
+#include "base/level.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/state/waiting.h"
+#include "test/support/mqtt_site.h"
+
+static sk_node_id cut_off;
+
+static enum post cut(group *g, const letter *l)
+{
+    return l->from == cut_off || l->to == cut_off ? POST_LOSE : POST_DELIVER;
+}
+
+static enum post lose_default_space(group *g, const letter *l)
+{
+    return l->frame.space == SK_SPACE_DEFAULT ? POST_LOSE : POST_DELIVER;
+}
+
+static void order(site *s, sk_node_id id, const char *line, const char *expected)
+{
+    connection owner = {0};
+    group_connect(&s->g, id, &owner);
+    const char *reply = group_ask(&s->g, id, &owner, line);
+    if (reply[0] == '-' || !strstr(reply, expected)) fail_msg("%s: %s", line, reply);
+    group_disconnect(&s->g, id, &owner);
+}
+
+static void sense(site *s, sk_node_id id, const char *payload)
+{
+    device *sensor = &s->devices[id];
+    if (!sensor->accepted) dial(s, sensor, id, (sk_mqtt_connect){.clean_start = true});
+    UNTIL(s, sensor->accepted);
+    uint32_t pubacks = sensor->pubacks;
+    publish(sensor, (sk_mqtt_publish){sk_slice_text("edge/a"), sk_slice_text(payload), .qos = 1});
+    UNTIL(s, sensor->pubacks > pubacks);
+    group_run(&s->g, 10 * SK_S);
+}
+
+// `ago_ms`: before now.
+static void must_hold(site *s, sk_node_id id, int64_t ago_ms, bool holds)
+{
+    char line[128];
+    snprintf(line, sizeof line, "TS.QUERY '(count(t{id=\"a\"}) or vector(0)) + 770' AT %" PRId64,
+             group_wall_ms(&s->g) - ago_ms);
+    order(s, id, line, holds ? "771" : "770");
+}
+
+static void must_hold_everywhere(site *s, int64_t ago_ms, bool holds)
+{
+    for (sk_node_id id = 1; id <= NODES; id++) must_hold(s, id, ago_ms, holds);
+}
+
+static site *open_with_reading(uint16_t level)
+{
+    site *s = open_site_at(8, level);
+    order(s, 1, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes promql sensors", "");
+    group_run(&s->g, SK_S);
+    order(s, 1, "MQTT LINK edge/+ SERIES edge/t LABELS id", "");
+    order(s, 1, "MQTT LINK r/+ SERIES edge/t LABELS id", "");
+    group_run(&s->g, SK_S);
+    sense(s, 1, "5");
+    order(s, 1, "TS.ALTER edge/t{id=a} HOLD change", "");
+    group_run(&s->g, SK_S);
+    cut_off = group_leader(&s->g) % NODES + 1;
+    return s;
+}
+
+static void heal(site *s)
+{
+    s->g.post = NULL;
+    group_run(&s->g, 20 * SK_S);
+}
+
+static void the_null_of_a_cut_off_node_counts_when_it_is_back(void **state)
+{
+    site *s = open_with_reading(0);
+    sk_node_id other = cut_off % NODES + 1;
+    s->g.post = cut;
+    group_run(&s->g, 10 * SK_S);
+    sense(s, other, "6"); // the cut-off node does not know this one
+    sense(s, cut_off, "null");
+    must_hold(s, other, 0, true);
+    heal(s);
+    must_hold_everywhere(s, 0, false);
+    must_hold_everywhere(s, 35000, true);
+    sense(s, other, "7");
+    must_hold_everywhere(s, 0, true);
+    close_site(s);
+}
+
+static void a_later_reading_on_the_other_side_ends_the_gap(void **state)
+{
+    site *s = open_with_reading(0);
+    s->g.post = cut;
+    group_run(&s->g, 10 * SK_S);
+    sense(s, cut_off, "null");
+    sense(s, cut_off % NODES + 1, "6");
+    heal(s);
+    must_hold_everywhere(s, 0, true);
+    must_hold_everywhere(s, 35000, false);
+    close_site(s);
+}
+
+static void a_second_null_outlasts_a_reading_that_its_node_has_not_seen(void **state)
+{
+    site *s = open_with_reading(0);
+    s->g.post = cut;
+    group_run(&s->g, 10 * SK_S);
+    sense(s, cut_off, "null");
+    sense(s, cut_off % NODES + 1, "6");
+    sense(s, cut_off, "null");
+    heal(s);
+    must_hold_everywhere(s, 0, false);
+    must_hold_everywhere(s, 35000, true);
+    must_hold_everywhere(s, 45000, false);
+    close_site(s);
+}
+
+static void a_spooled_null_that_readings_have_passed_is_a_gap_in_the_past(void **state)
+{
+    site *s = open_with_reading(0);
+    uint64_t arrived_ms = (uint64_t)group_wall_ms(&s->g);
+    group_run(&s->g, 10 * SK_S);
+    sense(s, 1, "6");
+    sk_buffer bytes = {0};
+    sk_mqtt_message message = {
+        .topic = sk_slice_text("r/a"), .payload = sk_slice_text("null"), .arrived_ms = arrived_ms};
+    sk_mqtt_message_write(&bytes, &message);
+    sk_mqtt_log_add(&node_of(s, group_leader(&s->g))->broker,
+                    SK_MQTT_RECORD(STEP_MERGED, .bytes = sk_buffer_slice(&bytes)));
+    sk_buffer_deinit(&bytes);
+    group_run(&s->g, SK_S);
+    must_hold_everywhere(s, 0, true);
+    must_hold_everywhere(s, 16000, false);
+    close_site(s);
+}
+
+// The first leader has written both messages, and the next sends them again.
+static void repeat_after_a_failover(const char *first, const char *second, bool holds)
+{
+    site *s = open_with_reading(0);
+    sk_node_id leader = group_leader(&s->g), other = leader % NODES + 1;
+    order(s, leader, "SET edge/t{id=b} x", "");
+    order(s, leader, "MQTT PUBLISH r/b 1", "");
+    order(s, leader, first, "");
+    group_run(&s->g, 50 * SK_MS);
+    order(s, leader, second, "");
+    UNTIL(s, sk_mqtt_count(node_of(s, other)->broker.keyspace, SK_MQTT_KEY(WAITING)) == 3);
+    s->g.post = lose_default_space;
+    order(s, leader, "DEL edge/t{id=b}", "");
+    group_run(&s->g, 400 * SK_MS);
+    order(s, other, "TS.RANGE edge/t{id=a} - +", "*2\r\n*2\r\n:");
+    order(s, other, "TS.GET edge/t{id=a}", "+6\r\n");
+    drop(s, &s->devices[1]);
+    group_stop(&s->g, leader);
+    heal(s);
+    assert_int_equal(sk_mqtt_count(node_of(s, other)->broker.keyspace, SK_MQTT_KEY(WAITING)), 0);
+    must_hold(s, other, 0, holds);
+    close_site(s);
+}
+
+static void the_last_of_the_repeated_messages_counts(void **state)
+{
+    repeat_after_a_failover("MQTT PUBLISH r/a null", "MQTT PUBLISH r/a 6", true);
+    repeat_after_a_failover("MQTT PUBLISH r/a 6", "MQTT PUBLISH r/a null", false);
+}
+
+static void a_null_ends_nothing_below_level_6(void **state)
+{
+    site *s = open_with_reading(SK_LEVEL_5);
+    sense(s, 1, "null");
+    order(s, 1, "MQTT PUBLISH r/a null", "");
+    group_run(&s->g, SK_S);
+    must_hold_everywhere(s, 0, true);
+    close_site(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_null_of_a_cut_off_node_counts_when_it_is_back),
+        cmocka_unit_test(a_later_reading_on_the_other_side_ends_the_gap),
+        cmocka_unit_test(a_second_null_outlasts_a_reading_that_its_node_has_not_seen),
+        cmocka_unit_test(a_spooled_null_that_readings_have_passed_is_a_gap_in_the_past),
+        cmocka_unit_test(the_last_of_the_repeated_messages_counts),
+        cmocka_unit_test(a_null_ends_nothing_below_level_6),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
