@@ -166,6 +166,56 @@ static void the_last_of_the_repeated_messages_counts(void **state)
     repeat_after_a_failover("MQTT PUBLISH r/a 6", "MQTT PUBLISH r/a null", false);
 }
 
+static void fill_edge(site *s)
+{
+    char line[1024];
+    order(s, 1, "SPACE ALTER edge OPTION memory-max 4mb", "");
+    group_run(&s->g, SK_S);
+    for (unsigned i = 0; i < 1500; i++) {
+        snprintf(line, sizeof line, "SET edge/ballast%u %0900d", i, 0);
+        order(s, 1, line, "");
+    }
+    order(s, 1, "SPACE ALTER edge OPTION memory-max 1mb", "");
+    group_run(&s->g, 5 * SK_S);
+}
+
+static void count_message(device *self, const sk_mqtt_publish *message)
+{
+    self->messages++;
+}
+
+static void words_are_delivered_though_the_linked_space_is_full(void **state)
+{
+    site *s = open_with_reading(0);
+    device *sender = &s->devices[1], *valve = &s->devices[4];
+    valve->hear = count_message;
+    dial(s, valve, 1, (sk_mqtt_connect){.clean_start = true});
+    change(valve, SK_MQTT_SUBSCRIBE, sk_slice_text("r/valve"), 1, 0);
+    UNTIL(s, valve->subacks);
+    fill_edge(s);
+    device *sensor = &s->devices[5];
+    dial(s, sensor, 1, (sk_mqtt_connect){.clean_start = true});
+    publish(sensor, (sk_mqtt_publish){sk_slice_text("r/b"), sk_slice_text("7"), .qos = 1});
+    UNTIL(s, sensor->closed);
+    for (uint32_t sent = 1; sent <= 2; sent++) {
+        uint32_t pubacks = sender->pubacks;
+        publish(sender, (sk_mqtt_publish){sk_slice_text("r/valve"), sk_slice_text("CLOSE"), .qos = 1});
+        UNTIL(s, sender->closed || (sender->pubacks > pubacks && valve->messages == sent));
+        assert_int_equal(sender->closed, 0);
+    }
+    close_site(s);
+}
+
+static void words_do_not_wait_for_room_in_the_linked_space(void **state)
+{
+    site *s = open_with_reading(0);
+    fill_edge(s);
+    order(s, 1, "MQTT PUBLISH r/valve CLOSE", "");
+    group_run(&s->g, 10 * SK_S);
+    assert_int_equal(sk_mqtt_count(node_of(s, 1)->broker.keyspace, SK_MQTT_KEY(WAITING)), 0);
+    close_site(s);
+}
+
 static void a_null_ends_nothing_below_level_6(void **state)
 {
     site *s = open_with_reading(SK_LEVEL_5);
@@ -184,6 +234,8 @@ int main(void)
         cmocka_unit_test(a_second_null_outlasts_a_reading_that_its_node_has_not_seen),
         cmocka_unit_test(a_spooled_null_that_readings_have_passed_is_a_gap_in_the_past),
         cmocka_unit_test(the_last_of_the_repeated_messages_counts),
+        cmocka_unit_test(words_are_delivered_though_the_linked_space_is_full),
+        cmocka_unit_test(words_do_not_wait_for_room_in_the_linked_space),
         cmocka_unit_test(a_null_ends_nothing_below_level_6),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

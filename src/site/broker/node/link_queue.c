@@ -17,7 +17,7 @@ typedef struct queued {
     uint64_t id;
     sk_ns since, until;
     uint32_t index; // in its entry
-    bool own, held, gathered, admitted, pauses, synced;
+    bool own, held, gathered, admitted, pauses, synced, is_optional;
     size_t topic_size, command_size;
     uint8_t bytes[];
 } queued;
@@ -130,8 +130,9 @@ static void note_outcome(sk_broker *broker, uint64_t link, bool failed)
 // `one` is in no list. `tried`: the reply says something about its link.
 static void finish(sk_broker *broker, queued *one, sk_slice reply, bool tried)
 {
+    if (one->is_optional) reply = sk_slice_text("+OK\r\n");
     bool failed = sk_link_is_obstacle(sk_link_outcome_of(reply));
-    if (tried) {
+    if (tried && !one->is_optional) {
         note_outcome(broker, one->id, failed);
         sk_mqtt_link_report(broker, one->id, sk_link_news_of_reply(sk_slice_make(one->bytes, one->topic_size), reply));
     }
@@ -237,6 +238,7 @@ void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_spec *spec)
     one->admitted = spec->admitted;
     one->synced = spec->synced;
     one->pauses = spec->pauses;
+    one->is_optional = spec->is_optional;
     one->topic_size = spec->topic.size;
     one->command_size = spec->command.size;
     memcpy(one->bytes, spec->topic.data, spec->topic.size);

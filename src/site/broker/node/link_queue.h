@@ -20,8 +20,9 @@ typedef struct sk_mqtt_link_spec {
     sk_slice topic, command;
     uint32_t gather_ms; // 0: at once
     bool needs_ack, admitted;
-    bool synced; // it must not be committed from memory
-    bool pauses; // the connection's input until it is done
+    bool synced;      // it must not be committed from memory
+    bool pauses;      // the connection's input until it is done
+    bool is_optional; // its outcome is nobody's failure or success
 } sk_mqtt_link_spec;
 
 void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_spec *spec);

@@ -433,6 +433,12 @@ static bool keeps_order(const admission *in, sk_mqtt_routes routes)
     return true;
 }
 
+// A blind link's words are mostly of no series, and may be a command. So their publisher never waits for them.
+static bool is_only_words(const linked *one, sk_link_made made)
+{
+    return sk_link_makes_series(one->write.link.kind) && !made.has_samples;
+}
+
 static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message, const linked *one,
                    bool ahead)
 {
@@ -442,8 +448,10 @@ static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_me
     sk_link_made made = make_write(broker, one, &command);
     sk_mqtt_link_report(broker, id, made.news);
     broker->counts.unread += !made.is_whole;
-    if (!command.size) return;
+    bool is_optional = is_only_words(one, made);
+    if (!command.size || (is_optional && broker->writes.bytes > broker->env->config.origin_bytes_max / 4)) return;
     uint32_t gather_ms = from && from->links.holds && !ahead ? gather_ms_of(broker, one->write.link) : 0;
+    if (is_optional) from = NULL;
     sk_mqtt_link_queue_add(
         broker, &(sk_mqtt_link_spec){.from = from,
                                      .space = one->space,
@@ -454,7 +462,8 @@ static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_me
                                      .synced = message->qos == 2 && broker->env->level >= SK_LEVEL_5,
                                      .needs_ack = message->qos > 0,
                                      .admitted = message->admitted && sk_mqtt_link_copy(one->space),
-                                     .pauses = ahead});
+                                     .pauses = ahead,
+                                     .is_optional = is_optional});
     if (from && ahead) from->links.written_ahead = id;
 }
 
@@ -468,7 +477,8 @@ static bool write_ahead(const admission *in, sk_mqtt_routes routes)
     for (size_t i = 0; i < routes.count && !connection->links.paused; i++) {
         if (!is_ours(&routes.list[i], in->message) || !row_of(broker, &routes.list[i], &row)) continue;
         linked one = linked_at(broker, in->message, &routes.list[i], &row);
-        if (sk_mqtt_link_is_failing(broker, sk_link_id(one.write.link)))
+        if (sk_mqtt_link_is_failing(broker, sk_link_id(one.write.link)) &&
+            !is_only_words(&one, make_write(broker, &one, &(sk_slice){0})))
             follow(broker, connection, in->message, &one, true);
     }
     return connection->links.paused;

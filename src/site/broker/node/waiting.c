@@ -120,15 +120,19 @@ static bool take_outcome(sk_broker *broker, forwarder *one, uint64_t sequence, s
     sk_mqtt_waiting row;
     enum sk_link_outcome outcome = sk_link_outcome_of(reply);
     bool there = sk_mqtt_waiting_after(broker->keyspace, one->queue, sequence - 1, &row) && row.sequence == sequence;
-    if (there && sk_link_is_obstacle(outcome) &&
+    if (there) {
+        sk_mqtt_link_space(broker, row.write.link, &row.write.prefix_size);
+        row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
+    }
+    // Words alone do not wait for room. The row is not blind here, so they give no command.
+    if (there && outcome == SK_LINK_FULL) (void)sk_link_write_make(&row.write, &broker->command);
+    if (there && sk_link_is_obstacle(outcome) && (outcome != SK_LINK_FULL || broker->command.size) &&
         (outcome == SK_LINK_LOCKED || sk_mqtt_link_exists(broker->keyspace, row.write.link))) {
         if (outcome != SK_LINK_LOCKED && !sk_link_health_of(broker->keyspace, sk_link_id(row.write.link)).is_failing)
             tell(broker, one, &row.write, sk_link_news_of_reply(row.write.topic, reply));
         return false;
     }
     if (there && !sk_link_is_obstacle(outcome)) {
-        sk_mqtt_link_space(broker, row.write.link, &row.write.prefix_size);
-        row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
         tell(broker, one, &row.write, sk_link_write_make(&row.write, &broker->command).news);
         if (broker->command.size) tell(broker, one, &row.write, sk_link_news_of_reply(row.write.topic, reply));
     }

@@ -13,6 +13,7 @@
 #include "site/broker/state/payload.h"
 #include "site/series/format/batcher.h"
 #include "site/series/format/text.h"
+#include "site/series/state/events.h"
 #include "site/series/state/expected_series.h"
 #include "site/series/state/series.h"
 #include "resp/number.h"
@@ -27,7 +28,7 @@ typedef struct label {
 typedef struct payload_walk {
     sk_readings *out;
     const sk_readings_link *link;
-    uint64_t time_ms;
+    uint64_t time_ms, arrived_ms;
     sk_batch_twin twin;
     size_t count, unreadable_count;
     const char *loss;                           // why some or all of the payload gave no sample
@@ -290,6 +291,9 @@ static void write_unreadable(payload_walk *all)
     bool tells_time = link->is_blind || (link->level >= SK_LEVEL_6 && has_own_time);
     if (tells_time && !all->twin.other_ms) head.unread_ms = all->time_ms;
     if (link->is_blind && !has_own_time) head.timing = link->timing;
+    // A time that is near the arrival is no stuck clock's, so it tells the order as well.
+    else if (link->is_blind && all->time_ms + SK_SERIES_OLD_MS >= all->arrived_ms)
+        head.timing = (sk_batch_timing){.step_ms = 1, .repeatable = true};
     sk_buffer_clear(&all->batch);
     all->head_size = 0;
     sk_batch_begin(&all->batch, &head);
@@ -482,7 +486,8 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
                       uint64_t now_ms)
 {
     label labels[LABELS_MAX];
-    payload_walk all = {readings, link, .time_ms = now_ms, .labels = labels, .has_choices = has_choices(link)};
+    payload_walk all = {
+        readings, link, .time_ms = now_ms, .arrived_ms = now_ms, .labels = labels, .has_choices = has_choices(link)};
     sk_slice payload = message->payload;
     if (link->level >= SK_LEVEL_4 && sk_text_begins(payload, sk_slice_text(SK_READINGS_STORED))) payload.size = 0;
     bool fits = payload.size <= SK_READINGS_PAYLOAD_MAX;

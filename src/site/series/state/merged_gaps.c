@@ -103,15 +103,18 @@ sk_absence sk_merged_gap_at(const sk_series *series, int64_t time, int64_t *next
 
 // ---- Writing ----
 
+static bool is_repeat(const sk_series *series, series_marks *marks, uint64_t time)
+{
+    sk_sample same;
+    return time < series->newest.time && sk_series_first_from(&marks->reader, time, &same) && same.time == time;
+}
+
 // As in an ordered space, a time that does not follow the newest sample may be a stuck clock's. 0: it ends nothing.
 static uint64_t brought_time(const sk_series *series, series_marks *marks, uint64_t time, uint64_t wall_ms)
 {
-    sk_sample same;
     if (!time || time > series->newest.time) return time ? sk_min(time, wall_ms) : wall_ms;
     if (sk_labels_are_of_copy(series->labels)) return 0; // the branch's word is out of date
-    bool is_repeat =
-        time < series->newest.time && sk_series_first_from(&marks->reader, time, &same) && same.time == time;
-    return is_repeat ? 0 : wall_ms;
+    return is_repeat(series, marks, time) ? 0 : wall_ms;
 }
 
 bool sk_merged_gap_begin(const sk_series *series, const sk_batch_head *unreadable, uint64_t wall_ms, sk_sample *mark)
@@ -123,6 +126,7 @@ bool sk_merged_gap_begin(const sk_series *series, const sk_batch_head *unreadabl
     uint64_t time = unreadable->timing.step_ms && unreadable->unread_ms
                         ? sk_min(unreadable->unread_ms, wall_ms)
                         : brought_time(series, &marks, unreadable->unread_ms, wall_ms);
+    if (unreadable->timing.repeatable && is_repeat(series, &marks, time)) time = 0;
     sk_buffer_deinit(&marks.name);
     *mark = (sk_sample){time, (double)time};
     // It has waited, and later readings have passed it.
