@@ -2,7 +2,10 @@
 #include <inttypes.h>
 #include "base/level.h"
 #include "site/broker/node/lanes.h"
+#include "site/broker/node/link_space.h"
 #include "site/broker/state/waiting.h"
+#include "site/series/state/merged_gaps.h"
+#include "site/series/state/slices.h"
 #include "test/support/mqtt_site.h"
 
 static sk_node_id cut_off;
@@ -166,6 +169,27 @@ static void the_last_of_the_repeated_messages_counts(void **state)
     repeat_after_a_failover("MQTT PUBLISH r/a 6", "MQTT PUBLISH r/a null", false);
 }
 
+// Else a query would take a step for each null of a dead sensor.
+static void a_run_of_nulls_is_read_in_one_step(void **state)
+{
+    site *s = open_with_reading(0);
+    sense(s, 1, "null");
+    int64_t within_ms = group_wall_ms(&s->g) - 1000, next;
+    sense(s, 1, "null");
+    sense(s, 1, "6");
+    int64_t before_last_ms = group_wall_ms(&s->g) - 1000;
+    sense(s, 1, "null");
+    sk_mqtt_route_name link = {SK_MQTT_ROUTE_FOREIGN_SERIES, .name = sk_slice_text("edge/t")};
+    const sk_space *edge = sk_mqtt_link_space(&node_of(s, 1)->broker, link, &(size_t){0});
+    sk_series_store store;
+    sk_series series;
+    assert_true(sk_machine_series(edge->machine, &(sk_command_context){.clock_ms = (uint64_t)within_ms}, &store));
+    assert_true(sk_series_get(&store, sk_slice_text("t{id=a}"), &series));
+    assert_int_equal(sk_merged_gap_at(&series, within_ms, &next).kind, SK_ABSENCE_UNREAD);
+    assert_in_range(next, before_last_ms, group_wall_ms(&s->g));
+    close_site(s);
+}
+
 static void fill_edge(site *s)
 {
     char line[1024];
@@ -234,6 +258,7 @@ int main(void)
         cmocka_unit_test(a_second_null_outlasts_a_reading_that_its_node_has_not_seen),
         cmocka_unit_test(a_spooled_null_that_readings_have_passed_is_a_gap_in_the_past),
         cmocka_unit_test(the_last_of_the_repeated_messages_counts),
+        cmocka_unit_test(a_run_of_nulls_is_read_in_one_step),
         cmocka_unit_test(words_are_delivered_though_the_linked_space_is_full),
         cmocka_unit_test(words_do_not_wait_for_room_in_the_linked_space),
         cmocka_unit_test(a_null_ends_nothing_below_level_6),

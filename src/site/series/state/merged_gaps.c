@@ -95,8 +95,16 @@ sk_absence sk_merged_gap_at(const sk_series *series, int64_t time, int64_t *next
     sk_sample mark;
     sk_absence gap = {0};
     marks_init(&marks, series);
+    if (sk_series_last_until(&marks.reader, at, &mark)) {
+        gap = gap_around(series, &marks, mark);
+        // The marks up to the next sample are all of this gap.
+        sk_series_reader reader;
+        sk_sample after;
+        sk_series_reader_init(&reader, series);
+        if (!sk_series_first_from(&reader, mark.time, &after)) after.time = SK_TIME_MAX;
+        if (after.time > at) at = after.time;
+    }
     if (at < SK_TIME_MAX && sk_series_first_from(&marks.reader, at + 1, &mark)) *next = (int64_t)mark.time;
-    if (sk_series_last_until(&marks.reader, at, &mark)) gap = gap_around(series, &marks, mark);
     sk_buffer_deinit(&marks.name);
     return gap;
 }

@@ -28,7 +28,7 @@ typedef struct sk_open_gap {
 } sk_open_gap;
 
 sk_open_gap sk_merged_open_gap(const sk_series *series);
-// The gap of the last mark up to `time`, if any. `next` gets the time of the mark after that, or INT64_MAX.
+// The gap of the last mark up to `time`, if any. `next` gets the time of the next gap's first mark, or INT64_MAX.
 sk_absence sk_merged_gap_at(const sk_series *series, int64_t time, int64_t *next);
 
 // These give the mark to write. False: none is needed.
