@@ -1,6 +1,7 @@
 # needs: release libskein.so.0 libskein.a
 """libskein as its users meet it, with one node: its ABI, its types, the examples, bad input, bad servers, no memory, TLS and logins."""
 import ctypes
+import itertools
 import os
 import re
 import signal
@@ -228,10 +229,16 @@ def lost_replies(direct, port):
 
 
 def silent_node(port):
-    """With an hour's time, the next node is still asked while the space knows the call."""
-    with connect(Proxy(port, lambda request: threading.Event().wait() if b"INCR" in request else None).port, port,
-                 timeout_ms=3_600_000, flags=FIXED_NODES) as db:
-        return db.call("INCR", "patient")
+    """With an hour's time, the next node is still asked while the space knows the call.
+
+    If that node stalls too, the space forgets the call, and UNKNOWN is the right answer. So it gets another try.
+    """
+    for attempt in itertools.count():
+        with connect(Proxy(port, lambda request: threading.Event().wait() if b"INCR" in request else None).port, port,
+                     timeout_ms=3_600_000, flags=FIXED_NODES) as db:
+            result = db.call("INCR", f"patient{attempt}")
+            if result != UNKNOWN:
+                return result, db.reply
 
 
 def bad_servers():
@@ -297,7 +304,7 @@ def main():
                 part(port)
             lost_replies(db, port)
             examples(installed, db, port)
-        expect(wait_for("a silent node is left", lambda: patient, 120), [OK])
+        expect(wait_for("a silent node is left", lambda: patient, 200), [(OK, 1)])
         lib.skein_node_stop(node)
         nodes(installed.folder)
         secure(installed.build("examples/count.c"))
