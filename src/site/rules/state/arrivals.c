@@ -13,6 +13,7 @@
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/retired.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/truth.h"
@@ -783,6 +784,22 @@ static void queue_passed(sk_rule_editor *editor, const sk_rule_view *view, const
     }
 }
 
+// The last successor (restamp.h) is the present value from now on. It has passed for late, or even for too old to count.
+static void queue_successor(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_rule_track *track = view->track;
+    sk_window successors = sk_restamp_successors(editor->keyspace, event);
+    sk_sample last;
+    if (!view->rule->threshold || view->rule->window_ms || track->ahead || sk_window_is_empty(successors)) return;
+    bool has_null = sk_series_unread_since(editor->keyspace, event->key, event->series);
+    if (has_null && !sk_restamp_end_of_unread(editor->keyspace, event)) return; // its value has ended
+    if (!sk_series_last_until(view->reader, sk_min(successors.end - 1, event->wall_ms + SK_RULE_NEAR_MS), &last))
+        return;
+    if (last.time < successors.from || last.time <= track->seen || last.time >= reached(view)) return;
+    if (enqueue(editor, view, event->key, (sk_rule_arrival){.sample = last, .after = track->seen}))
+        track->seen = last.time;
+}
+
 void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event)
 {
     sk_rule_search search;
@@ -801,6 +818,7 @@ void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event)
             queue_left_behind(editor, &view, event);
             move_place(&view, event);
             queue_passed(editor, &view, event, first);
+            queue_successor(editor, &view, event);
         }
         track->pending = track->next;
         sk_rule_track_put(editor, search.rule->id, event->key, track);

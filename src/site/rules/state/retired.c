@@ -8,6 +8,7 @@
 #include "site/series/format/origin.h"
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
+#include "site/series/state/restamp.h"
 #include "site/series/state/value.h"
 #include "wire/codec.h"
 
@@ -126,16 +127,28 @@ void sk_series_note_late(sk_rule_editor *editor, sk_slice key, const sk_series *
     }
 }
 
+// Whether a reading has come after the mark, and has only passed for a late one (restamp.h).
+static bool has_successor(const sk_keyspace *keyspace, const sk_series_event *removing, const sk_rule_row *row,
+                          uint64_t since_ms)
+{
+    if (row->kind == SK_RULE_ROW_UNREAD) return sk_restamp_end_of_unread(keyspace, removing);
+    // RULE RETIRE may edit only the rules' table, so the series has not noted its turn, and the times must decide.
+    sk_window successors = sk_restamp_successors(keyspace, removing);
+    if (since_ms >= removing->from) since_ms += (uint64_t)removing->step_ms;
+    return !sk_window_is_empty(successors) && successors.end > since_ms;
+}
+
 void sk_series_marks_follow_move(sk_rule_editor *editor, const sk_series_event *event)
 {
     for (size_t i = 0; i < sizeof mark_kinds / sizeof *mark_kinds; i++) {
         const sk_rule_row row = {.kind = mark_kinds[i], .name = event->key};
         sk_value value;
         if (!sk_rule_row_get(editor->keyspace, &row, &value)) continue;
+        uint64_t since_ms = sk_get_u64(value.bytes.data);
         // Marks that have ended go before the samples do. So any that is left afterwards belongs to the newest.
-        if (event->kind != SK_SERIES_REMOVING)
-            put_mark(editor, &row, sk_get_u64(value.bytes.data), newest_of(event->series));
-        else if (value.meta != newest_of(event->series)) sk_rule_row_remove(editor, &row);
+        if (event->kind != SK_SERIES_REMOVING) put_mark(editor, &row, since_ms, newest_of(event->series));
+        else if (value.meta != newest_of(event->series) || has_successor(editor->keyspace, event, &row, since_ms))
+            sk_rule_row_remove(editor, &row);
     }
 }
 

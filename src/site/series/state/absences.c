@@ -217,7 +217,7 @@ static int64_t newest_time_of(const sk_keyspace *keyspace, sk_slice key)
     return sk_series_get(&store, key, &series) ? (int64_t)series.newest.time : 0;
 }
 
-void sk_absence_move_unread(sk_keyspace *keyspace, sk_slice key, sk_window window, int64_t step_ms)
+void sk_absence_move_unread(sk_keyspace *keyspace, sk_slice key, sk_window window, int64_t step_ms, uint64_t read_ms)
 {
     sk_slice old = sk_absence_unread_row(keyspace, key);
     if (!old.size) return;
@@ -226,6 +226,7 @@ void sk_absence_move_unread(sk_keyspace *keyspace, sk_slice key, sk_window windo
         sk_absence item = item_at(old, i);
         item = (sk_absence){item.kind, moved(item.from, window, step_ms), moved(item.end, window, step_ms)};
         int64_t least = last_of(sk_buffer_slice(&row)).end, newest = 0;
+        if (item.end == INT64_MAX && read_ms) item.end = (int64_t)sk_min(read_ms, INT64_MAX - 1);
         if (item.end == INT64_MAX) newest = newest_time_of(keyspace, key);
         if (item.from < least) item.from = least;
         if (item.from < newest) item.from = newest;
@@ -246,7 +247,7 @@ void sk_absence_step_back_unread(sk_keyspace *keyspace, uint64_t now_ms)
         if (last.end != INT64_MAX || last.from <= (int64_t)now_ms) continue;
         sk_buffer_set(&key, name);
         sk_window beginning = {(uint64_t)last.from, (uint64_t)last.from + 1};
-        sk_absence_move_unread(keyspace, sk_buffer_slice(&key), beginning, (int64_t)now_ms - last.from);
+        sk_absence_move_unread(keyspace, sk_buffer_slice(&key), beginning, (int64_t)now_ms - last.from, 0);
     }
     sk_buffer_deinit(&key);
 }

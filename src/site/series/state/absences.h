@@ -35,8 +35,9 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 // In the series' own space. Only a value with the hold `change` needs it, since any other runs out.
 void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms);
 void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event); // of ADDED or LATE
-// After its samples have moved (restamp.h), the times in `window` follow. An open absence stays behind the newest sample.
-void sk_absence_move_unread(sk_keyspace *keyspace, sk_slice key, sk_window window, int64_t step_ms);
+// After its samples have moved (restamp.h), the times in `window` follow. An open absence ends at `read_ms`. If that is 0,
+// it stays behind the newest sample.
+void sk_absence_move_unread(sk_keyspace *keyspace, sk_slice key, sk_window window, int64_t step_ms, uint64_t read_ms);
 // The site's time has stepped back. Open absences that would begin in the future begin now, or with their newest sample.
 void sk_absence_step_back_unread(sk_keyspace *keyspace, uint64_t now_ms);
 // For a series that is renamed, or comes back from the trash. A row may be empty, and may be borrowed from any table.

@@ -132,8 +132,10 @@ static void tell(sk_series_writes *writes, sk_slice key, enum sk_series_event_ki
     // A branch's word about a copy is out of date once a later sample has come.
     if (unread_ms && unread_ms <= series.newest.time && sk_labels_are_of_copy(series.labels)) return;
     if (unread_ms <= series.newest.time || unread_ms > writes->wall_ms) unread_ms = writes->wall_ms;
-    if (kind == SK_SERIES_UNREADABLE && writes->level >= SK_LEVEL_6)
+    if (kind == SK_SERIES_UNREADABLE && writes->level >= SK_LEVEL_6) {
         sk_absence_begin_unread(writes->keyspace, key, &series, (int64_t)unread_ms);
+        sk_restamp_note_unread(writes->keyspace, key);
+    }
     sk_series_tell(writes->keyspace, &event);
 }
 

@@ -26,23 +26,27 @@ typedef struct guessed_times {
     sk_window stamped, brought; // sure stamps count as brought
     uint64_t floor;             // later stamps lie at or after it; 0: there are no sure ones
     uint64_t lead_ms;           // Those later stamps get this lead.
+    uint64_t by_stamp, by_null; // `brought.end` when the last stamp came, and the last null
 } guessed_times;
 
 static guessed_times times_of(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_value row;
-    uint64_t numbers[6] = {0};
+    uint64_t numbers[8] = {0};
     if (!sk_series_row_get(keyspace, SK_SERIES_ROW_GUESSED, key, &row)) return (guessed_times){0};
     for (size_t i = 0; i < sk_min(row.bytes.size, sizeof numbers) / 8; i++)
         numbers[i] = sk_get_u64(row.bytes.data + 8 * i);
-    return (guessed_times){{numbers[0], numbers[1]}, {numbers[2], numbers[3]}, numbers[4], numbers[5]};
+    return (guessed_times){
+        {numbers[0], numbers[1]}, {numbers[2], numbers[3]}, numbers[4], numbers[5], numbers[6], numbers[7]};
 }
 
 static void put_times(sk_keyspace *keyspace, sk_slice key, guessed_times times)
 {
-    uint8_t bytes[6 * 8], *at = sk_put_u64(sk_put_u64(bytes, times.stamped.from), times.stamped.end);
+    uint8_t bytes[8 * 8], *at = sk_put_u64(sk_put_u64(bytes, times.stamped.from), times.stamped.end);
     at = sk_put_u64(sk_put_u64(at, times.brought.from), times.brought.end);
-    if (times.floor) at = sk_put_u64(sk_put_u64(at, times.floor), times.lead_ms);
+    bool has_order = times.by_stamp || times.by_null;
+    if (times.floor || has_order) at = sk_put_u64(sk_put_u64(at, times.floor), times.lead_ms);
+    if (has_order) at = sk_put_u64(sk_put_u64(at, times.by_stamp), times.by_null);
     sk_series_row_put(keyspace, SK_SERIES_ROW_GUESSED, key, sk_slice_make(bytes, (size_t)(at - bytes)), 0);
 }
 
@@ -130,6 +134,7 @@ void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)
     sk_window *window = is_stamped ? &times.stamped : &times.brought;
     if (!window->end || time < window->from) window->from = time;
     if (time >= window->end) window->end = time + 1;
+    if (is_stamped) times.by_stamp = times.brought.end;
     if (placed.lead_ms) times.lead_ms = placed.lead_ms;
     if (placed.source == SK_TIME_SURE && time >= times.floor && ahead_ms <= lead_max_ms) {
         times.floor = time + 1;
@@ -138,6 +143,34 @@ void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)
             put_unordered(writer->keyspace, writer->key, (sk_window){times.stamped.end, times.floor});
     }
     put_times(writer->keyspace, writer->key, times);
+}
+
+void sk_restamp_note_unread(sk_keyspace *keyspace, sk_slice key)
+{
+    guessed_times times = times_of(keyspace, key);
+    if (times.by_null == times.brought.end) return;
+    times.by_null = times.brought.end;
+    put_times(keyspace, key, times);
+}
+
+sk_window sk_restamp_successors(const sk_keyspace *keyspace, const sk_series_event *removing)
+{
+    guessed_times times = times_of(keyspace, removing->key);
+    if (removing->step_ms >= 0 || times.brought.end > removing->from) return (sk_window){0};
+    uint64_t from = removing->to + (uint64_t)removing->step_ms + 1;
+    return (sk_window){from > times.by_stamp ? from : times.by_stamp, times.brought.end};
+}
+
+uint64_t sk_restamp_end_of_unread(const sk_keyspace *keyspace, const sk_series_event *removing)
+{
+    sk_window window = sk_restamp_successors(keyspace, removing);
+    uint64_t by_null = times_of(keyspace, removing->key).by_null;
+    if (window.from < by_null) window.from = by_null;
+    if (sk_window_is_empty(window)) return 0;
+    sk_series_reader reader;
+    sk_sample first;
+    sk_series_reader_init(&reader, removing->series);
+    return sk_series_first_from(&reader, window.from, &first) && first.time < window.end ? first.time : 0;
 }
 
 static bool are_mixed(guessed_times times)
@@ -239,8 +272,13 @@ static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice
     sk_buffer samples = {0};
     bool is_read = copy_samples(&series, window, &samples);
     if (is_read && samples.size) {
-        move_samples(keyspace, &rest, key, (const sk_sample *)(void *)samples.data, samples.size / sizeof(sk_sample));
-        sk_absence_move_unread(keyspace, key, unread_window(outage, times, guess_end), rest.step_ms);
+        const sk_sample *all = (const void *)samples.data;
+        size_t count = samples.size / sizeof *all;
+        sk_series_event removing = {SK_SERIES_REMOVING,     key, &series, all[0].time, all[count - 1].time,
+                                    .step_ms = rest.step_ms};
+        uint64_t read_ms = sk_restamp_end_of_unread(keyspace, &removing);
+        move_samples(keyspace, &rest, key, all, count);
+        sk_absence_move_unread(keyspace, key, unread_window(outage, times, guess_end), rest.step_ms, read_ms);
     }
     sk_buffer_deinit(&samples);
     return is_read;
@@ -282,6 +320,17 @@ static bool keep_lead(sk_keyspace *keyspace, const sk_outage *outage, sk_slice k
     return true;
 }
 
+static void move_or_note(sk_keyspace *keyspace, const sk_outage *outage, sk_slice key, guessed_times times,
+                         uint64_t *work)
+{
+    if (times.stamped.from < outage->dark.from_ms) times.stamped.from = outage->dark.from_ms; // an earlier leap's
+    if (!outage->moves_readings || sk_window_is_empty(times.stamped)) return;
+    if (!move_series(keyspace, outage, key, times, work))
+        sk_time_note_guessed(keyspace, outage->now_ms,
+                             (sk_time_period){sk_min(outage->dark.to_ms, times.stamped.from), times.stamped.end});
+    else if (times.floor) sk_series_row_remove(keyspace, SK_SERIES_ROW_UNORDERED, key);
+}
+
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_buffer key = {0};
@@ -292,17 +341,12 @@ void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
     for (sk_value row; sk_series_row_at(keyspace, SK_SERIES_ROW_GUESSED, kept, &name, &row);) {
         guessed_times times = times_of(keyspace, name);
         sk_buffer_set(&key, name);
-        sk_series_row_remove(keyspace, SK_SERIES_ROW_GUESSED, name);
         if (lead_of(times) && !outage->moves_readings) // they lie beyond the period of the guess
             sk_time_note_guessed(keyspace, outage->now_ms, (sk_time_period){times.stamped.from, times.stamped.end});
         if (outage->kind != SK_OUTAGE_GUESSED) end_unordered(keyspace, sk_buffer_slice(&key), outage->now_ms);
+        move_or_note(keyspace, outage, sk_buffer_slice(&key), times, &work); // those who hear of it ask for the row
+        sk_series_row_remove(keyspace, SK_SERIES_ROW_GUESSED, sk_buffer_slice(&key));
         kept += keep_lead(keyspace, outage, sk_buffer_slice(&key), times);
-        if (times.stamped.from < outage->dark.from_ms) times.stamped.from = outage->dark.from_ms; // an earlier leap's
-        if (!outage->moves_readings || sk_window_is_empty(times.stamped)) continue;
-        if (!move_series(keyspace, outage, sk_buffer_slice(&key), times, &work))
-            sk_time_note_guessed(keyspace, outage->now_ms,
-                                 (sk_time_period){sk_min(outage->dark.to_ms, times.stamped.from), times.stamped.end});
-        else if (times.floor) sk_series_row_remove(keyspace, SK_SERIES_ROW_UNORDERED, sk_buffer_slice(&key));
     }
     sk_buffer_deinit(&key);
     if (outage->step_ms > -SK_STEP_MIN_MS) return;

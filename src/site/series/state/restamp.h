@@ -30,6 +30,17 @@ sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *wr
 void sk_restamp_note(const sk_series_writer *writer, sk_placed placed);
 // Whether a time that was taken from the series' readings stays, since its writers have brought such times.
 bool sk_restamp_keeps(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
+
+// Under a date ahead, a reading that brings its right time lies behind the site's stamps, and so passes for a late one. It
+// is a *successor* if it has arrived after all stamps, and the step back takes them to before it.
+//
+// This gives their times, which may be none. `removing` is the event that begins the move.
+sk_window sk_restamp_successors(const sk_keyspace *keyspace, const sk_series_event *removing);
+// The time of the first successor that has arrived after the last null. 0: there is none.
+uint64_t sk_restamp_end_of_unread(const sk_keyspace *keyspace, const sk_series_event *removing);
+// Takes each null. Times would not show the order, since a null may repeat and a clock may be fast.
+void sk_restamp_note_unread(sk_keyspace *keyspace, sk_slice key);
+
 // An unordered sample may raise an alarm, but ends none and starts nothing.
 bool sk_restamp_is_unordered(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
 // After a step back it also shows the samples that the wrong date has hidden.
