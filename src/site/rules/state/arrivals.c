@@ -784,18 +784,17 @@ static void queue_passed(sk_rule_editor *editor, const sk_rule_view *view, const
     }
 }
 
-// The last successor (restamp.h) is the present value from now on. It has passed for late, or even for too old to count.
+// The successor (restamp.h) is the present value from now on. It has passed for late, or even for too old to count.
 static void queue_successor(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
     sk_rule_track *track = view->track;
-    sk_window successors = sk_restamp_successors(editor->keyspace, event);
+    uint64_t time = sk_restamp_successor(editor->keyspace, event).time;
     sk_sample last;
-    if (!view->rule->threshold || view->rule->window_ms || track->ahead || sk_window_is_empty(successors)) return;
+    if (!view->rule->threshold || view->rule->window_ms || track->ahead || !time) return;
     bool has_null = sk_series_unread_since(editor->keyspace, event->key, event->series);
     if (has_null && !sk_restamp_end_of_unread(editor->keyspace, event)) return; // its value has ended
-    if (!sk_series_last_until(view->reader, sk_min(successors.end - 1, event->wall_ms + SK_RULE_NEAR_MS), &last))
-        return;
-    if (last.time < successors.from || last.time <= track->seen || last.time >= reached(view)) return;
+    if (time <= track->seen || time >= reached(view) || time > event->wall_ms + SK_RULE_NEAR_MS) return;
+    if (!sk_series_last_until(view->reader, time, &last) || last.time != time) return;
     if (enqueue(editor, view, event->key, (sk_rule_arrival){.sample = last, .after = track->seen}))
         track->seen = last.time;
 }

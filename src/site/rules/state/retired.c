@@ -132,10 +132,8 @@ static bool has_successor(const sk_keyspace *keyspace, const sk_series_event *re
                           uint64_t since_ms)
 {
     if (row->kind == SK_RULE_ROW_UNREAD) return sk_restamp_end_of_unread(keyspace, removing);
-    // RULE RETIRE may edit only the rules' table, so the series has not noted its turn, and the times must decide.
-    sk_window successors = sk_restamp_successors(keyspace, removing);
     if (since_ms >= removing->from) since_ms += (uint64_t)removing->step_ms;
-    return !sk_window_is_empty(successors) && successors.end > since_ms;
+    return sk_restamp_successor(keyspace, removing).came_ms > since_ms;
 }
 
 void sk_series_marks_follow_move(sk_rule_editor *editor, const sk_series_event *event)

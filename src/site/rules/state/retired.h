@@ -21,7 +21,7 @@ void sk_series_revive_device(sk_rule_editor *editor, sk_slice device, uint64_t s
 void sk_series_note_unread(sk_rule_editor *editor, sk_slice key, const sk_series *series, uint64_t now_ms);
 // A sample has come that is not the newest, as each does behind one from a clock that was ahead. It ends older marks.
 void sk_series_note_late(sk_rule_editor *editor, sk_slice key, const sk_series *series, uint64_t time);
-// Samples that only move (restamp.h) end no mark, but their successors do. The first takes each event with a step, and
+// Samples that only move (restamp.h) end no mark, but their successor does. The first takes each event with a step, and
 // the second moves the times.
 void sk_series_marks_follow_move(sk_rule_editor *editor, const sk_series_event *event);
 void sk_series_marks_follow_outage(sk_rule_editor *editor, const sk_outage *outage);

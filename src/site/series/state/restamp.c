@@ -15,6 +15,7 @@
 enum {
     AHEAD_MS = 1000,            // a node's stamp may be so far ahead of its entry
     UNDER_WAY_MS = 60 * 1000,   // and so far behind
+    LIVE_MS = 60 * 1000,        // between a successor's time and its arrival
     WORK_MAX = 2 * 1000 * 1000, // in samples, of the confirming entry: ten minutes of 3,000 readings a second
     SERIES_WORK = 32,
 };
@@ -26,7 +27,8 @@ typedef struct guessed_times {
     sk_window stamped, brought; // sure stamps count as brought
     uint64_t floor;             // later stamps lie at or after it; 0: there are no sure ones
     uint64_t lead_ms;           // Those later stamps get this lead.
-    uint64_t by_stamp, by_null; // `brought.end` when the last stamp came, and the last null
+    uint64_t came_ms;           // when the newest brought time came, if after all stamps and behind them; else 0
+    uint64_t by_null;           // `brought.end` when the last null came
 } guessed_times;
 
 static guessed_times times_of(const sk_keyspace *keyspace, sk_slice key)
@@ -44,9 +46,9 @@ static void put_times(sk_keyspace *keyspace, sk_slice key, guessed_times times)
 {
     uint8_t bytes[8 * 8], *at = sk_put_u64(sk_put_u64(bytes, times.stamped.from), times.stamped.end);
     at = sk_put_u64(sk_put_u64(at, times.brought.from), times.brought.end);
-    bool has_order = times.by_stamp || times.by_null;
+    bool has_order = times.came_ms || times.by_null;
     if (times.floor || has_order) at = sk_put_u64(sk_put_u64(at, times.floor), times.lead_ms);
-    if (has_order) at = sk_put_u64(sk_put_u64(at, times.by_stamp), times.by_null);
+    if (has_order) at = sk_put_u64(sk_put_u64(at, times.came_ms), times.by_null);
     sk_series_row_put(keyspace, SK_SERIES_ROW_GUESSED, key, sk_slice_make(bytes, (size_t)(at - bytes)), 0);
 }
 
@@ -132,9 +134,10 @@ void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)
     bool is_stamped =
         placed.source == SK_TIME_STAMPED && (ahead_ms <= UNDER_WAY_MS || sk_site_time_is_sure(writer->keyspace));
     sk_window *window = is_stamped ? &times.stamped : &times.brought;
+    if (is_stamped || time >= window->end)
+        times.came_ms = !is_stamped && time < times.stamped.from ? writer->wall_ms : 0;
     if (!window->end || time < window->from) window->from = time;
     if (time >= window->end) window->end = time + 1;
-    if (is_stamped) times.by_stamp = times.brought.end;
     if (placed.lead_ms) times.lead_ms = placed.lead_ms;
     if (placed.source == SK_TIME_SURE && time >= times.floor && ahead_ms <= lead_max_ms) {
         times.floor = time + 1;
@@ -153,20 +156,22 @@ void sk_restamp_note_unread(sk_keyspace *keyspace, sk_slice key)
     put_times(keyspace, key, times);
 }
 
-sk_window sk_restamp_successors(const sk_keyspace *keyspace, const sk_series_event *removing)
+sk_live_reading sk_restamp_successor(const sk_keyspace *keyspace, const sk_series_event *removing)
 {
     guessed_times times = times_of(keyspace, removing->key);
-    if (removing->step_ms >= 0 || times.brought.end > removing->from) return (sk_window){0};
-    uint64_t from = removing->to + (uint64_t)removing->step_ms + 1;
-    return (sk_window){from > times.by_stamp ? from : times.by_stamp, times.brought.end};
+    if (removing->step_ms >= 0 || !times.came_ms) return (sk_live_reading){0};
+    sk_live_reading last = {times.brought.end - 1, times.came_ms + (uint64_t)removing->step_ms};
+    bool is_live = last.time <= last.came_ms + LIVE_MS && last.came_ms <= last.time + LIVE_MS;
+    return is_live && last.time > removing->to + (uint64_t)removing->step_ms ? last : (sk_live_reading){0};
 }
 
 uint64_t sk_restamp_end_of_unread(const sk_keyspace *keyspace, const sk_series_event *removing)
 {
-    sk_window window = sk_restamp_successors(keyspace, removing);
+    uint64_t last = sk_restamp_successor(keyspace, removing).time;
+    if (!last) return 0;
+    sk_window window = {removing->to + (uint64_t)removing->step_ms + 1, last + 1};
     uint64_t by_null = times_of(keyspace, removing->key).by_null;
     if (window.from < by_null) window.from = by_null;
-    if (sk_window_is_empty(window)) return 0;
     sk_series_reader reader;
     sk_sample first;
     sk_series_reader_init(&reader, removing->series);

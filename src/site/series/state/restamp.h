@@ -31,12 +31,17 @@ void sk_restamp_note(const sk_series_writer *writer, sk_placed placed);
 // Whether a time that was taken from the series' readings stays, since its writers have brought such times.
 bool sk_restamp_keeps(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
 
-// Under a date ahead, a reading that brings its right time lies behind the site's stamps, and so passes for a late one. It
-// is a *successor* if it has arrived after all stamps, and the step back takes them to before it.
-//
-// This gives their times, which may be none. `removing` is the event that begins the move.
-sk_window sk_restamp_successors(const sk_keyspace *keyspace, const sk_series_event *removing);
-// The time of the first successor that has arrived after the last null. 0: there is none.
+// Under a date ahead, a reading that brings its right time lies behind the site's stamps, and so passes for a late one. The
+// newest is their *successor* if it has arrived after all stamps, the step back takes them to before it, and its time was
+// about that of its arrival. A backlog or a forecast says nothing of the present.
+typedef struct sk_live_reading {
+    uint64_t time;    // 0: there is none
+    uint64_t came_ms; // by the right date
+} sk_live_reading;
+
+// `removing` is the event that begins the move.
+sk_live_reading sk_restamp_successor(const sk_keyspace *keyspace, const sk_series_event *removing);
+// If the successor has arrived after the last null, the time of the first reading that has. Else 0.
 uint64_t sk_restamp_end_of_unread(const sk_keyspace *keyspace, const sk_series_event *removing);
 // Takes each null. Times would not show the order, since a null may repeat and a clock may be fast.
 void sk_restamp_note_unread(sk_keyspace *keyspace, sk_slice key);
