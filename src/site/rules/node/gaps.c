@@ -42,6 +42,24 @@ bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_c
            !sk_series_tells_events(rule, series, now_ms + SK_PRESENT_SLACK_MS, selector->counts);
 }
 
+static bool is_short_amount(const sk_condition_selector *selector)
+{
+    return selector->measure != SK_MEASURE_LEVEL && selector->look_back_ms <= SHORT_MS;
+}
+
+uint64_t sk_gaps_bridged_ms(const sk_rule_gaps *gaps, const sk_watched_input *input)
+{
+    const sk_condition *condition = gaps->condition;
+    const sk_condition_selector *selector = &condition->selectors[input->selector];
+    if (gaps->switches && gaps->only_starts)
+        return gaps->heeds_vetoes && input->has_veto && is_short_amount(selector) ? selector->look_back_ms : 0;
+    // Another selector may read the same series with an offset, and is then no input.
+    uint64_t span_ms = 0;
+    for (size_t i = 0; selector->is_input && i < condition->count; i++)
+        span_ms = sk_rule_later(span_ms, condition->selectors[i].look_back_ms);
+    return span_ms;
+}
+
 uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watched_input *input, uint64_t wall_ms)
 {
     const sk_evidence *evidence = &input->evidence;
@@ -56,8 +74,7 @@ uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watc
     }
     if (is_lost) return input->last_time;
     if (!input->is_awaited) return 0;
-    bool is_short_amount = selector->measure != SK_MEASURE_LEVEL && selector->look_back_ms <= SHORT_MS;
-    if (is_short_amount && now_ms < evidence->whole_ms && evidence->last_gap_ms) return evidence->last_gap_ms;
+    if (is_short_amount(selector) && now_ms < evidence->whole_ms && evidence->last_gap_ms) return evidence->last_gap_ms;
     return now_ms > evidence->expected_ms || now_ms > evidence->due_ms ? input->last_time : 0;
 }
 

@@ -47,6 +47,8 @@ bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_c
                        const sk_series *series, uint64_t now_ms);
 // G9, for an input that looks back. Returns when it was last whole, by its own clock. 0: it is not lost.
 uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watched_input *input, uint64_t wall_ms);
+// B1 of bridges.h. Returns how far back an unknown part of the input calls for the trial. 0: none does.
+uint64_t sk_gaps_bridged_ms(const sk_rule_gaps *gaps, const sk_watched_input *input);
 // After each judgement of an input that is not idle.
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                           const sk_series *series, const sk_watched_input *before, sk_watched_input *input);

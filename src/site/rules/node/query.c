@@ -534,6 +534,7 @@ static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *r
     sk_moment moment = {self->comparison.moment.group, .time = time};
     sk_promql_source *history = self->survey ? sk_input_survey_history(self->survey) : NULL;
     self->values.trial = SK_TRIAL_NONE;
+    self->values.has_results = sk_ordered_count(&self->results.held, moment.group) > 0;
     sk_rule_values_gather(&self->values, look, rule, moment, history);
     unsigned left = self->values.trials & ~self->tried;
     self->values.trial = (enum sk_values_trial)(left & -left);

@@ -81,6 +81,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->resumed);
     sk_ordered_clear(&results->recent);
     sk_ordered_clear(&results->unvetoed);
+    sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->filled_before);
 }
 
@@ -233,6 +234,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
     if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_BRIDGED) sk_ordered_put(&results->bridged, key, NULL, 0);
     else if (may_begin || sk_ordered_get(&results->held, key, &(held_result *){0}, sizeof(held_result *)))
         sk_ordered_put(self->values->trial == SK_TRIAL_RESUMED ? &results->resumed : &results->unvetoed, key, NULL, 0);
 }
@@ -450,10 +452,10 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);
 }
 
-// G1 to G3: what is missing may be all that keeps the query from giving it.
+// G1 to G3, and B1 of bridges.h: what is missing may be all that keeps the query from giving it.
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    if (is_withheld(self, result, &doubts)) return true;
+    if (is_withheld(self, result, &doubts) || is_among(self, &self->results->bridged, result)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
     bool has_all =
@@ -552,6 +554,7 @@ void sk_result_diff_end(sk_result_diff *self)
         release(results, at);
     }
     if (self->values->gaps.switches && !self->moment.is_late) end_trials(results, self->moment.group);
+    sk_ordered_clear(&results->bridged);
     results->evaluations++;
 }
 

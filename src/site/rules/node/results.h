@@ -17,8 +17,8 @@ typedef struct sk_rule_results {
     uint64_t evaluations;
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches
     // What the trials give (values.h), with the keys of `held`.
-    sk_ordered filled, fresh, resumed, recent, unvetoed; // in the evaluation under way
-    sk_ordered filled_before;                            // `filled` of each group's last evaluation
+    sk_ordered filled, fresh, resumed, recent, unvetoed, bridged; // in the evaluation under way
+    sk_ordered filled_before;                                     // `filled` of each group's last evaluation
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,

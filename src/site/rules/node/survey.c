@@ -157,7 +157,6 @@ sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *conditi
     }
     sk_series_source_take_devices(self->source, sk_device_labels_for(space->all, false, may_know, self));
     sk_series_source_show_empty(self->source, true);
-    sk_series_source_hold_unread(self->source);
     sk_expr_visit_labels(condition->expr, name_label, sk_input_survey_history(self));
     return self;
 }

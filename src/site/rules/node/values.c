@@ -21,7 +21,7 @@ static const known_value *known_at(const sk_rule_values *self, size_t index)
                                                           : NULL;
 }
 
-static sk_ordered_key lag_key(sk_slice series)
+static sk_ordered_key series_key(sk_slice series)
 {
     return SK_ORDERED_KEY(sk_hash64(0, series.data, series.size), 0, 0);
 }
@@ -58,7 +58,8 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
         if (!self->history->next(self->history, out, work)) return false;
         if (!sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site)) out->labels = (sk_slice){0};
         if (self->lags.tree.count && out->labels.size)
-            (void)sk_ordered_get(&self->lags, lag_key(out->stored.key), &out->stored.lag_ms, sizeof out->stored.lag_ms);
+            (void)sk_ordered_get(&self->lags, series_key(out->stored.key), &out->stored.lag_ms,
+                                 sizeof out->stored.lag_ms);
         // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
         out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
         out->stored.shows_unread = !selector->is_input && !self->gaps.outlasts_null;
@@ -90,10 +91,14 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     if (self->opened) return false;
     self->read_from = series->read_from;
     self->lasts_from = series->lasts_from;
+    self->bridges.over_null = !series->shows_unread;
+    self->bridges.over_brief_loss = self->is_level_6 && series->hold_ms == SK_HOLD_CHANGE;
+    self->bridges.over_all =
+        self->bridged.tree.count && sk_ordered_get(&self->bridged, series_key(series->key), NULL, 0);
     base->counts_from = series->counts_from;
     bool has_presence = self->history->open(self->history, series);
     base->meter = self->history->meter;
-    return has_presence && !self->lasts_from;
+    return has_presence && !self->lasts_from && !self->bridges.over_all;
 }
 
 static bool is_time_guessed(sk_promql_source *base, int64_t from, int64_t end)
@@ -133,6 +138,7 @@ static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_tra
     enum sk_promql_read result =
         self->history->read(self->history, track, is_before ? self->read_from : time, back, out, work, why);
     if (result == SK_PROMQL_READ && is_cut) leave_out_before(out, is_before && back ? INT64_MAX : self->read_from);
+    if (result == SK_PROMQL_READ && track == SK_TRACK_PRESENCE) sk_bridges_amend_presence(&self->bridges, out);
     return result;
 }
 
@@ -140,7 +146,7 @@ static sk_reception find_reception(sk_promql_source *base, int64_t time, double 
 {
     sk_rule_values *self = (sk_rule_values *)base;
     return self->opened || self->lasts_from ? sk_reception_clear()
-                                            : self->history->reception(self->history, time, scale);
+                                            : sk_bridges_reception(&self->bridges, self->history, time, scale);
 }
 
 // ---- Doubts ----
@@ -298,7 +304,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
         is_missing = !sk_look_back(look, rule, input, sk_input_own_time(input, time), &reading);
         sk_look_shift(look, input->lag_ms);
     }
-    if (input->lag_ms) sk_ordered_put(&self->lags, lag_key(input->key), &input->lag_ms, sizeof input->lag_ms);
+    if (input->lag_ms) sk_ordered_put(&self->lags, series_key(input->key), &input->lag_ms, sizeof input->lag_ms);
     note_doubts(self, rule, input, is_missing, look);
     doubt_stranded(self, look, input, time);
     look->work++;
@@ -347,6 +353,19 @@ static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched
     else add_last_value(self, look, input);
 }
 
+// B1 of bridges.h. An input that is still missing puts its results in doubt anyway.
+static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
+    if (!self->is_level_6 || self->replays || input->is_idle || input->is_missing) return;
+    bool is_start = self->gaps.switches && self->gaps.only_starts;
+    if (!is_start && !self->has_results) return;
+    uint64_t span_ms = sk_gaps_bridged_ms(&self->gaps, input);
+    if (!span_ms || !sk_window_has_unknown_part(look, input, span_ms)) return;
+    enum sk_values_trial trial = is_start ? SK_TRIAL_VETOES : SK_TRIAL_BRIDGED;
+    self->trials |= trial;
+    if (self->trial == trial) sk_ordered_put(&self->bridged, series_key(input->key), NULL, 0);
+}
+
 // G7 and G8 of gaps.h. They are of the present, and a replay switches nothing.
 static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
 {
@@ -375,6 +394,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
                                     .is_time_guessed = is_time_guessed,
                                     .for_sensors = history && history->for_sensors};
     self->history = history;
+    self->is_level_6 = look->space->env->level >= SK_LEVEL_6;
     self->trials = 0;
     self->back_ms = (int64_t)look->back_ms;
     self->site = (sk_slice){0};
@@ -383,6 +403,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);
+    sk_ordered_clear(&self->bridged);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
@@ -394,6 +415,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         if (self->gaps.switches) try_value(self, look, input, size);
         note_resumption(self, input);
         try_veto(self, look, input, size);
+        try_bridges(self, look, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
 }
@@ -404,4 +426,6 @@ void sk_rule_values_clear(sk_rule_values *self)
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);
+    sk_ordered_clear(&self->bridged);
+    sk_buffer_deinit(&self->bridges.presence);
 }

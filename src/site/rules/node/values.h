@@ -3,20 +3,22 @@
 #ifndef SK_SITE_RULES_NODE_VALUES_H
 #define SK_SITE_RULES_NODE_VALUES_H
 
+#include "site/rules/node/bridges.h"
 #include "site/rules/node/gaps.h"
 #include "site/rules/node/moments.h"
 #include "site/rules/node/look_for_unknown.h"
 #include "site/rules/state/condition.h"
 
-// A query that switches is also evaluated with other values than it has (gaps.h). These are bits.
+// A query is also evaluated with other values than it has (gaps.h), in all but the last case only if it switches. These are bits.
 enum sk_values_trial {
     SK_TRIAL_NONE,
-    SK_TRIAL_FILLED,      // each missing input has its last valid value
-    SK_TRIAL_FRESH,       // inputs with old readings are left out
-    SK_TRIAL_RESUMED = 4, // the readings before the gap of G7 are left out
-    SK_TRIAL_RECENT = 8,  // all that is outdated is left out (state/outdated.h)
-    SK_TRIAL_VETOES = 16, // each lost input with a veto is as it last was (G9)
-    SK_TRIALS_ALL = 31
+    SK_TRIAL_FILLED,       // each missing input has its last valid value
+    SK_TRIAL_FRESH,        // inputs with old readings are left out
+    SK_TRIAL_RESUMED = 4,  // the readings before the gap of G7 are left out
+    SK_TRIAL_RECENT = 8,   // all that is outdated is left out (state/outdated.h)
+    SK_TRIAL_VETOES = 16,  // each lost input with a veto is as it last was (G9)
+    SK_TRIAL_BRIDGED = 32, // the values of inputs that are back have held while they were away (bridges.h)
+    SK_TRIALS_ALL = 63
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -25,15 +27,17 @@ typedef struct sk_rule_values {
     const sk_condition *condition;
     const sk_rule_inputs *inputs;
     sk_rule_gaps gaps;
-    bool is_lasting; // a value that has run out still counts
-    bool replays;    // the moment is a step of a backlog (backlog.h)
+    bool is_lasting;  // a value that has run out still counts
+    bool has_results; // the group has some that may end
+    bool replays;     // the moment is a step of a backlog (backlog.h)
     enum sk_values_trial trial;
     unsigned trials; // a bit for each trial that would change the values
 
-    sk_buffer known;   // the group's values, by selector
-    sk_ordered doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
-    sk_ordered lags;   // hash of a key: the lag of its input, if that has one (stamping.h)
-    sk_ordered gapped; // hash of a key, selector: the sk_input_gap of its input, if that has one
+    sk_buffer known;    // the group's values, by selector
+    sk_ordered doubts;  // selector, hash of shared labels: what is wrong with the inputs that have them
+    sk_ordered lags;    // hash of a key: the lag of its input, if that has one (stamping.h)
+    sk_ordered gapped;  // hash of a key, selector: the sk_input_gap of its input, if that has one
+    sk_ordered bridged; // hash of a key: the trial bridges all absences of that series
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series
     int64_t back_ms;   // in SK_TRIAL_RECENT, `history` begins then
@@ -43,6 +47,8 @@ typedef struct sk_rule_values {
     const sk_promql_sample *opened; // NULL: the open series is one of `history`
     int64_t read_from;              // the open series' samples before this time are left out
     int64_t lasts_from;             // unless it is 0, so are its absences, and its samples after this time
+    bool is_level_6;
+    sk_bridges bridges;
 } sk_rule_values;
 
 // Takes the group's values at the moment. `history` may be NULL for a momentary condition.

@@ -42,7 +42,7 @@ struct sk_series_source {
     sk_buffer labels, original;
     sk_promql_labels named;
 
-    bool has_registry, shows_empty, holds_unread;
+    bool has_registry, shows_empty;
     sk_series_store registry;
     sk_promql_stored open;
     sk_series_absences absences; // without records until they are needed
@@ -301,7 +301,6 @@ static sk_reception find_reception(sk_promql_source *base, int64_t time, double 
     if (!self->absences.records)
         sk_series_absences_init(&self->absences, &self->spaces[self->open.store]->absences, self->open.key,
                                 &self->timelines[SK_TRACK_VALUES].series, self->open.hold_ms);
-    if (self->holds_unread && !self->open.shows_unread) self->absences.unread = (sk_slice){0};
     sk_reception reception = sk_series_reception(&self->absences, time);
     if (!self->open.counts_steps) return reception;
     // A step that ends on a date of the calibration was used before it.
@@ -384,11 +383,6 @@ void sk_series_source_take_devices(sk_series_source *source, sk_device_labels de
 void sk_series_source_show_empty(sk_series_source *source, bool is_on)
 {
     source->shows_empty = is_on;
-}
-
-void sk_series_source_hold_unread(sk_series_source *source)
-{
-    source->holds_unread = true;
 }
 
 void sk_series_source_limit(sk_series_source *source, double low, double high)

@@ -36,9 +36,6 @@ void sk_series_source_add_registry(sk_series_source *source, const sk_series_sto
 void sk_series_source_take_devices(sk_series_source *source, sk_device_labels devices);
 // While this is on, a search also finds series without samples, with the newest time 0.
 void sk_series_source_show_empty(sk_series_source *source, bool is_on);
-// From now on, a value goes on though its sensor has sent no number. That is for a rule, which calls the series unknown,
-// and in whose window a gap could start a device or end an alarm. A series that is opened with `shows_unread` is exempt.
-void sk_series_source_hold_unread(sk_series_source *source);
 // From now on, calibrated values outside this range are not valid in any series.
 void sk_series_source_limit(sk_series_source *source, double low, double high);
 // `rights` are borrowed. NULL: all series may be read.

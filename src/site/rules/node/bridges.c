@@ -1,0 +1,60 @@
+#include "site/rules/node/bridges.h"
+
+#include "base/numbers.h"
+#include "site/series/format/description.h"
+#include "site/series/state/absences.h"
+
+enum { BRIEF_LOSS_MS = SK_RULE_UNKNOWN_MS }; // as long as a rule usually waits before it tells of a silence
+
+// Another loss may have begun by then.
+static bool is_brief_loss(sk_promql_source *history, int64_t since)
+{
+    if (since == INT64_MIN || since > INT64_MAX - BRIEF_LOSS_MS) return false;
+    int64_t then = history->reception(history, since + BRIEF_LOSS_MS, &(double){1}).since[SK_ABSENCE_LOST];
+    return then == INT64_MIN || then > since;
+}
+
+sk_reception sk_bridges_reception(const sk_bridges *bridges, sk_promql_source *history, int64_t time, double *scale)
+{
+    sk_reception reception = history->reception(history, time, scale);
+    int64_t *since = reception.since;
+    if (bridges->over_all) since[SK_ABSENCE_LEFT] = since[SK_ABSENCE_LOST] = since[SK_ABSENCE_DARK] = INT64_MIN;
+    if (bridges->over_all || bridges->over_null) since[SK_ABSENCE_UNREAD] = INT64_MIN;
+    if (bridges->over_brief_loss && is_brief_loss(history, since[SK_ABSENCE_LOST])) since[SK_ABSENCE_LOST] = INT64_MIN;
+    return reception;
+}
+
+// A loss whose end lies in the next block stays.
+void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block)
+{
+    if (!bridges->over_brief_loss || block->buckets || !block->count) return;
+    sk_buffer_set(&bridges->presence, sk_slice_make(block->samples, block->count * sizeof *block->samples));
+    sk_promql_sample *samples = (sk_promql_sample *)(void *)bridges->presence.data;
+    for (size_t i = 0; i + 1 < block->count; i++) {
+        if (samples[i + 1].time - samples[i].time <= BRIEF_LOSS_MS && samples[i + 1].value != 0) samples[i].value = 1;
+    }
+    block->samples = samples;
+}
+
+bool sk_window_has_unknown_part(const sk_look *look, const sk_watched_input *input, uint64_t span_ms)
+{
+    sk_series_store room;
+    sk_series series;
+    if (!input->verdict.holds_on || !sk_look_series(look, input, &room, &series)) return false;
+    sk_description description = sk_description_of(series.description);
+    if (sk_description_hold_ms(&description) != SK_HOLD_CHANGE) return false;
+    const sk_keyspace *own = sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine);
+    const sk_keyspace *site = sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
+    sk_absence_records records = sk_absence_records_of(site, own, (int64_t)look->wall_ms);
+    sk_series_absences absences;
+    sk_series_absences_init(&absences, &records, input->key, &series, SK_HOLD_CHANGE);
+    uint64_t now_ms = sk_input_own_time(input, look->wall_ms);
+    for (int64_t time = (int64_t)sk_minus(now_ms, span_ms); time <= (int64_t)now_ms;) {
+        sk_reception reception = sk_series_reception(&absences, time);
+        for (int kind = SK_ABSENCE_LEFT; kind < SK_ABSENCE_KINDS; kind++) {
+            if (reception.since[kind] != INT64_MIN) return true;
+        }
+        time = reception.end;
+    }
+    return false;
+}

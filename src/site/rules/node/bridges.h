@@ -1,0 +1,34 @@
+// Which absences (promql/reception.h) a value outlasts in the window of a rule, from level 6 on. To *bridge* an absence is
+// to let the last value hold through it. Only a series with the hold `change` needs that, since its silence is an answer.
+//
+//     a null                    is bridged, unless the series is opened with `shows_unread`
+//     a loss of up to a minute  is bridged once it is over, so that a poor radio link takes nothing off an amount
+//     any other absence         is bridged only in a trial (B1)
+//
+// A device that was away for long may have had no power, so its last value must not begin anything.
+//
+// Invariant
+//   B1  A window with an unknown part is also tried with that part bridged. A result ends only if it is given neither way,
+//       also in a rule that does not switch. A rule that only starts something ends at once. It has this trial as a part
+//       of G9 of gaps.h, for an amount over a short time.
+#ifndef SK_SITE_RULES_NODE_BRIDGES_H
+#define SK_SITE_RULES_NODE_BRIDGES_H
+
+#include "promql/source.h"
+#include "site/rules/node/look_for_unknown.h"
+
+// Of the open series. Zeroed: none is bridged.
+typedef struct sk_bridges {
+    bool over_null, over_brief_loss, over_all;
+    sk_buffer presence; // holds the block of sk_bridges_amend_presence
+} sk_bridges;
+
+// In place of history->reception.
+sk_reception sk_bridges_reception(const sk_bridges *bridges, sk_promql_source *history, int64_t time, double *scale);
+// Takes the brief losses out of a block of SK_TRACK_PRESENCE. The block is valid until the next call.
+void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block);
+
+// Whether the input has the hold `change`, and an absence of any kind lies in the last `span_ms`.
+bool sk_window_has_unknown_part(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
+
+#endif
