@@ -5,11 +5,13 @@
 //     a loss of up to a minute  is bridged once it is over, so that a poor radio link takes nothing off an amount
 //     any other absence         is bridged only in a trial (B1)
 //
-// A device that was away for long may have had no power, so its last value must not begin anything.
+// A device that was away for long may have had no power, so its last value must not begin anything, nor see FOR out.
 //
 // Invariant
 //   B1  A window with an unknown part is also tried with that part bridged. A result ends only if it is given neither way,
-//       also in a rule that does not switch. A rule that only starts something ends at once. It has this trial as a part
+//       also in a rule that does not switch. Its end is then withheld, so E4 and E7 of state/evidence.h apply.
+//   B2  Of the rules that switch, only one that protects waits so, and not for a level: a gap takes nothing off that,
+//       and an old value would outweigh the readings since. A rule that only starts something has the trial as a part
 //       of G9 of gaps.h, for an amount over a short time.
 #ifndef SK_SITE_RULES_NODE_BRIDGES_H
 #define SK_SITE_RULES_NODE_BRIDGES_H

@@ -51,12 +51,14 @@ uint64_t sk_gaps_bridged_ms(const sk_rule_gaps *gaps, const sk_watched_input *in
 {
     const sk_condition *condition = gaps->condition;
     const sk_condition_selector *selector = &condition->selectors[input->selector];
-    if (gaps->switches && gaps->only_starts)
+    if (gaps->switches && !gaps->protects)
         return gaps->heeds_vetoes && input->has_veto && is_short_amount(selector) ? selector->look_back_ms : 0;
     // Another selector may read the same series with an offset, and is then no input.
     uint64_t span_ms = 0;
-    for (size_t i = 0; selector->is_input && i < condition->count; i++)
-        span_ms = sk_rule_later(span_ms, condition->selectors[i].look_back_ms);
+    for (size_t i = 0; selector->is_input && i < condition->count; i++) {
+        const sk_condition_selector *one = &condition->selectors[i];
+        if (!gaps->switches || one->measure != SK_MEASURE_LEVEL) span_ms = sk_rule_later(span_ms, one->look_back_ms);
+    }
     return span_ms;
 }
 

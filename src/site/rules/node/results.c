@@ -142,9 +142,15 @@ static bool has_clash(const sk_result_diff *self, sk_slice set)
     return false;
 }
 
-// Whether the result's end has to wait (G3 and G6 of gaps.h).
+static bool is_among(const sk_result_diff *self, const sk_ordered *set, const held_result *result)
+{
+    return sk_ordered_get(set, key_of(self->moment.group, sk_buffer_slice(&result->name)), NULL, 0);
+}
+
+// Whether the result's end has to wait (G3 and G6 of gaps.h, B1 of bridges.h).
 static bool is_withheld(const sk_result_diff *self, const held_result *result, const sk_result_doubts *doubts)
 {
+    if (is_among(self, &self->results->bridged, result)) return true;
     uint64_t held_ms = result->on_paper ? 0 : result->given_ms;
     return self->values->gaps.protects && ((doubts->flags & SK_DOUBT_UPLOAD) ||
                                            !sk_evidence_witnesses_end(&doubts->evidence, held_ms, self->look->wall_ms));
@@ -189,7 +195,8 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     mark.kind = SK_FOUND_UNSEEN;
     mark.value = (double)doubts.overdue_since_ms;
     if (doubts.overdue_since_ms) (void)sk_findings_add(findings, keyspace_of(self), &mark);
-    else if (!is_given && is_withheld(self, result, &doubts)) mark_withheld(self, result, &doubts.evidence);
+    else if (self->values->gaps.protects && !is_given && is_withheld(self, result, &doubts))
+        mark_withheld(self, result, &doubts.evidence);
     else if (doubts.flags & SK_DOUBT_MISSING) (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
 }
 
@@ -225,23 +232,24 @@ static sk_finding finding_of(sk_result_diff *self, sk_slice set, double value)
                         .time = time_of(self)};
 }
 
+static bool awaits_for(const sk_result_diff *self, sk_slice name)
+{
+    return self->results->for_ms && !sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, name);
+}
+
 void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin)
 {
     sk_rule_results *results = self->results;
     sk_finding_name_of(set, &self->name);
     self->look->work += RESULT_WORK;
     sk_ordered_key key = key_of(self->moment.group, sk_buffer_slice(&self->name));
+    if (self->values->trial == SK_TRIAL_BRIDGED && awaits_for(self, sk_buffer_slice(&self->name))) return;
     if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_BRIDGED) sk_ordered_put(&results->bridged, key, NULL, 0);
     else if (may_begin || sk_ordered_get(&results->held, key, &(held_result *){0}, sizeof(held_result *)))
         sk_ordered_put(self->values->trial == SK_TRIAL_RESUMED ? &results->resumed : &results->unvetoed, key, NULL, 0);
-}
-
-static bool is_among(const sk_result_diff *self, const sk_ordered *set, const held_result *result)
-{
-    return sk_ordered_get(set, key_of(self->moment.group, sk_buffer_slice(&result->name)), NULL, 0);
 }
 
 // Like the other marks, it comes before the result's own finding.
@@ -452,10 +460,10 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);
 }
 
-// G1 to G3, and B1 of bridges.h: what is missing may be all that keeps the query from giving it.
+// G1 to G3: what is missing may be all that keeps the query from giving it.
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    if (is_withheld(self, result, &doubts) || is_among(self, &self->results->bridged, result)) return true;
+    if (is_withheld(self, result, &doubts)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
     bool has_all =
@@ -540,6 +548,7 @@ void sk_result_diff_end(sk_result_diff *self)
         // A rise dips just before each reading. Only a longer lapse makes the condition's return a new beginning.
         bool is_long =
             !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;
+        is_long |= is_among(self, &results->bridged, result); // a dip would have ended it without the trial
         result->has_lapsed |= is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts);
         if (!ends) mark_outdated(self, result, doubts);
         if (!ends) continue;
