@@ -8,6 +8,7 @@
 #include "node/engine/risk.h"
 #include "server/command/command.h"
 #include "sim/invariants/cache.h"
+#include "sim/invariants/conservation.h"
 #include "sim/invariants/copies.h"
 #include "sim/invariants/flash.h"
 #include "sim/invariants/merging.h"
@@ -303,6 +304,7 @@ void sim_checks_turn(sim_checks *checks, const sim_computer *computer)
     size_t count = sk_node_space_count(computer->node);
     for (size_t i = 0; i < count; i++) look_at(checks, computer, i);
     if (checks->world->risk) sim_risk_look(checks->world->risk, computer);
+    if (checks->world->conservation) sim_conservation_look(checks->world->conservation, computer->id);
     sim_scrub_check(computer);
     sim_flash_check(computer);
     if (checks->world->swarm.protocol->kind == SK_KIND_CACHE) sim_cache_check(checks->world, computer);

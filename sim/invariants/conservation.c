@@ -32,6 +32,8 @@ struct sim_conservation {
     sim_world *world;
     bool set_up, begun;
     sk_ns subscribed_at;
+    sk_node_id leader[SK_NODES_MAX + 1]; // of the default space, according to each node
+    sk_ns led_since[SK_NODES_MAX + 1];
     const char *waits[SIM_ROGUE_CLIENT + 1];
     uint32_t cool[SIM_SENSORS + 1][2]; // acknowledged since the last hot one, by sensor and zone
     // A late reading whose alarm stands, by the events read so far. A sensor's edge readings have their own series.
@@ -294,13 +296,26 @@ static uint32_t unchecked_clocks(const sim_world *world, const sim_reading *read
     return nodes;
 }
 
-// Its log is ahead of the true time. Only a leader's entry takes that back, and under a guess only a confirmation does.
-static bool guesses_ahead(const sim_world *world, const sk_node *node)
+void sim_conservation_look(sim_conservation *books, sk_node_id node)
 {
-    if (!node || !node->members.wall.is_logged) return false;
-    if (node->members.wall.is_back && !node->members.wall.is_guess && node->broker.home->status.leader) return false;
-    int64_t logged_ms = node->members.wall.logged_ms + (int64_t)(node->members.env->now / SK_MS);
-    return logged_ms > (int64_t)sim_world_wall_ms(world) + MISLED_SLACK_MS;
+    const sk_space *home = books->world->computers[node].node->broker.home;
+    sk_node_id leader = home ? home->status.leader : 0;
+    if (leader != books->leader[node]) books->led_since[node] = books->world->now;
+    books->leader[node] = leader;
+}
+
+// Only a leader's entry takes back a log that is ahead of the true time, and under a guess only a confirmation does.
+// A node hears who leads before it has that entry. It gets as long for that as one that has had a leader all along.
+static void note_log_ahead(const sim_conservation *books, sim_reading *reading, sk_node_id id)
+{
+    const sim_world *world = books->world;
+    const sk_node *node = world->computers[id].node;
+    if (!node || !node->members.wall.is_logged) return;
+    const sk_own_wall *own = &node->members.wall;
+    int64_t logged_ms = own->logged_ms + (int64_t)(node->members.env->now / SK_MS);
+    if (logged_ms <= (int64_t)sim_world_wall_ms(world) + MISLED_SLACK_MS) return;
+    reading->guessed |= !own->is_back || own->is_guess || !node->broker.home->status.leader;
+    reading->catching_up |= world->now <= books->led_since[id] + TIME_SLACK_MS * SK_MS;
 }
 
 void sim_conservation_sent(sim_conservation *books, sim_reading *reading, sk_node_id node)
@@ -308,7 +323,7 @@ void sim_conservation_sent(sim_conservation *books, sim_reading *reading, sk_nod
     if (!reading->sends++) reading->sent_ms = sim_world_wall_ms(books->world);
     else if (reading->qos == 2) sim_world_reach(books->world, SIM_SOMETIMES_SITE_REPEATED);
     reading->unchecked |= unchecked_clocks(books->world, reading, node);
-    reading->guessed |= guesses_ahead(books->world, books->world->computers[node].node);
+    note_log_ahead(books, reading, node);
     SIM_TRACE(&books->world->trace, "%s is sent to node %" PRIu32, name_of(books, reading), node);
 }
 
@@ -430,7 +445,8 @@ static bool is_marked(const sim_world *world, enum sim_place place, uint64_t tim
 static bool is_plausible(const sim_conservation *books, const sim_reading *reading, enum sim_place place,
                          uint64_t time_ms)
 {
-    bool is_guess = reading->guessed && is_marked(books->world, place, time_ms);
+    bool may_be_ahead = reading->guessed || (reading->catching_up && place == SIM_PLACE_EDGE_SERIES);
+    bool is_guess = may_be_ahead && is_marked(books->world, place, time_ms);
     uint64_t slack_ms = books->clock_count ? MISLED_SLACK_MS : TIME_SLACK_MS;
     bool known = reading->acknowledged_ms && reading->sends == 1;
     uint64_t first_ms = reading->sent_ms, last_ms = known ? reading->acknowledged_ms : sim_world_wall_ms(books->world);

@@ -41,7 +41,8 @@ typedef struct sim_reading {
     uint32_t sensor;
     uint8_t qos;
     bool hot;
-    bool guessed; // a node may have stamped it that had to count on from a log ahead of the true time
+    bool guessed;     // a node may have stamped it that had to count on from a log ahead of the true time
+    bool catching_up; // likewise, but that node had only just heard of its leader
     uint32_t sends;
     uint32_t unchecked;                // a bit for each node that may have stamped it before it had heard all clocks
     uint64_t stamp_ms;                 // in its payload
@@ -84,6 +85,7 @@ const char *sim_conservation_missing(sim_conservation *books); // NULL: 1, 4 and
 sim_reading *sim_conservation_add(sim_conservation *books, enum sim_reading_kind kind, uint32_t sensor, uint8_t qos);
 sk_slice sim_reading_topic(const sim_reading *reading, char text[SIM_TOPIC_SIZE]);
 void sim_conservation_payload(const sim_conservation *books, const sim_reading *reading, sk_buffer *out);
+void sim_conservation_look(sim_conservation *books, sk_node_id node); // after each of its turns
 void sim_conservation_sent(sim_conservation *books, sim_reading *reading, sk_node_id node);
 void sim_conservation_acknowledged(sim_conservation *books, sim_reading *reading);
 
