@@ -8,6 +8,7 @@
 #include "base/json_read.h"
 #include "base/json_write.h"
 #include "base/level.h"
+#include "base/numbers.h"
 #include "base/words.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/actuators.h"
@@ -17,6 +18,8 @@
 #include "site/rules/state/labels.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/outdated.h"
+#include "site/rules/state/progress.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/step/subjects.h"
@@ -464,6 +467,40 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
            (begins && (sk_rule_protects(rule) || sk_rule_latches(rule)));
 }
 
+static bool last_reading_holds(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample last;
+    if (!sk_series_get(&store, key, &series)) return false;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, &series));
+    return sk_rule_last_valid(&reader, rule, series.newest.time, &last) &&
+           sk_rule_crosses(&(sk_rule_view){rule, .reader = &reader}, false, last.value);
+}
+
+// The confirmation of a guess may move a reading past an older one that has passed for the present. It was live when it
+// came, so it trips its cut-out again even if the sensor has died since. A safe word has seen to that case already.
+static bool trips_by_confirmation(const sk_rule_step *step, const sk_rule_event *event)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    const sk_rule *rule = step->rule;
+    if (event->patch != SK_RULE_PATCH_FIRING || step->takes_late_sample || rule->window_ms || !rule->threshold)
+        return false;
+    sk_outage outage = sk_outage_latest(keyspace);
+    if (outage.kind != SK_OUTAGE_CONFIRMED || !outage.moves_readings || outage.step_ms <= 0) return false;
+    uint64_t since_ms = sk_minus(step->now_ms, outage.now_ms);
+    if (since_ms > rule->for_ms + SK_STALE_SETTLES_MS || rule->extras.safe.size) return false;
+    sk_rule_track track;
+    if (!sk_rule_track_get(keyspace, rule->id, event->key, &track)) return false;
+    // A backlog may come just then.
+    bool is_of_guess = event->time >= outage.dark.to_ms + (uint64_t)outage.step_ms + rule->for_ms &&
+                       track.written_at + since_ms <= step->run->setup->context.clock_ms;
+    return is_of_guess && !(track.flags & (SK_TRACK_STALE | SK_TRACK_RAISED_LATE)) && sk_rule_cuts_out(rule) &&
+           sk_rule_subject_is_dead(keyspace, rule, event->key) && last_reading_holds(keyspace, rule, event->key);
+}
+
 // Unless a live reading has begun it, the subject only raises a doubt. A cut-out goes out for that too.
 static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_slice device)
 {
@@ -471,8 +508,8 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     enum sk_truth_cause cause = sk_rule_wishing_get(keyspace, step->rule->id).cause;
     uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & (STATE_BITS - HAS_ENDED - IS_BARRED);
     if (cause == SK_BY_RESTORE) return;
-    bool is_live =
-        !cause && (sk_alarm_is_just_read(step, event) || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
+    bool is_read = sk_alarm_is_just_read(step, event) || (!step->rule->for_ms && trips_by_confirmation(step, event));
+    bool is_live = !cause && (is_read || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
     const char *manner = event->is_inherited && (last & HOLDS) ? "still" : "begins";
     // FOR may run out on a reading from before a power cut, and one with a wrong date may be as old.
     bool has_wrong_date = event->time > step->now_ms + SK_RULE_NEAR_MS && sk_is_wrong_date(keyspace, event->time);
@@ -498,8 +535,8 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
     sk_buffer device = {0};
     if (step->trial || !wishes(step->rule, step->run->setup->context.level)) return;
     if (!strcmp(event->kind, "dropped")) (void)sk_rule_unsettle(&step->editor, step->rule->id, SK_BY_REMOVAL);
-    if (event->patch && is_present(step, event) && find_device(step, event, &device) &&
-        !awaits_return(step, event, sk_buffer_slice(&device))) {
+    if (event->patch && (is_present(step, event) || trips_by_confirmation(step, event)) &&
+        find_device(step, event, &device) && !awaits_return(step, event, sk_buffer_slice(&device))) {
         if (event->patch == SK_RULE_PATCH_RESOLVED) follow_end(step, sk_buffer_slice(&device));
         else if (may_work(step, sk_buffer_slice(&device))) follow_beginning(step, event, sk_buffer_slice(&device));
     }
