@@ -15,6 +15,7 @@
 enum {
     AHEAD_MS = 1000,            // a node's stamp may be so far ahead of its entry
     UNDER_WAY_MS = 60 * 1000,   // and so far behind
+    LIVE_MS = 60 * 1000,        // between a successor's time and its arrival
     WORK_MAX = 2 * 1000 * 1000, // in samples, of the confirming entry: ten minutes of 3,000 readings a second
     SERIES_WORK = 32,
 };
@@ -26,23 +27,28 @@ typedef struct guessed_times {
     sk_window stamped, brought; // sure stamps count as brought
     uint64_t floor;             // later stamps lie at or after it; 0: there are no sure ones
     uint64_t lead_ms;           // Those later stamps get this lead.
+    uint64_t came_ms;           // when the newest brought time came, if after all stamps and behind them; else 0
+    uint64_t by_null;           // `brought.end` when the last null came
 } guessed_times;
 
 static guessed_times times_of(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_value row;
-    uint64_t numbers[6] = {0};
+    uint64_t numbers[8] = {0};
     if (!sk_series_row_get(keyspace, SK_SERIES_ROW_GUESSED, key, &row)) return (guessed_times){0};
     for (size_t i = 0; i < sk_min(row.bytes.size, sizeof numbers) / 8; i++)
         numbers[i] = sk_get_u64(row.bytes.data + 8 * i);
-    return (guessed_times){{numbers[0], numbers[1]}, {numbers[2], numbers[3]}, numbers[4], numbers[5]};
+    return (guessed_times){
+        {numbers[0], numbers[1]}, {numbers[2], numbers[3]}, numbers[4], numbers[5], numbers[6], numbers[7]};
 }
 
 static void put_times(sk_keyspace *keyspace, sk_slice key, guessed_times times)
 {
-    uint8_t bytes[6 * 8], *at = sk_put_u64(sk_put_u64(bytes, times.stamped.from), times.stamped.end);
+    uint8_t bytes[8 * 8], *at = sk_put_u64(sk_put_u64(bytes, times.stamped.from), times.stamped.end);
     at = sk_put_u64(sk_put_u64(at, times.brought.from), times.brought.end);
-    if (times.floor) at = sk_put_u64(sk_put_u64(at, times.floor), times.lead_ms);
+    bool has_order = times.came_ms || times.by_null;
+    if (times.floor || has_order) at = sk_put_u64(sk_put_u64(at, times.floor), times.lead_ms);
+    if (has_order) at = sk_put_u64(sk_put_u64(at, times.came_ms), times.by_null);
     sk_series_row_put(keyspace, SK_SERIES_ROW_GUESSED, key, sk_slice_make(bytes, (size_t)(at - bytes)), 0);
 }
 
@@ -128,6 +134,8 @@ void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)
     bool is_stamped =
         placed.source == SK_TIME_STAMPED && (ahead_ms <= UNDER_WAY_MS || sk_site_time_is_sure(writer->keyspace));
     sk_window *window = is_stamped ? &times.stamped : &times.brought;
+    if (is_stamped || time >= window->end)
+        times.came_ms = !is_stamped && time < times.stamped.from ? writer->wall_ms : 0;
     if (!window->end || time < window->from) window->from = time;
     if (time >= window->end) window->end = time + 1;
     if (placed.lead_ms) times.lead_ms = placed.lead_ms;
@@ -138,6 +146,36 @@ void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)
             put_unordered(writer->keyspace, writer->key, (sk_window){times.stamped.end, times.floor});
     }
     put_times(writer->keyspace, writer->key, times);
+}
+
+void sk_restamp_note_unread(sk_keyspace *keyspace, sk_slice key)
+{
+    guessed_times times = times_of(keyspace, key);
+    if (times.by_null == times.brought.end) return;
+    times.by_null = times.brought.end;
+    put_times(keyspace, key, times);
+}
+
+sk_live_reading sk_restamp_successor(const sk_keyspace *keyspace, const sk_series_event *removing)
+{
+    guessed_times times = times_of(keyspace, removing->key);
+    if (removing->step_ms >= 0 || !times.came_ms) return (sk_live_reading){0};
+    sk_live_reading last = {times.brought.end - 1, times.came_ms + (uint64_t)removing->step_ms};
+    bool is_live = last.time <= last.came_ms + LIVE_MS && last.came_ms <= last.time + LIVE_MS;
+    return is_live && last.time > removing->to + (uint64_t)removing->step_ms ? last : (sk_live_reading){0};
+}
+
+uint64_t sk_restamp_end_of_unread(const sk_keyspace *keyspace, const sk_series_event *removing)
+{
+    uint64_t last = sk_restamp_successor(keyspace, removing).time;
+    if (!last) return 0;
+    sk_window window = {removing->to + (uint64_t)removing->step_ms + 1, last + 1};
+    uint64_t by_null = times_of(keyspace, removing->key).by_null;
+    if (window.from < by_null) window.from = by_null;
+    sk_series_reader reader;
+    sk_sample first;
+    sk_series_reader_init(&reader, removing->series);
+    return sk_series_first_from(&reader, window.from, &first) && first.time < window.end ? first.time : 0;
 }
 
 static bool are_mixed(guessed_times times)
@@ -239,8 +277,13 @@ static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice
     sk_buffer samples = {0};
     bool is_read = copy_samples(&series, window, &samples);
     if (is_read && samples.size) {
-        move_samples(keyspace, &rest, key, (const sk_sample *)(void *)samples.data, samples.size / sizeof(sk_sample));
-        sk_absence_move_unread(keyspace, key, unread_window(outage, times, guess_end), rest.step_ms);
+        const sk_sample *all = (const void *)samples.data;
+        size_t count = samples.size / sizeof *all;
+        sk_series_event removing = {SK_SERIES_REMOVING,     key, &series, all[0].time, all[count - 1].time,
+                                    .step_ms = rest.step_ms};
+        uint64_t read_ms = sk_restamp_end_of_unread(keyspace, &removing);
+        move_samples(keyspace, &rest, key, all, count);
+        sk_absence_move_unread(keyspace, key, unread_window(outage, times, guess_end), rest.step_ms, read_ms);
     }
     sk_buffer_deinit(&samples);
     return is_read;
@@ -282,6 +325,17 @@ static bool keep_lead(sk_keyspace *keyspace, const sk_outage *outage, sk_slice k
     return true;
 }
 
+static void move_or_note(sk_keyspace *keyspace, const sk_outage *outage, sk_slice key, guessed_times times,
+                         uint64_t *work)
+{
+    if (times.stamped.from < outage->dark.from_ms) times.stamped.from = outage->dark.from_ms; // an earlier leap's
+    if (!outage->moves_readings || sk_window_is_empty(times.stamped)) return;
+    if (!move_series(keyspace, outage, key, times, work))
+        sk_time_note_guessed(keyspace, outage->now_ms,
+                             (sk_time_period){sk_min(outage->dark.to_ms, times.stamped.from), times.stamped.end});
+    else if (times.floor) sk_series_row_remove(keyspace, SK_SERIES_ROW_UNORDERED, key);
+}
+
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_buffer key = {0};
@@ -292,17 +346,12 @@ void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
     for (sk_value row; sk_series_row_at(keyspace, SK_SERIES_ROW_GUESSED, kept, &name, &row);) {
         guessed_times times = times_of(keyspace, name);
         sk_buffer_set(&key, name);
-        sk_series_row_remove(keyspace, SK_SERIES_ROW_GUESSED, name);
         if (lead_of(times) && !outage->moves_readings) // they lie beyond the period of the guess
             sk_time_note_guessed(keyspace, outage->now_ms, (sk_time_period){times.stamped.from, times.stamped.end});
         if (outage->kind != SK_OUTAGE_GUESSED) end_unordered(keyspace, sk_buffer_slice(&key), outage->now_ms);
+        move_or_note(keyspace, outage, sk_buffer_slice(&key), times, &work); // those who hear of it ask for the row
+        sk_series_row_remove(keyspace, SK_SERIES_ROW_GUESSED, sk_buffer_slice(&key));
         kept += keep_lead(keyspace, outage, sk_buffer_slice(&key), times);
-        if (times.stamped.from < outage->dark.from_ms) times.stamped.from = outage->dark.from_ms; // an earlier leap's
-        if (!outage->moves_readings || sk_window_is_empty(times.stamped)) continue;
-        if (!move_series(keyspace, outage, sk_buffer_slice(&key), times, &work))
-            sk_time_note_guessed(keyspace, outage->now_ms,
-                                 (sk_time_period){sk_min(outage->dark.to_ms, times.stamped.from), times.stamped.end});
-        else if (times.floor) sk_series_row_remove(keyspace, SK_SERIES_ROW_UNORDERED, sk_buffer_slice(&key));
     }
     sk_buffer_deinit(&key);
     if (outage->step_ms > -SK_STEP_MIN_MS) return;
