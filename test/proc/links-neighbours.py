@@ -3,7 +3,7 @@ import contextlib
 import time
 
 from harness import RespError, check, expect, run, wait_for
-from mqtt import Brokers, Closed
+from mqtt import PUBREC, Brokers, Closed
 
 
 def refusals(site, commands):
@@ -131,6 +131,20 @@ def retained_topics_of_another_space_do_not_count(site):
     expect(site.connect(1, "", version=4).publish("shed:status", "online", retain=True), 0)
 
 
+def a_gathered_null_ends_no_later_value(site):
+    """QoS 2 of a stored session goes through the log, and so passes by what is gathered."""
+    site.create_space("far", "crdt", "OPTION", "promql", "sensors")
+    site.call(1, "MQTT", "LINK", "probe/+", "SERIES", "far:probe", "GATHER", 5000, "LABELS", "id")
+    probe = site.connect(1, "probe", clean=False, version=4)
+    expect(probe.publish("probe/a", 20), 0)
+    site.call(1, "TS.ALTER", "far:probe{id=a}", "HOLD", "change")
+    probe.send(probe.publication("probe/a", "null") + probe.publication("probe/a", 90, 2))
+    probe.wait(PUBREC)
+    expect(probe.publish("probe/b", 1), 0)  # it is stored behind the null
+    wait_for("the reading is stored", lambda: len(site.call(1, "TS.RANGE", "far:probe{id=a}", "-", "+")) == 2, 60)
+    wait_for("it holds", lambda: site.call(1, "TS.QUERY", "probe > 50"), 20)
+
+
 def main():
     with Brokers(1, ("--space-memory-max", "1mb")) as site:
         site.wait_all_serve()
@@ -145,6 +159,9 @@ def main():
         a_new_series_in_a_full_space_holds_up_no_other(site)
         new_retained_topics_leave_room_for_readings(site)
         retained_topics_of_another_space_do_not_count(site)
+    with Brokers(1) as site:
+        site.wait_all_serve()
+        a_gathered_null_ends_no_later_value(site)
 
 
 run(main)

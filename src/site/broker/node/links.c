@@ -429,6 +429,8 @@ static bool keeps_order(const admission *in, sk_mqtt_routes routes)
             return sk_mqtt_hold_input(connection, &connection->broker->log);
         if (connection->last_write) return false;
     }
+    // Nothing waits for gathered words (is_only_words), so they must leave now. A late null would end the next value.
+    if (foreign && by_log && !links->by_log) sk_mqtt_link_queues_hurry(connection->broker);
     if (foreign) links->by_log = by_log;
     return true;
 }
