@@ -296,17 +296,10 @@ static uint32_t unchecked_clocks(const sim_world *world, const sim_reading *read
     return nodes;
 }
 
-// One that has been elected, but has yet to commit its first entry, can give nobody the time.
-static sk_node_id working_leader(const sim_world *world, const sk_space *home)
-{
-    sk_node_id id = home ? home->status.leader : 0;
-    const sk_node *leader = id && id <= world->computer_count ? world->computers[id].node : NULL;
-    return leader && leader->broker.home && leader->broker.home->applied_epoch < home->status.epoch ? 0 : id;
-}
-
 void sim_conservation_look(sim_conservation *books, sk_node_id node)
 {
-    sk_node_id leader = working_leader(books->world, books->world->computers[node].node->broker.home);
+    const sk_space *home = books->world->computers[node].node->broker.home;
+    sk_node_id leader = home ? home->status.leader : 0;
     if (leader != books->leader[node]) books->led_since[node] = books->world->now;
     books->leader[node] = leader;
 }
@@ -321,7 +314,7 @@ static void note_log_ahead(const sim_conservation *books, sim_reading *reading, 
     const sk_own_wall *own = &node->members.wall;
     int64_t logged_ms = own->logged_ms + (int64_t)(node->members.env->now / SK_MS);
     if (logged_ms <= (int64_t)sim_world_wall_ms(world) + MISLED_SLACK_MS) return;
-    reading->guessed |= !own->is_back || own->is_guess || !working_leader(world, node->broker.home);
+    reading->guessed |= !own->is_back || own->is_guess || !node->broker.home->status.leader;
     reading->catching_up |= world->now <= books->led_since[id] + TIME_SLACK_MS * SK_MS;
 }
 
