@@ -118,6 +118,7 @@ def while_asleep():
     with Site(1, SETTINGS) as site:
         site.call(1, "ACL", "SETUSER", "ann")
         wait_for("an audit record", lambda: site.file(1, "audit/*.log"), 60)
+        wait_for("the segments have their names of level 6", lambda: site.file(1, "wal/*.wal") and not site.file(1, "wal/*.log"), 60)
         site.call(1, "SPACE", "KEY")
         texts = {name: pathlib.Path(site.path(1, name)).read_text() for name in ("connectors.login", "signing.key")}
         small = [site.path(1, name) for name in ("identity", "identity.copy", "boot", "began", "lock", "pid", *texts)]
