@@ -5,6 +5,8 @@
 
 enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
 
+static const int64_t year_ms = (int64_t)365 * 24 * HOUR_MS;
+
 // A story has a letter for each event:
 //
 //     g, o   the gateway, or the others, lose power        G, O   they start with an old date
@@ -16,6 +18,9 @@ enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
 //     s      the gateway stores something else       n      as ?, but the others take it by MQTT
 //     d      as n, but from a device                 P, R   the gateway starts half an hour behind, or right
 //     f      as ?, but stamped by a node whose guess is three seconds ahead of the space's
+//     Y      all clocks leap a year ahead            B, D   the gateway, or the others, start with such a clock
+//     F      the owner forces the true time
+//     z, Z   the gateway hears the others' clocks but not the site's log, or both again
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
     {"the link returns after the confirmation", "= goWx GO =!= U = X = T =!"},
@@ -47,6 +52,15 @@ static const char *const stories[][2] = {
     {"a plausible date is corrected while the gateway is alone", "= gxW P ?w? T w= X =!"},
     {"the others refute a plausible date", "= gxW P ?w? Xw =!"},
     {"the gateway starts alone with a right clock", "= gxW R =w= Xw =!"},
+    {"a leap is undone while the gateway is cut off", "= Y m= x = TU =w= Xw =!"},
+    {"a leap is undone while the gateway awaits the site's log", "= Y m= go Dw z B = TU =w= Zw =!"},
+    {"a leap is undone after the site has had no leader", "= Y n? goz DB ? TU ?w? Zw =!"},
+    {"the gateway misses the step back, and hears of a later outage", "= Y n? x ? TU ?w? owwOU w Xw =!"},
+    {"the gateway awaits the step back, and hears of a later outage", "= Y n? go Dw z B ? TU ?w? x Zw owwOU w Xw =!"},
+    {"the gateway awaits the step back, and restarts", "= Y n? go Dw z B ? TU ?w? gw R ? Zw =!"},
+    {"the gateway awaits the step back, and all lose power", "= Y n? go Dw z B ? TU ?w? go Zww GO ? TU w F w =!"},
+    {"the gateway starts alone a year ahead", "= gxW B ?w? Xw =!"},
+    {"the gateway starts alone a year ahead, and is set right", "= gxW B ?w? T w Xw =!"},
 };
 
 typedef struct story {
@@ -63,17 +77,25 @@ static void set_link(story *self, bool is_cut)
     for (sk_node_id id = 1; id < GATEWAY; id++) (is_cut ? group_unlink : group_link)(&self->s->g, id, GATEWAY);
 }
 
+static enum post withhold_log(group *g, const letter *l)
+{
+    bool is_log = l->frame.space == SK_SPACE_DEFAULT && l->frame.kind != SK_FRAME_CLOCK;
+    return is_log ? POST_LOSE : POST_DELIVER;
+}
+
 static void befall(story *self, sk_node_id id, char event)
 {
     group *g = &self->s->g;
     bool is_gateway = id == GATEWAY;
     if (event == (is_gateway ? 'g' : 'o')) group_stop(g, id);
     if (event == (is_gateway ? 'T' : 'U')) g->nodes[id].wall_error_ms = 0;
-    if (!strchr(is_gateway ? "GAPR" : "O", event)) return;
-    g->nodes[id].wall_error_ms = event == 'A'   ? 60 * 1000
-                                 : event == 'P' ? -HOUR_MS / 2
-                                 : event == 'R' ? 0
-                                                : -9 * HOUR_MS;
+    if (event == 'Y') g->nodes[id].wall_error_ms = year_ms;
+    if (!strchr(is_gateway ? "GAPRB" : "OD", event)) return;
+    g->nodes[id].wall_error_ms = event == 'A'          ? 60 * 1000
+                                 : event == 'P'        ? -HOUR_MS / 2
+                                 : event == 'R'        ? 0
+                                 : strchr("BD", event) ? year_ms
+                                                       : -9 * HOUR_MS;
     group_start(g, id);
     if (self->is_cut) set_link(self, true);
 }
@@ -115,14 +137,15 @@ static void play(story *self, const char *event)
     char line[100];
     for (sk_node_id id = 1; id <= NODES; id++) befall(self, id, *event);
     if (*event == 'x' || *event == 'X') set_link(self, *event == 'x');
+    if (*event == 'z' || *event == 'Z') g->post = *event == 'z' ? withhold_log : NULL;
     if (*event == 'w') group_run(g, 20 * SK_S);
     if (*event == 'W') g->now += (sk_ns)HOUR_MS * SK_MS;
     if (*event == 's') (void)say_to(self->s, GATEWAY, "TS.ADD gw/other * 1");
     if (*event == 'd') send_from_device(self);
     if (*event == 'f') add_ahead(self);
     if (*event == '!') assert_alarms(self->s);
-    if (*event == 'H') {
-        snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(g));
+    if (strchr("HF", *event)) {
+        snprintf(line, sizeof line, "NODE SETTIME %" PRId64 "%s", group_wall_ms(g), *event == 'F' ? " FORCE" : "");
         (void)say_to(self->s, 1, line);
     }
     if (strchr("=?~mn", *event)) {
@@ -132,7 +155,7 @@ static void play(story *self, const char *event)
                  self->count++);
         (void)say_to(self->s, strchr("mn", *event) ? 1 : GATEWAY, line);
     }
-    if (strchr("GPROXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
+    if (strchr("GPRBYOXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
 }
 
 static void check_reading(const story *self, size_t index)

@@ -119,13 +119,22 @@ static bool guesses_apart(sk_space *space, const sk_wall *wall)
     return *since && (space->members->wall.is_back || space->env->now >= *since + patience);
 }
 
+// The space has run on, and the clocks have only taken back its own leap. It waits for the site's step back, as it does
+// under a leader that is back. A guess would leave the readings since the leap in the future.
+static bool awaits_step_back(const sk_space *space, const sk_wall *wall)
+{
+    if (space->members->wall.is_back || space->clock.astray || !wall->fallen_ms) return false;
+    sk_step_back step = sk_time_step_back(sk_keyspace_in(space), sk_logged_now_ms(space), wall->fallen_ms);
+    return step.is_exact && step.is_one_leap;
+}
+
 static sk_outage find_guess_or_end(sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     bool is_back = space->members->wall.is_back, is_guess = space->clock.is_guess;
     if (is_guess && was_off(space)) return guess_of(space, wall, latest);
     if (is_back && is_catching_up(home_of(space))) return (sk_outage){0};
     if (wall->is_guess) {
-        bool is_due = is_guess ? guesses_apart(space, wall) : !has_kept_time(space);
+        bool is_due = is_guess ? guesses_apart(space, wall) : !has_kept_time(space) && !awaits_step_back(space, wall);
         return is_due ? guess_of(space, wall, latest) : (sk_outage){0};
     }
     if (!is_back && !wall->true_ms && !wall->is_set) return (sk_outage){0};
@@ -147,6 +156,32 @@ static bool has_missed_step_back(const sk_space *space, const sk_outage *outage,
     return !sk_time_period_after(own, SK_PERIOD_AHEAD, ahead->from_ms, &known) || known.from_ms >= ahead->to_ms;
 }
 
+// Finds the first leap whose end the site has not reached.
+static bool has_leap_ahead(const sk_space *space, uint64_t now_ms, sk_time_period *leap)
+{
+    return sk_time_period_after(sk_time_record(sk_keyspace_in(space)), SK_PERIOD_LEAPT, now_ms + SK_LEAP_MIN_MS, leap);
+}
+
+// The site keeps only its latest outage, so a space that was cut off may have missed a step back. It then has a leap ahead
+// that the site has not. Nothing says any more how far the clocks have stepped, so its readings stay, with their note.
+static sk_outage find_own_step_back(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
+{
+    const sk_space *home = home_of(space);
+    uint64_t now_ms = sk_logged_now_ms(home);
+    sk_time_period first, next;
+    if (is_catching_up(home) || llabs((int64_t)wall->now_ms - (int64_t)now_ms) > SK_WALL_APART_MS)
+        return (sk_outage){0};
+    if (has_leap_ahead(home, now_ms, &first) || !has_leap_ahead(space, now_ms, &first)) return (sk_outage){0};
+    uint64_t end_ms = first.to_ms;
+    while (has_leap_ahead(space, end_ms, &next)) end_ms = next.to_ms;
+    uint64_t wrong_ms = now_ms + (end_ms - first.from_ms), since_ms = first.to_ms - SK_WALL_APART_MS;
+    sk_outage none = {.dark = {since_ms, since_ms}, .back_clock_ms = sk_space_clock_now(&space->clock)};
+    sk_outage outage = sk_confirmation_of(none, wrong_ms, now_ms);
+    outage.number = latest->number;
+    outage.lost_ms = SK_LOST_SOME_MS;
+    return outage;
+}
+
 sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
 {
     const sk_space *home = home_of(space);
@@ -156,7 +191,8 @@ sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
     if (wall.is_guess || space->clock.is_guess) return find_guess_or_end(space, &wall, latest);
     if (!home->clock.whole || home->applied_epoch != home->status.epoch) return (sk_outage){0};
     sk_outage outage = sites_outage(space);
-    if (outage.number <= latest->number || outage.kind == SK_OUTAGE_GUESSED) return (sk_outage){0};
+    if (outage.kind == SK_OUTAGE_GUESSED) return (sk_outage){0};
+    if (outage.number <= latest->number) return find_own_step_back(space, &wall, latest);
     // It may have confirmed the same outage by itself, and deadlines must not lose that twice.
     bool is_second_step = outage.kind == SK_OUTAGE_CONFIRMED && outage.leap_ms;
     bool is_step_back = outage.dark.from_ms == outage.dark.to_ms && outage.step_ms < 0;
