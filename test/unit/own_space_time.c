@@ -19,8 +19,9 @@ static const int64_t year_ms = (int64_t)365 * 24 * HOUR_MS;
 //     d      as n, but from a device                 P, R   the gateway starts half an hour behind, or right
 //     f      as ?, but stamped by a node whose guess is three seconds ahead of the space's
 //     Y      all clocks leap a year ahead            B, D   the gateway, or the others, start with such a clock
-//     F      the owner forces the true time
+//     F      the owner forces the true time          C      the gateway starts ten minutes ahead
 //     z, Z   the gateway hears the others' clocks but not the site's log, or both again
+//     q      as z, but the others go on without it   e      the others store something else
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
     {"the link returns after the confirmation", "= goWx GO =!= U = X = T =!"},
@@ -54,6 +55,7 @@ static const char *const stories[][2] = {
     {"the gateway starts alone with a right clock", "= gxW R =w= Xw =!"},
     {"a leap is undone while the gateway is cut off", "= Y m= x = TU =w= Xw =!"},
     {"a leap is undone while the gateway awaits the site's log", "= Y m= go Dw z B = TU =w= Zw =!"},
+    {"the gateway hears late of both a leap and its step back", "= q Y e= TU w = Zww =!"},
     {"a leap is undone after the site has had no leader", "= Y n? goz DB ? TU ?w? Zw =!"},
     {"the gateway misses the step back, and hears of a later outage", "= Y n? x ? TU ?w? owwOU w Xw =!"},
     {"the gateway awaits the step back, and hears of a later outage", "= Y n? go Dw z B ? TU ?w? x Zw owwOU w Xw =!"},
@@ -61,6 +63,7 @@ static const char *const stories[][2] = {
     {"the gateway awaits the step back, and all lose power", "= Y n? go Dw z B ? TU ?w? go Zww GO ? TU w F w =!"},
     {"the gateway starts alone a year ahead", "= gxW B ?w? Xw =!"},
     {"the gateway starts alone a year ahead, and is set right", "= gxW B ?w? T w Xw =!"},
+    {"the gateway starts alone a little ahead, after a long outage", "= gxW C ? Xw = ?W ="},
 };
 
 typedef struct story {
@@ -83,6 +86,11 @@ static enum post withhold_log(group *g, const letter *l)
     return is_log ? POST_LOSE : POST_DELIVER;
 }
 
+static enum post withhold_log_from_gateway(group *g, const letter *l)
+{
+    return l->from == GATEWAY || l->to == GATEWAY ? withhold_log(g, l) : POST_DELIVER;
+}
+
 static void befall(story *self, sk_node_id id, char event)
 {
     group *g = &self->s->g;
@@ -90,8 +98,9 @@ static void befall(story *self, sk_node_id id, char event)
     if (event == (is_gateway ? 'g' : 'o')) group_stop(g, id);
     if (event == (is_gateway ? 'T' : 'U')) g->nodes[id].wall_error_ms = 0;
     if (event == 'Y') g->nodes[id].wall_error_ms = year_ms;
-    if (!strchr(is_gateway ? "GAPRB" : "OD", event)) return;
+    if (!strchr(is_gateway ? "GAPRBC" : "OD", event)) return;
     g->nodes[id].wall_error_ms = event == 'A'          ? 60 * 1000
+                                 : event == 'C'        ? HOUR_MS / 6
                                  : event == 'P'        ? -HOUR_MS / 2
                                  : event == 'R'        ? 0
                                  : strchr("BD", event) ? year_ms
@@ -138,6 +147,8 @@ static void play(story *self, const char *event)
     for (sk_node_id id = 1; id <= NODES; id++) befall(self, id, *event);
     if (*event == 'x' || *event == 'X') set_link(self, *event == 'x');
     if (*event == 'z' || *event == 'Z') g->post = *event == 'z' ? withhold_log : NULL;
+    if (*event == 'q') g->post = withhold_log_from_gateway;
+    if (*event == 'e') (void)say_to(self->s, 1, "TS.ADD t * 1");
     if (*event == 'w') group_run(g, 20 * SK_S);
     if (*event == 'W') g->now += (sk_ns)HOUR_MS * SK_MS;
     if (*event == 's') (void)say_to(self->s, GATEWAY, "TS.ADD gw/other * 1");
@@ -155,7 +166,7 @@ static void play(story *self, const char *event)
                  self->count++);
         (void)say_to(self->s, strchr("mn", *event) ? 1 : GATEWAY, line);
     }
-    if (strchr("GPRBYOXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
+    if (strchr("GPRBCYOXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
 }
 
 static void check_reading(const story *self, size_t index)

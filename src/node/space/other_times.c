@@ -120,12 +120,14 @@ static bool guesses_apart(sk_space *space, const sk_wall *wall)
 }
 
 // The space has run on, and the clocks have only taken back its own leap. It waits for the site's step back, as it does
-// under a leader that is back. A guess would leave the readings since the leap in the future.
+// under a leader that is back. A guess would leave the readings since the leap in the future. A leap must be
+// far, or find_own_step_back would not make up for a step back that never comes.
 static bool awaits_step_back(const sk_space *space, const sk_wall *wall)
 {
     if (space->members->wall.is_back || space->clock.astray || !wall->fallen_ms) return false;
-    sk_step_back step = sk_time_step_back(sk_keyspace_in(space), sk_logged_now_ms(space), wall->fallen_ms);
-    return step.is_exact && step.is_one_leap;
+    uint64_t now_ms = sk_logged_now_ms(space);
+    sk_step_back step = sk_time_step_back(sk_keyspace_in(space), now_ms, wall->fallen_ms);
+    return step.is_exact && step.is_one_leap && step.since_ms > wall->fallen_ms + SK_WALL_LEAP_MAX_MS;
 }
 
 static sk_outage find_guess_or_end(sk_space *space, const sk_wall *wall, const sk_outage *latest)
@@ -162,19 +164,33 @@ static bool has_leap_ahead(const sk_space *space, uint64_t now_ms, sk_time_perio
     return sk_time_period_after(sk_time_record(sk_keyspace_in(space)), SK_PERIOD_LEAPT, now_ms + SK_LEAP_MIN_MS, leap);
 }
 
+// Whether the site has stepped back from some time of that period, with its readings or without.
+static bool has_left(const sk_space *home, sk_time_period period)
+{
+    const sk_tree *record = sk_time_record(sk_keyspace_in(home));
+    sk_time_period left;
+    if (sk_time_period_after(record, SK_PERIOD_AHEAD, period.from_ms, &left) && left.from_ms < period.to_ms)
+        return true;
+    return sk_time_period_after(record, SK_PERIOD_UNMOVED_AHEAD, period.from_ms, &left) && left.from_ms < period.to_ms;
+}
+
 // The site keeps only its latest outage, so a space that was cut off may have missed a step back. It then has a leap ahead
 // that the site has not. Nothing says any more how far the clocks have stepped, so its readings stay, with their note.
+// A leap at a start includes the outage, and the note lasts longer by as much. So it must lie far from the present.
 static sk_outage find_own_step_back(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     const sk_space *home = home_of(space);
     uint64_t now_ms = sk_logged_now_ms(home);
-    sk_time_period first, next;
+    sk_time_period first, far, next;
     if (is_catching_up(home) || llabs((int64_t)wall->now_ms - (int64_t)now_ms) > SK_WALL_APART_MS)
         return (sk_outage){0};
     if (has_leap_ahead(home, now_ms, &first) || !has_leap_ahead(space, now_ms, &first)) return (sk_outage){0};
-    uint64_t end_ms = first.to_ms;
+    if (!has_leap_ahead(space, now_ms + SK_WALL_LEAP_MAX_MS, &far)) return (sk_outage){0};
+    uint64_t end_ms = far.to_ms;
     while (has_leap_ahead(space, end_ms, &next)) end_ms = next.to_ms;
-    uint64_t wrong_ms = now_ms + (end_ms - first.from_ms), since_ms = first.to_ms - SK_WALL_APART_MS;
+    uint64_t wrong_ms = now_ms + (end_ms - first.from_ms), since_ms = far.to_ms - SK_WALL_APART_MS;
+    // A replica that lags may know of neither the leap nor its step back, which will yet move the readings.
+    if (!has_left(home, (sk_time_period){since_ms, wrong_ms})) return (sk_outage){0};
     sk_outage none = {.dark = {since_ms, since_ms}, .back_clock_ms = sk_space_clock_now(&space->clock)};
     sk_outage outage = sk_confirmation_of(none, wrong_ms, now_ms);
     outage.number = latest->number;
