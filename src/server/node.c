@@ -682,7 +682,7 @@ uint64_t sk_node_work(const sk_node *node)
     return work;
 }
 
-void sk_node_check(const sk_node *node)
+void sk_node_check(sk_node *node)
 {
     for (size_t i = 0; i < node->spaces.count; i++) sk_engine_check(sk_engine_of(node->spaces.list[i]));
     sk_broker_check(&node->broker);

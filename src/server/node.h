@@ -140,6 +140,6 @@ sk_space_facts sk_node_space_facts(const sk_node *node, size_t index, bool with_
 const sk_replica *sk_node_replica(const sk_node *node, uint32_t space, const sk_protocol **protocol);
 // Units of work that all machines have done so far (protocol/machine.h).
 uint64_t sk_node_work(const sk_node *node);
-void sk_node_check(const sk_node *node); // invariants; aborts
+void sk_node_check(sk_node *node); // invariants; aborts
 
 #endif

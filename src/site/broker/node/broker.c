@@ -447,7 +447,11 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     return sk_earlier(at, sk_earlier(sk_mqtt_peers_deadline(broker), sk_mqtt_rebalance_deadline(broker)));
 }
 
-void sk_broker_check(const sk_broker *broker)
+// The check reads only the key space's tables, and most turns leave those as they were.
+void sk_broker_check(sk_broker *broker)
 {
-    if (broker->keyspace && sk_mqtt_table(broker->keyspace)->count) sk_mqtt_check(broker->keyspace);
+    if (!broker->keyspace || !sk_mqtt_table(broker->keyspace)->count) return;
+    uint64_t digest = sk_metadata_digest(&broker->keyspace->metadata);
+    if (digest != broker->checked_digest) sk_mqtt_check(broker->keyspace);
+    broker->checked_digest = digest;
 }

@@ -14,7 +14,7 @@ bool sk_broker_is_idle(const sk_broker *broker);
 void sk_broker_turn(sk_broker *broker);
 void sk_broker_end_turn(sk_broker *broker);
 sk_ns sk_broker_deadline(const sk_broker *broker);
-void sk_broker_check(const sk_broker *broker);
+void sk_broker_check(sk_broker *broker);
 
 extern const sk_users_copier sk_mqtt_copier; // topic_copy.c
 
