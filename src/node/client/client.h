@@ -260,6 +260,7 @@ struct sk_client {
     bool hung_up;        // the other side has closed its end
     size_t stalled_at;   // open slots when it stalled
     sk_ns blocked_since; // since when its next request has found the space full; 0: it has not
+    uint32_t blocked_by; // that space
     sk_list working;     // all->working or all->idle
     sk_list blocked;     // all->blocked
 
@@ -349,9 +350,10 @@ void sk_client_answer(sk_client *client, uint64_t slot, sk_slice reply); // both
 // Answers a request without running it; `command` (or NULL) counts as rejected. False: the request must come again
 // later.
 bool sk_client_refuse(sk_client *client, const sk_command *command, const sk_buffer *refusal);
-// For a request that cannot start yet. True: it must come again, after sk_clients_unblock. False: it has waited for
-// request-timeout.
-bool sk_client_block(sk_client *client);
+// For a request that cannot start yet, because of `space`. The users and the level are the system space's.
+// True: it must come again, after sk_client_unblock. False: it has waited for request-timeout.
+bool sk_client_block(sk_client *client, uint32_t space);
+void sk_client_unblock(sk_client *client);
 // For a request that waits for something else. It comes again after sk_clients_release, at the latest at `until`.
 void sk_client_hold(sk_client *client, sk_ns until);
 void sk_client_waited(sk_client *client, uint64_t slot);      // the time so far does not count as latency
@@ -382,8 +384,6 @@ void sk_task_free(sk_task *task);          // frees such a copy and forgets the 
 
 bool sk_clients_crowd(const sk_clients *clients); // they hold more than clients_memory_max together
 void sk_clients_shed(sk_clients *clients);        // closes the largest clients until the rest fit
-// Resumes blocked clients: all if the spaces have room again, else those whose request has timed out.
-void sk_clients_unblock(sk_clients *clients, bool all);
 void sk_clients_release(sk_clients *clients);
 void sk_clients_flush(sk_clients *clients);
 sk_ns sk_clients_deadline(const sk_clients *clients);

@@ -44,25 +44,20 @@ void sk_client_gone(sk_client *client)
     if (queued) drop_queued_reads(client);
 }
 
-bool sk_client_block(sk_client *client)
+bool sk_client_block(sk_client *client, uint32_t space)
 {
+    client->blocked_by = space;
     if (!client->blocked_since) client->blocked_since = client->env->now;
     if (client->env->now - client->blocked_since >= client->env->config.request_timeout) return false;
     if (sk_list_empty(&client->blocked)) sk_list_push_back(&client->all->blocked, &client->blocked);
     return true;
 }
 
-void sk_clients_unblock(sk_clients *clients, bool all)
+void sk_client_unblock(sk_client *client)
 {
-    sk_list *at = clients->blocked.next;
-    while (at != &clients->blocked) {
-        sk_client *client = SK_CONTAINER(at, sk_client, blocked);
-        at = at->next;
-        if (!all && clients->env->now - client->blocked_since < clients->env->config.request_timeout) continue;
-        sk_list_remove(&client->blocked);
-        client->resume = true;
-        sk_client_touch(client);
-    }
+    sk_list_remove(&client->blocked);
+    client->resume = true;
+    sk_client_touch(client);
 }
 
 void sk_client_hold(sk_client *client, sk_ns until)

@@ -42,7 +42,7 @@ static bool no_room(const sk_space *space, sk_client *client, const sk_command *
     sk_ns timeout = client->env->config.request_timeout;
     if (client->blocked_since && client->blocked_since + timeout < patient_until)
         client->blocked_since = patient_until - timeout;
-    if (sk_client_block(client)) return false;
+    if (sk_client_block(client, space->id)) return false;
     client->blocked_since = 0;
     sk_statistics_rejected(&client->all->statistics, command);
     sk_client_answer(client, sk_client_open_slot(client, NULL), sk_slice_text(no_room_reply));
@@ -79,7 +79,8 @@ static bool waits_for_level(sk_space *space, sk_client *client, const sk_request
     char why[SK_LEVEL_WHY_MAX];
     return keyspace && sk_protocol_trusts_leader(space->protocol) &&
            sk_keyspace_outgrows(keyspace, request->command, request->argv, SK_GROWN_MAX) &&
-           sk_level_need(space->members, SK_LEVEL_3, why, sizeof why) == SK_LEVEL_WAIT && sk_client_block(client);
+           sk_level_need(space->members, SK_LEVEL_3, why, sizeof why) == SK_LEVEL_WAIT &&
+           sk_client_block(client, SK_SPACE_SYSTEM);
 }
 
 static bool is_heavy(const sk_space *space, const sk_request *write, uint64_t ahead)
@@ -263,13 +264,20 @@ bool sk_router_admit_once(sk_router *router, sk_client *client, const sk_request
     return true;
 }
 
+// A space that is stuck holds up only its own clients.
 void sk_router_unblock(sk_router *router)
 {
-    if (sk_list_empty(&router->clients->blocked)) return;
-    bool room = router->clients->users->known && !sk_level_is_rising(router->spaces->list[SK_SPACE_SYSTEM]->members);
-    for (size_t i = 0; room && i < router->spaces->count; i++)
-        room = !is_full(router->spaces->list[i], true) && !is_full(router->spaces->list[i], false);
-    sk_clients_unblock(router->clients, room);
+    sk_list *blocked = &router->clients->blocked;
+    if (sk_list_empty(blocked)) return;
+    bool ready = router->clients->users->known && !sk_level_is_rising(router->spaces->list[SK_SPACE_SYSTEM]->members);
+    for (sk_list *at = blocked->next; at != blocked;) {
+        sk_client *client = SK_CONTAINER(at, sk_client, blocked);
+        at = at->next;
+        const sk_space *space = sk_spaces_find(router->spaces, client->blocked_by);
+        bool has_room = !space || (!is_full(space, true) && !is_full(space, false));
+        if ((ready && has_room) || router->env->now - client->blocked_since >= router->env->config.request_timeout)
+            sk_client_unblock(client);
+    }
 }
 
 // ---- Parked requests ----

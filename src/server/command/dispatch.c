@@ -89,7 +89,7 @@ static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, boo
     char why[SK_LEVEL_WHY_MAX] = "TRYAGAIN the cluster's level is still rising: certainly not applied";
     enum sk_level_answer answer = sk_level_admit(&node->members, level, why, sizeof why);
     if (answer == SK_LEVEL_REACHED) return true;
-    if (answer == SK_LEVEL_WAIT && sk_client_block(client)) return false;
+    if (answer == SK_LEVEL_WAIT && sk_client_block(client, SK_SPACE_SYSTEM)) return false;
     asked->command = NULL;
     sk_reply_error(refusal, why);
     return true;

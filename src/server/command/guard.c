@@ -55,7 +55,7 @@ enum sk_guard_verdict sk_guard(sk_node *node, sk_client *client, const sk_reques
     sk_request resolved = resolve(node, request);
     if (node->users.known || runs_without_users(node, &resolved)) {
         if (is_allowed(client, &resolved, scratch)) return SK_GUARD_PASS;
-    } else if (sk_client_block(client)) {
+    } else if (sk_client_block(client, SK_SPACE_SYSTEM)) {
         return SK_GUARD_WAIT;
     } else { // blocked_since stays, so that the rest of a pipeline does not wait again
         if (sk_catalogue_cache_lost(&node->spaces.cache)) sk_buffer_append_text(scratch->out, SK_REPLY_LIST_LOST);
