@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-enum { WORDS_MAX = 64, PATIENCE_DOUBLINGS = 2 };
+enum { WORDS_MAX = 64 };
 #define IDLE          SK_MS       // a connection that was unused for this long may have been closed meanwhile
 #define PLAIN_FOR     (10 * SK_S) // how long a refusal of ONCE is remembered
 #define DIAL_TIME_MAX (3 * SK_S)  // of the first attempt
@@ -16,8 +16,7 @@ typedef struct running_call {
     unsigned traits;
     sk_pool_slot *slot;
     sk_retry retry;
-    sk_ns patience; // with the first silent node
-    unsigned timeouts;
+    sk_ns patience;     // with the first silent node
     skein_reply *reply; // to the last copy
 } running_call;
 
@@ -138,10 +137,9 @@ static sk_copy exchange(running_call *run)
 }
 
 // A silent node gets a quarter of the timeout, then half, so that time is left for others.
-static sk_ns patience(const running_call *run, sk_ns first_max)
+static sk_ns patience(const running_call *run, sk_ns first_max, sk_ns now)
 {
-    unsigned doublings = run->timeouts < PATIENCE_DOUBLINGS ? run->timeouts : PATIENCE_DOUBLINGS;
-    return sk_earlier(run->patience, first_max) << doublings;
+    return sk_retry_patience(&run->retry, sk_earlier(run->patience, first_max), now);
 }
 
 // False: the request cannot be put together.
@@ -152,7 +150,7 @@ static bool send_copy(running_call *run, const sk_known_node *node, sk_ns now, s
     sk_retry *retry = &run->retry;
     *copy = (sk_copy){.fate = SK_COPY_UNSENT};
     if (channel->socket < 0) {
-        channel->deadline = sk_earlier(retry->deadline, now + patience(run, DIAL_TIME_MAX));
+        channel->deadline = sk_earlier(retry->deadline, now + patience(run, DIAL_TIME_MAX, now));
         run->reply = sk_pool_connect(run->db, slot, node);
         if (channel->socket < 0) return true;
         now = sk_library_now();
@@ -160,7 +158,7 @@ static bool send_copy(running_call *run, const sk_known_node *node, sk_ns now, s
     }
     if (retry->sending == SK_SEND_ONCE && !retry->doubt && is_known_plain(run, now)) retry->sending = SK_SEND_PLAIN;
     sk_ns first_max = retry->sending == SK_SEND_ONCE ? ONCE_TIME_MAX : SK_NEVER;
-    channel->deadline = sk_earlier(retry->deadline, now + patience(run, first_max) + run->call->wait_ms * SK_MS);
+    channel->deadline = sk_earlier(retry->deadline, now + patience(run, first_max, now) + run->call->wait_ms * SK_MS);
     if (!prepare(run)) return true;
     // What cannot be sent again is worth waiting for.
     if (retry->sending == SK_SEND_PLAIN || (retry->sending == SK_SEND_READ && (run->traits & SK_TRAIT_BLOCKS)))
@@ -211,10 +209,13 @@ static skein_result run_pooled(running_call *run, sk_ns now)
             sk_library_fail(SKEIN_REFUSED, "%s", copy.error);
         }
         now = run->slot->state.used_at = sk_library_now();
-        run->timeouts += now >= run->slot->channel.deadline;
+        bool timed_out = now >= run->slot->channel.deadline;
+        retry->timeouts += timed_out;
         enum sk_sending sending = retry->sending;
         again = sk_retry_step(retry, &copy, now);
         sk_pool_report(run->db, node.id, retry->given, now);
+        if (timed_out && retry->given == SK_NODE_SILENT)
+            sk_pool_avoid(run->db, node.id, now + sk_earlier(run->patience, ONCE_TIME_MAX));
         if (copy.error && retry->sending != sending) remember_plain(run->slot, copy.error, now);
     }
     return retry->result;

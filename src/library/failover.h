@@ -5,6 +5,9 @@
 //     closed --5 transport failures in a row--> open: one trial every 500 ms --any answer--> closed
 //
 // A trial renews the pause when it begins, so there is no half-open state to stay in if nobody reports its end.
+//
+// A refused connection costs nothing, but a timeout costs much of a call's time. So after one timeout the caller can
+// have the node avoided for a while. It is then asked only if all the others have failed since their last answer.
 #ifndef SK_LIBRARY_FAILOVER_H
 #define SK_LIBRARY_FAILOVER_H
 
@@ -24,7 +27,7 @@ enum sk_service_given {
 
 typedef struct sk_breaker {
     unsigned failures;
-    sk_ns trial_at;
+    sk_ns trial_at, avoided_until;
 } sk_breaker;
 
 typedef struct sk_failover {
@@ -37,5 +40,6 @@ enum sk_refusal_kind sk_failover_judge(const char *error);
 // `current` is the node whose trial is next.
 sk_ns sk_failover_choose(sk_failover *failover, sk_ns now);
 void sk_failover_report(sk_failover *failover, size_t node, enum sk_service_given given, sk_ns now);
+void sk_failover_avoid(sk_failover *failover, size_t node, sk_ns until); // an answer ends it
 
 #endif

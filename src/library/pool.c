@@ -261,6 +261,15 @@ void sk_pool_report(skein *db, uint64_t node, enum sk_service_given given, sk_ns
     pthread_mutex_unlock(&db->mutex);
 }
 
+void sk_pool_avoid(skein *db, uint64_t node, sk_ns until)
+{
+    pthread_mutex_lock(&db->mutex);
+    for (size_t i = 0; i < db->failover.count; i++) {
+        if (db->nodes[i].id == node) sk_failover_avoid(&db->failover, i, until);
+    }
+    pthread_mutex_unlock(&db->mutex);
+}
+
 static bool address_of(const skein_reply *member, bool loopback, sk_node_address *out)
 {
     const skein_reply *text = sk_library_field(member, "client_address");

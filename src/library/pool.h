@@ -70,6 +70,7 @@ void sk_pool_end_lock_wait(skein *db); // after true
 // As sk_failover_choose. Closes the slot's connection if it is to another node, and then fills `out`.
 sk_ns sk_pool_choose(skein *db, sk_pool_slot *slot, sk_ns now, sk_known_node *out);
 void sk_pool_report(skein *db, uint64_t node, enum sk_service_given given, sk_ns now);
+void sk_pool_avoid(skein *db, uint64_t node, sk_ns until);
 // Connects, logs in and learns the nodes. If the connection stays closed, it returns the server's refusal or NULL.
 skein_reply *sk_pool_connect(skein *db, sk_pool_slot *slot, const sk_known_node *node);
 

@@ -5,7 +5,8 @@
 
 // ONCE takes 30 s, and the rest is for a wrong guess of its time. A short call gets more than its own time for the same
 // reason.
-enum { WINDOW_MS_MIN = 1000, WINDOW_MS_MAX = 25 * 1000, PAUSE_DOUBLINGS = 6 };
+enum { WINDOW_MS_MIN = 1000, WINDOW_MS_MAX = 25 * 1000, PAUSE_DOUBLINGS = 6, PATIENCE_DOUBLINGS = 2 };
+enum { KEPT_MS = 10 * 1000 }; // how long after ONCE's deadline the space knows a call
 
 static bool begins(const char *text, const char *start)
 {
@@ -35,6 +36,17 @@ void sk_retry_begin(sk_retry *retry, sk_ns now)
     retry->result = SKEIN_NOT_APPLIED;
     retry->failures = 0;
     start_anew(retry, now);
+}
+
+sk_ns sk_retry_patience(const sk_retry *retry, sk_ns first, sk_ns now)
+{
+    sk_ns doubled = first << (retry->timeouts < PATIENCE_DOUBLINGS ? retry->timeouts : PATIENCE_DOUBLINGS);
+    if (!retry->doubt || retry->sending != SK_SEND_ONCE) return doubled;
+    uint64_t server_ms = now / SK_MS + (uint64_t)retry->sender->offset_ms;
+    uint64_t left_ms = retry->until_ms + KEPT_MS - server_ms; // huge once that time is over
+    if (left_ms / 2 >= doubled / SK_MS) return doubled;
+    sk_ns half = left_ms / 2 * SK_MS;
+    return half > first ? half : first;
 }
 
 static bool end(sk_retry *retry, skein_result result)

@@ -51,11 +51,15 @@ typedef struct sk_retry {
     skein_result result;         // if the call ended now
     bool doubt;
     unsigned failures;
+    unsigned timeouts; // counted by the caller
 } sk_retry;
 
 void sk_retry_begin(sk_retry *retry, sk_ns now);
 // True: send another copy at `again_at`, if that is before the deadline.
 bool sk_retry_step(sk_retry *retry, const sk_copy *copy, sk_ns now);
+// How long to wait for the next node, if the first silent one gets `first`. That doubles with each of two timeouts. But
+// in doubt it does not grow beyond half of the time for which the space still knows the call.
+sk_ns sk_retry_patience(const sk_retry *retry, sk_ns first, sk_ns now);
 // Tells the sender the server's time. Nonsense is ignored.
 void sk_sender_set_time(sk_sender *sender, int64_t time_ms, sk_ns now);
 

@@ -221,6 +221,55 @@ static void a_breaker_opens_and_allows_one_trial_at_a_time(void **state)
     assert_int_equal(failover.current, 0);
 }
 
+static void a_node_that_timed_out_is_avoided_while_another_answers(void **state)
+{
+    sk_failover failover = {.count = 3};
+    sk_ns until = 8 * SK_S;
+    for (size_t node = 0; node < 2; node++) {
+        sk_failover_report(&failover, node, SK_NODE_SILENT, 0);
+        sk_failover_avoid(&failover, node, until);
+    }
+    sk_failover_report(&failover, 2, SK_NODE_DECLINED, 0);
+    sk_failover later = failover, alone = failover, answered = failover;
+    assert_int_equal(sk_failover_choose(&failover, until - 1), until - 1);
+    assert_int_equal(failover.current, 2);
+
+    assert_int_equal(sk_failover_choose(&later, until), until);
+    assert_int_equal(later.current, 0);
+
+    sk_failover_report(&alone, 2, SK_NODE_SILENT, 0);
+    assert_int_equal(sk_failover_choose(&alone, 0), 0);
+    assert_int_equal(alone.current, 0);
+
+    sk_failover_report(&answered, 1, SK_NODE_SERVED, 0); // to another thread
+    assert_int_equal(sk_failover_choose(&answered, 0), 0);
+    assert_int_equal(answered.current, 1);
+}
+
+// No copy arrives. Every wait ends in a timeout, whether for a connection (3 s at first) or for an answer (8 s).
+static void three_timeouts_leave_time_to_learn_the_outcome(void **state)
+{
+    for (unsigned dials = 0; dials < 4; dials++) {
+        world w = {.now = SK_S, .has_once = true};
+        driver_open(&w.server, (sk_keyspace_limits){0});
+        sk_copy told = arrive(&w, &(packet){.number = 1, .until_ms = 1});
+        sk_sender_set_time(w.senders, told.error ? strtoll(told.error + strlen("CLOCK "), NULL, 10) : 0, w.now);
+        sk_retry retry = {.sender = w.senders, .sending = SK_SEND_ONCE, .deadline = 3600 * SK_S};
+        sk_retry_begin(&retry, w.now);
+        packet copy = {.number = retry.sender->number, .until_ms = retry.until_ms};
+        for (; retry.timeouts < 3; retry.timeouts++) {
+            bool dial = dials << 1 >> retry.timeouts & 1;
+            pass_time(&w, w.now + sk_retry_patience(&retry, (dial ? 3 : 8) * SK_S, w.now));
+            assert_true(sk_retry_step(&retry, &(sk_copy){.fate = dial ? SK_COPY_UNSENT : SK_COPY_LOST}, w.now));
+        }
+        told = arrive(&w, &copy);
+        (void)sk_retry_step(&retry, &told, w.now);
+        assert_int_equal(retry.result, told.error ? SKEIN_NOT_APPLIED : SKEIN_OK); // after LATE it starts anew
+        assert_int_equal(sk_retry_patience(&retry, 8 * SK_S, w.now), 32 * SK_S);   // without doubt there is no hurry
+        driver_close(&w.server);
+    }
+}
+
 static void commands_are_known_by_the_servers_tables(void **state)
 {
     sk_traits table;
@@ -288,6 +337,9 @@ int main(void)
         cmocka_unit_test(I01_a_call_takes_effect_at_most_once_and_never_after_not_applied),
         cmocka_unit_test(I01_a_script_that_says_tryagain_is_not_run_again),
         cmocka_unit_test(a_breaker_opens_and_allows_one_trial_at_a_time),
-        cmocka_unit_test(commands_are_known_by_the_servers_tables), cmocka_unit_test(numbers_come_back_as_they_were)};
+        cmocka_unit_test(a_node_that_timed_out_is_avoided_while_another_answers),
+        cmocka_unit_test(three_timeouts_leave_time_to_learn_the_outcome),
+        cmocka_unit_test(commands_are_known_by_the_servers_tables),
+        cmocka_unit_test(numbers_come_back_as_they_were)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
