@@ -221,9 +221,10 @@ static void words_are_delivered_though_the_linked_space_is_full(void **state)
     dial(s, sensor, 1, (sk_mqtt_connect){.clean_start = true});
     publish(sensor, (sk_mqtt_publish){sk_slice_text("r/b"), sk_slice_text("7"), .qos = 1});
     UNTIL(s, sensor->closed);
-    for (uint32_t sent = 1; sent <= 2; sent++) {
+    static const char *const commands[] = {"CLOSE", "CLOSE", "{\"cmd\":\"CLOSE\",\"arg\":null}"};
+    for (uint32_t sent = 1; sent <= sizeof commands / sizeof *commands; sent++) {
         uint32_t pubacks = sender->pubacks;
-        publish(sender, (sk_mqtt_publish){sk_slice_text("r/valve"), sk_slice_text("CLOSE"), .qos = 1});
+        publish(sender, (sk_mqtt_publish){sk_slice_text("r/valve"), sk_slice_text(commands[sent - 1]), .qos = 1});
         UNTIL(s, sender->closed || (sender->pubacks > pubacks && valve->messages == sent));
         assert_int_equal(sender->closed, 0);
     }
@@ -237,6 +238,36 @@ static void words_do_not_wait_for_room_in_the_linked_space(void **state)
     order(s, 1, "MQTT PUBLISH r/valve CLOSE", "");
     group_run(&s->g, 10 * SK_S);
     assert_int_equal(sk_mqtt_count(node_of(s, 1)->broker.keyspace, SK_MQTT_KEY(WAITING)), 0);
+    close_site(s);
+}
+
+static void any_text_ends_a_value_of_which_its_node_has_no_copy(void **state)
+{
+    site *s = open_site(8);
+    order(s, 1, "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 3 failover manual promql sensors", "");
+    group_run(&s->g, 5 * SK_S);
+    order(s, 1, "MQTT LINK edge/+ SERIES gw/t LABELS id", "");
+    group_run(&s->g, SK_S);
+    sense(s, 1, "5");
+    order(s, 3, "TS.ALTER gw/t{id=a} HOLD change", "");
+    must_hold(s, 3, 0, true);
+    sense(s, 1, "E07");
+    must_hold(s, 3, 0, false);
+    close_site(s);
+}
+
+static void a_null_from_a_clock_that_is_a_little_behind_ends_the_value(void **state)
+{
+    site *s = open_with_reading(0);
+    order(s, 1, "MQTT LINK j/+ SERIES edge/ TIME ts LABELS id", "");
+    group_run(&s->g, SK_S);
+    order(s, 1, "MQTT PUBLISH j/a '{\"t\":6}'", "");
+    group_run(&s->g, 300 * SK_MS);
+    char line[128];
+    snprintf(line, sizeof line, "MQTT PUBLISH j/a '{\"t\":null,\"ts\":%" PRId64 "}'", group_wall_ms(&s->g) - 3000);
+    order(s, 1, line, "");
+    group_run(&s->g, 10 * SK_S);
+    must_hold_everywhere(s, 0, false);
     close_site(s);
 }
 
@@ -261,6 +292,8 @@ int main(void)
         cmocka_unit_test(a_run_of_nulls_is_read_in_one_step),
         cmocka_unit_test(words_are_delivered_though_the_linked_space_is_full),
         cmocka_unit_test(words_do_not_wait_for_room_in_the_linked_space),
+        cmocka_unit_test(any_text_ends_a_value_of_which_its_node_has_no_copy),
+        cmocka_unit_test(a_null_from_a_clock_that_is_a_little_behind_ends_the_value),
         cmocka_unit_test(a_null_ends_nothing_below_level_6),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
