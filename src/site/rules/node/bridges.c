@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "site/series/format/description.h"
 #include "site/series/state/absences.h"
+#include "site/series/state/presence.h"
 
 enum { BRIEF_LOSS_MS = SK_RULE_UNKNOWN_MS }; // as long as a rule usually waits before it tells of a silence
 
@@ -36,25 +37,51 @@ void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block)
     block->samples = samples;
 }
 
-bool sk_window_has_unknown_part(const sk_look *look, const sk_watched_input *input, uint64_t span_ms)
+// The absences of another site's device are known only from the presence series that has come with the copy.
+static uint64_t longest_absence_of_copy(const sk_keyspace *site, sk_slice labels, uint64_t from, uint64_t until)
+{
+    sk_series_store store = sk_series_store_of(site);
+    sk_series presence;
+    sk_series_reader reader;
+    uint64_t longest_ms = 0;
+    if (!sk_labels_are_of_copy(labels) || !sk_presence_find(&store, labels, &presence)) return 0;
+    sk_series_reader_init(&reader, &presence);
+    sk_sample sample;
+    for (uint64_t time = until + 1, end = time; time > from && sk_series_last_until(&reader, time - 1, &sample);) {
+        time = sample.time;
+        if (sample.value != 0) end = time;
+        longest_ms = sk_rule_later(longest_ms, end - time);
+    }
+    return longest_ms;
+}
+
+uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *input, uint64_t span_ms)
 {
     sk_series_store room;
     sk_series series;
-    if (!input->verdict.holds_on || !sk_look_series(look, input, &room, &series)) return false;
+    if (!input->verdict.holds_on || !sk_look_series(look, input, &room, &series)) return 0;
     sk_description description = sk_description_of(series.description);
-    if (sk_description_hold_ms(&description) != SK_HOLD_CHANGE) return false;
+    if (sk_description_hold_ms(&description) != SK_HOLD_CHANGE) return 0;
     const sk_keyspace *own = sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine);
     const sk_keyspace *site = sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
     sk_absence_records records = sk_absence_records_of(site, own, (int64_t)look->wall_ms);
     sk_series_absences absences;
     sk_series_absences_init(&absences, &records, input->key, &series, SK_HOLD_CHANGE);
-    uint64_t now_ms = sk_input_own_time(input, look->wall_ms);
-    for (int64_t time = (int64_t)sk_minus(now_ms, span_ms); time <= (int64_t)now_ms;) {
+    uint64_t now_ms = sk_input_own_time(input, look->wall_ms), from = sk_minus(now_ms, span_ms);
+    uint64_t longest_ms = longest_absence_of_copy(site, series.labels, from, now_ms);
+    for (int64_t time = (int64_t)from; time <= (int64_t)now_ms;) {
         sk_reception reception = sk_series_reception(&absences, time);
-        for (int kind = SK_ABSENCE_LEFT; kind < SK_ABSENCE_KINDS; kind++) {
-            if (reception.since[kind] != INT64_MIN) return true;
-        }
         time = reception.end;
+        uint64_t end = sk_min((uint64_t)time, now_ms + 1);
+        for (int kind = SK_ABSENCE_LEFT; kind < SK_ABSENCE_KINDS; kind++) {
+            if (reception.since[kind] != INT64_MIN)
+                longest_ms = sk_rule_later(longest_ms, sk_minus(end, (uint64_t)reception.since[kind]));
+        }
     }
-    return false;
+    return longest_ms;
+}
+
+bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms)
+{
+    return absence_ms > sk_rule_later(BRIEF_LOSS_MS, look_back_ms / SK_LOOK_BACK_PARTS);
 }

@@ -7,12 +7,13 @@
 //
 // A device that was away for long may have had no power, so its last value must not begin anything, nor see FOR out.
 //
-// Invariant
+// Invariants
 //   B1  A window with an unknown part is also tried with that part bridged. A result ends only if it is given neither way,
 //       also in a rule that does not switch. Its end is then withheld, so E4 and E7 of state/evidence.h apply.
-//   B2  Of the rules that switch, only one that protects waits so, and not for a level: a gap takes nothing off that,
-//       and an old value would outweigh the readings since. A rule that only starts something has the trial as a part
-//       of G9 of gaps.h, for an amount over a short time.
+//   B2  A rule that switches does not wait so for a level: a gap takes nothing off that, and an old value would outweigh
+//       the readings since.
+//   B3  Nor does a rule that only starts something. It makes no edge while a gap lies in an amount (E3 and E6 of
+//       state/evidence.h). For an amount over a short time, it has the trial as a part of G9 of gaps.h.
 #ifndef SK_SITE_RULES_NODE_BRIDGES_H
 #define SK_SITE_RULES_NODE_BRIDGES_H
 
@@ -30,7 +31,9 @@ sk_reception sk_bridges_reception(const sk_bridges *bridges, sk_promql_source *h
 // Takes the brief losses out of a block of SK_TRACK_PRESENCE. The block is valid until the next call.
 void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block);
 
-// Whether the input has the hold `change`, and an absence of any kind lies in the last `span_ms`.
-bool sk_window_has_unknown_part(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
+// Returns the whole length of the longest absence, of any kind, that reaches into the last `span_ms`.
+// 0: there is none, or the input's hold is not `change`.
+uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
+bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms); // B3
 
 #endif

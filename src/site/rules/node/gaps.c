@@ -51,7 +51,7 @@ uint64_t sk_gaps_bridged_ms(const sk_rule_gaps *gaps, const sk_watched_input *in
 {
     const sk_condition *condition = gaps->condition;
     const sk_condition_selector *selector = &condition->selectors[input->selector];
-    if (gaps->switches && !gaps->protects)
+    if (gaps->switches && gaps->only_starts)
         return gaps->heeds_vetoes && input->has_veto && is_short_amount(selector) ? selector->look_back_ms : 0;
     // Another selector may read the same series with an offset, and is then no input.
     uint64_t span_ms = 0;

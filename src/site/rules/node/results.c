@@ -195,8 +195,7 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     mark.kind = SK_FOUND_UNSEEN;
     mark.value = (double)doubts.overdue_since_ms;
     if (doubts.overdue_since_ms) (void)sk_findings_add(findings, keyspace_of(self), &mark);
-    else if (self->values->gaps.protects && !is_given && is_withheld(self, result, &doubts))
-        mark_withheld(self, result, &doubts.evidence);
+    else if (switches && !is_given && is_withheld(self, result, &doubts)) mark_withheld(self, result, &doubts.evidence);
     else if (doubts.flags & SK_DOUBT_MISSING) (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
 }
 
@@ -271,7 +270,7 @@ static enum sk_truth_cause cause_of_beginning(const sk_result_diff *self, const 
     if (results->has_gained_input || results->has_lost_input || (doubts.flags & SK_DOUBT_CORRECTED))
         return SK_BY_DEFINITION;
     bool has_held = (doubts.flags & SK_DOUBT_BACK) && is_among(self, &results->filled_before, result);
-    if (result->needs_gap || has_held || (doubts.flags & SK_DOUBT_GONE)) return SK_BY_GAP;
+    if (result->needs_gap || has_held || (doubts.flags & (SK_DOUBT_GONE | SK_DOUBT_WAS_AWAY))) return SK_BY_GAP;
     return sk_evidence_cause_of_beginning(&doubts.evidence, self->look->wall_ms);
 }
 
@@ -296,7 +295,7 @@ static enum sk_truth_cause cause_of_end(const sk_result_diff *self, const held_r
     if (result->on_paper) return result->on_paper;
     // A new leader cannot tell why a cut-out that it has never seen hold was waiting. A change of the rule may be why.
     bool has_waited = !result->evaluation && self->values->gaps.protects && doubts.evidence.heard_ms;
-    if (result->needs_gap || has_waited) return SK_BY_GAP;
+    if (result->needs_gap || has_waited || (doubts.flags & SK_DOUBT_WAS_AWAY)) return SK_BY_GAP;
     uint64_t began_ms = doubts.evidence.whole_ms ? sk_rule_holds_since(keyspace_of(self), self->look->findings->rule,
                                                                        sk_buffer_slice(&result->name))
                                                  : 0;

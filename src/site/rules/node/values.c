@@ -360,10 +360,21 @@ static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_watc
     bool is_start = self->gaps.switches && self->gaps.only_starts;
     if (!is_start && !self->has_results) return;
     uint64_t span_ms = sk_gaps_bridged_ms(&self->gaps, input);
-    if (!span_ms || !sk_window_has_unknown_part(look, input, span_ms)) return;
+    if (!span_ms || !sk_longest_absence_ms(look, input, span_ms)) return;
     enum sk_values_trial trial = is_start ? SK_TRIAL_VETOES : SK_TRIAL_BRIDGED;
     self->trials |= trial;
     if (self->trial == trial) sk_ordered_put(&self->bridged, series_key(input->key), NULL, 0);
+}
+
+// B3 of bridges.h. The evaluation before this one must have been without the gap too. A siren must sound.
+static void note_absence(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (!self->gaps.switches || !self->gaps.only_starts || rule->extras.until_ack) return;
+    if (selector->measure == SK_MEASURE_LEVEL || input->is_idle || input->is_missing) return;
+    uint64_t absence_ms = sk_longest_absence_ms(look, input, selector->look_back_ms + rule->every_ms);
+    if (sk_absence_is_gap(absence_ms, selector->look_back_ms))
+        add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_WAS_AWAY});
 }
 
 // G7 and G8 of gaps.h. They are of the present, and a replay switches nothing.
@@ -416,6 +427,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         note_resumption(self, input);
         try_veto(self, look, input, size);
         try_bridges(self, look, input);
+        note_absence(self, look, rule, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
 }
