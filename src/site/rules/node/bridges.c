@@ -1,6 +1,10 @@
 #include "site/rules/node/bridges.h"
 
+#include "base/json_read.h"
 #include "base/numbers.h"
+#include "site/registry/format/wish.h"
+#include "site/registry/state/switches.h"
+#include "site/registry/state/wanted.h"
 #include "site/series/format/description.h"
 #include "site/series/state/absences.h"
 #include "site/series/state/presence.h"
@@ -84,4 +88,18 @@ uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *inpu
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms)
 {
     return absence_ms > sk_rule_later(BRIEF_LOSS_MS, look_back_ms / SK_LOOK_BACK_PARTS);
+}
+
+bool sk_end_stops_machine(const sk_look *look, const sk_rule *rule)
+{
+    const sk_keyspace *site = sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
+    sk_slice patch;
+    char word[SK_ORDER_VALUE_SIZE];
+    if (rule->extras.until_ack || !sk_json_read(rule->texts[SK_RULE_PATCH_RESOLVED], &patch)) return false;
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        sk_switch_word(value, word);
+        if (sk_word_stops(word) && !sk_output_is_siren(site, rule->texts[SK_RULE_DEVICE], sk_switch_key(name)))
+            return true;
+    }
+    return false;
 }

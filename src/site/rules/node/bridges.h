@@ -14,6 +14,7 @@
 //       the readings since.
 //   B3  Nor does a rule that only starts something. It makes no edge while a gap lies in an amount (E3 and E6 of
 //       state/evidence.h). For an amount over a short time, it has the trial as a part of G9 of gaps.h.
+//   B4  Nor does a critical rule whose end stops anything but a siren, or a daily gap would keep a pump running for good.
 #ifndef SK_SITE_RULES_NODE_BRIDGES_H
 #define SK_SITE_RULES_NODE_BRIDGES_H
 
@@ -35,5 +36,7 @@ void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block);
 // 0: there is none, or the input's hold is not `change`.
 uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms); // B3
+// B4. UNTILACK tells of a siren on a plug. A device that a label names is taken for no siren.
+bool sk_end_stops_machine(const sk_look *look, const sk_rule *rule);
 
 #endif

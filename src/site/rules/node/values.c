@@ -354,11 +354,12 @@ static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched
 }
 
 // B1 of bridges.h. An input that is still missing puts its results in doubt anyway.
-static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
 {
     if (!self->is_level_6 || self->replays || input->is_idle || input->is_missing) return;
     bool is_start = self->gaps.switches && self->gaps.only_starts;
     if (!is_start && !self->has_results) return;
+    if (!is_start && self->gaps.switches && !self->gaps.protects && sk_end_stops_machine(look, rule)) return;
     uint64_t span_ms = sk_gaps_bridged_ms(&self->gaps, input);
     if (!span_ms || !sk_longest_absence_ms(look, input, span_ms)) return;
     enum sk_values_trial trial = is_start ? SK_TRIAL_VETOES : SK_TRIAL_BRIDGED;
@@ -426,7 +427,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         if (self->gaps.switches) try_value(self, look, input, size);
         note_resumption(self, input);
         try_veto(self, look, input, size);
-        try_bridges(self, look, input);
+        try_bridges(self, look, rule, input);
         note_absence(self, look, rule, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
