@@ -95,6 +95,8 @@ typedef struct adder {
     bool reminds;     // the card is written again, so that the series outlives a DEL that has not seen these samples
     sk_series series; // without its labels
     bool has_arrival_times;
+    uint64_t unmarked_ms; // no mark is later than this, so a sample from then on voids nothing
+    bool knows_gap;
     sk_open_gap gap;
     sk_sample mark; // to be written when the series is closed (merged_gaps.h); a time of 0: none
     size_t count;
@@ -207,9 +209,9 @@ static const char *open_series(adder *self, sk_slice key, const sk_series_card *
     if (error) return error;
     sk_series_store store = store_of(call);
     self->series = card.series;
-    if (card.series.settings.retention_ms || sk_series_may_have_gaps(&card.series))
-        sk_series_get(&store, key, &self->series);
-    self->gap = sk_merged_open_gap(&self->series);
+    if (card.series.settings.retention_ms) sk_series_get(&store, key, &self->series);
+    self->unmarked_ms = sk_series_may_have_gaps(&card.series) ? SK_TIME_MAX : 0;
+    self->knows_gap = false;
     self->mark.time = 0;
     read_tail(self, key);
     self->is_open = true;
@@ -218,8 +220,20 @@ static const char *open_series(adder *self, sk_slice key, const sk_series_card *
     return NULL;
 }
 
+// Nearly all samples follow all marks, and the index tells that. Only another one makes us read the slices.
 static void end_gap(adder *self, uint64_t time)
 {
+    if (time >= self->unmarked_ms) return;
+    if (!self->knows_gap) {
+        sk_series_store store = store_of(self->call);
+        sk_series series;
+        if (!sk_slices_reach(&store, sk_merged_marks_name(&self->call->mergespace->more, self->key), time + 1)) {
+            self->unmarked_ms = time;
+            return;
+        }
+        self->gap = sk_series_get(&store, self->key, &series) ? sk_merged_open_gap(&series) : (sk_open_gap){0};
+        self->knows_gap = true;
+    }
     (void)sk_merged_gap_void(&self->gap, time, self->has_arrival_times, sk_merge_wall_ms(self->call), &self->mark);
 }
 
@@ -227,8 +241,8 @@ static const char *add(adder *self, sk_sample sample)
 {
     if (sample.time < self->series.horizon) return SK_ERR_TOO_OLD;
     self->series.horizon = sk_slices_horizon(&self->series, sample.time, sk_merge_wall_ms(self->call));
-    add_to_tail(self, sample);
     end_gap(self, sample.time);
+    add_to_tail(self, sample);
     return NULL;
 }
 

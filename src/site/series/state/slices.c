@@ -244,6 +244,19 @@ static void seek_within(sk_slices_cursor *cursor, unsigned level, uint64_t from)
     seek_level(cursor, level, from > span_max ? from - span_max : 0);
 }
 
+bool sk_slices_reach(const sk_series_store *store, sk_slice name, uint64_t time)
+{
+    sk_slices_cursor cursor;
+    bool reaches = false;
+    sk_slices_begin(&cursor, &store->slices, name);
+    for (unsigned level = 0; !reaches && find_level(&cursor, &level); level++) {
+        seek_within(&cursor, level, time);
+        reaches = next_within(&cursor, level, time, SK_TIME_MAX, store->clock_ms, &(sk_slice_entry){0});
+    }
+    sk_slices_end(&cursor);
+    return reaches;
+}
+
 // Narrows [*from, *to] at its far end to the nearest end of a slice, so that few slices reach into it.
 static void narrow(sk_slices_cursor *cursor, uint64_t wall_ms, bool back, uint64_t *from, uint64_t *to)
 {

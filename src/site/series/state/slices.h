@@ -35,6 +35,8 @@ uint64_t sk_merge_slices_bytes(sk_command_call *call, sk_slice key);
 sk_series_store sk_slices_store(const sk_mergeable *state, uint64_t wall_ms);
 // Gives `out`, which has its settings, the samples of the slices with this name. It borrows the store and the name.
 void sk_slices_open(const sk_series_store *store, sk_slice name, sk_series *out);
+// Whether those slices have a sample at `time` or later. It decodes none.
+bool sk_slices_reach(const sk_series_store *store, sk_slice name, uint64_t time);
 // The series of an ordered or a mergeable space, as a query with this context sees them. False: its kind has none.
 bool sk_machine_series(const sk_machine *machine, const sk_command_context *context, sk_series_store *out);
 
