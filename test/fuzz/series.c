@@ -97,7 +97,7 @@ static void as_description(sk_slice input)
 static void as_payload(sk_slice input)
 {
     sk_machine *machine = sk_keyspace_open(&(sk_keyspace_limits){0});
-    sk_branch *series = sk_series_undump((sk_keyspace *)(void *)machine, input);
+    sk_branch *series = sk_series_undump((sk_keyspace *)(void *)machine, input, &(sk_slice){0});
     if (series) sk_branch_release(series);
     machine->ops->close(machine);
 }

@@ -13,6 +13,7 @@
 #include "cli/series/totals.h"
 #include "kit/output.h"
 #include "kit/selection.h"
+#include "kit/series_gaps.h"
 #include "kit/terminal.h"
 #include "site/series/format/duration.h"
 #include "wire/codec.h"
@@ -25,6 +26,10 @@ typedef struct pager {
     bool is_last;
     size_t at, count;
     sk_range_notes notes;
+    sk_buffer gaps;       // a list (kit/series_gaps.h); without --gaps it has at most one, which is not printed
+    sk_reader later_gaps; // those behind `gap_ms`
+    uint64_t gap_ms;      // when the next gap begins; UINT64_MAX: none does
+    bool has_gap_moved;
     sk_sample page[PAGE_SAMPLES];
 } pager;
 
@@ -49,12 +54,64 @@ static int fill(sk_series_session *session, pager *one)
     return 0;
 }
 
+static void next_gap(pager *one, uint64_t least)
+{
+    uint64_t time = 0;
+    while (time < least && sk_reader_left(&one->later_gaps)) time = sk_read_varint(&one->later_gaps);
+    one->gap_ms = time < least ? UINT64_MAX : time;
+    one->has_gap_moved = false;
+}
+
+// Without --gaps they only serve a warning, so the user need not have the right to ask.
+static int find_gaps(sk_series_session *session, pager *one)
+{
+    sk_server *server = &session->server;
+    bool is_wanted = sk_cli_value(session->arguments, "--gaps");
+    if (!sk_series_gaps_ask(server, one->key, session->from, session->to, !is_wanted, &one->gaps)) {
+        if (!server->reply) return sk_server_complain(server);
+        if (is_wanted) return sk_series_refused(one->key, server->reply);
+        server->code = 0;
+    }
+    one->later_gaps = sk_reader_make(is_wanted ? sk_buffer_slice(&one->gaps) : (sk_slice){0});
+    next_gap(one, 1);
+    return 0;
+}
+
+static void warn_of_gaps(const pager *one)
+{
+    char key[SK_SERVER_PROBLEM_MAX];
+    sk_terminal_copy(key, sizeof key, one->key);
+    fflush(stdout);
+    fprintf(stderr,
+            "skein series: nulls have ended values of %s. An import keeps that only if you export with --gaps\n", key);
+}
+
+enum cell { CELL_EMPTY, CELL_SAMPLE, CELL_GAP };
+
+// A cell cannot have both, so a gap that begins with its sample moves to the next millisecond.
+static enum cell take_cell(pager *one, uint64_t time, double *value)
+{
+    bool has_sample = one->at < one->count && one->page[one->at].time == time;
+    if (has_sample) *value = one->page[one->at++].value;
+    if (has_sample && one->has_gap_moved) next_gap(one, time); // this sample is its end
+    bool has_gap = one->gap_ms == time;
+    if (has_gap && has_sample) {
+        one->gap_ms++;
+        one->has_gap_moved = true;
+    } else if (has_gap) {
+        next_gap(one, time + 1);
+    }
+    return has_sample ? CELL_SAMPLE : has_gap ? CELL_GAP : CELL_EMPTY;
+}
+
 static void append_row(sk_buffer *out, pager *pagers, size_t count, uint64_t time)
 {
     sk_period_append_time(out, time);
     for (pager *one = pagers; one < pagers + count; one++) {
-        if (one->at == one->count || one->page[one->at].time != time) sk_buffer_append_byte(out, ',');
-        else sk_series_sheet_append_number(out, one->page[one->at++].value);
+        double value = 0;
+        enum cell cell = take_cell(one, time, &value);
+        if (cell == CELL_SAMPLE) sk_series_sheet_append_number(out, value);
+        else sk_buffer_append_text(out, cell == CELL_GAP ? "," SK_GAP_CELL : ",");
     }
     sk_buffer_append_byte(out, '\n');
 }
@@ -62,9 +119,11 @@ static void append_row(sk_buffer *out, pager *pagers, size_t count, uint64_t tim
 static void print_json_row(pager *pagers, size_t count, uint64_t time)
 {
     for (pager *one = pagers; one < pagers + count; one++) {
-        if (one->at == one->count || one->page[one->at].time != time) continue;
+        double value = 0;
+        enum cell cell = take_cell(one, time, &value);
+        if (cell == CELL_EMPTY) continue;
         sk_output_json_line("{s:o, s:I, s:o}", "key", sk_output_bytes(one->key), "time", (json_int_t)time, "value",
-                            sk_series_json_value(one->page[one->at++].value));
+                            cell == CELL_GAP ? json_null() : sk_series_json_value(value));
     }
 }
 
@@ -187,6 +246,7 @@ static int export_samples(sk_series_session *session, sk_reader keys, size_t cou
         pagers[i].key = sk_read_sized(&keys);
         pagers[i].from = session->from;
         sk_series_sheet_append_text(&out, pagers[i].key);
+        if (!code) code = find_gaps(session, &pagers[i]);
     }
     sk_buffer_append_byte(&out, '\n');
     for (uint64_t time = 0; !code && time != UINT64_MAX && !ferror(stdout); sk_buffer_clear(&out)) {
@@ -194,18 +254,21 @@ static int export_samples(sk_series_session *session, sk_reader keys, size_t cou
         for (pager *one = pagers; !code && one < pagers + count; one++) {
             code = fill(session, one);
             if (one->at < one->count && one->page[one->at].time < time) time = one->page[one->at].time;
+            if (one->gap_ms < time) time = one->gap_ms;
         }
-        if (!code && as_json) print_json_row(pagers, count, time);
+        if (!code && as_json && time != UINT64_MAX) print_json_row(pagers, count, time);
         if (code || as_json) continue;
         if (time != UINT64_MAX) append_row(&out, pagers, count, time);
         fwrite(out.data, 1, out.size, stdout);
     }
     for (pager *one = pagers; !code && one < pagers + count; one++) {
         sk_range_notes_print(&one->notes, one->key);
+        if (one->gaps.size && !sk_cli_value(session->arguments, "--gaps")) warn_of_gaps(one);
         for (size_t i = 0; i < one->notes.count; i++) lacks_samples |= !strcmp(one->notes.list[i].kind, "missing");
     }
     if (lacks_samples) fputs("skein series: --by and --aggregate also read the downsampled periods\n", stderr);
     sk_buffer_deinit(&out);
+    for (size_t i = 0; i < count; i++) sk_buffer_deinit(&pagers[i].gaps);
     sk_free(pagers);
     return code;
 }

@@ -50,6 +50,7 @@ static const sk_flag flags[] = {
     {"--by", NULL, "UNIT", "export, query: one row for each hour, day, week, month or year of --tz"},
     {"--aggregate", NULL, "NAME", "what that row has: increase of a meter, mean, integral, sum, min, max, ..."},
     {"--dated", NULL, "WHEN", "with --aggregate sum: each amount is dated at the start or at the end of its time"},
+    {"--gaps", NULL, NULL, "export: also has a row where a sensor's null has ended a value, which an import needs"},
     {"--drop", NULL, NULL, "downsample: ends the policy for future series. set: takes back what the pattern gave"},
     {"--give-up", NULL, NULL, "damage: deletes what is lost, so that the rest can be read; coarser buckets stay"},
     {"--long", NULL, NULL, "list: with each series' type, unit, hold, title and words"},
@@ -146,6 +147,8 @@ static int read_times(sk_series_session *session, const char *part)
         return sk_cli_usage(arguments->verb,
                             "export takes --by hour, day, week, month or year together with one "
                             "--aggregate, such as increase for a meter, sum or mean; query takes --by alone");
+    if (sk_cli_value(arguments, "--gaps") && (by || !exports))
+        return sk_cli_usage(arguments->verb, "--gaps goes with an export of samples");
     const char *dated = sk_cli_value(arguments, "--dated");
     bool sums = aggregate && sk_slice_equal_nocase(sk_slice_text(aggregate), "sum");
     if (dated && !(sums && sk_text_is_among(sk_slice_text(dated), "start end")))

@@ -6,6 +6,7 @@
 #include "base/words.h"
 #include "import/redis/input.h"
 #include "kit/errors.h"
+#include "kit/series_gaps.h"
 #include "kit/series_session.h"
 #include "rdb/file.h"
 #include "rdb/read.h"
@@ -18,7 +19,7 @@
 
 #define ONLY_VIEWS "its buckets keep only the aggregates that its policy names"
 
-enum series_part { PART_OPTIONS, PART_SAMPLES, PART_FEEDS, PART_FED, PART_DESCRIPTION, PART_DUMP };
+enum series_part { PART_OPTIONS, PART_SAMPLES, PART_FEEDS, PART_FED, PART_DESCRIPTION, PART_DUMP, PART_GAPS };
 enum { DUMP_SIZE_MAX = 8 * 1024 * 1024, DUMPED_SAMPLES_MAX = 4 * 1000 * 1000 };
 enum { MODULE_END = 0, MODULE_STRING = 5 };
 enum { PAGE_SAMPLES = 16 * SK_CHUNK_SAMPLES_MAX, OPTIONS_MAX = 16 + 2 * SK_LABELS_MAX };
@@ -82,6 +83,13 @@ static bool fails_otherwise(series_transfer *job, enum sk_error_code harmless)
 {
     const sk_resp_value *reply = sk_server_reply(job->skein);
     return reply->type == SK_RESP_FAILURE && !sk_error_is(reply->text, harmless);
+}
+
+// After a call. An ordinary refusal concerns only this key, so the others go on.
+static void fail_key(series_transfer *job)
+{
+    sk_key_batch_fail(job->batch, job->key, job->skein->problem);
+    if (job->skein->reply && job->skein->code == SK_EXIT_FAILED) job->skein->code = 0;
 }
 
 static void end_transfer(series_transfer *job)
@@ -244,6 +252,15 @@ static void write_rules(series_transfer *job, const sk_resp_value *info)
     }
 }
 
+static void write_gaps(series_transfer *job)
+{
+    if (!job->file || job->key->problem || job->skein->code) return;
+    sk_write_u8(&job->part, PART_GAPS);
+    if (!sk_series_gaps_ask(job->skein, job->key->name, 0, SK_TIME_MAX, false, &job->part)) fail_key(job);
+    if (job->part.size > 1) end_part(job);
+    sk_buffer_clear(&job->part);
+}
+
 // False: there is none, or it has a problem.
 static bool write_parts(series_transfer *job)
 {
@@ -256,6 +273,7 @@ static bool write_parts(series_transfer *job)
     write_description(job);
     write_samples(job);
     write_rules(job, &info);
+    write_gaps(job);
     sk_write_u8(&job->payload, MODULE_END);
     bool good = !key->problem;
     if (!good && sk_error_is(sk_slice_text(key->problem), SK_ERROR_NO_SERIES))
@@ -414,6 +432,15 @@ static bool add_rule(series_transfer *job, bool feeds, sk_slice rule)
     return true;
 }
 
+static void add_gaps(series_transfer *job, sk_slice list)
+{
+    send_samples(job);
+    if (job->key->problem || job->skein->code || sk_series_gaps_send(job->skein, job->key->name, list)) return;
+    bool needs_level = sk_series_gaps_need_level(job->skein);
+    fail_key(job);
+    if (needs_level) job->key->problem = "its gaps need level 6, to which NODE LEVEL RAISE goes";
+}
+
 static void import_parts(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein, sk_slice bytes)
 {
     series_transfer job = {.batch = batch, .key = key, .skein = skein};
@@ -427,6 +454,7 @@ static void import_parts(sk_key_batch *batch, sk_dumped_key *key, sk_server *ske
         else if (kind == PART_OPTIONS) sk_rdb_require(&parts, create(&job, body));
         else if (kind == PART_SAMPLES) sk_rdb_require(&parts, add_samples(&job, body, &before));
         else if (kind == PART_DESCRIPTION) sk_rdb_require(&parts, describe(&job, body));
+        else if (kind == PART_GAPS) add_gaps(&job, body);
         else sk_rdb_require(&parts, kind <= PART_FED && add_rule(&job, kind == PART_FEEDS, body));
         if (kind == PART_OPTIONS && !key->problem && !parts.in.bad) choose_history(&job);
     }

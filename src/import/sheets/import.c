@@ -13,6 +13,7 @@
 #include "import/sheets/times.h"
 #include "import/sheets/values.h"
 #include "client/text_file.h"
+#include "kit/series_gaps.h"
 #include "kit/spelling.h"
 #include "resp/error_codes.h"
 #include "site/series/format/batch.h"
@@ -25,7 +26,8 @@ enum { DRY_PATIENCE_S = 5 };     // a dry run needs no node, so it does not wait
 
 typedef struct target {
     sk_buffer key, batch;
-    size_t count; // in the batch
+    sk_buffer gaps; // a list (kit/series_gaps.h), which is sent after the samples
+    size_t count;   // in the batch
     bool is_history, labels_in_key;
     uint64_t before;
     size_t namesakes;     // the number of the first of the columns that have its name; 0: no other has it
@@ -171,6 +173,19 @@ static int send_batch(import *job, target *to)
     return 0;
 }
 
+static int send_gaps(import *job, target *to)
+{
+    sk_server *server = &job->session->server;
+    sk_slice key = sk_buffer_slice(&to->key);
+    if (job->is_dry || sk_series_gaps_send(server, key, sk_buffer_slice(&to->gaps))) return 0;
+    if (!sk_series_gaps_need_level(server)) return sk_server_complain(server);
+    server->code = 0;
+    job->report.problems++;
+    sk_report_say(&job->report, "the gaps of %.*s are left out: they need level 6", (int)key.size,
+                  (const char *)key.data);
+    return 0;
+}
+
 static int take_sample(import *job, target *to, sk_sample sample)
 {
     bool is_history = sample.time < job->history_ms;
@@ -208,7 +223,8 @@ static int take_values(import *job, const sk_csv_row *row, uint64_t ms)
         sk_slice cell = row->cells[i];
         enum sk_decimal_mark mark = job->sheet.columns[i].mark;
         if (!mark || sk_values_is_missing(&job->sheet, cell)) continue;
-        if (is_cut(job, row, i))
+        if (sk_slice_equal(cell, sk_slice_text(SK_GAP_CELL))) sk_write_varint(&job->targets[i].gaps, ms);
+        else if (is_cut(job, row, i))
             sk_report_problem(&job->report, row->line, cell,
                               "seems cut short with the file; if it is whole, end the file with a line break");
         else if (sk_written_number_read(cell, mark, &sample.value)) code = take_sample(job, &job->targets[i], sample);
@@ -289,6 +305,8 @@ static int end_source(import *job, int code)
 {
     for (target *to = job->targets; to < job->targets + job->sheet.width; to++) {
         if (!code) code = send_batch(job, to);
+        if (!code) code = send_gaps(job, to);
+        sk_buffer_deinit(&to->gaps);
         if (!code && to->tally.count) sk_report_series(&job->report, sk_buffer_slice(&to->key), to->tally);
         to->tally = (sk_series_tally){0};
         sk_replaced_readings_finish(&to->replaced, &job->report, sk_buffer_slice(&to->key));

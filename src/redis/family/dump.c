@@ -143,7 +143,7 @@ void sk_run_dump(sk_command_call *call)
                         (int)sk_call_steps_max(call), (int)sk_call_bytes_max(call));
         call->keyspace->outgrew = true;
     } else if (job.branch && sk_type_of(value.tag)->dump) {
-        sk_type_of(value.tag)->dump(call->keyspace, job.branch, &call->keyspace->scratch);
+        sk_type_of(value.tag)->dump(call->keyspace, call->argv[1], job.branch, &call->keyspace->scratch);
         sk_reply_bulk(&call->reply, sk_buffer_slice(&call->keyspace->scratch));
     } else if (job.writer.items) {
         sk_rdb_writer_finish(&job.writer, &call->keyspace->scratch);

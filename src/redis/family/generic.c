@@ -110,7 +110,7 @@ static void rename_key(sk_command_call *call, bool only_new)
         if (!sk_site_releases(call, to, &value)) return;
         const sk_collection_type *type = sk_type_of(value.tag);
         sk_keyspace_put(call->keyspace, to, value);
-        if (type->renaming) type->renaming(call->keyspace, from, to);
+        if (type->copied) type->copied(call->keyspace, from, to);
         sk_keyspace_remove(call->keyspace, from);
         if (type->renamed) type->renamed(call->keyspace, from, to);
     }
@@ -188,6 +188,7 @@ void sk_run_copy(sk_command_call *call)
     }
     if (copy && (!sk_admit_value(call, to, &value) || !sk_site_releases(call, to, &value))) return;
     if (copy) sk_keyspace_put(call->keyspace, to, value);
+    if (copy && sk_type_of(value.tag)->copied) sk_type_of(value.tag)->copied(call->keyspace, from, to);
     sk_reply_integer(&call->reply, copy);
 }
 

@@ -14,6 +14,7 @@ typedef struct restored_value {
     sk_command_call *call;
     enum sk_key_type type;
     sk_branch *branch; // NULL: a string, in keyspace->scratch
+    sk_slice rest;     // of a part's own payload, for its hook `restored`
 } restored_value;
 
 static sk_branch *branch_of(restored_value *job, enum sk_key_type type)
@@ -136,6 +137,7 @@ static void store(const restored_value *job, uint64_t deadline)
     bool all_expired = job->type == SK_TYPE_HASH && !sk_collection_count(job->branch);
     if (all_expired) sk_keyspace_remove(call->keyspace, call->argv[1]);
     else sk_keyspace_put(call->keyspace, call->argv[1], value);
+    if (job->rest.size) sk_type_of(job->type)->restored(call->keyspace, call->argv[1], job->rest);
     sk_reply_simple(&call->reply, "OK");
 }
 
@@ -154,7 +156,8 @@ static enum sk_rdb_result read_payload(restored_value *job, sk_rdb_reader *reade
     if (payload.size > reader->bytes_max) return SK_RDB_TOO_LARGE;
     sk_read_u8(&reader->in);
     job->type = type->number;
-    job->branch = type->restore(job->call->keyspace, sk_slice_make(reader->in.at, sk_reader_left(&reader->in)), level);
+    sk_slice body = sk_slice_make(reader->in.at, sk_reader_left(&reader->in));
+    job->branch = type->restore(job->call->keyspace, body, level, &job->rest);
     sk_rdb_require(reader, job->branch != NULL);
     return sk_rdb_result_of(reader);
 }

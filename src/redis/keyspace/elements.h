@@ -72,16 +72,18 @@ typedef struct sk_collection_type {
     void (*index_all)(sk_key_index *index, const sk_tree *keys, size_t count);
     void (*enter)(sk_keyspace *keyspace, sk_slice key, const sk_value *value); // before it is stored; indexes it too
     void (*leave)(sk_keyspace *keyspace, sk_slice key, const sk_value *value); // before it goes
-    void (*renaming)(sk_keyspace *keyspace, sk_slice from, sk_slice to);       // while both keys hold it
-    void (*renamed)(sk_keyspace *keyspace, sk_slice from, sk_slice to);        // afterwards
+    void (*copied)(sk_keyspace *keyspace, sk_slice from, sk_slice to);         // by COPY or RENAME; both keys hold it
+    void (*renamed)(sk_keyspace *keyspace, sk_slice from, sk_slice to);        // after that
     // The keys that a transaction locks with this one; borrowed. Returns their number.
     size_t (*linked)(const sk_keyspace *keyspace, sk_slice key, sk_slice out[SK_LINKED_KEYS_MAX]);
     // Appends, each with its size, what follows the key in the names of its views (views.h). Each begins with an @.
     void (*views)(const sk_branch *branch, sk_buffer *suffixes);
     // A payload that Redis cannot read, and begins with this byte. `body` is without that and the footer. NULL: malformed.
     uint8_t payload;
-    uint32_t (*dump)(const sk_keyspace *keyspace, const sk_branch *branch, sk_buffer *out);
-    sk_branch *(*restore)(sk_keyspace *keyspace, sk_slice body, unsigned level);
+    uint32_t (*dump)(const sk_keyspace *keyspace, sk_slice key, const sk_branch *branch, sk_buffer *out);
+    // `rest` gets the part of `body` that does not go into the branch. `restored` takes it once the key is stored.
+    sk_branch *(*restore)(sk_keyspace *keyspace, sk_slice body, unsigned level, sk_slice *rest);
+    void (*restored)(sk_keyspace *keyspace, sk_slice key, sk_slice rest);
 } sk_collection_type;
 extern const sk_collection_type sk_redis_types[SK_TYPE_STREAM + 1]; // a string has its name alone
 const sk_collection_type *sk_part_type(unsigned number);            // a row of zeros if no part has it

@@ -64,7 +64,9 @@ typedef struct sk_batch_head {
     // too, the samples' values are numbers of those, and the series stores its own numbers for them.
     sk_slice description;
 
-    bool is_unreadable; // from level 5 on: it has no samples, since a reading has come that is no number
+    // From level 5 on: it has no samples, since a reading has come that is no number. With `is_history` and `unread_ms`,
+    // an import brings a gap that began then (site/series/state/gap_transfer.h).
+    bool is_unreadable;
     uint64_t unread_ms; // from level 6 on, and only with that: the time that the reading has brought; 0: none
 
     // From level 5 on, and only in a command's first batch: the account (account.h) that has sent all of them.

@@ -31,6 +31,17 @@ static sk_absence last_of(sk_slice row)
     return count_of(row) ? item_at(row, count_of(row) - 1) : (sk_absence){0};
 }
 
+static size_t count_begun(sk_slice row, int64_t time)
+{
+    size_t low = 0, high = count_of(row);
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (item_at(row, middle).from <= time) low = middle + 1;
+        else high = middle;
+    }
+    return low;
+}
+
 static sk_slice row_of(const sk_tree *rows, sk_slice device)
 {
     uint8_t name[1 + ID_SIZE_MAX] = {SK_SERIES_ROW_ABSENCES};
@@ -266,7 +277,62 @@ void sk_absence_put_unread_row(sk_keyspace *keyspace, sk_slice key, sk_slice row
     put_unread(keyspace, key, &copy);
 }
 
+// ---- Rows that come from elsewhere ----
+
+bool sk_absence_is_unread_row(sk_slice row)
+{
+    // An insertion does not count the open absence.
+    if (!row.size || row.size % ITEM_SIZE || count_of(row) > SK_ABSENCES_MAX + 1) return false;
+    int64_t least = 0;
+    for (size_t i = 0; i < count_of(row); i++) {
+        sk_absence item = item_at(row, i);
+        bool is_patchy = item.kind == SK_ABSENCE_PATCHY && item.end != INT64_MAX;
+        if ((item.kind != SK_ABSENCE_UNREAD && !is_patchy) || item.from < least || item.from >= item.end) return false;
+        least = item.end;
+    }
+    return true;
+}
+
+// It leaves the absences after its beginning as they are, so a repeated import changes nothing.
+void sk_absence_insert_unread(sk_keyspace *keyspace, sk_slice key, sk_absence absence, uint64_t sample_ms)
+{
+    sk_slice old = sk_absence_unread_row(keyspace, key);
+    size_t begun = old.size ? count_begun(old, absence.from) : 0;
+    sk_absence before = begun ? item_at(old, begun - 1) : (sk_absence){0}, open = {0};
+    if (before.end > absence.from && (before.kind == SK_ABSENCE_PATCHY || before.from >= (int64_t)sample_ms)) return;
+    if (begun < count_of(old) && item_at(old, begun).from < absence.end) absence.end = item_at(old, begun).from;
+    if (begun < count_of(old) && last_of(old).end == INT64_MAX) {
+        open = last_of(old);
+        old.size -= ITEM_SIZE;
+    }
+    sk_buffer row = {0};
+    write_row(keyspace, old, absence, &row);
+    write_item(&row, open);
+    put_unread(keyspace, key, &row);
+}
+
+void sk_absence_join_unread_row(sk_keyspace *keyspace, sk_slice key, sk_slice row, uint64_t next_sample_ms)
+{
+    sk_buffer copy = {0};
+    sk_buffer_set(&copy, row);
+    for (size_t i = 0; i < count_of(row); i++) {
+        sk_absence item = item_at(sk_buffer_slice(&copy), i);
+        if (item.end == INT64_MAX && next_sample_ms) item.end = (int64_t)sk_min(next_sample_ms, INT64_MAX - 1);
+        if (item.from < item.end) sk_absence_insert_unread(keyspace, key, item, 0);
+    }
+    sk_buffer_deinit(&copy);
+}
+
 // ---- The records ----
+
+int64_t sk_absence_unread_from(const sk_keyspace *keyspace, sk_slice key, int64_t time)
+{
+    sk_slice row = sk_absence_unread_row(keyspace, key);
+    for (size_t i = count_begun(row, time - 1); i < count_of(row); i++) {
+        if (item_at(row, i).kind == SK_ABSENCE_UNREAD) return item_at(row, i).from;
+    }
+    return INT64_MAX;
+}
 
 uint64_t sk_absence_unread_since(const sk_keyspace *keyspace, sk_slice key)
 {
@@ -397,17 +463,6 @@ static bool take(const sk_series_absences *absences, sk_absence absence, int64_t
     if (absence.kind == SK_ABSENCE_PATCHY) sk_reception_add(out, absence.kind, absence.end - 1, false);
     else sk_reception_add(out, absence.kind, absence.from, time < absence.end);
     return true;
-}
-
-static size_t count_begun(sk_slice row, int64_t time)
-{
-    size_t low = 0, high = count_of(row);
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (item_at(row, middle).from <= time) low = middle + 1;
-        else high = middle;
-    }
-    return low;
 }
 
 uint64_t sk_absence_ms_within(const sk_keyspace *keyspace, sk_slice device, sk_time_period period)

@@ -41,14 +41,21 @@ void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event);
 void sk_absence_move_unread(sk_keyspace *keyspace, sk_slice key, sk_window window, int64_t step_ms, uint64_t read_ms);
 // The site's time has stepped back. Open absences that would begin in the future begin now, or with their newest sample.
 void sk_absence_step_back_unread(sk_keyspace *keyspace, uint64_t now_ms);
-// For a series that is renamed, or comes back from the trash. A row may be empty, and may be borrowed from any table.
+// Adds an absence that an import has brought. `sample_ms` is the time of the sample whose value it ends.
+void sk_absence_insert_unread(sk_keyspace *keyspace, sk_slice key, sk_absence absence, uint64_t sample_ms);
+// For a series that is renamed, copied or restored. A row may be empty, and may be borrowed from any table.
 sk_slice sk_absence_unread_row(const sk_keyspace *keyspace, sk_slice key);
 void sk_absence_put_unread_row(sk_keyspace *keyspace, sk_slice key, sk_slice row);
+bool sk_absence_is_unread_row(sk_slice row); // It is not empty, and keeps the invariants.
+// For a series that comes back from the trash with `row`, and joins the one that has its key now.
+void sk_absence_join_unread_row(sk_keyspace *keyspace, sk_slice key, sk_slice row, uint64_t next_sample_ms);
 
 // ---- Reading ----
 
 // When the series' open UNREAD absence began. 0: it has none.
 uint64_t sk_absence_unread_since(const sk_keyspace *keyspace, sk_slice key);
+// When its first UNREAD absence from `time` on began. INT64_MAX: there is none.
+int64_t sk_absence_unread_from(const sk_keyspace *keyspace, sk_slice key, int64_t time);
 void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out);  // Appends each site's name after a blank.
 sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id); // the next id with a row, or empty
 

@@ -15,6 +15,7 @@
 #include "site/series/state/downsample.h"
 #include "site/series/state/ending.h"
 #include "site/series/state/free_time.h"
+#include "site/series/state/gap_transfer.h"
 #include "site/series/state/opening.h"
 #include "site/series/state/original.h"
 #include "site/series/state/overwritten.h"
@@ -226,6 +227,12 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
 {
     sk_series_writes *writes = &in->writes;
     sk_batch_head *head = &batch->head;
+    if (head->is_unreadable && head->is_history && head->unread_ms) {
+        sk_series_close(writes);
+        if (sk_gap_import(writes->keyspace, key, head->unread_ms))
+            tell(writes, key, SK_SERIES_UNREADABLE, head->unread_ms);
+        return;
+    }
     if (head->is_unreadable) {
         if (was_passed(writes, key, head)) return;
         tell(writes, key, SK_SERIES_UNREADABLE, head->unread_ms);

@@ -6,6 +6,7 @@
 #include "redis/mergespace/data.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/free_time.h"
+#include "site/series/state/gap_transfer.h"
 #include "site/series/state/merged_gaps.h"
 #include "site/series/state/options.h"
 #include "site/series/state/record.h"
@@ -323,10 +324,13 @@ static void begin_gap(adder *all, sk_slice key, const sk_batch_head *head)
     sk_series_card card;
     sk_series series;
     sk_sample mark;
-    if (find_card(call, key, &card) || !sk_series_may_have_gaps(&card.series)) return;
+    bool is_import = head->is_history && head->unread_ms;
+    if (find_card(call, key, &card) || !(is_import || sk_series_may_have_gaps(&card.series))) return;
     close_series(all);
     sk_series_store store = store_of(call);
-    if (sk_series_get(&store, key, &series) && sk_merged_gap_begin(&series, head, sk_merge_wall_ms(call), &mark))
+    if (!sk_series_get(&store, key, &series)) return;
+    if (is_import ? sk_gap_import_mark(&series, head->unread_ms, &mark)
+                  : sk_merged_gap_begin(&series, head, sk_merge_wall_ms(call), &mark))
         write_mark(call, key, &series, mark);
 }
 

@@ -53,15 +53,16 @@ static void leave(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
     sk_series_index_remove(&keyspace->index, key, value);
 }
 
-// An older member cannot read a series that spares samples (retention.h), a tier, a description, or buckets.
-static sk_branch *restore(sk_keyspace *keyspace, sk_slice body, unsigned level)
+// An older member cannot read a series that spares samples (retention.h), a tier, a description, buckets, or gaps.
+static sk_branch *restore(sk_keyspace *keyspace, sk_slice body, unsigned level, sk_slice *gaps)
 {
-    sk_branch *branch = sk_series_undump(keyspace, body);
+    sk_branch *branch = sk_series_undump(keyspace, body, gaps);
     sk_series series = {0};
     if (branch) sk_series_view(branch, &series);
     bool is_of_level_5 = series.resolutions.size || (branch && sk_series_part(branch, SK_PART_SPLIT).size);
     is_of_level_5 |= branch && sk_series_part(branch, SK_PART_MAKER).size;
     unsigned needed = is_of_level_5 ? SK_LEVEL_5 : series.spared_ms || series.settings.is_tier ? SK_LEVEL_4 : 0;
+    if (gaps->size) needed = SK_LEVEL_6;
     if (level >= needed && level >= sk_description_level(series.description) && !series.written_ms) return branch;
     sk_branch_release(branch);
     return NULL;
@@ -116,13 +117,14 @@ static const sk_collection_type type = {.number = SK_TYPE_SERIES,
                                         .index_all = sk_series_index_all,
                                         .enter = enter,
                                         .leave = leave,
-                                        .renaming = copy_rows,
+                                        .copied = copy_rows,
                                         .renamed = sk_series_renamed,
                                         .linked = sk_series_downsampling_keys,
                                         .views = sk_series_view_suffixes,
                                         .payload = SK_PAYLOAD_SERIES,
                                         .dump = sk_series_dump,
                                         .restore = restore,
+                                        .restored = sk_absence_put_unread_row,
                                         .deferred_event = "ts.add:dest"};
 
 static const sk_event_alias events[] = {{"ts.add", "ts.add", "ts.add:dest"},

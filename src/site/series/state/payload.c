@@ -2,6 +2,7 @@
 
 #include "rdb/write.h"
 #include "redis/part.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/record.h"
 #include "wire/codec.h"
 
@@ -52,27 +53,29 @@ static void dump_run(const sk_branch *series, sk_stub stub, sk_buffer *out)
     for (sk_slice run = sk_stub_run(series, &stub); sk_run_next(&run, &key, &value);) dump_entry(key, &value, out);
 }
 
-uint32_t sk_series_dump(const sk_keyspace *keyspace, const sk_branch *series, sk_buffer *out)
+uint32_t sk_series_dump(const sk_keyspace *keyspace, sk_slice key, const sk_branch *series, sk_buffer *out)
 {
     sk_buffer_clear(out);
     sk_write_u8(out, SK_PAYLOAD_SERIES);
     sk_write_u8(out, series->form == SK_SERIES_DUE);
     for (uint32_t tree = 0; tree < SK_SERIES_TREES; tree++) {
         sk_tree_cursor cursor;
-        sk_slice key;
+        sk_slice name;
         sk_write_varint(out, tree == SK_SERIES_CHUNKS ? sk_collection_count(series) : series->tree[tree].count);
         sk_tree_seek_at(&cursor, &series->tree[tree], 0);
-        for (sk_value value; sk_tree_next(&cursor, &key, &value); sk_keyspace_pace(keyspace, 1)) {
-            if (sk_is_stub(&value)) dump_run(series, sk_stub_of(key, &value), out);
-            else if (tree == SK_SERIES_PARTS && key.data[0] == SK_PART_HEAD) dump_head(key, value.bytes, out);
-            else dump_entry(key, &value, out);
+        for (sk_value value; sk_tree_next(&cursor, &name, &value); sk_keyspace_pace(keyspace, 1)) {
+            if (sk_is_stub(&value)) dump_run(series, sk_stub_of(name, &value), out);
+            else if (tree == SK_SERIES_PARTS && name.data[0] == SK_PART_HEAD) dump_head(name, value.bytes, out);
+            else dump_entry(name, &value, out);
         }
     }
+    sk_slice gaps = sk_absence_unread_row(keyspace, key);
+    if (gaps.size) sk_write_sized(out, gaps);
     sk_rdb_write_footer(out, FOOTER_VERSION);
     return FOOTER_VERSION;
 }
 
-sk_branch *sk_series_undump(sk_keyspace *keyspace, sk_slice body)
+sk_branch *sk_series_undump(sk_keyspace *keyspace, sk_slice body, sk_slice *gaps)
 {
     sk_reader in = sk_reader_make(body);
     sk_branch *series = sk_branch_open(SK_SERIES_TREES, keyspace->garbage);
@@ -86,6 +89,9 @@ sk_branch *sk_series_undump(sk_keyspace *keyspace, sk_slice body)
             sk_keyspace_pace(keyspace, CHUNK_WORK);
         }
     }
+    bool has_gaps = sk_reader_left(&in);
+    *gaps = has_gaps ? sk_read_sized(&in) : (sk_slice){0};
+    if (has_gaps && !sk_absence_is_unread_row(*gaps)) in.bad = true;
     if (sk_reader_done(&in) && sk_series_is_whole(series)) return series;
     sk_branch_release(series);
     return NULL;

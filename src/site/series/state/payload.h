@@ -1,7 +1,7 @@
 // A series as DUMP gives it. Redis cannot read it: its type is one that Redis does not have.
 //
 //     SK_PAYLOAD_SERIES; due, in a byte; for each tree (record.h) a count, and the entries' keys and values with their
-//     sizes; Redis's footer
+//     sizes; from level 6 on its UNREAD row (absences.h) with its size, if it has one; Redis's footer
 #ifndef SK_SITE_SERIES_STATE_PAYLOAD_H
 #define SK_SITE_SERIES_STATE_PAYLOAD_H
 
@@ -22,9 +22,10 @@ bool sk_request_uses_series(const sk_request *request);
 bool sk_series_del_gives_up(size_t argc, const sk_slice *argv);
 bool sk_series_del_keeps(size_t argc, const sk_slice *argv); // with TRASH, which does too
 
-// Replaces `out`. Returns the version in the footer. `keyspace` is for pacing, and may be NULL.
-uint32_t sk_series_dump(const sk_keyspace *keyspace, const sk_branch *series, sk_buffer *out);
+// Replaces `out`. Returns the version in the footer.
+uint32_t sk_series_dump(const sk_keyspace *keyspace, sk_slice key, const sk_branch *series, sk_buffer *out);
 // `body`: behind the type, without the footer. One reference, the caller's. NULL: malformed.
-sk_branch *sk_series_undump(sk_keyspace *keyspace, sk_slice body);
+// `gaps` gets the UNREAD row, which is borrowed from `body` and may be empty.
+sk_branch *sk_series_undump(sk_keyspace *keyspace, sk_slice body, sk_slice *gaps);
 
 #endif

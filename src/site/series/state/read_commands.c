@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "base/list.h"
 #include "redis/arguments.h"
+#include "site/series/state/gap_transfer.h"
 #include "site/series/state/describe.h"
 #include "site/series/state/read_commands.h"
 #include "redis/listing.h"
@@ -185,6 +186,10 @@ void sk_call_reply_series_info(sk_command_call *call, const sk_series_store *sto
     bool is_kept = call->keyspace && !call->keyspace->querying; // by every replica, whatever its release
     if (call->argc == 3 && sk_call_is(call, 2, "description") && (!is_kept || call->context->level >= SK_LEVEL_5)) {
         sk_reply_description(reply, series->description);
+        return;
+    }
+    if (call->argc == 4 && sk_call_is(call, 2, "gaps") && (!is_kept || call->context->level >= SK_LEVEL_6)) {
+        sk_call_reply_series_gaps(call, series);
         return;
     }
     if (call->argc > 2) {

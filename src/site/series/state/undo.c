@@ -106,6 +106,17 @@ static void keep_quiet(sk_series_writer *writer)
     writer->added.count = late->count = 0;
 }
 
+// A gap that the removed series had left open ends with its successor's first reading.
+static void join_gaps(const undoing *self, const sk_branch *copy, const sk_series *present)
+{
+    sk_series_reader reader;
+    sk_sample next;
+    if (!self->note.has_left || !self->note.unread.size) return;
+    sk_series_reader_init(&reader, present);
+    if (!sk_series_first_from(&reader, sk_series_newest_time(copy) + 1, &next)) next.time = 0;
+    sk_absence_join_unread_row(self->keyspace, self->key, self->note.unread, next.time);
+}
+
 // The key is never without its series, so its alarms go on.
 static void merge(undoing *self, sk_branch *copy)
 {
@@ -222,6 +233,7 @@ static const char *undo_one(undoing *self, const sk_trash_item *item)
     uint64_t retention_ms = present.settings.retention_ms;
     sk_branch *copy = sk_collection_open(keyspace, SK_TYPE_SERIES);
     if (has_copy) become(copy, sk_value_branch(&kept));
+    if (has_copy && exists) join_gaps(self, copy, &present);
     if (has_copy && !exists) {
         sk_absence_put_unread_row(keyspace, self->key, self->note.unread);
         put_back(self, copy, kept.meta);
