@@ -64,8 +64,21 @@ def by_file(site, prefix, key):
 
 
 def by_dump(site, key):
-    site.call(1, "RESTORE", "restored", 0, site.call(1, "DUMP", key))
+    dump = site.call(1, "DUMP", key)
+    site.call(1, "RESTORE", "restored", 0, dump)
     expect(holds(site, "restored"), HOLDS)
+    # One whose deadline has passed leaves nothing to the next series of its name.
+    site.call(1, "RESTORE", "expired", 1, dump, "ABSTTL")
+    site.call(1, "TS.ADD", "expired", T0, 1)
+    expect(holds(site, "expired"), [True] * len(HOLDS))
+
+
+def column_of_only_a_gap(site):
+    """It ends the value from an earlier file, and does not rename the other column's series."""
+    for rows in f"{T0},1,20\n", f"{T0 + HOUR},gap,21\n":
+        expect(tool(site, "import", "room", "-", text="time,door,heat\n" + rows).returncode, 0)
+    expect(len(site.call(1, "TS.RANGE", "room_heat", "-", "+")), 2)
+    expect(holds(site, "room_door"), [True] + [False] * (len(HOLDS) - 1))
 
 
 def by_backup(site):
@@ -106,6 +119,7 @@ def main():
                 by_dump(site, key)
             by_file(site, prefix, key)
             by_csv(site, key)
+        column_of_only_a_gap(site)
         many_and_close_gaps(site)
         by_backup(site)
 

@@ -37,6 +37,7 @@ typedef struct sk_column {
     enum sk_column_role role;
     size_t numbers, others;     // cells
     size_t switches, lists;     // cells that are on or off; and that look like 118,118,118
+    size_t gaps;                // those of the others that begin a gap
     size_t votes[SK_COMMA + 1]; // cells that are a number with only this mark
     size_t unclear_line;        // of the first cell that is two numbers
     sk_slice unclear;

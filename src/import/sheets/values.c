@@ -1,6 +1,7 @@
 #include "import/sheets/values.h"
 
 #include "base/text.h"
+#include "kit/series_gaps.h"
 
 static bool read_either(sk_slice text, double *out)
 {
@@ -54,6 +55,7 @@ void sk_values_note(sk_sheet *sheet, const sk_csv_row *row)
         unsigned marks = sk_decimal_marks(cell, &differs);
         column->numbers += marks != 0;
         column->others += !marks;
+        column->gaps += sk_slice_equal(cell, sk_slice_text(SK_GAP_CELL));
         column->switches += sk_is_on_or_off(cell);
         column->lists += is_list(cell, marks);
         if (marks == SK_POINT || marks == SK_COMMA) column->votes[marks]++;
@@ -72,10 +74,14 @@ static enum sk_decimal_mark winner(const size_t *votes)
     return votes[SK_POINT] == votes[SK_COMMA] ? 0 : votes[SK_POINT] > votes[SK_COMMA] ? SK_POINT : SK_COMMA;
 }
 
-// Lists are text, and so are on and off among other words.
+// Lists are text, and so are on and off among other words. A column of nothing but gaps is a series'.
 static void set_text_aside(sk_sheet *sheet)
 {
     for (sk_column *column = sheet->columns; column < sheet->columns + sheet->width; column++) {
+        if (!column->numbers && column->others == column->gaps) {
+            column->numbers = column->gaps;
+            column->others = 0;
+        }
         bool lists = !sheet->hints.mark && column->lists * 4 > column->numbers + column->others;
         if (!lists && !(column->switches == column->numbers && column->others && !sheet->has_sources)) continue;
         column->others += column->numbers;

@@ -137,7 +137,9 @@ static void store(const restored_value *job, uint64_t deadline)
     bool all_expired = job->type == SK_TYPE_HASH && !sk_collection_count(job->branch);
     if (all_expired) sk_keyspace_remove(call->keyspace, call->argv[1]);
     else sk_keyspace_put(call->keyspace, call->argv[1], value);
-    if (job->rest.size) sk_type_of(job->type)->restored(call->keyspace, call->argv[1], job->rest);
+    // A value whose deadline has passed is not stored.
+    if (job->rest.size && sk_keyspace_look(call->keyspace, call->argv[1], &value))
+        sk_type_of(job->type)->restored(call->keyspace, call->argv[1], job->rest);
     sk_reply_simple(&call->reply, "OK");
 }
 
