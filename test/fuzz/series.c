@@ -1,6 +1,7 @@
 // What series read from outside: chunks, pages, batches, labels in keys, filters, values and DUMP's payload. The same bytes are
 // also taken as samples, which must come back from their chunk bit for bit.
 #include "base/assert.h"
+#include "rdb/write.h"
 #include "redis/keyspace/data.h"
 #include "site/series/format/batch.h"
 #include "site/series/format/calibration_text.h"
@@ -100,6 +101,13 @@ static void as_payload(sk_slice input)
     sk_branch *series = sk_series_undump((sk_keyspace *)(void *)machine, input, &(sk_slice){0});
     if (series) sk_branch_release(series);
     machine->ops->close(machine);
+    sk_buffer dump = {0}, older = {0};
+    sk_write_u8(&dump, SK_PAYLOAD_SERIES);
+    sk_buffer_append_slice(&dump, input);
+    sk_rdb_write_footer(&dump, 9);
+    if (sk_series_dump_without_gaps(sk_buffer_slice(&dump), &older)) SK_ASSERT(older.size < dump.size);
+    sk_buffer_deinit(&dump);
+    sk_buffer_deinit(&older);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

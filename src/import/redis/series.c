@@ -16,7 +16,9 @@
 #include "site/series/format/description.h"
 #include "site/series/format/labels.h"
 #include "site/series/format/text.h"
+#include "site/series/state/payload.h"
 
+#define NO_GAPS    "its gaps are left out: they need level 6, to which NODE LEVEL RAISE goes"
 #define ONLY_VIEWS "its buckets keep only the aggregates that its policy names"
 
 enum series_part { PART_OPTIONS, PART_SAMPLES, PART_FEEDS, PART_FED, PART_DESCRIPTION, PART_DUMP, PART_GAPS };
@@ -316,11 +318,21 @@ static bool next_part(sk_rdb_reader *parts, sk_buffer *room, uint8_t *kind, sk_s
     return true;
 }
 
-// A mergeable space, or a cluster below level 5, refuses it. Then the other parts make the series.
-static void restore(series_transfer *job, sk_slice dump)
+static bool try_dump(series_transfer *job, sk_slice dump)
 {
     sk_server_send(job->skein, "RESTORE %s 0 %s REPLACE", job->key->name, dump);
-    job->is_restored = sk_server_reply(job->skein)->type != SK_RESP_FAILURE;
+    return job->is_restored = sk_server_reply(job->skein)->type != SK_RESP_FAILURE;
+}
+
+// A mergeable space, or a cluster below level 5, refuses it. Then the other parts make the series. Level 5 refuses only
+// its gaps.
+static void restore(series_transfer *job, sk_slice dump)
+{
+    sk_buffer older = {0};
+    if (!try_dump(job, dump) && !job->skein->code && sk_series_dump_without_gaps(dump, &older) &&
+        try_dump(job, sk_buffer_slice(&older)))
+        sk_migrate_complain("import", job->key->name, NO_GAPS);
+    sk_buffer_deinit(&older);
     if (!job->is_restored && !job->skein->code)
         sk_migrate_complain("import", job->key->name, "its dump was refused, so " ONLY_VIEWS);
 }
@@ -436,9 +448,12 @@ static void add_gaps(series_transfer *job, sk_slice list)
 {
     send_samples(job);
     if (job->key->problem || job->skein->code || sk_series_gaps_send(job->skein, job->key->name, list)) return;
-    bool needs_level = sk_series_gaps_need_level(job->skein);
-    fail_key(job);
-    if (needs_level) job->key->problem = "its gaps need level 6, to which NODE LEVEL RAISE goes";
+    if (sk_series_gaps_need_level(job->skein)) {
+        job->skein->code = 0;
+        sk_migrate_complain("import", job->key->name, NO_GAPS);
+    } else {
+        fail_key(job);
+    }
 }
 
 static void import_parts(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein, sk_slice bytes)

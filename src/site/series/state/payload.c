@@ -1,5 +1,6 @@
 #include "site/series/state/payload.h"
 
+#include "rdb/read.h"
 #include "rdb/write.h"
 #include "redis/part.h"
 #include "site/series/state/absences.h"
@@ -73,6 +74,24 @@ uint32_t sk_series_dump(const sk_keyspace *keyspace, sk_slice key, const sk_bran
     if (gaps.size) sk_write_sized(out, gaps);
     sk_rdb_write_footer(out, FOOTER_VERSION);
     return FOOTER_VERSION;
+}
+
+bool sk_series_dump_without_gaps(sk_slice dump, sk_buffer *out)
+{
+    sk_rdb_reader reader = {0};
+    sk_reader *in = &reader.in;
+    if (sk_rdb_open_payload(&reader, dump) != SK_RDB_OK) return false;
+    (void)sk_read_u16(in); // the type, and whether it is due
+    for (uint32_t tree = 0; tree < SK_SERIES_TREES; tree++) {
+        for (uint64_t left = sk_read_varint(in); left && !in->bad; left--) {
+            (void)sk_read_sized(in);
+            (void)sk_read_sized(in);
+        }
+    }
+    if (in->bad || !sk_reader_left(in)) return false;
+    sk_buffer_append(out, dump.data, (size_t)(in->at - dump.data));
+    sk_rdb_write_footer(out, FOOTER_VERSION);
+    return true;
 }
 
 sk_branch *sk_series_undump(sk_keyspace *keyspace, sk_slice body, sk_slice *gaps)

@@ -24,6 +24,8 @@ bool sk_series_del_keeps(size_t argc, const sk_slice *argv); // with TRASH, whic
 
 // Replaces `out`. Returns the version in the footer.
 uint32_t sk_series_dump(const sk_keyspace *keyspace, sk_slice key, const sk_branch *series, sk_buffer *out);
+// Writes the dump as level 5 reads it to the empty `out`. False: it has no gaps, or is damaged.
+bool sk_series_dump_without_gaps(sk_slice dump, sk_buffer *out);
 // `body`: behind the type, without the footer. One reference, the caller's. NULL: malformed.
 // `gaps` gets the UNREAD row, which is borrowed from `body` and may be empty.
 sk_branch *sk_series_undump(sk_keyspace *keyspace, sk_slice body, sk_slice *gaps);
