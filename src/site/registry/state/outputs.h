@@ -14,8 +14,8 @@
 // Invariants
 //   U1  Rules give no order but for their present result, and none against a person's order that stands.
 //   U2  A wish that comes QUIETLY causes no command. Neither does a site that waits since a restore, but for a
-//       critical rule's stop with a new cause. A wish that is withdrawn starts nothing, and stops only what it was about
-//       to stop or what the other rules want stopped.
+//       critical or latching rule's stop with a new cause. A wish that is withdrawn starts nothing, and stops only what
+//       it was about to stop or what the other rules want stopped.
 //   U3  A command that the device has followed is repeated only for a new cause, or because a rule has KEEP.
 //   U4  An output that reports another state than is wanted has an order under way, a trouble or a time for its next
 //       look, unless the site waits since a restore.
