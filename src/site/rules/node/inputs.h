@@ -17,6 +17,8 @@ typedef struct sk_input_guess {
     uint64_t present_time; // of a reading that outranks the newest sample
     bool has_offset, is_stale, ends_nothing;
     bool is_unordered; // its newest sample is (site/series/state/restamp.h)
+    bool has_stamped;  // only in a cut-out, and also after the guess (state/last_stamped.h)
+    double stamped_value;
 } sk_input_guess;
 
 // Where a query's look-back began at the input's last judgement, by the input's own clock (G6 of gaps.h).

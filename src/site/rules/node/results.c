@@ -147,7 +147,7 @@ static bool is_among(const sk_result_diff *self, const sk_ordered *set, const he
     return sk_ordered_get(set, key_of(self->moment.group, sk_buffer_slice(&result->name)), NULL, 0);
 }
 
-// Whether the result's end has to wait (G3 and G6 of gaps.h, B1 of bridges.h).
+// Whether the result's end has to wait (G3 and G6 of gaps.h, B1 of bridges.h, state/last_stamped.h).
 static bool is_withheld(const sk_result_diff *self, const held_result *result, const sk_result_doubts *doubts)
 {
     if (is_among(self, &self->results->bridged, result)) return true;
@@ -246,7 +246,8 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
     if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
-    else if (self->values->trial == SK_TRIAL_BRIDGED) sk_ordered_put(&results->bridged, key, NULL, 0);
+    else if (self->values->trial & (SK_TRIAL_BRIDGED | SK_TRIAL_STAMPED))
+        sk_ordered_put(&results->bridged, key, NULL, 0);
     else if (may_begin || sk_ordered_get(&results->held, key, &(held_result *){0}, sizeof(held_result *)))
         sk_ordered_put(self->values->trial == SK_TRIAL_RESUMED ? &results->resumed : &results->unvetoed, key, NULL, 0);
 }

@@ -317,10 +317,10 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     sk_buffer_append(&self->known, &value, sizeof value);
 }
 
-static void add_last_value(sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+static void add_last_value(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, double last)
 {
-    known_value value = {input, {(int64_t)look->wall_ms, input->last_value}};
-    if (input->word) value.sample.value = sk_promql_word_value(input->last_value, input->word);
+    known_value value = {input, {(int64_t)look->wall_ms, last}};
+    if (input->word) value.sample.value = sk_promql_word_value(last, input->word);
     sk_buffer_append(&self->known, &value, sizeof value);
 }
 
@@ -335,7 +335,22 @@ static void try_value(sk_rule_values *self, const sk_look *look, const sk_watche
     self->trials |= trial;
     if (self->trial != trial) return;
     self->known.size = size;
-    if (!is_taken) add_last_value(self, look, input);
+    if (!is_taken) add_last_value(self, look, input, input->last_value);
+}
+
+// A window cannot be tried without the readings after the stamped one, so it ends nothing.
+static void try_stamped(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
+{
+    bool has_stamped = input->guess.has_stamped && !input->is_idle;
+    if (!self->condition->selectors[input->selector].reads_present) {
+        if (has_stamped) add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_UPLOAD});
+        return;
+    }
+    if (has_stamped) self->trials |= SK_TRIAL_STAMPED;
+    if (self->trial != SK_TRIAL_STAMPED || !(has_stamped || (self->known.size == size && can_fill(self, input))))
+        return;
+    self->known.size = size;
+    add_last_value(self, look, input, has_stamped ? input->guess.stamped_value : input->last_value);
 }
 
 // G9 of gaps.h. A look-back is moved to where it was last whole, as that of a slow clock is.
@@ -350,7 +365,7 @@ static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched
     sk_input_gap gap = {.lag_ms = (int64_t)look->wall_ms - (int64_t)whole_ms};
     if (input->is_steady) gap.lasts_from = input->last_time;
     if (whole_ms) sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
-    else add_last_value(self, look, input);
+    else add_last_value(self, look, input, input->last_value);
 }
 
 // B1 of bridges.h. An input that is still missing puts its results in doubt anyway.
@@ -425,6 +440,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         self->is_abandoned = false;
         take_value(self, look, rule, input, moment.time);
         if (self->gaps.switches) try_value(self, look, input, size);
+        try_stamped(self, look, input, size);
         note_resumption(self, input);
         try_veto(self, look, input, size);
         try_bridges(self, look, rule, input);

@@ -9,7 +9,7 @@
 #include "site/rules/node/look_for_unknown.h"
 #include "site/rules/state/condition.h"
 
-// A query is also evaluated with other values than it has (gaps.h), in all but the last case only if it switches. These are bits.
+// A query is also evaluated with other values than it has (gaps.h), in all cases but BRIDGED only if it switches. These are bits.
 enum sk_values_trial {
     SK_TRIAL_NONE,
     SK_TRIAL_FILLED,       // each missing input has its last valid value
@@ -18,7 +18,8 @@ enum sk_values_trial {
     SK_TRIAL_RECENT = 8,   // all that is outdated is left out (state/outdated.h)
     SK_TRIAL_VETOES = 16,  // each lost input with a veto is as it last was (G9)
     SK_TRIAL_BRIDGED = 32, // the values of inputs that are back have held while they were away (bridges.h)
-    SK_TRIALS_ALL = 63
+    SK_TRIAL_STAMPED = 64, // each input has its value of state/last_stamped.h, and each missing one its last
+    SK_TRIALS_ALL = 127
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -79,7 +80,7 @@ typedef struct sk_result_doubts {
         SK_DOUBT_REPLAYED = 1024,   // for any rule: the step of a backlog is for some input
         SK_DOUBT_BACKLOG = 2048,    // for any rule: an input's backlog goes on
         SK_DOUBT_CLOCK = 4096,      // for any rule: an input's reading may be a stray (state/device_clock.h)
-        SK_DOUBT_UPLOAD = 8192,     // for a rule that switches: G6 of gaps.h applies, or a start waits after a deletion
+        SK_DOUBT_UPLOAD = 8192,     // if it switches: G6 of gaps.h, last_stamped.h, or a start waits after a deletion
         SK_DOUBT_OUTDATED = 16384,  // for a rule that switches: an input is outdated
         SK_DOUBT_UNORDERED = 32768, // as STALE, but its end may stop a device (site/series/state/restamp.h)
         SK_DOUBT_OLD = 65536,       // as STALE, but only for what starts or releases (state/old_reading.h)

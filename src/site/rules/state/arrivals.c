@@ -113,8 +113,9 @@ bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival 
 static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice key, sk_rule_arrival arrival)
 {
     uint64_t id = view->rule->id;
-    bool is_behind = view->track->queued || view->track->due <= view->wall_ms; // so its flags may still change
-    if (!is_behind && !arrival.renews && !sk_rule_arrival_makes_event(view, &arrival) &&
+    bool is_behind = view->track->queued || view->track->due <= view->wall_ms;          // so its flags may still change
+    bool is_blind = !view->rule->window_ms && (view->track->flags & SK_TRACK_WITHHELD); // a quiet reading ends that too
+    if (!is_behind && !is_blind && !arrival.renews && !sk_rule_arrival_makes_event(view, &arrival) &&
         !sk_rule_arrival_fires_again(view, &arrival) && !sk_rule_arrival_outdates_late(view, &arrival) &&
         !sk_rule_arrival_needs_note(view, &arrival))
         return true;
@@ -821,6 +822,26 @@ void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event)
         }
         track->pending = track->next;
         sk_rule_track_put(editor, search.rule->id, event->key, track);
+        sk_rule_stamp_change(editor);
+    }
+    editor->keyspace->machine.work += search.work;
+}
+
+void sk_rules_judge_again(sk_rule_editor *editor, sk_slice key, uint64_t newest)
+{
+    sk_series_store store = sk_series_store_of(editor->keyspace);
+    sk_series series;
+    sk_rule_search search;
+    if (!sk_series_get(&store, key, &series) || series.newest.time != newest) return;
+    for (sk_rule_search_begin(&search, editor->keyspace, key, false); sk_rule_search_next(&search);) {
+        sk_rule_track *track = &search.track;
+        if (!search.has_track || !holds_alarm(track) || search.rule->window_ms || !search.rule->threshold) continue;
+        sk_rule_view view = {search.rule, track, .level = SK_LEVEL_6};
+        if (!sk_rule_protects(search.rule) || reached(&view) <= newest) continue;
+        sk_rule_arrival arrival = {sk_rule_reading(&series, series.newest), .after = newest};
+        track->due = 0;
+        (void)enqueue(editor, &view, key, arrival);
+        sk_rule_track_put(editor, search.rule->id, key, track);
         sk_rule_stamp_change(editor);
     }
     editor->keyspace->machine.work += search.work;

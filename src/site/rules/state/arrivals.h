@@ -30,6 +30,8 @@ void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_
 // Samples are about to get their true times. Each rule's place moves with them, so that none counts twice. A
 // rule without WINDOW stays beyond those that it has judged and that do not move, and queues what lands behind it unjudged.
 void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event);
+// Cut-outs that the last stamped reading has held (last_stamped.h) judge the series' newest sample again, if that still has this time.
+void sk_rules_judge_again(sk_rule_editor *editor, sk_slice key, uint64_t newest);
 
 typedef struct sk_rule_arrival {
     sk_sample sample;

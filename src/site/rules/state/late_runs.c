@@ -3,14 +3,15 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/state/arrivals.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/track.h"
 #include "wire/codec.h"
 
 // A run grows only for so long. Else that of a backlog would take in all later readings of a clock that is behind.
 enum { RUN_OPEN_MS = 10 * 60 * 1000, RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
-enum { HAS_DEFERRED = 1, HAS_CLOCK = 2 }; // the row's number: what is stored before the runs
-enum { HEAD_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + SK_DEVICE_CLOCK_SIZE_MAX };
+enum { HAS_DEFERRED = 1, HAS_CLOCK = 2, HAS_STAMPED = 4 }; // the row's number: what is stored before the runs
+enum { HEAD_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + SK_DEVICE_CLOCK_SIZE_MAX + SK_LAST_STAMPED_SIZE_MAX };
 enum { IS_BEHIND = 1, WAS_DEFERRED = 2 };
 
 static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
@@ -24,6 +25,7 @@ static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
         runs.deferred.end = sk_read_varint(&reader);
     }
     if (row.meta & HAS_CLOCK) runs.clock = sk_device_clock_read(&reader);
+    if (row.meta & HAS_STAMPED) runs.stamped = sk_last_stamped_read(&reader);
     while (runs.count < SK_LATE_RUNS_MAX && sk_reader_left(&reader)) {
         sk_late_run *run = &runs.list[runs.count];
         run->number = sk_read_varint(&reader);
@@ -42,9 +44,11 @@ static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
 static void put(sk_rule_editor *editor, sk_slice key, const sk_late_runs *runs)
 {
     uint8_t bytes[HEAD_SIZE_MAX + SK_LATE_RUNS_MAX * RUN_SIZE_MAX], *end = bytes;
-    uint64_t head = (runs->deferred.end ? HAS_DEFERRED : 0) | (runs->clock.newest ? HAS_CLOCK : 0);
+    uint64_t head = (runs->deferred.end ? HAS_DEFERRED : 0) | (runs->clock.newest ? HAS_CLOCK : 0) |
+                    (runs->stamped.time ? HAS_STAMPED : 0);
     if (head & HAS_DEFERRED) end = sk_put_varint(sk_put_varint(end, runs->deferred.from), runs->deferred.end);
     if (head & HAS_CLOCK) end = sk_device_clock_put(end, &runs->clock);
+    if (head & HAS_STAMPED) end = sk_last_stamped_put(end, &runs->stamped);
     for (const sk_late_run *run = runs->list; run < runs->list + runs->count; run++) {
         end = sk_put_varint(sk_put_varint(end, run->number), run->from);
         end = sk_put_varint(sk_put_varint(end, run->to), run->late_ms);
@@ -127,6 +131,13 @@ sk_device_clock sk_device_clock_of(const sk_keyspace *keyspace, sk_slice key, ui
     return newest > clock.newest ? (sk_device_clock){0} : clock;
 }
 
+uint64_t sk_last_stamped_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest)
+{
+    if (!(sk_rule_row_number(keyspace, SK_RULE_ROW(LATE, .name = key)) & HAS_STAMPED)) return 0;
+    sk_last_stamped stamped = stored_runs(keyspace, key).stamped;
+    return sk_last_stamped_time(&stamped, newest);
+}
+
 // A burst has settled without an entry, and the next one must keep what that has shown.
 static void keep_present(sk_rule_editor *editor, sk_slice key, const sk_device_clock *clock)
 {
@@ -173,6 +184,9 @@ void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
         keep_present(&editor, sk_buffer_slice(&key), &runs.clock);
         if (outage->kind == SK_OUTAGE_GUESSED) sk_device_clock_restart(&runs.clock);
         else runs.clock = (sk_device_clock){0};
+        uint64_t newest = runs.stamped.newest;
+        if (sk_last_stamped_follow_outage(&runs.stamped, outage))
+            sk_rules_judge_again(&editor, sk_buffer_slice(&key), newest);
         put(&editor, sk_buffer_slice(&key), &runs);
     }
     sk_buffer_deinit(&key);
@@ -211,6 +225,7 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
     bool is_late = is_too_old ? may_be_young(keyspace, event) : event->from + SK_SERIES_OLD_MS < event->wall_ms;
     if (!is_guess && !is_ahead && !is_late) return;
     sk_late_runs runs = sk_late_runs_of(keyspace, event->key, keyspace->clock_ms);
+    uint64_t heard = runs.clock.newest;
     if (is_guess) know_sites_clock(keyspace, event, &runs.clock);
     // A clock that has given the newest sample in this guess has not gone back: these are corrections.
     if (only_replaces && (runs.clock.flags & SK_DEVICE_CLOCK_KNOWN) && runs.clock.present == event->series->newest.time)
@@ -219,6 +234,7 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
     keep_present(&editor, event->key, &runs.clock);
     if (is_guess) follow_clock(&runs, event, keyspace->clock_ms);
     else if (is_ahead) defer(&runs, event->from, event->to);
+    if (is_guess) sk_last_stamped_hear(&runs.stamped, keyspace, event, heard, &runs.clock);
     uint64_t now_ms = event->wall_ms + sk_device_clock_lead(&runs.clock);
     if (!only_replaces && is_too_old) defer(&runs, event->from, event->to);
     else if (!only_replaces && event->from + SK_SERIES_OLD_MS < now_ms) note_run(&runs, event, now_ms);

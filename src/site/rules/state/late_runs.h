@@ -9,7 +9,7 @@
 #define SK_SITE_RULES_STATE_LATE_RUNS_H
 
 #include "redis/keyspace/outage.h"
-#include "site/rules/state/device_clock.h"
+#include "site/rules/state/last_stamped.h"
 #include "site/rules/state/table.h"
 
 enum { SK_LATE_RUNS_MAX = 4, SK_LATE_MAX_MS = 24 * 60 * 60 * 1000 }; // these decide outcomes
@@ -27,6 +27,7 @@ typedef struct sk_late_runs {
     sk_late_run list[SK_LATE_RUNS_MAX + 1]; // oldest first, with room for one that is being added
     sk_window deferred;
     sk_device_clock clock;
+    sk_last_stamped stamped;
 } sk_late_runs;
 
 typedef struct sk_late_place {
@@ -46,6 +47,8 @@ void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage);
 sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key, uint64_t clock_ms);
 // The device's clock at `clock_ms`. It is zeroed if the time is no guess, or the site has since stamped `newest`.
 sk_device_clock sk_device_clock_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest, uint64_t clock_ms);
+// The time of the stamped reading, if samples that may be older lie after it (last_stamped.h). Otherwise 0.
+uint64_t sk_last_stamped_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest);
 
 // What came before a rule's definition, or during its pause, is not for it to judge.
 void sk_late_places_begin(sk_rule_editor *editor, uint64_t rule, uint64_t wall_ms);

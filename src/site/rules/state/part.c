@@ -29,15 +29,6 @@
 
 // ---- Series ----
 
-static uint64_t newest_before(const sk_series_event *event)
-{
-    sk_series_reader reader;
-    sk_sample sample;
-    if (event->kind != SK_SERIES_ADDED) return event->series->filled ? event->series->newest.time : 0;
-    sk_series_reader_init(&reader, event->series);
-    return event->from && sk_series_last_until(&reader, event->from - 1, &sample) ? sample.time : 0;
-}
-
 static void note_samples(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event,
                          sk_rule_track *track)
 {
@@ -126,7 +117,7 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
             sk_rule_fall_short(editor, rule);
             return;
         }
-        track = sk_rule_track_fresh(newest_before(event));
+        track = sk_rule_track_fresh(sk_series_newest_before(event));
         track.flags |= before->flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT);
     } else if (!appeared && !follows && !(track.flags & SK_TRACK_FRESH)) {
         note_samples(editor, rule, event, &track);

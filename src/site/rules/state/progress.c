@@ -276,7 +276,7 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     uint64_t passed = 0;
     track->pending = sk_rule_pending(view, track->next);
     passes &= view->level >= SK_LEVEL_4 && view->rule->threshold && !track->queued;
-    passes &= !has(view, SK_TRACK_LAPSED); // only a step can tell that it holds again
+    passes &= !has(view, SK_TRACK_LAPSED | SK_TRACK_WITHHELD); // only a step can tell that it holds again
     passes &= !has(view, SK_TRACK_OVERTAKEN);
     uint64_t of_window = passes ? pass_quiet(view, &passed, work) : sk_rule_closes(view, track->pending);
     if (of_window > view->wall_ms) track->flags &= ~(uint64_t)SK_TRACK_FILLED_LATE;

@@ -45,8 +45,8 @@ enum {
     SK_TRACK_RAISED_LATE = 32, // a late sample or an overtaken window has begun the alarm, and no other has come since
     SK_TRACK_STALE = 64,       // its newest reading is (stale.h)
     SK_TRACK_REDEFINED = 128,  // of a rule that switches: no window has been judged by its present definition
-    SK_TRACK_WITHHELD = 256, // its windows no longer meet the condition, but for long that has no witness (evidence.h)
-    SK_TRACK_LAPSED = 512,   // likewise, for however long
+    SK_TRACK_WITHHELD = 256,   // it has long been LAPSED, or holds only by its last stamped reading (last_stamped.h)
+    SK_TRACK_LAPSED = 512,     // its windows no longer meet the condition, but that has no witness (evidence.h)
     SK_TRACK_DOUBTED =
         1024, // it is SET_BACK by writes that are not yet long steady (steadiness.h), so it starts nothing
     SK_TRACK_FILLED_LATE = 2048, // a write behind `seen` has filled a window that was empty (overtaken.h)

@@ -5,6 +5,7 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
@@ -234,6 +235,22 @@ static bool announce_sample(series_visit *visit, uint64_t time, double value)
     return (visit->track.flags & SK_TRACK_FIRING) || announce_late(visit, time, value);
 }
 
+// Whether the sample with this time must not end a cut-out (last_stamped.h), which is then blind. A window is not judged again
+// by the stamped reading.
+static bool holds_by_stamped(series_visit *visit, uint64_t time)
+{
+    const sk_rule *rule = visit->rule;
+    sk_sample live;
+    if ((visit->track.flags & (SK_TRACK_FIRING | SK_TRACK_RAISED_LATE)) != SK_TRACK_FIRING) return false;
+    uint64_t stamped = sk_last_stamped_of(visit->view.keyspace, visit->key, visit->series.newest.time);
+    if (!stamped || time <= stamped || !sk_rule_protects(rule)) return false;
+    if (!rule->window_ms && sk_rule_last_valid(&visit->reader, rule, stamped, &live) &&
+        sk_rule_crosses(&visit->view, true, live.value))
+        return false;
+    visit->track.flags |= SK_TRACK_WITHHELD;
+    return true;
+}
+
 // The reading that would end the alarm may be older than the one that has raised it. It may still stop a device.
 static bool ends_by_unordered(series_visit *visit, uint64_t end)
 {
@@ -241,7 +258,7 @@ static bool ends_by_unordered(series_visit *visit, uint64_t end)
     if (visit->view.level < SK_LEVEL_6 || !(visit->track.flags & SK_TRACK_FIRING)) return false;
     if (sk_rule_rests_stopped(visit->rule) && !sk_rule_protects(visit->rule)) return false;
     return sk_series_last_until(&visit->reader, end - 1, &last) &&
-           sk_restamp_is_unordered(visit->view.keyspace, visit->key, last.time);
+           (sk_restamp_is_unordered(visit->view.keyspace, visit->key, last.time) || holds_by_stamped(visit, last.time));
 }
 
 // False: the step is held.
@@ -321,7 +338,8 @@ static bool take_arrival(series_visit *visit, const sk_rule_arrival *arrival)
         return emit(visit, (sk_rule_event){.kind = "firing", .time = peak.time, .value = peak.value});
     }
     if (sk_rule_arrival_outdates_late(&visit->view, arrival)) track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
-    if (sk_rule_arrival_makes_event(&visit->view, arrival)) {
+    if (!arrival->is_late && !visit->rule->window_ms) track->flags &= ~(uint64_t)SK_TRACK_WITHHELD;
+    if (sk_rule_arrival_makes_event(&visit->view, arrival) && !holds_by_stamped(visit, arrival->sample.time)) {
         if (!announce(visit, arrival->sample.time, arrival->sample.value)) return false;
         track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
         if (arrival->is_late && (track->flags & SK_TRACK_FIRING)) track->flags |= SK_TRACK_RAISED_LATE;

@@ -8,7 +8,6 @@
 #include "base/json_read.h"
 #include "base/json_write.h"
 #include "base/level.h"
-#include "base/numbers.h"
 #include "base/words.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/actuators.h"
@@ -16,10 +15,9 @@
 #include "site/rules/state/delay.h"
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/outdated.h"
-#include "site/rules/state/progress.h"
-#include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/step/subjects.h"
@@ -315,6 +313,8 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
     if (wishing.cause == SK_BY_RESTORE && (state & ~last & HOLDS)) return "restored";
     if (wishing.cause == SK_BY_ADDITION) return state & HOLDS ? "begins" : "";
     if (comes_to_rest && wishing.cause == SK_BY_GAP && !(last & IS_UNSETTLED)) return "gently";
+    // FOR may have run out while the sensor was away. The stop went out for that doubt, and a live reading has ended it.
+    if (comes_to_rest && !wishing.cause && (last & IS_DOUBTED) && (last & HAS_ENDED)) return "gently";
     if (wishing.cause || (last & IS_UNSETTLED)) return "again";
     return state & ~last & HOLDS ? "begins" : ""; // the end before it may never arrive (wish_queue.h)
 }
@@ -337,6 +337,7 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     if ((truth & SK_TRUTH_ACKED) && (last & HOLDS)) last |= HAS_ENDED;
     truth &= ~(unsigned)(SK_TRUTH_ACKED | SOME_OUTDATED | HOLDS_ANEW);
     uint64_t state = next_state(rule, last, truth, is_settled);
+    if (wishing.cause && (state & IS_DOUBTED)) state &= ~(uint64_t)HAS_ENDED; // that end was not of this doubt
     if (step->held && step->tally.failing) state |= IS_BLIND;
     // What a new rule finds is news, unless that rests on an unknown value.
     bool is_news =
@@ -445,6 +446,16 @@ static bool awaits_return(const sk_rule_step *step, const sk_rule_event *event, 
     return event->patch == SK_RULE_PATCH_RESOLVED || !(is_held || is_safe_word_first(rule));
 }
 
+// Such an event has the site's time, though the series has since got a lead (state/last_stamped.h).
+static bool is_by_stamped(const sk_rule_step *step, const sk_rule_event *event)
+{
+    sk_series_store store = sk_series_store_of(step->run->keyspace);
+    sk_series series;
+    if (!sk_rule_protects(step->rule) || !sk_series_get(&store, event->key, &series)) return false;
+    uint64_t stamped = sk_last_stamped_of(step->run->keyspace, event->key, series.newest.time);
+    return stamped && event->time <= stamped + step->rule->for_ms;
+}
+
 static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
@@ -452,7 +463,8 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
     sk_rule_track track;
     (void)sk_rule_track_get(keyspace, rule->id, event->key, &track);
     if (step->takes_late_sample || (track.flags & SK_TRACK_RAISED_LATE)) return false;
-    uint64_t now_ms = step->now_ms + (sk_site_time_is_sure(keyspace) ? 0 : track.ahead);
+    bool has_lead = track.ahead && !sk_site_time_is_sure(keyspace) && !is_by_stamped(step, event);
+    uint64_t now_ms = step->now_ms + (has_lead ? track.ahead : 0);
     uint64_t time = event->time + step->run->setup->context.lead_ms;
     bool begins = event->patch == SK_RULE_PATCH_FIRING;
     // A leak that has dried by the time it is heard of must still close its valve.
@@ -467,40 +479,6 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
            (begins && (sk_rule_protects(rule) || sk_rule_latches(rule)));
 }
 
-static bool last_reading_holds(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key)
-{
-    sk_series_store store = sk_series_store_of(keyspace);
-    sk_series series;
-    sk_rule_readings room;
-    sk_series_reader reader;
-    sk_sample last;
-    if (!sk_series_get(&store, key, &series)) return false;
-    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, &series));
-    return sk_rule_last_valid(&reader, rule, series.newest.time, &last) &&
-           sk_rule_crosses(&(sk_rule_view){rule, .reader = &reader}, false, last.value);
-}
-
-// The confirmation of a guess may move a reading past an older one that has passed for the present. It was live when it
-// came, so it trips its cut-out again even if the sensor has died since. A safe word has seen to that case already.
-static bool trips_by_confirmation(const sk_rule_step *step, const sk_rule_event *event)
-{
-    const sk_keyspace *keyspace = step->run->keyspace;
-    const sk_rule *rule = step->rule;
-    if (event->patch != SK_RULE_PATCH_FIRING || step->takes_late_sample || rule->window_ms || !rule->threshold)
-        return false;
-    sk_outage outage = sk_outage_latest(keyspace);
-    if (outage.kind != SK_OUTAGE_CONFIRMED || !outage.moves_readings || outage.step_ms <= 0) return false;
-    uint64_t since_ms = sk_minus(step->now_ms, outage.now_ms);
-    if (since_ms > rule->for_ms + SK_STALE_SETTLES_MS || rule->extras.safe.size) return false;
-    sk_rule_track track;
-    if (!sk_rule_track_get(keyspace, rule->id, event->key, &track)) return false;
-    // A backlog may come just then.
-    bool is_of_guess = event->time >= outage.dark.to_ms + (uint64_t)outage.step_ms + rule->for_ms &&
-                       track.written_at + since_ms <= step->run->setup->context.clock_ms;
-    return is_of_guess && !(track.flags & (SK_TRACK_STALE | SK_TRACK_RAISED_LATE)) && sk_rule_cuts_out(rule) &&
-           sk_rule_subject_is_dead(keyspace, rule, event->key) && last_reading_holds(keyspace, rule, event->key);
-}
-
 // Unless a live reading has begun it, the subject only raises a doubt. A cut-out goes out for that too.
 static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_slice device)
 {
@@ -508,8 +486,8 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     enum sk_truth_cause cause = sk_rule_wishing_get(keyspace, step->rule->id).cause;
     uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & (STATE_BITS - HAS_ENDED - IS_BARRED);
     if (cause == SK_BY_RESTORE) return;
-    bool is_read = sk_alarm_is_just_read(step, event) || (!step->rule->for_ms && trips_by_confirmation(step, event));
-    bool is_live = !cause && (is_read || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
+    bool is_live =
+        !cause && (sk_alarm_is_just_read(step, event) || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
     const char *manner = event->is_inherited && (last & HOLDS) ? "still" : "begins";
     // FOR may run out on a reading from before a power cut, and one with a wrong date may be as old.
     bool has_wrong_date = event->time > step->now_ms + SK_RULE_NEAR_MS && sk_is_wrong_date(keyspace, event->time);
@@ -535,8 +513,8 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
     sk_buffer device = {0};
     if (step->trial || !wishes(step->rule, step->run->setup->context.level)) return;
     if (!strcmp(event->kind, "dropped")) (void)sk_rule_unsettle(&step->editor, step->rule->id, SK_BY_REMOVAL);
-    if (event->patch && (is_present(step, event) || trips_by_confirmation(step, event)) &&
-        find_device(step, event, &device) && !awaits_return(step, event, sk_buffer_slice(&device))) {
+    if (event->patch && is_present(step, event) && find_device(step, event, &device) &&
+        !awaits_return(step, event, sk_buffer_slice(&device))) {
         if (event->patch == SK_RULE_PATCH_RESOLVED) follow_end(step, sk_buffer_slice(&device));
         else if (may_work(step, sk_buffer_slice(&device))) follow_beginning(step, event, sk_buffer_slice(&device));
     }
