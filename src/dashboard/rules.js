@@ -94,7 +94,8 @@ function remarksOn(rule) {
   const misses = rule.severity && !rule.unknown_after && (rule.type === "query" || (rule.type === "series" && !rule.idle));
   const quietTimes = (rule.quiet ?? []).map(fieldsOf).map(({ pattern, during, zone, until }) =>
     ["quiet for ", code(pattern, 80), " ", text(during ? `${during} (${zone.split("=")[0]})` : `until ${new Date(until).toLocaleString()}`)]);
-  return [...(misses ? ["makes no alarm of a silent sensor"] : []), ...quietTimes].map((remark) => make("div", "quiet", remark));
+  return [...(rule.remarks ?? []).map((remark) => make("div", "toned warn", text(remark, 600))),
+    ...[...(misses ? ["makes no alarm of a silent sensor"] : []), ...quietTimes].map((remark) => make("div", "quiet", remark))];
 }
 
 /** @param {InSpace<Rule>} rule */

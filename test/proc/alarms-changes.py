@@ -127,6 +127,23 @@ def changing_one_thing(nodes):
     check(f"dropped: {flags.replace('0,80', '80')}\n" in said, said)
 
 
+def a_part_that_does_nothing(nodes):
+    def tells(remark, said):
+        check(remark in said, said)
+    typo, line = "typo matches no series", "skein rule add half 't > 900 or typo > 9'\n"
+    tells("warning: in half, " + typo, apply(nodes, line))
+    tells(typo, apply(nodes, line))
+    tells(typo, ask(nodes, "rule", "list"))
+    tells(typo, ask(nodes, "rule", "show", "half"))
+    tells("no valid reading, from 0 to 5, is > 900", ask(nodes, "rule", "set", "half", "--valid", "0,5"))
+    said = ask(nodes, "rule", "set", "half", "t > 900 unless on() t > 950", "--without", "valid")
+    check("warning" not in said, said)
+    tells(typo, ask(nodes, "rule", "set", "half", "t > 900 unless on() typo"))
+    tells("no device is of the kind frezer", ask(nodes, "rule", "add", "half", "--lost", "--kind", "frezer", "--replace"))
+    tells("no device is of the kind frige", apply(nodes, "skein call RULE CREATE half DEVICES KIND frige\n"))
+    ask(nodes, "rule", "remove", "half")
+
+
 def a_rule_of_another_user(nodes):
     rights = "+@connection", "+@read", "+rule", "+alarm", "+space", "+xadd", "~alarms", "~narrow", "%R~*device=b*"
     nodes.call(1, "ACL", "SETUSER", "cook", "on", ">word", *rights)
@@ -146,6 +163,7 @@ def main():
         living_with_a_rule(nodes)
         a_rule_that_switches(nodes)
         changing_one_thing(nodes)
+        a_part_that_does_nothing(nodes)
         a_rule_of_another_user(nodes)
     under_an_old_leader()
 

@@ -38,15 +38,6 @@ static const sk_flag flags[] = {
 static const sk_rule_listing rule_listing = {"RULE", "name", sk_rule_json},
                              alarm_listing = {"ALARM", "rule", sk_ask_json};
 
-// NULL: the call has failed.
-static json_t *read_rule(sk_server *server, const char *name)
-{
-    if (sk_server_ask(server, (const char *const[]){"RULE", "INFO", name, NULL})) return NULL;
-    json_t *rule = sk_rule_json(server->reply);
-    json_object_set_new(rule, "name", json_string(name)); // with its space's prefix
-    return rule;
-}
-
 // ---- add ----
 
 // With the defaults that RULE CREATE does not have. NULL: the option is left out.
@@ -89,7 +80,8 @@ static int create(sk_server *server, const sk_arguments *arguments, const sk_wor
 
 static bool has_looked(const json_t *rule)
 {
-    if (!strcmp(sk_ask_text(rule, "type"), "query")) return sk_ask_number(rule, "unknown") != 0;
+    if (!strcmp(sk_ask_text(rule, "type"), "query"))
+        return json_object_get(rule, "remarks") || sk_ask_number(rule, "unknown");
     return strcmp(sk_ask_text(rule, "type"), "series") != 0 || sk_ask_number(rule, "series") ||
            !strcmp(sk_ask_text(rule, "state"), "unmatched");
 }
@@ -100,7 +92,7 @@ static json_t *read_added(sk_server *server, const sk_word_list *words, const ch
 {
     for (int look = 1;; look++) {
         (void)sk_words_call(server, words);
-        json_t *rule = read_rule(server, name);
+        json_t *rule = sk_rule_read_with_remarks(server, name);
         if (look == LOOKS_MAX || has_looked(rule)) return rule;
         json_decref(rule);
     }
@@ -191,8 +183,9 @@ static int add(sk_server *server, const sk_arguments *arguments)
     if (dropped) json_object_set_new(rule, "dropped", json_string(dropped));
     sk_arena_deinit(&arena);
     if (rule && sk_output_wants_json(arguments)) sk_output_json(rule);
+    if (!code && !sk_output_wants_json(arguments)) print_added(rule, arguments->list[1], replaces);
+    sk_rule_warn_of_remarks(rule, arguments->list[1]);
     if (!code && !sk_output_wants_json(arguments)) {
-        print_added(rule, arguments->list[1], replaces);
         sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
         sk_rule_warn_of_state_words(server, rule);
         sk_rule_switch_remark(server, rule);
@@ -223,7 +216,7 @@ static int list(sk_server *server, const sk_arguments *arguments)
 
 static int show(sk_server *server, const sk_arguments *arguments)
 {
-    json_t *rule = read_rule(server, arguments->list[1]);
+    json_t *rule = sk_rule_read_with_remarks(server, arguments->list[1]);
     if (!rule) return 0;
     json_t *alarms = json_array();
     int code =
@@ -241,17 +234,23 @@ static int show(sk_server *server, const sk_arguments *arguments)
 static int set(sk_server *server, const sk_arguments *arguments)
 {
     int code = sk_rule_set(server, arguments);
-    if (code || server->code || arguments->count < 3 || sk_output_wants_json(arguments)) return code;
+    if (code || server->code || arguments->count < 2) return code;
     sk_arena arena = {0};
     sk_word_list again = {.arena = &arena};
     sk_words_add_each(&again, "RULE ALTER");
     sk_words_add(&again, arguments->list[1]);
-    sk_words_add_option(&again, "WHEN", arguments->list[2]);
-    json_t *rule = read_added(server, &again, arguments->list[1]);
-    warn_if_unmatched(rule);
-    if (named_user(rule)) fprintf(stderr, "skein rule: it watches only what the user %s may read\n", named_user(rule));
-    sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
-    sk_rule_warn_of_state_words(server, rule);
+    bool has_condition = arguments->count == 3;
+    if (has_condition) sk_words_add_option(&again, "WHEN", arguments->list[2]);
+    json_t *rule = has_condition ? read_added(server, &again, arguments->list[1])
+                                 : sk_rule_read_with_remarks(server, arguments->list[1]);
+    sk_rule_warn_of_remarks(rule, arguments->list[1]);
+    if (has_condition && !sk_output_wants_json(arguments)) {
+        warn_if_unmatched(rule);
+        if (named_user(rule))
+            fprintf(stderr, "skein rule: it watches only what the user %s may read\n", named_user(rule));
+        sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
+        sk_rule_warn_of_state_words(server, rule);
+    }
     json_decref(rule);
     sk_arena_deinit(&arena);
     return server->code = 0; // the user may lack the right for this remark

@@ -3,8 +3,12 @@
 #include <stdio.h>
 
 #include "base/words.h"
+#include "cli/alarm/listing.h"
 #include "cli/rule/switch.h"
+#include "kit/terminal.h"
 #include "site/series/format/duration.h"
+
+enum { REMARK_SIZE = 600 };
 
 // Empty if it is not given.
 static const char *text_of(const json_t *rule, const char *name)
@@ -80,6 +84,40 @@ static void print_condition(const json_t *rule)
     sk_buffer_deinit(&out);
 }
 
+// ---- Remarks ----
+
+static void print_remarks(FILE *out, const json_t *rule, const char *before)
+{
+    const json_t *remarks = json_object_get(rule, "remarks");
+    for (size_t i = 0; i < json_array_size(remarks); i++) {
+        char text[REMARK_SIZE];
+        const char *remark = json_string_value(json_array_get(remarks, i));
+        if (remark) fprintf(out, "%s%s\n", before, sk_terminal_copy(text, sizeof text, sk_slice_text(remark)));
+    }
+}
+
+json_t *sk_rule_read_with_remarks(sk_server *server, const char *name)
+{
+    enum { LOOKS_MAX = 250, PAUSE_MS = 20 };
+    for (int look = 1; !sk_server_ask(server, (const char *const[]){"RULE", "INFO", name, NULL}); look++) {
+        json_t *rule = sk_rule_json(server->reply);
+        json_object_set_new(rule, "name", json_string(name)); // with its space's prefix
+        if (look == LOOKS_MAX || !json_is_null(json_object_get(rule, "remarks")) ||
+            sk_text_is_among(sk_slice_text(text_of(rule, "state")), "paused failing"))
+            return rule;
+        json_decref(rule);
+        sk_client_sleep(PAUSE_MS * SK_MS);
+    }
+    return NULL;
+}
+
+void sk_rule_warn_of_remarks(const json_t *rule, const char *name)
+{
+    char before[REMARK_SIZE];
+    (void)snprintf(before, sizeof before, "skein rule: warning: in %s, ", name);
+    print_remarks(stderr, rule, before);
+}
+
 // ---- Tables ----
 
 static size_t count_alarms(const json_t *rule, const json_t *alarms)
@@ -105,6 +143,7 @@ void sk_rule_print_list(const json_t *rules, const json_t *alarms)
         printf("%-*s  %-9s  %-8s  %6zu  ", (int)width, text_of(rule, "name"), text_of(rule, "state"),
                sk_ask_text(rule, "severity"), count_alarms(rule, alarms));
         print_condition(rule);
+        print_remarks(stdout, rule, "  warning: ");
     }
 }
 
@@ -143,6 +182,7 @@ void sk_rule_print(sk_server *server, const json_t *rule, const json_t *alarms)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         if (*text_of(rule, texts[i])) printf("%-10s %s\n", texts[i], text_of(rule, texts[i]));
     }
+    print_remarks(stdout, rule, "warning    ");
     if (json_object_get(rule, "user"))
         printf("%-10s %s%s\n", "rights", *text_of(rule, "user") ? "those of the user " : "the site's",
                text_of(rule, "user"));

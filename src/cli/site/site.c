@@ -7,6 +7,7 @@
 #include "base/level.h"
 #include "kit/action.h"
 #include "kit/shell_lines.h"
+#include "cli/rule/show.h"
 #include "cli/site/init.h"
 #include "cli/site/setting.h"
 #include "cli/user/user.h"
@@ -206,13 +207,26 @@ static void read_back(sk_server *server, const sk_site_setting *wanted, sk_arena
     }
 }
 
+// For a line that has not been run by `skein rule add`, which warns by itself.
+static void warn_of_rule(const application *job, const sk_site_setting *wanted)
+{
+    if (wanted->kind != SK_SETTING_RULE) return;
+    json_t *rule = sk_rule_read_with_remarks(job->server, wanted->name.list[0]);
+    sk_rule_warn_of_remarks(rule, wanted->name.list[0]);
+    json_decref(rule);
+    job->server->code = 0;
+}
+
 // What a line has changed is read back from the site, since a line that people wrote may only be spelled in another way.
 static int make(application *job, const sk_site_setting *wanted)
 {
     const sk_site_setting *before = find(&job->present, wanted), *after = wanted;
     bool reloads = wanted->kind == SK_SETTING_CONNECTOR && sk_cli_value(job->arguments, "--reload") &&
                    !strstr(wanted->text, "/***");
-    if (sk_setting_is_met(before, wanted) && !reloads) return 0;
+    if (sk_setting_is_met(before, wanted) && !reloads) {
+        warn_of_rule(job, wanted);
+        return 0;
+    }
     sk_buffer password = {0};
     sk_arena arena = {0};
     sk_ring now;
@@ -221,6 +235,7 @@ static int make(application *job, const sk_site_setting *wanted)
     if (code) (void)refuse(job, wanted->number, "this line has failed. Mend it and apply the file again");
     if (!code && !job->is_dry) read_back(job->server, wanted, &arena, &now);
     job->server->code = 0; // the line may have ended our login
+    if (!code && !job->is_dry && !strcmp(wanted->line.list[0], "call")) warn_of_rule(job, wanted);
     if (find(&now, wanted)) after = find(&now, wanted);
     bool is_same = before && !strcmp(before->text, after->text) && !password.size;
     if (!code && (!is_same || wanted->kind == SK_SETTING_CONNECTOR))

@@ -131,7 +131,7 @@ interface Rule {
   above: string | null; below: string | null; clear: string | null; outside: string[]; valid: string[];
   window: number; every: number; for: number; late: number; idle: number; still: number; change: number; remind: number; unknown_after: number | null;
   to: string | null; maxlen: number; severity: string | null; say: string | null; call: string | null; publish: string | null; keys: string | null;
-  desire: string[]; quiet?: Flat<{ pattern: string; during: string; zone: string; until: number }>[];
+  desire: string[]; remarks?: string[] | null; quiet?: Flat<{ pattern: string; during: string; zone: string; until: number }>[];
   series: number; inputs: number; events: number; failed: number; alarms?: number; unknown: number;
   firing: number; absent: number; firing_series: string[]; absent_series: string[];
 }

@@ -2,8 +2,10 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/json_write.h"
 #include "promql/named.h"
 #include "site/rules/state/other_sites.h"
+#include "site/rules/state/remarks.h"
 #include "site/rules/state/retired.h"
 #include "site/series/format/origin.h"
 #include "site/series/format/selector.h"
@@ -229,6 +231,68 @@ static void complain_if_unmatched(const sk_input_survey *self, const sk_rule *ru
     }
 }
 
+// As people write it, and so short that two fit into a finding's name.
+static void append_selector(sk_buffer *out, const sk_expr *selector)
+{
+    static const char *const signs[2][2] = {{"=", "!="}, {"=~", "!~"}};
+    size_t end = out->size + SK_FINDING_NAME_MAX / 3, shown = 0;
+    const sk_label_matcher *named = NULL;
+    for (size_t i = 0; i < selector->matcher_count; i++) {
+        const sk_label_matcher *one = &selector->matchers[i];
+        if (sk_slice_equal(one->name, SK_METRIC_NAME) && !one->regex && !one->negated) named = one;
+    }
+    if (named) sk_buffer_append_slice(out, named->value);
+    for (size_t i = 0; i < selector->matcher_count && out->size <= end; i++) {
+        const sk_label_matcher *one = &selector->matchers[i];
+        if (one == named) continue;
+        sk_buffer_append_byte(out, shown++ ? ',' : '{');
+        sk_buffer_append_slice(out, one->name);
+        sk_buffer_append_text(out, signs[one->regex != NULL][one->negated]);
+        sk_json_append_string(out, one->value, SK_JSON_SHORTEST);
+    }
+    if (shown) sk_buffer_append_byte(out, '}');
+    if (out->size <= end) return;
+    for (out->size = end; (out->data[out->size] & 0xc0) == 0x80;) out->size--; // not within a character
+    sk_buffer_append_text(out, "...");
+}
+
+static bool makes_remarks(const sk_input_survey *self)
+{
+    return self->space->env->level >= SK_LEVEL_6;
+}
+
+// See state/remarks.h.
+static void find_remarks(const sk_input_survey *self, const sk_rule *rule)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(self->space->machine);
+    sk_buffer text = {0};
+    for (size_t i = 0; i < self->condition->count; i++) {
+        const sk_condition_selector *selector = &self->condition->selectors[i];
+        const selector_tally *tally = &self->tallies[i];
+        sk_buffer_clear(&text);
+        if (!tally->has_series) {
+            append_selector(&text, selector->expr);
+            sk_buffer_append_text(&text, " matches no series");
+        } else if (i && selector->join && selector[-1].join == selector->join && tally[-1].has_series &&
+                   !tally->has_partner) {
+            sk_buffer_append_text(&text, "the labels of ");
+            append_selector(&text, selector[-1].expr);
+            sk_buffer_append_text(&text, " and ");
+            append_selector(&text, selector->expr);
+            sk_buffer_append_text(&text,
+                                  selector->join->keeps ? " never match" : " never match: say on() for two devices");
+        }
+        sk_finding remark = {true, sk_buffer_slice(&text), .kind = SK_FOUND_REMARK};
+        if (text.size) (void)sk_findings_add(self->look->findings, keyspace, &remark);
+    }
+    sk_buffer_clear(&text);
+    sk_rule_remarks_mark(rule, &text);
+    (void)sk_findings_add(self->look->findings, keyspace,
+                          &(sk_finding){true, sk_buffer_slice(&text), .kind = SK_FOUND_REMARK});
+    sk_findings_end(self->look->findings, keyspace, SK_FOUND_REMARK);
+    sk_buffer_deinit(&text);
+}
+
 static bool needs_retired_series(const sk_input_survey *self)
 {
     bool has_any = false, has_live = false;
@@ -301,16 +365,24 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
     if (self->at == self->condition->count) {
         sk_input_survey_end(self, rule);
         complain_if_unmatched(self, rule);
+        if (makes_remarks(self)) find_remarks(self, rule);
         if (needs_retired_series(self)) sk_look_note_all_retired(self->look);
         return SK_SURVEY_ENDS;
     }
     const sk_condition_selector *selector = &self->condition->selectors[self->at];
     bool is_evidence = selector->is_evidence && sk_rule_keeps_truth(rule, self->space->env->level);
-    if (selector->is_input || selector->reads_present || is_evidence) {
+    const selector_tally *tally = &self->tallies[self->at];
+    bool is_watched = selector->is_input || selector->reads_present || is_evidence;
+    // Of any other selector it is enough to know that it matches, and has a partner.
+    if (is_watched || (makes_remarks(self) && !(selector->join ? tally->has_partner : tally->has_series))) {
         if (!self->is_searching) source->search(source, selector->expr->guides, selector->expr->guide_count);
         self->is_searching = source->next(source, &found, &self->look->work);
+    } else {
+        self->is_searching = false;
     }
     if (!self->is_searching) self->at++;
-    else if (selects(selector->expr, &found) && take_series(self, rule, &found, out)) return SK_SURVEY_FINDS;
+    else if (!selects(selector->expr, &found)) return SK_SURVEY_PASSES;
+    else if (!is_watched) count_series(self, found.labels);
+    else if (take_series(self, rule, &found, out)) return SK_SURVEY_FINDS;
     return SK_SURVEY_PASSES;
 }

@@ -6,6 +6,7 @@
 #include "site/rules/state/help_level5.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/outbox_counts.h"
+#include "site/rules/state/remarks.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/silence.h"
 #include "site/rules/state/unknown.h"
@@ -168,7 +169,7 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     const sk_keyspace *keyspace = call->keyspace;
     sk_reply *reply = &call->reply;
     bool has_extras = call->context->level >= SK_LEVEL_6;
-    sk_reply_map(reply, INFO_PAIRS + (has_extras ? sk_rule_extras_count() + 1 : 0));
+    sk_reply_map(reply, INFO_PAIRS + (has_extras ? sk_rule_extras_count() + 2 : 0));
     reply_text(reply, "name", rule->name);
     reply_text(reply, "state", sk_slice_text(state_of(keyspace, rule)));
     reply_definition(reply, rule);
@@ -188,6 +189,8 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     reply_level_5(call, rule);
     if (!has_extras) return;
     sk_rule_extras_reply(&rule->extras, reply);
+    sk_reply_text(reply, "remarks");
+    sk_rule_reply_remarks(reply, keyspace, rule);
     reply_text(reply, "user", user_of(keyspace, rule));
 }
 

@@ -157,7 +157,7 @@ static void enter_join(sk_condition *self, const sk_expr *join, bool is_right, s
 {
     const sk_label_choice matching = {join->grouping, join->keeps};
     narrow(self, &self->group, matching);
-    role->join = join->binary <= SK_BINARY_AND ? join : NULL;
+    role->join = join->binary != SK_BINARY_OR ? join : NULL;
     if (join->binary == SK_BINARY_UNLESS && is_right) role->is_input = false;
     if (join->binary == SK_BINARY_OR) {
         role->is_required = false;

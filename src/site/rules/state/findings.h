@@ -23,6 +23,7 @@ enum sk_finding_kind {
     SK_FOUND_REPLAYED, // `bytes` are an input's place (late_runs.h)
     SK_FOUND_INPUT,    // the name is the key of a series that a query reads (step/barred.h)
     SK_FOUND_OUTDATED, // see outdated.h
+    SK_FOUND_REMARK,   // the name is a sentence (remarks.h)
     SK_FINDING_KINDS
 };
 

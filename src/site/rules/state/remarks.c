@@ -1,0 +1,150 @@
+#include "site/rules/state/remarks.h"
+
+#include <inttypes.h>
+#include "base/hash.h"
+#include "promql/syntax.h"
+#include "redis/arguments.h"
+#include "site/registry/state/table.h"
+#include "site/rules/state/progress.h"
+#include "site/series/format/text.h"
+
+typedef struct remark_list {
+    const sk_rule *rule;
+    sk_reply *reply;
+    sk_buffer text;
+    size_t count;
+} remark_list;
+
+static void end_remark(remark_list *self)
+{
+    sk_reply_bulk(self->reply, sk_buffer_slice(&self->text));
+    sk_buffer_clear(&self->text);
+    self->count++;
+}
+
+// ---- Limits ----
+
+static void append_number(remark_list *self, const char *before, double number)
+{
+    char text[SK_SAMPLE_TEXT_MAX];
+    sk_buffer_append_text(&self->text, before);
+    sk_buffer_append(&self->text, text, sk_sample_format(text, number));
+}
+
+// `is_turned`: the limit stands to the left of the sign.
+static void check_limit(remark_list *self, enum sk_binary sign, double limit, bool is_turned)
+{
+    double low = self->rule->valid_low, high = self->rule->valid_high;
+    bool is_above = (sign == SK_BINARY_GREATER || sign == SK_BINARY_AT_LEAST) != is_turned;
+    bool is_strict = sign == SK_BINARY_GREATER || sign == SK_BINARY_LESS;
+    if (sign == SK_BINARY_UNEQUAL || (!is_strict && low <= limit && limit <= high)) return;
+    if (sign != SK_BINARY_EQUAL && (is_above ? high > limit : low < limit)) return;
+    append_number(self, "no valid reading, from ", low);
+    append_number(self, " to ", high);
+    sk_buffer_append_text(&self->text, sign == SK_BINARY_EQUAL ? ", is =" : is_above ? ", is >" : ", is <");
+    append_number(self, is_strict ? " " : "= ", limit);
+    end_remark(self);
+}
+
+// Its values lie between the least and the greatest reading. Those of a state's word are only 0 and 1.
+static bool stays_among_readings(const sk_expr *expr)
+{
+    for (; expr->kind == SK_EXPR_CALL; expr = expr->arguments[0]) {
+        enum sk_function_code code = expr->function->code;
+        if (code != SK_FN_MIN && code != SK_FN_MAX && code != SK_FN_AVG && code != SK_FN_MIN_OVER_TIME &&
+            code != SK_FN_MAX_OVER_TIME && code != SK_FN_AVG_OVER_TIME && code != SK_FN_LAST_OVER_TIME)
+            return false;
+    }
+    for (size_t i = 0; i < expr->matcher_count; i++) {
+        if (sk_slice_equal(expr->matchers[i].name, SK_STATE_LABEL)) return false;
+    }
+    return expr->kind == SK_EXPR_SELECTOR;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
+static void check_comparisons(remark_list *self, const sk_expr *expr)
+{
+    bool compares = expr->kind == SK_EXPR_BINARY && sk_binary_compares(expr->binary);
+    for (size_t i = 0; i < expr->argument_count; i++) {
+        check_comparisons(self, expr->arguments[i]);
+        if (compares && expr->arguments[1 - i]->kind == SK_EXPR_NUMBER && stays_among_readings(expr->arguments[i]))
+            check_limit(self, expr->binary, expr->arguments[1 - i]->number, i == 1);
+    }
+}
+
+static void check_limits(remark_list *self)
+{
+    const sk_rule *rule = self->rule;
+    if (rule->window_ms && sk_rule_measure(rule) != SK_MEASURE_LEVEL) return;
+    sk_syntax syntax = {0};
+    sk_buffer why = {0};
+    const sk_expr *expr = rule->when.size ? sk_promql_parse(&syntax, rule->when, &why) : NULL;
+    if (expr && expr->kind != SK_EXPR_SELECTOR) {
+        check_comparisons(self, expr);
+    } else if (!rule->word.size) {
+        bool is_band = rule->threshold == SK_RULE_OUTSIDE;
+        if (is_band || rule->threshold == SK_RULE_BELOW)
+            check_limit(self, SK_BINARY_LESS, is_band ? rule->low : rule->limit, false);
+        if (is_band || rule->threshold == SK_RULE_ABOVE) check_limit(self, SK_BINARY_GREATER, rule->limit, false);
+    }
+    sk_buffer_deinit(&why);
+    sk_arena_deinit(&syntax.arena);
+}
+
+// ---- All remarks ----
+
+static void check_kind(remark_list *self, const sk_keyspace *keyspace, sk_slice kind)
+{
+    sk_buffer term = {0};
+    sk_buffer_append_byte(&term, SK_TERM_KIND);
+    sk_buffer_append_slice(&term, kind);
+    if (kind.size > SK_DEVICE_TEXT_MAX ||
+        !sk_device_row_count(keyspace, SK_DEVICE_GROUP(INDEX, sk_buffer_slice(&term)))) {
+        sk_buffer_append_text(&self->text, "no device is of the kind ");
+        sk_buffer_append_slice(&self->text, kind);
+        end_remark(self);
+    }
+    sk_buffer_deinit(&term);
+}
+
+void sk_rule_remarks_mark(const sk_rule *rule, sk_buffer *out)
+{
+    sk_buffer_append_byte(out, 0);
+    sk_buffer_printf(out, "%" PRIx64, sk_hash64(0, rule->when.data, rule->when.size));
+}
+
+static bool is_surveyed(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    sk_buffer mark = {0};
+    sk_rule_remarks_mark(rule, &mark);
+    bool is_marked = sk_rule_row_exists(keyspace, SK_RULE_ROW(REMARK, .id = rule->id, .name = sk_buffer_slice(&mark)));
+    sk_buffer_deinit(&mark);
+    return is_marked;
+}
+
+static void add_surveyed(remark_list *self, const sk_keyspace *keyspace)
+{
+    const sk_rule_row *rows = SK_RULE_ROW(REMARK, .id = self->rule->id);
+    sk_slice name;
+    for (uint64_t i = 0; sk_rule_row_at(keyspace, rows, i, &name, &(sk_value){0}); i++) {
+        if (!name.size || !name.data[0]) continue;
+        sk_buffer_append_slice(&self->text, name);
+        end_remark(self);
+    }
+}
+
+void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    if (rule->watches == SK_RULE_QUERY && !is_surveyed(keyspace, rule)) {
+        sk_reply_null(reply);
+        return;
+    }
+    remark_list self = {.rule = rule, .reply = reply};
+    size_t begin = reply->out->size;
+    sk_slice source = rule->texts[SK_RULE_SOURCE];
+    if (rule->watches == SK_RULE_QUERY) add_surveyed(&self, keyspace);
+    if (rule->watches == SK_RULE_DEVICES && source.size) check_kind(&self, keyspace, source);
+    if (rule->has_range) check_limits(&self);
+    sk_reply_insert_head(reply, begin, sk_reply_array, self.count);
+    sk_buffer_deinit(&self.text);
+}
