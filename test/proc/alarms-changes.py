@@ -154,6 +154,8 @@ def a_rule_of_another_user(nodes):
     said = ask(nodes, "rule", "add", "narrow", "t > 90", *cook)
     check("it had the rights of the site" in said, said)
     check("those of the user cook" in ask(nodes, "rule", "show", "narrow"), "whose rule it is")
+    said = ask(nodes, "rule", "add", "narrow", "--lost", "--kind", "safe", "--replace", *cook)
+    check("no device" not in said, f"it learns of devices that it may not see: {said}")
     said = ask(nodes, "user", "remove", "cook")
     check("the rule narrow stops working" in said and "mean" not in said, said)
 

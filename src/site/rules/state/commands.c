@@ -190,7 +190,7 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     if (!has_extras) return;
     sk_rule_extras_reply(&rule->extras, reply);
     sk_reply_text(reply, "remarks");
-    sk_rule_reply_remarks(reply, keyspace, rule);
+    sk_rule_reply_remarks(reply, keyspace, rule, rule->user <= DEFAULT_USER_MAX);
     reply_text(reply, "user", user_of(keyspace, rule));
 }
 

@@ -133,7 +133,7 @@ static void add_surveyed(remark_list *self, const sk_keyspace *keyspace)
     }
 }
 
-void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule)
+void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool tells_of_kind)
 {
     if (rule->watches == SK_RULE_QUERY && !is_surveyed(keyspace, rule)) {
         sk_reply_null(reply);
@@ -143,7 +143,7 @@ void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const s
     size_t begin = reply->out->size;
     sk_slice source = rule->texts[SK_RULE_SOURCE];
     if (rule->watches == SK_RULE_QUERY) add_surveyed(&self, keyspace);
-    if (rule->watches == SK_RULE_DEVICES && source.size) check_kind(&self, keyspace, source);
+    if (rule->watches == SK_RULE_DEVICES && source.size && tells_of_kind) check_kind(&self, keyspace, source);
     if (rule->has_range) check_limits(&self);
     sk_reply_insert_head(reply, begin, sk_reply_array, self.count);
     sk_buffer_deinit(&self.text);

@@ -14,7 +14,8 @@
 
 // Appends the name of the first of these rows, which is no sentence, but says of which condition the others are.
 void sk_rule_remarks_mark(const sk_rule *rule, sk_buffer *out);
-// An array of texts. Null: the leader has not yet surveyed the present condition.
-void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule);
+// An array of texts. Null: the leader has not yet surveyed the present condition. Replicas know no rights, so
+// `tells_of_kind` is false for the rule of a named user, who could else learn of devices that it may not see.
+void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool tells_of_kind);
 
 #endif
