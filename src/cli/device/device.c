@@ -1,5 +1,6 @@
 // skein device: a front end to the DEVICE command (docs/manual/devices.md, docs/manual/fleet.md).
 #include <stdio.h>
+#include "cli/device/losses.h"
 #include "cli/device/print.h"
 #include "cli/device/profiles.h"
 #include "cli/device/removal.h"
@@ -146,6 +147,17 @@ static int resolve_name(sk_device_session *session, sk_arena *arena)
     return is_doubtful && !only_reads && !sk_consent_ask(arguments) ? SK_EXIT_FAILED : 0;
 }
 
+// The device whose labels the command may change, or * for any. NULL: it changes none.
+static const char *edited_device(const sk_device_session *session, const char *word)
+{
+    const sk_arguments *arguments = session->arguments;
+    if (sk_device_is_one_of(word, "set certificate")) return arguments->list[1];
+    bool edits_many = !strcmp(word, "import") && sk_device_has_flag(session, "--update");
+    for (int i = 1; !strcmp(word, "all") && i < arguments->count; i += sk_device_condition_size(arguments, i))
+        edits_many |= !strcmp(arguments->list[i], "set");
+    return edits_many ? "*" : NULL;
+}
+
 // Words that can register a device take no name, since there any word is an id.
 static int run_action(sk_device_session *session, const struct action *action, sk_arena *arena)
 {
@@ -154,7 +166,9 @@ static int run_action(sk_device_session *session, const struct action *action, s
     if (sk_device_is_one_of(word, "show get set remove del switch clear desire report orders reading secret revoke"))
         code = resolve_name(session, arena);
     if (!code && sk_device_is_one_of(word, "add set certificate")) code = refuse_clash(session, arena);
-    return code ? code : action->run(session);
+    if (code) return code;
+    const char *edited = edited_device(session, word);
+    return edited ? sk_device_edit_and_warn(session, edited, action->run) : action->run(session);
 }
 
 static int run(const sk_arguments *arguments)

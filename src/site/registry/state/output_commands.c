@@ -43,10 +43,11 @@ static const char *parse(const sk_command_call *call, sk_slice *wish, enum sk_wi
     if (sk_slice_equal_nocase(argv[MANNER_AT], "still")) *manner = SK_WISH_STILL;
     if (sk_slice_equal_nocase(argv[MANNER_AT], "restored")) *manner = SK_WISH_RESTORED;
     if (sk_slice_equal_nocase(argv[MANNER_AT], "quietly")) *manner = SK_WISH_QUIETLY;
+    if (sk_slice_equal_nocase(argv[MANNER_AT], "latches")) *manner = SK_WISH_LATCHES;
     return *manner && call->argc == MANNER_AT + 1 ? NULL : SK_ERR_SYNTAX;
 }
 
-// DEVICE WISH rule [id [wish [BEGINS | AGAIN | GENTLY | STILL | RESTORED | QUIETLY]]]
+// DEVICE WISH rule [id [wish [BEGINS | AGAIN | GENTLY | STILL | RESTORED | QUIETLY | LATCHES]]]
 void sk_run_device_wish(sk_command_call *call)
 {
     sk_slice wish = {0};

@@ -10,7 +10,8 @@
     X(awaits_report) X(online_since_ms) X(changed_ms) X(differs_since_ms) X(sent_ms) X(write_backs) X(budget_ends_ms) \
     X(troubles) X(due_ms) X(person_began_ms) X(conflict_ends_ms) X(is_stopped) X(is_restored) \
     X(is_automatic) X(repeats_until_ms) X(is_vetoed) X(hides_stop) X(owes_stop) X(is_ungiven) X(missed_is_late) \
-    X(lacks_member) X(repeats_closing) X(is_overridden) X(is_vouched_for) X(is_put_off) X(overslept_ms)
+    X(lacks_member) X(repeats_closing) X(is_overridden) X(is_vouched_for) X(is_put_off) X(overslept_ms) \
+    X(latch_is_of_edit)
 // clang-format on
 #define TROUBLED(trouble, name) SK_DEVICE_IN(TROUBLED, sk_slice_text(sk_output_trouble_name(trouble)), name)
 

@@ -24,6 +24,7 @@ typedef struct wish_news {
     bool is_restated; // the wish has other terms or another subject, though nothing need have happened
     bool ends_doubt;  // a doubt is over, so a word that protects has gone out already
     bool is_quiet, is_gentle;
+    bool is_edited;    // an edit has taken away the sensor by which the rule holds
     bool is_restored;  // the condition began on a backup's reading
     bool is_borne_out; // the first reading since a restore confirms the condition
     bool is_first;     // the rule has had no wish that said anything
@@ -51,7 +52,7 @@ static bool is_stopped_by_machine(const sk_device_output *output) // the stop's 
 // Two rules of one word each, for on and for off, make a thermostat. So a latch yields to its equals.
 static void follow_latch(sk_device_output *output, sk_slice rule, const sk_wished_word *said)
 {
-    if (*output->latch && said->severity < output->latch_severity) return;
+    if (sk_latch_outranks(output, said->severity)) return;
     if (!said->latches) {
         output->latch_has_yielded |= !sk_words_agree(said->word, output->latch) || !sk_latch_is_cut_out(output);
         return;
@@ -61,6 +62,18 @@ static void follow_latch(sk_device_output *output, sk_slice rule, const sk_wishe
     *sk_slice_put((uint8_t *)output->latch_rule, rule) = 0;
     output->latch_severity = said->severity;
     output->latch_has_yielded = false;
+    output->latch_is_of_edit = said->is_of_edit;
+}
+
+// The first word latches even while the rule is blind, and says its safe word.
+static void latch_cut_out(sk_device_output *output, sk_slice key, const wish_news *news)
+{
+    sk_wish wish = *news->wish;
+    sk_wished_word said;
+    wish.is_blind = false;
+    (void)sk_wish_word(&wish, key, &said);
+    said.latches = said.is_of_edit = true;
+    if (said.is_cut_out && !sk_words_agree(said.word, SK_WORD_NULL)) follow_latch(output, news->rule, &said);
 }
 
 static bool owns_latch(const sk_device_output *output, sk_slice rule)
@@ -177,6 +190,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     review_latch(output, key, news);
     bool may_relatch = news->is_restated && said.latches && (!*output->latch || owns_latch(output, news->rule));
     if (may_relatch || begins(output, news, &said)) follow_latch(output, news->rule, &said);
+    if (news->wish && news->is_edited) latch_cut_out(output, key, news);
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
     bool is_unknown = news->is_unknown && !is_stopped_by_rules(change->keyspace, id, key, output);
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
@@ -428,7 +442,9 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .ends = old.holds && (!wish.holds || (wish.rests && !old.rests)),
                       .ends_doubt = old.is_doubted && !wish.is_doubted && !is_redefined,
                       .goes_blind = wish.is_blind && !old.is_blind,
-                      .is_quiet = !json.size || manner == SK_WISH_QUIETLY || manner == SK_WISH_RESTORED,
+                      .is_quiet = !json.size || manner == SK_WISH_QUIETLY || manner == SK_WISH_RESTORED ||
+                                  manner == SK_WISH_LATCHES,
+                      .is_edited = manner == SK_WISH_LATCHES,
                       .is_restored = manner == SK_WISH_RESTORED,
                       .is_borne_out = manner == SK_WISH_STILL,
                       .is_gentle = manner == SK_WISH_GENTLY,

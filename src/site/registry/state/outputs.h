@@ -47,6 +47,7 @@ enum sk_wish_manner {
     SK_WISH_STILL,    // the first reading since a restore bears the condition out. That is no edge
     SK_WISH_RESTORED, // it begins on a backup's reading, so U8 holds
     SK_WISH_QUIETLY,  // nothing has happened in the world: the site was upgraded, or a series was removed
+    SK_WISH_LATCHES,  // as quiet, but an edit has taken away the sensor by which it holds, so a cut-out latches
 };
 
 // An empty `json` withdraws the rule's wish.

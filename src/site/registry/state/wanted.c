@@ -89,6 +89,11 @@ bool sk_latch_is_cut_out(const sk_device_output *output)
     return sk_word_cuts_out(output->latch, output->latch_severity, true, 0);
 }
 
+bool sk_latch_outranks(const sk_device_output *output, uint64_t severity)
+{
+    return *output->latch && severity < output->latch_severity + output->latch_is_of_edit;
+}
+
 static void take_latch(sk_wanted *wanted, const sk_device_output *output)
 {
     sk_wished_word *said = &wanted->ruled;
@@ -96,6 +101,7 @@ static void take_latch(sk_wanted *wanted, const sk_device_output *output)
     memcpy(said->word, output->latch, sizeof said->word);
     memcpy(wanted->rule, output->latch_rule, sizeof wanted->rule);
     said->is_cut_out = sk_latch_is_cut_out(output);
+    said->is_of_edit = output->latch_is_of_edit;
 }
 
 static void take_terms(sk_wanted *wanted, const sk_wish *wish)
@@ -164,7 +170,7 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
         take_terms(&wanted, &wish);
         if (wish.is_blind) copy_name(wanted.blind_rule, rule);
         bool opposes_latch = *output->latch && !sk_words_agree(said.word, output->latch);
-        bool is_blocked = opposes_latch && said.severity < output->latch_severity;
+        bool is_blocked = opposes_latch && sk_latch_outranks(output, said.severity);
         if (opposes_latch && said.reason == SK_WISH_HOLDS) copy_name(wanted.waiting_rule, rule);
         bool wins = !is_blocked && beats(&said, &wanted.ruled);
         // Whichever rule is named, the word is a cut-out if it is one for any of them.
@@ -177,6 +183,8 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
         if (wins) wanted.ruled = said;
         if (wins || !*wanted.rule) copy_name(wanted.rule, rule);
     }
+    if (*output->latch && output->latch_is_of_edit) // nobody has asked for this latch, so it is told at once
+        memcpy(wanted.waiting_rule, output->latch_rule, sizeof wanted.waiting_rule);
     if (*output->person || sk_word_is_active(&wanted.ruled)) *wanted.waiting_rule = 0;
     memcpy(wanted.word, *output->person ? output->person : wanted.ruled.word, sizeof wanted.word);
     return wanted;
@@ -196,6 +204,7 @@ bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *
 // rule that stops the pump when it is full.
 bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word)
 {
-    return ruled->is_cut_out && (sk_word_is_active(ruled) || ruled->severity == SK_WISH_CRITICAL) &&
+    return ruled->is_cut_out &&
+           (sk_word_is_active(ruled) || ruled->is_of_edit || ruled->severity == SK_WISH_CRITICAL) &&
            !sk_words_agree(word, ruled->word);
 }

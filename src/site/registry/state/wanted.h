@@ -9,6 +9,8 @@
 //
 // The *latch* is the word of a rule that has no second one. It outlasts the rule's condition, and blocks rules of lower
 // severity until a person clears it. One that is no cut-out also ends when its rule goes or gets a second word.
+// A cut-out also latches if an edit takes away the sensor by which it holds. That latch yields to nobody whom the cut-out
+// would have held back.
 // Nothing here writes, and all of it decides outcomes.
 #ifndef SK_SITE_REGISTRY_STATE_WANTED_H
 #define SK_SITE_REGISTRY_STATE_WANTED_H
@@ -23,6 +25,7 @@ typedef struct sk_wished_word {
     char word[SK_ORDER_VALUE_SIZE]; // empty without a reason
     uint64_t severity, since_ms;
     bool latches;
+    bool is_of_edit;  // it is a latch that stands for a cut-out which may still hold
     bool is_cut_out;  // no least time and no budget delays it
     bool is_stale;    // the rule is blind, and this is only what it wanted last
     bool is_outdated; // it rests on readings from before a power cut
@@ -50,6 +53,7 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
 
 bool sk_word_is_active(const sk_wished_word *said); // its rule holds or is blind, so it has a cause at present
 bool sk_word_protects(const sk_wished_word *said);  // it stops something, or is a cut-out
+bool sk_latch_outranks(const sk_device_output *output, uint64_t severity);
 bool sk_latch_is_cut_out(const sk_device_output *output);
 bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word);          // if so, no machine may order it
 bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands

@@ -505,6 +505,7 @@ static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
     keep_barred_inputs(self, look, rule);
     self->results.has_lost_input |=
         self->inputs->by_group.tree.count > self->inputs->found && sk_rule_keeps_truth(rule, look->space->env->level);
+    sk_departures_note(&self->results.departures, look, &self->condition);
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
     if (!self->knows_results)
         sk_rule_results_load(&self->results, sk_keyspace_of(look->space->machine), rule->id, &self->condition.group,
@@ -794,6 +795,7 @@ static void end_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
 static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_buffer *why)
 {
     self->results.has_gained_input = self->results.has_lost_input = false;
+    if (!self->is_behind) sk_ordered_clear(&self->results.departures);
     self->values.gaps.looks++;
     if (!self->is_behind) self->backlog = 0;
     if (self->backlog > BACKLOG_MAX) skip_backlog(self);

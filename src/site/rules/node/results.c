@@ -33,6 +33,7 @@ typedef struct held_result {
     bool awaits_upload;           // it began during an upload, and starts nothing yet (G6)
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
+    enum sk_departure departure;  // of its inputs, since it was last given
 } held_result;
 
 static sk_ordered_key key_of(uint64_t group, sk_slice name)
@@ -83,6 +84,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->unvetoed);
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->filled_before);
+    sk_ordered_clear(&results->departures);
 }
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
@@ -426,6 +428,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
     result->given_ms = self->look->wall_ms;
     result->backlog_ms = 0;
+    if (!self->is_past) result->departure = SK_DEPARTURE_NONE;
     result->on_paper = SK_BY_READING;
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
@@ -540,6 +543,9 @@ void sk_result_diff_end(sk_result_diff *self)
         if (is_beside_replay(self, sk_buffer_slice(&result->set))) continue;
         if (self->moment.is_late) break_late_row(self, result);
         if (!result->is_late && (self->moment.is_late || precedes(self, result))) continue;
+        enum sk_departure departure =
+            sk_departure_behind(&results->departures, self->values->condition, at.first, sk_buffer_slice(&result->set));
+        if (departure > result->departure) result->departure = departure;
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);
@@ -555,7 +561,8 @@ void sk_result_diff_end(sk_result_diff *self)
         if ((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.protects) unmark_doubts(self, result, doubts);
         join_late_row(self, result);
         sk_finding end = {.name = sk_buffer_slice(&result->name),
-                          .is_dropped = doubts.flags & SK_DOUBT_RETIRED,
+                          .is_dropped = (doubts.flags & SK_DOUBT_RETIRED) || result->departure,
+                          .is_edited = result->departure == SK_DEPARTURE_BY_EDIT,
                           .cause = cause_of_end(self, result, doubts),
                           .time = time_of(self)};
         if (results->backlog->moments) sk_unjudged_note_end(self->look, self->moment);

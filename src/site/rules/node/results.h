@@ -7,6 +7,7 @@
 #define SK_SITE_RULES_NODE_RESULTS_H
 
 #include "site/rules/node/backlog.h"
+#include "site/rules/node/departures.h"
 #include "site/rules/node/values.h"
 
 // Set the first two, and zero the rest.
@@ -16,6 +17,7 @@ typedef struct sk_rule_results {
     sk_ordered held; // the results, keyed by group and hash of the name
     uint64_t evaluations;
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches
+    sk_ordered departures;                 // likewise, for any rule
     // What the trials give (values.h), with the keys of `held`.
     sk_ordered filled, fresh, resumed, recent, unvetoed, bridged; // in the evaluation under way
     sk_ordered filled_before;                                     // `filled` of each group's last evaluation

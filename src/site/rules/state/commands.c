@@ -2,7 +2,9 @@
 #include "base/words.h"
 #include "redis/arguments.h"
 #include "resp/pairs.h"
+#include "site/registry/state/record.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/concerns.h"
 #include "site/rules/state/help_level5.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/outbox_counts.h"
@@ -163,13 +165,14 @@ static sk_slice user_of(const sk_keyspace *keyspace, const sk_rule *rule)
     return is_known ? name.bytes : sk_slice_text("?");
 }
 
-static void reply_info(sk_command_call *call, const sk_rule *rule)
+// The caller adds `more` pairs.
+static void reply_info(sk_command_call *call, const sk_rule *rule, size_t more)
 {
     static const char *const counts[SK_RULE_COUNTS] = {"inputs", "events", "failed", "late_samples", "lost"};
     const sk_keyspace *keyspace = call->keyspace;
     sk_reply *reply = &call->reply;
     bool has_extras = call->context->level >= SK_LEVEL_6;
-    sk_reply_map(reply, INFO_PAIRS + (has_extras ? sk_rule_extras_count() + 2 : 0));
+    sk_reply_map(reply, INFO_PAIRS + more + (has_extras ? sk_rule_extras_count() + 2 : 0));
     reply_text(reply, "name", rule->name);
     reply_text(reply, "state", sk_slice_text(state_of(keyspace, rule)));
     reply_definition(reply, rule);
@@ -197,22 +200,33 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
 void sk_run_rule_info(sk_command_call *call)
 {
     sk_rule rule;
-    if (sk_rule_get(call->keyspace, call->argv[2], &rule)) reply_info(call, &rule);
+    if (sk_rule_get(call->keyspace, call->argv[2], &rule)) reply_info(call, &rule, 0);
     else sk_reply_errorf(&call->reply, "ERR there is no rule '%.*s'", SK_QUOTED(call->argv[2]));
 }
 
-// RULE LIST [prefix]
+static uint64_t count_sensors(sk_command_call *call, const sk_rule *rule, sk_slice device)
+{
+    bool is_any = sk_slice_equal(device, sk_slice_text("*"));
+    if (!is_any && !sk_device_is_word(device)) return 0;
+    return sk_rule_count_sensors(call->keyspace, rule, is_any ? (sk_slice){0} : device, &call->steps);
+}
+
+// RULE LIST [prefix [OF key | DEVICE id]]
 void sk_run_rule_list(sk_command_call *call)
 {
     // With OF key, only the rules that judge each sample of that series. An entry must reply as an older replica does.
     bool is_of_series = call->argc == 5 && sk_call_is(call, 3, "of") && !sk_answers_as_level_5(call);
-    if (call->argc > 3 && !is_of_series && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
+    bool is_of_device = call->argc == 5 && sk_call_is(call, 3, "device") && !sk_answers_as_level_5(call);
+    if (call->argc > 3 && !is_of_series && !is_of_device && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
     size_t begin = call->reply.out->size, count = 0;
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(call->keyspace, i, &rule); i++) {
         if (call->argc > 2 && !sk_text_begins(rule.name, call->argv[2])) continue;
         if (is_of_series && !sk_rule_judges(call->keyspace, &rule, call->argv[4])) continue;
-        reply_info(call, &rule);
+        uint64_t sensors = is_of_device ? count_sensors(call, &rule, call->argv[4]) : 0;
+        if (is_of_device && !sensors) continue;
+        reply_info(call, &rule, is_of_device);
+        if (is_of_device) sk_pair_integer(&call->reply, "sensors", sensors);
         count++;
     }
     sk_reply_insert_head(&call->reply, begin, sk_reply_array, count);

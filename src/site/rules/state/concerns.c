@@ -5,6 +5,7 @@
 #include "site/rules/state/condition.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/track.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/format/origin.h"
 #include "site/series/format/shown.h"
@@ -185,6 +186,53 @@ static bool visit_all(const concern_walk *walk)
 bool sk_rule_visit_watched(const sk_keyspace *keyspace, const sk_rule *rule, sk_concern_visitor *visit, void *context)
 {
     return visit_all(&(concern_walk){keyspace, rule, visit, .context = context, .takes_retired = true});
+}
+
+typedef struct sensor_count {
+    concern_walk walk;
+    uint64_t seen, watched;
+} sensor_count;
+
+static bool count_sensor(void *context, sk_slice key, sk_slice labels)
+{
+    sensor_count *count = context;
+    const concern_walk *walk = &count->walk;
+    sk_rule_track track;
+    (void)labels;
+    count->seen++;
+    count->watched +=
+        !sk_rule_is_of_series(walk->rule) ||
+        (sk_rule_track_get(walk->keyspace, walk->rule->id, key, &track) && !(track.flags & SK_TRACK_GONE));
+    return true;
+}
+
+static void visit_series_of(const concern_walk *walk, sk_slice device)
+{
+    sk_filter filter = {1, {{.name = sk_slice_text("device"), .values = device}}};
+    sk_series_store store = sk_series_store_of(walk->keyspace);
+    sk_series_search search;
+    for (sk_series_search_begin(&search, &store, &filter, NULL); sk_series_search_next(&search);) {
+        if (search.matches) (void)visit_series(walk, search.key, &search.series);
+    }
+}
+
+uint64_t sk_rule_count_sensors(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice device, size_t *work)
+{
+    sensor_count count = {.walk = {keyspace, rule, count_sensor, &count, .takes_retired = true}};
+    if (rule->watches == SK_RULE_HEALTH) return 0;
+    if (!device.size) {
+        (void)visit_all(&count.walk);
+    } else if (rule->watches == SK_RULE_DEVICES) {
+        count.watched = sk_device_get(keyspace, device, &(sk_device){0}) && is_of_kind(&count.walk, device);
+    } else if (rule->watches == SK_RULE_QUERY) {
+        sk_label_set_put(&count.walk.labels, sk_slice_text("device"), device);
+        (void)visit_inputs(&count.walk);
+        sk_buffer_deinit(&count.walk.labels);
+    } else if (sk_rule_is_of_series(rule)) {
+        visit_series_of(&count.walk, device);
+    }
+    *work += (size_t)count.seen;
+    return count.watched;
 }
 
 bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_alarm_cause cause,

@@ -15,5 +15,8 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
                               sk_slice subject, sk_concern_visitor *visit, void *context);
 // The same for all that the rule watches. Only this one visits retired series, which a reading may revive.
 bool sk_rule_visit_watched(const sk_keyspace *keyspace, const sk_rule *rule, sk_concern_visitor *visit, void *context);
+// How many series of this device the rule reads now, or 1 if it watches the device itself. An empty `device` means any
+// series. A query counts a series once for each selector. `work` grows by the number that were looked at.
+uint64_t sk_rule_count_sensors(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice device, size_t *work);
 
 #endif

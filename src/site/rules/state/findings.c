@@ -9,7 +9,7 @@
 #include "site/rules/state/share.h"
 #include "wire/codec.h"
 
-enum { HAS_ENDED, HOLDS, IS_DROPPED, HAS_TIME = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 7, IS_LATE = 64 };
+enum { HAS_ENDED, HOLDS, IS_DROPPED, HAS_TIME = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 7, IS_LATE = 64, IS_EDITED = 128 };
 enum { HASH_TEXT_SIZE = 20 };
 
 static uint64_t hash_of(sk_slice name)
@@ -78,6 +78,7 @@ void sk_findings_change(sk_findings *findings, const sk_finding *finding)
     sk_write_u8(&findings->changes, (uint8_t)finding->kind);
     uint8_t change = finding->holds ? HOLDS : finding->is_dropped ? IS_DROPPED : HAS_ENDED;
     if (finding->is_late) change |= IS_LATE;
+    if (finding->is_edited) change |= IS_EDITED;
     sk_write_u8(&findings->changes, (uint8_t)(change | (finding->time ? HAS_TIME : 0) | finding->cause << CAUSE_SHIFT));
     sk_write_sized(&findings->changes, finding->name);
     sk_write_sized(&findings->changes, finding->bytes);
@@ -250,6 +251,7 @@ bool sk_findings_read_next(sk_slice *argument, sk_finding *out)
     out->holds = change & HOLDS;
     out->is_dropped = change & IS_DROPPED;
     out->is_late = change & IS_LATE;
+    out->is_edited = change & IS_EDITED;
     out->cause = (enum sk_truth_cause)(change >> CAUSE_SHIFT & CAUSE_BITS);
     out->name = sk_read_sized(&reader);
     out->bytes = sk_read_sized(&reader);

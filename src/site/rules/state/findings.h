@@ -34,6 +34,7 @@ typedef struct sk_finding {
     double value;
     enum sk_finding_kind kind;
     bool is_dropped;           // it does not hold because the rule no longer watches it
+    bool is_edited;            // and an edit of labels is why (node/departures.h)
     bool is_late;              // only late readings have given it. Without `holds` it is a note (step/past.h)
     enum sk_truth_cause cause; // a series that has joined or left the query may be all that has happened
     uint64_t time;             // of the reading that has begun, renewed or ended a condition; 0: the present

@@ -109,6 +109,8 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     if (event->kind == SK_SERIES_DROPPING ||
         ((!had || appeared) && !sk_rule_selects(keyspace, rule, event->key, event->series->labels))) {
         if (!had) return;
+        if (appeared && !(track.flags & SK_TRACK_GONE) && sk_rule_wishing_get(keyspace, rule->id).has_begun)
+            track.flags |= SK_TRACK_EDITED;
         track.flags |= SK_TRACK_GONE;
         track.due = 0;
     } else if (!had || (track.flags & SK_TRACK_GONE)) {

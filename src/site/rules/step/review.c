@@ -100,6 +100,7 @@ static void review_track(sk_rule_step *step, uint64_t reasons, sk_slice key)
         review_progress(step, matches ? &series : &(sk_series){0}, &track);
         if (!rule->keeps_claims) memset(track.claims, 0, sizeof track.claims);
         if (matches) sk_rule_claim(&step->editor, rule, series.labels, false, &track);
+        if (matches) track.flags &= ~(uint64_t)SK_TRACK_EDITED;
         track.flags = matches ? track.flags & ~(uint64_t)SK_TRACK_GONE : track.flags | SK_TRACK_GONE;
         if (rule->window_ms && rule->threshold && sk_rule_keeps_truth(rule, step->run->setup->context.level))
             track.flags |= SK_TRACK_REDEFINED;

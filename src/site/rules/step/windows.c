@@ -16,6 +16,7 @@
 #include "site/rules/step/barred.h"
 #include "site/rules/step/past.h"
 #include "site/rules/step/subjects.h"
+#include "site/rules/step/wishes.h"
 #include "site/series/format/shown.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
@@ -359,6 +360,7 @@ static void plan(series_visit *visit, bool dequeued)
     track->flags |= stored.flags & SK_TRACK_GONE;
     track->silent_at = visit->silent_at ? visit->silent_at : stored.silent_at;
     memcpy(track->claims, stored.claims, sizeof track->claims);
+    track->flags |= stored.flags & SK_TRACK_EDITED;
     track->queued = stored.queued - (dequeued && stored.queued);
     sk_series_store_release(&visit->store);
     track->due = track->timer = 0;
@@ -382,6 +384,7 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
     (void)sk_rule_track_get(step->run->keyspace, step->rule->id, key, track);
     visit.flags_before = track->flags;
     bool is_live = exists && !(track->flags & SK_TRACK_GONE) && !is_retired;
+    if (exists && !is_retired && (track->flags & SK_TRACK_EDITED)) sk_wishes_latch(step, key);
     if (arrival && !track->queued) {
         // Its series has been deleted, or hidden from the user.
     } else if (sk_barred_follow_track(step, key, track, is_live)) {

@@ -135,7 +135,8 @@ static void add_wish(sk_wish_queue *queue, const queued_wish *queued, wish_threa
         thread->pulse = json;
     }
     bool is_needed = effects.latches_stop || (effects.stops && thread->is_past && !thread->switches);
-    if (is_needed && !sk_slice_equal(json, thread->stop)) {
+    if ((is_needed && !sk_slice_equal(json, thread->stop)) ||
+        (thread->is_past && sk_text_is_among(manner, "latches"))) {
         add_stop(queue, queued, wish);
         thread->stop = json;
     }

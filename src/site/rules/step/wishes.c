@@ -212,8 +212,7 @@ static void add_truth(device_truths *truths, sk_slice device, unsigned truth)
     sk_tree_put(&truths->all, device, (sk_value){.meta = old.meta | truth});
 }
 
-// Returns the subject's truth.
-static unsigned add_subject(sk_rule_step *step, device_truths *truths, sk_slice name, sk_buffer *device)
+static bool find_device_of(sk_rule_step *step, sk_slice name, sk_buffer *device)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     sk_series_store store = sk_series_store_of(keyspace);
@@ -222,7 +221,14 @@ static unsigned add_subject(sk_rule_step *step, device_truths *truths, sk_slice 
     bool has_track = sk_rule_track_get(keyspace, step->rule->id, name, &track);
     sk_rule_event subject = {.key = name, .claims = track.claims};
     if (has_track && sk_series_get(&store, name, &series)) subject.labels = series.labels;
-    if (!find_device(step, &subject, device)) return 0;
+    return find_device(step, &subject, device);
+}
+
+// Returns the subject's truth.
+static unsigned add_subject(sk_rule_step *step, device_truths *truths, sk_slice name, sk_buffer *device)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    if (!find_device_of(step, name, device)) return 0;
     unsigned truth = sk_rule_truth_for(keyspace, step->rule, name);
     if (truths->is_outdated && sk_subject_is_outdated(keyspace, step->rule, name)) truth |= SOME_OUTDATED;
     else if (truth & SK_TRUTH_HOLDS) truth |= HOLDS_ANEW;
@@ -517,6 +523,22 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
         !awaits_return(step, event, sk_buffer_slice(&device))) {
         if (event->patch == SK_RULE_PATCH_RESOLVED) follow_end(step, sk_buffer_slice(&device));
         else if (may_work(step, sk_buffer_slice(&device))) follow_beginning(step, event, sk_buffer_slice(&device));
+    }
+    sk_buffer_deinit(&device);
+}
+
+void sk_wishes_latch(sk_rule_step *step, sk_slice subject)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    const sk_rule *rule = step->rule;
+    sk_buffer device = {0};
+    if (step->trial || !wishes(rule, step->run->setup->context.level) || !sk_rule_cuts_out(rule)) return;
+    if ((sk_rule_truth_for(keyspace, rule, subject) & (SK_TRUTH_HOLDS | SK_TRUTH_HELD)) &&
+        find_device_of(step, subject, &device) && may_work(step, sk_buffer_slice(&device))) {
+        uint64_t told = sk_rule_row_number(keyspace, WISH_ROW(rule, sk_buffer_slice(&device)));
+        // New terms have to be told in their own manner.
+        if ((told & HOLDS) && told == (hash_of_terms(rule) | (told & STATE_BITS)))
+            send_wish(step, sk_buffer_slice(&device), told & STATE_BITS, "latches");
     }
     sk_buffer_deinit(&device);
 }

@@ -14,6 +14,8 @@
 //   W4  A subject that does not hold delays neither the beginning nor the end that a live reading of another makes.
 //   W5  While its user lacks the right to a device, the rule is *barred* from it. Its truth stays as it was last told,
 //       and it counts as blind. It causes no command, but stops what it was stopping, or what its safe word stops.
+//   W6  If an edit of labels takes away a subject that holds, the wish is told once more, with LATCHES. The sensor is
+//       still there, and may be in danger, but the rule will never learn when that ends.
 #ifndef SK_SITE_RULES_STEP_WISHES_H
 #define SK_SITE_RULES_STEP_WISHES_H
 
@@ -27,6 +29,7 @@ bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigne
 void sk_wishes_inherit(sk_rule_step *step);
 // Call this for each event of the step. A leak that is over within the step must still close its valve.
 void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event);
+void sk_wishes_latch(sk_rule_step *step, sk_slice subject); // W6. Call this before the subject is dropped.
 void sk_wishes_update(sk_rule_step *step); // Call this after the step's inputs, and when the rule is paused.
 // A paused rule's step does only this. Once barred, the rule stays barred until it is resumed.
 void sk_wishes_check_rights(sk_rule_step *step);
