@@ -37,7 +37,7 @@ typedef struct sk_device_output {
     char latch[SK_ORDER_VALUE_SIZE], latch_rule[SK_WISH_RULE_SIZE];
     uint64_t latch_severity;
     uint64_t latch_has_yielded; // a rule of at least its severity beat the latch; lower ones stay blocked
-    uint64_t latch_is_of_edit;  // it stands for a cut-out that has lost its sensor, so it also blocks its equals
+    uint64_t latch_is_of_edit;  // it stands for a cut-out that has lost its sensor, so a stop also blocks its equals
 
     uint64_t is_owed;        // the rules' result has yet to become an order
     uint64_t is_passive;     // that result has come without a cause for switching, so it is not enforced

@@ -72,6 +72,9 @@ static void latch_cut_out(sk_device_output *output, sk_slice key, const wish_new
     sk_wished_word said;
     wish.is_blind = false;
     (void)sk_wish_word(&wish, key, &said);
+    if (*output->latch && !output->latch_has_yielded && said.severity == output->latch_severity &&
+        sk_word_stops(output->latch) && !sk_word_stops(said.word))
+        return; // that latch has been beating the cut-out
     said.latches = said.is_of_edit = true;
     if (said.is_cut_out && !sk_words_agree(said.word, SK_WORD_NULL)) follow_latch(output, news->rule, &said);
 }

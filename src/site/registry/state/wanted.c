@@ -91,7 +91,8 @@ bool sk_latch_is_cut_out(const sk_device_output *output)
 
 bool sk_latch_outranks(const sk_device_output *output, uint64_t severity)
 {
-    return *output->latch && severity < output->latch_severity + output->latch_is_of_edit;
+    bool blocks_equals = output->latch_is_of_edit && sk_word_stops(output->latch); // only a stop beats its equals
+    return *output->latch && severity < output->latch_severity + blocks_equals;
 }
 
 static void take_latch(sk_wanted *wanted, const sk_device_output *output)

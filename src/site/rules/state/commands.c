@@ -216,7 +216,9 @@ void sk_run_rule_list(sk_command_call *call)
 {
     // With OF key, only the rules that judge each sample of that series. An entry must reply as an older replica does.
     bool is_of_series = call->argc == 5 && sk_call_is(call, 3, "of") && !sk_answers_as_level_5(call);
-    bool is_of_device = call->argc == 5 && sk_call_is(call, 3, "device") && !sk_answers_as_level_5(call);
+    // DEVICE tells of series that a rule's user may not read, so it is only for those who may list the whole space.
+    bool is_of_device =
+        call->argc == 5 && !call->argv[2].size && sk_call_is(call, 3, "device") && !sk_answers_as_level_5(call);
     if (call->argc > 3 && !is_of_series && !is_of_device && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
     size_t begin = call->reply.out->size, count = 0;
     sk_rule rule;
