@@ -246,6 +246,25 @@ def copies(site):
     expect([one["topics"] for one in entities(site, "plug")], [one["topics"] for one in before])
 
 
+def replaced_probe(site):
+    def report(*ids):
+        send(boiler, "tele/boiler-room/SENSOR", {f"DS18B20-{n + 1}": {"Id": one, "Temperature": 20} for n, one in enumerate(ids)})
+
+    def is_told():
+        return "probes/boiler-room" in str(site.call(1, "NODE", "REPORT"))
+
+    boiler = add(site, "boiler-room", "tasmota", [])
+    report("000008123456", "0113191E2345")
+    expect(is_told(), False)
+    report("0113191E2345", "0113191E2346")
+    wait_for("the promise is broken", is_told)
+    shell(site, "series", "remove", 'device_probe{device="boiler-room"}')
+    report("0113191E2345", "0113191E2346")
+    wait_for("the promise is kept", lambda: not is_told())
+    report("0113191E2345", "0113191E2347")
+    wait_for("the next change is told", is_told)
+
+
 def dashboard_has_the_same():
     with open(f"{ROOT}/src/dashboard/profiles.json", "rb") as file:
         check(file.read() == subprocess.check_output([f"{ROOT}/script/profiles", SKEIN]), "profiles.json is out of date: see script/profiles")
@@ -266,6 +285,7 @@ def main():
         mistakes(site)
         copies(site)
         unlisted_sensors(site)
+        replaced_probe(site)
 
 
 run(main)

@@ -11,6 +11,7 @@
 #include "server/report/promise_copies.h"
 #include "server/report/promise_orders.h"
 #include "server/report/promise_overwritten.h"
+#include "server/report/promise_probes.h"
 #include "server/report/promise_programs.h"
 #include "server/report/promise_spaces.h"
 #include "server/report/shares.h"
@@ -389,5 +390,6 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
     sk_promises_judge_spaces(node, out);
     sk_promises_judge_copies(node, out);
     sk_promises_judge_overwritten(node, out);
+    sk_promises_judge_probes(node, out);
     judge_certificates(&self);
 }

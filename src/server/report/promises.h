@@ -7,6 +7,7 @@
 //   promise_gateways.h    gateways/SETTING, in reports only
 //   promise_orders.h      orders
 //   promise_overwritten.h overwritten/SPACE
+//   promise_probes.h      probes/ID
 //   promise_programs.h    service/NAME, programs/SPACE
 //   promise_spaces.h      unwatched/SPACE/RULE, unsent/SPACE/UPLINK
 //   verdict.h             whether all is well, for NODE REPORT
