@@ -21,7 +21,8 @@ typedef struct surveyed_space {
 
 typedef struct selector_tally {
     bool has_series, has_live_series;
-    bool has_partner; // one of its series pairs with a series of the selector before
+    bool is_cut_short; // one of its series does not keep as much as it looks back on
+    bool has_partner;  // one of its series pairs with a series of the selector before
 } selector_tally;
 
 struct sk_input_survey {
@@ -281,6 +282,10 @@ static void find_remarks(const sk_input_survey *self, const sk_rule *rule)
             append_selector(&text, selector->expr);
             sk_buffer_append_text(&text,
                                   selector->join->keeps ? " never match" : " never match: say on() for two devices");
+        } else if (tally->is_cut_short) {
+            sk_buffer_append_text(&text, "the retention of ");
+            append_selector(&text, selector->expr);
+            sk_buffer_append_text(&text, " is shorter than the rule looks back");
         }
         sk_finding remark = {true, sk_buffer_slice(&text), .kind = SK_FOUND_REMARK};
         if (text.size) (void)sk_findings_add(self->look->findings, keyspace, &remark);
@@ -331,6 +336,10 @@ static bool take_series(sk_input_survey *self, const sk_rule *rule, const sk_pro
         if (!is_empty || (keyspace && sk_series_unread_since(keyspace, key, &out->series))) count_series(self, set);
         self->tallies[self->at].has_live_series |= is_live;
     }
+    uint64_t kept_ms = out->series.settings.retention_ms;
+    bool is_downsampled = out->series.resolutions.size || out->series.rules.size;
+    if (is_live && kept_ms && !is_downsampled && kept_ms < self->condition->selectors[self->at].look_back_ms)
+        self->tallies[self->at].is_cut_short = true;
     if (is_live && !is_empty && !found->stored.word) {
         const sk_expr *selector = self->condition->selectors[self->at].expr;
         sk_unit_check_add(&self->look->units, self->at, sk_limit_of_selector(self->condition->expr, selector), key,

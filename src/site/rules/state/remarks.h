@@ -2,11 +2,12 @@
 //
 //     a > 8 or typo > 8               a selector that matches no series; also behind `unless`, or with an offset
 //     t < 18 unless window > 0        two sides whose labels never match
+//     increase(water[1d]) > 500       a look-back that is longer than a series' retention
 //     DEVICES KIND typo               a kind that no device has
 //     t > -15 VALID -60 -20           a limit that no valid reading passes
 //
 // It is no alarm, and changes nothing that the rule does, since the same words may wait for a flag that nobody has written
-// yet, or for a device that is still to come. The leader's survey finds the first two, as rows REMARK. From level 6 on.
+// yet, or for a device that is still to come. The leader's survey finds the first three, as rows REMARK. From level 6 on.
 #ifndef SK_SITE_RULES_STATE_REMARKS_H
 #define SK_SITE_RULES_STATE_REMARKS_H
 
