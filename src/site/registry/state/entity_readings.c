@@ -346,6 +346,7 @@ static bool is_spent(entity_walk *all, bool adds)
 typedef struct others_walk {
     sk_slice id, key;
     const sk_entity *entity;
+    bool is_answer;
     sk_buffer named, title, template, name, items;
 } others_walk;
 
@@ -376,6 +377,9 @@ static void read_other(entity_walk *all, others_walk *in, sk_slice value)
     if (sk_entity_put(&in->items, SK_ENTITY_FEED, all->topic, sk_buffer_slice(&in->template)))
         all->loss = "a member's name is too long, or has a backslash";
     sk_entity entity = sk_entity_read(sk_buffer_slice(&in->items));
+    sk_entity_series(&all->series, in->id, in->key, &entity);
+    // Nothing may ever follow an answer, so a series that began with one could hold its value for good.
+    if (in->is_answer && !find_series(all->keyspace, &all->series, &(sk_series){0})) return;
     read_entity(all, in->id, in->key, &entity);
     read_as_sensor(all, in, title);
 }
@@ -405,9 +409,9 @@ static void read_members(entity_walk *all, others_walk *in, sk_slice whole)
 }
 
 // An entity that is turned off still names its value.
-static void read_others(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
+static void read_unnamed(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity, bool is_answer)
 {
-    others_walk in = {id, key, .entity = entity};
+    others_walk in = {id, key, entity, .is_answer = is_answer};
     sk_entity other;
     for (size_t i = 0; i < all->input.json.size; i++) sk_buffer_append_byte(&in.named, 0);
     all->input.named = &in.named;
@@ -423,6 +427,31 @@ static void read_others(entity_walk *all, sk_slice id, sk_slice key, const sk_en
     read_members(all, &in, inside.size ? sk_json_member(all->input.json, inside) : all->input.json);
     sk_buffer *buffers[] = {&in.named, &in.title, &in.template, &in.name, &in.items};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+}
+
+// A further topic has *answers*, which are what the first has inside the member. They are read as if they had come there,
+// so the same values count as named.
+static void read_others(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
+{
+    sk_slice topic = all->topic, first = sk_entity_item(entity, SK_ENTITY_FEED),
+             inside = entity->fields[SK_ENTITY_NAME];
+    if (all->link->level < SK_LEVEL_6 || sk_slice_equal(topic, first) || !inside.size || !all->input.json.size) {
+        read_unnamed(all, id, key, entity, false);
+        return;
+    }
+    sk_template_input input = all->input;
+    sk_buffer wrapped = {0};
+    sk_buffer_printf(&wrapped, "{\"%.*s\":", (int)inside.size, (const char *)inside.data);
+    sk_buffer_append_slice(&wrapped, input.json);
+    sk_buffer_append_byte(&wrapped, '}');
+    all->topic = first;
+    all->input = sk_template_input_of(sk_buffer_slice(&wrapped));
+    all->input.scanned += input.scanned;
+    if (all->input.json.size) read_unnamed(all, id, key, entity, true);
+    input.scanned = all->input.scanned;
+    all->input = input;
+    all->topic = topic;
+    sk_buffer_deinit(&wrapped);
 }
 
 // ---- Messages ----
