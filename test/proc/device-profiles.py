@@ -195,6 +195,60 @@ def shelly_is_asked(site):
         gets(client, topic, "end")
 
 
+def values(site, query):
+    return [float(one[1]) for one in site.call(1, "TS.RANGE", query, "-", "+")]
+
+
+def shelly_components(site):
+    """Each make reads the same from a notification, from its components' topics, and but for totals from an answer."""
+    used = {"apower": 3000, "aenergy": {"total": 2000}}
+    basic = {"power": "3000 W", "energy": "2 kWh"}
+    clamp, totals = {"act_power": 3000, "voltage": 230}, {"total_act_energy": 2000, "total_act_ret_energy": 500}
+    makes = (({"switch:0": used | {"output": True, "current": 13, "temperature": {"tC": 40}}, "switch:1": used},
+              basic | {"switch": "1", "current": "13 A", "device_temperature": "40 °C", "power_2": "3000 W", "energy_2": "2 kWh"}),
+             ({"pm1:0": used | {"voltage": 230, "ret_aenergy": {"total": 0}}}, basic | {"voltage": "230 V", "energy_export": "0 kWh"}),
+             ({"cover:0": used | {"current_pos": 40}}, basic | {"position": "40 %"}),
+             ({"light:0": used | {"output": True}}, basic | {"light": "1"}),
+             ({"switch:0": {"output": False}, "em1:0": clamp, "em1data:0": totals, "em1:1": clamp, "em1data:1": totals},
+              basic | {"switch": "0", "voltage": "230 V", "energy_export": "0.5 kWh", "power_2": "3000 W", "energy_2": "2 kWh",
+                       "energy_export_2": "0.5 kWh"}),
+             ({"em:0": {"total_act_power": 3000, "b_act_power": 9}, "emdata:0": {"total_act": 2000, "total_act_ret": 500}},
+              basic | {"power_l2": "9 W", "energy_export": "0.5 kWh"}),
+             ({"temperature:0": {"tC": 3}, "temperature:101": {"tC": 4}, "humidity:0": {"rh": 50}, "smoke:0": {"alarm": True},
+               "flood:0": {"alarm": True}, "illuminance:0": {"lux": 7}, "devicepower:0": {"battery": {"percent": 80}}},
+              {"temperature": "3 °C", "probe_2": "4 °C", "humidity": "50 %", "smoke": "1", "water_leak": "1", "illuminance": "7 lx",
+               "battery": "80 %"}))
+    for n, (status, wanted) in enumerate(makes):
+        send(add(site, f"rpc{n}", "shelly", []), f"rpc{n}/events/rpc", {"method": "NotifyStatus", "params": status})
+        has(site, f"rpc{n}", **wanted)
+        device = add(site, f"parts{n}", "shelly", [])
+        for component, payload in status.items():
+            send(device, f"parts{n}/status/{component}", payload)
+        has(site, f"parts{n}", **wanted)
+        send(add(site, f"asked{n}", "shelly", []), f"asked{n}/status", status)
+        has(site, f"asked{n}", **{key: value for key, value in wanted.items() if not key.startswith("energy")})
+    # With firmware that notifies of the totals apart, their difference would look like a meter that restarts.
+    solar = add(site, "solar", "shelly", [])
+    send(solar, "solar/events/rpc", {"method": "NotifyStatus", "params": {"pm1:0": {"aenergy": {"total": 1600}}}})
+    send(solar, "solar/status/pm1:0", {"aenergy": {"total": 1600}, "ret_aenergy": {"total": 600}})
+    has(site, "solar", energy="1.6 kWh", energy_export="0.6 kWh")
+
+
+def shelly_add_ons(site):
+    well = add(site, "well", "shelly", [])
+    send(well, "well/events/rpc", {"params": {"input:100": {"id": 100, "state": False}}})
+    send(well, "well/status", {"input:100": {"id": 100, "state": True}, "switch:0": {"output": True, "freq": 50}, "sys": {"uptime": 6}})
+    (key,) = site.call(1, "TS.QUERYINDEX", "entity=others", "device=well")
+    expect(values(site, key)[-1], 1)
+    has(site, "well", switch="1")
+    barn = add(site, "barn", "shelly-gen1", [])
+    for topic, name in ("ext_temperature/0", "temperature{device=barn}"), ("ext_humidity/0", "humidity{device=barn}"), \
+                       ("ext_temperature/1", "temperature{device=barn,entity=probe_2}"):
+        for payload in "8.5", "999", "999.00":
+            send(barn, f"shellies/barn/{topic}", payload)
+        expect(values(site, name), [8.5])
+
+
 def own(site):
     boiler = add(site, "b1", save(site, "boiler.profile", OWN), ["boiler/b1/set"])
     send(boiler, "boiler/b1/state", {"water": [615], "mode": "idle"})
@@ -286,6 +340,8 @@ def main():
         copies(site)
         unlisted_sensors(site)
         replaced_probe(site)
+        shelly_components(site)
+        shelly_add_ons(site)
 
 
 run(main)

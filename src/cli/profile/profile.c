@@ -176,7 +176,7 @@ static bool read_entity(profile_reader *reader, const sk_word_list *line)
            complete_entity(reader, entity); // which checks the defaults too
 }
 
-// others [in=MEMBER] [hold=HOLD] [sensors=tasmota] [MEMBER ...]
+// others [in=MEMBER] [answer=TOPIC] [hold=HOLD] [sensors=tasmota] [MEMBER ...]
 static bool read_others(profile_reader *reader, const sk_word_list *line)
 {
     sk_word_list reading = new_list(reader);
@@ -187,6 +187,7 @@ static bool read_others(profile_reader *reader, const sk_word_list *line)
     for (size_t i = 1; i < line->count; i++) {
         sk_slice word = sk_slice_text(line->list[i]);
         const char *option = sk_text_take(&word, "in=") ? "name" : sk_text_take(&word, "hold=") ? "hold" : NULL;
+        if (!option && sk_text_take(&word, "answer=")) option = "topic";
         if (is(line->list[i], "sensors=tasmota") && sk_text_take(&word, "sensors=")) option = "class";
         sk_words_add(&reading, option ? option : "word");
         sk_words_add_slice(&reading, word);
