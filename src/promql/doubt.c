@@ -52,6 +52,7 @@ void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out)
             ", which counts negatively (or see --falls net and series delete). If another meter took over",
         [SK_DOUBT_UNSEEN] =
             ", and is read too rarely to show each restart. Have it report its zero, or a running total",
+        [SK_DOUBT_SLIP] = ", which counts negatively (or see --falls net). If it resumed from an older total",
     };
     sk_buffer_printf(out, "the meter went from %.12g to %.12g%s", doubt->before, doubt->after, texts[doubt->reason]);
     switch (doubt->reason) {
@@ -61,6 +62,7 @@ void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out)
         append_exchange(out, key, doubt->time);
         return;
     case SK_DOUBT_UNSEEN: return;
+    case SK_DOUBT_SLIP:
     case SK_DOUBT_FALL: append_exchange(out, key, doubt->time); return;
     case SK_DOUBT_UNSETTLED:
         append_exchange(out, key, doubt->time);

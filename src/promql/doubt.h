@@ -18,6 +18,7 @@ enum sk_doubt_reason {
     SK_DOUBT_READING,   // it is long, and the reading at `time` lies far from both of its neighbours
     SK_DOUBT_FALL,      // it is long, and counts negatively
     SK_DOUBT_UNSEEN,    // it is long, and the meter restarts without showing a low reading
+    SK_DOUBT_SLIP,      // it counts negatively at a usual speed, and no rise makes up for it
 };
 
 typedef struct sk_doubt {
@@ -26,6 +27,12 @@ typedef struct sk_doubt {
     double before, after, figure;
     bool hides_use; // a JUMP or MISFIT counts negatively, though the meter cannot run backwards
 } sk_doubt;
+
+// Whether a later doubt takes its place. Rules pass over a slip, so it must not hide a doubt that they heed.
+static inline bool sk_doubt_gives_way(const sk_doubt *doubt)
+{
+    return !doubt->reason || doubt->reason == SK_DOUBT_SLIP;
+}
 
 // Appends sentences that end with the likeliest command. The key may be empty if it is not known.
 void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out);

@@ -1,5 +1,7 @@
 #include "promql/meter.h"
 
+#include "promql/slip.h"
+
 enum {
     HOUR_MS = 3600 * 1000,
     TIMES_AS_FAST = 32,          // a step this many times as fast as its neighbours is in doubt
@@ -21,7 +23,7 @@ void sk_meter_judge_open(sk_meter_judge *judge, const sk_meter_terms *terms, boo
     judge->is_quiet = is_quiet;
     judge->usual[0] = judge->usual[1] = 0;
     judge->doubts = 0;
-    judge->line = 0;
+    judge->line = judge->speed_line = 0;
 }
 
 bool sk_meter_zeros_last(int64_t ms, int64_t interval_ms)
@@ -87,7 +89,7 @@ static double round_figure(double number)
 
 static void doubt(sk_meter_use *use, const sk_counter_move *step, enum sk_doubt_reason reason, double figure)
 {
-    if (use->doubt.reason) return;
+    if (!sk_doubt_gives_way(&use->doubt)) return;
     use->doubt = (sk_doubt){reason, step->after.time, step->before.value, step->after.value, .figure = figure};
     const sk_rollup *bucket = step->bucket;
     if (reason == SK_DOUBT_ZEROS) use->doubt.after = 0;
@@ -97,7 +99,7 @@ static void doubt(sk_meter_use *use, const sk_counter_move *step, enum sk_doubt_
 
 static void doubt_reading(sk_meter_use *use, const sk_counter_move *step, bool is_later_one)
 {
-    if (use->doubt.reason) return;
+    if (!sk_doubt_gives_way(&use->doubt)) return;
     doubt(use, step, SK_DOUBT_READING, 0);
     if (!is_later_one) use->doubt.time = step->before.time;
 }
@@ -113,7 +115,7 @@ static bool is_exchanged(const sk_meter_terms *terms, const sk_counter_move *ste
 static void doubt_speed(const sk_meter_judge *judge, sk_meter_use *use, const sk_counter_move *step,
                         enum sk_doubt_reason reason, double amount)
 {
-    if (use->doubt.reason) return;
+    if (!sk_doubt_gives_way(&use->doubt)) return;
     doubt(use, step, reason, 10 * round_figure(fabs(amount) / hours_of(counting_ms(judge->terms, step, amount))));
     use->doubt.hides_use = amount < 0 && judge->terms->falls != SK_FALLS_NET;
     if (!is_exchanged(judge->terms, step)) return;
@@ -498,29 +500,27 @@ static bool begin_step(sk_meter_judge *judge, sk_promql_source *source, const sk
     return false;
 }
 
-bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const sk_counter_move *step,
-                         sk_meter_use *use)
+// The neighbours have been glanced at. May pause.
+static bool judge_speed(sk_meter_judge *judge, sk_sample_cursor *cursor, const sk_counter_move *step, sk_meter_use *use)
 {
-    SK_RESUME(judge->line)
+    SK_RESUME(judge->speed_line)
     {
-        if (!begin_step(judge, cursor->evaluation->source, step, use)) break;
-        sk_neighbours_glance(&judge->neighbours, cursor, step->before, step->after);
         if (may_hide_restart(judge, step)) {
-            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, RESTARTS_SEARCHED));
+            SK_AWAIT(judge->speed_line, sk_neighbours_read(&judge->neighbours, cursor, RESTARTS_SEARCHED));
             if (restarts_unseen(judge, step)) doubt(use, step, SK_DOUBT_UNSEEN, 0);
         }
         if (may_not_wrap(judge, step))
-            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, SK_NEIGHBOURS_MAX));
+            SK_AWAIT(judge->speed_line, sk_neighbours_read(&judge->neighbours, cursor, SK_NEIGHBOURS_MAX));
         if (may_not_wrap(judge, step)) {
             judge->booked = (sk_counter_use){book_without_wrap(judge->terms, step).amount, true};
             doubt(use, step, SK_DOUBT_RESTART, 0);
         }
         if (judge->terms->most != 0) {
-            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, 3));
+            SK_AWAIT(judge->speed_line, sk_neighbours_read(&judge->neighbours, cursor, 3));
             judge->booked.amount = apply_limit(judge, step, use);
             break;
         }
-        if (may_lead_back(judge, step)) SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, 2));
+        if (may_lead_back(judge, step)) SK_AWAIT(judge->speed_line, sk_neighbours_read(&judge->neighbours, cursor, 2));
         if (leads_back(judge, step)) {
             doubt_reading(use, step, false);
             break;
@@ -528,12 +528,38 @@ bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const 
         bool is_vouched = is_vouched_for(judge, step);
         if (is_vouched && !judge->booked.is_guess) break;
         if ((!is_vouched || is_long(step)) && judge->doubts < SEARCHES_MAX)
-            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, SK_NEIGHBOURS_MAX));
+            SK_AWAIT(judge->speed_line, sk_neighbours_read(&judge->neighbours, cursor, SK_NEIGHBOURS_MAX));
         diagnose(judge, step, use);
     }
-    // A step of days could fall by a tenth of the reading at a usual speed.
-    if (judge->booked.amount < 0 && is_long(step) && may_be_lifelong(judge->terms) && !judge->is_quiet)
-        doubt(use, step, SK_DOUBT_FALL, 0);
+    return sk_finished(&judge->speed_line);
+}
+
+static bool may_slip(const sk_meter_judge *judge, const sk_counter_move *step, const sk_meter_use *use)
+{
+    return judge->booked.amount < 0 && difference_of(step) < 0 && sk_meter_doubts_falls(judge) && !use->doubt.reason &&
+           is_plain(judge, step) && !is_exchanged(judge->terms, step);
+}
+
+bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const sk_counter_move *step,
+                         sk_meter_use *use)
+{
+    SK_RESUME(judge->line)
+    {
+        if (begin_step(judge, cursor->evaluation->source, step, use)) {
+            sk_neighbours_glance(&judge->neighbours, cursor, step->before, step->after);
+            SK_AWAIT(judge->line, judge_speed(judge, cursor, step, use));
+        } else if (may_slip(judge, step, use)) {
+            sk_neighbours_glance(&judge->neighbours, cursor, step->before, step->after);
+        }
+        // A step of days could fall by a tenth of the reading at a usual speed.
+        if (judge->booked.amount < 0 && is_long(step) && may_be_lifelong(judge->terms) && !judge->is_quiet)
+            doubt(use, step, SK_DOUBT_FALL, 0);
+        if (!may_slip(judge, step, use) || sk_fall_is_made_up(&judge->neighbours, step)) break;
+        SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, SK_SLIP_NEIGHBOURS));
+        if (judge->neighbours.sides[SK_SIDE_AFTER].passed && !sk_fall_is_made_up(&judge->neighbours, step))
+            doubt(use, step, SK_DOUBT_SLIP, 0);
+    }
+    if (use->is_unsettled && use->doubt.reason == SK_DOUBT_SLIP) use->doubt = (sk_doubt){0}; // `missing` says more
     use->amount += judge->booked.amount;
     return sk_finished(&judge->line);
 }

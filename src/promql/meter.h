@@ -9,6 +9,7 @@
 //
 // Without a limit, a step that is far faster than its neighbours is doubted. It still counts, since a wallbox that starts
 // to charge looks like an exchange. So is a fall that nobody has declared, unless the meter was watched as it restarted.
+// A small fall that no rise makes up for is doubted at any speed (slip.h).
 // Speed is not judged across guessed time. Nothing of this is stored, so a declaration also applies to the past.
 #ifndef SK_PROMQL_METER_H
 #define SK_PROMQL_METER_H
@@ -42,7 +43,7 @@ typedef struct sk_meter_judge {
     // A rise up to this counts as it is, unless it spans an exchange. The second is for steps among buckets.
     double usual[2];
     size_t doubts;
-    int line;
+    int line, speed_line;
     sk_counter_use booked;
     sk_neighbours neighbours;
 } sk_meter_judge;
@@ -52,6 +53,12 @@ void sk_meter_judge_open(sk_meter_judge *judge, const sk_meter_terms *terms, boo
 // Adds the step to `use`, whose first doubt stays. The cursor is at the step's end. Moves it, and may pause.
 bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const sk_counter_move *step,
                          sk_meter_use *use);
+
+// Whether even a fall of a usual size needs sk_meter_judge_step.
+static inline bool sk_meter_doubts_falls(const sk_meter_judge *judge)
+{
+    return !judge->is_quiet && judge->terms->falls != SK_FALLS_NET;
+}
 
 // The time of the first exchange after this one; INT64_MAX: there is none.
 static inline int64_t sk_meter_next_exchange(const sk_meter_terms *terms, int64_t time)

@@ -11,7 +11,7 @@ static void join(sk_notes *notes, size_t at)
     SK_ASSERT(at + 1 < notes->count && note->kind == next->kind);
     if (next->end > note->end) note->end = next->end;
     note->fields |= next->fields;
-    if (!note->doubt.reason) note->doubt = next->doubt;
+    if (next->doubt.reason && sk_doubt_gives_way(&note->doubt)) note->doubt = next->doubt;
     note->doubt.hides_use |= next->doubt.hides_use;
     memmove(next, next + 1, (--notes->count - at - 1) * sizeof *next);
 }

@@ -218,6 +218,7 @@ static inline bool judge_at_once(sk_sample_walk *walk, size_t at)
     if (block->closes || walk->must_recall || walk->counter.is_zero || walk->judge.terms->exchange_count) return false;
     double before = walk->counter.reading, difference = block->samples[at].value - before;
     if (!(before > 0 && difference > -before / 16 && fabs(difference) <= walk->judge.usual[0])) return false;
+    if (difference < 0 && sk_meter_doubts_falls(&walk->judge)) return false;
     if (block->samples[at].time - walk->reading_time > SK_METER_LONG_STEP_MS) return false;
     walk->piece.last = block->samples[at];
     walk->use.amount = difference;

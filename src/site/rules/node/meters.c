@@ -5,7 +5,7 @@
 #include "site/rules/state/index.h"
 
 // The other steps count, and a rule judges them as they are. Zeros may be those of a counter that restarts, and must not
-// bring a safe word.
+// bring a safe word. Nor must a slip, which hides little and may follow each power cut.
 static bool leaves_out_use(const sk_rule *rule, const sk_doubt *doubt)
 {
     if (doubt->reason == SK_DOUBT_ZEROS) return !rule->extras.safe.size;
