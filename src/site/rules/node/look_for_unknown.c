@@ -101,6 +101,7 @@ void sk_look_resume(sk_look *look, const sk_rule *rule)
         uint64_t age_ms = sk_minus(look->clock_ms, sk_outage_latest(keyspace_of(look)).back_clock_ms);
         look->back_ms = sk_rule_later(sk_minus(look->wall_ms, age_ms), 1);
     }
+    if (look->is_survey) sk_unit_check_begin(&look->units, keyspace_of(look), rule, look->wall_ms);
     // A step finds the silence of IDLE, and sees only its own space.
     if (space->id == SK_SPACE_DEFAULT || !rule->idle_ms)
         look->hearing.registry = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);
@@ -775,8 +776,7 @@ void sk_look_end(sk_look *look, const sk_rule *rule)
     const broken_link *links = (const broken_link *)(const void *)look->links.data;
     for (size_t i = 0; i < look->links.size / sizeof *links; i++) add_link(look, rule, &links[i]);
     if (look->units.complaint.size && look->space->env->level >= SK_LEVEL_6)
-        sk_look_complain(look, rule, SK_SUBJECT_UNITS, "has one limit for series in ",
-                         sk_buffer_slice(&look->units.complaint));
+        sk_look_complain(look, rule, SK_SUBJECT_UNITS, "", sk_buffer_slice(&look->units.complaint));
     add_whole_links(look, rule);
     sk_findings_end_unknown(look->findings, keyspace_of(look));
     sk_findings_end(look->findings, keyspace_of(look), SK_FOUND_OUTDATED);

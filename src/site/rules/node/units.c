@@ -1,5 +1,6 @@
 #include "site/rules/node/units.h"
 
+#include "site/rules/state/device_clock.h"
 #include "site/series/format/value_unit.h"
 
 enum sk_limit_kind sk_limit_of_plain_rule(const sk_rule *rule)
@@ -56,6 +57,25 @@ static bool is_of_temperature(uint32_t code)
            code == sk_description_unit_code(sk_slice_text("F")) || code == sk_description_unit_code(sk_slice_text("K"));
 }
 
+void sk_unit_check_begin(sk_unit_check *self, const sk_keyspace *keyspace, const sk_rule *rule, uint64_t wall_ms)
+{
+    self->limited_ms = sk_rule_row_number(keyspace, SK_RULE_ROW(LIMITED, .id = rule->id));
+    if (self->limited_ms > wall_ms + SK_RULE_NEAR_MS) self->limited_ms = 0; // the date was ahead
+}
+
+// The mark lies just behind the last reading in the old unit, which may be far older than the change. The next reading
+// dates that better, unless it is only the oldest that has not expired.
+static bool is_relabelled_since(const sk_series *series, const sk_description *description, uint64_t time)
+{
+    int64_t mark = sk_description_relabelled(description);
+    if (mark <= 0 || (uint64_t)mark > time) return mark > 0;
+    sk_series_reader reader;
+    sk_sample next, oldest;
+    sk_series_reader_init(&reader, series);
+    return sk_series_first_from(&reader, (uint64_t)mark, &next) && next.time > time &&
+           sk_series_first_from(&reader, 0, &oldest) && oldest.time < (uint64_t)mark;
+}
+
 void sk_unit_check_add(sk_unit_check *self, size_t selector, enum sk_limit_kind limit, sk_slice key,
                        const sk_series *series)
 {
@@ -64,15 +84,22 @@ void sk_unit_check_add(sk_unit_check *self, size_t selector, enum sk_limit_kind 
     sk_slice unit = sk_value_unit(&description);
     uint32_t code = sk_description_unit_code(unit);
     if (!code || (limit == SK_LIMIT_ZERO && !is_of_temperature(code))) return;
-    if (!self->code || selector != self->selector) {
+    if (is_relabelled_since(series, &description, self->limited_ms)) {
+        sk_slice written = description.given[SK_FIELD_UNIT][SK_AUTHOR_WRITER];
+        sk_buffer_printf(&self->complaint,
+                         "has a limit from before a series changed its unit to %.*s: change the limit. If it is right, "
+                         "or you have converted the readings, say skein series set --relabelled 0 for ",
+                         (int)written.size, (const char *)written.data);
+        sk_buffer_append_slice(&self->complaint, key);
+    } else if (!self->code || selector != self->selector) {
         self->selector = selector;
         self->code = code;
         sk_buffer_set(&self->unit, unit);
         sk_buffer_set(&self->key, key);
     } else if (code != self->code) {
         sk_buffer_printf(&self->complaint,
-                         "%.*s and in %.*s: give each unit its own rule, or convert with skein series set --scale and "
-                         "--unit. Compare ",
+                         "has one limit for series in %.*s and in %.*s: give each unit its own rule, or convert with "
+                         "skein series set --scale and --unit. Compare ",
                          (int)self->unit.size, (const char *)self->unit.data, (int)unit.size, (const char *)unit.data);
         sk_buffer_append_slice(&self->complaint, sk_buffer_slice(&self->key));
         sk_buffer_append_text(&self->complaint, " and ");

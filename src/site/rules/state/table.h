@@ -81,6 +81,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_TIMER = 'U',      // timer       series
     SK_RULE_ROW_WISH = 'O',       //             device   what it has told the registry (step/wishes.h); from level 6 on
     SK_RULE_ROW_USER = '_',       //                      its user      that one's name; from level 6 on
+    SK_RULE_ROW_LIMITED = 'l',    //                      when it was given its limit (node/units.h); from level 6 on
     SK_RULE_ROW_SHORT = 's',      //                      see room.h; from level 6 on
     // Of a rule with SEVERITY:
     SK_RULE_ROW_ALARM = 'A',          // cause       subject  its id    sk_alarm

@@ -184,6 +184,16 @@ const char *sk_rule_define_again(sk_rule_step *step, sk_rule *rule)
     return error;
 }
 
+// Whoever sets a limit does so for the units that the series have then. Any other change says nothing about those.
+static void note_limit(sk_rule_step *step, const sk_rule *rule, const sk_rule *old)
+{
+    bool has_limit = !rule->of_stream && (rule->threshold || rule->watches == SK_RULE_QUERY);
+    bool keeps_limit = old && sk_slice_equal(rule->when, old->when) && rule->threshold == old->threshold &&
+                       rule->limit == old->limit && rule->low == old->low;
+    if (has_limit && !keeps_limit && step->run->setup->context.level >= SK_LEVEL_6)
+        sk_rule_row_put(&step->editor, SK_RULE_ROW(LIMITED, .id = rule->id), (sk_slice){0}, step->now_ms);
+}
+
 // RULE CREATE gives the rule to the caller, and with the same words does no more. An alteration need not (rights.h).
 static void create_rule(sk_eval_run *run, const sk_request *request, bool alters, sk_reply *reply)
 {
@@ -215,6 +225,7 @@ static void create_rule(sk_eval_run *run, const sk_request *request, bool alters
     if (is_same) sk_rule_put(&step.editor, &rule);
     else define(&step, &rule, old, SK_BY_ADDITION);
     if (is_same && rule.user != old->user) sk_wishes_follow_definition(&step, &rule, old, SK_BY_DEFINITION);
+    note_limit(&step, &rule, old);
     sk_rule_note_user(&step, &rule);
     sk_reply_simple(reply, "OK");
 }
