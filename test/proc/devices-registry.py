@@ -124,6 +124,41 @@ def invitations(site):
     expect((site.find("KIND", "meter"), site.device("INVITATIONS")), (["meter1", "meter2"], []))
 
 
+def invitations_end_with_their_maker(site):
+    def invite(user, *options):
+        token = secrets.token_hex(16)
+        site.call(1, "ACL", "SETUSER", user, "on", ">p", "+@all", "~*", "&*")
+        site.settle()
+        with site.client(1, 60) as client:
+            client.call("AUTH", user, "p")
+            words = ("DEVICE", "INVITE", sha(token), 9, 3600, *options)
+            client.pipeline([("MULTI",), words, ("EXEC",)] if user == "queuing" else [words])
+        site.settle()
+        return token
+
+    def admits(token):
+        name = secrets.token_hex(8)
+        Client(site.mqtt_port(1), "x", login=(name, f"{token}:{'r' * 20}"))
+        return site.device("DEL", name) == 1
+
+    expect(site.call(1, "NODE", "LEVEL", "RAISE"), "OK")
+    endings = {"gone": ("DELUSER",), "queuing": ("DELUSER",), "off": ("SETUSER", "off"), "revoked": ("SETUSER", "resetcerts"),
+               "demoted": ("SETUSER", "-@admin")}
+    tokens = {user: invite(user) for user in endings}
+    for user, (verb, *rules) in endings.items():
+        expect((user, admits(tokens[user]), admits(tokens[user])), (user, True, True))
+        site.call(1, "ACL", verb, user, *rules)
+        expect((user, admits(tokens[user])), (user, False))
+    namesakes = invite("gone", "USER", "plugs")
+    expect((admits(namesakes), admits(tokens["gone"])), (True, False))
+    site.device("INVITE", sha(tokens["gone"]), 1, 3600)
+    expect(admits(tokens["gone"]), True)
+    for token in namesakes, *tokens.values():
+        site.device("INVITE", sha(token), 0, 0)
+    expect(site.device("INVITATIONS"), [])
+    site.call(1, "ACL", "DELUSER", *endings)
+
+
 def twins(site):
     valve = site.add("valve")
     expect(site.device("DESIRE", "valve", '{"open": true, "pid": {"p": 1.50, "i": 2}}'), 1)
@@ -288,7 +323,7 @@ def main():
         cannot_run("mosquitto-clients is not installed")
     with Site(3, ["--request-timeout", "10s"]) as site:
         site.wait_all_serve()
-        for part in (logins, invitations, twins, presence, finding, adoption, carried):
+        for part in (logins, invitations, twins, presence, finding, adoption, carried, invitations_end_with_their_maker):
             part(site)
 
 

@@ -17,6 +17,7 @@
 #include "node/members/level.h"
 #include "resp/too_large.h"
 #include "site/protection/node/flush.h"
+#include "site/registry/node/invitation.h"
 #include "wire/connectors.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
@@ -127,8 +128,9 @@ static bool admit(sk_node *node, sk_client *client, const sk_request *asked, con
     return admitted;
 }
 
-// False: the request must wait for earlier ones. `once`: the ONCE that it came in, or NULL.
-static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv, const sk_once *once)
+// False: the request must wait for earlier ones. `once`: the ONCE that it came in, or NULL. `room` is for words that the node changes.
+static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv, const sk_once *once,
+                    sk_buffer *room)
 {
     if (client->exclusive || client->slots.count >= node->env.config.client_pending_max) return false;
     const sk_command *row = sk_command_find(argv[0]);
@@ -158,6 +160,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
         sk_client_fail_transaction(node, client, asked.command);
         return sk_client_refuse(client, asked.command, refusal);
     }
+    if (asked.command && asked.command->run == sk_run_device_invite && node->env.level >= SK_LEVEL_6)
+        sk_invitation_bind(&asked, sk_client_user(client), room);
     size_t wrong = refusal->size;
     if (is_kept(client, &asked, &reply)) {
         sk_buffer_consume(refusal, wrong);
@@ -188,10 +192,13 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
 static bool unwrap(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv)
 {
     sk_once once;
-    if (argc > SK_ONCE_AT && sk_slice_equal_nocase(argv[0], "once") && sk_client_queued(client) < 0 &&
-        sk_once_parse(client, argc, argv, &once))
-        return request(node, client, argc - SK_ONCE_AT, argv + SK_ONCE_AT, &once);
-    return request(node, client, argc, argv, NULL);
+    sk_buffer room = {0};
+    bool is_once = argc > SK_ONCE_AT && sk_slice_equal_nocase(argv[0], "once") && sk_client_queued(client) < 0 &&
+                   sk_once_parse(client, argc, argv, &once);
+    size_t at = is_once ? SK_ONCE_AT : 0;
+    bool is_taken = request(node, client, argc - at, argv + at, is_once ? &once : NULL, &room);
+    if (room.data) sk_buffer_deinit(&room);
+    return is_taken;
 }
 
 static size_t receive(sk_client *client, sk_slice input)

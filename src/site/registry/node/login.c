@@ -11,6 +11,7 @@
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/owner.h"
 #include "site/broker/node/refusal.h"
+#include "site/registry/node/invitation.h"
 #include "site/registry/node/kept.h"
 #include "site/registry/state/apply.h"
 
@@ -86,7 +87,8 @@ static bool enrol(sk_broker *broker, sk_mqtt_connection *connection, const sk_mq
         return false;
     sk_buffer hashes = {0};
     append_hash(&hashes, token);
-    bool invited = sk_invitation_get(broker->keyspace, sk_buffer_slice(&hashes), &invitation);
+    bool invited = sk_invitation_get(broker->keyspace, sk_buffer_slice(&hashes), &invitation) &&
+                   sk_invitation_stands(&invitation, &broker->access->users->table);
     if (invited) {
         append_hash(&hashes, connect->password);
         sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_ENROL, .name = connect->user, .bytes = sk_buffer_slice(&hashes)));

@@ -333,6 +333,16 @@ static size_t reply_invitations(const sk_command_call *call, sk_reply *reply)
     return count;
 }
 
+// Returns the word without its maker.
+static sk_slice take_maker(sk_slice word, sk_invitation *invitation)
+{
+    if (word.size < SK_MAKER_SIZE || word.data[word.size - SK_MAKER_SIZE] != SK_MAKER_MARK) return word;
+    word.size -= SK_MAKER_SIZE;
+    invitation->maker = sk_get_u64(word.data + word.size + 1);
+    invitation->generation = sk_get_u64(word.data + word.size + 1 + sizeof(uint64_t));
+    return word;
+}
+
 // DEVICE INVITE sha256 count seconds [option value ...]
 void sk_run_device_invite(sk_command_call *call)
 {
@@ -341,7 +351,9 @@ void sk_run_device_invite(sk_command_call *call)
     if (!sk_device_call_is_home(call) || !sk_call_integer_in(call, 3, 0, INT32_MAX, &count) ||
         !sk_call_integer_in(call, 4, 0, UINT32_MAX, &seconds))
         return;
-    if (!sk_text_read_pasted_hex(call->argv[2], digest, sizeof digest)) {
+    sk_invitation made = {.left = (uint64_t)count, .ends_ms = call->keyspace->clock_ms + (uint64_t)seconds * 1000};
+    sk_slice name = call->context->level >= SK_LEVEL_6 ? take_maker(call->argv[2], &made) : call->argv[2];
+    if (!sk_text_read_pasted_hex(name, digest, sizeof digest)) {
         sk_reply_error(&call->reply, "ERR an invitation is named by its token's SHA-256: 64 hexadecimal digits");
         return;
     }
@@ -357,9 +369,8 @@ void sk_run_device_invite(sk_command_call *call)
     } else if (read_options(call, 5, &draft)) {
         drop_ended_invitations(keyspace);
         sk_device_draft_write(&draft, &device);
-        sk_invitation_put(
-            keyspace, sk_buffer_slice(&hash),
-            &(sk_invitation){(uint64_t)count, keyspace->clock_ms + (uint64_t)seconds * 1000, sk_buffer_slice(&device)});
+        made.device = sk_buffer_slice(&device);
+        sk_invitation_put(keyspace, sk_buffer_slice(&hash), &made);
         sk_reply_simple(&call->reply, "OK");
     }
     sk_device_draft_deinit(&draft);

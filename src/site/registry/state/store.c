@@ -355,6 +355,11 @@ bool sk_invitation_get(const sk_keyspace *keyspace, sk_slice hash, sk_invitation
     if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(INVITATION, hash), &row)) return false;
     sk_reader reader = sk_reader_make(row.bytes);
     *out = (sk_invitation){.left = sk_read_varint(&reader), .ends_ms = row.meta};
+    if (!out->left) { // no count is 0, so that announces a maker
+        out->maker = sk_read_varint(&reader);
+        out->generation = sk_read_varint(&reader);
+        out->left = sk_read_varint(&reader);
+    }
     out->device = sk_read_bytes(&reader, sk_reader_left(&reader));
     return out->ends_ms > keyspace->clock_ms;
 }
@@ -362,6 +367,11 @@ bool sk_invitation_get(const sk_keyspace *keyspace, sk_slice hash, sk_invitation
 void sk_invitation_put(sk_keyspace *keyspace, sk_slice hash, const sk_invitation *invitation)
 {
     sk_buffer bytes = {0};
+    if (invitation->maker) {
+        sk_write_varint(&bytes, 0);
+        sk_write_varint(&bytes, invitation->maker);
+        sk_write_varint(&bytes, invitation->generation);
+    }
     sk_write_varint(&bytes, invitation->left);
     sk_buffer_append_slice(&bytes, invitation->device);
     if (!invitation->left) sk_device_row_remove(keyspace, SK_DEVICE_KEY(INVITATION, hash));

@@ -26,7 +26,12 @@ void sk_device_publish(sk_mqtt_change *change, sk_slice id, const char *leaf, sk
 typedef struct sk_invitation {
     uint64_t left, ends_ms; // by the space's clock
     sk_slice device;        // what they start with
+    // From level 6 on: the id of the user who has made it, or 0, and that user's revoked_ms at the time.
+    uint64_t maker, generation;
 } sk_invitation;
+
+// An entry does not say whose it is. So a node puts this mark, the maker and the generation behind DEVICE INVITE's hash.
+enum { SK_MAKER_MARK = '@', SK_MAKER_SIZE = 1 + 2 * sizeof(uint64_t) };
 
 // False: there is none, or it is over.
 bool sk_invitation_get(const sk_keyspace *keyspace, sk_slice hash, sk_invitation *out);
