@@ -1,5 +1,6 @@
 """A device's kind, name and place as labels of its series: in searches, queries and rules, and for users with few rights."""
 import json
+import re
 
 from harness import expect, run, wait_for
 from nodes import skein
@@ -80,6 +81,20 @@ def rules(site):
     wait_for("a rule of another space fires", lambda: alarms(site, "far:hungry") == ["a freezer in another space"])
 
 
+def successors(site):
+    def added_again(*options):
+        site.call(1, "DEVICE", "DEL", "probe")
+        said = skein("device", "add", "probe", *options, "--addr", site.address(1))
+        return re.findall(r"warning: the removed probe had the (\w+ '.*'),", said)
+
+    site.call(1, "NODE", "LEVEL", "RAISE")
+    expect(added_again("kind", "freezer", "place", "Küche"), [])
+    add(site, "far:temp{device=probe}", -20)
+    expect(added_again("kind", "fridge", "place", "Küche"), [])
+    expect(added_again(), ["kind 'fridge'", "place 'Küche'"])
+    expect(added_again(), [])
+
+
 def narrow_users(site):
     site.call(1, "ACL", "SETUSER", "grafana", "on", ">p", "+@read", "+@connection", "~*")
     site.call(1, "ACL", "SETUSER", "ann", "on", ">p", "+@all", "-@admin", "+rule|create", "~ann:*", "topic-read=$skein/device/f3/#")
@@ -110,6 +125,7 @@ def main():
         queries(site)
         rules(site)
         narrow_users(site)
+        successors(site)
 
 
 run(main)

@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include "base/level.h"
 #include "base/text.h"
+#include "cli/device/former_labels.h"
 #include "cli/device/print.h"
 #include "cli/device/profiles.h"
 #include "cli/device/words.h"
@@ -208,8 +209,7 @@ static int print_login(sk_device_session *session, const char *id, sk_slice secr
     return sk_output_flush(session->arguments->verb);
 }
 
-// add ID ..., secret ID, invite COUNT SECONDS ...
-int sk_device_run_with_secret(sk_device_session *session)
+static int run_with_secret(sk_device_session *session)
 {
     const sk_arguments *arguments = session->arguments;
     const char *verb = arguments->list[0];
@@ -238,6 +238,14 @@ int sk_device_run_with_secret(sk_device_session *session)
     sk_device_profile_deinit(&profile);
     sk_buffer_deinit(&secret);
     return code;
+}
+
+// add ID ..., secret ID, invite COUNT SECONDS ...
+int sk_device_run_with_secret(sk_device_session *session)
+{
+    const sk_arguments *arguments = session->arguments;
+    bool adds = arguments->count > 1 && !strcmp(arguments->list[0], "add");
+    return adds ? sk_device_add_and_warn(session, arguments->list[1], run_with_secret) : run_with_secret(session);
 }
 
 // ---- Certificates ----
