@@ -8,6 +8,7 @@
 //     wait 10m
 //     quiet 1h                       waits, and nothing but the repeated commands may be written meanwhile
 //     connect ID, lose ID, leave ID  a device's MQTT connection begins, breaks, or ends with a goodbye
+//     connect ID TOPIC               with a will on that topic
 //     retain ID TOPIC PAYLOAD        that connection publishes a retained message; retain0 does so at QoS 0
 //     power-cut 10m
 //     card-cut 10m                   a power cut without a clock battery: the clock goes on from the last write
@@ -208,13 +209,15 @@ static void hang_up(device *one)
 }
 
 // MQTT 3.1.1, with a clean session and no keep-alive.
-static void connect_device(device *one)
+static void connect_device(char *rest)
 {
-    uint8_t size = (uint8_t)strlen(one->id),
-            packet[LINE_SIZE] = {0x10, 12 + size, 0, 4, 'M', 'Q', 'T', 'T', 4, 2, 0, 0, 0, size};
-    memcpy(packet + 14, one->id, size);
+    device *one = device_named(strsep(&rest, " "));
+    sk_mqtt_connect connect = {.version = SK_MQTT_3_1_1, .clean_start = true, .client_id = sk_slice_text(one->id)};
+    connect.has_will = rest != NULL;
+    if (rest) connect.will = (sk_mqtt_publish){.topic = sk_slice_text(rest), .payload = sk_slice_text("false")};
+    sk_mqtt_put_connect(&one->link.input, &connect);
     one->link.client = sk_node_client_open_as(site.w.node, &sk_mqtt_dialect, &one->link, "10.0.0.3:1");
-    send_packet(one, sk_slice_make(packet, 14U + size));
+    send_packet(one, (sk_slice){0});
     for (int i = 0; i < 50 && !one->link.output.size; i++) send_packet(one, (sk_slice){0});
     if (one->link.output.size != 4 || one->link.output.data[3]) FAIL("%s could not connect", one->id);
 }
@@ -298,7 +301,7 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "told")) expect_message(rest);
     else if (!strcmp(word, "wait")) pass(duration_of(rest));
     else if (!strcmp(word, "quiet")) be_quiet(duration_of(rest));
-    else if (!strcmp(word, "connect")) connect_device(device_named(rest));
+    else if (!strcmp(word, "connect")) connect_device(rest);
     else if (!strcmp(word, "leave")) send_packet(device_named(rest), sk_slice_make("\xe0", 2));
     else if (!strcmp(word, "retain")) retain(rest, 1);
     else if (!strcmp(word, "retain0")) retain(rest, 0);

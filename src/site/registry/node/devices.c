@@ -61,8 +61,8 @@ static enum sk_mqtt_verdict log_in(void *owner, sk_mqtt_connection *connection, 
 static void on_presence(void *owner, const sk_mqtt_connection *connection, bool connected)
 {
     if (!connected) sk_gateways_client_leaves(owner, connection->publisher);
-    if (!sk_devices_exist(owner)) return;
-    sk_visits_note(owner, connection, connected ? NULL : "the connection broke, without DISCONNECT");
+    if (sk_devices_exist(owner))
+        sk_visits_note(owner, connection, connected ? NULL : "the connection broke, without DISCONNECT");
     if (attached(owner)) sk_presence_connection(owner, connection, connected);
 }
 

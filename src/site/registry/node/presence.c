@@ -5,6 +5,7 @@
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/registry/node/deadlines.h"
+#include "site/registry/node/stand_ins.h"
 #include "site/registry/state/apply.h"
 #include "site/registry/state/silence.h"
 
@@ -12,6 +13,7 @@ enum { LOOKS_A_TURN = 256, GARBAGE_A_TURN = 1024 };
 
 static const sk_ns grace = SK_PRESENCE_GRACE_MS * SK_MS;
 static const sk_ns awake_max = 10 * SK_S;    // a sleeper that talks for longer is online
+static const sk_ns ask_again = 10 * SK_S;    // whether a connection may stand in by now
 static const sk_ns start_max = 60 * SK_S;    // a node learns of the sleepers so soon after its start
 static const sk_ns missed_min = 3600 * SK_S; // a shorter silence after a sign of life is not worth a write
 // After a start the network gets time to come back, though not for ever if cuts keep coming.
@@ -95,16 +97,31 @@ void sk_presence_heard(sk_devices *devices, sk_slice id, bool here)
     if (here && broker->peers.count) sk_mqtt_direct_add(broker, SK_MQTT_RECORD(DIRECT_HEARD, .name = id));
 }
 
-void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *connection, bool connected)
+static void note_connection(sk_devices *devices, sk_slice id, const sk_mqtt_connection *connection, bool connected)
 {
     sk_broker *broker = devices->broker;
-    if (!sk_device_get(broker->keyspace, connection->id, &(sk_device){0})) return;
+    if (!sk_device_get(broker->keyspace, id, &(sk_device){0})) return;
     // A keep-alive that runs out is no sign of life.
-    if (connected || connection->clean_disconnect) sk_presence_heard(devices, connection->id, true);
-    note kept = note_of(devices, connection->id);
+    if (connected || connection->clean_disconnect) sk_presence_heard(devices, id, true);
+    note kept = note_of(devices, id);
     kept.left = connected ? 0 : broker->env->now;
     kept.clean_disconnect = connection->clean_disconnect;
-    look_soon(devices, connection->id, &kept);
+    look_soon(devices, id, &kept);
+}
+
+void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *connection, bool connected)
+{
+    sk_buffer named = {0};
+    note_connection(devices, connection->id, connection, connected);
+    if (connected) sk_stand_in_enter(devices, connection);
+    if (sk_stand_in_names(devices, connection, &named)) {
+        sk_slice id = sk_buffer_slice(&named);
+        if (sk_stand_in_accept(devices, id) || sk_stand_in_of(devices, id).accepted)
+            note_connection(devices, id, connection, connected);
+        else sk_presence_changed(devices, id);
+    }
+    if (!connected) sk_stand_in_leave(devices, connection);
+    sk_buffer_deinit(&named);
 }
 
 void sk_presence_changed(sk_devices *devices, sk_slice id)
@@ -127,6 +144,12 @@ static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence pr
     sk_ns now = devices->broker->env->now, awake = sk_earlier(every, awake_max);
     const sk_mqtt_connection *connection = sk_mqtt_find(devices->broker, id);
     bool here = presence.attachment == devices->attachment;
+    sk_stand_in stand_in = sk_stand_in_of(devices, id);
+    if (!connection && stand_in.accepted) {
+        // It displaces no connection at another node, so the two nodes would take the device from each other for ever.
+        if (!here && presence.attachment && now >= stand_in.accepted + grace) return SK_NEVER;
+        connection = stand_in.connection;
+    }
     if (connection && connection->phase == SK_MQTT_OPEN) {
         if (!here && every && connection->client->active < connection->since + awake) return now + awake;
         if (!here) log_notice(devices, id, SK_DEVICE_CONNECTED);
@@ -219,6 +242,7 @@ static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_presence prese
 static void look(sk_devices *devices, sk_slice id)
 {
     const sk_keyspace *keyspace = devices->broker->keyspace;
+    if (sk_stand_in_accept(devices, id)) sk_presence_heard(devices, id, true);
     note kept = note_of(devices, id);
     sk_device device;
     bool exists = sk_device_get(keyspace, id, &device), told = device.fields[SK_DEVICE_TOLD].size > 0;
@@ -226,6 +250,9 @@ static void look(sk_devices *devices, sk_slice id)
     sk_ns every = (sk_ns)sk_device_every_s(&device) * SK_S, due = SK_NEVER;
     if (exists && !told) due = look_at_connection(devices, id, presence, every, &kept);
     else due = sk_deadlines_look(devices, id);
+    sk_stand_in stand_in = sk_stand_in_of(devices, id);
+    if (exists && !told && stand_in.connection && !stand_in.accepted)
+        due = sk_earlier(due, devices->broker->env->now + ask_again);
     bool lately = kept.heard && devices->broker->env->now < kept.heard + 2 * every;
     if (lately && !told && !presence.attachment && presence.state != SK_PRESENCE_SLEEPING)
         log_notice(devices, id, SK_DEVICE_HEARD);
