@@ -36,8 +36,8 @@ def quiet_times_are_settings(site):
     site.skein("rule", "remove", "warm")
     says(site, "brought back the rule warm", "undo")
     expect(site.skein("site", "export"), exported)
-    for left_out, said in ("alarm quiet", "Nothing to change"), ("--odd", "1 change made"):
-        apply(site, "".join(line for line in exported.splitlines(True) if left_out not in line), said, "--prune")
+    for left_out, said in ("alarm quiet", "Nothing to change"), ("--odd", "1 change made"):  # as in a file of release 0.5.0
+        apply(site, "".join(line for line in exported.splitlines(True) if left_out not in line and "# format" not in line), said, "--prune")
     apply(site, "skein alarm quiet warm a 1h\n", "weekly times", code=1)
     site.skein("alarm", "quiet", "warm", 't{kind="freezer"}', "off")
     says(site, "no quiet times", "alarm", "quiet")

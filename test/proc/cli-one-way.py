@@ -189,7 +189,7 @@ def as_released(shell):
     shell.nodes.call(1, "ACL", "SETUSER", "reader", "&*", "+@all", "-device")
     shell.output("site export --user reader --pass secret")
     shell.output("device adopt homie")
-    check("adopt" not in shell.output("site apply site --prune --dry-run"), "a file of release 0.4.0 turns discovery off")
+    check("- skein device adopt" not in shell.output("site apply site --prune --dry-run"), "a file of release 0.4.0 turns discovery off")
 
 
 def held_in_plot(shell):

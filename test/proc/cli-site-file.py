@@ -129,6 +129,26 @@ def as_people_save_it(site):
     expect(site.export(), before)
 
 
+def the_last_of_a_kind(site):
+    """Only a file that could have had such lines removes the last of them."""
+    bare = site.export()
+    unmarked = bare.replace("# format 2\n", "")
+    site.apply("skein alarm quiet warm '*' 02:00-03:00 --tz UTC\nskein device adopt homie\nskein service add job -- true\n")
+    full = site.export()
+    for text, flags in (bare, ()), (unmarked, ()), (unmarked, ("--prune",)):
+        said = site.apply(text, *flags)
+        expect(re.findall(r"^\? skein (\w+)", said, re.M), ["service", "alarm", "device"])
+        expect("# format 2" in said, text == unmarked)
+        expect(site.export(), full)
+    expect(json.loads(site.apply(unmarked, "--prune", "--json")), [])
+    check("alarm quiet" not in site.apply(re.sub("skein rule add warm .*", "", unmarked), "--prune", "--dry-run"), "it goes with its rule")
+    expect([kind for _, kind, _ in site.changes(bare.replace("\n", "\r\n").encode("utf-16"), "--prune")], ["service", "quiet", "discovery"])
+    expect(site.export(), bare)
+    site.skein("user", "add", "narrow", ">pw", "~*", "&*", "+@all", "-service")
+    check("# format" not in site.skein("site", "export", "--user", "narrow", "--pass", "pw"), "an export without services would prune them")
+    site.skein("user", "remove", "narrow")
+
+
 def pruning(site):
     before, least = site.export(), "skein user add anna --admin\n"
     check("? skein link add" in site.apply(least), "what stays is not shown")
@@ -136,7 +156,7 @@ def pruning(site):
     site.skein("put", "notes/kept", "1")
     check("cannot remove the space notes" in site.apply(least, "--prune", code=1), "a space with keys")
     expect(site.skein("get", "notes/kept"), "1\n")
-    expect({line.split()[1] for line in site.export().splitlines()[1:] if line}, {"space", "user"})
+    expect({line.split()[1] for line in site.export().splitlines()[2:] if line}, {"space", "user"})
 
 
 def closing(site, password):
@@ -155,6 +175,7 @@ def main():
         text, password = copy(first, second)
         edits(first, text)
         as_people_save_it(first)
+        the_last_of_a_kind(first)
         pruning(first)
         closing(second, password)
 

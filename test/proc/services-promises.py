@@ -49,7 +49,7 @@ def in_the_file(site):
     registered, exported = site.call(1, "SERVICE", "LIST"), say(site, "site", "export")
     check(LINES in exported, exported)
     say(site, "site", "apply", saved(site, "site.txt", SPELLED_OUT))
-    for text in exported, exported.replace(LINES, ""):
+    for text in exported, exported.replace(LINES, "").replace("# format 2\n", ""):
         say(site, "site", "apply", "--prune", saved(site, "site.txt", text))
         expect(site.call(1, "SERVICE", "LIST"), registered)
     say(site, "site", "apply", saved(site, "site.txt", "skein service add extra --move no -- runs\n"))

@@ -24,6 +24,7 @@ typedef struct exporter {
     sk_arena *arena;
     sk_ring *out;
     const char *space, *prefix; // of what a space has of its own
+    bool *is_whole;
 } exporter;
 
 // It lasts until the next line is begun.
@@ -58,6 +59,7 @@ static sk_resp_value ask_if_allowed(const exporter *job, const char *command, co
     sk_resp_value reply = ask(job, command, last);
     if (job->server->code != SK_EXIT_NO_PERMISSION) return reply;
     fprintf(stderr, "skein site: %s: %s\n", otherwise, job->server->problem);
+    *job->is_whole = false;
     job->server->code = 0;
     return reply;
 }
@@ -280,6 +282,7 @@ static void export_boards(const exporter *job)
     while (server->code == SK_EXIT_TRY_LATER && sk_server_retry(server, &attempts));
     if (server->code == SK_EXIT_NO_PERMISSION || server->code == SK_EXIT_FAILED) {
         fprintf(stderr, "skein site: the boards are left out: %s\n", server->problem);
+        *job->is_whole = false;
         server->code = 0;
     }
     for (size_t i = 0; i < boards.count; i++) {
@@ -315,9 +318,10 @@ static void export_services(const exporter *job)
     }
 }
 
-void sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, sk_ring *out)
+bool sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, sk_ring *out)
 {
-    exporter job = {.server = server, .arena = arena, .out = out};
+    bool is_whole = true;
+    exporter job = {.server = server, .arena = arena, .out = out, .is_whole = &is_whole};
     switch (kind) {
     case SK_SETTING_SPACE: in_spaces(&job, NULL, export_space); break;
     case SK_SETTING_FUNCTION: in_spaces(&job, "raft primary", export_functions); break;
@@ -333,4 +337,5 @@ void sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, 
     case SK_SETTING_SERVICE: export_services(&job); break;
     case SK_SETTING_KINDS: SK_UNREACHABLE();
     }
+    return is_whole;
 }

@@ -23,6 +23,7 @@ enum sk_site_kind {
 };
 
 // Pushes an sk_word_list for each, without the word "skein". A failure is the server's.
-void sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, sk_ring *out);
+// False: it has left some out, because the login may not read them.
+bool sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, sk_ring *out);
 
 #endif

@@ -21,6 +21,9 @@
 
 enum { FILE_SIZE_MAX = 16 << 20, SETTINGS_MAX = 4096 };
 
+// A file with this line speaks for every kind of setting. It is a comment, so that earlier releases can read the file.
+#define FORMAT_MARK "# format 2"
+
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--dry-run", NULL, NULL, "apply: only show the differences, and how much they would delete"},
@@ -63,13 +66,14 @@ static void sort(sk_ring *settings)
     if (settings->count) qsort(setting_at(settings, 0), settings->count, sizeof(sk_site_setting), in_order);
 }
 
-// Appends those of one kind, or of all with SK_SETTING_KINDS. A failure is the server's.
-static void read_site(sk_server *server, enum sk_site_kind only, sk_arena *arena, sk_ring *out)
+// Appends those of one kind, or of all with SK_SETTING_KINDS. As sk_site_export.
+static bool read_site(sk_server *server, enum sk_site_kind only, sk_arena *arena, sk_ring *out)
 {
+    bool is_whole = true;
     sk_ring lines;
     sk_ring_init(&lines, sizeof(sk_word_list));
     for (enum sk_site_kind kind = 0; kind < SK_SETTING_KINDS; kind++) {
-        if (only == kind || only == SK_SETTING_KINDS) sk_site_export(server, kind, arena, &lines);
+        if (only == kind || only == SK_SETTING_KINDS) is_whole &= sk_site_export(server, kind, arena, &lines);
     }
     for (size_t i = 0; i < lines.count && !server->code; i++) {
         const char *problem = sk_setting_read(sk_ring_push(out), sk_ring_at(&lines, i));
@@ -81,6 +85,7 @@ static void read_site(sk_server *server, enum sk_site_kind only, sk_arena *arena
     if (server->code) sk_ring_pop_back(out, out->count);
     sort(out);
     sk_ring_deinit(&lines);
+    return is_whole;
 }
 
 static json_t *line_json(const sk_site_setting *setting)
@@ -96,10 +101,11 @@ static int export(sk_server *server, const sk_arguments *arguments)
     sk_arena arena = {0};
     sk_ring settings;
     sk_ring_init(&settings, sizeof(sk_site_setting));
-    read_site(server, SK_SETTING_KINDS, &arena, &settings);
+    bool is_whole = read_site(server, SK_SETTING_KINDS, &arena, &settings);
     json_t *all = json_array();
     if (!server->code && !wants_json)
         puts("# The settings of a Skein site, without secrets. To make a site like this: skein site apply FILE");
+    if (!server->code && !wants_json && is_whole) puts(FORMAT_MARK);
     for (size_t i = 0; i < settings.count; i++) {
         sk_site_setting *one = setting_at(&settings, i);
         if (one->kind == SK_SETTING_SPACE) {
@@ -120,15 +126,27 @@ static int export(sk_server *server, const sk_arguments *arguments)
 
 // ---- apply ----
 
+// Why a setting stays that the file does not have.
+enum stay { STAY_NOT, STAY_UNPRUNED, STAY_UNMARKED, STAY_OWN_USER, STAY_REASONS };
+
+static const char *const stay_texts[STAY_REASONS] = {
+    [STAY_UNMARKED] =
+        "A file without the line `" FORMAT_MARK "` never removes the last quiet time, service or discovery. "
+        "Add that line, and say --prune.",
+    [STAY_UNPRUNED] = "The lines with ? are not in the file. They stay, unless you say --prune.",
+    [STAY_OWN_USER] = "The user with ? is not in the file. It stays, since you are logged in with it.",
+};
+
 typedef struct application {
     sk_server *server;
     const sk_arguments *arguments;
     const char *path, *own_user;
-    bool is_dry, wants_json;
+    bool is_dry, wants_json, has_mark;
     sk_arena arena;
     sk_ring wanted, present; // of sk_site_setting
     json_t *changes;
-    size_t changed, kept;
+    size_t changed;
+    bool kept[STAY_REASONS];
 } application;
 
 static int refuse(const application *job, size_t number, const char *problem)
@@ -153,6 +171,14 @@ static const char *take_line(application *job, sk_word_list line, size_t number)
     return NULL;
 }
 
+static bool has_format_mark(sk_slice text)
+{
+    for (sk_slice line; sk_text_next_line(&text, &line, &(size_t){0});) {
+        if (sk_slice_equal(line, sk_slice_text(FORMAT_MARK))) return true;
+    }
+    return false;
+}
+
 // Names every bad line.
 static int read_file(application *job)
 {
@@ -160,6 +186,7 @@ static int read_file(application *job)
     const char *problem = strcmp(job->path, "-") != 0 ? sk_text_file_read(job->path, FILE_SIZE_MAX, &text)
                                                       : sk_text_file_read_from(STDIN_FILENO, FILE_SIZE_MAX, &text);
     int code = problem ? refuse(job, 0, problem) : 0;
+    job->has_mark = has_format_mark(sk_buffer_slice(&text));
     sk_shell_lines lines = {.rest = sk_buffer_slice(&text)};
     for (sk_word_list line; line = (sk_word_list){.arena = &job->arena}, sk_shell_lines_next(&lines, &line);) {
         problem = take_line(job, line, lines.number);
@@ -177,7 +204,6 @@ static void report(application *job, const char *change, const sk_site_setting *
 {
     const sk_site_setting *either = after ? after : before;
     bool is_kept = !strcmp(change, "keep");
-    job->kept += is_kept;
     job->changed += !is_kept;
     json_t *one = json_pack("{s:s, s:s, s:s, s:o, s:o}", "change", change, "kind", sk_setting_kind_name(either->kind),
                             "name", either->key, "before", line_json(before), "after", line_json(after));
@@ -249,6 +275,7 @@ static int make(application *job, const sk_site_setting *wanted)
 // The files of earlier releases have no lines for discovery, services or quiet times, and must not turn those off.
 static bool is_outside_file(const application *job, const sk_site_setting *present)
 {
+    if (job->has_mark) return false;
     if (present->kind != SK_SETTING_DISCOVERY && present->kind != SK_SETTING_SERVICE &&
         present->kind != SK_SETTING_QUIET)
         return false;
@@ -256,6 +283,22 @@ static bool is_outside_file(const application *job, const sk_site_setting *prese
         if (setting_at(&job->wanted, i)->kind == present->kind) return false;
     }
     return true;
+}
+
+static enum stay why_stay(const application *job, const sk_site_setting *present)
+{
+    if (is_outside_file(job, present)) return STAY_UNMARKED;
+    if (!sk_cli_value(job->arguments, "--prune")) return STAY_UNPRUNED;
+    return present->kind == SK_SETTING_USER && !strcmp(job->own_user, present->name.list[0]) ? STAY_OWN_USER : STAY_NOT;
+}
+
+static bool goes_with_its_rule(const application *job, const sk_site_setting *present)
+{
+    if (present->kind != SK_SETTING_QUIET || !sk_cli_value(job->arguments, "--prune")) return false;
+    sk_word_list name = present->name;
+    name.count = 1;
+    sk_site_setting rule = {.kind = SK_SETTING_RULE, .key = sk_words_quote(&name)};
+    return find(&job->present, &rule) && !find(&job->wanted, &rule);
 }
 
 // Backwards, so that nothing is removed before what uses it. A connector may have made a rule, so it looks again.
@@ -267,9 +310,11 @@ static int prune(application *job)
     int code = job->server->code;
     for (size_t i = now.count; i-- > 0 && !code;) {
         const sk_site_setting *one = setting_at(&now, i);
-        if (find(&job->wanted, one) || is_default(one) || is_outside_file(job, one)) continue;
-        bool stays = !sk_cli_value(job->arguments, "--prune") ||
-                     (one->kind == SK_SETTING_USER && !strcmp(job->own_user, one->name.list[0]));
+        if (find(&job->wanted, one) || is_default(one)) continue;
+        enum stay stays = why_stay(job, one);
+        // For a script, the file of an earlier release has no differences as long as it had none in that release.
+        if (stays == STAY_UNMARKED && (job->wants_json || goes_with_its_rule(job, one))) continue;
+        job->kept[stays] = true;
         if (!stays && !job->is_dry) code = sk_setting_remove(job->arguments, one);
         if (code) fprintf(stderr, "skein site: cannot remove the %s %s\n", sk_setting_kind_name(one->kind), one->key);
         else report(job, stays ? "keep" : "remove", one, NULL, (sk_slice){0});
@@ -332,9 +377,9 @@ static void print_summary(const application *job)
     if (!job->changed) puts("Nothing to change.");
     else
         printf("%zu change%s %s.\n", job->changed, job->changed > 1 ? "s" : "", job->is_dry ? "would be made" : "made");
-    if (job->kept && !sk_cli_value(job->arguments, "--prune"))
-        puts("The lines with ? are not in the file. They stay, unless you say --prune.");
-    else if (job->kept) puts("The user with ? is not in the file. It stays, since you are logged in with it.");
+    for (enum stay why = STAY_NOT + 1; why < STAY_REASONS; why++) {
+        if (job->kept[why]) puts(stay_texts[why]);
+    }
 }
 
 static int apply(sk_server *server, const sk_arguments *arguments)
