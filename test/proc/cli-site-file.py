@@ -149,6 +149,24 @@ def the_last_of_a_kind(site):
     site.skein("user", "remove", "narrow")
 
 
+def devices_keep_their_users(site):
+    before = site.export()
+    site.skein("device", "add", "plug", "--profile", "tasmota")
+    site.shell("skein device add gone --profile shelly; skein device remove gone; skein device invite 1 600 user profile:shelly")
+    expect(site.changes(before, "--prune"), [])
+    expect(re.findall(r"^\? skein user add (\S+)", site.apply(before, "--prune"), re.M), ["profile:tasmota", "profile:shelly"])
+    site.apply("skein user add lender 'topic=a/#'\nskein user add idle\n")
+    for number in range(207):  # more than a page
+        site.nodes.call(1, "DEVICE", "ADD", f"d{number:03}", *(("USER", "lender") if number > 199 else ()))
+    check("? skein user add lender" in site.apply(before, "--prune", "--dry-run"), "a dry run would remove it")
+    check("d200, d201, d202, d203, d204 and 2 more" in site.apply(before, "--prune", code=1), "the devices are not named")
+    expect(re.findall("user add (lender|idle)", site.export()), ["lender"])
+    for user, named in ("lender", "the devices d200"), ("profile:tasmota", "the device plug"), ("profile:shelly", ""):
+        done = subprocess.run([SKEIN, "user", "remove", user, "--addr", site.nodes.address(1)], capture_output=True, text=True, timeout=120)
+        check(not done.returncode and named in done.stderr and bool(named) == ("device" in done.stderr), done.stderr)
+    expect(site.export(), before)
+
+
 def pruning(site):
     before, least = site.export(), "skein user add anna --admin\n"
     check("? skein link add" in site.apply(least), "what stays is not shown")
@@ -176,6 +194,7 @@ def main():
         edits(first, text)
         as_people_save_it(first)
         the_last_of_a_kind(first)
+        devices_keep_their_users(first)
         pruning(first)
         closing(second, password)
 

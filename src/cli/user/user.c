@@ -8,6 +8,8 @@
 
 #include "base/level.h"
 #include "cli/alarm/listing.h"
+#include "cli/profile/profile.h"
+#include "cli/user/borrowers.h"
 #include "kit/action.h"
 #include "kit/ask.h"
 #include "kit/login.h"
@@ -327,6 +329,19 @@ static void name_stopped_rules(sk_server *server, const char *user)
     server->code = 0; // the user is removed
 }
 
+static void name_locked_out_devices(sk_server *server, const char *user)
+{
+    sk_arena arena = {0};
+    const char *devices = sk_user_borrowers(server, user, &arena);
+    bool is_profile = sk_text_begins(sk_slice_text(user), sk_slice_text(SK_PROFILE_PREFIX));
+    if (devices)
+        fprintf(stderr, "skein user: %s had its rights, and cannot log in or be switched until you %s\n", devices,
+                is_profile ? "say skein device set ID --profile NAME"
+                           : "add it again, or say skein device set ID user NAME");
+    sk_arena_deinit(&arena);
+    server->code = 0; // the user is removed
+}
+
 static int remove_user(sk_server *server, const sk_arguments *arguments)
 {
     const char *name = arguments->list[1];
@@ -335,6 +350,7 @@ static int remove_user(sk_server *server, const sk_arguments *arguments)
     if (server->code || sk_server_ask(server, (const char *const[]){"ACL", "DELUSER", name, NULL})) return 0;
     if (!server->reply->integer) refuse(server, no_such_user);
     else puts(sk_cli_value(arguments, "--json") ? "{\"removed\": true}" : "removed the user");
+    if (!server->code) name_locked_out_devices(server, name);
     if (!server->code) name_stopped_rules(server, name);
     if (!server->code && may_own_rules)
         fputs("skein user: any rules and links that it has made stop, until you add them again: see skein rule list\n",

@@ -1,0 +1,11 @@
+// The devices that have a user's rights by their option USER. They cannot log in while that user is missing.
+#ifndef SK_CLI_USER_BORROWERS_H
+#define SK_CLI_USER_BORROWERS_H
+
+#include "kit/request.h"
+
+// Names them, as in "the devices a, b, c and 7 more". NULL: there are none, the login may not list devices, or the server
+// has failed.
+const char *sk_user_borrowers(sk_server *server, const char *user, sk_arena *arena);
+
+#endif
