@@ -4,6 +4,7 @@ import json
 import os
 import re
 
+from backups import saved
 from connectors import Machines
 from harness import check, expect, run
 
@@ -38,6 +39,20 @@ def backups_keep_their_keys(site):
     check(all(text in said for text in ("dropped --every 2h", "dropped --node 1", "--keep all stays")), said)
     expect(settings(site, "nightly")["--keep"], "all")
     check("dropped --keep all" in site.skein("connector", "set", "nightly", "--unset", "keep"), "it stays")
+
+
+def a_space_that_was_left_out_is_saved_at_once(site):
+    vault, passphrase = site.path("second-vault"), ("--passphrase-file", site.write("passphrase", "the third"))
+    os.mkdir(vault)
+    site.skein("connector", "add", "lean", "backup", "--to", vault, *passphrase, "--without", "default")
+    site.start_runner(1)
+    saved(site, "lean", 1)
+    site.wait_state("lean", "rests", lambda state: state["state"] == "waiting")
+    site.skein("connector", "set", "lean", "--unset", "without")
+    saved(site, "lean", 2)
+    site.wait_state("lean", "rests", lambda state: state["state"] == "waiting")
+    expect(len([name for name in os.listdir(vault) if name.endswith(".backup")]), 2)
+    site.kill_runner(1)
 
 
 def receivers_keep_their_secrets(site):
@@ -97,6 +112,7 @@ def links(site):
 def main():
     with Machines(1) as site:
         site.kill_runner(1)
+        a_space_that_was_left_out_is_saved_at_once(site)
         backups_keep_their_keys(site)
         receivers_keep_their_secrets(site)
         other_kinds(site)

@@ -12,7 +12,8 @@
 
 static const char magic[] = "SKEINMF1", magic_2[] = "SKEINMF2"; // the second has the fields of level 6
 enum { MAGIC_SIZE = sizeof magic - 1, HEAD_SIZE_MAX = 16 << 20, BODY_SIZE_MAX = 1 << 30, PACK_FIELDS_SIZE = 24 };
-enum { ROUNDS = 600 * 1000 }; // part of the format
+enum { IS_PARTIAL = 1, HAS_WITHOUT_ID = 2 }; // the flags of the second
+enum { ROUNDS = 600 * 1000 };                // part of the format
 
 // ---- Keys ----
 
@@ -150,9 +151,10 @@ void sk_manifest_write(const sk_manifest_head *head, const sk_manifest_body *bod
     sk_write_u64(out, head->authority_version);
     sk_write_sized(out, sk_slice_text(head->prefix));
     if (is_second) {
-        sk_write_u8(out, head->is_partial);
+        sk_write_u8(out, (uint8_t)((head->is_partial ? IS_PARTIAL : 0) | (head->without_id ? HAS_WITHOUT_ID : 0)));
         sk_write_sized(out, sk_slice_text(head->ancestors));
         sk_write_varint(out, head->position);
+        if (head->without_id) sk_write_u64(out, head->without_id);
     }
     for (size_t i = 0; i < head->packs.count; i++) {
         const sk_backup_pack *pack = &head->packs.list[i];
@@ -214,11 +216,13 @@ bool sk_manifest_head_read(sk_slice bytes, sk_manifest_head *out)
     head.authority_version = sk_read_u64(&in);
     sk_slice prefix = sk_read_sized(&in);
     if (!memcmp(bytes.data, magic_2, MAGIC_SIZE)) {
-        head.is_partial = sk_read_u8(&in);
+        uint8_t flags = sk_read_u8(&in);
+        head.is_partial = flags & IS_PARTIAL;
         sk_slice ancestors = sk_read_sized(&in);
         if (ancestors.size >= sizeof head.ancestors) return false;
         if (ancestors.size) memcpy(head.ancestors, ancestors.data, ancestors.size);
         head.position = sk_read_varint(&in);
+        if (flags & HAS_WITHOUT_ID) head.without_id = sk_read_u64(&in);
     }
     if (in.bad || head.body_size > BODY_SIZE_MAX || prefix.size >= sizeof head.prefix || !sk_text_is_name(prefix, "-_"))
         return false;

@@ -61,6 +61,7 @@ typedef struct sk_manifest_head {
     bool is_partial;                          // it lacks a space or some history
     char ancestors[SK_BACKUP_ANCESTORS_SIZE]; // the clusters that its own has succeeded, as in names, between blanks
     uint64_t position;                        // of the system space, which each backup raises; 0: not known
+    uint64_t without_id;                      // a hash of the connector's --without; 0: it had none
     sk_backup_packs packs;
     // Set by reading it.
     size_t size, body_size;

@@ -9,6 +9,7 @@
 #include "client/passphrase.h"
 #include "connectors/backup/writer.h"
 #include "crypto/box.h"
+#include "crypto/sha256.h"
 #include "kit/backup.h"
 #include "kit/optional.h"
 
@@ -171,6 +172,14 @@ bool sk_saver_list(sk_saver *saver)
     return good;
 }
 
+static uint64_t without_id(const sk_saver *saver)
+{
+    uint8_t hash[SK_SHA256_SIZE];
+    if (!saver->choice.without.size) return 0;
+    sk_sha256(saver->choice.without, hash);
+    return sk_get_u64(hash) | 1;
+}
+
 bool sk_saver_look(sk_saver *saver)
 {
     sk_archive *archive = &saver->archive;
@@ -182,6 +191,7 @@ bool sk_saver_look(sk_saver *saver)
     saver->newest = (sk_manifest_head){0};
     if ((archive->count && !read_newest(saver)) || !ask_for_authority(saver)) return false;
     saver->is_outdated = saver->newest.key_id != sk_backup_key_id(&archive->key) ||
+                         (saver->newest.without_id && saver->newest.without_id != without_id(saver)) ||
                          (saver->authority_version && saver->authority_version != saver->newest.authority_version);
     return true;
 }
@@ -282,7 +292,7 @@ static bool save_increment(sk_saver *saver, running_backup *backup, sk_backup_na
     store->on_wait = NULL;
     store->context = NULL;
     if (backup->node.code && !backup->writer_failed) sk_store_fail(store, true, "%s", backup->node.problem);
-    sk_archive_writer_describe(backup->writer, &saver->lineage, *fetcher.lack);
+    sk_archive_writer_describe(backup->writer, &saver->lineage, *fetcher.lack, without_id(saver));
     if (*fetcher.lack) sk_connector_log(store->connector, "this backup lacks %s", fetcher.lack);
     bool saved = !backup->node.code &&
                  sk_archive_writer_finish(backup->writer, sk_buffer_slice(&saver->authority), saver->authority_version);

@@ -19,7 +19,7 @@ typedef struct sk_saver {
     // From sk_saver_look.
     sk_manifest_head newest; // zeroed if there is none
     bool is_whole;           // there is a newest backup, and none of its files is missing or seen to be short
-    bool is_outdated;        // it has another passphrase or authority than the next will
+    bool is_outdated;        // it has another passphrase or authority than the next will, or left out other spaces
     bool lacks_authority;    // although the site has TLS
     sk_buffer authority;     // in its box
     uint64_t authority_version;

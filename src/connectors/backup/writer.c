@@ -26,6 +26,7 @@ struct sk_archive_writer {
     sk_backup_name name;
     sk_backup_lineage lineage;
     bool is_partial;
+    uint64_t without_id;
     uint64_t gear[256];
     sk_backup_index index;
     sk_ring packs; // of known_pack, which are numbered from 1
@@ -231,10 +232,12 @@ static bool is_still_next(sk_archive_writer *writer, sk_backup_packs packs)
            sk_store_fail(archive->store, false, "another machine has made this backup meanwhile");
 }
 
-void sk_archive_writer_describe(sk_archive_writer *writer, const sk_backup_lineage *lineage, bool is_partial)
+void sk_archive_writer_describe(sk_archive_writer *writer, const sk_backup_lineage *lineage, bool is_partial,
+                                uint64_t without_id)
 {
     writer->lineage = *lineage;
     writer->is_partial = is_partial;
+    writer->without_id = without_id;
 }
 
 bool sk_archive_writer_finish(sk_archive_writer *writer, sk_slice authority, uint64_t authority_version)
@@ -253,6 +256,7 @@ bool sk_archive_writer_finish(sk_archive_writer *writer, sk_slice authority, uin
     memcpy(head.salt, archive->salt, sizeof head.salt);
     memcpy(head.prefix, archive->prefix, sizeof head.prefix);
     head.is_partial = writer->is_partial;
+    head.without_id = writer->without_id;
     head.position = writer->lineage.position;
     memcpy(head.ancestors, writer->lineage.ancestors, sizeof head.ancestors);
     for (uint32_t i = 1; i <= writer->packs.count; i++) {

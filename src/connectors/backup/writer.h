@@ -13,7 +13,8 @@ typedef struct sk_archive_writer sk_archive_writer;
 sk_archive_writer *sk_archive_writer_open(sk_archive *archive, sk_pack_scrub *scrub, const sk_manifest_head *newest,
                                           sk_backup_name name);
 bool sk_archive_writer_add(sk_archive_writer *writer, sk_slice record); // the next one of wire/backup.h
-void sk_archive_writer_describe(sk_archive_writer *writer, const sk_backup_lineage *lineage, bool is_partial);
+void sk_archive_writer_describe(sk_archive_writer *writer, const sk_backup_lineage *lineage, bool is_partial,
+                                uint64_t without_id);
 // After the last record. The backup exists once this has succeeded.
 bool sk_archive_writer_finish(sk_archive_writer *writer, sk_slice authority, uint64_t authority_version);
 void sk_archive_writer_close(sk_archive_writer *writer);
