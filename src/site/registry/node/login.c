@@ -14,6 +14,7 @@
 #include "site/registry/node/invitation.h"
 #include "site/registry/node/kept.h"
 #include "site/registry/state/apply.h"
+#include "site/registry/state/gateway.h"
 
 // Changes with anything that a login depends on. Never 0.
 static uint64_t credential_of(const sk_device *device)
@@ -70,10 +71,8 @@ static enum sk_mqtt_verdict accept_device(sk_devices *devices, sk_mqtt_connectio
 // client that has it would be locked out.
 static bool is_reserved(const sk_broker *broker, sk_slice id)
 {
-    uint8_t term[1 + SK_DEVICE_WORD_MAX] = {SK_TERM_VIA};
-    memcpy(term + 1, id.data, id.size);
     return sk_user_by_name(&broker->access->users->table, id) || sk_mqtt_id_is_in_use(broker, id) ||
-           sk_device_row_count(broker->keyspace, SK_DEVICE_GROUP(INDEX, sk_slice_make(term, 1 + id.size)));
+           sk_gateway_is_via(broker->keyspace, id);
 }
 
 // False: the password has no token of an invitation.

@@ -19,8 +19,14 @@ sk_slice sk_device_find_absence(const sk_tree *table, sk_slice id, sk_absence *p
     if (!sk_device_get_in(table, id, &device)) return (sk_slice){0};
     *present = absence_of(sk_presence_in(table, id), INT64_MAX);
     sk_slice via = sk_gateway_in(table, id, &device);
-    bool counts = via.size && sk_device_get_in(table, via, &device) && !device.fields[SK_DEVICE_DISABLED].size;
-    return counts ? via : (sk_slice){0};
+    // An announced gateway has no rights to lose, so its devices are still heard when it is removed or disabled.
+    bool depends = device.fields[SK_DEVICE_VIA].size;
+    if (!via.size || !sk_device_get_in(table, via, &device)) return depends ? via : (sk_slice){0};
+    if (!device.fields[SK_DEVICE_DISABLED].size) return via;
+    sk_value disabled;
+    if (depends && !present->kind && sk_device_row_get_in(table, SK_DEVICE_KEY(SERVICE, via), &disabled))
+        *present = absence_of((sk_presence){.state = SK_PRESENCE_LOST, .since_ms = disabled.meta}, INT64_MAX);
+    return (sk_slice){0};
 }
 
 static int64_t now_of(const sk_mqtt_change *change)

@@ -5,6 +5,7 @@
 #include "redis/arguments.h"
 #include "resp/pairs.h"
 #include "site/registry/state/adopt.h"
+#include "site/registry/state/gateway.h"
 #include "site/registry/state/output_commands.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/removed.h"
@@ -12,6 +13,8 @@
 #include "site/registry/state/twin_patch.h"
 #include "site/registry/state/visit.h"
 #include "site/broker/state/apply.h"
+#include "site/series/state/removed_devices.h"
+#include "site/series/state/table.h"
 #include "redis/table.h"
 
 // They decide outcomes.
@@ -43,6 +46,14 @@ static bool describes_more(const sk_device *old, const sk_device_draft *draft)
     return false;
 }
 
+// A removed gateway's successor has a new login. The devices behind it stay unheard until it uses that.
+static bool succeeds_gateway(const sk_keyspace *keyspace, sk_slice id, const sk_device_draft *draft)
+{
+    sk_slice labels[SK_DEVICE_LABEL_COUNT];
+    return (draft->fields[SK_DEVICE_SHA256].size || draft->fields[SK_DEVICE_CERTIFICATE].size) &&
+           sk_removed_device_find(sk_series_table(keyspace), id, labels) && sk_gateway_is_via(keyspace, id);
+}
+
 static void edit(sk_command_call *call, bool adds)
 {
     sk_slice id = call->argv[2];
@@ -65,7 +76,9 @@ static void edit(sk_command_call *call, bool adds)
         sk_mqtt_change change;
         sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
         bool had_credential = sk_device_has_credential(&old);
+        bool is_missed = call->context->level >= SK_LEVEL_6 && succeeds_gateway(call->keyspace, id, &draft);
         sk_device_save(&change, id, &draft);
+        if (is_missed) sk_presence_set(&change, id, SK_PRESENCE_LOST, 0);
         if (!had_credential) sk_adoption_review(&change, id);
         sk_mqtt_finish(&change);
         sk_reply_simple(&call->reply, "OK");

@@ -16,14 +16,20 @@ sk_slice sk_gateway_in(const sk_tree *table, sk_slice id, const sk_device *devic
     return sk_device_row_get_in(table, GATEWAY_KEY(id), &row) ? row.bytes : (sk_slice){0};
 }
 
-bool sk_gateway_has_devices(const sk_keyspace *keyspace, sk_slice id)
+bool sk_gateway_is_via(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_buffer term = {0};
-    sk_value row;
     sk_buffer_append_byte(&term, SK_TERM_VIA);
     sk_buffer_append_slice(&term, id);
     bool has = sk_device_row_count(keyspace, SK_DEVICE_GROUP(INDEX, sk_buffer_slice(&term))) > 0;
     sk_buffer_deinit(&term);
+    return has;
+}
+
+bool sk_gateway_has_devices(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_value row;
+    bool has = sk_gateway_is_via(keyspace, id);
     for (sk_slice other = {0}; !has && sk_device_row_after(keyspace, GATEWAY_KEY(other), &other, &row);)
         has = sk_slice_equal(row.bytes, id);
     return has;

@@ -11,7 +11,9 @@
 #include "site/series/format/origin.h"
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
+#include "site/series/state/removed_devices.h"
 #include "site/series/state/share.h"
+#include "site/series/state/table.h"
 
 enum { DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
 enum { BRIEF_RUNS_MS = 30 * 60 * 1000 }; // six times what a device gets to connect
@@ -44,6 +46,17 @@ static void note_return(const sk_hearing *hearing, sk_reading_route *route, sk_p
         route->since_ms = sk_rule_later(route->since_ms, presence.since_ms);
 }
 
+static void note_dead_end(const sk_hearing *hearing, sk_reading_route *route, sk_slice via)
+{
+    sk_device gateway;
+    sk_slice labels[SK_DEVICE_LABEL_COUNT];
+    if (!hearing->is_level_6 || !via.size) return;
+    sk_device_get(hearing->registry, via, &gateway);
+    if (gateway.fields[SK_DEVICE_DISABLED].size) route->how_dead = "disabled";
+    else if (sk_removed_device_find(sk_series_table(hearing->registry), via, labels)) route->how_dead = "removed";
+    if (route->how_dead && hearing->may_see(hearing, via)) route->dead_end = via;
+}
+
 sk_reading_route sk_reading_route_of_device(const sk_hearing *hearing, sk_slice id)
 {
     sk_reading_route route = {.since_ms = hearing->since_ms};
@@ -62,9 +75,12 @@ sk_reading_route sk_reading_route_of_device(const sk_hearing *hearing, sk_slice 
     sk_slice via = id;
     for (size_t i = 0; route.device.size && i < SK_ROUTE_GATEWAYS_MAX; i++) {
         via = sk_gateway_of(hearing->registry, via, &device);
-        // Nobody is told of a gateway that is disabled, so it excuses nothing.
-        if (sk_slice_equal(via, id) || !find_device(hearing, via, &device) || device.fields[SK_DEVICE_DISABLED].size)
+        // Nobody is told of a gateway that is removed or disabled, so it excuses nothing.
+        if (sk_slice_equal(via, id)) break;
+        if (!find_device(hearing, via, &device) || device.fields[SK_DEVICE_DISABLED].size) {
+            note_dead_end(hearing, &route, via);
             break;
+        }
         route.links[route.link_count++] = via;
         sk_presence presence = sk_presence_of(hearing->registry, via);
         note_return(hearing, &route, presence);
@@ -602,6 +618,9 @@ void sk_input_verdict_explain(const sk_input_verdict *verdict, const sk_reading_
     else sk_buffer_append_text(out, reasons[verdict->reason]);
     if (verdict->reason == SK_IS_SILENT && (state == SK_PRESENCE_LOST || state == SK_PRESENCE_OFFLINE))
         sk_buffer_printf(out, ", and its device is %s", sk_presence_name(state));
+    if (verdict->reason == SK_IS_SILENT && route->dead_end.size)
+        sk_buffer_printf(out, ", and its gateway %.*s is %s", (int)route->dead_end.size,
+                         (const char *)route->dead_end.data, route->how_dead);
 }
 
 // ---- Devices ----

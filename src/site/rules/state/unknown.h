@@ -62,6 +62,8 @@ typedef struct sk_reading_route {
     uint64_t enabled_ms; // when it last stopped being so; 0: never
     sk_slice broken;     // the link nearest to the site that is down: a gateway, or SK_SUBJECT_SPACE. Empty: none
     sk_presence of_broken;
+    sk_slice dead_end;                         // a gateway that is removed or disabled. Empty: none
+    const char *how_dead;                      // which of the two
     uint64_t since_ms;                         // it has been whole since then
     sk_slice links[1 + SK_ROUTE_GATEWAYS_MAX]; // the device and its gateways
     size_t link_count;

@@ -443,7 +443,13 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
     for (; id.size && absences->count < SK_ABSENCE_DEVICES_MAX; absences->count++) {
         sk_absence *present = &absences->devices[absences->count].present;
         *present = (sk_absence){0};
-        absences->devices[absences->count].past = row_of(&records->rows, id);
+        sk_slice past = row_of(&records->rows, id);
+        // A gateway's removal retires nothing behind it, so those values are missed.
+        if (absences->count && last_of(past).kind == SK_ABSENCE_REMOVED) {
+            *present = (sk_absence){SK_ABSENCE_LOST, last_of(past).from, INT64_MAX};
+            past.size -= ITEM_SIZE;
+        }
+        absences->devices[absences->count].past = past;
         id = records->find_absence ? records->find_absence(&records->devices, id, present) : (sk_slice){0};
         if (present->kind) present->from = true_time(&records->time, present->from);
     }
