@@ -190,6 +190,7 @@ def as_released(shell):
     shell.output("site export --user reader --pass secret")
     shell.output("device adopt homie")
     check("- skein device adopt" not in shell.output("site apply site --prune --dry-run"), "a file of release 0.4.0 turns discovery off")
+    check("adopt" not in shell.output("site apply site --prune --dry-run --json"), "a script sees a difference that 0.4.0 did not show")
 
 
 def held_in_plot(shell):

@@ -158,9 +158,17 @@ def devices_keep_their_users(site):
     site.apply("skein user add lender 'topic=a/#'\nskein user add idle\n")
     for number in range(207):  # more than a page
         site.nodes.call(1, "DEVICE", "ADD", f"d{number:03}", *(("USER", "lender") if number > 199 else ()))
-    check("? skein user add lender" in site.apply(before, "--prune", "--dry-run"), "a dry run would remove it")
-    check("d200, d201, d202, d203, d204 and 2 more" in site.apply(before, "--prune", code=1), "the devices are not named")
-    expect(re.findall("user add (lender|idle)", site.export()), ["lender"])
+    path = Path(site.nodes.path("before.txt"))
+    path.write_text(before)
+    for flags, left in (["--dry-run"], ["idle", "lender"]), ([], []):  # a login that the file no longer has must end
+        done = subprocess.run([SKEIN, "site", "apply", path, "--prune", *flags, "--addr", site.nodes.address(1)],
+                              capture_output=True, text=True, timeout=120)
+        check(not done.returncode and "- skein user add lender" in done.stdout, done.stdout + done.stderr)
+        check(re.search("d200, d201, d202, d203, d204 and 2 more .*lender", done.stderr), f"the devices are not named: {done.stderr}")
+        expect(re.findall("user add (lender|idle)", site.export()), left)
+    site.skein("user", "add", "profile:own")  # with a password, it is somebody's login
+    expect(site.changes(before, "--prune"), [("remove", "user", "profile:own")])
+    site.skein("user", "add", "lender")
     for user, named in ("lender", "the devices d200"), ("profile:tasmota", "the device plug"), ("profile:shelly", ""):
         done = subprocess.run([SKEIN, "user", "remove", user, "--addr", site.nodes.address(1)], capture_output=True, text=True, timeout=120)
         check(not done.returncode and named in done.stderr and bool(named) == ("device" in done.stderr), done.stderr)

@@ -129,17 +129,15 @@ static int export(sk_server *server, const sk_arguments *arguments)
 // ---- apply ----
 
 // Why a setting stays that the file does not have.
-enum stay { STAY_NOT, STAY_UNPRUNED, STAY_UNMARKED, STAY_OWN_USER, STAY_PROFILE, STAY_LENDER, STAY_REASONS };
+enum stay { STAY_NOT, STAY_UNPRUNED, STAY_UNMARKED, STAY_OWN_USER, STAY_PROFILE, STAY_REASONS };
 
 static const char *const stay_texts[STAY_REASONS] = {
     [STAY_UNMARKED] =
-        "A file without the line `" FORMAT_MARK "` never removes the last quiet time, service or discovery. "
-        "Add that line, and say --prune.",
+        ("A file without the line `" FORMAT_MARK "` never removes the last quiet time, service or discovery. "
+         "Add that line, and say --prune."),
     [STAY_UNPRUNED] = "The lines with ? are not in the file. They stay, unless you say --prune.",
     [STAY_OWN_USER] = "The user with ? is not in the file. It stays, since you are logged in with it.",
     [STAY_PROFILE] = "A profile's user stays even with --prune, since devices log in with its rights.",
-    [STAY_LENDER] = "A user whose rights a device has stays, with its login. Say skein device set ID user NAME, and "
-                    "apply the file again.",
 };
 
 typedef struct application {
@@ -297,20 +295,20 @@ static bool is_profile_user(const sk_site_setting *user)
            !strcmp(user->line.list[user->line.count - 1], "--no-password");
 }
 
-// A failure is the server's.
-static enum stay why_stay(application *job, const sk_site_setting *present)
+static enum stay why_stay(const application *job, const sk_site_setting *present)
 {
     bool is_user = present->kind == SK_SETTING_USER;
     if (is_outside_file(job, present)) return STAY_UNMARKED;
     if (is_user && is_profile_user(present)) return STAY_PROFILE;
     if (!sk_cli_value(job->arguments, "--prune")) return STAY_UNPRUNED;
-    if (!is_user) return STAY_NOT;
-    if (!strcmp(job->own_user, present->name.list[0])) return STAY_OWN_USER;
-    const char *devices = sk_user_borrowers(job->server, present->name.list[0], &job->arena);
-    if (devices)
-        fprintf(stderr, "skein site: cannot remove the user %s, which %s would need to log in\n", present->key,
-                devices);
-    return devices ? STAY_LENDER : STAY_NOT;
+    return is_user && !strcmp(job->own_user, present->name.list[0]) ? STAY_OWN_USER : STAY_NOT;
+}
+
+// For a dry run. In a real one, `user remove` names them.
+static void warn_of_borrowers(application *job, const sk_site_setting *user)
+{
+    const char *devices = sk_user_borrowers(job->server, user->name.list[0], &job->arena);
+    if (devices) fprintf(stderr, "skein site: %s could not log in without the user %s\n", devices, user->key);
 }
 
 static bool goes_with_its_rule(const application *job, const sk_site_setting *present)
@@ -333,11 +331,10 @@ static int prune(application *job)
         const sk_site_setting *one = setting_at(&now, i);
         if (find(&job->wanted, one) || is_default(one)) continue;
         enum stay stays = why_stay(job, one);
-        code = job->server->code;
-        if (code) break;
         // For a script, the file of an earlier release has no differences as long as it had none in that release.
         if (stays == STAY_UNMARKED && (job->wants_json || goes_with_its_rule(job, one))) continue;
         job->kept[stays] = true;
+        if (!stays && job->is_dry && one->kind == SK_SETTING_USER) warn_of_borrowers(job, one);
         if (!stays && !job->is_dry) code = sk_setting_remove(job->arguments, one);
         if (code) fprintf(stderr, "skein site: cannot remove the %s %s\n", sk_setting_kind_name(one->kind), one->key);
         else report(job, stays ? "keep" : "remove", one, NULL, (sk_slice){0});
@@ -423,8 +420,7 @@ static int apply(sk_server *server, const sk_arguments *arguments)
     sk_ring_deinit(&job.wanted);
     sk_ring_deinit(&job.present);
     sk_arena_deinit(&job.arena);
-    // The file was meant to end that user's login, so a script must not take this for a success.
-    return !code && job.kept[STAY_LENDER] && !job.is_dry ? SK_EXIT_FAILED : code;
+    return code;
 }
 
 static int run(const sk_arguments *arguments)

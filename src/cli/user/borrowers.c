@@ -1,7 +1,5 @@
 #include "cli/user/borrowers.h"
 
-#include "kit/errors.h"
-
 enum { NAMED_MAX = 5 };
 
 // The devices behind the id `after`, or the first ones. False: there are no more, or the server has failed.
@@ -12,8 +10,7 @@ static bool ask_for_page(sk_server *server, const char *after)
     while (sk_server_ask(server, words) == SK_EXIT_TRY_LATER && sk_server_retry(server, &attempts)) {
     }
     if (!server->code) return server->reply->count;
-    if (server->code == SK_EXIT_NO_PERMISSION || sk_server_failed_with(server, SK_ERROR_UNKNOWN_COMMAND))
-        server->code = 0;
+    server->code = 0;
     return false;
 }
 

@@ -4,8 +4,8 @@
 
 #include "kit/request.h"
 
-// Names them, as in "the devices a, b, c and 7 more". NULL: there are none, the login may not list devices, or the server
-// has failed.
+// Names them, as in "the devices a, b, c and 7 more". NULL: there are none, or they cannot be listed.
+// That is no failure of the server, since this only serves a warning.
 const char *sk_user_borrowers(sk_server *server, const char *user, sk_arena *arena);
 
 #endif

@@ -335,11 +335,11 @@ static void name_locked_out_devices(sk_server *server, const char *user)
     const char *devices = sk_user_borrowers(server, user, &arena);
     bool is_profile = sk_text_begins(sk_slice_text(user), sk_slice_text(SK_PROFILE_PREFIX));
     if (devices)
-        fprintf(stderr, "skein user: %s had its rights, and cannot log in or be switched until you %s\n", devices,
+        fprintf(stderr, "skein user: %s had the rights of %s, and cannot log in or be switched until you %s\n", devices,
+                user,
                 is_profile ? "say skein device set ID --profile NAME"
                            : "add it again, or say skein device set ID user NAME");
     sk_arena_deinit(&arena);
-    server->code = 0; // the user is removed
 }
 
 static int remove_user(sk_server *server, const sk_arguments *arguments)
