@@ -11,12 +11,13 @@
 
 enum { BRIEF_LOSS_MS = SK_RULE_UNKNOWN_MS }; // as long as a rule usually waits before it tells of a silence
 
-// Another loss may have begun by then.
-static bool is_brief_loss(sk_promql_source *history, int64_t since)
+// Returns the loss that remains if the one at `since` is brief. An earlier one may outlast it, such as that of a removed
+// gateway, and another may have begun by then.
+static int64_t without_brief_loss(sk_promql_source *history, int64_t since)
 {
-    if (since == INT64_MIN || since > INT64_MAX - BRIEF_LOSS_MS) return false;
+    if (since == INT64_MIN || since > INT64_MAX - BRIEF_LOSS_MS) return since;
     int64_t then = history->reception(history, since + BRIEF_LOSS_MS, &(double){1}).since[SK_ABSENCE_LOST];
-    return then == INT64_MIN || then > since;
+    return then > since ? INT64_MIN : then;
 }
 
 sk_reception sk_bridges_reception(const sk_bridges *bridges, sk_promql_source *history, int64_t time, double *scale)
@@ -25,7 +26,7 @@ sk_reception sk_bridges_reception(const sk_bridges *bridges, sk_promql_source *h
     int64_t *since = reception.since;
     if (bridges->over_all) since[SK_ABSENCE_LEFT] = since[SK_ABSENCE_LOST] = since[SK_ABSENCE_DARK] = INT64_MIN;
     if (bridges->over_all || bridges->over_null) since[SK_ABSENCE_UNREAD] = INT64_MIN;
-    if (bridges->over_brief_loss && is_brief_loss(history, since[SK_ABSENCE_LOST])) since[SK_ABSENCE_LOST] = INT64_MIN;
+    if (bridges->over_brief_loss) since[SK_ABSENCE_LOST] = without_brief_loss(history, since[SK_ABSENCE_LOST]);
     return reception;
 }
 
