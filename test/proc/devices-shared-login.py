@@ -1,13 +1,15 @@
 """A Shelly that has kept a shared login is known by its will, also when it moves between nodes."""
-from harness import expect, run, wait_for
-from mqtt import Brokers
+import time
+
+from harness import check, expect, run, wait_for
+from mqtt import Brokers, Client
 from nodes import fields, skein
 
 LOGIN, WILL = ("mqtt", "its password"), ("moved/online", "false", 1, True, {})
 
 
-def becomes(site, state):
-    wait_for(f"it is {state}", lambda: fields(site.call(1, "DEVICE", "GET", "moved"))["presence"].decode() == state, 60)
+def becomes(site, state, name="moved"):
+    wait_for(f"it is {state}", lambda: fields(site.call(1, "DEVICE", "GET", name))["presence"].decode() == state, 60)
 
 
 def notices(site, number):
@@ -15,17 +17,60 @@ def notices(site, number):
     return int(next(line for line in lines if "devices_presence_logged_total" in line).split(":")[1])
 
 
+def add(site, name, *options):
+    return skein("device", "add", name, *options, "--profile", "shelly", "--addr", site.address(1))
+
+
+def wills_without_the_right(site):
+    site.call(1, "ACL", "SETUSER", "narrow", "on", ">its password", "topic=mine/#")
+    for topic in ("moved/online", "mine/moved/online"):
+        client = Client(site.mqtt_port(1), "narrow", will=(topic, *WILL[1:]), login=("narrow", "its password"))
+        time.sleep(1)
+        expect(fields(site.call(1, "DEVICE", "GET", "moved"))["presence"], b"lost")
+        client.drop()
+
+
+def own_login_too(site):
+    secret, will = add(site, "both").strip(), ("both/online", *WILL[1:])
+    shared = site.connect(1, "shellyplus1-c0", will=will, login=LOGIN)
+    becomes(site, "online", "both")
+    before = notices(site, 2)
+    own = site.connect(2, "both", will=will, login=("both", secret))
+    wait_for("its own login counts", lambda: notices(site, 2) > before)
+    own.drop()
+    becomes(site, "lost", "both")
+    time.sleep(2)
+    expect(fields(site.call(1, "DEVICE", "GET", "both"))["presence"], b"lost")
+    shared.drop()
+
+
+def same_client_id(site):
+    will = ("same/online", *WILL[1:])
+    first = site.connect(2, "same", will=will, login=LOGIN)
+    check("uses the login mqtt, and is locked out" in add(site, "same"), "add warns")
+    first.drop()
+    skein("device", "set", "same", "sha256", "", "--addr", site.address(1))
+    kept = site.connect(1, "same", will=will, login=LOGIN)
+    becomes(site, "online", "same")
+    skein("device", "remove", "same", "--addr", site.address(1))
+    check("locked out" not in add(site, "same", "sha256", ""), "without a secret it stays")
+    becomes(site, "online", "same")
+    kept.drop()
+    becomes(site, "lost", "same")
+
+
 def main():
     with Brokers(3) as site:
         site.wait_all_serve()
         site.call(1, "ACL", "SETUSER", "mqtt", "on", ">its password", "topic=#")
         old = site.connect(2, "shellyplus1-a8", will=WILL, login=LOGIN)
-        skein("device", "add", "moved", "--profile", "shelly", "--addr", site.address(1))
+        check("locked out" not in add(site, "moved"), "no client has this id")
         becomes(site, "online")
+        before = notices(site, 2)
         new = site.connect(3, "shellyplus1-b9", will=WILL, login=LOGIN)
         wait_for("the newer connection counts", lambda: notices(site, 3))
         new.drop()
-        wait_for("the older one counts again", lambda: notices(site, 2) > 1, 60)
+        wait_for("the older one counts again", lambda: notices(site, 2) > before, 60)
         becomes(site, "online")
         old.drop()
         becomes(site, "lost")
@@ -35,6 +80,9 @@ def main():
         becomes(site, "lost")
         last.drop()
         expect(fields(site.call(1, "DEVICE", "STATS"))["lost"], 1)
+        wills_without_the_right(site)
+        own_login_too(site)
+        same_client_id(site)
 
 
 run(main)

@@ -13,6 +13,7 @@
 #include "kit/optional.h"
 #include "kit/output.h"
 #include "kit/site_clock.h"
+#include "kit/terminal.h"
 #include "site/registry/state/record.h"
 #include "tls/pki.h"
 
@@ -209,22 +210,44 @@ static int print_login(sk_device_session *session, const char *id, sk_slice secr
     return sk_output_flush(session->arguments->verb);
 }
 
+// Copies the user of the client that has this id, if there is one. A user who may not ask learns of none.
+static bool find_client(sk_server *server, const char *id, char *user, size_t size)
+{
+    if (!sk_device_is_word(sk_slice_text(id)) || sk_server_ask(server, (const char *[]){"MQTT", "CLIENTS", id, NULL}) ||
+        !server->reply->count)
+        return false;
+    sk_terminal_copy(user, size, sk_resp_field(sk_resp_item(server->reply, 0), "user")->text);
+    return strcmp(user, id) != 0;
+}
+
+static void warn_of_lockout(const char *id, const char *user)
+{
+    fprintf(stderr,
+            "skein device: a client with the id %s uses %s%s, and is locked out from now on.\n"
+            "Give it the device's own login, or let it keep the old one: skein device set %s sha256 ''\n",
+            id, *user ? "the login " : "another login", user, id);
+}
+
 static int run_with_secret(sk_device_session *session)
 {
     const sk_arguments *arguments = session->arguments;
     const char *verb = arguments->list[0];
-    bool invites = !strcmp(verb, "invite"), has_login = false;
+    bool invites = !strcmp(verb, "invite"), has_login = false, locks_out = !strcmp(verb, "add");
     if (arguments->count < 2 + invites)
         return sk_cli_usage(arguments->verb, "%s needs %s", verb, invites ? "a count and seconds" : "an id");
     for (int i = 2; !strcmp(verb, "add") && i < arguments->count; i += 2) {
         sk_slice option = sk_slice_text(arguments->list[i]);
         has_login |= sk_slice_equal_nocase(option, "sha256") || sk_slice_equal_nocase(option, "certificate");
+        if (sk_slice_equal_nocase(option, "sha256") && i + 1 < arguments->count && !*arguments->list[i + 1])
+            locks_out = false;
     }
     sk_buffer secret = {0};
     sk_device_profile profile = {0};
     const char *wanted = sk_cli_value(arguments, "--profile");
     int code = wanted ? sk_device_prepare_profile(session, wanted, arguments->list[1], &profile) : 0;
     if (code) return code;
+    char user[SK_DEVICE_WORD_MAX + 1];
+    locks_out = locks_out && find_client(&session->server, arguments->list[1], user, sizeof user);
     sk_device_add_word(session, strcmp(verb, "secret") ? verb : "SET");
     if (!invites) sk_device_add_word(session, arguments->list[1]);
     if (!invites && !has_login) sk_device_add_word(session, "SHA256");
@@ -235,6 +258,7 @@ static int run_with_secret(sk_device_session *session)
     if (!code) code = sk_device_call(session);
     if (!code) code = print_login(session, invites ? NULL : arguments->list[1], sk_buffer_slice(&secret), &profile);
     if (!code && wanted) code = sk_device_declare_profile(session, arguments->list[1], &profile);
+    if (!code && locks_out) warn_of_lockout(arguments->list[1], user);
     sk_device_profile_deinit(&profile);
     sk_buffer_deinit(&secret);
     return code;

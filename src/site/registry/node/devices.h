@@ -6,7 +6,7 @@
 //   kept.h       logins for a node that restarts while it is cut off
 //   login_snapshots.h  keeps an ended login out when the only log is damaged
 //   presence.h   which changes of presence to log, and when
-//   stand_ins.h  which connection with a shared login is a device's
+//   wills.h      which connection with a shared login is a device's
 //   gateways.h   the Zigbee2MQTT gateways here, and asking them for their states
 //   visits.h     each device's last connections
 //   state.h      what those share

@@ -5,7 +5,7 @@
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/registry/node/deadlines.h"
-#include "site/registry/node/stand_ins.h"
+#include "site/registry/node/wills.h"
 #include "site/registry/state/apply.h"
 #include "site/registry/state/silence.h"
 
@@ -13,7 +13,7 @@ enum { LOOKS_A_TURN = 256, GARBAGE_A_TURN = 1024 };
 
 static const sk_ns grace = SK_PRESENCE_GRACE_MS * SK_MS;
 static const sk_ns awake_max = 10 * SK_S;    // a sleeper that talks for longer is online
-static const sk_ns ask_again = 10 * SK_S;    // whether a connection may stand in by now
+static const sk_ns ask_again = 10 * SK_S;    // whether a will counts by now
 static const sk_ns start_max = 60 * SK_S;    // a node learns of the sleepers so soon after its start
 static const sk_ns missed_min = 3600 * SK_S; // a shorter silence after a sign of life is not worth a write
 // After a start the network gets time to come back, though not for ever if cuts keep coming.
@@ -97,10 +97,26 @@ void sk_presence_heard(sk_devices *devices, sk_slice id, bool here)
     if (here && broker->peers.count) sk_mqtt_direct_add(broker, SK_MQTT_RECORD(DIRECT_HEARD, .name = id));
 }
 
+static void log_notice(sk_devices *devices, sk_slice id, enum sk_device_notice notice)
+{
+    devices->notices++;
+    sk_mqtt_log_add(devices->broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = notice, .name = id));
+}
+
+// It goes before any other notice about that connection.
+static void log_login(sk_devices *devices, sk_slice id, const sk_mqtt_connection *connection)
+{
+    bool by_will = !sk_slice_equal(connection->id, id);
+    if (by_will == sk_presence_of(devices->broker->keyspace, id).by_will) return;
+    if (by_will && sk_mqtt_find(devices->broker, id)) return;
+    log_notice(devices, id, by_will ? SK_DEVICE_BY_WILL : SK_DEVICE_BY_LOGIN);
+}
+
 static void note_connection(sk_devices *devices, sk_slice id, const sk_mqtt_connection *connection, bool connected)
 {
     sk_broker *broker = devices->broker;
     if (!sk_device_get(broker->keyspace, id, &(sk_device){0})) return;
+    log_login(devices, id, connection);
     // A keep-alive that runs out is no sign of life.
     if (connected || connection->clean_disconnect) sk_presence_heard(devices, id, true);
     note kept = note_of(devices, id);
@@ -113,14 +129,11 @@ void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *conne
 {
     sk_buffer named = {0};
     note_connection(devices, connection->id, connection, connected);
-    if (connected) sk_stand_in_enter(devices, connection);
-    if (sk_stand_in_names(devices, connection, &named)) {
-        sk_slice id = sk_buffer_slice(&named);
-        if (sk_stand_in_accept(devices, id) || sk_stand_in_of(devices, id).accepted)
-            note_connection(devices, id, connection, connected);
-        else sk_presence_changed(devices, id);
-    }
-    if (!connected) sk_stand_in_leave(devices, connection);
+    if (connected) sk_wills_add(devices, connection);
+    if (sk_will_counts(devices, connection, &named))
+        note_connection(devices, sk_buffer_slice(&named), connection, connected);
+    else if (named.size) sk_presence_changed(devices, sk_buffer_slice(&named));
+    if (!connected) sk_wills_remove(devices, connection);
     sk_buffer_deinit(&named);
 }
 
@@ -133,24 +146,19 @@ void sk_presence_changed(sk_devices *devices, sk_slice id)
 
 // ---- Comparing. Each function returns when to look again, or SK_NEVER ----
 
-static void log_notice(sk_devices *devices, sk_slice id, enum sk_device_notice notice)
-{
-    devices->notices++;
-    sk_mqtt_log_add(devices->broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = notice, .name = id));
-}
-
-static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence presence, sk_ns every, note *kept)
+static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence presence, sk_ns every, note *kept,
+                                const sk_mqtt_connection *by_will)
 {
     sk_ns now = devices->broker->env->now, awake = sk_earlier(every, awake_max);
     const sk_mqtt_connection *connection = sk_mqtt_find(devices->broker, id);
     bool here = presence.attachment == devices->attachment;
-    sk_stand_in stand_in = sk_stand_in_of(devices, id);
-    if (!connection && stand_in.accepted) {
+    if (!connection && by_will) {
         // It displaces no connection at another node, so the two nodes would take the device from each other for ever.
-        if (!here && presence.attachment && now >= stand_in.accepted + grace) return SK_NEVER;
-        connection = stand_in.connection;
+        if (!here && presence.attachment && now >= by_will->since + grace) return SK_NEVER;
+        connection = by_will;
     }
     if (connection && connection->phase == SK_MQTT_OPEN) {
+        log_login(devices, id, connection);
         if (!here && every && connection->client->active < connection->since + awake) return now + awake;
         if (!here) log_notice(devices, id, SK_DEVICE_CONNECTED);
         return SK_NEVER;
@@ -242,17 +250,16 @@ static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_presence prese
 static void look(sk_devices *devices, sk_slice id)
 {
     const sk_keyspace *keyspace = devices->broker->keyspace;
-    if (sk_stand_in_accept(devices, id)) sk_presence_heard(devices, id, true);
     note kept = note_of(devices, id);
     sk_device device;
     bool exists = sk_device_get(keyspace, id, &device), told = device.fields[SK_DEVICE_TOLD].size > 0;
     sk_presence presence = sk_presence_of(keyspace, id);
     sk_ns every = (sk_ns)sk_device_every_s(&device) * SK_S, due = SK_NEVER;
-    if (exists && !told) due = look_at_connection(devices, id, presence, every, &kept);
+    bool is_named = false;
+    const sk_mqtt_connection *by_will = exists && !told ? sk_wills_find(devices, id, &is_named) : NULL;
+    if (exists && !told) due = look_at_connection(devices, id, presence, every, &kept, by_will);
     else due = sk_deadlines_look(devices, id);
-    sk_stand_in stand_in = sk_stand_in_of(devices, id);
-    if (exists && !told && stand_in.connection && !stand_in.accepted)
-        due = sk_earlier(due, devices->broker->env->now + ask_again);
+    if (is_named && !by_will) due = sk_earlier(due, devices->broker->env->now + ask_again);
     bool lately = kept.heard && devices->broker->env->now < kept.heard + 2 * every;
     if (lately && !told && !presence.attachment && presence.state != SK_PRESENCE_SLEEPING)
         log_notice(devices, id, SK_DEVICE_HEARD);

@@ -26,7 +26,7 @@ typedef struct sk_devices {
     uint64_t attachment; // of the broker, to which all below belongs
 
     sk_tree_garbage garbage;
-    sk_tree notes;    // id -> what presence.c remembers, with its last sign of life in `meta`; and stand_ins.c's rows
+    sk_tree notes;    // id -> what presence.c remembers, with its last sign of life in `meta`; and wills.c's rows
     sk_tree due;      // time, id: when to look at it again
     sk_tree gateways; // state topic -> a gateway that is connected here
     bool scanning;    // for devices that were asleep when this attachment began,

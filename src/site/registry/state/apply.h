@@ -19,6 +19,8 @@ enum sk_device_notice {
     SK_DEVICE_SAVED = 10,       // its gateway saves no states, yet has sent a saved one; level 6
     SK_DEVICE_UNANNOUNCED = 11, // the name is a gateway's state topic, and no entity reads the step's topic; level 6
     SK_DEVICE_SILENT = 12,      // it sleeps, and the step's number is its silence in milliseconds (silence.h); level 6
+    SK_DEVICE_BY_WILL = 13,     // its connection has a shared login (node/wills.h); level 6
+    SK_DEVICE_BY_LOGIN = 14,    // it has its own again; level 6
 };
 
 enum { SK_DEVICE_HASH_SIZE = 64 }; // SK_MQTT_STEP_ENROL has two: of the invitation's token, and of the device's secret

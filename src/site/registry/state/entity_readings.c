@@ -599,6 +599,7 @@ bool sk_devices_report(const sk_keyspace *keyspace, sk_slice topic, uint64_t pub
          sk_text_next(&rest, '/', &level);) {
         if (sk_text_is_among(level, "set cmd cmnd command")) return false;
     }
-    // A device that has never connected may have its readings brought by a script or a bridge.
-    return sk_presence_of(keyspace, id).state == SK_PRESENCE_UNKNOWN || device.fields[SK_DEVICE_TOLD].size;
+    // A device that does not connect with its own login may have its readings brought by a script or a bridge.
+    sk_presence presence = sk_presence_of(keyspace, id);
+    return presence.state == SK_PRESENCE_UNKNOWN || presence.by_will || device.fields[SK_DEVICE_TOLD].size;
 }

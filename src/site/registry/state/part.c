@@ -89,6 +89,9 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
         sk_availability_note_unannounced(change->keyspace, step->name, step->bytes);
     else if (step->notice == SK_DEVICE_SILENT && change->totals.level >= SK_LEVEL_6)
         sk_silence_save(change, step->name, step->number);
+    else if ((step->notice == SK_DEVICE_BY_WILL || step->notice == SK_DEVICE_BY_LOGIN) &&
+             change->totals.level >= SK_LEVEL_6)
+        sk_presence_set_by_will(change, step->name, step->notice == SK_DEVICE_BY_WILL);
     else notice(change, attachment, step->name, step->notice);
 }
 

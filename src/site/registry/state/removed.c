@@ -40,7 +40,8 @@ void sk_device_keep(sk_keyspace *keyspace, sk_slice id)
     sk_buffer bytes = {0};
     if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(RECORD, id), &record)) return;
     sk_write_sized(&bytes, record.bytes);
-    sk_write_u8(&bytes, (uint8_t)sk_presence_of(keyspace, id).state);
+    sk_presence presence = sk_presence_of(keyspace, id);
+    sk_write_u8(&bytes, (uint8_t)(presence.state + (presence.by_will ? SK_PRESENCE_STATES : 0)));
     sk_twin twin = sk_twin_of(keyspace, id);
     for (enum sk_twin_side side = SK_TWIN_DESIRED; side <= SK_TWIN_REPORTED; side++) {
         sk_write_varint(&bytes, twin.version[side]);
@@ -129,7 +130,8 @@ static void restore(sk_mqtt_change *change, sk_slice id, sk_slice bytes)
 {
     sk_reader in = sk_reader_make(bytes);
     sk_device old = sk_device_read(sk_read_sized(&in));
-    enum sk_presence_state state = (enum sk_presence_state)(sk_read_u8(&in) % SK_PRESENCE_STATES);
+    uint8_t stored = sk_read_u8(&in);
+    enum sk_presence_state state = (enum sk_presence_state)(stored % SK_PRESENCE_STATES);
     restore_record(change, id, old);
     restore_twin(change, id, &in);
     sk_entities_restore(change, id, &in);
@@ -137,8 +139,10 @@ static void restore(sk_mqtt_change *change, sk_slice id, sk_slice bytes)
     if (state == SK_PRESENCE_ONLINE && sk_device_every_s(&old)) state = SK_PRESENCE_SLEEPING;
     if (state == SK_PRESENCE_ONLINE) state = sk_device_has_login(&old) ? SK_PRESENCE_LOST : SK_PRESENCE_UNKNOWN;
     if (!old.fields[SK_DEVICE_TOLD].size && sk_device_get(change->keyspace, id, &(sk_device){0}) &&
-        sk_presence_of(change->keyspace, id).state == SK_PRESENCE_UNKNOWN)
+        sk_presence_of(change->keyspace, id).state == SK_PRESENCE_UNKNOWN) {
+        if (stored >= SK_PRESENCE_STATES) sk_presence_set_by_will(change, id, true);
         sk_presence_set(change, id, state, 0);
+    }
     while (sk_reader_left(&in) && !in.bad) hear_again(change, sk_read_sized(&in));
 }
 

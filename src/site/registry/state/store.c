@@ -206,10 +206,24 @@ void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state
     if (old.state == state && old.attachment == attachment) return;
     visit_presence(&(listing){remove_row, change->keyspace, id}, old);
     if (old.state != state) sk_absence_presence_ends(change, id, old);
-    put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, attachment});
+    put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, attachment, old.by_will});
     if ((old.state == SK_PRESENCE_LOST) != (state == SK_PRESENCE_LOST)) tell_parts(change->keyspace, id);
     sk_presence_series_follow(change, id, state == SK_PRESENCE_LOST);
     if (old.state != state) sk_device_publish(change, id, "presence", sk_slice_text(sk_presence_name(state)), true);
+    tell_nodes(change, id);
+}
+
+void sk_presence_set_by_will(sk_mqtt_change *change, sk_slice id, bool by_will)
+{
+    sk_value row;
+    sk_device device;
+    sk_presence presence = sk_presence_of(change->keyspace, id);
+    if (presence.by_will == by_will || !sk_device_get(change->keyspace, id, &device) ||
+        !sk_presence_follows_will(&device, presence) ||
+        !sk_device_row_get(change->keyspace, SK_DEVICE_KEY(PRESENCE, id), &row))
+        return;
+    presence.by_will = by_will;
+    sk_presence_put_row(change->keyspace, id, presence, row.meta);
     tell_nodes(change, id);
 }
 

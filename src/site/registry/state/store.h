@@ -17,6 +17,7 @@ void sk_device_withdraw(sk_mqtt_change *change, sk_slice id);
 void sk_device_retire_if_gone(sk_mqtt_change *change, sk_slice id);
 void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic);
 void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t attachment);
+void sk_presence_set_by_will(sk_mqtt_change *change, sk_slice id, bool by_will);
 // After its twin, presence or record has changed: has its rollout look at it, if that waits for something of it.
 void sk_device_tell_rollout(sk_mqtt_change *change, sk_slice id);
 // To $skein/device/ID/LEAF, at QoS 1.

@@ -170,7 +170,9 @@ sk_presence sk_presence_in(const sk_tree *table, sk_slice id)
     sk_value row;
     if (!sk_device_row_get_in(table, SK_DEVICE_KEY(PRESENCE, id), &row)) return (sk_presence){0};
     sk_reader reader = sk_reader_make(row.bytes);
-    sk_presence presence = {.state = (enum sk_presence_state)(sk_read_varint(&reader) % SK_PRESENCE_STATES)};
+    uint64_t state = sk_read_varint(&reader);
+    sk_presence presence = {.state = (enum sk_presence_state)(state % SK_PRESENCE_STATES),
+                            .by_will = state >= SK_PRESENCE_STATES};
     presence.since_ms = sk_read_varint(&reader);
     presence.attachment = sk_read_varint(&reader);
     return presence;
@@ -179,8 +181,8 @@ sk_presence sk_presence_in(const sk_tree *table, sk_slice id)
 void sk_presence_put_row(sk_keyspace *keyspace, sk_slice id, sk_presence presence, uint64_t silence_ms)
 {
     uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
-    uint8_t *end =
-        sk_put_varint(sk_put_varint(sk_put_varint(bytes, presence.state), presence.since_ms), presence.attachment);
+    uint64_t state = presence.state + (presence.by_will ? SK_PRESENCE_STATES : 0);
+    uint8_t *end = sk_put_varint(sk_put_varint(sk_put_varint(bytes, state), presence.since_ms), presence.attachment);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(PRESENCE, id), sk_slice_make(bytes, (size_t)(end - bytes)), silence_ms);
 }
 

@@ -135,7 +135,15 @@ typedef struct sk_presence {
     enum sk_presence_state state;
     uint64_t since_ms;   // wall time
     uint64_t attachment; // of the node to which it is connected, or 0
+    bool by_will;        // it was last seen with a shared login (node/wills.h); level 6
 } sk_presence;
+
+// Another client's will must not hide the loss of a device that uses its own login.
+static inline bool sk_presence_follows_will(const sk_device *device, sk_presence presence)
+{
+    return !sk_device_has_credential(device) || presence.by_will || presence.state == SK_PRESENCE_UNKNOWN ||
+           presence.state == SK_PRESENCE_OFFLINE;
+}
 
 enum { SK_PRESENCE_GRACE_MS = 3000 }; // to come back after a connection has ended
 

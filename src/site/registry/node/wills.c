@@ -1,0 +1,121 @@
+#include "site/registry/node/wills.h"
+
+#include "base/level.h"
+#include "base/text.h"
+#include "base/words.h"
+#include "site/broker/node/connection.h"
+#include "site/registry/state/entities.h"
+
+// The rows lie among the notes, behind a byte with which no id begins. Each has the will's topic as its value.
+enum row_kind {
+    BY_CLIENT, // client id
+    BY_DEVICE, // id, 0, topic, 0, client id
+};
+
+// Empty: it names none. Other words, such as "status", are also those of programs that only bring a device's readings.
+static sk_slice id_in(sk_slice topic)
+{
+    sk_slice id = {0}, last = {0};
+    for (sk_slice level; sk_text_next(&topic, '/', &level); last = level) id = last;
+    return sk_text_is_among(last, "online LWT") && sk_device_is_word(id) ? id : (sk_slice){0};
+}
+
+static sk_slice key_of(sk_buffer *out, enum row_kind kind, sk_slice name)
+{
+    sk_buffer_clear(out);
+    sk_buffer_append_byte(out, (uint8_t)kind);
+    sk_buffer_append_slice(out, name);
+    sk_buffer_append_byte(out, 0);
+    return sk_buffer_slice(out);
+}
+
+static sk_slice device_key_of(sk_buffer *out, sk_slice topic, sk_slice client)
+{
+    key_of(out, BY_DEVICE, id_in(topic));
+    sk_buffer_append_slice(out, topic);
+    sk_buffer_append_byte(out, 0);
+    sk_buffer_append_slice(out, client);
+    return sk_buffer_slice(out);
+}
+
+void sk_wills_add(sk_devices *devices, const sk_mqtt_connection *connection)
+{
+    sk_mqtt_session session;
+    sk_mqtt_message will;
+    // A session has no will to whose topic its client lacks the right.
+    if (connection->credential || !connection->generation ||
+        !sk_mqtt_session_get(devices->broker->keyspace, connection->id, &session) ||
+        !sk_mqtt_message_read(session.will, &will) || will.topic.size > SK_DEVICE_TOPIC_MAX)
+        return;
+    sk_slice id = id_in(will.topic);
+    if (!id.size || sk_slice_equal(id, connection->id) || sk_device_owner_of(will.topic, true, &(sk_slice){0})) return;
+    sk_buffer key = {0};
+    sk_tree_put(&devices->notes, key_of(&key, BY_CLIENT, connection->id), (sk_value){.bytes = will.topic});
+    sk_tree_put(&devices->notes, device_key_of(&key, will.topic, connection->id), (sk_value){.bytes = will.topic});
+    sk_buffer_deinit(&key);
+}
+
+void sk_wills_remove(sk_devices *devices, const sk_mqtt_connection *connection)
+{
+    sk_buffer key = {0};
+    sk_value will;
+    if (sk_tree_get(&devices->notes, key_of(&key, BY_CLIENT, connection->id), &will)) {
+        sk_tree_remove(&devices->notes, device_key_of(&key, will.bytes, connection->id));
+        sk_tree_remove(&devices->notes, key_of(&key, BY_CLIENT, connection->id));
+    }
+    sk_buffer_deinit(&key);
+}
+
+static bool reads_beside(const sk_keyspace *keyspace, sk_slice will)
+{
+    sk_slice id = id_in(will), start = sk_slice_make(will.data, (size_t)(id.data - will.data) + id.size + 1);
+    sk_entity entity;
+    for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
+        for (sk_slice topic; sk_entity_next(&entity.items, SK_ENTITY_FEED, &topic, &(sk_slice){0});) {
+            if (sk_text_begins(topic, start)) return true;
+        }
+    }
+    return false;
+}
+
+// Below level 6 the device could move on to a node that does not know it there, and would stay lost.
+static bool counts(const sk_broker *broker, sk_slice will)
+{
+    sk_slice id = id_in(will);
+    sk_device device;
+    return broker->env->level >= SK_LEVEL_6 && sk_device_get(broker->keyspace, id, &device) &&
+           !device.fields[SK_DEVICE_TOLD].size && !device.fields[SK_DEVICE_DISABLED].size &&
+           sk_presence_follows_will(&device, sk_presence_of(broker->keyspace, id)) &&
+           reads_beside(broker->keyspace, will);
+}
+
+bool sk_will_counts(const sk_devices *devices, const sk_mqtt_connection *connection, sk_buffer *id)
+{
+    sk_buffer key = {0};
+    sk_value will;
+    bool has_one = sk_tree_get(&devices->notes, key_of(&key, BY_CLIENT, connection->id), &will);
+    sk_buffer_deinit(&key);
+    if (has_one) sk_buffer_set(id, id_in(will.bytes));
+    return has_one && counts(devices->broker, will.bytes);
+}
+
+const sk_mqtt_connection *sk_wills_find(const sk_devices *devices, sk_slice id, bool *is_named)
+{
+    const sk_mqtt_connection *found = NULL;
+    sk_buffer from = {0};
+    sk_slice key;
+    sk_value will;
+    size_t id_end = key_of(&from, BY_DEVICE, id).size;
+    *is_named = false;
+    while (!found && sk_tree_at(&devices->notes, sk_tree_rank(&devices->notes, sk_buffer_slice(&from)), &key, &will) &&
+           sk_text_begins(key, sk_buffer_part(&from, 0, id_end))) {
+        size_t topic_end = id_end + will.bytes.size;
+        *is_named = true;
+        if (counts(devices->broker, will.bytes))
+            found = sk_mqtt_find(devices->broker, sk_text_after(key, topic_end + 1));
+        sk_buffer_set(&from, sk_slice_make(key.data, topic_end));
+        sk_buffer_append_byte(&from, 1); // behind the other clients with this topic
+    }
+    sk_buffer_deinit(&from);
+    return found;
+}
