@@ -18,7 +18,8 @@ bool sk_fall_is_made_up(const sk_neighbours *all, const sk_counter_move *fall)
         double sign = index == SK_SIDE_AFTER ? 1 : -1, nearer = side->readings[0];
         for (size_t at = 1; at < side->count && at < SK_SLIP_NEIGHBOURS; at++) {
             if (side->readings[at] == 0) continue;
-            if (2 * sign * (side->readings[at] - nearer) * share_of(fall, side->intervals_ms[at]) >= size) return true;
+            double rise = sign * (side->readings[at] - nearer);
+            if (rise < 0 || 2 * rise * share_of(fall, side->intervals_ms[at]) >= size) return true;
             nearer = side->readings[at];
         }
     }

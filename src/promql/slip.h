@@ -7,7 +7,8 @@
 
 enum { SK_SLIP_NEIGHBOURS = 9 }; // on each side, with the step's own reading
 
-// Whether these neighbours show the fall to be jitter, the beginning of a dip or the end of a spike.
+// Whether these neighbours show the fall to be jitter, the beginning of a dip or the end of a spike. A fall among other
+// falls is no slip either: that meter is noisy, or runs backwards.
 bool sk_fall_is_made_up(const sk_neighbours *all, const sk_counter_move *fall);
 
 #endif
