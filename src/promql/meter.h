@@ -16,19 +16,12 @@
 
 #include <math.h>
 
+#include "promql/counter_move.h"
 #include "promql/meter_terms.h"
 #include "promql/neighbours.h"
 
 // Longer steps are typical of readings taken by hand. Their use is never lost or put off without a note.
 enum { SK_METER_LONG_STEP_MS = 6 * 3600 * 1000 };
-
-typedef struct sk_counter_move {
-    sk_promql_sample before, after; // the first is zero only if the meter has never shown anything else
-    bool over_zero, zeros_last;     // zeros lie between them; see sk_meter_zeros_last
-    bool among_buckets;
-    int64_t after_zero_ms;   // from the last of those zeros to `after`
-    const sk_rollup *bucket; // the bucket whose head and tail are `before` and `after`, or NULL
-} sk_counter_move;
 
 typedef struct sk_meter_use {
     double amount;

@@ -1,5 +1,7 @@
 #include "promql/slip.h"
 
+#include <math.h>
+
 // A bucket's rise is that of many readings, so only its share for the time between two of them can answer a fall.
 static double share_of(const sk_counter_move *fall, int64_t interval_ms)
 {

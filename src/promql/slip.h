@@ -3,7 +3,8 @@
 #ifndef SK_PROMQL_SLIP_H
 #define SK_PROMQL_SLIP_H
 
-#include "promql/meter.h"
+#include "promql/counter_move.h"
+#include "promql/neighbours.h"
 
 enum { SK_SLIP_NEIGHBOURS = 9 }; // on each side, with the step's own reading
 

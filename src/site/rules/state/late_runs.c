@@ -3,7 +3,6 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
-#include "site/rules/state/arrivals.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/track.h"
 #include "wire/codec.h"
@@ -166,7 +165,7 @@ static bool may_be_young(const sk_keyspace *keyspace, const sk_series_event *eve
            event->to + SK_LATE_MAX_MS >= leap.from_ms;
 }
 
-void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
+void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage, sk_series_rejudge *judge_again)
 {
     sk_rule_editor editor = {.keyspace = keyspace};
     sk_buffer key = {0};
@@ -185,8 +184,7 @@ void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
         if (outage->kind == SK_OUTAGE_GUESSED) sk_device_clock_restart(&runs.clock);
         else runs.clock = (sk_device_clock){0};
         uint64_t newest = runs.stamped.newest;
-        if (sk_last_stamped_follow_outage(&runs.stamped, outage))
-            sk_rules_judge_again(&editor, sk_buffer_slice(&key), newest);
+        if (sk_last_stamped_follow_outage(&runs.stamped, outage)) judge_again(&editor, sk_buffer_slice(&key), newest);
         put(&editor, sk_buffer_slice(&key), &runs);
     }
     sk_buffer_deinit(&key);

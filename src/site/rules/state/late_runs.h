@@ -42,7 +42,9 @@ typedef struct sk_late_place {
 
 // For each write, before any rule hears of it. It decides outcomes.
 void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event);
-void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage); // also decides outcomes
+// This also decides outcomes. It calls `judge_again` for each series whose last stamped reading no longer counts.
+typedef void sk_series_rejudge(sk_rule_editor *editor, sk_slice key, uint64_t newest);
+void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage, sk_series_rejudge *judge_again);
 // Returns the series' runs as they are at `clock_ms`, since settling needs no entry.
 sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key, uint64_t clock_ms);
 // The device's clock at `clock_ms`. It is zeroed if the time is no guess, or the site has since stamped `newest`.

@@ -170,6 +170,14 @@ static bool take_step(sk_eval_run *run, sk_slice name)
     return sk_rule_step_end(&step);
 }
 
+static void latch_edited(sk_rule_step *step, sk_slice findings)
+{
+    sk_finding finding;
+    for (size_t i = 0; i < SK_FINDINGS_OF_ORDER && sk_findings_read_next(&findings, &finding); i++) {
+        if (finding.is_edited) sk_wishes_latch(step, finding.name);
+    }
+}
+
 // The step that makes their events follows in the same entry. A rule that fails to evaluate stays failing throughout.
 static bool take_findings(sk_eval_run *run, sk_slice findings)
 {
@@ -184,6 +192,7 @@ static bool take_findings(sk_eval_run *run, sk_slice findings)
     sk_rule_step_begin(&step, run, &rule);
     run->admitted = true; // a full space does not silence alarms
     sk_wishes_inherit(&step);
+    latch_edited(&step, findings);
     sk_alarm_take_findings(&step, findings);
     step.tally.recovered = sk_findings_have_failed(run->keyspace, name);
     (void)sk_rule_step_end(&step);

@@ -14,7 +14,6 @@
 #include "site/rules/state/stale.h"
 #include "site/rules/step/past.h"
 #include "site/rules/step/reach.h"
-#include "site/rules/step/wishes.h"
 #include "site/rules/step/wording.h"
 #include "site/series/format/duration.h"
 #include "wire/codec.h"
@@ -170,7 +169,6 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
             sk_rule_give_up_track(&step->editor, step->rule, finding.name);
             continue;
         }
-        if (finding.is_edited) sk_wishes_latch(step, finding.name);
         if (finding.holds) sk_rule_row_put(&step->editor, &row, finding.bytes, sk_bits_of(finding.value));
         else if (held) sk_rule_row_remove(&step->editor, &row);
         const sk_rule_row *late = SK_RULE_ROW(BEGUN_LATE, .id = row.id, .name = row.name);
