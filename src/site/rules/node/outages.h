@@ -1,7 +1,10 @@
 // Notices when a space has been without a leader, and so has heard no reading, for more than ten seconds. The node that
 // ends such an outage by taking the lead tells the space's rules before any of them runs (site/rules/state/unknown.h).
 //
-// A node cannot know for how long it was off. So one that leads before it has seen another leader assumes an outage.
+// A node cannot know for how long it was off. So one that leads before it has seen another leader commit assumes an outage.
+//
+// The other leader may also fail after that, and before it has told the rules. So for a node that has seen its election, the
+// outage goes on unless it lasts for ten seconds. A node that only joins it has no sign of an outage, and delays no alarm.
 #ifndef SK_SITE_RULES_NODE_OUTAGES_H
 #define SK_SITE_RULES_NODE_OUTAGES_H
 

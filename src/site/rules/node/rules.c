@@ -305,12 +305,18 @@ static void run(const sk_rules *rules, rule_runner *runner, sk_space *space, con
         runner->due = sk_earlier(runner->due, order_delivery(runner, space, keyspace));
 }
 
+// An outage's entry goes before all that waits. Findings from before it would take the outage for the sensors' silence.
+static bool may_watch(const sk_rules *rules, const rule_runner *runner, const sk_space *space)
+{
+    return !runner->reporting && !space->clock.keeper.pauses && !sk_outage_untold(&rules->outages, space->id);
+}
+
 static void watch(sk_rules *rules, rule_runner *runner, sk_space *space)
 {
     sk_buffer findings = {0};
     uint32_t user;
     sk_rule_watcher_listen(&runner->watcher, space);
-    if (runner->reporting || sk_outage_untold(&rules->outages, space->id)) return;
+    if (!may_watch(rules, runner, space)) return;
     runner->reporting = sk_rule_watcher_work(&runner->watcher, space, &rules->health, &findings, &user);
     if (runner->reporting) give(space, &runner->report, user, SK_RULE_ORDER_FOUND, sk_buffer_slice(&findings));
     sk_buffer_deinit(&findings);
@@ -416,7 +422,7 @@ sk_ns sk_rules_deadline(const sk_rules *rules)
         const sk_space *space = sk_spaces_find(rules->engines->spaces, runner->space);
         if (!led(space)) continue;
         first = sk_earlier(first, runner->applied == space->applied ? runner->due : 0);
-        if (!runner->reporting && !sk_outage_untold(&rules->outages, space->id))
+        if (may_watch(rules, runner, space))
             first = sk_earlier(first, sk_rule_watcher_deadline(&runner->watcher, space));
     }
     return first;
