@@ -29,7 +29,8 @@ static void warn(json_t *before, const json_t *after)
         has_warned = true;
     }
     if (has_warned)
-        fputs("skein device: if that is not meant, take the edit back, or widen the condition with skein rule set\n",
+        fputs("skein device: if that is not meant, take the edit back, or widen the condition with skein rule set. "
+              "A cut-out that was holding stays latched until skein device switch ID --resume\n",
               stderr);
 }
 
