@@ -183,9 +183,9 @@ static int add(sk_server *server, const sk_arguments *arguments)
     if (dropped) json_object_set_new(rule, "dropped", json_string(dropped));
     sk_arena_deinit(&arena);
     if (rule && sk_output_wants_json(arguments)) sk_output_json(rule);
-    if (!code && !sk_output_wants_json(arguments)) print_added(rule, arguments->list[1], replaces);
-    sk_rule_warn_of_remarks(rule, arguments->list[1]);
     if (!code && !sk_output_wants_json(arguments)) {
+        print_added(rule, arguments->list[1], replaces);
+        sk_rule_warn_of_remarks(rule, arguments->list[1]);
         sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
         sk_rule_warn_of_state_words(server, rule);
         sk_rule_switch_remark(server, rule);
@@ -234,7 +234,7 @@ static int show(sk_server *server, const sk_arguments *arguments)
 static int set(sk_server *server, const sk_arguments *arguments)
 {
     int code = sk_rule_set(server, arguments);
-    if (code || server->code || arguments->count < 2) return code;
+    if (code || server->code || arguments->count < 2 || sk_output_wants_json(arguments)) return code;
     sk_arena arena = {0};
     sk_word_list again = {.arena = &arena};
     sk_words_add_each(&again, "RULE ALTER");
@@ -244,7 +244,7 @@ static int set(sk_server *server, const sk_arguments *arguments)
     json_t *rule = has_condition ? read_added(server, &again, arguments->list[1])
                                  : sk_rule_read_with_remarks(server, arguments->list[1]);
     sk_rule_warn_of_remarks(rule, arguments->list[1]);
-    if (has_condition && !sk_output_wants_json(arguments)) {
+    if (has_condition) {
         warn_if_unmatched(rule);
         if (named_user(rule))
             fprintf(stderr, "skein rule: it watches only what the user %s may read\n", named_user(rule));

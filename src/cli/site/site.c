@@ -239,7 +239,7 @@ static void read_back(sk_server *server, const sk_site_setting *wanted, sk_arena
 // For a line that has not been run by `skein rule add`, which warns by itself.
 static void warn_of_rule(const application *job, const sk_site_setting *wanted)
 {
-    if (wanted->kind != SK_SETTING_RULE) return;
+    if (wanted->kind != SK_SETTING_RULE || job->wants_json) return;
     json_t *rule = sk_rule_read_with_remarks(job->server, wanted->name.list[0]);
     sk_rule_warn_of_remarks(rule, wanted->name.list[0]);
     json_decref(rule);

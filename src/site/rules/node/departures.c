@@ -49,7 +49,7 @@ static enum sk_departure departure_of(const sk_look *look, const sk_condition *c
 {
     sk_series_store room;
     sk_series series;
-    if (!sk_look_series(look, input, &room, &series)) return SK_DEPARTURE_HARMLESS;
+    if (!sk_look_series(look, input, &room, &series)) return SK_DEPARTURE_NONE;
     const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine);
     if (keyspace && sk_series_retired_since(keyspace, input->key, &series)) return SK_DEPARTURE_HARMLESS;
     const sk_watched_input *anew = find_anew(look->inputs, input);
