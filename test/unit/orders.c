@@ -128,7 +128,7 @@ static void a_release_brings_nothing_back_against_a_rule(void **state)
     run(in, ":", "DESIRE d1 {\"held\":5}");
     tell(in, "held", SK_ORDER_HOLDS, SK_ORDER_CONFIRMED);
     restore(in);
-    run(in, "+OK", "WISH cut d1 {\"first\":{\"held\":0},\"holds\":1}");
+    run(in, "+OK", "WISH cut d1 {\"first\":{\"held\":0},\"second\":{\"held\":5},\"holds\":1}");
     expect_desired(in, "d1", "{}");
     assert_true(order_of(in, "held").is_waiting);
     uint64_t version = sk_twin_of(in->keyspace, sk_slice_text("d1")).version[SK_TWIN_DESIRED];
@@ -137,6 +137,20 @@ static void a_release_brings_nothing_back_against_a_rule(void **state)
     expect_desired(in, "d1", "{\"held\":0}");
     assert_int_equal(sk_twin_of(in->keyspace, sk_slice_text("d1")).version[SK_TWIN_DESIRED], version + 1);
     tell(in, "held", SK_ORDER_LACKS, SK_ORDER_WRITING);
+}
+
+static void a_latch_stops_before_the_release(void **state)
+{
+    site *in = declared(state);
+    in->context.level = SK_LEVEL_6;
+    run(in, ":", "DESIRE d1 {\"held\":5}");
+    tell(in, "held", SK_ORDER_HOLDS, SK_ORDER_CONFIRMED);
+    restore(in);
+    run(in, "+OK", "WISH cut d1 {\"first\":{\"held\":0},\"holds\":1}");
+    expect_desired(in, "d1", "{\"held\":0}");
+    run(in, ":0", "RELEASE");
+    pass(in, 0);
+    expect_desired(in, "d1", "{\"held\":0}");
 }
 
 static void a_rollout_takes_nothing_back_from_the_panel(void **state)
@@ -294,6 +308,7 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(holding_has_a_budget),
                                        TEST(orders_fail_and_expire),
                                        TEST(a_release_brings_nothing_back_against_a_rule),
+                                       TEST(a_latch_stops_before_the_release),
                                        TEST(orders_outlast_their_connector_and_the_trash),
                                        TEST(a_rollout_takes_nothing_back_from_the_panel),
                                        TEST(a_patch_is_checked),
