@@ -17,7 +17,7 @@ class Cluster:
 
     def __init__(self, folder):
         self.folder = folder
-        self.base = free_base(40)
+        self.base = free_base(40, (0, 100, 1000))
         self.processes = {}
 
     def __enter__(self):

@@ -263,7 +263,8 @@ def can_bind(port):
 @functools.cache
 def port_range():
     """The first of 1000 ports that no other test uses, and the socket that reserves them until this process ends."""
-    for first in random.sample(range(12000, 32000, 1000), 20):
+    # `skeind init` puts the port for clients 1000 higher, which must still lie below those that the kernel hands out.
+    for first in random.sample(range(12000, 31000, 1000), 19):
         holder = socket.socket()
         try:
             holder.bind(("127.0.0.1", first))
