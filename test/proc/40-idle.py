@@ -7,7 +7,8 @@ import subprocess
 import tempfile
 import time
 
-from harness import bytes_written, check, cpu_seconds, figure, LONG, memory_kib, Playground, run, SKEIND, wait_for, wake_rates
+from harness import bytes_written, check, cpu_seconds, figure, LONG, memory_kib, Playground, run, SKEIND, wake_rates
+from leaders import place_leaders
 
 SECONDS = 60 if LONG else 10
 
@@ -22,26 +23,13 @@ def stripped_size():
     return size
 
 
-def leads(ground, number):
-    with ground.client(number) as client:
-        return client.call("INFO", "skein").count(b"role=leader")
-
-
 def settle(ground, leaders):
     """Left to itself, a cluster gives its two spaces one leader or two, and their follower hears one heartbeat or two."""
-    def placed():
-        if all(leads(ground, number) == list(leaders.values()).count(number) for number in ground.numbers):
-            return True
-        for space, leader in leaders.items():
-            for number in set(ground.numbers) - {leader}:
-                with ground.client(number) as client:
-                    client.pipeline([("NODE", "TRANSFER", leader, space)])
-        return False
     ground.leader()
     with ground.client(1) as client:
         for i in range(100):
             client.call("SET", f"idle:{i}", "x")
-    wait_for("the leaders are where they were sent", placed, 60, 0.5)
+    place_leaders(ground, leaders)
 
 
 def main():
