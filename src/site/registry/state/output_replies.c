@@ -63,6 +63,11 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
                          "it was ordered %s, but a repair, a timed start or a safe word has overruled that: "
                          "order the state that you want",
                          output.missed);
+    } else if (output.has_lost_stop) {
+        sk_buffer_printf(out,
+                         "somebody had stopped it, but a restart or its button has started it, as the rule %s wants: "
+                         "order the state that you want",
+                         wanted.rule);
     } else if (output.lacks_member) {
         sk_buffer_printf(out, "%s%s wants it %s, but a member of the group reports otherwise: order that state again",
                          *output.person ? "a person" : "the rule ", *output.person ? "" : wanted.rule, wanted.word);

@@ -42,6 +42,7 @@ typedef struct sk_device_output {
     uint64_t is_owed;        // the rules' result has yet to become an order
     uint64_t is_passive;     // that result has come without a cause for switching, so it is not enforced
     uint64_t is_stopped;     // a person has, or may have, stopped the device since the last edge
+    uint64_t has_lost_stop;  // the device has come on against a person's stop, and its rules keep it running
     uint64_t is_overridden;  // a person has ordered another entity of the appliance since the rules' last cause
     uint64_t is_restored;    // that result is a backup's and starts something, so it waits for a reading
     uint64_t is_ungiven;     // that result began after the restore, so the backup never ordered it

@@ -208,6 +208,8 @@ static void yield_to_device(output_look *look)
         output->missed_is_late = false;
         output->is_owed = true;
     }
+    // A restart looks like a press of the button, so the rules take over, and whoever had stopped the device is told.
+    output->has_lost_stop |= !output->is_automatic && sk_word_stops(output->person);
     if (*output->person) *output->person = 0;
     else if (wanted->ruled.reason == SK_WISH_LATCHED && wanted->rule_count == 1 && !wanted->keeps && !is_cut_out(look))
         *output->latch = *output->ruled = 0;
@@ -218,6 +220,7 @@ static void yield_to_device(output_look *look)
 static void note_stop(output_look *look)
 {
     sk_device_output *output = look->output;
+    output->has_lost_stop &= *look->wanted.word && !sk_word_protects(&look->wanted.ruled) && look->report.shows;
     if (*output->person && sk_word_stops(output->person)) output->is_stopped |= !output->person_ends_ms;
     if (!*look->wanted.word || sk_word_stops(look->wanted.word)) return;
     if (output->is_restored && look->wanted.ruled.reason == SK_WISH_HOLDS) return; // its rule may have stopped it
@@ -421,8 +424,8 @@ static uint64_t troubles_of(output_look *look)
         troubles |= 1U << SK_OUTPUT_MISSING;
     if (is_critical(look) && (is_wrong || is_overruled || ignores_cut_out(look)))
         return troubles | 1U << SK_OUTPUT_AGAINST;
-    return troubles |
-           (is_wrong || look->output->lacks_member || look->output->is_put_off ? 1U << SK_OUTPUT_DIFFERS : 0);
+    is_wrong |= look->output->lacks_member || look->output->is_put_off || look->output->has_lost_stop;
+    return troubles | (is_wrong ? 1U << SK_OUTPUT_DIFFERS : 0);
 }
 
 void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)

@@ -472,7 +472,7 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
     if (*output->person && !shows(change, id, key, output->person)) output->changed_ms = now_ms;
     output->person_ends_ms = for_ms == SK_OUTPUT_UNTIL_CHANGE ? 0 : now_ms + for_ms;
     output->is_passive = !*output->person;
-    output->is_restored = false;
+    output->is_restored = output->has_lost_stop = false;
     output->is_stopped = for_ms == SK_OUTPUT_UNTIL_CHANGE && sk_word_stops(output->person);
     output->is_owed = output->write_backs = output->differs_since_ms = output->conflict_ends_ms = 0;
     output->sent_ms = output->person_began_ms = now_ms;
