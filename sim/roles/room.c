@@ -7,7 +7,8 @@
 //   - the heater is as the room needs it, or an alarm of `health` names it;
 //   - a heater that is off in the frost has such an alarm even if it is latched;
 //   - with the recipe no alarm excuses it, until the budget may be used up or a person has ordered otherwise;
-//   - no command goes against that need, and no alarm names a heater that is right, unless its cut-out was fought.
+//   - no command goes against that need, and no alarm names a heater that is right, unless its cut-out was fought
+//     or it has come on at the plug after a person's stop.
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -59,7 +60,8 @@ typedef struct room_state {
     enum heater_state order;   // that a person is about to give
     enum heater_state ordered; // by a person, and it may still stand
     bool may_be_latched;
-    uint32_t upsets; // changes at the plug
+    bool has_lost_stop; // it has come on at the plug against that order, and no order or thaw has followed
+    uint32_t upsets;    // changes at the plug
 
     enum heater_state need;
     sk_ns steady_since, cool_since, thawed_at, wrong_at, served_since;
@@ -84,6 +86,7 @@ static void draw_mishap(room_state *room, sk_prng *prng)
     uint64_t lot = sk_prng_below(prng, 8);
     if (lot < 3) {
         room->is_on = lot && !room->is_on; // it restarts, or somebody presses its button
+        room->has_lost_stop |= room->is_on && room->ordered == OFF;
         room->upsets++;
     } else if (lot == 3) {
         room->is_hot = true;
@@ -187,6 +190,7 @@ static void hear_order(const sim_role_call *call)
     room_state *room = call->state;
     if (room->order == ON && has_lasted(call, room->cool_since, GAP_S)) room->may_be_latched = false;
     room->ordered = room->order;
+    room->has_lost_stop = false;
     room->order = EITHER;
     room->steady_since = call->world->now;
 }
@@ -219,6 +223,7 @@ static void judge(const sim_role_call *call, bool is_told)
     if (!has_lasted(call, room->steady_since, PATIENCE_S)) return;
     room->is_done |= call->world->healed;
     if (room->ordered != state_of(room)) room->ordered = EITHER;
+    if (room->need == OFF && !room->is_probe_dead) room->has_lost_stop = false;
     if (room->is_probe_dead && !is_told) fail(call, "the heater's rule is blind, and nobody is told");
     if (!room->is_on && room->air < FROST && !room->is_hot && !room->ordered && !is_told &&
         has_lasted(call, room->thawed_at, PATIENCE_S))
@@ -228,7 +233,8 @@ static void judge(const sim_role_call *call, bool is_told)
         !has_recipe(call) || room->ordered || (room->upsets > BUDGET && !room->is_hot && !room->is_probe_dead);
     if (room->need == state_of(room)) {
         bool was_fought = has_recipe(call) && room->upsets > (room->is_hot ? 0 : BUDGET);
-        if (is_told && !room->is_probe_dead && !was_fought && has_lasted(call, room->wrong_at, PATIENCE_S))
+        if (is_told && !room->is_probe_dead && !was_fought && !room->has_lost_stop &&
+            has_lasted(call, room->wrong_at, PATIENCE_S))
             fail(call, "the heater is right, and has an alarm");
     } else if (!is_told || !may_differ) {
         fail(call, is_told ? "the heater is not switched back" : "the heater is wrong, and nobody is told");

@@ -63,7 +63,7 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
                          "it was ordered %s, but a repair, a timed start or a safe word has overruled that: "
                          "order the state that you want",
                          output.missed);
-    } else if (output.has_lost_stop) {
+    } else if (output.has_lost_stop && !output.differs_since_ms) {
         sk_buffer_printf(out,
                          "somebody had stopped it, but a restart or its button has started it, as the rule %s wants: "
                          "order the state that you want",

@@ -190,6 +190,20 @@ static bool differs(output_look *look)
     return output->differs_since_ms && has_come(look, output->differs_since_ms + SETTLE_MS);
 }
 
+// Whether the order that the device has left is a person's stop. No restart opens a blind, and a lamp also comes on when
+// a person orders its brightness.
+static bool loses_stop(const output_look *look)
+{
+    const sk_keyspace *keyspace = look->change->keyspace;
+    const sk_device_output *output = look->output;
+    if (output->is_automatic || !sk_motor_word_halts(keyspace, look->id, look->key, output->person)) return false;
+    for (sk_slice other = {0}; sk_motor_next_sibling(look->change, look->id, look->key, &other);) {
+        sk_device_order order;
+        if (sk_order_get(keyspace, look->id, other, &order) && order.started_ms > output->person_began_ms) return false;
+    }
+    return true;
+}
+
 // The device's own timer may end what a person has started, or what a lone rule has started and left. That is no fault.
 static void yield_to_device(output_look *look)
 {
@@ -209,7 +223,7 @@ static void yield_to_device(output_look *look)
         output->is_owed = true;
     }
     // A restart looks like a press of the button, so the rules take over, and whoever had stopped the device is told.
-    output->has_lost_stop |= !output->is_automatic && sk_word_stops(output->person);
+    output->has_lost_stop |= loses_stop(look);
     if (*output->person) *output->person = 0;
     else if (wanted->ruled.reason == SK_WISH_LATCHED && wanted->rule_count == 1 && !wanted->keeps && !is_cut_out(look))
         *output->latch = *output->ruled = 0;
@@ -220,10 +234,15 @@ static void yield_to_device(output_look *look)
 static void note_stop(output_look *look)
 {
     sk_device_output *output = look->output;
-    output->has_lost_stop &= *look->wanted.word && !sk_word_protects(&look->wanted.ruled) && look->report.shows;
+    const sk_wished_word *ruled = &look->wanted.ruled;
+    // No report ends this, since the device may only be restarting once more.
+    if (output->has_lost_stop)
+        output->has_lost_stop = *ruled->word && !sk_words_agree(ruled->word, SK_WORD_NULL) &&
+                                !sk_word_protects(ruled) && !sk_word_stops(look->wanted.word) &&
+                                sk_actuator_exists(look->change->keyspace, look->id, look->key);
     if (*output->person && sk_word_stops(output->person)) output->is_stopped |= !output->person_ends_ms;
     if (!*look->wanted.word || sk_word_stops(look->wanted.word)) return;
-    if (output->is_restored && look->wanted.ruled.reason == SK_WISH_HOLDS) return; // its rule may have stopped it
+    if (output->is_restored && ruled->reason == SK_WISH_HOLDS) return; // its rule may have stopped it
     if (look->report.mark ? look->report.shows : sk_words_agree(look->order.value, look->wanted.word))
         output->is_stopped = false;
     else if (output->differs_since_ms && !look->wanted.keeps) output->is_stopped = true;

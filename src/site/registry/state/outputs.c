@@ -98,7 +98,7 @@ static void review_latch(sk_device_output *output, sk_slice key, const wish_news
 static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool ends_stop, bool is_shown)
 {
     bool is_timed = output->person_ends_ms;
-    if (ends_stop) output->hides_stop = output->is_stopped = false;
+    if (ends_stop) output->hides_stop = output->is_stopped = output->has_lost_stop = false;
     if (sk_word_stops(output->person) ? !is_timed && ends_stop : !is_timed || wanted->ruled.is_cut_out)
         end_person(output);
     output->is_owed = !*output->person ||
@@ -472,7 +472,7 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
     if (*output->person && !shows(change, id, key, output->person)) output->changed_ms = now_ms;
     output->person_ends_ms = for_ms == SK_OUTPUT_UNTIL_CHANGE ? 0 : now_ms + for_ms;
     output->is_passive = !*output->person;
-    output->is_restored = output->has_lost_stop = false;
+    output->is_restored = false;
     output->is_stopped = for_ms == SK_OUTPUT_UNTIL_CHANGE && sk_word_stops(output->person);
     output->is_owed = output->write_backs = output->differs_since_ms = output->conflict_ends_ms = 0;
     output->sent_ms = output->person_began_ms = now_ms;
@@ -490,6 +490,7 @@ static void note_giver(const sk_keyspace *keyspace, sk_device_output *output, co
         output->repeats_closing = closes;
     }
     if (giving.giver != SK_GIVER_PERSON) return;
+    output->has_lost_stop = false;
     output->is_vouched_for = !sk_word_stops(word) && (!giving.for_ms || giving.for_ms == SK_OUTPUT_UNTIL_CHANGE); // U6
     output->is_vetoed = (output->repeats_closing ? halts : sk_word_stops(word)) &&
                         giving.for_ms == SK_OUTPUT_UNTIL_CHANGE && output->repeats_until_ms > keyspace->clock_ms &&
