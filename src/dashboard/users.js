@@ -5,7 +5,7 @@ import { button, card, facts, make, nothing, problem, quiet, text } from "./elem
 import { action } from "./rights.js";
 
 // The first and the last are those of `skein user add`.
-const VIEWER = "%R~* +@read +@connection +@status +mqtt|links topic-read=# topic-read=$skein/device/#".split(" ");
+const VIEWER = "%R~* +@read +@connection -@admin +client|list +@status +mqtt|links topic-read=# topic-read=$skein/device/#".split(" ");
 /** @type {[words: string, rights: string[]][]} */
 const ROLES = [
   ["Only look", VIEWER],

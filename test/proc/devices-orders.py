@@ -67,6 +67,16 @@ def editing(site):
     said = load(old, "--update")
     check("a: stays disabled" in said and "b: keeps its login" in said, said)
     expect((get("a", "place", "disabled"), site.connect(1, "b", login=login).code), ([b"hall", 1], 0))
+    device(site, "remove", "c")
+    check("c: is added with the file's login" in load(old), "a removed device's login is back, unnamed")
+    check("invitation" not in device(site, "remove", "c"), "it warns without an invitation")
+    device(site, "invite", 1, "1h")
+    check("an invitation is open" in device(site, "remove", "b"), "it can register again, untold")
+    site.call(1, "DEVICE", "ADD", "pump", "VIA", "modbus:pump")
+    device(site, "desire", "pump", '{"run":false,"speed":1}')
+    said = load('{"id":"pump","desired":{"run":true,"speed":2},"reported":{"run":true,"speed":1}}', "--update")
+    check('pump: is not ordered back to {"run":true}' in said, said)
+    expect(get("pump", "desired"), [b'{"run":false,"speed":2}'])
     check("too large" in device(site, "import", "/dev/zero", code=1), "it reads without end")
 
 

@@ -115,13 +115,38 @@ static void compare_field(comparison *job, enum sk_device_field field, sk_buffer
                                             : "keeps its login, although the file has another certificate");
 }
 
-// Only the members that differ are desired, so that no other order is given again.
-static void compare_desired(comparison *job, const sk_resp_value *device, sk_slice wanted)
+// A set-point that the file's own `reported` meets was exported so, and is no edit. Ordering it again would start a pump
+// that a cut-out or a person has stopped since.
+static void drop_exported_set_points(const comparison *job, sk_buffer *desired, sk_slice present, sk_slice reported)
 {
-    sk_slice old;
+    if (!sk_json_read(reported, &reported)) return;
+    sk_buffer normal = {0}, edited = {0}, changes = {0}, left = {0};
+    sk_json_normalize(&normal, reported);
+    sk_json_lacking(&edited, sk_buffer_slice(desired), sk_buffer_slice(&normal), true);
+    sk_json_lacking(&changes, sk_buffer_slice(desired), present, true);
+    sk_json_lacking(&left, sk_buffer_slice(&changes), sk_buffer_slice(&edited), true);
+    if (left.size > 2)
+        fprintf(stderr, "%.*s: is not ordered back to %.*s; for that, use skein device desire\n", SHOWN(job->id),
+                SHOWN(sk_buffer_slice(&left)));
+    sk_buffer_set(desired, sk_buffer_slice(&edited));
+    sk_buffer *all[] = {&normal, &edited, &changes, &left};
+    for (size_t i = 0; i < sizeof all / sizeof(sk_buffer *); i++) sk_buffer_deinit(all[i]);
+}
+
+static bool has_connector(const sk_resp_value *device)
+{
+    return sk_text_begins(sk_resp_field(device, "via")->text, sk_slice_text("modbus:"));
+}
+
+// Only the members that differ are desired, so that no other order is given again.
+static void compare_desired(comparison *job, const sk_resp_value *device, const json_t *file)
+{
+    sk_slice old, wanted = sk_device_slice(json_object_get(file, "desired"));
     if (!sk_json_read(wanted, &wanted) || !sk_json_read(sk_resp_field(device, "desired")->text, &old)) return;
     sk_buffer normal = {0}, merged = {0}, patch = {0};
     sk_json_normalize(&normal, wanted);
+    if (has_connector(device))
+        drop_exported_set_points(job, &normal, old, sk_device_slice(json_object_get(file, "reported")));
     sk_json_merge(&merged, old, sk_buffer_slice(&normal));
     sk_json_lacking(&patch, sk_buffer_slice(&normal), old, true);
     if (patch.size > 2 && !sk_slice_equal(old, sk_buffer_slice(&merged))) {
@@ -146,8 +171,7 @@ static void compare_device(void *context, const sk_resp_value *device)
     read_registered(device, &old);
     read_registered(device, &now);
     put_options(&now, json_object_get(wanted, "cleared"), 0);
-    if (sk_text_begins(sk_buffer_slice(&old.fields[SK_DEVICE_VIA]),
-                       sk_slice_text("modbus:"))) { // its connector set these
+    if (has_connector(device)) { // which has set these
         sk_device_draft_put(&now, SK_DEVICE_VIA, sk_buffer_slice(&old.fields[SK_DEVICE_VIA]));
         sk_device_draft_put(&now, SK_DEVICE_EVERY, sk_buffer_slice(&old.fields[SK_DEVICE_EVERY]));
     }
@@ -158,7 +182,7 @@ static void compare_device(void *context, const sk_resp_value *device)
         compare_field(job, field, &old.fields[field], &now.fields[field]);
     if (json_array_size(job->session->words) > 2) sk_device_queue(job->session, job->requests);
     json_array_clear(job->session->words);
-    compare_desired(job, device, sk_device_slice(json_object_get(wanted, "desired")));
+    compare_desired(job, device, wanted);
     sk_device_draft_deinit(&old);
     sk_device_draft_deinit(&now);
 }

@@ -375,13 +375,28 @@ static int compare_old(device_import *job)
         sk_slice device = sk_device_slice(json_object_iter_value(at));
         add_device(job->session, device);
         json_object_set_new(wanted, json_object_iter_key(at),
-                            json_pack("{sosOso}", "options", job->session->words, "cleared", job->cleared, "desired",
-                                      sk_device_text(sk_json_member(device, sk_slice_text("desired")))));
+                            json_pack("{sosOsoso}", "options", job->session->words, "cleared", job->cleared, "desired",
+                                      sk_device_text(sk_json_member(device, sk_slice_text("desired"))), "reported",
+                                      sk_device_text(sk_json_member(device, sk_slice_text("reported")))));
         job->session->words = json_array();
     }
     int code = sk_device_compare(job->session, wanted);
     json_decref(wanted);
     return code;
+}
+
+// A file of which the registry has a part may be an old export, with a device that was removed since it was stolen.
+static void name_brought_logins(const device_import *job)
+{
+    size_t count = 0;
+    EACH(at, job->added)
+    {
+        const char *id = json_object_iter_key(at);
+        sk_slice device = sk_device_slice(json_object_get(job->devices, id));
+        if ((type_at(device, "sha256") || type_at(device, "fingerprint")) && count++ < BAD_LINES_SHOWN)
+            fprintf(stderr, "%s: is added with the file's login. If it was stolen, remove it again\n", id);
+    }
+    if (count > BAD_LINES_SHOWN) fprintf(stderr, "and %zu more\n", count - BAD_LINES_SHOWN);
 }
 
 int sk_device_run_import(sk_device_session *session)
@@ -409,6 +424,7 @@ int sk_device_run_import(sk_device_session *session)
         const char *id = json_object_iter_key(at);
         if (!code) code = sk_device_import_profile(session, id, sk_device_slice(json_object_get(job.devices, id)));
     }
+    if (!code && json_object_size(job.old)) name_brought_logins(&job);
     if (!code && json_object_size(job.old)) code = compare_old(&job);
     json_t *all[] = {job.devices, job.lines, job.old, job.secrets, job.added, job.cleared};
     for (size_t i = 0; i < sizeof all / sizeof(json_t *); i++) json_decref(all[i]);

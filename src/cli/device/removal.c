@@ -59,6 +59,18 @@ bool sk_device_removal_begin(sk_device_session *session, const json_t *ids, int 
     return !*code;
 }
 
+// A device that has registered itself has the token in its password, so its next login registers it again.
+static void warn_of_invitations(sk_device_session *session)
+{
+    sk_server *server = &session->server;
+    if (sk_device_has_flag(session, "--json")) return;
+    if (sk_server_ask(server, (const char *const[]){"DEVICE", "INVITATIONS", NULL})) server->code = 0; // all is removed
+    else if (server->reply->count)
+        fputs("skein device: an invitation is open, and a device that knows it can register again: "
+              "see skein device invitations\n",
+              stderr);
+}
+
 int sk_device_removal_end(sk_device_session *session, const json_t *ids)
 {
     sk_arena arena = {0};
@@ -69,6 +81,7 @@ int sk_device_removal_end(sk_device_session *session, const json_t *ids)
         if (!sk_device_has_flag(session, "--json")) printf("removed %zu series\n", removed);
         code = sk_server_complain(&session->server);
     }
+    if (!code) warn_of_invitations(session);
     sk_arena_deinit(&arena);
     return code;
 }

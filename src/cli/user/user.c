@@ -238,6 +238,18 @@ static void add_program_rights(sk_word_list *request, const char *prefix)
         "+publish +subscribe +unsubscribe +psubscribe +punsubscribe +time +node|list +space|route +space|info");
 }
 
+// As in Redis, @connection has CLIENT PAUSE and CLIENT KILL, with which a viewer could stop the site.
+static const char viewer_rights[] =
+    "%R~* +@read +@connection -@admin +client|list +@status +mqtt|links topic-read=# topic-read=$skein/device/#";
+
+static bool rules_say_on_or_off(const sk_arguments *arguments)
+{
+    for (int i = 2; i < arguments->count; i++) {
+        if (!strcasecmp(arguments->list[i], "on") || !strcasecmp(arguments->list[i], "off")) return true;
+    }
+    return false;
+}
+
 static int add(sk_server *server, const sk_arguments *arguments)
 {
     bool none = sk_cli_value(arguments, "--no-password"), from_file = sk_cli_value(arguments, "--password-file");
@@ -264,12 +276,13 @@ static int add(sk_server *server, const sk_arguments *arguments)
     else if (from_file || !exists || !old.has_password) password = add_password(server, arguments, &request);
     if (prefix) add_program_rights(&request, prefix);
     if (sk_cli_value(arguments, "--admin")) sk_words_add_each(&request, "~* &* +@all");
-    if (sk_cli_value(arguments, "--viewer"))
-        sk_words_add_each(&request,
-                          "%R~* +@read +@connection +@status +mqtt|links topic-read=# topic-read=$skein/device/#");
+    if (sk_cli_value(arguments, "--viewer")) sk_words_add_each(&request, viewer_rights);
     sk_words_add_list(&request, arguments->list + 2, (size_t)arguments->count - 2);
     if (exists) add_disconnect(server, &old, &request);
     send_change(server, arguments, &request, password);
+    if (exists && !old.is_on && !server->code && !rules_say_on_or_off(arguments) && !sk_cli_value(arguments, "--json"))
+        fputs("skein user: this user was switched off, and can now log in. To keep it off, repeat this with off\n",
+              stderr);
     sk_arena_deinit(&arena);
     return 0;
 }
