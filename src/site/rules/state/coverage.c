@@ -140,6 +140,12 @@ static bool cover_sensor(void *context, sk_slice key, sk_slice labels)
     return best.until_ms != 0;
 }
 
+static void end_search(coverage_search *search)
+{
+    for (size_t i = 0; i < search->count; i++) sk_arena_deinit(&holding_at(search, i)->pattern.syntax.arena);
+    sk_buffer_deinit(&search->holding);
+}
+
 sk_coverage sk_coverage_of(const sk_keyspace *keyspace, const sk_rule *rule, const sk_alarm *alarm,
                            sk_silence_moment moment, unsigned level)
 {
@@ -163,8 +169,7 @@ sk_coverage sk_coverage_of(const sk_keyspace *keyspace, const sk_rule *rule, con
         best = search.of_sensors;
         best.may_change = search.may_change;
     }
-    for (size_t i = 0; i < search.count; i++) sk_arena_deinit(&holding_at(&search, i)->pattern.syntax.arena);
-    sk_buffer_deinit(&search.holding);
+    end_search(&search);
     best.work = search.work;
     return best;
 }
@@ -221,6 +226,25 @@ uint64_t sk_coverage_visit(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     sk_buffer_deinit(&search.hashes);
     sk_arena_deinit(&search.pattern.syntax.arena);
     return different;
+}
+
+static bool find_shelf(void *context, sk_slice key, sk_slice labels)
+{
+    coverage_search *search = context;
+    return !search->of_sensors.until_ms && !cover_sensor(search, key, labels);
+}
+
+bool sk_coverage_has_shelf(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice pattern, uint64_t clock_ms)
+{
+    coverage_search search = {keyspace, {rule->id, SK_ALL_RULES}, .moment = {.clock_ms = clock_ms}};
+    bool has_named = false;
+    for (size_t i = 0; i < 2; i++) {
+        collect(&search, search.rules[i], SK_SILENCE_SHELF);
+        has_named |= sk_silence_at(keyspace, search.rules[i], SK_SILENCE_NAMED_SHELF, 0, &(sk_silence){0});
+    }
+    if (search.count || has_named) (void)sk_coverage_visit(keyspace, rule, pattern, find_shelf, &search);
+    end_search(&search);
+    return search.of_sensors.until_ms != 0;
 }
 
 uint64_t sk_coverage_count_named(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice pattern)

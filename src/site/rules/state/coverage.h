@@ -26,6 +26,8 @@ sk_coverage sk_coverage_of(const sk_keyspace *keyspace, const sk_rule *rule, con
 // all of the space. `visit` may be NULL, and its result is ignored.
 uint64_t sk_coverage_visit(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice pattern,
                            sk_concern_visitor *visit, void *context);
+// Whether a shelf covers one of the rule's sensors that a pattern matches, with or without an alarm.
+bool sk_coverage_has_shelf(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice pattern, uint64_t clock_ms);
 uint64_t sk_coverage_count_named(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice pattern); // open alarms
 
 #endif

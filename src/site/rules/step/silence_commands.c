@@ -149,18 +149,42 @@ static bool is_under_shelf(const sk_rule_step *step, sk_slice name)
     return is_under;
 }
 
-// Also ends the shelves of `names`, the sensors that the pattern matches, so that any spelling will do.
+static bool is_still_shelved(const sk_rule_step *step, const sk_silence *shelf)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    sk_rule rule;
+    if (step->rule)
+        return is_under_shelf(step, shelf->pattern) ||
+               sk_coverage_has_shelf(keyspace, step->rule, shelf->pattern, shelf->set_ms);
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        if (sk_coverage_has_shelf(keyspace, &rule, shelf->pattern, shelf->set_ms)) return true;
+    }
+    return false;
+}
+
+// Also removes the shelves of `names`, the sensors that the pattern matches, so that any spelling will do.
+static bool remove_shelves(sk_rule_step *step, uint64_t rule, sk_slice pattern, sk_slice names)
+{
+    bool had = sk_silence_remove(&step->editor, rule, SK_SILENCE_SHELF, pattern);
+    if (!sk_silence_at(step->run->keyspace, rule, SK_SILENCE_NAMED_SHELF, 0, &(sk_silence){0})) return had;
+    had |= sk_silence_remove(&step->editor, rule, SK_SILENCE_NAMED_SHELF, pattern);
+    for (sk_reader in = sk_reader_make(names); sk_reader_left(&in);)
+        had |= sk_silence_remove(&step->editor, rule, SK_SILENCE_NAMED_SHELF, sk_read_sized(&in));
+    return had;
+}
+
 static const char *end_shelf(sk_rule_step *step, const sk_silence *shelf, sk_slice names, bool is_known)
 {
-    bool had = sk_silence_remove(&step->editor, shelf->rule, SK_SILENCE_SHELF, shelf->pattern);
-    had |= sk_silence_remove(&step->editor, shelf->rule, SK_SILENCE_NAMED_SHELF, shelf->pattern);
-    for (sk_reader in = sk_reader_make(names); sk_reader_left(&in);) {
-        sk_slice name = sk_read_sized(&in);
-        had |= sk_silence_remove(&step->editor, shelf->rule, SK_SILENCE_NAMED_SHELF, name);
-        had |= step->rule && sk_level5_shelf_give_up(step, name);
-    }
+    bool had = remove_shelves(step, shelf->rule, shelf->pattern, names);
+    // The end of work on the whole site leaves the shelves that single rules have.
+    bool asks_each = !step->rule && !sk_slice_equal(shelf->pattern, sk_slice_text("*"));
+    sk_rule rule;
+    for (size_t i = 0; asks_each && sk_rule_at(step->run->keyspace, i, &rule); i++)
+        had |= remove_shelves(step, rule.id, shelf->pattern, names);
+    for (sk_reader in = sk_reader_make(names); step->rule && sk_reader_left(&in);)
+        had |= sk_level5_shelf_give_up(step, sk_read_sized(&in));
     if (!had && !is_known) return UNWATCHED;
-    if (!had && is_under_shelf(step, shelf->pattern))
+    if (!had && is_still_shelved(step, shelf))
         return "ERR a wider shelf covers this alarm: end that one, as skein alarm shelve lists it";
     follow_name(step, shelf->pattern);
     return NULL;
@@ -185,12 +209,13 @@ static const char *change_shelf(sk_rule_step *step, sk_silence shelf)
     sk_buffer names = {0};
     bool is_stored = sk_silence_get(keyspace, shelf.rule, SK_SILENCE_SHELF, shelf.pattern, &(sk_silence){0});
     bool is_exact = !is_stored && is_exact_name(step, shelf.pattern);
-    bool is_pattern = !is_exact && shelf.pattern.size && shelf.pattern.size <= SK_SILENCE_PATTERN_MAX;
+    bool ends = sk_silence_is_over(&shelf, shelf.set_ms);
+    bool is_pattern = (ends || !is_exact) && shelf.pattern.size && shelf.pattern.size <= SK_SILENCE_PATTERN_MAX;
     uint64_t count = is_pattern ? sk_coverage_visit(keyspace, step->rule, shelf.pattern, note_name, &names) : 0;
     bool is_known = is_exact || count || may_be_result(step->rule, shelf.pattern) ||
                     sk_slice_equal(shelf.pattern, sk_slice_text("*"));
     const char *error = step->rule ? UNWATCHED : "ERR no series, device or alarm matches this";
-    if (sk_silence_is_over(&shelf, shelf.set_ms)) {
+    if (ends) {
         error = end_shelf(step, &shelf, sk_buffer_slice(&names), is_known);
     } else if (is_known) {
         // A selector of one series is another spelling of its alarms' name.
