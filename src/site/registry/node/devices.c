@@ -12,6 +12,7 @@
 #include "site/registry/node/kept.h"
 #include "site/registry/node/login.h"
 #include "site/registry/node/presence.h"
+#include "site/registry/node/roll_calls.h"
 #include "site/registry/node/visits.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/owner.h"
@@ -63,7 +64,9 @@ static void on_presence(void *owner, const sk_mqtt_connection *connection, bool 
     if (!connected) sk_gateways_client_leaves(owner, connection->publisher);
     if (sk_devices_exist(owner))
         sk_visits_note(owner, connection, connected ? NULL : "the connection broke, without DISCONNECT");
-    if (attached(owner)) sk_presence_connection(owner, connection, connected);
+    if (!attached(owner)) return;
+    (connected ? sk_roll_call_open : sk_roll_call_close)(owner, connection);
+    sk_presence_connection(owner, connection, connected);
 }
 
 static void on_close(void *owner, const sk_mqtt_connection *connection, sk_mqtt_reason reason, const char *why)
@@ -167,7 +170,7 @@ static bool wants(void *owner, const sk_mqtt_message *message)
     if (devices->has_lost) notice_reading(devices, message);
     if (broker->env->level >= SK_LEVEL_6 && sk_zigbee_changes_list(broker->keyspace, message)) return true;
     if (!sk_devices_want(broker->keyspace, message->topic)) return false;
-    sk_presence_follow_attachment(devices);
+    if (attached(devices)) sk_roll_call_hear(devices, message);
     uint64_t *last = under_way(devices, message->topic);
     if (changes_nothing(broker->keyspace, message)) return *last > broker->log.completed;
     *last = broker->log.last + !sk_mqtt_lane_open(&broker->log);
@@ -217,11 +220,13 @@ void sk_devices_turn(sk_devices *devices)
     sk_presence_follow_attachment(devices);
     sk_kept_logins_turn(devices);
     sk_presence_turn(devices);
+    sk_roll_calls_turn(devices);
 }
 
 sk_ns sk_devices_deadline(const sk_devices *devices)
 {
-    return sk_earlier(sk_presence_deadline(devices), sk_kept_logins_deadline(devices));
+    sk_ns due = sk_earlier(sk_presence_deadline(devices), sk_roll_calls_deadline(devices));
+    return sk_earlier(due, sk_kept_logins_deadline(devices));
 }
 
 bool sk_devices_are_idle(const sk_devices *devices)

@@ -8,6 +8,7 @@
 //   presence.h   which changes of presence to log, and when
 //   wills.h      which connection with a shared login is a device's
 //   gateways.h   the Zigbee2MQTT gateways here, and asking them for their states
+//   roll_calls.h  the entities that an ESPHome device no longer announces
 //   visits.h     each device's last connections
 //   state.h      what those share
 #ifndef SK_SITE_REGISTRY_NODE_DEVICES_H

@@ -21,6 +21,7 @@ enum sk_device_notice {
     SK_DEVICE_SILENT = 12,      // it sleeps, and the step's number is its silence in milliseconds (silence.h); level 6
     SK_DEVICE_BY_WILL = 13,     // its connection has a shared login (node/wills.h); level 6
     SK_DEVICE_BY_LOGIN = 14,    // it has its own again; level 6
+    SK_DEVICE_LACKS = 15,       // it no longer feeds the step's series, unless it has since the step's number; level 6
 };
 
 enum { SK_DEVICE_HASH_SIZE = 64 }; // SK_MQTT_STEP_ENROL has two: of the invitation's token, and of the device's secret

@@ -1,10 +1,12 @@
 #include "site/registry/state/entities.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "site/broker/state/entity_link.h"
 #include "site/registry/state/output_rows.h"
+#include "site/registry/state/withdrawn.h"
 
 bool sk_entity_get(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_entity *out)
 {
@@ -93,11 +95,32 @@ static void forget_stop(sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_sli
     sk_buffer_deinit(&name);
 }
 
+// See lapses.h. It may be announced again in a moment, so the task decides.
+static void plan_lapse(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_entity *old, sk_slice items)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    if (change->totals.level < SK_LEVEL_6 || !old->items.size || old->fields[SK_ENTITY_PROBLEM].size ||
+        !sk_device_row_get(keyspace, SK_DEVICE_IN(ANNOUNCED, id, old->fields[SK_ENTITY_SOURCE]), &(sk_value){0}))
+        return;
+    sk_entity now = sk_entity_read(items);
+    sk_buffer series = {0}, other = {0};
+    sk_entity_series(&series, id, key, old);
+    if (items.size && !now.fields[SK_ENTITY_PROBLEM].size) sk_entity_series(&other, id, key, &now);
+    uint64_t due_ms = sk_withdrawn_due_ms(keyspace);
+    if (!sk_slice_equal(sk_buffer_slice(&series), sk_buffer_slice(&other)) &&
+        sk_keyspace_look(keyspace, sk_buffer_slice(&series), &(sk_value){0}))
+        sk_mqtt_plan(change, SK_MQTT_TASK_RETIRE, sk_entity_path(&other, id, sk_buffer_slice(&series)),
+                     due_ms - SK_WITHDRAWN_GRACE_MS, due_ms);
+    sk_buffer_deinit(&series);
+    sk_buffer_deinit(&other);
+}
+
 void sk_entity_save(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice items)
 {
     sk_entity old;
     sk_entity_get(change->keyspace, id, key, &old);
     if (sk_slice_equal(old.items, items)) return;
+    plan_lapse(change, id, key, &old, items);
     if (!sk_slice_equal(old.fields[SK_ENTITY_COMMAND], sk_entity_read(items).fields[SK_ENTITY_COMMAND]))
         forget_stop(change->keyspace, id, key, old.fields[SK_ENTITY_COMMAND]);
     sk_outputs_wake(change, id);

@@ -10,6 +10,7 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/greeting.h"
+#include "site/registry/state/lapses.h"
 #include "site/registry/state/late_commands.h"
 #include "site/registry/state/orders.h"
 #include "site/registry/state/output_commands.h"
@@ -92,6 +93,8 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
     else if ((step->notice == SK_DEVICE_BY_WILL || step->notice == SK_DEVICE_BY_LOGIN) &&
              change->totals.level >= SK_LEVEL_6)
         sk_presence_set_by_will(change, step->name, step->notice == SK_DEVICE_BY_WILL);
+    else if (step->notice == SK_DEVICE_LACKS && change->totals.level >= SK_LEVEL_6)
+        sk_lapse_take(change, step->bytes, step->number);
     else notice(change, attachment, step->name, step->notice);
 }
 
@@ -170,7 +173,7 @@ static bool run_task(sk_mqtt_change *change, uint64_t task, sk_slice name, int64
     }
     if (task == SK_MQTT_TASK_RETIRE) {
         *budget -= ORDER_COST;
-        sk_device_retire_if_gone(change, name);
+        if (!sk_lapse_run_task(change, name)) sk_device_retire_if_gone(change, name);
         return true;
     }
     if (task == SK_MQTT_TASK_AVAILABILITY) return sk_availability_run_task(change, name, budget);
