@@ -63,6 +63,11 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
                          "it was ordered %s, but a repair, a timed start or a safe word has overruled that: "
                          "order the state that you want",
                          output.missed);
+    } else if (sk_output_inherits_against(&output, &wanted.ruled)) {
+        sk_buffer_printf(out,
+                         "the rule %s wants it %s, but an order from before the upgrade keeps it %s: "
+                         "see skein device switch --resume",
+                         wanted.rule, wanted.ruled.word, output.person);
     } else if (output.has_lost_stop && !output.differs_since_ms) {
         sk_buffer_printf(out,
                          "somebody had stopped it, but a restart or its button has started it, as the rule %s wants: "

@@ -443,6 +443,7 @@ static uint64_t troubles_of(output_look *look)
         troubles |= 1U << SK_OUTPUT_MISSING;
     if (is_critical(look) && (is_wrong || is_overruled || ignores_cut_out(look)))
         return troubles | 1U << SK_OUTPUT_AGAINST;
+    is_wrong |= sk_output_inherits_against(look->output, ruled);
     is_wrong |= look->output->lacks_member || look->output->is_put_off || look->output->has_lost_stop;
     return troubles | (is_wrong ? 1U << SK_OUTPUT_DIFFERS : 0);
 }
