@@ -8,6 +8,7 @@
 #include "site/broker/state/link_entry.h"
 #include "site/broker/state/revoke.h"
 #include "site/broker/state/moved.h"
+#include "site/broker/state/unfed.h"
 #include "site/broker/state/waiting.h"
 #include "redis/transaction.h"
 #include "site/series/state/excess.h"
@@ -103,6 +104,7 @@ static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqt
     case SK_MQTT_TASK_OUTPUT:
     case SK_MQTT_TASK_RETIRE:
     case SK_MQTT_TASK_ADOPT: return sk_mqtt_extension_in(NULL)->run_task(change, task, name, budget);
+    case SK_MQTT_TASK_UNFED: sk_unfed_run_task(change, name, budget); return true;
     case SK_MQTT_TASK_RETAINED: sk_mqtt_retained_remove(change, name); return true;
     default:
         *budget -= ENDING_COST;

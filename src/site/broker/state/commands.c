@@ -16,6 +16,7 @@
 #include "site/broker/state/link_options.h"
 #include "site/broker/state/readers.h"
 #include "site/broker/state/restore.h"
+#include "site/broker/state/unfed.h"
 #include "site/broker/state/unknown_age.h"
 #include "site/broker/state/waiting.h"
 
@@ -442,6 +443,7 @@ static bool unlink_route(sk_mqtt_change *change, sk_mqtt_route_name route)
     uint64_t link = sk_mqtt_route_remove(change, &route);
     route = other_kind(route);
     if (!link) link = sk_mqtt_route_remove(change, &route);
+    sk_unfed_plan_link(change, link);
     forget_health(change, link);
     sk_mqtt_remove(change, SK_MQTT_KEY1(LINK, link));
     return link != 0;
@@ -455,6 +457,13 @@ static uint64_t number_of(const sk_keyspace *keyspace, sk_mqtt_route_name route)
     bool found = sk_mqtt_get(keyspace, SK_MQTT_NAME(ROUTE, sk_mqtt_route_spell(&name, &route)), &row);
     sk_buffer_deinit(&name);
     return found ? row.meta : 0;
+}
+
+static bool has_options(const sk_keyspace *keyspace, uint64_t link, sk_slice options)
+{
+    sk_value row;
+    return sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, link), &row) &&
+           sk_slice_equal(sk_mqtt_route_parse(row.bytes).name, options);
 }
 
 // NULL, or why the link would never store anything. The router judges other spaces (site/broker/node/routing.c).
@@ -511,6 +520,8 @@ void sk_run_mqtt_link(sk_command_call *call)
     sk_mqtt_change change;
     sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     if (link) {
+        if (options.size && !has_options(call->keyspace, link, sk_buffer_slice(&options)))
+            sk_unfed_plan_link(&change, link);
         forget_health(&change, link);
         change.totals.routes_version++; // so that its copies are renewed
     } else {

@@ -12,6 +12,7 @@
 #include "site/broker/state/link_loss.h"
 #include "site/broker/state/payload.h"
 #include "site/series/format/batcher.h"
+#include "site/series/format/labels.h"
 #include "site/series/format/text.h"
 #include "site/series/state/events.h"
 #include "site/series/state/expected_series.h"
@@ -527,6 +528,28 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
 void sk_readings_deinit(sk_readings *readings)
 {
     sk_buffer_deinit(&readings->words);
+}
+
+bool sk_readings_key_of(const sk_readings_link *link, const sk_reading_source *source, sk_buffer *key)
+{
+    label labels[LABELS_MAX];
+    sk_readings unused; // but for its work; it is too large to clear
+    unused.work = 0;
+    payload_walk all = {&unused, link, .labels = labels, .key = *key, .has_choices = has_choices(link)};
+    sk_slice topic = source->topic, value;
+    memcpy(all.path, source->path, sizeof all.path);
+    if (!source->depth && link->has_leaf) all.path[0] = take_leaf(link->filter, &topic);
+    size_t depth = source->depth ? source->depth : all.path[0].size > 0;
+    take_topic(&all, topic);
+    sk_link_option tag;
+    for (sk_slice options = link->options; source->depth && sk_link_option_next(&options, &tag);) {
+        if (tag.kind == SK_LINK_TAG && sk_labels_get(source->tags, tag.first, &value))
+            all.label_count = add_label(link, labels, all.label_count, (label){tag.first, value});
+    }
+    field_choice chosen;
+    bool is_stored = choose(&all, depth, &chosen) == SK_FIELD_MATCHES && spell_key(&all, depth, &chosen);
+    *key = all.key;
+    return is_stored;
 }
 
 // Up to SK_READINGS_MAX.

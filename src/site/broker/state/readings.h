@@ -10,6 +10,7 @@
 #define SK_SITE_BROKER_STATE_READINGS_H
 
 #include "base/level.h"
+#include "site/broker/state/field_path.h"
 #include "site/broker/state/link_health.h"
 #include "site/broker/state/link_options.h"
 #include "site/broker/state/record.h"
@@ -41,5 +42,16 @@ void sk_readings_deinit(sk_readings *readings);
 // At most what it costs to read and store them, in units of work (protocol/machine.h), without parsing.
 uint64_t sk_readings_work(sk_slice payload);
 bool sk_readings_were_stored(sk_slice reply); // all of them
+
+// Where a value stands in a message.
+typedef struct sk_reading_source {
+    sk_slice topic;
+    size_t depth; // 0: it is the whole payload
+    sk_slice path[SK_FIELD_DEPTH_MAX];
+    sk_slice tags; // labels (site/series/format/labels.h), among which are those that the link's TAGs find
+} sk_reading_source;
+
+// Replaces `key` with that of the value's series. False: the link leaves the value out. The topic matches its filter.
+bool sk_readings_key_of(const sk_readings_link *link, const sk_reading_source *source, sk_buffer *key);
 
 #endif

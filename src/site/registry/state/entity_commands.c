@@ -11,6 +11,7 @@
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/store.h"
+#include "site/registry/state/unfed_entities.h"
 #include "site/series/format/description.h"
 #include "site/series/state/series.h"
 #include "site/series/state/stamps.h"
@@ -72,6 +73,7 @@ void sk_run_device_entity(sk_command_call *call)
     } else if (chooses || removes || read_declaration(call, &old, &items)) {
         sk_mqtt_change change;
         sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
+        if (!(chooses && enables)) sk_entity_plan_unfed(&change, id, key, sk_buffer_slice(&items));
         if (chooses) sk_entity_choose(&change, id, key, enables);
         else sk_entity_save(&change, id, key, sk_buffer_slice(&items));
         if (removes) sk_device_row_remove(call->keyspace, SK_DEVICE_IN(CHOICE, id, key));

@@ -17,6 +17,7 @@
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/silence.h"
 #include "site/registry/state/twin_patch.h"
+#include "site/registry/state/unfed_entities.h"
 #include "redis/keyspace/collection.h"
 #include "site/broker/state/extension.h"
 #include "site/series/state/events.h"
@@ -284,7 +285,8 @@ static const sk_mqtt_extension extension = {is_reserved,
                                             sk_devices_report,
                                             sk_greeting_for,
                                             sk_availability_note_spared_will,
-                                            sk_late_commands_follow};
+                                            sk_late_commands_follow,
+                                            sk_entities_feed};
 
 static const char *const deleting[] = {"device|del", NULL};
 

@@ -1,0 +1,25 @@
+// A series does not record which messages have fed it, but its key tells which could have: each is a *source*.
+//
+//     link      MQTT LINK devices/+/# SERIES "" LEAF LABELS device topic
+//     key       water_leak{device=a}
+//     sources   {"water_leak":0} and {"water":{"leak":0}} on devices/a, and 0 on devices/a/water_leak
+//
+// Sources are guessed from the key, and only those count for which readings.h spells that very key. This decides outcomes.
+#ifndef SK_SITE_BROKER_STATE_SOURCES_H
+#define SK_SITE_BROKER_STATE_SOURCES_H
+
+#include "site/broker/state/readings.h"
+
+typedef struct sk_source_search sk_source_search;
+struct sk_source_search {
+    sk_slice key;
+    // The source is valid during the call. Those of one `field` come together: they differ in how the name is cut.
+    void (*visit)(sk_source_search *search, const sk_reading_source *source, size_t field);
+    uint64_t work;
+};
+
+void sk_sources_visit(sk_source_search *search, const sk_readings_link *link);
+// Whether the link stores a value from this source under the search's key, if it gets the message.
+bool sk_source_feeds(sk_source_search *search, const sk_readings_link *link, const sk_reading_source *source);
+
+#endif

@@ -1,0 +1,327 @@
+#include "site/broker/state/unfed.h"
+
+#include "base/level.h"
+#include "base/words.h"
+#include "mqtt/topic.h"
+#include "site/broker/state/entity_link.h"
+#include "site/broker/state/extension.h"
+#include "site/broker/state/sources.h"
+#include "site/broker/state/waiting.h"
+#include "site/series/format/origin.h"
+#include "site/series/state/index.h"
+#include "site/series/state/value.h"
+
+// These decide outcomes. The cost is of a budget that counts rows.
+enum { GRACE_MS = 30 * 1000, ENDING_COST = 64 };
+
+// A task's name is this, as three varints and the sized texts.
+typedef struct task {
+    uint64_t edited_ms;    // by the space's clock
+    uint64_t sequence;     // at the edit
+    uint64_t repeats;      // not 0: a later pass must follow this one
+    sk_slice link;         // the former link's row; empty: the path was a declared reading
+    sk_slice topic;        // not empty: only this topic has lost its path
+    sk_slice label, value; // not empty: only series with this label can be meant
+    sk_slice key;          // of the declared reading's series
+    sk_slice after;        // the last series that this pass has seen
+} task;
+
+// ---- Planning ----
+
+static void plan(sk_mqtt_change *change, const task *one, uint64_t delay_ms)
+{
+    const sk_slice texts[] = {one->link, one->topic, one->label, one->value, one->key, one->after};
+    sk_buffer name = {0};
+    sk_write_varint(&name, one->edited_ms);
+    sk_write_varint(&name, one->sequence);
+    sk_write_varint(&name, one->repeats);
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) sk_write_sized(&name, texts[i]);
+    sk_mqtt_plan(change, SK_MQTT_TASK_UNFED, sk_buffer_slice(&name), 0, change->keyspace->clock_ms + delay_ms);
+    sk_buffer_deinit(&name);
+}
+
+static task read_task(sk_slice name)
+{
+    sk_reader in = sk_reader_make(name);
+    task one = {0};
+    sk_slice *texts[] = {&one.link, &one.topic, &one.label, &one.value, &one.key, &one.after};
+    one.edited_ms = sk_read_varint(&in);
+    one.sequence = sk_read_varint(&in);
+    one.repeats = sk_read_varint(&in);
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) *texts[i] = sk_read_sized(&in);
+    return one;
+}
+
+static void plan_edit(sk_mqtt_change *change, task one)
+{
+    sk_series_store store = sk_series_store_of(change->keyspace);
+    if (change->totals.level < SK_LEVEL_6 ||
+        !(one.label.size ? sk_series_with_label(&store, one.label, one.value, NULL, 0) : sk_series_total(&store)))
+        return;
+    one.edited_ms = change->keyspace->clock_ms;
+    one.sequence = change->totals.sequence;
+    plan(change, &one, GRACE_MS);
+}
+
+// False: it is no link of the owner's to series of this space.
+static bool get_link(const sk_keyspace *keyspace, uint64_t number, sk_slice *row, sk_readings_link *out)
+{
+    sk_value value;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, number), &value)) return false;
+    sk_mqtt_route_name name = sk_mqtt_route_parse(*row = value.bytes);
+    if (name.kind != SK_MQTT_ROUTE_SERIES || sk_link_is_of_entities(name)) return false;
+    *out = sk_readings_link_of(name, 0);
+    return true;
+}
+
+static bool has_declared_readings(const sk_keyspace *keyspace, sk_mqtt_routes routes)
+{
+    uint64_t number = sk_entity_link_get(keyspace, &(sk_value){0});
+    for (size_t i = 0; i < routes.count; i++) {
+        if (routes.list[i].kind == SK_MQTT_ROUTE_SERIES && routes.list[i].number == number) return true;
+    }
+    return false;
+}
+
+void sk_unfed_plan_link(sk_mqtt_change *change, uint64_t link)
+{
+    task one = {0};
+    if (get_link(change->keyspace, link, &one.link, &(sk_readings_link){0})) plan_edit(change, one);
+}
+
+// Finds the label that the filter's first + gives the topic's series, so that a fleet's import does not search them all
+// for each device.
+static void narrow(task *one, const sk_readings_link *link)
+{
+    sk_slice filter = link->filter, topic = one->topic, names = link->labels;
+    for (sk_slice level, value; sk_text_next(&filter, '/', &level) && sk_text_next(&topic, '/', &value);) {
+        if (!sk_mqtt_level_is(level, '+')) continue;
+        if (value.size && sk_text_next(&names, 0, &one->label)) one->value = value;
+        return;
+    }
+}
+
+void sk_unfed_plan_topic(sk_mqtt_change *change, sk_slice topic)
+{
+    sk_buffer found = {0}, scratch = {0};
+    sk_mqtt_routes routes = sk_mqtt_routes_of(change->keyspace, topic, &found, &scratch);
+    if (has_declared_readings(change->keyspace, routes)) routes.count = 0;
+    for (size_t i = 0; i < routes.count; i++) {
+        task one = {.topic = topic};
+        sk_readings_link link;
+        if (!get_link(change->keyspace, routes.list[i].number, &one.link, &link) || !link.is_own) continue;
+        narrow(&one, &link);
+        plan_edit(change, one);
+    }
+    sk_buffer_deinit(&found);
+    sk_buffer_deinit(&scratch);
+}
+
+void sk_unfed_plan_reading(sk_mqtt_change *change, sk_slice device, sk_slice topic, sk_slice key)
+{
+    plan_edit(change, (task){.topic = topic, .label = sk_slice_text("device"), .value = device, .key = key});
+}
+
+// ---- One series ----
+
+typedef struct inquiry {
+    sk_source_search search; // first, so that a visit finds the rest
+    const sk_keyspace *keyspace;
+    const task *task;
+    sk_readings_link former;
+    sk_buffer found, scratch;
+    bool is_lost, is_taken_over;
+    // Of the sources of one field so far.
+    size_t field;
+    bool misses_one, names_one;
+} inquiry;
+
+static bool has_tag(const sk_readings_link *link, sk_link_option tag)
+{
+    sk_link_option one;
+    for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
+        if (one.kind == SK_LINK_TAG && sk_slice_equal(one.first, tag.first) && sk_slice_equal(one.second, tag.second))
+            return true;
+    }
+    return false;
+}
+
+// Nobody knows whether the messages have the field of such a TAG, which would give their series other keys.
+static bool has_new_tag(const sk_readings_link *link, const sk_readings_link *former)
+{
+    sk_link_option one;
+    for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
+        if (one.kind == SK_LINK_TAG && !has_tag(former, one)) return true;
+    }
+    return false;
+}
+
+static bool skips(const sk_readings_link *link, const sk_reading_source *source)
+{
+    sk_link_option one;
+    for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
+        if (one.kind == SK_LINK_SKIP &&
+            sk_field_match(one.first, false, source->path, source->depth, &(sk_field_roles){0}) == SK_FIELD_MATCHES)
+            return true;
+    }
+    return false;
+}
+
+// Whether a link that stores the source asks for it by name: with a FIELD, or with the last level of its filter.
+static bool names(const sk_readings_link *link, const sk_readings_link *former, const sk_reading_source *source)
+{
+    uint8_t last = link->filter.data[link->filter.size - 1];
+    return link->chooses ? link->has_leaf == former->has_leaf : !source->depth && last != '+' && last != '#';
+}
+
+static void end_field(inquiry *in)
+{
+    in->is_lost |= in->misses_one && !in->names_one;
+    in->misses_one = in->names_one = false;
+}
+
+static void visit_former(sk_source_search *search, const sk_reading_source *source, size_t field)
+{
+    inquiry *in = (inquiry *)search;
+    if (field != in->field) end_field(in);
+    in->field = field;
+    if (in->task->topic.size && !sk_slice_equal(in->task->topic, source->topic)) return;
+    sk_mqtt_routes routes = sk_mqtt_routes_of(in->keyspace, source->topic, &in->found, &in->scratch);
+    bool is_declared = has_declared_readings(in->keyspace, routes), is_fed = false, is_skipped = false;
+    search->work += 2 + routes.count;
+    if (is_declared && in->former.is_own && !in->task->topic.size) return; // the former link left it out too
+    for (size_t i = 0; i < routes.count; i++) {
+        sk_readings_link link;
+        if (!get_link(in->keyspace, routes.list[i].number, &(sk_slice){0}, &link) || (is_declared && link.is_own) ||
+            has_new_tag(&link, &in->former))
+            continue;
+        bool feeds = sk_source_feeds(search, &link, source);
+        is_fed |= feeds;
+        is_skipped |= sk_slice_equal(link.name, in->former.name) && skips(&link, source);
+        in->names_one |= feeds && names(&link, &in->former, source);
+    }
+    in->misses_one |= !is_fed;
+    in->is_lost |= !is_fed && is_skipped;
+}
+
+static bool has_lost_link(inquiry *in)
+{
+    in->search.visit = visit_former;
+    in->is_lost = false;
+    sk_sources_visit(&in->search, &in->former);
+    end_field(in);
+    return in->is_lost;
+}
+
+static void visit_heir(sk_source_search *search, const sk_reading_source *source, size_t field)
+{
+    (void)field;
+    inquiry *in = (inquiry *)search;
+    in->is_taken_over |= sk_slice_equal(source->topic, in->task->topic);
+}
+
+static bool may_be_declared(sk_slice labels)
+{
+    for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
+        if (!sk_text_is_among(name, "__name__ device entity")) return false;
+    }
+    return true;
+}
+
+// A link may store the topic of the former reading under the same key.
+static bool has_lost_reading(inquiry *in, sk_slice labels)
+{
+    const task *one = in->task;
+    if (one->key.size ? !sk_slice_equal(one->key, in->search.key) : !may_be_declared(labels)) return false;
+    sk_mqtt_routes routes = sk_mqtt_routes_of(in->keyspace, one->topic, &in->found, &in->scratch);
+    bool is_declared = has_declared_readings(in->keyspace, routes);
+    in->search.visit = visit_heir;
+    in->is_taken_over = false;
+    for (size_t i = 0; i < routes.count; i++) {
+        sk_readings_link link;
+        if (get_link(in->keyspace, routes.list[i].number, &(sk_slice){0}, &link) && !(is_declared && link.is_own))
+            sk_sources_visit(&in->search, &link);
+    }
+    return !in->is_taken_over;
+}
+
+// Then something else feeds it, such as Modbus. The former link's last readings may have been gathered, or may have
+// brought a time that is ahead.
+static bool was_read_since(const sk_mqtt_change *change, const inquiry *in, const sk_series *series)
+{
+    int64_t offset_ms = change->totals.wall_offset_ms, time = (int64_t)series->newest.time;
+    return !in->former.time.size && time > (int64_t)in->task->edited_ms + offset_ms + SK_LINK_GATHER_MS_MAX &&
+           time <= (int64_t)change->keyspace->clock_ms + offset_ms;
+}
+
+static bool is_unfed(const sk_mqtt_change *change, inquiry *in, sk_slice key, const sk_series *series)
+{
+    if (!series->filled || series->source.size || series->view.bucket_ms || sk_labels_are_of_copy(series->labels) ||
+        was_read_since(change, in, series))
+        return false;
+    in->search.key = key;
+    if (!(in->task->link.size ? has_lost_link(in) : has_lost_reading(in, series->labels))) return false;
+    in->search.work += ENDING_COST;
+    bool counts_unnamed = !in->task->key.size && may_be_declared(series->labels);
+    return !sk_mqtt_extension_in(NULL)->feeds(in->keyspace, sk_labels_own_device(series->labels), key, counts_unnamed,
+                                              &in->search.work) &&
+           sk_series_pace_ms(NULL, series, series->newest.time, 0) == UINT64_MAX; // any other value runs out
+}
+
+// False: a transaction has locked its key.
+static bool end_value(sk_mqtt_change *change, sk_slice key)
+{
+    sk_buffer_clear(&change->command);
+    sk_batch_begin(&change->command, &(sk_batch_head){.is_unreadable = true});
+    const sk_slice argv[] = {sk_slice_text("ts.ingest"), key, sk_buffer_slice(&change->command)};
+    sk_command_context context = {
+        .wall_offset_ms = change->totals.wall_offset_ms, .level = (uint8_t)change->totals.level, .admitted = true};
+    return sk_link_append(change->keyspace, &context, sizeof argv / sizeof *argv, argv, &change->reply) !=
+           SK_LINK_LOCKED;
+}
+
+// ---- The task ----
+
+// Such a reading will make its series' value hold again.
+static bool has_waiting_readings(const sk_keyspace *keyspace, const task *one)
+{
+    sk_mqtt_waiting first;
+    for (uint64_t from = 0; sk_mqtt_waiting_first(keyspace, from, &first); from = (uint64_t)first.queue + 1) {
+        if (first.write.link.kind == SK_MQTT_ROUTE_SERIES && first.sequence <= one->sequence) return true;
+    }
+    return false;
+}
+
+void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
+{
+    task one = read_task(name);
+    inquiry in = {.keyspace = change->keyspace, .task = &one};
+    if (one.link.size) in.former = sk_readings_link_of(sk_mqtt_route_parse(one.link), 0);
+    one.repeats |= has_waiting_readings(change->keyspace, &one);
+    sk_filter filter = {one.label.size > 0, {{.name = one.label, .values = one.value}}};
+    sk_buffer key = {0};
+    bool has_more;
+    do {
+        sk_series_store store = sk_series_store_of(change->keyspace);
+        sk_series_search search;
+        sk_series_search_begin(&search, &store, &filter, one.after.size ? &one.after : NULL);
+        if (!(has_more = sk_series_search_next(&search))) break;
+        sk_buffer_set(&key, search.key);
+        one.after = sk_buffer_slice(&key);
+        in.search.work = 1 + search.work;
+        if (search.matches && is_unfed(change, &in, one.after, &search.series))
+            one.repeats |= !end_value(change, one.after);
+        change->keyspace->machine.work += in.search.work;
+        *budget -= (int64_t)in.search.work;
+    } while (*budget > 0);
+    if (has_more) {
+        plan(change, &one, 0);
+    } else if (one.repeats) {
+        one.repeats = 0;
+        one.after = (sk_slice){0};
+        plan(change, &one, GRACE_MS);
+    }
+    sk_buffer_deinit(&key);
+    sk_buffer_deinit(&in.found);
+    sk_buffer_deinit(&in.scratch);
+}

@@ -1,0 +1,27 @@
+// A value that holds until it changes must end when an edit takes away the path that has fed its series, since no
+// change would arrive any more. From level 6 on, and in the default space.
+//
+// An edit only plans a task, which names the former path. After a grace, in which the owner may put the path back, the
+// task goes through the series in slices. It tells each that is *unfed* of a reading that is no number. The gap and
+// the alarms are then those of a null, and the next sample ends them.
+//
+// A series is unfed if one of its sources (sources.h) in the former path reaches it no more, and no declared reading
+// feeds it. So a doubt ends the value. There is one exception: a link that asks for one of those sources by name shows
+// that the owner means that one.
+#ifndef SK_SITE_BROKER_STATE_UNFED_H
+#define SK_SITE_BROKER_STATE_UNFED_H
+
+#include "site/broker/state/table.h"
+
+// Call these before the edit. No argument may be borrowed from the broker's table.
+
+void sk_unfed_plan_link(sk_mqtt_change *change, uint64_t link); // It changes or goes.
+// The topic gets a declared reading, so links with OWN will leave it out.
+void sk_unfed_plan_topic(sk_mqtt_change *change, sk_slice topic);
+// A declared reading of this topic changes or goes. Without a `key`, it is the one for all that no other names.
+void sk_unfed_plan_reading(sk_mqtt_change *change, sk_slice device, sk_slice topic, sk_slice key);
+
+// It plans a new task for what is left.
+void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget);
+
+#endif
