@@ -35,8 +35,8 @@ typedef struct sk_mqtt_extension {
     void (*will_spared)(sk_keyspace *keyspace, sk_slice topic);
     // From level 6 on. The queues have just got this message from a spool.
     void (*moved)(sk_mqtt_change *change, const sk_mqtt_message *message);
-    // From level 6 on. Whether a declared reading of this device is stored in the series. With `counts_unnamed`, the one
-    // for all that no other names is taken to be.
+    // From level 6 on. Whether Modbus polls this device, or a declared reading of it is stored in the series. With
+    // `counts_unnamed`, the one for all that no other names is taken to be.
     bool (*feeds)(const sk_keyspace *keyspace, sk_slice id, sk_slice series, bool counts_unnamed, uint64_t *work);
 } sk_mqtt_extension;
 

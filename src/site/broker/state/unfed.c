@@ -133,51 +133,30 @@ typedef struct inquiry {
     bool is_lost, is_taken_over;
     // Of the sources of one field so far.
     size_t field;
-    bool misses_one, names_one;
+    bool misses_one, keeps_one;
 } inquiry;
 
-static bool has_tag(const sk_readings_link *link, sk_link_option tag)
+static bool covers(sk_slice pattern, const sk_reading_source *source, size_t depth)
 {
-    sk_link_option one;
-    for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
-        if (one.kind == SK_LINK_TAG && sk_slice_equal(one.first, tag.first) && sk_slice_equal(one.second, tag.second))
-            return true;
-    }
-    return false;
+    return sk_field_match(pattern, false, source->path, depth, &(sk_field_roles){0}) == SK_FIELD_MATCHES;
 }
 
-// Nobody knows whether the messages have the field of such a TAG, which would give their series other keys.
-static bool has_new_tag(const sk_readings_link *link, const sk_readings_link *former)
-{
-    sk_link_option one;
-    for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
-        if (one.kind == SK_LINK_TAG && !has_tag(former, one)) return true;
-    }
-    return false;
-}
-
+// Whether a SKIP names this very value. One that names what it lies in may mean another: `battery`, for `battery_low`.
 static bool skips(const sk_readings_link *link, const sk_reading_source *source)
 {
     sk_link_option one;
     for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
-        if (one.kind == SK_LINK_SKIP &&
-            sk_field_match(one.first, false, source->path, source->depth, &(sk_field_roles){0}) == SK_FIELD_MATCHES)
+        if (one.kind == SK_LINK_SKIP && source->depth && covers(one.first, source, source->depth) &&
+            !covers(one.first, source, source->depth - 1))
             return true;
     }
     return false;
 }
 
-// Whether a link that stores the source asks for it by name: with a FIELD, or with the last level of its filter.
-static bool names(const sk_readings_link *link, const sk_readings_link *former, const sk_reading_source *source)
-{
-    uint8_t last = link->filter.data[link->filter.size - 1];
-    return link->chooses ? link->has_leaf == former->has_leaf : !source->depth && last != '+' && last != '#';
-}
-
 static void end_field(inquiry *in)
 {
-    in->is_lost |= in->misses_one && !in->names_one;
-    in->misses_one = in->names_one = false;
+    in->is_lost |= in->misses_one && !in->keeps_one;
+    in->misses_one = in->keeps_one = false;
 }
 
 static void visit_former(sk_source_search *search, const sk_reading_source *source, size_t field)
@@ -192,15 +171,13 @@ static void visit_former(sk_source_search *search, const sk_reading_source *sour
     if (is_declared && in->former.is_own && !in->task->topic.size) return; // the former link left it out too
     for (size_t i = 0; i < routes.count; i++) {
         sk_readings_link link;
-        if (!get_link(in->keyspace, routes.list[i].number, &(sk_slice){0}, &link) || (is_declared && link.is_own) ||
-            has_new_tag(&link, &in->former))
+        if (!get_link(in->keyspace, routes.list[i].number, &(sk_slice){0}, &link) || (is_declared && link.is_own))
             continue;
-        bool feeds = sk_source_feeds(search, &link, source);
-        is_fed |= feeds;
+        is_fed |= sk_source_feeds(search, &link, source);
         is_skipped |= sk_slice_equal(link.name, in->former.name) && skips(&link, source);
-        in->names_one |= feeds && names(&link, &in->former, source);
     }
     in->misses_one |= !is_fed;
+    in->keeps_one |= is_fed;
     in->is_lost |= !is_fed && is_skipped;
 }
 
@@ -220,8 +197,10 @@ static void visit_heir(sk_source_search *search, const sk_reading_source *source
     in->is_taken_over |= sk_slice_equal(source->topic, in->task->topic);
 }
 
-static bool may_be_declared(sk_slice labels)
+// Whether the reading for all that no other names could have made the series.
+static bool may_be_unnamed(sk_slice labels)
 {
+    if (!sk_labels_get(labels, sk_slice_text("entity"), &(sk_slice){0})) return false;
     for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
         if (!sk_text_is_among(name, "__name__ device entity")) return false;
     }
@@ -232,7 +211,7 @@ static bool may_be_declared(sk_slice labels)
 static bool has_lost_reading(inquiry *in, sk_slice labels)
 {
     const task *one = in->task;
-    if (one->key.size ? !sk_slice_equal(one->key, in->search.key) : !may_be_declared(labels)) return false;
+    if (one->key.size ? !sk_slice_equal(one->key, in->search.key) : !may_be_unnamed(labels)) return false;
     sk_mqtt_routes routes = sk_mqtt_routes_of(in->keyspace, one->topic, &in->found, &in->scratch);
     bool is_declared = has_declared_readings(in->keyspace, routes);
     in->search.visit = visit_heir;
@@ -245,7 +224,7 @@ static bool has_lost_reading(inquiry *in, sk_slice labels)
     return !in->is_taken_over;
 }
 
-// Then something else feeds it, such as Modbus. The former link's last readings may have been gathered, or may have
+// Then something else feeds it, such as a program. The former link's last readings may have been gathered, or may have
 // brought a time that is ahead.
 static bool was_read_since(const sk_mqtt_change *change, const inquiry *in, const sk_series *series)
 {
@@ -257,12 +236,12 @@ static bool was_read_since(const sk_mqtt_change *change, const inquiry *in, cons
 static bool is_unfed(const sk_mqtt_change *change, inquiry *in, sk_slice key, const sk_series *series)
 {
     if (!series->filled || series->source.size || series->view.bucket_ms || sk_labels_are_of_copy(series->labels) ||
-        was_read_since(change, in, series))
+        sk_text_begins(key, sk_slice_text(SK_PRESENCE_METRIC "{")) || was_read_since(change, in, series))
         return false;
     in->search.key = key;
     if (!(in->task->link.size ? has_lost_link(in) : has_lost_reading(in, series->labels))) return false;
     in->search.work += ENDING_COST;
-    bool counts_unnamed = !in->task->key.size && may_be_declared(series->labels);
+    bool counts_unnamed = !in->task->key.size && may_be_unnamed(series->labels);
     return !sk_mqtt_extension_in(NULL)->feeds(in->keyspace, sk_labels_own_device(series->labels), key, counts_unnamed,
                                               &in->search.work) &&
            sk_series_pace_ms(NULL, series, series->newest.time, 0) == UINT64_MAX; // any other value runs out

@@ -5,9 +5,9 @@
 // task goes through the series in slices. It tells each that is *unfed* of a reading that is no number. The gap and
 // the alarms are then those of a null, and the next sample ends them.
 //
-// A series is unfed if one of its sources (sources.h) in the former path reaches it no more, and no declared reading
-// feeds it. So a doubt ends the value. There is one exception: a link that asks for one of those sources by name shows
-// that the owner means that one.
+// A series is unfed if none of its sources (sources.h) in one field of the former path reaches it any more, or a SKIP
+// names one of them, and the registry knows of nothing else that feeds it. So a doubt spares the value: a false null can
+// bring a safe word, and lasts until the sensor's next change.
 #ifndef SK_SITE_BROKER_STATE_UNFED_H
 #define SK_SITE_BROKER_STATE_UNFED_H
 

@@ -1,6 +1,7 @@
 #include "site/registry/state/unfed_entities.h"
 
 #include "site/broker/state/unfed.h"
+#include "site/registry/state/order_rows.h"
 
 static bool is_read(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity)
 {
@@ -31,7 +32,8 @@ bool sk_entities_feed(const sk_keyspace *keyspace, sk_slice id, sk_slice series,
 {
     sk_buffer own = {0};
     sk_entity entity;
-    bool feeds = false;
+    sk_device device;
+    bool feeds = id.size && sk_device_get(keyspace, id, &device) && sk_orders_apply_to(&device); // Modbus polls it
     for (sk_slice key = {0}; id.size && !feeds && sk_entity_after(keyspace, id, &key, &entity); ++*work) {
         sk_entity_series(&own, id, key, &entity);
         feeds = (is_for_unnamed(&entity) ? counts_unnamed : sk_slice_equal(sk_buffer_slice(&own), series)) &&
