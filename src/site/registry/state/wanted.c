@@ -201,14 +201,14 @@ bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *
     return sk_output_is_timed(keyspace, output) && sk_word_stops(output->person);
 }
 
-// A latch that is not critical yields, as it does to a rule: a function that fills a tank may be the other half of a
-// rule that stops the pump when it is full.
 bool sk_output_inherits_against(const sk_device_output *output, const sk_wished_word *ruled)
 {
     return *output->person && !output->person_began_ms && sk_word_is_active(ruled) &&
            sk_word_opposes_cut_out(ruled, output->person);
 }
 
+// A latch that is not critical yields, as it does to a rule: a function that fills a tank may be the other half of a
+// rule that stops the pump when it is full.
 bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word)
 {
     return ruled->is_cut_out &&
