@@ -2,7 +2,9 @@
 
 #include <stdio.h>
 #include "base/json_patch.h"
+#include "base/level.h"
 #include "base/words.h"
+#include "kit/optional.h"
 #include "site/registry/state/record.h"
 
 enum { EDITS_SHOWN = 50 };
@@ -13,6 +15,7 @@ typedef struct comparison {
     json_t *requests;
     size_t edits, logins; // that differ
     sk_slice id;          // of the device in hand
+    bool has_level_6;
 } comparison;
 
 // ---- Both sides as drafts, so that two spellings of one value do not differ ----
@@ -145,8 +148,9 @@ static void compare_desired(comparison *job, const sk_resp_value *device, const 
     if (!sk_json_read(wanted, &wanted) || !sk_json_read(sk_resp_field(device, "desired")->text, &old)) return;
     sk_buffer normal = {0}, merged = {0}, patch = {0};
     sk_json_normalize(&normal, wanted);
-    if (has_connector(device))
-        drop_exported_set_points(job, &normal, old, sk_device_slice(json_object_get(file, "reported")));
+    sk_slice reported = sk_device_slice(json_object_get(file, "reported"));
+    bool has_old_set_points = has_connector(device) && reported.size;
+    if (has_old_set_points) drop_exported_set_points(job, &normal, old, reported);
     sk_json_merge(&merged, old, sk_buffer_slice(&normal));
     sk_json_lacking(&patch, sk_buffer_slice(&normal), old, true);
     if (patch.size > 2 && !sk_slice_equal(old, sk_buffer_slice(&merged))) {
@@ -154,6 +158,7 @@ static void compare_desired(comparison *job, const sk_resp_value *device, const 
         sk_device_add_word(job->session, "DESIRE");
         sk_device_add_text(job->session, job->id);
         sk_device_add_text(job->session, sk_buffer_slice(&patch));
+        if (has_old_set_points && job->has_level_6) sk_device_add_word(job->session, "AUTOMATIC"); // yields to cut-outs
         sk_device_queue(job->session, job->requests);
     }
     sk_buffer_deinit(&normal);
@@ -211,6 +216,7 @@ int sk_device_compare(sk_device_session *session, const json_t *wanted)
 {
     bool updates = sk_device_has_flag(session, "--update");
     comparison job = {.session = session, .wanted = wanted, .requests = json_array()};
+    job.has_level_6 = updates && sk_server_has_level(&session->server, SK_LEVEL_6);
     int code = sk_device_search_each(session, "EXPORT", NULL, 0, 0, compare_device, &job);
     if (job.edits > EDITS_SHOWN) fprintf(stderr, "and %zu more\n", job.edits - EDITS_SHOWN);
     if (job.logins)

@@ -234,6 +234,26 @@ static bool find_shelf(void *context, sk_slice key, sk_slice labels)
     return !search->of_sensors.until_ms && !cover_sensor(search, key, labels);
 }
 
+// A query's alarm may be shelved by its own name, which is no sensor's.
+static bool has_shelved_result(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice pattern, uint64_t clock_ms)
+{
+    match_search search = {.keyspace = keyspace};
+    sk_silence shelf;
+    parse_pattern(keyspace, pattern, &search.pattern);
+    for (enum sk_silence_kind kind = SK_SILENCE_SHELF; kind <= SK_SILENCE_NAMED_SHELF; kind++) {
+        for (uint64_t i = 0; !search.hashes.size && sk_silence_at(keyspace, rule->id, kind, i, &shelf); i++) {
+            if (!sk_silence_is_over(&shelf, clock_ms) && has_braces(shelf.pattern) &&
+                sk_rule_row_exists(keyspace,
+                                   &(sk_rule_row){SK_RULE_ROW_ALARM, rule->id, shelf.pattern, 1, {SK_ALARM_VALUE}}))
+                (void)sk_alarm_visit_concerned(keyspace, rule, SK_ALARM_VALUE, shelf.pattern, note_match, &search);
+        }
+    }
+    bool has = search.hashes.size;
+    sk_buffer_deinit(&search.hashes);
+    sk_arena_deinit(&search.pattern.syntax.arena);
+    return has;
+}
+
 bool sk_coverage_has_shelf(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice pattern, uint64_t clock_ms)
 {
     coverage_search search = {keyspace, {rule->id, SK_ALL_RULES}, .moment = {.clock_ms = clock_ms}};
@@ -244,7 +264,8 @@ bool sk_coverage_has_shelf(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     }
     if (search.count || has_named) (void)sk_coverage_visit(keyspace, rule, pattern, find_shelf, &search);
     end_search(&search);
-    return search.of_sensors.until_ms != 0;
+    return search.of_sensors.until_ms ||
+           (rule->watches == SK_RULE_QUERY && has_shelved_result(keyspace, rule, pattern, clock_ms));
 }
 
 uint64_t sk_coverage_count_named(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice pattern)

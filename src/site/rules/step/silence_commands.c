@@ -185,7 +185,7 @@ static const char *end_shelf(sk_rule_step *step, const sk_silence *shelf, sk_sli
         had |= sk_level5_shelf_give_up(step, sk_read_sized(&in));
     if (!had && !is_known) return UNWATCHED;
     if (!had && (step->rule || asks_each) && is_still_shelved(step, shelf))
-        return "ERR a wider shelf covers this alarm: end that one, as skein alarm shelve lists it";
+        return "ERR another shelf covers this alarm: end that one, as skein alarm shelve lists it";
     follow_name(step, shelf->pattern);
     return NULL;
 }
