@@ -23,6 +23,9 @@ def main():
         check("1 sensor out of the rule plain" in said and "query" not in said, said)
         said = device("all", "place", "cellar", "set", "place", "attic")
         check("1 sensor out of the rule plain" in said and "2 sensors out of the rule query" in said, said)
+        device("set", "tank", "place", "cellar")
+        wait_for("both have the tank again", lambda: len(site.call(1, "RULE", "LIST", "", "DEVICE", "tank")) == 2)
+        expect(device("set", "tank", "place", "attic", "--json"), "")
 
         site.call(1, "ACL", "SETUSER", "default", "alltopics", "-rule")
         expect(device("all", "id", "*", "set", "place", "cellar"), "2 of 2 devices changed\n")

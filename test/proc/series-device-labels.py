@@ -93,6 +93,8 @@ def successors(site):
     expect(added_again("kind", "fridge", "place", "Küche"), [])
     expect(added_again(), ["kind 'fridge'", "place 'Küche'"])
     expect(added_again(), [])
+    expect(added_again("kind", "fridge"), [])
+    expect(added_again("--json"), [])
 
 
 def narrow_users(site):

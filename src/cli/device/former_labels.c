@@ -30,6 +30,7 @@ static json_t *labels_of(sk_server *server, const char *id)
 int sk_device_add_and_warn(sk_device_session *session, const char *id, int (*add)(sk_device_session *session))
 {
     sk_server *server = &session->server;
+    if (sk_device_has_flag(session, "--json")) return add(session);
     json_t *before = labels_of(server, id);
     if (!before && sk_server_open(server)) return sk_server_complain(server); // pipelines would fail for the refusal
     int code = add(session);

@@ -1,5 +1,6 @@
 // A new device takes over the series of a removed one with its id, and gives them its own kind, name and place. Where it
 // has none, rules that choose by that label do not get those series back. This is only advice, and changes no outcome.
+// With --json there is no warning.
 #ifndef SK_CLI_DEVICE_FORMER_LABELS_H
 #define SK_CLI_DEVICE_FORMER_LABELS_H
 

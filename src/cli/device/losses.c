@@ -37,6 +37,7 @@ static void warn(json_t *before, const json_t *after)
 int sk_device_edit_and_warn(sk_device_session *session, const char *id, int (*edit)(sk_device_session *session))
 {
     sk_server *server = &session->server;
+    if (sk_device_has_flag(session, "--json")) return edit(session);
     json_t *before = count_sensors(server, id);
     if (!before && sk_server_open(server)) return sk_server_complain(server); // pipelines would fail for the refusal
     int code = edit(session);

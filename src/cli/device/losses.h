@@ -1,5 +1,5 @@
 // Warns of the rules that an edit of devices takes sensors from. It is only advice, so a node that is too old to tell, or
-// a user who may not list rules, changes no outcome.
+// a user who may not list rules, changes no outcome. With --json there is no warning.
 #ifndef SK_CLI_DEVICE_LOSSES_H
 #define SK_CLI_DEVICE_LOSSES_H
 
