@@ -12,6 +12,7 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/outdated.h"
 #include "site/rules/state/outranked.h"
+#include "site/rules/state/remarks.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/stale.h"
@@ -225,6 +226,20 @@ void sk_look_complain(sk_look *look, const sk_rule *rule, sk_slice name, const c
     sk_finding finding = {true, name, sk_buffer_slice(&text), .kind = SK_FOUND_UNKNOWN};
     (void)sk_findings_add(look->findings, keyspace_of(look), &finding);
     sk_buffer_deinit(&text);
+}
+
+void sk_look_complain_of_remark(sk_look *look, const sk_rule *rule, sk_slice name, sk_slice remark)
+{
+    if (look->space->env->level >= SK_LEVEL_6)
+        sk_look_complain(look, rule, name, "cannot fire as it is written: ", remark);
+}
+
+void sk_look_complain_of_limits(sk_look *look, const sk_rule *rule)
+{
+    sk_buffer remark = {0};
+    if (sk_rule_find_excluded_limit(rule, &remark))
+        sk_look_complain_of_remark(look, rule, SK_SUBJECT_PART, sk_buffer_slice(&remark));
+    sk_buffer_deinit(&remark);
 }
 
 void sk_look_note_all_retired(sk_look *look)
@@ -694,6 +709,7 @@ static bool look_at_tracks(sk_look *look, const sk_rule *rule)
         sk_look_complain(look, rule, SK_SUBJECT_RULE, SK_RULE_IS_SHORT, (sk_slice){0});
     else if (!more && !look->has_matched && !sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(SCAN, .id = rule->id)))
         sk_look_complain(look, rule, SK_SUBJECT_RULE, why_unmatched(rule), (sk_slice){0});
+    else if (!more) sk_look_complain_of_limits(look, rule);
     return !more;
 }
 

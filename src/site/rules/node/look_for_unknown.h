@@ -75,6 +75,9 @@ bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *in
 uint64_t sk_look_lookback(const sk_look *look, uint32_t space);
 // Something is unknown for a reason other than a series' silence. Its alarm waits for the rule's delay.
 void sk_look_complain(sk_look *look, const sk_rule *rule, sk_slice name, const char *why, sk_slice detail);
+// These two raise the alarms of state/remarks.h. Each name may be used once in a survey, and the second uses SK_SUBJECT_PART.
+void sk_look_complain_of_remark(sk_look *look, const sk_rule *rule, sk_slice name, sk_slice remark);
+void sk_look_complain_of_limits(sk_look *look, const sk_rule *rule);
 // All series that the rule needs are retired. That makes no alarm, but the rule is neither running nor false.
 void sk_look_note_all_retired(sk_look *look);
 bool sk_rule_user_may_read(const sk_space *space, uint32_t user, uint32_t of_space, sk_slice series);

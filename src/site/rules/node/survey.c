@@ -12,6 +12,7 @@
 #include "site/series/format/site_scope.h"
 #include "site/series/node/device_rights.h"
 #include "site/series/node/promql.h"
+#include "site/series/state/retention.h"
 #include "site/series/state/slices.h"
 
 typedef struct surveyed_space {
@@ -207,7 +208,8 @@ static sk_slice name_of_selector(const sk_expr *selector)
     return sk_slice_text("{...}");
 }
 
-static void complain_if_unmatched(const sk_input_survey *self, const sk_rule *rule)
+// True: it is unmatched.
+static bool complain_if_unmatched(const sk_input_survey *self, const sk_rule *rule)
 {
     const sk_condition_selector *selectors = self->condition->selectors;
     size_t count = self->condition->count;
@@ -217,7 +219,7 @@ static void complain_if_unmatched(const sk_input_survey *self, const sk_rule *ru
         if (!selectors[i].is_input || self->tallies[i].has_series || (has_any && !selectors[i].is_required)) continue;
         sk_look_complain(self->look, rule, SK_SUBJECT_RULE, "matches no series with its selector ",
                          name_of_selector(selectors[i].expr));
-        return;
+        return true;
     }
     for (size_t i = 1; i < count; i++) {
         const sk_condition_selector *left = &selectors[i - 1], *right = &selectors[i];
@@ -228,8 +230,9 @@ static void complain_if_unmatched(const sk_input_survey *self, const sk_rule *ru
                          "compares two sides whose labels never match: say on() for two devices, and else on(device) "
                          "or ignoring(topic)",
                          (sk_slice){0});
-        return;
+        return true;
     }
+    return false;
 }
 
 // As people write it, and so short that two fit into a finding's name.
@@ -262,9 +265,21 @@ static bool makes_remarks(const sk_input_survey *self)
     return self->space->env->level >= SK_LEVEL_6;
 }
 
-// See state/remarks.h.
-static void find_remarks(const sk_input_survey *self, const sk_rule *rule)
+// The first remark of a subject is also the text of its alarm. Without `has_told` it is harmless.
+static void add_remark(const sk_input_survey *self, const sk_rule *rule, const sk_buffer *text, sk_slice subject,
+                       bool *has_told)
 {
+    sk_finding remark = {true, sk_buffer_slice(text), .kind = SK_FOUND_REMARK};
+    (void)sk_findings_add(self->look->findings, sk_keyspace_of(self->space->machine), &remark);
+    if (!has_told || *has_told) return;
+    sk_look_complain_of_remark(self->look, rule, subject, remark.name);
+    *has_told = true;
+}
+
+// See state/remarks.h. A rule that is unmatched as a whole has its alarm already.
+static void find_remarks(const sk_input_survey *self, const sk_rule *rule, bool is_unmatched)
+{
+    bool has_told_part = is_unmatched, has_told_retention = false;
     const sk_keyspace *keyspace = sk_keyspace_of(self->space->machine);
     sk_buffer text = {0};
     for (size_t i = 0; i < self->condition->count; i++) {
@@ -282,14 +297,15 @@ static void find_remarks(const sk_input_survey *self, const sk_rule *rule)
             append_selector(&text, selector->expr);
             sk_buffer_append_text(&text,
                                   selector->join->keeps ? " never match" : " never match: say on() for two devices");
-        } else if (tally->is_cut_short) {
-            sk_buffer_append_text(&text, "the retention of ");
-            append_selector(&text, selector->expr);
-            sk_buffer_append_text(&text, " is shorter than the rule looks back");
         }
-        sk_finding remark = {true, sk_buffer_slice(&text), .kind = SK_FOUND_REMARK};
-        if (text.size) (void)sk_findings_add(self->look->findings, keyspace, &remark);
+        if (text.size) add_remark(self, rule, &text, SK_SUBJECT_PART, selector->may_be_missing ? NULL : &has_told_part);
+        if (!tally->is_cut_short) continue;
+        sk_buffer_set(&text, sk_slice_text("the retention of "));
+        append_selector(&text, selector->expr);
+        sk_buffer_append_text(&text, " is shorter than the rule looks back");
+        add_remark(self, rule, &text, SK_SUBJECT_RETENTION, &has_told_retention);
     }
+    if (!has_told_part) sk_look_complain_of_limits(self->look, rule);
     sk_buffer_clear(&text);
     sk_rule_remarks_mark(rule, &text);
     (void)sk_findings_add(self->look->findings, keyspace,
@@ -320,6 +336,17 @@ static bool selects(const sk_expr *selector, const sk_promql_found *found)
            !(found->original.size && sk_selector_accepts(selector, found->original));
 }
 
+static void check_retention(sk_input_survey *self, const sk_promql_stored *stored)
+{
+    const surveyed_space *space = &self->held[stored->store];
+    sk_series series;
+    if (sk_series_get(&space->store, stored->key, &series) &&
+        sk_retention_longest_stored_ms(&space->store, stored->key, &series) <
+            self->condition->selectors[self->at].look_back_ms &&
+        !is_retired(self, space, stored->key))
+        self->tallies[self->at].is_cut_short = true;
+}
+
 // False: it has gone. An empty or retired series is an input too, so that its next reading wakes the rule.
 static bool take_series(sk_input_survey *self, const sk_rule *rule, const sk_promql_found *found, sk_surveyed *out)
 {
@@ -336,10 +363,6 @@ static bool take_series(sk_input_survey *self, const sk_rule *rule, const sk_pro
         if (!is_empty || (keyspace && sk_series_unread_since(keyspace, key, &out->series))) count_series(self, set);
         self->tallies[self->at].has_live_series |= is_live;
     }
-    uint64_t kept_ms = out->series.settings.retention_ms;
-    bool is_downsampled = out->series.resolutions.size || out->series.rules.size;
-    if (is_live && kept_ms && !is_downsampled && kept_ms < self->condition->selectors[self->at].look_back_ms)
-        self->tallies[self->at].is_cut_short = true;
     if (is_live && !is_empty && !found->stored.word) {
         const sk_expr *selector = self->condition->selectors[self->at].expr;
         sk_unit_check_add(&self->look->units, self->at, sk_limit_of_selector(self->condition->expr, selector), key,
@@ -373,8 +396,8 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
     know_rule(self, rule);
     if (self->at == self->condition->count) {
         sk_input_survey_end(self, rule);
-        complain_if_unmatched(self, rule);
-        if (makes_remarks(self)) find_remarks(self, rule);
+        bool is_unmatched = complain_if_unmatched(self, rule);
+        if (makes_remarks(self)) find_remarks(self, rule, is_unmatched);
         if (needs_retired_series(self)) sk_look_note_all_retired(self->look);
         return SK_SURVEY_ENDS;
     }
@@ -382,16 +405,19 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
     bool is_evidence = selector->is_evidence && sk_rule_keeps_truth(rule, self->space->env->level);
     const selector_tally *tally = &self->tallies[self->at];
     bool is_watched = selector->is_input || selector->reads_present || is_evidence;
+    bool checks_retention = makes_remarks(self) && selector->needs_history && !tally->is_cut_short;
     // Of any other selector it is enough to know that it matches, and has a partner.
-    if (is_watched || (makes_remarks(self) && !(selector->join ? tally->has_partner : tally->has_series))) {
+    if (is_watched || checks_retention ||
+        (makes_remarks(self) && !(selector->join ? tally->has_partner : tally->has_series))) {
         if (!self->is_searching) source->search(source, selector->expr->guides, selector->expr->guide_count);
         self->is_searching = source->next(source, &found, &self->look->work);
     } else {
         self->is_searching = false;
     }
     if (!self->is_searching) self->at++;
-    else if (!selects(selector->expr, &found)) return SK_SURVEY_PASSES;
-    else if (!is_watched) count_series(self, found.labels);
+    if (!self->is_searching || !selects(selector->expr, &found)) return SK_SURVEY_PASSES;
+    if (checks_retention) check_retention(self, &found.stored);
+    if (!is_watched) count_series(self, found.labels);
     else if (take_series(self, rule, &found, out)) return SK_SURVEY_FINDS;
     return SK_SURVEY_PASSES;
 }

@@ -259,7 +259,8 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
         walk.gateway = subject;
     if (walk.gateway.size || sk_slice_equal(subject, SK_SUBJECT_SPACE) || sk_slice_equal(subject, SK_SUBJECT_UNITS))
         return visit_all(&walk);
-    if (rule->watches != SK_RULE_QUERY || sk_slice_equal(subject, SK_SUBJECT_RULE)) return true;
+    if (rule->watches != SK_RULE_QUERY || sk_slice_equal(subject, SK_SUBJECT_RULE) || sk_subject_is_remark(subject))
+        return true;
     walk.is_result = cause == SK_ALARM_VALUE;
     walk.is_of_own_site = !sk_name_has_origin(subject) && sk_rule_keeps_sites_apart(rule);
     bool is_whole = read_labels(&walk, subject) && visit_inputs(&walk);

@@ -91,6 +91,13 @@ static bool counts_samples(enum sk_function_code code)
            code == SK_FN_CHANGES || code == SK_FN_RESETS;
 }
 
+static bool needs_only_newest(const sk_expr *expr)
+{
+    if (expr->kind != SK_EXPR_CALL) return false;
+    enum sk_function_code code = expr->function->code;
+    return code == SK_FN_LAST_OVER_TIME || code == SK_FN_PRESENT_OVER_TIME || code == SK_FN_ABSENT_OVER_TIME;
+}
+
 static void enter_call(sk_condition *self, const sk_expr *call, sk_condition_selector *role)
 {
     enum sk_function_code code = call->function->code;
@@ -98,7 +105,10 @@ static void enter_call(sk_condition *self, const sk_expr *call, sk_condition_sel
     const sk_slice bound = sk_slice_text("le");
     role->counts |= counts_samples(code);
     if (code >= SK_FN_SUM) role->join = NULL;
-    if (code == SK_FN_ABSENT || code == SK_FN_ABSENT_OVER_TIME) role->is_input = role->is_evidence = false;
+    if (code == SK_FN_ABSENT || code == SK_FN_ABSENT_OVER_TIME) {
+        role->is_input = role->is_evidence = false;
+        role->may_be_missing = true;
+    }
     if (code >= SK_FN_ABSENT && code <= SK_FN_VECTOR) {
         relabel(self, role, no_labels);
         self->group = no_labels;
@@ -158,9 +168,14 @@ static void enter_join(sk_condition *self, const sk_expr *join, bool is_right, s
     const sk_label_choice matching = {join->grouping, join->keeps};
     narrow(self, &self->group, matching);
     role->join = join->binary != SK_BINARY_OR ? join : NULL;
-    if (join->binary == SK_BINARY_UNLESS && is_right) role->is_input = false;
+    if (join->binary == SK_BINARY_UNLESS && is_right) {
+        role->is_input = false;
+        role->may_be_missing = true;
+    }
     if (join->binary == SK_BINARY_OR) {
+        const sk_expr *fallback = join->arguments[1];
         role->is_required = false;
+        role->may_be_missing |= fallback->kind == SK_EXPR_CALL && fallback->function->code == SK_FN_VECTOR;
     } else if (join->binary >= SK_BINARY_AND) {
         if (is_right) relabel(self, role, matching);
     } else if (join->cardinality == SK_ONE_TO_ONE) {
@@ -197,6 +212,7 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
     if (expr->range_ms) role.reads_present = self->is_momentary = false;
     if (expr->at) role.is_evidence = false;
     if (expr->offset_ms > 0) look_further_back(&role, (uint64_t)expr->offset_ms, SK_MEASURE_DIFFERENCE);
+    role.needs_history |= expr->offset_ms > 0 || expr->kind == SK_EXPR_SUBQUERY;
     if (expr->kind == SK_EXPR_SELECTOR) add_selector(self, expr, role);
     if (expr->kind == SK_EXPR_SUBQUERY) role.extra_reach_ms += (uint64_t)expr->range_ms;
     if (expr->kind == SK_EXPR_CALL) enter_call(self, expr, &role);
@@ -208,6 +224,7 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
         if (expr->arguments[i]->range_ms)
             look_further_back(&its, (uint64_t)expr->arguments[i]->range_ms,
                               expr->kind == SK_EXPR_CALL ? measure_of(expr->function->code) : SK_MEASURE_TOTAL);
+        its.needs_history |= expr->arguments[i]->range_ms && !needs_only_newest(expr);
         if (asks_for_existence(expr, i)) its.reads_present = its.is_evidence = false;
         collect(self, expr->arguments[i], its);
     }

@@ -28,13 +28,16 @@ typedef struct sk_condition_selector {
     bool reads_present;       // it stands for its series' present values, and not for their samples
     bool is_input;            // the rule cannot know its answer without these series
     bool is_required;         // the rule cannot hold without such series
-    bool counts;              // a window without samples is an answer
-    bool is_evidence;         // its values count, and not only whether there are any
-    bool has_veto;            // the query may give a result only because such a series is missing (vetoes.h)
-    const sk_expr *join;      // the join that takes it as one side, with unchanged labels; NULL: none
-    uint64_t extra_reach_ms;  // how far the subqueries around it reach back
-    uint64_t look_back_ms;    // that reach, plus its own window and all offsets
-    enum sk_measure measure;  // what the query takes from the look-back
+    bool
+        may_be_missing; // the query provides for having no such series: behind `unless`, in absent(), before `or vector`
+    bool needs_history;      // its look-back needs more than a series' newest sample, which no retention takes
+    bool counts;             // a window without samples is an answer
+    bool is_evidence;        // its values count, and not only whether there are any
+    bool has_veto;           // the query may give a result only because such a series is missing (vetoes.h)
+    const sk_expr *join;     // the join that takes it as one side, with unchanged labels; NULL: none
+    uint64_t extra_reach_ms; // how far the subqueries around it reach back
+    uint64_t look_back_ms;   // that reach, plus its own window and all offsets
+    enum sk_measure measure; // what the query takes from the look-back
 } sk_condition_selector;
 
 typedef struct sk_condition {

@@ -10,16 +10,17 @@
 
 typedef struct remark_list {
     const sk_rule *rule;
-    sk_reply *reply;
+    sk_reply *reply; // NULL: only the first limit that keeps the rule from firing is wanted, and stays in `text`
     sk_buffer text;
     size_t count;
 } remark_list;
 
 static void end_remark(remark_list *self)
 {
+    self->count++;
+    if (!self->reply) return;
     sk_reply_bulk(self->reply, sk_buffer_slice(&self->text));
     sk_buffer_clear(&self->text);
-    self->count++;
 }
 
 // ---- Limits ----
@@ -37,6 +38,7 @@ static void check_limit(remark_list *self, enum sk_binary sign, double limit, bo
     double low = self->rule->valid_low, high = self->rule->valid_high;
     bool is_above = (sign == SK_BINARY_GREATER || sign == SK_BINARY_AT_LEAST) != is_turned;
     bool is_strict = sign == SK_BINARY_GREATER || sign == SK_BINARY_LESS;
+    if (!self->reply && self->count) return;
     if (sign == SK_BINARY_UNEQUAL || (!is_strict && low <= limit && limit <= high)) return;
     if (sign != SK_BINARY_EQUAL && (is_above ? high > limit : low < limit)) return;
     append_number(self, "no valid reading, from ", low);
@@ -66,6 +68,7 @@ static void check_comparisons(remark_list *self, const sk_expr *expr)
 {
     bool compares = expr->kind == SK_EXPR_BINARY && sk_binary_compares(expr->binary);
     for (size_t i = 0; i < expr->argument_count; i++) {
+        if (!self->reply && i == 1 && expr->kind == SK_EXPR_BINARY && expr->binary == SK_BINARY_UNLESS) return;
         check_comparisons(self, expr->arguments[i]);
         if (compares && expr->arguments[1 - i]->kind == SK_EXPR_NUMBER && stays_among_readings(expr->arguments[i]))
             check_limit(self, expr->binary, expr->arguments[1 - i]->number, i == 1);
@@ -89,6 +92,14 @@ static void check_limits(remark_list *self)
     }
     sk_buffer_deinit(&why);
     sk_arena_deinit(&syntax.arena);
+}
+
+bool sk_rule_find_excluded_limit(const sk_rule *rule, sk_buffer *out)
+{
+    remark_list self = {.rule = rule, .text = *out};
+    if (rule->has_range) check_limits(&self);
+    *out = self.text;
+    return self.count;
 }
 
 // ---- All remarks ----

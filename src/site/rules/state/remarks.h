@@ -6,8 +6,13 @@
 //     DEVICES KIND typo               a kind that no device has
 //     t > -15 VALID -60 -20           a limit that no valid reading passes
 //
-// It is no alarm, and changes nothing that the rule does, since the same words may wait for a flag that nobody has written
-// yet, or for a device that is still to come. The leader's survey finds the first three, as rows REMARK. From level 6 on.
+// The leader's survey finds the first three, as rows REMARK. From level 6 on.
+//
+// A remark changes nothing that the rule does. One that keeps the rule from firing as it is written is also an alarm, as a
+// rule that matches nothing is: SK_SUBJECT_RETENTION, or else SK_SUBJECT_PART. These are none:
+//
+//   - What the query allows to be missing, such as a flag behind `unless` that nobody has written yet.
+//   - A kind, since the site is not well while any device is lost.
 #ifndef SK_SITE_RULES_STATE_REMARKS_H
 #define SK_SITE_RULES_STATE_REMARKS_H
 
@@ -15,6 +20,8 @@
 
 // Appends the name of the first of these rows, which is no sentence, but says of which condition the others are.
 void sk_rule_remarks_mark(const sk_rule *rule, sk_buffer *out);
+// Appends the remark on the first limit that VALID keeps the rule from firing by. False: there is none.
+bool sk_rule_find_excluded_limit(const sk_rule *rule, sk_buffer *out);
 // An array of texts. Null: the leader has not yet surveyed the present condition. Replicas know no rights, so
 // `tells_of_kind` is false for the rule of a named user, who could else learn of devices that it may not see.
 void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool tells_of_kind);

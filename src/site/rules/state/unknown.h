@@ -16,16 +16,24 @@
 #include "site/series/state/value.h"
 
 // The subjects of alarms that are about no series and no device.
-#define SK_SUBJECT_RULE   sk_slice_text("(rule)")
-#define SK_SUBJECT_SPACE  sk_slice_text("(space)")
-#define SK_SUBJECT_BARRED "(barred) "              // and the key of an input that the rule's user may no longer read
-#define SK_SUBJECT_UNITS  sk_slice_text("(units)") // see node/units.h
-#define SK_SUBJECT_ZEROS  "(zeros) "               // and the key of a counter; see node/zeros.h
-#define SK_SUBJECT_CLOCK  "(clock) "               // and the key of a series; see stuck_clock.h
+#define SK_SUBJECT_RULE      sk_slice_text("(rule)")
+#define SK_SUBJECT_SPACE     sk_slice_text("(space)")
+#define SK_SUBJECT_BARRED    "(barred) "              // and the key of an input that the rule's user may no longer read
+#define SK_SUBJECT_UNITS     sk_slice_text("(units)") // see node/units.h
+#define SK_SUBJECT_ZEROS     "(zeros) "               // and the key of a counter; see node/zeros.h
+#define SK_SUBJECT_CLOCK     "(clock) "               // and the key of a series; see stuck_clock.h
+#define SK_SUBJECT_PART      sk_slice_text("(part)")  // see remarks.h for this and the next
+#define SK_SUBJECT_RETENTION sk_slice_text("(retention)")
+
+static inline bool sk_subject_is_remark(sk_slice subject)
+{
+    return sk_slice_equal(subject, SK_SUBJECT_PART) || sk_slice_equal(subject, SK_SUBJECT_RETENTION);
+}
 
 static inline bool sk_subject_only_warns(sk_slice subject)
 {
-    return sk_slice_equal(subject, SK_SUBJECT_UNITS) || sk_text_begins(subject, sk_slice_text(SK_SUBJECT_ZEROS)) ||
+    return sk_subject_is_remark(subject) || sk_slice_equal(subject, SK_SUBJECT_UNITS) ||
+           sk_text_begins(subject, sk_slice_text(SK_SUBJECT_ZEROS)) ||
            sk_text_begins(subject, sk_slice_text(SK_SUBJECT_CLOCK));
 }
 

@@ -50,8 +50,7 @@ static const char *open_for_batch(const sk_command_call *call, sk_series_writes 
             sk_series_open(writes, key);
         }
         series->settings.retention_ms = head->retention_ms;
-        writes->keyspace->keeps_journal = false; // rules compare it with their windows
-        writes->writer.spares = false;           // as after TS.ALTER: the user has moved the horizon, not a clock
+        writes->writer.spares = false; // as after TS.ALTER: the user has moved the horizon, not a clock
         writes->altered = true;
     }
     if (found != SK_ABSENT) return found == SK_WRONG ? SK_ERR_WRONGTYPE : NULL;

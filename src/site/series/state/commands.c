@@ -145,8 +145,6 @@ void sk_run_ts_alter(sk_command_call *call)
             sk_series_note_retention(call->keyspace, call->argv[1], options.settings.retention_ms, writes.wall_ms);
         sk_series_open(&writes, call->argv[1]);
         writes.writer.spares &= options.settings.retention_ms == series.settings.retention_ms;
-        if (options.settings.retention_ms != writes.writer.series.settings.retention_ms)
-            call->keyspace->keeps_journal = false; // rules compare it with their windows
         writes.writer.series.settings = options.settings;
         writes.altered = true;
         if (options.has_labels) sk_series_writer_set_labels(&writes.writer, sk_buffer_slice(&options.labels));

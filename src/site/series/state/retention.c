@@ -1,6 +1,33 @@
 #include "site/series/state/retention.h"
 
+#include "site/series/state/tiers.h"
+
 enum { LEAP_MS = 60 * 1000, JITTER_MS = 1000, HOUR_MS = 60 * 60 * 1000, DAY_MS = 24 * HOUR_MS }; // decide outcomes
+
+static uint64_t longer(uint64_t kept_ms, uint64_t retention_ms)
+{
+    return !retention_ms ? UINT64_MAX : retention_ms > kept_ms ? retention_ms : kept_ms;
+}
+
+uint64_t sk_retention_longest_ms(const sk_series *series, const sk_resolutions *all)
+{
+    uint64_t kept_ms = longer(0, series->settings.retention_ms);
+    for (const sk_resolution *one = all->list; one < all->list + all->count; one++) {
+        if (!one->is_pruned) kept_ms = longer(kept_ms, one->retention_ms);
+    }
+    return kept_ms;
+}
+
+uint64_t sk_retention_longest_stored_ms(const sk_series_store *store, sk_slice key, const sk_series *series)
+{
+    sk_resolutions all;
+    sk_tier tiers[SK_DOWNSAMPLINGS_MAX];
+    sk_resolutions_read(series->resolutions, &all);
+    uint64_t kept_ms = sk_retention_longest_ms(series, &all);
+    size_t count = sk_series_tiers(store, key, series, tiers);
+    for (size_t i = 0; i < count; i++) kept_ms = longer(kept_ms, tiers[i].series.settings.retention_ms);
+    return kept_ms;
+}
 
 uint64_t sk_retention_horizon(const sk_series *series, uint64_t newest, uint64_t wall_ms)
 {

@@ -6,7 +6,13 @@
 #ifndef SK_SITE_SERIES_STATE_RETENTION_H
 #define SK_SITE_SERIES_STATE_RETENTION_H
 
+#include "site/series/state/resolutions.h"
 #include "site/series/state/series.h"
+
+// For how long a series keeps its history, as samples or in the buckets of `all`. UINT64_MAX: for ever.
+uint64_t sk_retention_longest_ms(const sk_series *series, const sk_resolutions *all);
+// The same for a stored series, which may have tiers in place of buckets (tiers.h).
+uint64_t sk_retention_longest_stored_ms(const sk_series_store *store, sk_slice key, const sk_series *series);
 
 // As a newest sample, the present and the retention put it; never before the series' own.
 uint64_t sk_retention_horizon(const sk_series *series, uint64_t newest, uint64_t wall_ms);
