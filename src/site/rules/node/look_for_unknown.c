@@ -119,6 +119,7 @@ void sk_look_deinit(sk_look *look)
 {
     sk_buffer_deinit(&look->links);
     sk_unit_check_deinit(&look->units);
+    sk_remark_check_deinit(&look->remarks);
     sk_buffer_deinit(&look->cursor);
     sk_buffer_deinit(&look->text);
     *look = (sk_look){0};
@@ -228,18 +229,37 @@ void sk_look_complain(sk_look *look, const sk_rule *rule, sk_slice name, const c
     sk_buffer_deinit(&text);
 }
 
-void sk_look_complain_of_remark(sk_look *look, const sk_rule *rule, sk_slice name, sk_slice remark)
+// A plain rule is still finding its series, so some may only seem to be missing.
+static bool is_scanning(const sk_look *look, const sk_rule *rule)
 {
-    if (look->space->env->level >= SK_LEVEL_6)
-        sk_look_complain(look, rule, name, "cannot fire as it is written: ", remark);
+    return sk_rule_is_of_series(rule) && sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(SCAN, .id = rule->id));
 }
 
-void sk_look_complain_of_limits(sk_look *look, const sk_rule *rule)
+static void complain_of_remark(sk_look *look, const sk_rule *rule, sk_slice name, sk_slice remark)
 {
-    sk_buffer remark = {0};
-    if (sk_rule_find_excluded_limit(rule, &remark))
-        sk_look_complain_of_remark(look, rule, SK_SUBJECT_PART, sk_buffer_slice(&remark));
-    sk_buffer_deinit(&remark);
+    sk_look_complain(look, rule, name, "cannot fire as it is written: ", remark);
+}
+
+void sk_look_remark(sk_look *look, const sk_rule *rule, sk_slice remark, sk_slice subject, bool *has_told)
+{
+    (void)sk_findings_add(look->findings, keyspace_of(look), &(sk_finding){true, remark, .kind = SK_FOUND_REMARK});
+    if (!has_told || *has_told) return;
+    complain_of_remark(look, rule, subject, remark);
+    *has_told = true;
+}
+
+void sk_look_end_remarks(sk_look *look, const sk_rule *rule, bool has_told_part)
+{
+    sk_buffer text = {0};
+    if (!has_told_part && sk_rule_find_excluded_limit(rule, &text))
+        complain_of_remark(look, rule, SK_SUBJECT_PART, sk_buffer_slice(&text));
+    if (sk_rule_gets_remark_rows(rule) && !is_scanning(look, rule)) {
+        sk_buffer_clear(&text);
+        sk_rule_remarks_mark(rule, &text);
+        sk_look_remark(look, rule, sk_buffer_slice(&text), (sk_slice){0}, NULL);
+        sk_findings_end(look->findings, keyspace_of(look), SK_FOUND_REMARK);
+    }
+    sk_buffer_deinit(&text);
 }
 
 void sk_look_note_all_retired(sk_look *look)
@@ -643,9 +663,11 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     sk_series series;
     sk_rule_track track;
     bool is_barred = sk_rule_row_exists(keyspace, SK_RULE_ROW(INPUT, .id = rule->id, .name = key));
-    bool is_watched = sk_rule_track_get(keyspace, rule->id, key, &track) && !(track.flags & SK_TRACK_GONE) &&
-                      sk_series_get(&look->store, key, &series) &&
-                      sk_rule_user_may_read(look->space, look->user, look->space->id, key);
+    bool exists = sk_rule_track_get(keyspace, rule->id, key, &track) && !(track.flags & SK_TRACK_GONE) &&
+                  sk_series_get(&look->store, key, &series);
+    bool is_watched = exists && sk_rule_user_may_read(look->space, look->user, look->space->id, key);
+    if (look->is_survey && exists && (is_watched || is_barred) && sk_rule_gets_remark_rows(rule))
+        sk_remark_check_add(&look->remarks, keyspace, rule, key, &series);
     look->has_matched |= is_watched || is_barred;
     look->has_live_series |= is_barred;
     if (is_barred) sk_look_note_barred(look, rule, key);
@@ -692,6 +714,24 @@ static const char *why_unmatched(const sk_rule *rule)
     return "matches no series: it sees only stored labels, and not the kind, place or name of devices";
 }
 
+static void complain_of_tracks(sk_look *look, const sk_rule *rule)
+{
+    const sk_remark_check *check = &look->remarks;
+    bool is_short = sk_rule_is_short(keyspace_of(look), rule),
+         has_told = is_short || (!look->has_matched && !is_scanning(look, rule));
+    if (has_told)
+        sk_look_complain(look, rule, SK_SUBJECT_RULE, is_short ? SK_RULE_IS_SHORT : why_unmatched(rule), (sk_slice){0});
+    if (look->space->env->level < SK_LEVEL_6) return;
+    if (check->alternatives.missing && !is_scanning(look, rule) && !is_short) {
+        sk_buffer_clear(&look->text);
+        sk_alternatives_append_remark(&check->alternatives, check->selector, &look->text);
+        sk_look_remark(look, rule, sk_buffer_slice(&look->text), SK_SUBJECT_PART, &has_told);
+    }
+    if (check->retention.size)
+        sk_look_remark(look, rule, sk_buffer_slice(&check->retention), SK_SUBJECT_RETENTION, &(bool){false});
+    sk_look_end_remarks(look, rule, has_told);
+}
+
 static bool look_at_tracks(sk_look *look, const sk_rule *rule)
 {
     const sk_rule_row *tracks = SK_RULE_ROW(TRACK, .id = rule->id);
@@ -705,11 +745,7 @@ static bool look_at_tracks(sk_look *look, const sk_rule *rule)
     if (more) sk_buffer_set(&look->cursor, key);
     else sk_inputs_remove_unfound(look->inputs, NULL, NULL);
     if (!more && look->has_matched && !look->has_live_series) sk_look_note_all_retired(look);
-    if (!more && sk_rule_is_short(keyspace_of(look), rule))
-        sk_look_complain(look, rule, SK_SUBJECT_RULE, SK_RULE_IS_SHORT, (sk_slice){0});
-    else if (!more && !look->has_matched && !sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(SCAN, .id = rule->id)))
-        sk_look_complain(look, rule, SK_SUBJECT_RULE, why_unmatched(rule), (sk_slice){0});
-    else if (!more) sk_look_complain_of_limits(look, rule);
+    if (!more) complain_of_tracks(look, rule);
     return !more;
 }
 

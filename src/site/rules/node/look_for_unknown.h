@@ -8,6 +8,7 @@
 
 #include "node/engine/engine.h"
 #include "site/rules/node/inputs.h"
+#include "site/rules/node/remark_check.h"
 #include "site/rules/node/units.h"
 #include "site/rules/state/findings.h"
 
@@ -33,6 +34,7 @@ typedef struct sk_look {
 
     sk_buffer links; // the broken links
     sk_unit_check units;
+    sk_remark_check remarks; // of a plain rule
     sk_buffer cursor, text;
     bool has_matched, has_live_series, is_at_offline;
 } sk_look;
@@ -75,9 +77,10 @@ bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *in
 uint64_t sk_look_lookback(const sk_look *look, uint32_t space);
 // Something is unknown for a reason other than a series' silence. Its alarm waits for the rule's delay.
 void sk_look_complain(sk_look *look, const sk_rule *rule, sk_slice name, const char *why, sk_slice detail);
-// These two raise the alarms of state/remarks.h. Each name may be used once in a survey, and the second uses SK_SUBJECT_PART.
-void sk_look_complain_of_remark(sk_look *look, const sk_rule *rule, sk_slice name, sk_slice remark);
-void sk_look_complain_of_limits(sk_look *look, const sk_rule *rule);
+// See state/remarks.h; from level 6 on. The first remark of a subject is also the text of its alarm, and sets `has_told`.
+// Without `has_told` it is harmless. The end checks the limits, and ends the remarks that the survey has not made.
+void sk_look_remark(sk_look *look, const sk_rule *rule, sk_slice remark, sk_slice subject, bool *has_told);
+void sk_look_end_remarks(sk_look *look, const sk_rule *rule, bool has_told_part);
 // All series that the rule needs are retired. That makes no alarm, but the rule is neither running nor false.
 void sk_look_note_all_retired(sk_look *look);
 bool sk_rule_user_may_read(const sk_space *space, uint32_t user, uint32_t of_space, sk_slice series);

@@ -2,10 +2,8 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
-#include "base/json_write.h"
 #include "promql/named.h"
 #include "site/rules/state/other_sites.h"
-#include "site/rules/state/remarks.h"
 #include "site/rules/state/retired.h"
 #include "site/series/format/origin.h"
 #include "site/series/format/selector.h"
@@ -24,6 +22,7 @@ typedef struct selector_tally {
     bool has_series, has_live_series;
     bool is_cut_short; // one of its series does not keep as much as it looks back on
     bool has_partner;  // one of its series pairs with a series of the selector before
+    sk_alternatives alternatives;
 } selector_tally;
 
 struct sk_input_survey {
@@ -41,6 +40,7 @@ struct sk_input_survey {
     size_t at; // the index of the current selector
     bool is_searching;
     selector_tally *tallies;
+    size_t selector_count;
     sk_ordered join_keys; // selector, hash of the labels by which its join pairs a series
 };
 
@@ -155,6 +155,7 @@ sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *conditi
     sk_input_survey *self = sk_alloc(sizeof *self);
     *self = (sk_input_survey){look, space, condition, look->user, {may_read}, .source = sk_series_source_open()};
     self->tallies = sk_alloc_zeroed((condition->count + 1) * sizeof *self->tallies);
+    self->selector_count = condition->count;
     self->held = sk_alloc(space->all->count * sizeof *self->held);
     for (size_t i = 0; i < space->all->count; i++) {
         if (sk_input_survey_covers(space, space->all->list[i])) hold(self, space->all->list[i]);
@@ -181,6 +182,7 @@ void sk_input_survey_close(sk_input_survey *self)
         sk_space_touch(sk_spaces_find(self->space->all, self->held[i].id)); // it may have memory to give back
     }
     sk_ordered_clear(&self->join_keys);
+    for (size_t i = 0; i < self->selector_count; i++) sk_alternatives_deinit(&self->tallies[i].alternatives);
     sk_free(self->tallies);
     sk_free(self->held);
     sk_free(self);
@@ -235,82 +237,44 @@ static bool complain_if_unmatched(const sk_input_survey *self, const sk_rule *ru
     return false;
 }
 
-// As people write it, and so short that two fit into a finding's name.
-static void append_selector(sk_buffer *out, const sk_expr *selector)
-{
-    static const char *const signs[2][2] = {{"=", "!="}, {"=~", "!~"}};
-    size_t end = out->size + SK_FINDING_NAME_MAX / 3, shown = 0;
-    const sk_label_matcher *named = NULL;
-    for (size_t i = 0; i < selector->matcher_count; i++) {
-        const sk_label_matcher *one = &selector->matchers[i];
-        if (sk_slice_equal(one->name, SK_METRIC_NAME) && !one->regex && !one->negated) named = one;
-    }
-    if (named) sk_buffer_append_slice(out, named->value);
-    for (size_t i = 0; i < selector->matcher_count && out->size <= end; i++) {
-        const sk_label_matcher *one = &selector->matchers[i];
-        if (one == named) continue;
-        sk_buffer_append_byte(out, shown++ ? ',' : '{');
-        sk_buffer_append_slice(out, one->name);
-        sk_buffer_append_text(out, signs[one->regex != NULL][one->negated]);
-        sk_json_append_string(out, one->value, SK_JSON_SHORTEST);
-    }
-    if (shown) sk_buffer_append_byte(out, '}');
-    if (out->size <= end) return;
-    for (out->size = end; (out->data[out->size] & 0xc0) == 0x80;) out->size--; // not within a character
-    sk_buffer_append_text(out, "...");
-}
-
 static bool makes_remarks(const sk_input_survey *self)
 {
     return self->space->env->level >= SK_LEVEL_6;
-}
-
-// The first remark of a subject is also the text of its alarm. Without `has_told` it is harmless.
-static void add_remark(const sk_input_survey *self, const sk_rule *rule, const sk_buffer *text, sk_slice subject,
-                       bool *has_told)
-{
-    sk_finding remark = {true, sk_buffer_slice(text), .kind = SK_FOUND_REMARK};
-    (void)sk_findings_add(self->look->findings, sk_keyspace_of(self->space->machine), &remark);
-    if (!has_told || *has_told) return;
-    sk_look_complain_of_remark(self->look, rule, subject, remark.name);
-    *has_told = true;
 }
 
 // See state/remarks.h. A rule that is unmatched as a whole has its alarm already.
 static void find_remarks(const sk_input_survey *self, const sk_rule *rule, bool is_unmatched)
 {
     bool has_told_part = is_unmatched, has_told_retention = false;
-    const sk_keyspace *keyspace = sk_keyspace_of(self->space->machine);
     sk_buffer text = {0};
     for (size_t i = 0; i < self->condition->count; i++) {
         const sk_condition_selector *selector = &self->condition->selectors[i];
         const selector_tally *tally = &self->tallies[i];
         sk_buffer_clear(&text);
         if (!tally->has_series) {
-            append_selector(&text, selector->expr);
+            sk_remark_append_selector(&text, selector->expr);
             sk_buffer_append_text(&text, " matches no series");
         } else if (i && selector->join && selector[-1].join == selector->join && tally[-1].has_series &&
                    !tally->has_partner) {
             sk_buffer_append_text(&text, "the labels of ");
-            append_selector(&text, selector[-1].expr);
+            sk_remark_append_selector(&text, selector[-1].expr);
             sk_buffer_append_text(&text, " and ");
-            append_selector(&text, selector->expr);
+            sk_remark_append_selector(&text, selector->expr);
             sk_buffer_append_text(&text,
                                   selector->join->keeps ? " never match" : " never match: say on() for two devices");
+        } else if (tally->alternatives.missing) {
+            sk_alternatives_append_remark(&tally->alternatives, selector->expr, &text);
         }
-        if (text.size) add_remark(self, rule, &text, SK_SUBJECT_PART, selector->may_be_missing ? NULL : &has_told_part);
+        if (text.size)
+            sk_look_remark(self->look, rule, sk_buffer_slice(&text), SK_SUBJECT_PART,
+                           selector->may_be_missing ? NULL : &has_told_part);
         if (!tally->is_cut_short) continue;
         sk_buffer_set(&text, sk_slice_text("the retention of "));
-        append_selector(&text, selector->expr);
+        sk_remark_append_selector(&text, selector->expr);
         sk_buffer_append_text(&text, " is shorter than the rule looks back");
-        add_remark(self, rule, &text, SK_SUBJECT_RETENTION, &has_told_retention);
+        sk_look_remark(self->look, rule, sk_buffer_slice(&text), SK_SUBJECT_RETENTION, &has_told_retention);
     }
-    if (!has_told_part) sk_look_complain_of_limits(self->look, rule);
-    sk_buffer_clear(&text);
-    sk_rule_remarks_mark(rule, &text);
-    (void)sk_findings_add(self->look->findings, keyspace,
-                          &(sk_finding){true, sk_buffer_slice(&text), .kind = SK_FOUND_REMARK});
-    sk_findings_end(self->look->findings, keyspace, SK_FOUND_REMARK);
+    sk_look_end_remarks(self->look, rule, has_told_part);
     sk_buffer_deinit(&text);
 }
 
@@ -403,11 +367,11 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
     }
     const sk_condition_selector *selector = &self->condition->selectors[self->at];
     bool is_evidence = selector->is_evidence && sk_rule_keeps_truth(rule, self->space->env->level);
-    const selector_tally *tally = &self->tallies[self->at];
+    selector_tally *tally = &self->tallies[self->at];
     bool is_watched = selector->is_input || selector->reads_present || is_evidence;
     bool checks_retention = makes_remarks(self) && selector->needs_history && !tally->is_cut_short;
-    // Of any other selector it is enough to know that it matches, and has a partner.
-    if (is_watched || checks_retention ||
+    // Of any other selector it is enough to know that it and its alternatives match, and that it has a partner.
+    if (is_watched || checks_retention || tally->alternatives.missing ||
         (makes_remarks(self) && !(selector->join ? tally->has_partner : tally->has_series))) {
         if (!self->is_searching) source->search(source, selector->expr->guides, selector->expr->guide_count);
         self->is_searching = source->next(source, &found, &self->look->work);
@@ -417,6 +381,7 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
     if (!self->is_searching) self->at++;
     if (!self->is_searching || !selects(selector->expr, &found)) return SK_SURVEY_PASSES;
     if (checks_retention) check_retention(self, &found.stored);
+    if (makes_remarks(self)) sk_alternatives_note(&tally->alternatives, selector->expr, found.labels);
     if (!is_watched) count_series(self, found.labels);
     else if (take_series(self, rule, &found, out)) return SK_SURVEY_FINDS;
     return SK_SURVEY_PASSES;

@@ -118,10 +118,17 @@ static void check_kind(remark_list *self, const sk_keyspace *keyspace, sk_slice 
     sk_buffer_deinit(&term);
 }
 
+bool sk_rule_gets_remark_rows(const sk_rule *rule)
+{
+    if (!sk_rule_is_of_series(rule)) return rule->watches == SK_RULE_QUERY;
+    return sk_rule_tells_unknown(rule) &&
+           (rule->window_ms || (rule->when.size && memchr(rule->when.data, '|', rule->when.size)));
+}
+
 void sk_rule_remarks_mark(const sk_rule *rule, sk_buffer *out)
 {
     sk_buffer_append_byte(out, 0);
-    sk_buffer_printf(out, "%" PRIx64, sk_hash64(0, rule->when.data, rule->when.size));
+    sk_buffer_printf(out, "%" PRIx64, sk_hash64(rule->window_ms, rule->when.data, rule->when.size));
 }
 
 static bool is_surveyed(const sk_keyspace *keyspace, const sk_rule *rule)
@@ -146,14 +153,14 @@ static void add_surveyed(remark_list *self, const sk_keyspace *keyspace)
 
 void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool tells_of_kind)
 {
-    if (rule->watches == SK_RULE_QUERY && !is_surveyed(keyspace, rule)) {
+    if (sk_rule_gets_remark_rows(rule) && !is_surveyed(keyspace, rule)) {
         sk_reply_null(reply);
         return;
     }
     remark_list self = {.rule = rule, .reply = reply};
     size_t begin = reply->out->size;
     sk_slice source = rule->texts[SK_RULE_SOURCE];
-    if (rule->watches == SK_RULE_QUERY) add_surveyed(&self, keyspace);
+    if (sk_rule_gets_remark_rows(rule)) add_surveyed(&self, keyspace);
     if (rule->watches == SK_RULE_DEVICES && source.size && tells_of_kind) check_kind(&self, keyspace, source);
     if (rule->has_range) check_limits(&self);
     sk_reply_insert_head(reply, begin, sk_reply_array, self.count);

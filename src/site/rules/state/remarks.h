@@ -2,11 +2,12 @@
 //
 //     a > 8 or typo > 8               a selector that matches no series; also behind `unless`, or with an offset
 //     t < 18 unless window > 0        two sides whose labels never match
+//     leak{name=~"Bath|typo"} > 0     an alternative of a list that matches no series
 //     increase(water[1d]) > 500       a look-back that is longer than a series' retention
 //     DEVICES KIND typo               a kind that no device has
 //     t > -15 VALID -60 -20           a limit that no valid reading passes
 //
-// The leader's survey finds the first three, as rows REMARK. From level 6 on.
+// The leader's survey finds the first four, as rows REMARK. From level 6 on.
 //
 // A remark changes nothing that the rule does. One that keeps the rule from firing as it is written is also an alarm, as a
 // rule that matches nothing is: SK_SUBJECT_RETENTION, or else SK_SUBJECT_PART. These are none:
@@ -18,6 +19,8 @@
 
 #include "site/rules/state/definition.h"
 
+// A query does. A plain rule does if it tells of the unknown, and has a window or may have a list of alternatives.
+bool sk_rule_gets_remark_rows(const sk_rule *rule);
 // Appends the name of the first of these rows, which is no sentence, but says of which condition the others are.
 void sk_rule_remarks_mark(const sk_rule *rule, sk_buffer *out);
 // Appends the remark on the first limit that VALID keeps the rule from firing by. False: there is none.

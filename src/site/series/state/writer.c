@@ -52,6 +52,7 @@ void sk_series_writer_take(sk_series_writer *writer, sk_keyspace *keyspace, uint
     downsampled->series = &writer->series;
     sk_resolutions_read(writer->series.resolutions, &downsampled->resolutions);
     writer->front = sk_downsampled_front(&writer->series, &downsampled->resolutions);
+    writer->retention_ms = writer->series.settings.retention_ms;
     writer->kept_ms = sk_retention_longest_ms(&writer->series, &downsampled->resolutions);
     if (!writer->series.rules.size) return;
     sk_buffer_append_slice(&writer->rules_read, writer->series.rules);
@@ -663,8 +664,9 @@ bool sk_series_writer_close(sk_series_writer *writer)
         sk_copies_note_freed(writer->keyspace, writer->key,
                              sk_minus(writer->history_bytes, sk_history_bytes_of(writer->branch)));
     if (resolutions_of(writer)->count || writer->series.resolutions.size) store_resolutions(writer);
-    if (writer->kept_ms != sk_retention_longest_ms(&writer->series, resolutions_of(writer)))
-        writer->keyspace->keeps_journal = false; // rules compare it with their windows
+    if (writer->retention_ms != writer->series.settings.retention_ms ||
+        writer->kept_ms != sk_retention_longest_ms(&writer->series, resolutions_of(writer)))
+        writer->keyspace->keeps_journal = false; // rules compare them with their windows
     if (writer->rule_count || writer->rules_read.size) due |= store_rules(writer);
     // An ordinary reading only puts the end off.
     if (writer->series.written_ms && (!writer->added.count || writer->added.are_first || !writer->spares))

@@ -29,7 +29,7 @@ typedef struct sk_series_writer {
     sk_buffer backfill;                 // for sealed buckets (backfill.h)
     uint64_t history_bytes;             // the most since the opening
     uint64_t front;                     // of its buckets, at the opening
-    uint64_t kept_ms;                   // sk_retention_longest_ms, at the opening
+    uint64_t retention_ms, kept_ms;     // of its samples, and sk_retention_longest_ms, at the opening
     size_t tail_count, chunk_count, rule_count;
     uint64_t chunk_key;
     bool chunk_is_stored, chunk_changed;
