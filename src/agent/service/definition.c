@@ -140,12 +140,19 @@ static bool has_label(const char *labels, sk_slice wanted)
     return !wanted.size;
 }
 
-char sk_service_verdict(const sk_service *service, const char *programs, const char *labels, sk_arena *arena)
+char sk_service_label_verdict(const sk_service *service, const char *labels)
 {
     char lacking = SK_VERDICT_NO_LABEL;
     for (const char *wanted = service->on; *wanted; lacking = (char)(lacking + (lacking < 'Z'))) {
         if (!has_label(labels, take_label(&wanted))) return lacking;
     }
+    return SK_VERDICT_ABLE;
+}
+
+char sk_service_verdict(const sk_service *service, const char *programs, const char *labels, sk_arena *arena)
+{
+    char verdict = sk_service_label_verdict(service, labels);
+    if (verdict != SK_VERDICT_ABLE) return verdict;
     bool has_programs = sk_service_command(programs, service->command, arena) &&
                         (!*service->restore || sk_service_command(programs, service->restore, arena));
     return has_programs ? SK_VERDICT_ABLE : SK_VERDICT_NO_PROGRAM;

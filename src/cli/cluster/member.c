@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "cli/cluster/stranded.h"
 #include "cli/user/user.h"
 #include "base/log.h"
 #include "kit/ask.h"
@@ -29,6 +30,8 @@ enum { CALL_TIMEOUT_S = 10, WAIT_S = 60, POLL_MS = 50, SECRET_SIZE = 16, WORDS_M
 typedef struct member_session {
     const sk_arguments *arguments;
     sk_server node;
+    sk_arena replies;
+    sk_buffer stranded; // printed last, so that it is not overlooked
 } member_session;
 
 typedef struct member_row {
@@ -59,6 +62,21 @@ static void end_agent_login(member_session *session, const char *node)
     if (call(session, (const char *[]){"ACL", "DELUSER", user, NULL}, true))
         fprintf(stderr, "skein member: its agent can still log in: run skein user remove %s\n", user);
     else fputs("skein member: its agent's login has ended. skein-setup --agent gives a machine a new one\n", stderr);
+}
+
+static const sk_resp_value *ask_and_keep(void *context, const char *const *words)
+{
+    member_session *session = context;
+    sk_resp_value *reply = sk_arena_take(&session->replies, sizeof *reply);
+    *reply = (sk_resp_value){.type = SK_RESP_FAILURE};
+    if (!call(session, words, true)) *reply = sk_resp_copy(&session->replies, session->node.reply);
+    return reply;
+}
+
+static bool find_stranded(member_session *session, unsigned long leaver)
+{
+    sk_stranded_search search = {.ask = ask_and_keep, .context = session, .leaver = leaver};
+    return sk_stranded_describe(&search, &session->stranded);
 }
 
 // ---- The list ----
@@ -214,7 +232,11 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     if (bare && !admits) explain_lacking_key();
     if (bare) puts(tls ? token : secret);
     else print_join(session, tls ? token : secret, replaces, admits);
-    if (replaces) end_agent_login(session, replaces);
+    if (!replaces) return SK_EXIT_OK;
+    end_agent_login(session, replaces);
+    if (find_stranded(session, strtoul(replaces, NULL, 10)))
+        sk_buffer_append_text(&session->stranded, "A new machine that joins with skein-setup gets the old one's labels "
+                                                  "and connectors, so you may also wait for it.\n");
     return SK_EXIT_OK;
 }
 
@@ -261,10 +283,12 @@ static int run_change(member_session *session, const char *verb, unsigned long i
     const member_row *row = find_row(&rows, id);
     if (row) id = row->id;
     if (row && !role) warn_of_authority(session, &rows, row);
+    if (row && !role) (void)find_stranded(session, id); // now, since the node that is asked may be the one that stops
     char number[24];
     snprintf(number, sizeof number, "%lu", id);
     bool force = !role && sk_cli_value(session->arguments, "--force");
     code = call(session, (const char *[]){"NODE", verb, number, force ? "FORCE" : NULL, NULL}, false);
+    if (code && !session->node.in_doubt) session->stranded.size = 0;
     if (!code && !role) end_agent_login(session, number);
     return code || sk_cli_value(session->arguments, "--no-wait") ? code : await(session, id, role, row && row->self);
 }
@@ -295,6 +319,11 @@ static int run(const sk_arguments *arguments)
     member_session session = {.arguments = arguments};
     sk_server_init_cluster(&session.node, arguments, CALL_TIMEOUT_S * SK_S);
     int code = dispatch(&session);
+    (void)fflush(stdout);
+    if (session.stranded.size)
+        fprintf(stderr, "skein member: %.*s", (int)session.stranded.size, (const char *)session.stranded.data);
+    sk_buffer_deinit(&session.stranded);
+    sk_arena_deinit(&session.replies);
     sk_server_deinit(&session.node);
     return code;
 }

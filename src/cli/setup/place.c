@@ -1,11 +1,16 @@
 // Reads the file `places`, in which the node lists the settings of the site's machines, past and present.
+#include <stdlib.h>
+
 #include "base/text.h"
+#include "cli/cluster/stranded.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/settings.h"
 #include "cli/setup/steps.h"
 #include "cli/user/user.h"
 
 #define TIE_BREAK "two-node-tie-break"
+
+enum { CATCH_UP_S = 15 };
 
 static const char *of_place(sk_setup_job *job, const char *node, const char *name)
 {
@@ -109,4 +114,24 @@ void sk_setup_show_vacancies(sk_setup_job *job)
         show_vacancy(job, sk_setup_keep(job->arena, node));
     }
     if (!count) sk_setup_say(job, "For each other machine, run: sudo skein member add");
+}
+
+// A node that has just started may not have applied the newest definitions yet.
+static const sk_resp_value *ask_when_current(void *context, const char *const *words)
+{
+    const sk_resp_value *synced = sk_setup_ask(context, CATCH_UP_S, SK_WORDS("BACKUP", "SYNC", "system"));
+    return synced->type == SK_RESP_FAILURE ? synced : sk_setup_ask(context, CATCH_UP_S, words);
+}
+
+void sk_setup_show_stranded(sk_setup_job *job, const char *task)
+{
+    bool has_lost_machines = !strcmp(task, "restore") || !strcmp(task, "recover");
+    sk_stranded_search search = {.ask = ask_when_current, .context = job, .inherits = true};
+    if (!strcmp(task, "join")) search.leaver = strtoul(sk_setup_noted(job, "succeeds"), NULL, 10);
+    sk_buffer text = {0};
+    if (sk_stranded_describe(&search, &text) && has_lost_machines)
+        sk_buffer_append_text(&text, "A machine that joins with --place N gets node N's labels and connectors, so you "
+                                     "may also wait for it.\n");
+    if (text.size) sk_setup_warn(job, "%.*s", (int)text.size - 1, (const char *)text.data);
+    sk_buffer_deinit(&text);
 }

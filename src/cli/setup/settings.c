@@ -1,5 +1,8 @@
 #include "cli/setup/settings.h"
 
+#include "base/labels.h"
+#include "base/text.h"
+
 // A node that is being set up may lack TLS yet.
 static sk_word_list check_words(const sk_setup_job *job)
 {
@@ -125,9 +128,24 @@ void sk_setup_check_options(sk_setup_job *job)
     if (sk_setup_run(job, SK_SETUP_TAKE_OUTPUT, words).code) sk_setup_fail(job, "nothing was changed");
 }
 
+static void configure_labels(sk_setup_job *job, const char *wanted)
+{
+    char before[SK_LABELS_SIZE], after[SK_LABELS_SIZE];
+    const char *dropped = "";
+    bool are_valid = sk_labels_read(sk_slice_text(sk_setup_setting(job, "labels")), before) &&
+                     sk_labels_read(sk_slice_text(wanted), after);
+    for (sk_slice rest = sk_slice_text(are_valid ? before : ""), one; rest.size && sk_text_next(&rest, ',', &one);) {
+        if (!sk_labels_match(sk_slice_text(after), one))
+            dropped = sk_setup_format(job->arena, "%s%s%s", dropped, *dropped ? "," : "", sk_setup_keep(job->arena, one));
+    }
+    if (*dropped)
+        sk_setup_say(job, "--labels replaces the whole list, so this machine loses: %s. Its list was: %s", dropped, before);
+    sk_setup_configure(job, "labels", wanted);
+}
+
 void sk_setup_configure_options(sk_setup_job *job)
 {
-    if (job->asked.labels) sk_setup_configure(job, "labels", unless_off(job->asked.labels));
+    if (job->asked.labels) configure_labels(job, unless_off(job->asked.labels));
     if (!job->asked.listeners) return;
     const char *kept = sk_setup_plain_port(job->arena, listeners_of(job));
     sk_setup_configure(job, "mqtt-listeners", unless_off(job->asked.listeners));

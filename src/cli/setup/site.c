@@ -274,6 +274,14 @@ static void show_site(sk_setup_job *job, const char *task)
     else if ((is_restored || !strcmp(task, "recover")) && !asked->rehearse) sk_setup_show_vacancies(job);
 }
 
+// A machine that joins may have other labels than the one that it replaces. Without a login it cannot look.
+static bool may_have_stranded(sk_setup_job *job, const char *task)
+{
+    if (job->asked.rehearse || sk_setup_has_role(job, "self", "witness")) return false;
+    if (!strcmp(task, "join")) return sk_setup_ask(job, 0, SK_WORDS("ACL", "USERS"))->type != SK_RESP_FAILURE;
+    return *task || job->asked.labels;
+}
+
 void sk_setup_finish(sk_setup_job *job)
 {
     const sk_setup_request *asked = &job->asked;
@@ -294,4 +302,5 @@ void sk_setup_finish(sk_setup_job *job)
         job->exit_code = SK_EXIT_FAILED; // but a new node runs all the same
     }
     sk_setup_units_must(job, "reload");
+    if (may_have_stranded(job, task)) sk_setup_show_stranded(job, task);
 }

@@ -28,6 +28,8 @@ bool sk_setup_has_role(sk_setup_job *job, const char *node, const char *role); /
 bool sk_setup_inherit(sk_setup_job *job);         // false: there was no machine before this one
 void sk_setup_end_lost_agents(sk_setup_job *job); // ends the agent logins of machines that the site has lost
 void sk_setup_show_vacancies(sk_setup_job *job);
+// Names the connectors and services that fit no machine. `task` is what has just been finished, or "".
+void sk_setup_show_stranded(sk_setup_job *job, const char *task);
 
 // site.c
 void sk_setup_found_site(sk_setup_job *job);
