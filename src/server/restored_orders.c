@@ -1,6 +1,7 @@
 #include "server/restored_orders.h"
 
 #include <inttypes.h>
+#include "base/level.h"
 #include "base/list.h"
 #include "site/registry/state/restored.h"
 #include "site/rules/state/definition.h"
@@ -24,8 +25,11 @@ void sk_restore_tell_orders(const sk_restore *restore, sk_buffer *out)
     if (!restore->orders.are_held) return;
     sk_buffer_printf(
         out,
-        "Its orders may be out of date, so it gives NONE of them until you say so. These wait:\n"
+        "Its orders may be out of date, so it gives %s These wait:\n"
         "    devices with a desired state: %" PRIu64 "; rollouts: %" PRIu64 "; rules with DESIRE: %" PRIu64 "\n"
         "Look at them with 'skein device orders'. Then run 'skein device release' or 'skein device discard'.\n",
+        restore->level < SK_LEVEL_6
+            ? "NONE of them until you say so."
+            : "none of them until you say so,\nEXCEPT the new stop of a critical or latching rule.",
         restore->orders.devices, restore->orders.rollouts, restore->orders.rules);
 }
