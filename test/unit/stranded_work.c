@@ -56,7 +56,10 @@ static const char *describe(site *self, unsigned long leaver, bool inherits)
 static int set_up(void **state)
 {
     site *self = *state = test_calloc(1, sizeof *self);
-    *self = (site){"level 6", "id 1 self 1; id 2 labels disk=usb; id 3 labels modem,disk=ssd", "", ""};
+    *self = (site){.level = "level 6",
+                   .nodes = "id 1 self 1; id 2 labels disk=usb; id 3 labels modem,disk=ssd",
+                   .connectors = "",
+                   .services = ""};
     return 0;
 }
 

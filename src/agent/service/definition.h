@@ -40,6 +40,6 @@ char **sk_service_command(const char *programs, const char *line, sk_arena *aren
 // SK_VERDICT_ABLE, or what an agent with these programs and labels lacks.
 char sk_service_verdict(const sk_service *service, const char *programs, const char *labels, sk_arena *arena);
 char sk_service_label_verdict(const sk_service *service, const char *labels); // the same, if it has the programs
-sk_slice sk_service_label(const sk_service *service, char verdict); // the one that it lacks; empty: not known
+sk_slice sk_service_label(const sk_service *service, char verdict);           // the one that it lacks; empty: not known
 
 #endif

@@ -147,7 +147,8 @@ bool sk_stranded_describe(const sk_stranded_search *search, sk_buffer *out)
 {
     findings self = {.search = search};
     bool is_whole = judge_site(&self), has_found = self.lines.size > 0;
-    if (has_found && search->leaver) sk_buffer_printf(out, "Without node %lu, NO MACHINE CAN RUN THESE:\n", search->leaver);
+    if (has_found && search->leaver)
+        sk_buffer_printf(out, "Without node %lu, NO MACHINE CAN RUN THESE:\n", search->leaver);
     else if (has_found) sk_buffer_append_text(out, "NO MACHINE CAN RUN THESE:\n");
     sk_buffer_append_slice(out, sk_buffer_slice(&self.lines));
     if (self.senders && self.stranded_senders == self.senders)

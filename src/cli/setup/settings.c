@@ -136,10 +136,12 @@ static void configure_labels(sk_setup_job *job, const char *wanted)
                      sk_labels_read(sk_slice_text(wanted), after);
     for (sk_slice rest = sk_slice_text(are_valid ? before : ""), one; rest.size && sk_text_next(&rest, ',', &one);) {
         if (!sk_labels_match(sk_slice_text(after), one))
-            dropped = sk_setup_format(job->arena, "%s%s%s", dropped, *dropped ? "," : "", sk_setup_keep(job->arena, one));
+            dropped =
+                sk_setup_format(job->arena, "%s%s%s", dropped, *dropped ? "," : "", sk_setup_keep(job->arena, one));
     }
     if (*dropped)
-        sk_setup_say(job, "--labels replaces the whole list, so this machine loses: %s. Its list was: %s", dropped, before);
+        sk_setup_say(job, "--labels replaces the whole list, so this machine loses: %s. Its list was: %s", dropped,
+                     before);
     sk_setup_configure(job, "labels", wanted);
 }
 

@@ -1,0 +1,42 @@
+# all: sets up a site of three machines
+"""A command that leaves a receiver without a machine says so."""
+import re
+
+from bare import Namespaces, enter_namespace
+from harness import check, run, wait_for
+
+SILENCE = "NO CONNECTOR THAT SENDS ALARMS"
+
+
+def join(site, number, said):
+    return site.type(number, re.search(r"sudo skein-setup ITS-ADDRESS .*", said)[0].replace("ITS-ADDRESS", f"10.0.0.{number}"))
+
+
+def patiently(site, number, line):
+    return wait_for(line, lambda: (done := site.attempt(number, line)).returncode == 0 and done, 90, 0.3).stdout
+
+
+def main():
+    enter_namespace()
+    with Namespaces() as site:
+        for number in 1, 2, 3:
+            site.switch_on(number)
+            site.type(number, "sudo apt install ./skein_*.deb")
+        join(site, 2, site.type(1, "sudo skein-setup 10.0.0.1 --nodes 2 --labels modem"))
+        site.type(1, "sudo skein connector add phone notify --to http://127.0.0.1:9/ --on modem; sudo skein service add pump --on modem -- pumpd")
+        said = site.type(1, "sudo skein-setup --labels disk=usb 2>&1")
+        check(all(words in said for words in ("loses: modem", "connector phone", "service pump", SILENCE)), said)
+        said = site.type(1, "sudo skein-setup --labels disk=usb,modem 2>&1")
+        check(not re.search("loses|phone|pump|has not said", said), said)
+
+        site.type(2, "sudo skein connector set phone --unset on --node 2")
+        said = patiently(site, 1, "sudo skein member replace 2 --new-number 2>&1")
+        check(SILENCE in said, said)
+        check("NO MACHINE" not in join(site, 3, said), "the replacement does not count")
+        wait_for("the pin moves", lambda: re.search(r"^node +3$", patiently(site, 3, "sudo skein connector show phone"), re.M), 90, 0.3)
+        said = patiently(site, 3, "sudo skein member leave --no-wait 2>&1")
+        check("needs node 3" in said and SILENCE in said, said)
+        wait_for("it has left", lambda: "10.0.0.3" not in patiently(site, 1, "sudo skein member list"), 90, 0.3)
+
+
+run(main)
