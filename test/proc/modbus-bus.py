@@ -113,6 +113,29 @@ def follows_an_inverter(site):
     expect(int(device(site, "sun")["every"]), 8 * 3600)
 
 
+def held_values_end(site):
+    """One point answers its invalid value, one an exception, and one leaves the map. Then the unit changes under a held start."""
+    plc, header = Scripted(), "name,table,address,type,invalid,hold,write"
+    rows = ["broken,holding,5,u16,0xffff,change,", "refused,holding,15,u16,,change,", "run,holding,30,u16,,,0..9 hold"]
+    flags = ("--every", "200ms", "--timeout", "20s")
+
+    def wait_gaps(*names):
+        def with_gaps():
+            return {name for name in ("broken", "refused", "leak", "run") if site.call(1, "TS.INFO", f"{name}{{device=plc}}", "GAPS", 0)[1]}
+        wait_for(("gaps", names), lambda: with_gaps() == set(names), 90, 0.2)
+    site.add("plc", plc.url, [*rows, "leak,holding,25,u16,,change,"], *flags, header=header)
+    site.call(1, "DEVICE", "DESIRE", "plc", '{"run":1}')
+    site.wait_samples("leak", "plc", 2)
+    wait_for("it runs", lambda: "confirmed" in str(site.call(1, "DEVICE", "ORDERS", "plc")), 90, 0.2)
+    plc.written[1, HOLDING, 5] = 0xffff
+    plc.script = lambda request: 2 if request.address == 15 else None
+    wait_gaps("broken", "refused")
+    site.add("plc", plc.url, [*rows, "water,holding,25,u16,,change,"], *flags, "--unit", 2, "--replace", header=header)
+    wait_gaps("broken", "refused", "leak")
+    wait_for("the order ends", lambda: "has changed" in str(site.call(1, "DEVICE", "ORDERS", "plc")), 90, 0.2)
+    expect(len(plc.writes()), 1)
+
+
 def devices_outlive_their_line(site):
     new, rows, header = Scripted(), ["speed,holding,10,u16,0..100,16"], "name,table,address,type,write,write function"
     with socket.socket() as dead:
@@ -143,7 +166,8 @@ def a_stored_map_goes_on_with_an_alarm(site):
 
 def main():
     with Site(3) as site:
-        for case in survives_faults, define_an_old_connector, follows_an_inverter, devices_outlive_their_line, a_stored_map_goes_on_with_an_alarm:
+        for case in (survives_faults, define_an_old_connector, follows_an_inverter, held_values_end, devices_outlive_their_line,
+                     a_stored_map_goes_on_with_an_alarm):
             case(site)
 
 

@@ -1,6 +1,7 @@
 // An order's life in the registry, with the test as the connector; and what a restore holds back.
 #include "base/prng.h"
 #include "redis/keyspace/site_time.h"
+#include "site/registry/format/wish.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/restored.h"
 #include "site/registry/state/twin.h"
@@ -166,6 +167,70 @@ static void a_rollout_takes_nothing_back_from_the_panel(void **state)
     tell(in, "held", SK_ORDER_LACKS, SK_ORDER_WRITING);
 }
 
+static void declare_at(site *in, const char *mode, int target)
+{
+    run(in, ":", "REPORT d1 {\"$orders\":{\"points\":{\"held\":{\"mode\":\"%s\",\"budget\":9,\"target\":%d}}}}", mode,
+        target);
+}
+
+static void hold(site *in, int value)
+{
+    run(in, ":", "DESIRE d1 {\"held\":%d}", value);
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_WRITING);
+    tell(in, "held", SK_ORDER_HOLDS, SK_ORDER_CONFIRMED);
+}
+
+static void a_moved_point_starts_nothing(void **state)
+{
+    site *in = declared(state);
+    declare_at(in, "hold", 1);
+    assert_int_equal(order_of(in, "held").terms.target, 0);
+    hold(in, 1);
+    in->context.level = SK_LEVEL_6; // the first target is no move
+    declare_at(in, "hold", 1);
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_WRITING);
+    tell(in, "held", SK_ORDER_HOLDS, SK_ORDER_CONFIRMED);
+    declare_at(in, "hold", 2); // the same device, elsewhere
+    tell(in, "held", SK_ORDER_HOLDS, SK_ORDER_CONFIRMED);
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_WRITING);
+    declare_at(in, "hold", 3); // another device, while the old worker still reads the first
+    uint64_t revision = order_of(in, "held").revision;
+    send_event(in, "held", (sk_order_event){.news = SK_ORDER_HOLDS, .revision = revision, .ticket = 1, .target = 2});
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_FAILED);
+    expect_alarms(in, 0, 1);
+    hold(in, 1);
+    declare_at(in, "refresh", 4);
+    tell(in, "held", SK_ORDER_DUE, SK_ORDER_FAILED);
+    hold(in, 1);
+    declare_at(in, "hold", 5);
+    hold(in, 1); // desired anew before a reading
+    run(in, "+OK", "SET d1 VIA other");
+    run(in, "+OK", "SET d1 VIA modbus:line");
+    declare_at(in, "hold", 6);
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_FAILED);
+    declare_at(in, "once", 6);
+    run(in, ":", "DESIRE d1 {\"held\":1}");
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_WRITING);
+    tell(in, "held", SK_ORDER_TAKEN, SK_ORDER_DELIVERED);
+    declare_at(in, "hold", 6);
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_FAILED);
+}
+
+static void a_stop_or_cut_out_follows_its_point(void **state)
+{
+    site *in = declared(state);
+    in->context.level = SK_LEVEL_6;
+    declare_at(in, "hold", 1);
+    hold(in, 0);
+    declare_at(in, "hold", 2);
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_WRITING);
+    run(in, ":", "DESIRE d1 {\"held\":null}");
+    run(in, "+OK", "WISH cut d1 {\"first\":{\"held\":5},\"severity\":%d,\"holds\":1}", SK_WISH_CRITICAL);
+    tell(in, "held", SK_ORDER_HOLDS, SK_ORDER_CONFIRMED);
+    declare_at(in, "hold", 3);
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_WRITING);
+}
+
 static void a_patch_is_checked(void **state)
 {
     site *in = declared(state);
@@ -311,6 +376,8 @@ int main(void)
                                        TEST(a_latch_stops_before_the_release),
                                        TEST(orders_outlast_their_connector_and_the_trash),
                                        TEST(a_rollout_takes_nothing_back_from_the_panel),
+                                       TEST(a_moved_point_starts_nothing),
+                                       TEST(a_stop_or_cut_out_follows_its_point),
                                        TEST(a_patch_is_checked),
                                        TEST(no_restore_or_connector_inherits_a_command),
                                        TEST(no_events_repeat_or_revive_an_order),

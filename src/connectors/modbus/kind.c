@@ -5,11 +5,13 @@
 #include "base/level.h"
 #include "base/text.h"
 #include "connectors/modbus/poller.h"
+#include "connectors/modbus/replaced.h"
 #include "connectors/modbus/tester.h"
 #include "connectors/modbus/writing.h"
 #include "crypto/sha256.h"
 #include "kit/errors.h"
 #include "kit/optional.h"
+#include "wire/codec.h"
 
 #define MADE_LABEL "modbus" // with the connector's name, on the devices that it has registered
 
@@ -248,11 +250,29 @@ static void declare_set_points(sk_server *admin, const sk_modbus_settings *setti
     sk_buffer report = {0};
     for (size_t i = 0; i < settings->units.count; i++, sk_buffer_clear(&report)) {
         const sk_modbus_unit *unit = sk_modbus_unit_at(settings, i);
-        sk_modbus_append_declaration(&report, unit->map->points, unit->map->count);
+        sk_modbus_append_declaration(&report, unit);
         sk_server_send(admin, "DEVICE REPORT %s %s", sk_slice_text(unit->device), sk_buffer_slice(&report));
         sk_server_optional_reply(admin);
     }
     sk_buffer_deinit(&report);
+}
+
+// The former set-points are declared once more, since the registry has not learnt their targets if it has reached level 6
+// after the worker's start.
+static void follow_replaced(sk_connector *connector, sk_server *admin)
+{
+    sk_modbus_replaced replaced = {0};
+    sk_modbus_replaced_read(&replaced, connector, admin);
+    if (replaced.gone.size)
+        sk_connector_remember(connector, SK_MODBUS_GONE_SETTING,
+                              sk_connector_keep(connector, sk_buffer_slice(&replaced.gone)));
+    bool declares = replaced.declarations.size && !admin->code && sk_server_has_level(admin, SK_LEVEL_6);
+    for (sk_reader in = sk_reader_make(sk_buffer_slice(&replaced.declarations)); declares && sk_reader_left(&in);) {
+        sk_slice id = sk_read_sized(&in);
+        sk_server_send(admin, "DEVICE REPORT %s %s", id, sk_read_sized(&in));
+        sk_server_optional_reply(admin);
+    }
+    sk_modbus_replaced_deinit(&replaced);
 }
 
 // Maps that leave the mode out must go on meaning `hold`, which restarts a pump that somebody has stopped.
@@ -291,6 +311,7 @@ static bool prepare(sk_connector *connector, sk_server *admin)
     }
     release_devices(admin, gateway, settings);
     register_gateway(connector, admin, gateway);
+    follow_replaced(connector, admin);
     declare_set_points(admin, settings);
     for (sk_slice rest = sk_buffer_slice(&settings->remarks), line; sk_text_next_line(&rest, &line, &(size_t){0});)
         sk_connector_log(connector, "%.*s", (int)line.size, (const char *)line.data);

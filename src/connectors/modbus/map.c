@@ -644,3 +644,11 @@ void sk_modbus_map_deinit(sk_modbus_map *map)
     sk_arena_deinit(&map->names);
     *map = (sk_modbus_map){0};
 }
+
+bool sk_modbus_map_gives_samples(const sk_modbus_map *map, sk_slice name)
+{
+    for (size_t i = 0; i < map->count; i++) {
+        if (sk_slice_equal(name, sk_slice_text(map->points[i].name))) return sk_modbus_gives_samples(&map->points[i]);
+    }
+    return false;
+}

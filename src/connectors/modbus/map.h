@@ -30,6 +30,7 @@ typedef struct sk_modbus_map {
 // `map` is zeroed, and needs deinit in any case. False: `why` names the line and the cause, or asks a question.
 bool sk_modbus_map_read(sk_modbus_map *map, sk_slice text, const sk_modbus_dialect *dialect, sk_buffer *why);
 void sk_modbus_map_deinit(sk_modbus_map *map);
+bool sk_modbus_map_gives_samples(const sk_modbus_map *map, sk_slice name); // it has such a point, and that does
 
 #define SK_MODBUS_NUMBERINGS "wire, one or manual"
 bool sk_modbus_numbering_read(sk_slice word, enum sk_modbus_numbering *out); // empty: UNSAID

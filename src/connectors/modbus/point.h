@@ -49,6 +49,11 @@ static inline bool sk_modbus_has_bits(unsigned table)
     return table <= SK_MODBUS_DISCRETE;
 }
 
+static inline bool sk_modbus_gives_samples(const sk_modbus_point *point)
+{
+    return !point->is_write_only && !point->is_hidden && point->form != SK_MODBUS_TEXT;
+}
+
 const char *sk_modbus_table_name(unsigned table);
 const char *sk_modbus_order_name(unsigned order);
 // These take the words of sk_modbus_fold. False: it is no such word.

@@ -341,6 +341,7 @@ void sk_modbus_poll(sk_connector *connector, sk_modbus_settings *settings)
 #endif
     pthread_mutex_lock(&job.lock);
     sk_modbus_samples_init(&job.samples, &connector->node, prefix ? prefix : "", settings->retention_ms);
+    job.samples.gone = sk_connector_setting(connector, SK_MODBUS_GONE_SETTING);
     sk_modbus_gateway_init(&job.gateway, connector, settings);
     if (!*connector->mqtt.port)
         sk_connector_log(connector, "this machine's node has no port for MQTT, so its devices have no presence");

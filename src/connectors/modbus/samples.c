@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/words.h"
 #include "resp/errors.h"
 #include "site/series/format/batch.h"
 
@@ -18,6 +19,7 @@ typedef struct command {
     size_t count;   // of batches
     bool describes; // they have no samples
     uint64_t round;
+    sk_ns made_at;
     bool is_guessed;
     int64_t steps_ms; // of the clock, by which its times go
 } command;
@@ -66,6 +68,7 @@ static void close_command(sk_modbus_samples *samples, bool describes)
     *added = (command){.count = samples->open_count,
                        .describes = describes,
                        .round = samples->round,
+                       .made_at = sk_client_now(),
                        .is_guessed = samples->clock.is_guess,
                        .steps_ms = samples->clock.steps_ms};
     sk_buffer_append_slice(&added->words, sk_buffer_slice(&samples->open));
@@ -76,6 +79,8 @@ static void close_command(sk_modbus_samples *samples, bool describes)
         samples->lost_round = samples->round;
         say(samples, "samples are lost", sk_slice_text("the node does not take them fast enough"));
         if (samples->sent) start_over(samples, (sk_slice){0});
+        const command *oldest = sk_ring_at(&samples->commands, 0);
+        if (oldest->describes) samples->dropped_at = oldest->made_at;
         pop(samples);
     }
 }
@@ -87,20 +92,21 @@ static sk_slice description_of(const sk_modbus_samples *samples, const sk_modbus
                : point->description;
 }
 
-// With a sample, or else with the point's description.
-static void add_batch(sk_modbus_samples *samples, const sk_modbus_unit *unit, size_t index, const sk_sample *sample,
-                      sk_buffer *word)
+// `sample` may be NULL.
+static void add_batch(sk_modbus_samples *samples, const sk_modbus_unit *unit, sk_slice name, sk_batch_head head,
+                      const sk_sample *sample, sk_buffer *word)
 {
-    const sk_modbus_point *point = &unit->map->points[index];
     word->size = 0;
-    const char *parts[] = {samples->prefix, point->name, "{device=", unit->device, "}"};
+    sk_buffer_append_text(word, samples->prefix);
+    sk_buffer_append_slice(word, name);
+    const char *parts[] = {"{device=", unit->device, "}"};
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) sk_buffer_append_text(word, parts[i]);
     sk_write_sized(&samples->open, sk_buffer_slice(word));
     word->size = 0;
-    sk_batch_begin(word, &(sk_batch_head){.timing.step_ms = samples->clock.is_guess,
-                                          .retention_ms = samples->retention_ms,
-                                          .labels_in_key = true,
-                                          .description = sample ? (sk_slice){0} : description_of(samples, point)});
+    head.timing.step_ms = samples->clock.is_guess;
+    head.retention_ms = samples->retention_ms;
+    head.labels_in_key = true;
+    sk_batch_begin(word, &head);
     if (sample) sk_batch_add(word, 0, *sample);
     sk_write_sized(&samples->open, sk_buffer_slice(word));
     if (++samples->open_count == COMMAND_SAMPLES) close_command(samples, !sample);
@@ -119,7 +125,38 @@ static void add_descriptions(sk_modbus_samples *samples, sk_modbus_unit *unit, s
         if (!any) close_command(samples, false);
         any = true;
         reading->describe_at = now + describe_again;
-        add_batch(samples, unit, i, NULL, word);
+        const sk_modbus_point *point = &unit->map->points[i];
+        add_batch(samples, unit, sk_slice_text(point->name),
+                  (sk_batch_head){.description = description_of(samples, point)}, NULL, word);
+    }
+    if (any) close_command(samples, true);
+}
+
+static void add_gap(sk_modbus_samples *samples, const sk_modbus_unit *unit, sk_slice name, bool *any, sk_buffer *word)
+{
+    if (!*any) close_command(samples, false);
+    *any = true;
+    add_batch(samples, unit, name, (sk_batch_head){.is_unreadable = true}, NULL, word);
+}
+
+static void add_gaps(sk_modbus_samples *samples, sk_modbus_unit *unit, sk_buffer *word)
+{
+    sk_ns now = sk_client_now();
+    bool any = false;
+    for (size_t i = 0; i < unit->map->count; i++) {
+        sk_modbus_reading *reading = &unit->readings[i];
+        if (!reading->time_ms || !sk_modbus_gives_samples(&unit->map->points[i])) continue;
+        bool is_said = reading->missed_at > samples->dropped_at && now < reading->missed_at + describe_again;
+        if (!isnan(reading->value)) reading->missed_at = 0;
+        if (!isnan(reading->value) || is_said) continue;
+        reading->missed_at = now;
+        add_gap(samples, unit, sk_slice_text(unit->map->points[i].name), &any, word);
+    }
+    if (samples->gone && unit->gone_at <= samples->dropped_at) {
+        unit->gone_at = now;
+        for (sk_slice rest = sk_slice_text(samples->gone), name; sk_text_next_word(&rest, &name);) {
+            if (!sk_modbus_map_gives_samples(unit->map, name)) add_gap(samples, unit, name, &any, word);
+        }
     }
     if (any) close_command(samples, true);
 }
@@ -128,10 +165,12 @@ void sk_modbus_samples_add(sk_modbus_samples *samples, sk_modbus_unit *unit)
 {
     sk_buffer word = {0};
     add_descriptions(samples, unit, &word);
+    add_gaps(samples, unit, &word);
     for (size_t i = 0; i < unit->map->count; i++) {
         const sk_modbus_reading *reading = &unit->readings[i];
         sk_sample sample = {reading->time_ms + (uint64_t)(samples->clock.steps_ms - reading->steps_ms), reading->value};
-        if (reading->time_ms && !isnan(sample.value)) add_batch(samples, unit, i, &sample, &word);
+        if (reading->time_ms && !isnan(sample.value))
+            add_batch(samples, unit, sk_slice_text(unit->map->points[i].name), (sk_batch_head){0}, &sample, &word);
     }
     sk_buffer_deinit(&word);
 }

@@ -7,6 +7,10 @@
 //
 // What the map says of a point goes to its series with the first reading and then once an hour, in commands of their
 // own. So it costs the log little, and a cluster below level 5, which refuses it, loses no sample.
+//
+// So does the word that a point has no reading, which ends a value with the hold `change` as a sensor's `null` does. That is
+// said of a point for which its unit answers an invalid value or an exception. Of a point that is gone (replaced.h) a worker
+// says it only once, since another writer may have taken over its series.
 #ifndef SK_CONNECTORS_MODBUS_SAMPLES_H
 #define SK_CONNECTORS_MODBUS_SAMPLES_H
 
@@ -18,6 +22,7 @@
 typedef struct sk_modbus_samples {
     const sk_endpoint *node;
     const char *prefix;
+    const char *gone; // the names of such points; may be NULL
     uint64_t retention_ms;
     char problem[256]; // why samples wait, or were lost; empty once a later round is stored whole
     uint64_t waiting;
@@ -35,6 +40,7 @@ typedef struct sk_modbus_samples {
     bool is_cut_off; // the node may be
     uint64_t round, lost_round;
     sk_ns retry_at, reply_by;
+    sk_ns dropped_at;  // when the last command without samples was made that has been lost for lack of room
     sk_ns basic_until; // the node has refused a description, so all are sent again by then, as level 5 has them
 } sk_modbus_samples;
 

@@ -21,6 +21,7 @@
 #define SK_MODBUS_SECRET_SETTING "secret:modbus" // that device's
 #define SK_MODBUS_PREFIX_SETTING "modbus-prefix" // of --space
 #define SK_MODBUS_LINES_SETTING  "modbus-lines"  // a word for each. A definition of release 0.4.0 lacks it
+#define SK_MODBUS_GONE_SETTING   "modbus-gone"   // the names of points that earlier maps have read (replaced.h)
 #define SK_MODBUS_LISTED         "listed"        // in place of a line: --devices has them
 
 typedef struct sk_modbus_settings {
@@ -31,7 +32,8 @@ typedef struct sk_modbus_settings {
     bool is_modern;  // release 0.4.0 might run it, and do something else
     sk_buffer doubt; // of a legacy map
     const char *gateway;
-    sk_buffer remarks; // lines for the user
+    sk_buffer remarks;                   // lines for the user
+    struct sk_modbus_replaced *replaced; // only within sk_modbus_replaced_read
     // private
     sk_ring maps;
     sk_arena memory;

@@ -69,7 +69,7 @@ static void take_order(sk_modbus_twin *twin, set_point *one, const sk_device_ord
 static void declare(sk_modbus_twin *twin)
 {
     sk_buffer report = {0};
-    sk_modbus_append_declaration(&report, twin->unit->map->points, twin->unit->map->count);
+    sk_modbus_append_declaration(&report, twin->unit);
     twin->site->report(twin->site, twin->unit, sk_buffer_slice(&report));
     sk_buffer_deinit(&report);
 }
@@ -132,6 +132,7 @@ static void tell(sk_modbus_twin *twin, set_point *one, uint64_t revision, enum s
 {
     sk_order_event event = {.news = news, .revision = revision, .ticket = twin->site->ticket};
     if (!one->is_known) return;
+    event.target = sk_modbus_target_of(twin->unit, one->point);
     (void)snprintf(event.why, sizeof event.why, "%s", why);
     one->told_at = sk_client_now();
     if (!twin->site->keeps_orders) {

@@ -25,6 +25,7 @@ typedef struct sk_modbus_reading {
     uint64_t time_ms;  // of the sample that the last visit has given; 0: it has given none
     int64_t steps_ms;  // of the clock, at that time
     sk_ns describe_at; // when its series is next told what it measures (samples.h)
+    sk_ns missed_at;   // when its series was told that there is no reading; 0: there has been one since
     uint8_t outcome;   // of the last attempt. A set-point that the last visit has left out has no good one
     bool is_fresh;     // the last visit has asked for it
     bool is_wanted, is_ailing;
@@ -43,6 +44,8 @@ typedef struct sk_modbus_unit {
     bool is_off;                 // the registry has it disabled, or not as this connector's: it is not asked
     enum sk_modbus_visit visit;  // that is under way
     int failure;                 // the outcome of the last request
+
+    sk_ns gone_at; // when the series of the points that are gone were told so (samples.h); 0: not yet
 
     // As of the last visit:
     bool has_answered;    // in that visit

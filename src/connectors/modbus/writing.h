@@ -2,13 +2,14 @@
 #ifndef SK_CONNECTORS_MODBUS_WRITING_H
 #define SK_CONNECTORS_MODBUS_WRITING_H
 
-#include "connectors/modbus/point.h"
+#include "connectors/modbus/unit.h"
 #include "site/registry/format/order.h"
 
 // Takes those words off the end of `cell`. Returns NULL, or what is wrong.
 const char *sk_modbus_writing_read(sk_slice *cell, sk_modbus_point *point);
 sk_order_terms sk_modbus_terms_of(const sk_modbus_point *point);
-// Appends the report that declares the writable ones among these points.
-void sk_modbus_append_declaration(sk_buffer *out, const sk_modbus_point *points, size_t count);
+uint64_t sk_modbus_target_of(const sk_modbus_unit *unit, const sk_modbus_point *point); // never 0
+void sk_modbus_append_declaration(sk_buffer *out,
+                                  const sk_modbus_unit *unit); // the report that declares its set-points
 
 #endif

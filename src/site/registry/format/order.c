@@ -55,7 +55,8 @@ bool sk_order_give(sk_device_order *order, sk_slice json, uint64_t now_ms)
     // A program that repeats its wish must not renew the budget, or double a write that is on its way.
     bool stands =
         order->state <= SK_ORDER_WRITING || (order->state == SK_ORDER_CONFIRMED && order->terms.mode != SK_ORDER_ONCE);
-    if (stands && has_value(order, json) && !order->is_waiting && !order->is_inherited) return false;
+    if (stands && has_value(order, json) && !order->is_waiting && !order->is_inherited && !order->has_moved)
+        return false;
     *order = (sk_device_order){.terms = order->terms,
                                .revision = order->revision,
                                .stopped_ms = order->stopped_ms,
@@ -87,6 +88,20 @@ bool sk_order_inherit(sk_device_order *order, sk_slice json, uint64_t now_ms)
     // The backup cannot know whether it has been carried out since (O4).
     if (order->state == SK_ORDER_GIVEN && is_once) order->state = SK_ORDER_WRITING;
     return true;
+}
+
+void sk_order_move(sk_device_order *order)
+{
+    order->has_moved = true;
+    order->ticket = 0;
+    // So the connector tells what it reads there.
+    if (order->state == SK_ORDER_CONFIRMED && order->terms.mode != SK_ORDER_ONCE) order->state = SK_ORDER_DELIVERED;
+}
+
+// Rules would give an expired order again.
+void sk_order_withhold(sk_device_order *order)
+{
+    end(order, SK_ORDER_FAILED, "it was desired before the map made the point writable; desire it again");
 }
 
 // ---- Time ----
@@ -159,7 +174,7 @@ static void arrive(sk_device_order *order, enum sk_order_state state)
 {
     order->state = state;
     order->expires_ms = order->delays = order->is_overdue = 0;
-    if (state == SK_ORDER_CONFIRMED) order->tries = 0;
+    if (state == SK_ORDER_CONFIRMED) order->tries = order->has_moved = 0;
     *order->why = 0;
 }
 
@@ -175,6 +190,12 @@ bool sk_order_hear(sk_device_order *order, const sk_order_event *event, uint64_t
 {
     if (!fits(order, event)) return false;
     order->ticket = 0; // O1
+    bool asks = event->news == SK_ORDER_LACKS || event->news == SK_ORDER_DUE;
+    bool is_done = order->state == SK_ORDER_CONFIRMED && order->terms.mode == SK_ORDER_ONCE;
+    if (asks && order->has_moved && !is_done) { // O5
+        end(order, SK_ORDER_FAILED, "the point's line, unit, address or mode has changed; desire it again");
+        return true;
+    }
     switch (event->news) {
     case SK_ORDER_HOLDS: arrive(order, SK_ORDER_CONFIRMED); break;
     case SK_ORDER_TAKEN: arrive(order, SK_ORDER_DELIVERED); break;

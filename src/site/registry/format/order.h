@@ -10,6 +10,9 @@
 //   O2  An event counts only for the revision that its sender has seen. So a machine that is behind changes nothing.
 //   O3  No event changes an order that is overridden, failed or expired.
 //   O4  A point that is written once gets a second permit only if the first write has surely had no effect.
+//   O5  An order whose point has *moved*, to another line, unit or address, gets no permit until a reading has shown its
+//       value there. So it goes on if that is the same device, and starts no other. One that was written once and is now
+//       to be held counts as moved too.
 #ifndef SK_SITE_REGISTRY_FORMAT_ORDER_H
 #define SK_SITE_REGISTRY_FORMAT_ORDER_H
 
@@ -65,6 +68,7 @@ typedef struct sk_order_terms {
     // Numbers as text. Values lie whole steps from `zero`; a float has no step.
     char low[SK_ORDER_VALUE_SIZE], high[SK_ORDER_VALUE_SIZE], step[SK_ORDER_VALUE_SIZE], zero[SK_ORDER_VALUE_SIZE];
     uint64_t is_bit;
+    uint64_t target; // a hash of where it is written, from level 6 on; 0: not known
 } sk_order_terms;
 
 // Times are by the clock of whoever keeps it.
@@ -79,6 +83,7 @@ typedef struct sk_device_order {
     uint64_t write_backs, budget_ends_ms, conflict_ends_ms;
     uint64_t is_inherited; // its value was desired before the point was known, or has been put back
     uint64_t is_waiting;   // it comes from a backup, and the owner has not released it
+    uint64_t has_moved;    // O5, from level 6 on
     // Of a switch (site/registry/state/switches.h).
     uint64_t look_ms, sent_ms; // when its series is looked at next, or 0; and when the command went out
     uint64_t seen_ms;          // the time of the last sample that was looked at
@@ -95,6 +100,7 @@ typedef struct sk_device_order {
 typedef struct sk_order_event {
     enum sk_order_news news;
     uint64_t revision, ticket;
+    uint64_t target; // by its sender's map; 0: not known
     char why[SK_ORDER_TEXT_SIZE];
 } sk_order_event;
 
@@ -121,6 +127,8 @@ bool sk_order_check(const sk_order_terms *terms, const char *value, double *numb
 bool sk_order_give(sk_device_order *order, sk_slice json, uint64_t now_ms); // none withdraws it
 // For a value that is desired although nobody has just asked for it. Ends the waiting.
 bool sk_order_inherit(sk_device_order *order, sk_slice json, uint64_t now_ms);
+void sk_order_move(sk_device_order *order);     // O5
+void sk_order_withhold(sk_device_order *order); // ends one whose value was desired while nothing could write it
 bool sk_order_hear(sk_device_order *order, const sk_order_event *event, uint64_t now_ms);
 bool sk_order_advance(sk_device_order *order, uint64_t now_ms);
 uint64_t sk_order_deadline(const sk_device_order *order); // for that; 0: none

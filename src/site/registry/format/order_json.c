@@ -24,6 +24,7 @@ static const struct order_field {
     {"step", offsetof(sk_device_order, terms.step), SK_ORDER_VALUE_SIZE},
     {"zero", offsetof(sk_device_order, terms.zero), SK_ORDER_VALUE_SIZE},
     {"bit", offsetof(sk_device_order, terms.is_bit), 0},
+    {"target", offsetof(sk_device_order, terms.target), 0},
     {"budget", offsetof(sk_device_order, terms.budget), 0},
     {"within", offsetof(sk_device_order, terms.within_ms), 0},
     {"revision", offsetof(sk_device_order, revision), 0},
@@ -38,6 +39,7 @@ static const struct order_field {
     {"conflict-ends", offsetof(sk_device_order, conflict_ends_ms), 0},
     {"inherited", offsetof(sk_device_order, is_inherited), 0},
     {"waiting", offsetof(sk_device_order, is_waiting), 0},
+    {"moved", offsetof(sk_device_order, has_moved), 0},
     {"look", offsetof(sk_device_order, look_ms), 0},
     {"sent", offsetof(sk_device_order, sent_ms), 0},
     {"seen", offsetof(sk_device_order, seen_ms), 0},
@@ -145,6 +147,7 @@ void sk_order_event_write(sk_buffer *out, const char *point, const sk_order_even
     write_text(out, "point", point);
     write_number(out, "revision", event->revision);
     write_number(out, "ticket", event->ticket);
+    write_number(out, "target", event->target);
     write_text(out, "why", event->why);
     sk_buffer_append_text(out, "}}");
 }
@@ -153,7 +156,8 @@ sk_order_event sk_order_event_read(sk_slice json)
 {
     sk_order_event event = {.news = (enum sk_order_news)read_choice(json, "news", news, SK_ORDER_NEWS_COUNT),
                             .revision = read_number(member(json, "revision")),
-                            .ticket = read_number(member(json, "ticket"))};
+                            .ticket = read_number(member(json, "ticket")),
+                            .target = read_number(member(json, "target"))};
     read_text(member(json, "why"), event.why, sizeof event.why);
     return event;
 }

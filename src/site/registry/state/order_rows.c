@@ -2,7 +2,10 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/json_read.h"
+#include "base/level.h"
 #include "base/words.h"
+#include "site/registry/format/wish.h"
 #include "site/series/format/samples.h"
 
 #define ALARMING(alarm, name) SK_DEVICE_IN(ALARMING, sk_slice_make(&(uint8_t){(uint8_t)(alarm)}, 1), name)
@@ -94,6 +97,34 @@ void sk_order_put(sk_mqtt_change *change, sk_slice id, sk_slice point, const sk_
     sk_buffer_deinit(&text);
 }
 
+// The next connector takes any desired value without an order for one that was given for it. So each note that could
+// start something gets an order that has ended.
+static void withhold_notes(sk_mqtt_change *change, sk_slice id)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_buffer desired = {0}, point = {0};
+    sk_value row;
+    if (sk_device_row_get(keyspace, SK_DEVICE_KEY(DESIRED, id), &row)) sk_buffer_set(&desired, row.bytes);
+    for (sk_slice rest = sk_buffer_slice(&desired), name, value;
+         sk_device_row_count(keyspace, SK_DEVICE_GROUP(ORDER, id)) < SK_ORDER_POINTS_MAX &&
+         sk_json_next(&rest, &name, &value);
+         keyspace->machine.work++) {
+        sk_device_order order;
+        sk_buffer_clear(&point);
+        sk_json_append_unquoted(&point, name);
+        if (!point.size || point.size > SK_ORDER_POINT_MAX ||
+            sk_order_get(keyspace, id, sk_buffer_slice(&point), &order))
+            continue;
+        sk_order_give(&order, value, keyspace->clock_ms);
+        if (!order.state || *order.value == '?' || sk_word_stops(order.value)) continue;
+        sk_order_withhold(&order);
+        order.is_waiting = true;
+        sk_order_put(change, id, sk_buffer_slice(&point), &order);
+    }
+    sk_buffer_deinit(&desired);
+    sk_buffer_deinit(&point);
+}
+
 void sk_orders_suspend(sk_mqtt_change *change, sk_slice id)
 {
     sk_device_order order;
@@ -103,6 +134,7 @@ void sk_orders_suspend(sk_mqtt_change *change, sk_slice id)
         order.is_waiting = order.state != SK_ORDER_NONE;
         sk_order_put(change, id, sk_buffer_slice(&point), order.is_waiting ? &order : NULL);
     }
+    if (change->totals.level >= SK_LEVEL_6) withhold_notes(change, id);
     sk_device_row_remove(change->keyspace, SK_DEVICE_KEY(DECLARED, id));
 }
 

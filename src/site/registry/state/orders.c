@@ -8,6 +8,7 @@
 #include "site/registry/state/output_rows.h"
 #include "site/registry/state/store.h"
 #include "site/registry/state/switches.h"
+#include "site/registry/state/wanted.h"
 
 // Publishing raises the broker's sequence, so no two revisions are the same.
 static void save(sk_mqtt_change *change, sk_slice id, sk_slice point, sk_device_order *order, bool is_revised)
@@ -50,20 +51,57 @@ void sk_orders_follow(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_sl
     sk_buffer_deinit(&room);
 }
 
-// Every order is published, since a connector that has just started learns them so.
-static void declare_point(sk_mqtt_change *change, sk_slice id, sk_slice point, sk_slice json)
+// Whether an edit of the connector must keep the order from being written. It keeps back no stop and no cut-out.
+static bool may_start(const sk_keyspace *keyspace, sk_slice id, sk_slice point, const sk_device_order *order)
+{
+    if (order->state < SK_ORDER_GIVEN || order->state > SK_ORDER_CONFIRMED || sk_word_stops(order->value)) return false;
+    sk_device_output output;
+    sk_output_get(keyspace, id, point, &output);
+    sk_wanted wanted = sk_output_wanted(keyspace, id, point, &output);
+    return !wanted.ruled.is_cut_out || !sk_words_agree(wanted.ruled.word, order->value);
+}
+
+// An edit has made the point writable. That is no edge (outputs.h, U5), so a start that rules want waits for one.
+static void make_output_passive(sk_mqtt_change *change, sk_slice id, sk_slice point)
+{
+    sk_device_output output;
+    sk_output_get(change->keyspace, id, point, &output);
+    sk_wanted wanted = sk_output_wanted(change->keyspace, id, point, &output);
+    if (*output.person || !*wanted.ruled.word || sk_word_protects(&wanted.ruled)) return;
+    memcpy(output.ruled, wanted.ruled.word, sizeof output.ruled);
+    output.is_passive = true;
+    output.is_owed = false;
+    sk_output_put(change, id, point, &output);
+}
+
+// Every order is published, since a connector that has just started learns them so. `is_edit`: the device's set-points
+// were known already, so what is desired of a new one has been a note.
+static void declare_point(sk_mqtt_change *change, sk_slice id, sk_slice point, sk_slice json, bool is_edit)
 {
     const sk_keyspace *keyspace = change->keyspace;
     sk_device_order order;
     sk_value desired, restored;
     bool is_new = !sk_order_get(keyspace, id, point, &order);
     // One that does not wait for the owner of a restored site has waited for a connector.
-    is_new |= order.is_waiting && !(sk_device_row_get(keyspace, SK_DEVICE_KEY(RESTORED, id), &restored) &&
-                                    sk_json_member(restored.bytes, point).size);
+    bool is_back = order.is_waiting && !(sk_device_row_get(keyspace, SK_DEVICE_KEY(RESTORED, id), &restored) &&
+                                         sk_json_member(restored.bytes, point).size);
+    uint64_t former = order.terms.target;
+    bool was_written_once = order.terms.mode == SK_ORDER_ONCE && order.state > SK_ORDER_GIVEN;
     order.terms = sk_order_read(json).terms;
-    if (is_new && sk_device_row_get(keyspace, SK_DEVICE_KEY(DESIRED, id), &desired))
+    if (change->totals.level < SK_LEVEL_6 || !order.terms.target) order.terms.target = former;
+    // A rule's order that has never arrived may have waited for just this correction.
+    bool is_awaited = order.is_wished && order.state == SK_ORDER_GIVEN;
+    bool is_elsewhere = order.terms.target != former && (former || is_back) && !is_awaited;
+    bool is_revived = change->totals.level >= SK_LEVEL_6 && was_written_once && order.terms.mode != SK_ORDER_ONCE;
+    bool moves = (is_elsewhere || is_revived) && may_start(keyspace, id, point, &order);
+    if (moves) sk_order_move(&order);
+    if ((is_new || is_back) && sk_device_row_get(keyspace, SK_DEVICE_KEY(DESIRED, id), &desired))
         sk_order_inherit(&order, sk_json_member(desired.bytes, point), keyspace->clock_ms);
-    save(change, id, point, &order, is_new);
+    if (is_new && is_edit) {
+        if (may_start(keyspace, id, point, &order)) sk_order_withhold(&order);
+        make_output_passive(change, id, point);
+    }
+    save(change, id, point, &order, is_new || is_back || moves);
 }
 
 static void declare(sk_mqtt_change *change, sk_slice id, sk_slice points)
@@ -72,13 +110,15 @@ static void declare(sk_mqtt_change *change, sk_slice id, sk_slice points)
     sk_tree named;
     sk_buffer room = {0};
     sk_device_order order;
+    bool is_edit = change->totals.level >= SK_LEVEL_6 &&
+                   sk_device_row_get(change->keyspace, SK_DEVICE_KEY(DECLARED, id), &(sk_value){0});
     sk_tree_init(&named, &garbage);
     sk_device_row_put(change->keyspace, SK_DEVICE_KEY(DECLARED, id), (sk_slice){0}, 0);
     for (sk_slice name, value; named.count < SK_ORDER_POINTS_MAX && sk_json_next(&points, &name, &value);) {
         sk_slice point = unquoted(&room, name);
         if (!point.size || point.size > SK_ORDER_POINT_MAX || sk_tree_get(&named, point, &(sk_value){0})) continue;
         sk_tree_put(&named, point, (sk_value){0});
-        declare_point(change, id, point, value);
+        declare_point(change, id, point, value, is_edit);
     }
     for (sk_buffer point = {0}; sk_order_next(change->keyspace, id, &point, &order);) {
         if (!sk_tree_get(&named, sk_buffer_slice(&point), &(sk_value){0}))
@@ -90,14 +130,16 @@ static void declare(sk_mqtt_change *change, sk_slice id, sk_slice points)
     sk_buffer_deinit(&room);
 }
 
-// An event that does not count is answered too, so that its sender catches up.
+// An event that does not count is answered too, so that its sender catches up. One about another target is not. Its
+// sender is about to be replaced, or else declares its set-points again when it misses the answer.
 static void hear(sk_mqtt_change *change, sk_slice id, sk_slice json)
 {
     sk_buffer room = {0};
     sk_device_order order;
     sk_order_event event = sk_order_event_read(json);
     sk_slice point = unquoted(&room, sk_json_member(json, sk_slice_text("point")));
-    if (sk_order_get(change->keyspace, id, point, &order))
+    if (sk_order_get(change->keyspace, id, point, &order) &&
+        (!event.target || !order.terms.target || event.target == order.terms.target))
         save(change, id, point, &order, sk_order_hear(&order, &event, change->keyspace->clock_ms));
     sk_buffer_deinit(&room);
 }
