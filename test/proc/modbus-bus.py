@@ -127,6 +127,11 @@ def held_values_end(site):
     site.call(1, "DEVICE", "DESIRE", "plc", '{"run":1}')
     site.wait_samples("leak", "plc", 2)
     wait_for("it runs", lambda: "confirmed" in str(site.call(1, "DEVICE", "ORDERS", "plc")), 90, 0.2)
+    faults = [None, 6, 6, 6, 11, 11, None, 2, None, 4]  # none of them ends a value
+    plc.script = lambda request: faults.pop() if request.address == 25 and faults else None
+    wait_for("the faults are over", lambda: not faults, 90, 0.2)
+    site.wait_samples("leak", "plc", len(site.samples("leak", "plc")) + 2)
+    expect(site.call(1, "TS.INFO", "leak{device=plc}", "GAPS", 0)[1], [])
     plc.written[1, HOLDING, 5] = 0xffff
     plc.script = lambda request: 2 if request.address == 15 else None
     wait_gaps("broken", "refused")

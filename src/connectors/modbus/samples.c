@@ -147,8 +147,10 @@ static void add_gaps(sk_modbus_samples *samples, sk_modbus_unit *unit, sk_buffer
         sk_modbus_reading *reading = &unit->readings[i];
         if (!reading->time_ms || !sk_modbus_gives_samples(&unit->map->points[i])) continue;
         bool is_said = reading->missed_at > samples->dropped_at && now < reading->missed_at + describe_again;
-        if (!isnan(reading->value)) reading->missed_at = 0;
-        if (!isnan(reading->value) || is_said) continue;
+        bool may_pass = reading->outcome && !reading->lacked_value;
+        reading->lacked_value = isnan(reading->value);
+        if (!reading->lacked_value) reading->missed_at = 0;
+        if (!reading->lacked_value || is_said || may_pass) continue;
         reading->missed_at = now;
         add_gap(samples, unit, sk_slice_text(unit->map->points[i].name), &any, word);
     }

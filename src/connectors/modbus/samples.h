@@ -8,9 +8,10 @@
 // What the map says of a point goes to its series with the first reading and then once an hour, in commands of their
 // own. So it costs the log little, and a cluster below level 5, which refuses it, loses no sample.
 //
-// So does the word that a point has no reading, which ends a value with the hold `change` as a sensor's `null` does. That is
-// said of a point for which its unit answers an invalid value or an exception. Of a point that is gone (replaced.h) a worker
-// says it only once, since another writer may have taken over its series.
+// So does the word that a point has no reading, which ends a value with the hold `change` as a sensor's `null` does.
+// That is said of a point for which its unit answers an invalid value, or an exception in two periods running. A single
+// one may be a passing fault, and would bring a rule's safe word. Of a point that is gone (replaced.h) a worker says it
+// only once, since another writer may have taken over its series.
 #ifndef SK_CONNECTORS_MODBUS_SAMPLES_H
 #define SK_CONNECTORS_MODBUS_SAMPLES_H
 

@@ -31,6 +31,7 @@ typedef struct sk_modbus_reading {
     bool is_wanted, is_ailing;
     bool begins_request; // a request that joined it to the point before has failed
     bool has_failed_alone;
+    bool lacked_value; // when a sample was last due and the unit answered
 } sk_modbus_reading;
 
 typedef struct sk_modbus_unit {

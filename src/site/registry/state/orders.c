@@ -69,7 +69,7 @@ static void make_output_passive(sk_mqtt_change *change, sk_slice id, sk_slice po
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, point, &output);
     if (*output.person || !*wanted.ruled.word || sk_word_protects(&wanted.ruled)) return;
     memcpy(output.ruled, wanted.ruled.word, sizeof output.ruled);
-    output.is_passive = true;
+    output.is_passive = output.is_stopped = true; // so it is told even of a point that cannot be read
     output.is_owed = false;
     sk_output_put(change, id, point, &output);
 }
