@@ -475,7 +475,11 @@ static void an_uplink_tells_what_has_ended_its_values(void **state)
 {
     site *in = heater(state);
     assert_true(call(in, "UPLINK CREATE all SERIES") && call(in, "UPLINK CREATE other SERIES FILTER device=d2"));
-    assert_true(call(in, "TS.ADD paced * 1 LABELS device d2"));
+    for (int i = 0; i < 3; i++) {
+        go_to(in, i * MINUTE);
+        assert_true(call(in, "TS.ADD paced * 20 LABELS device d2"));
+    }
+    set_presence(in, "d2", SK_PRESENCE_ONLINE);
     stay(in, "d1", SK_PRESENCE_OFFLINE, HOUR, HOUR + MINUTE);
     expect_absences(in, "all", "");
     stay(in, "d1", SK_PRESENCE_OFFLINE, 2 * HOUR, 4 * HOUR);
@@ -488,6 +492,37 @@ static void an_uplink_tells_what_has_ended_its_values(void **state)
     go_to(in, 11 * HOUR);
     expect_absences(in, "all", "2 5 7 8 9 ");
     expect_absences(in, "other", "");
+    assert_true(call(in, "UPLINK CREATE third SERIES FILTER device=d3") && call(in, "TS.ADD leak 1 0 LABELS device d3"));
+    set_presence(in, "d3", SK_PRESENCE_ONLINE);
+    expect_absences(in, "third", "4 5 7 8 "); // It has shown no pace, so a rule holds its value.
+}
+
+static void an_uplink_tells_of_a_device_that_has_left_it(void **state)
+{
+    site *in = heater(state);
+    assert_true(call(in, "DEVICE SET d1 PLACE cellar") && call(in, "UPLINK CREATE cellar SERIES FILTER place=cellar"));
+    assert_true(call(in, "UPLINK CREATE attic SERIES FILTER place=attic"));
+    assert_true(call(in, "UPLINK CREATE shed SERIES FILTER place=shed"));
+    expect_absences(in, "cellar", "");
+    go_to(in, HOUR);
+    assert_true(call(in, "DEVICE SET d1 PLACE attic"));
+    go_to(in, 2 * HOUR);
+    expect_absences(in, "cellar", "1 ");
+    expect_absences(in, "attic", "1 1 "); // Its receiver may be the same.
+    expect_absences(in, "shed", "");
+
+    // The registry's own word of a return may reach the receiver too, and must not be the last.
+    stay(in, "d1", SK_PRESENCE_LOST, 3 * HOUR, 4 * HOUR);
+    go_to(in, 5 * HOUR);
+    expect_absences(in, "cellar", "4 ");
+    expect_absences(in, "attic", "3 4 4 4 ");
+
+    assert_true(call(in, "DEVICE SET d1 PLACE cellar"));
+    go_to(in, 6 * HOUR);
+    expect_absences(in, "cellar", "3 4 5 5 ");
+    expect_absences(in, "attic", "5 ");
+    assert_true(call(in, "UPLINK DROP attic") && call(in, "UPLINK CREATE attic SERIES FILTER device=d1"));
+    expect_absences(in, "attic", "3 4 5 5 ");
 }
 
 int main(void)
@@ -504,6 +539,7 @@ int main(void)
         TEST(a_patchy_absence_counts_half),
         TEST(an_error_code_ends_a_calibrated_value),
         TEST(an_uplink_tells_what_has_ended_its_values),
+        TEST(an_uplink_tells_of_a_device_that_has_left_it),
         TEST(level_5_stores_nothing_new),
         TEST(removed_devices_are_remembered_and_withdrawn_ones_give_way),
         cmocka_unit_test(a_rule_and_a_query_agree),

@@ -86,7 +86,7 @@ static bool is_expected(sk_keyspace *keyspace, sk_slice key, const sk_series *se
 {
     if (sk_series_retired_since(keyspace, key, series) < left_ms) return false;
     keyspace->machine.work += SK_PACE_INTERVALS / SK_SERIES_WORK_SAMPLES;
-    return sk_series_pace_ms(NULL, series, series->newest.time, 0) != UINT64_MAX;
+    return !sk_series_holds_on(series);
 }
 
 static void mark_device(sk_rule_editor *editor, sk_slice device, bool retires, uint64_t since_ms)

@@ -59,8 +59,7 @@ static sk_slice id_of_site(uint8_t room[static ID_SIZE_MAX], sk_slice site)
     return sk_slice_make(room, (size_t)(sk_slice_put(room + 1, site) - room));
 }
 
-// Nothing happens in the dark. So such a time was a guess of the site's, whose readings have since moved to their true times.
-static int64_t true_time(const sk_tree *record, int64_t time)
+int64_t sk_absence_true_time(const sk_tree *record, int64_t time)
 {
     sk_time_period dark;
     bool is_dark = time > 0 && sk_time_period_after(record, SK_PERIOD_DARK, (uint64_t)time, &dark) &&
@@ -132,7 +131,7 @@ static int64_t not_before_others(const sk_keyspace *keyspace, sk_slice device, s
 
 void sk_absence_record(sk_keyspace *keyspace, sk_slice device, sk_absence absence)
 {
-    absence.from = true_time(sk_time_record(keyspace), absence.from);
+    absence.from = sk_absence_true_time(sk_time_record(keyspace), absence.from);
     absence.from = not_before_others(keyspace, device, absence);
     if (absence.kind == SK_ABSENCE_NONE || absence.from < 0 || absence.from >= absence.end) return;
     if (absence.kind != SK_ABSENCE_LEFT || absence.end - absence.from >= SK_GOODBYE_PATIENCE_MS)
@@ -425,7 +424,7 @@ static sk_absence absence_of_site(const sk_absence_records *records, sk_slice la
     if (!records->rows.count || !sk_labels_are_of_copy(labels) || !sk_labels_get(labels, sk_slice_text("site"), &site))
         return (sk_absence){0};
     sk_absence absence = last_of(row_of(&records->rows, id_of_site(room, site)));
-    if (absence.kind) absence.from = true_time(&records->time, absence.from - SITE_PATIENCE_MS) + SITE_PATIENCE_MS;
+    if (absence.kind) absence.from = sk_absence_true_time(&records->time, absence.from - SITE_PATIENCE_MS) + SITE_PATIENCE_MS;
     return absence;
 }
 
@@ -451,7 +450,7 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
         }
         absences->devices[absences->count].past = past;
         id = records->find_absence ? records->find_absence(&records->devices, id, present) : (sk_slice){0};
-        if (present->kind) present->from = true_time(&records->time, present->from);
+        if (present->kind) present->from = sk_absence_true_time(&records->time, present->from);
     }
 }
 

@@ -52,6 +52,9 @@ void sk_absence_join_unread_row(sk_keyspace *keyspace, sk_slice key, sk_slice ro
 
 // ---- Reading ----
 
+// Nothing happens in the dark. So such a time was a guess of the site's, whose readings have since moved to their true times.
+int64_t sk_absence_true_time(const sk_tree *record, int64_t time);
+
 // When the series' open UNREAD absence began. 0: it has none.
 uint64_t sk_absence_unread_since(const sk_keyspace *keyspace, sk_slice key);
 // When its first UNREAD absence from `time` on began. INT64_MAX: there is none.

@@ -72,7 +72,7 @@ typedef struct sk_series_hooks {
     sk_device_labels_finder *find_device;
     sk_device_lister *list_devices;
     // Its device has got another kind, name or place. From level 6 on.
-    void (*reselect)(sk_keyspace *keyspace, sk_slice key, const sk_series *series);
+    void (*reselect)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
     void (*correct)(sk_keyspace *keyspace, sk_slice key); // it has got another offset or scale
     void (*redescribe)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms); // in any field
     // TS.DEL has taken readings of this period, which was told as REMOVING before. From level 6 on.

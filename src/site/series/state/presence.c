@@ -1,5 +1,6 @@
 #include "site/series/state/presence.h"
 
+#include "promql/pace.h"
 #include "site/series/format/labels.h"
 #include "site/series/format/batcher.h"
 #include "site/series/format/origin.h"
@@ -41,4 +42,9 @@ bool sk_presence_find(const sk_series_store *default_space, sk_slice labels, sk_
     bool found = sk_series_get(default_space, sk_buffer_slice(&key), out) && out->filled;
     sk_buffer_deinit(&key);
     return found;
+}
+
+bool sk_presence_ends_value(sk_slice labels, int64_t declared_ms)
+{
+    return declared_ms == SK_HOLD_CHANGE || (declared_ms == SK_HOLD_OBSERVED && sk_labels_are_of_copy(labels));
 }

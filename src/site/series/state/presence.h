@@ -14,6 +14,8 @@
 void sk_presence_append_key(sk_buffer *key, sk_slice device);
 // The presence of the device that the label `device` among `labels` names. False: it has none.
 bool sk_presence_find(const sk_series_store *default_space, sk_slice labels, sk_series *out);
+// Whether a value that may hold on (promql/pace.h) needs it. The site's own devices have their absences too (absences.h).
+bool sk_presence_ends_value(sk_slice labels, int64_t declared_ms);
 
 // Each sample asks this, so it looks only where the name stands: in the first label.
 static inline bool sk_presence_is_copy(sk_slice labels)

@@ -229,7 +229,8 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     base->flaws = self->flaws;
     base->flaw_count = sk_series_flaws(&self->spaces[series->store]->absences, &timeline->series, self->flaws);
     base->now_ms = self->spaces[series->store]->absences.now_ms;
-    return series->hold_ms == SK_HOLD_CHANGE && open_track(self, SK_TRACK_PRESENCE);
+    bool may_hold_on = series->hold_ms == SK_HOLD_CHANGE || series->holds_on;
+    return may_hold_on && sk_presence_ends_value(labels, series->hold_ms) && open_track(self, SK_TRACK_PRESENCE);
 }
 
 static enum sk_promql_read read_stored(sk_series_source *self, enum sk_promql_track track, int64_t time, bool back,

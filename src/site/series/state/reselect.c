@@ -20,7 +20,7 @@ void sk_reselect_device(sk_keyspace *keyspace, sk_slice id, const sk_slice forme
                                 sk_device_labels_join(labels, SK_DEVICE_LABELS_ALL, former, &room), wall_ms);
         SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
             const sk_series_hooks *hooks = part->hooks[SK_PART_series];
-            if (hooks->reselect) hooks->reselect(keyspace, search.key, &search.series);
+            if (hooks->reselect) hooks->reselect(keyspace, search.key, &search.series, wall_ms);
         }
     }
     keyspace->machine.work += search.work;

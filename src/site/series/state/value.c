@@ -99,7 +99,7 @@ static void open_series(one_series *self, const sk_value_setup *setup, const sk_
     int64_t lookback_ms = setup->lookback_ms ? (int64_t)setup->lookback_ms : SK_PROMQL_LOOKBACK_MS;
     memset(&self->hold, 0, offsetof(sk_sample_hold, lesson));
     sk_sample_hold_open(&self->hold, &self->evaluation, hold_ms, lookback_ms,
-                        setup->site && hold_ms == SK_HOLD_CHANGE && find_presence(self));
+                        setup->site && sk_presence_ends_value(series->labels, hold_ms) && find_presence(self));
     self->hold.pace.for_sensors = self->hold.pace.holds_on = true;
 }
 
@@ -108,6 +108,15 @@ static void close_series(one_series *self)
     sk_evaluation_deinit(&self->evaluation);
     sk_buffer_deinit(&self->calibrated);
     for (size_t track = 0; track < SK_TRACKS; track++) sk_free(self->timelines[track]);
+}
+
+// A branch's backlog arrives after the absence that has ended its last reading. Only their times show the order.
+static int64_t arrival_of(const one_series *self, int64_t time)
+{
+    uint64_t heard_ms = self->setup->heard_ms;
+    if (!self->hold.has_presence || !sk_labels_are_of_copy(self->presence.labels)) return (int64_t)heard_ms;
+    sk_sample last = self->presence.newest;
+    return (int64_t)(last.value == 0 && (int64_t)last.time >= time ? sk_min(heard_ms, last.time) : heard_ms);
 }
 
 sk_series_value sk_series_value_at(const sk_value_setup *setup, const sk_series *series, uint64_t at_ms)
@@ -123,7 +132,7 @@ sk_series_value sk_series_value_at(const sk_value_setup *setup, const sk_series 
     int64_t last = setup->heard_time ? (int64_t)setup->heard_time : INT64_MAX;
     bool is_done = sk_instant_seek(&instant, by_arrival ? last : time);
     double *reading = &instant.last.value;
-    if (by_arrival) instant.heard = (int64_t)setup->heard_ms;
+    if (by_arrival) instant.heard = arrival_of(&one, instant.last.time);
     if (by_arrival && setup->heard_time) instant.last_until = INT64_MAX; // the samples behind it do not replace it
     if (setup->has_range && !(*reading >= setup->low && *reading <= setup->high)) *reading = NAN;
     is_done = is_done && sk_instant_judge(&instant, time);

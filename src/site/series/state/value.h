@@ -47,4 +47,10 @@ uint64_t sk_series_pace_ms(const sk_keyspace *site, const sk_series *series, uin
 uint64_t sk_series_usual_pace_ms(const sk_series *series,
                                  uint64_t time); // the same by its usual interval, not its longest
 
+// Whether a rule keeps its newest value until that changes, by a declared hold or for want of a pace.
+static inline bool sk_series_holds_on(const sk_series *series)
+{
+    return sk_series_pace_ms(NULL, series, series->newest.time, 0) == UINT64_MAX;
+}
+
 #endif

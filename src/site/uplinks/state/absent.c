@@ -2,14 +2,16 @@
 
 #include "base/assert.h"
 #include "base/numbers.h"
+#include "promql/pace.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/table.h"
-#include "site/series/format/description.h"
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
 #include "site/series/state/presence.h"
 #include "site/series/state/table.h"
+#include "site/series/state/value.h"
+#include "site/uplinks/state/departures.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/resend.h"
 #include "site/uplinks/state/shortcut.h"
@@ -35,9 +37,7 @@ static bool sends_held_value(const absence_walk *walk, sk_slice id)
     sk_series_search search;
     for (sk_series_search_begin(&search, &store, &filter, NULL); sk_series_search_next(&search);) {
         if (!search.matches || sk_labels_are_of_copy(search.series.labels)) continue;
-        sk_description description = sk_description_of(search.series.description);
-        if (sk_description_hold_ms(&description) == SK_HOLD_CHANGE &&
-            sk_uplink_selects(keyspace, walk->uplink, search.key, &search.series))
+        if (sk_uplink_selects(keyspace, walk->uplink, search.key, &search.series) && sk_series_holds_on(&search.series))
             return true;
     }
     return false;
@@ -54,8 +54,12 @@ static int64_t beginning_of(const sk_reception *reception)
 }
 
 // Absences that touch become one. Returns how many times it has replied.
-static size_t reply_times(const absence_walk *walk, sk_slice id)
+static size_t reply_times(const absence_walk *walk, sk_slice id, sk_absence departure)
 {
+    if (departure.end == INT64_MAX) {
+        sk_reply_integer(&walk->call->reply, departure.from);
+        return 1;
+    }
     sk_buffer labels = {0};
     sk_labels_add(&labels, sk_slice_text("device"), id);
     sk_series_absences absences;
@@ -64,6 +68,10 @@ static size_t reply_times(const absence_walk *walk, sk_slice id)
     size_t count = 0;
     for (int64_t time = walk->since_ms; time <= walk->records.now_ms;) {
         sk_reception reception = sk_series_reception(&absences, time);
+        if (time < departure.end) {
+            sk_reception_limit(&reception, time < departure.from ? departure.from : departure.end);
+            if (time >= departure.from) sk_reception_add(&reception, departure.kind, departure.from, true);
+        }
         int64_t from = beginning_of(&reception);
         bool is_absent = from != INT64_MAX;
         if (is_absent != count % 2) sk_reply_integer(&walk->call->reply, count++ ? time : from);
@@ -84,8 +92,9 @@ static void reply_device(absence_walk *walk, sk_slice id)
     sk_reply_bulk(reply, sk_buffer_slice(&key));
     sk_reply_bulk(reply, id);
     sk_buffer_deinit(&key);
-    size_t times = reply->out->size, count = reply_times(walk, id);
-    if (count && sends_held_value(walk, id)) {
+    sk_absence departure = sk_departure_of(walk->call->keyspace, walk->uplink, id, (uint64_t)walk->records.now_ms);
+    size_t times = reply->out->size, count = reply_times(walk, id, departure);
+    if (count && (departure.end == INT64_MAX || sends_held_value(walk, id))) {
         sk_reply_insert_head(reply, times, sk_reply_array, count);
         walk->count++;
     } else {

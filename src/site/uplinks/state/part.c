@@ -35,10 +35,10 @@ static void series_event(sk_keyspace *keyspace, const sk_series_event *event)
     if (event->kind == SK_SERIES_APPEARED) sk_tombstones_inherit(keyspace, event->key, event->series);
 }
 
-static void reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+static void reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
 {
     sk_uplinks_settle(keyspace);
-    sk_uplinks_reselect(keyspace, key, series);
+    sk_uplinks_reselect(keyspace, key, series, wall_ms);
 }
 
 static void redescribe(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)

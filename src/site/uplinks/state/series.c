@@ -27,6 +27,7 @@
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
 #include "site/uplinks/state/confirmed.h"
+#include "site/uplinks/state/departures.h"
 #include "site/uplinks/state/marks.h"
 #include "site/uplinks/state/meaning.h"
 #include "site/uplinks/state/members.h"
@@ -395,7 +396,7 @@ void sk_uplink_series_hear(sk_keyspace *keyspace, size_t index, const sk_series_
 
 // A series that joins is sent from its beginning. One that leaves still sends what it has so far, since a device may be
 // moved or removed while the line is down.
-void sk_uplinks_reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+void sk_uplinks_reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
 {
     sk_uplink uplink;
     row_visit visit = {.keyspace = keyspace, .uplink = &uplink};
@@ -404,6 +405,7 @@ void sk_uplinks_reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *s
         bool was_member = sk_uplink_selects(keyspace, &uplink, key, series);
         sk_uplink_judge_member(keyspace, &uplink, key, series);
         if (was_member == sk_uplink_selects(keyspace, &uplink, key, series)) continue;
+        sk_departure_note(keyspace, &uplink, series, was_member, wall_ms);
         if (!was_member) {
             hear(keyspace, &uplink, &visit,
                  &(sk_series_event){.kind = SK_SERIES_APPEARED, .key = key, .series = series});

@@ -6,7 +6,8 @@
 #include "site/uplinks/state/spans.h"
 #include "site/uplinks/state/table.h"
 
-void sk_uplinks_reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series); // its device has changed
+// Its device has changed.
+void sk_uplinks_reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
 // Lets the samples in these SK_SPANS_MAX spans wait again. The caller puts the uplink.
 void sk_uplink_series_again(sk_keyspace *keyspace, sk_uplink *uplink, sk_slice key, const sk_series *series,
                             const sk_time_span *spans);

@@ -1,7 +1,7 @@
 // The uplinks of a key space (docs/manual/uplinks.md), in a metadata table. An uplink keeps no records, only how far the
 // receiver has confirmed those of its source.
 //
-//     'a', name -> sk_uplink        first in the table; series.c, members.h, side_rows.h and aside.c have the rest
+//     'a', name -> sk_uplink        first in the table; series.c, members.h, side_rows.h, departures.h and aside.c have the rest
 //
 // Invariants
 //   U1  Every record that the source has accepted is sent, rejected, lost or waiting.
