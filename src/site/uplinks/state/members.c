@@ -75,6 +75,14 @@ void sk_uplink_judge_member(sk_keyspace *keyspace, const sk_uplink *uplink, sk_s
     sk_buffer_deinit(&name);
 }
 
+bool sk_uplink_rejudge_member(sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key, const sk_series *series)
+{
+    if (!uplink->has_members) return false;
+    bool was_member = sk_uplink_selects(keyspace, uplink, key, series);
+    sk_uplink_judge_member(keyspace, uplink, key, series);
+    return was_member != sk_uplink_selects(keyspace, uplink, key, series);
+}
+
 void sk_uplink_forget_members(sk_keyspace *keyspace, const sk_uplink *uplink)
 {
     sk_buffer head = {0}, name = {0};

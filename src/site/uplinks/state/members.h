@@ -25,6 +25,8 @@ bool sk_uplink_selects(const sk_keyspace *keyspace, const sk_uplink *uplink, sk_
 
 // These do nothing unless the uplink has members. Without `series`, the key is no member any more.
 void sk_uplink_judge_member(sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key, const sk_series *series);
+// The same. True: it has joined or left.
+bool sk_uplink_rejudge_member(sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key, const sk_series *series);
 void sk_uplink_forget_members(sk_keyspace *keyspace, const sk_uplink *uplink);
 
 #endif

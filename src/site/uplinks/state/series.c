@@ -401,12 +401,10 @@ void sk_uplinks_reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *s
     sk_uplink uplink;
     row_visit visit = {.keyspace = keyspace, .uplink = &uplink};
     for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
-        if (!uplink.has_members) continue;
-        bool was_member = sk_uplink_selects(keyspace, &uplink, key, series);
-        sk_uplink_judge_member(keyspace, &uplink, key, series);
-        if (was_member == sk_uplink_selects(keyspace, &uplink, key, series)) continue;
-        sk_departure_note(keyspace, &uplink, series, was_member, wall_ms);
-        if (!was_member) {
+        if (!sk_uplink_rejudge_member(keyspace, &uplink, key, series)) continue;
+        bool is_member = sk_uplink_selects(keyspace, &uplink, key, series);
+        sk_departure_note(keyspace, &uplink, series, !is_member, wall_ms);
+        if (is_member) {
             hear(keyspace, &uplink, &visit,
                  &(sk_series_event){.kind = SK_SERIES_APPEARED, .key = key, .series = series});
         } else if (visit_key(&visit, key) && !sk_span_is_empty(visit.row.spans[FRESH])) {
