@@ -492,7 +492,8 @@ static void an_uplink_tells_what_has_ended_its_values(void **state)
     go_to(in, 11 * HOUR);
     expect_absences(in, "all", "2 5 7 8 9 ");
     expect_absences(in, "other", "");
-    assert_true(call(in, "UPLINK CREATE third SERIES FILTER device=d3") && call(in, "TS.ADD leak 1 0 LABELS device d3"));
+    assert_true(call(in, "UPLINK CREATE third SERIES FILTER device=d3") &&
+                call(in, "TS.ADD leak 1 0 LABELS device d3"));
     set_presence(in, "d3", SK_PRESENCE_ONLINE);
     expect_absences(in, "third", "4 5 7 8 "); // It has shown no pace, so a rule holds its value.
 }
@@ -525,6 +526,45 @@ static void an_uplink_tells_of_a_device_that_has_left_it(void **state)
     expect_absences(in, "attic", "3 4 5 5 ");
 }
 
+// A stored label wins, so the series `leak` stays.
+static void an_uplink_that_still_sends_a_held_value_tells_no_departure(void **state)
+{
+    site *in = heater(state);
+    assert_true(call(in, "DEVICE SET d1 PLACE cellar") && call(in, "UPLINK CREATE cellar SERIES FILTER place=cellar"));
+    assert_true(call(in, "TS.ADD leak * 0 HOLD change LABELS device d1 place cellar"));
+    go_to(in, HOUR);
+    assert_true(call(in, "DEVICE SET d1 PLACE attic"));
+    go_to(in, 2 * HOUR);
+    expect_absences(in, "cellar", "1 1 ");
+    set_presence(in, "d1", SK_PRESENCE_OFFLINE);
+    go_to(in, 4 * HOUR);
+    expect_absences(in, "cellar", "1 1 2 ");
+}
+
+// Or the receiver would take the device for absent for ever.
+static void an_uplink_ends_the_absences_that_it_has_told_of_a_paced_device(void **state)
+{
+    site *in = heater(state);
+    set_presence(in, "d2", SK_PRESENCE_ONLINE);
+    assert_true(call(in, "DEVICE SET d2 PLACE cellar") && call(in, "UPLINK CREATE cellar SERIES FILTER place=cellar"));
+    assert_true(call(in, "TS.ADD warmth * 20 LABELS device d2"));
+    go_to(in, HOUR);
+    assert_true(call(in, "TS.ADD warmth * 21"));
+    stay(in, "d2", SK_PRESENCE_OFFLINE, HOUR, 3 * HOUR);
+    expect_absences(in, "cellar", "1 3 ");
+    assert_true(call(in, "TS.ADD warmth * 22"));
+    stay(in, "d2", SK_PRESENCE_OFFLINE, 4 * HOUR, 6 * HOUR);
+    expect_absences(in, "cellar", "1 3 ");
+
+    go_to(in, 7 * HOUR);
+    assert_true(call(in, "DEVICE SET d2 PLACE attic"));
+    expect_absences(in, "cellar", "7 ");
+    go_to(in, 8 * HOUR);
+    assert_true(call(in, "DEVICE SET d2 PLACE cellar"));
+    go_to(in, 9 * HOUR);
+    expect_absences(in, "cellar", "1 3 8 8 ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -540,6 +580,8 @@ int main(void)
         TEST(an_error_code_ends_a_calibrated_value),
         TEST(an_uplink_tells_what_has_ended_its_values),
         TEST(an_uplink_tells_of_a_device_that_has_left_it),
+        TEST(an_uplink_that_still_sends_a_held_value_tells_no_departure),
+        TEST(an_uplink_ends_the_absences_that_it_has_told_of_a_paced_device),
         TEST(level_5_stores_nothing_new),
         TEST(removed_devices_are_remembered_and_withdrawn_ones_give_way),
         cmocka_unit_test(a_rule_and_a_query_agree),

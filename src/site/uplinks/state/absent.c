@@ -2,7 +2,6 @@
 
 #include "base/assert.h"
 #include "base/numbers.h"
-#include "promql/pace.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/table.h"
@@ -29,18 +28,30 @@ typedef struct absence_walk {
     size_t count; // The reply has this many devices.
 } absence_walk;
 
-static bool sends_held_value(const absence_walk *walk, sk_slice id)
+static bool was_held(const sk_series *series, int64_t time)
+{
+    if (time == INT64_MAX) return sk_series_holds_on(series);
+    sk_series_value value = sk_series_value_at(&(sk_value_setup){0}, series, (uint64_t)time);
+    return value.state != SK_VALUE_NONE && sk_series_pace_ms(NULL, series, value.time, 0) == UINT64_MAX;
+}
+
+enum sent_values { SENDS_NONE, SENDS_PACED, SENDS_HELD };
+
+// What the uplink sends of the device, by the pace that its series had shown at `time`. INT64_MAX: by now.
+static enum sent_values values_sent(const absence_walk *walk, sk_slice id, int64_t time)
 {
     const sk_keyspace *keyspace = walk->call->keyspace;
     sk_series_store store = sk_series_store_of(keyspace);
     sk_filter filter = {1, {{.name = sk_slice_text("device"), .values = id}}};
     sk_series_search search;
+    enum sent_values sent = SENDS_NONE;
     for (sk_series_search_begin(&search, &store, &filter, NULL); sk_series_search_next(&search);) {
         if (!search.matches || sk_labels_are_of_copy(search.series.labels)) continue;
-        if (sk_uplink_selects(keyspace, walk->uplink, search.key, &search.series) && sk_series_holds_on(&search.series))
-            return true;
+        if (!sk_uplink_selects(keyspace, walk->uplink, search.key, &search.series)) continue;
+        if (was_held(&search.series, time)) return SENDS_HELD;
+        sent = SENDS_PACED;
     }
-    return false;
+    return sent;
 }
 
 // Returns when the earliest ongoing absence began, or INT64_MAX if there is none.
@@ -66,8 +77,16 @@ static size_t reply_times(const absence_walk *walk, sk_slice id, sk_absence depa
     sk_series_absences_init(&absences, &walk->records, (sk_slice){0}, &(sk_series){.labels = sk_buffer_slice(&labels)},
                             SK_HOLD_CHANGE);
     size_t count = 0;
+    bool is_held = false, is_paced = false;
     for (int64_t time = walk->since_ms; time <= walk->records.now_ms;) {
         sk_reception reception = sk_series_reception(&absences, time);
+        int64_t began = beginning_of(&reception);
+        if (began != INT64_MAX && !is_held && !is_paced) {
+            is_held = values_sent(walk, id, INT64_MAX) == SENDS_HELD;
+            // The reading that ends an absence may be the one that shows a pace. The receiver still needs that end.
+            is_paced = !is_held && values_sent(walk, id, began) != SENDS_HELD;
+        }
+        if (is_paced) reception = sk_reception_clear();
         if (time < departure.end) {
             sk_reception_limit(&reception, time < departure.from ? departure.from : departure.end);
             if (time >= departure.from) sk_reception_add(&reception, departure.kind, departure.from, true);
@@ -82,6 +101,16 @@ static size_t reply_times(const absence_walk *walk, sk_slice id, sk_absence depa
     return count;
 }
 
+// An open departure would end the held values that the uplink still sends, and hide the device's later absences.
+static sk_absence departure_to_tell(const absence_walk *walk, sk_slice id)
+{
+    sk_absence departure = sk_departure_of(walk->call->keyspace, walk->uplink, id, (uint64_t)walk->records.now_ms);
+    if (!departure.kind) return departure;
+    enum sent_values sent = values_sent(walk, id, INT64_MAX);
+    if (sent == SENDS_HELD) departure.end = departure.from + 1;
+    return sent == SENDS_NONE && departure.end != INT64_MAX ? (sk_absence){0} : departure;
+}
+
 static void reply_device(absence_walk *walk, sk_slice id)
 {
     sk_reply *reply = &walk->call->reply;
@@ -92,9 +121,8 @@ static void reply_device(absence_walk *walk, sk_slice id)
     sk_reply_bulk(reply, sk_buffer_slice(&key));
     sk_reply_bulk(reply, id);
     sk_buffer_deinit(&key);
-    sk_absence departure = sk_departure_of(walk->call->keyspace, walk->uplink, id, (uint64_t)walk->records.now_ms);
-    size_t times = reply->out->size, count = reply_times(walk, id, departure);
-    if (count && (departure.end == INT64_MAX || sends_held_value(walk, id))) {
+    size_t times = reply->out->size, count = reply_times(walk, id, departure_to_tell(walk, id));
+    if (count) {
         sk_reply_insert_head(reply, times, sk_reply_array, count);
         walk->count++;
     } else {

@@ -11,7 +11,7 @@
 // and times. An item of the list has the key of a device's presence, its id, and the times at which its absences
 // began and ended, in turn.
 // A device counts if it was absent since `since_ms`, and the uplink sends a value of it that holds until it changes.
-// It also counts if it has left the uplink (departures.h).
+// It also counts if it has left the uplink (departures.h), or if an absence began before it had shown a pace.
 void sk_uplink_reply_absences(sk_command_call *call, const sk_uplink *uplink, uint64_t since_ms, sk_slice after);
 
 #endif

@@ -3,7 +3,7 @@
 //
 // Every uplink that still sends the device's values tells of the same absence as one that has ended a millisecond later.
 // That brings the values back if it has the same receiver, whichever is heard first, and even if it was made afterwards.
-// So the row belongs to no uplink. Like a device's absences, it stays.
+// So the row belongs to no uplink. It stays even when the device is removed.
 //
 //     'u', device -> when it last left or joined an uplink, and the epochs of those that it has left
 #ifndef SK_SITE_UPLINKS_STATE_DEPARTURES_H
