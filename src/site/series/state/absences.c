@@ -424,7 +424,8 @@ static sk_absence absence_of_site(const sk_absence_records *records, sk_slice la
     if (!records->rows.count || !sk_labels_are_of_copy(labels) || !sk_labels_get(labels, sk_slice_text("site"), &site))
         return (sk_absence){0};
     sk_absence absence = last_of(row_of(&records->rows, id_of_site(room, site)));
-    if (absence.kind) absence.from = sk_absence_true_time(&records->time, absence.from - SITE_PATIENCE_MS) + SITE_PATIENCE_MS;
+    if (absence.kind)
+        absence.from = sk_absence_true_time(&records->time, absence.from - SITE_PATIENCE_MS) + SITE_PATIENCE_MS;
     return absence;
 }
 
