@@ -15,7 +15,7 @@ enum { TOPICS_MAX = 1024, JUDGED_A_TURN = 16, MAC_SIZE = 12 };
 static const sk_ns patience = 60 * SK_S, patience_at_goodbye = 5 * SK_S;
 
 // The rows lie among the notes, behind those of wills.c.
-enum row_kind {
+enum roll_row_kind {
     ROW_CALL = 2, // publisher         a roll_call, and the client id
     ROW_TOPIC,    // publisher, topic
     ROW_DUE,      // time, publisher   the time is also its number
@@ -29,11 +29,11 @@ typedef struct roll_call {
 
 // ---- Rows ----
 
-typedef struct row_key {
+typedef struct roll_row_key {
     uint8_t bytes[1 + 8 + SK_DEVICE_TOPIC_MAX];
-} row_key;
+} roll_row_key;
 
-static sk_slice key_of(row_key *out, enum row_kind kind, uint64_t number, sk_slice rest)
+static sk_slice key_of(roll_row_key *out, enum roll_row_kind kind, uint64_t number, sk_slice rest)
 {
     number = htobe64(number);
     out->bytes[0] = (uint8_t)kind;
@@ -45,7 +45,7 @@ static sk_slice key_of(row_key *out, enum row_kind kind, uint64_t number, sk_sli
 // The connection whose roll call is open, or NULL.
 static const sk_mqtt_connection *load(const sk_devices *devices, uint64_t publisher, roll_call *out)
 {
-    row_key key;
+    roll_row_key key;
     sk_value row;
     *out = (roll_call){0};
     if (!sk_tree_get(&devices->notes, key_of(&key, ROW_CALL, publisher, (sk_slice){0}), &row)) return NULL;
@@ -55,7 +55,7 @@ static const sk_mqtt_connection *load(const sk_devices *devices, uint64_t publis
 
 static void set_due(sk_devices *devices, uint64_t publisher, roll_call *call, sk_ns due)
 {
-    row_key key;
+    roll_row_key key;
     sk_slice whose = sk_slice_make(&publisher, sizeof publisher);
     if (call->due) sk_tree_remove(&devices->notes, key_of(&key, ROW_DUE, call->due, whose));
     if (due) sk_tree_put(&devices->notes, key_of(&key, ROW_DUE, due, whose), (sk_value){.meta = due});
@@ -64,7 +64,7 @@ static void set_due(sk_devices *devices, uint64_t publisher, roll_call *call, sk
 
 static void keep(sk_devices *devices, const sk_mqtt_connection *connection, const roll_call *call)
 {
-    row_key key;
+    roll_row_key key;
     sk_buffer bytes = {0};
     sk_buffer_append(&bytes, call, sizeof *call);
     sk_buffer_append_slice(&bytes, connection->id);
@@ -76,7 +76,7 @@ static void keep(sk_devices *devices, const sk_mqtt_connection *connection, cons
 // `index` is less than the number of its topics. The result is borrowed until the notes change.
 static sk_slice topic_at(const sk_devices *devices, uint64_t publisher, uint64_t index)
 {
-    row_key key;
+    roll_row_key key;
     sk_slice prefix = key_of(&key, ROW_TOPIC, publisher, (sk_slice){0}), found = prefix;
     (void)sk_tree_at(&devices->notes, sk_tree_rank(&devices->notes, prefix) + index, &found, &(sk_value){0});
     return sk_text_after(found, prefix.size);
@@ -84,7 +84,7 @@ static sk_slice topic_at(const sk_devices *devices, uint64_t publisher, uint64_t
 
 static void forget(sk_devices *devices, uint64_t publisher)
 {
-    row_key key;
+    roll_row_key key;
     roll_call call;
     (void)load(devices, publisher, &call);
     set_due(devices, publisher, &call, 0);
@@ -121,7 +121,7 @@ static bool is_own(const sk_keyspace *keyspace, const sk_mqtt_connection *connec
 
 static bool was_called(const sk_devices *devices, uint64_t publisher, sk_slice topic)
 {
-    row_key key;
+    roll_row_key key;
     return topic.size > SK_DEVICE_TOPIC_MAX ||
            sk_tree_get(&devices->notes, key_of(&key, ROW_TOPIC, publisher, topic), &(sk_value){0});
 }
@@ -169,7 +169,7 @@ void sk_roll_call_hear(sk_devices *devices, const sk_mqtt_message *message)
         sk_convention_of(broker->keyspace, message->topic, &(sk_slice){0}) != SK_CONVENTION_HOME_ASSISTANT)
         return;
     roll_call call;
-    row_key key;
+    roll_row_key key;
     const sk_mqtt_connection *connection = load(devices, message->publisher, &call);
     if (!connection) return;
     sk_ns now = broker->env->now;
