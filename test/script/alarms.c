@@ -9,6 +9,7 @@
 //     quiet 1h                       waits, and nothing but the repeated commands may be written meanwhile
 //     connect ID, lose ID, leave ID  a device's MQTT connection begins, breaks, or ends with a goodbye
 //     connect ID TOPIC               with a will on that topic
+//     login USER PASSWORD            later connections log in so
 //     retain ID TOPIC PAYLOAD        that connection publishes a retained message; retain0 does so at QoS 0
 //     power-cut 10m
 //     card-cut 10m                   a power cut without a clock battery: the clock goes on from the last write
@@ -52,6 +53,7 @@ static struct {
     repeat repeats[REPEATS_MAX];
     int64_t repeated; // commands so far
     device devices[DEVICES_MAX];
+    char user[NAME_SIZE], password[NAME_SIZE];
     char position[NAME_SIZE]; // in the stream of events
 } run;
 
@@ -213,6 +215,9 @@ static void connect_device(char *rest)
 {
     device *one = device_named(strsep(&rest, " "));
     sk_mqtt_connect connect = {.version = SK_MQTT_3_1_1, .clean_start = true, .client_id = sk_slice_text(one->id)};
+    connect.has_user = connect.has_password = *run.user;
+    connect.user = sk_slice_text(run.user);
+    connect.password = sk_slice_text(run.password);
     connect.has_will = rest != NULL;
     if (rest) connect.will = (sk_mqtt_publish){.topic = sk_slice_text(rest), .payload = sk_slice_text("false")};
     sk_mqtt_put_connect(&one->link.input, &connect);
@@ -301,6 +306,7 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "told")) expect_message(rest);
     else if (!strcmp(word, "wait")) pass(duration_of(rest));
     else if (!strcmp(word, "quiet")) be_quiet(duration_of(rest));
+    else if (!strcmp(word, "login")) assert_int_equal(sscanf(rest, "%63s %63s", run.user, run.password), 2);
     else if (!strcmp(word, "connect")) connect_device(rest);
     else if (!strcmp(word, "leave")) send_packet(device_named(rest), sk_slice_make("\xe0", 2));
     else if (!strcmp(word, "retain")) retain(rest, 1);

@@ -22,6 +22,7 @@
 #include "site/broker/node/sender.h"
 #include "site/broker/node/subscribe.h"
 #include "site/broker/node/subscriptions.h"
+#include "site/broker/state/session.h"
 
 static const sk_ns sweep_pause = 250 * SK_MS;
 static const sk_ns lag_max = 10 * SK_S; // for which a CONNECT waits for the log: long enough for a slow card
@@ -486,9 +487,10 @@ void sk_mqtt_connect_end(sk_mqtt_connection *connection)
     }
     if (connection->loaded && (connection->stored || connection->sender.sent))
         sk_mqtt_log_progress(connection, SK_MQTT_PROGRESS_LAST);
-    sk_mqtt_log_as(
-        broker, connection,
-        SK_MQTT_RECORD(STEP_END, .clean_disconnect = connection->clean_disconnect, .expiry_s = connection->expiry_s));
+    uint64_t clean = connection->clean_disconnect;
+    if (!clean && connection->will_refused) clean = broker->env->level >= SK_LEVEL_6 ? SK_MQTT_WILL_WITHHELD : 1;
+    sk_mqtt_log_as(broker, connection,
+                   SK_MQTT_RECORD(STEP_END, .clean_disconnect = clean, .expiry_s = connection->expiry_s));
     connection->generation = 0;
 }
 

@@ -26,18 +26,17 @@ void sk_mqtt_enter(sk_mqtt_connection *connection)
     SK_ASSERT(is_new);
 }
 
-// A will goes with the right to its topic.
+// A will goes with the right to its topic. That is no goodbye, so the connection still counts as broken.
 static void check_will(sk_mqtt_connection *connection)
 {
     sk_mqtt_session session;
     sk_mqtt_message will;
-    if (!connection->clean_disconnect && connection->will &&
-        sk_mqtt_message_read(sk_buffer_slice(&connection->will->message), &will))
-        connection->clean_disconnect = !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
-    if (connection->generation && !connection->clean_disconnect &&
-        sk_mqtt_session_get(connection->broker->keyspace, connection->id, &session) &&
+    if (connection->clean_disconnect) return;
+    if (connection->will && sk_mqtt_message_read(sk_buffer_slice(&connection->will->message), &will))
+        connection->will_refused |= !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
+    if (connection->generation && sk_mqtt_session_get(connection->broker->keyspace, connection->id, &session) &&
         sk_mqtt_message_read(session.will, &will))
-        connection->clean_disconnect = !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
+        connection->will_refused |= !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
 }
 
 void sk_mqtt_lost(sk_mqtt_connection *connection)

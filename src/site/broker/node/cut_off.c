@@ -85,7 +85,7 @@ void sk_mqtt_cut_off_end(sk_mqtt_connection *connection)
     sk_mqtt_message will;
     if (connection->reader) sk_mqtt_reader_close(connection);
     if (!connection->will) return;
-    if (!connection->clean_disconnect && !broker->env->stopping &&
+    if (!connection->clean_disconnect && !connection->will_refused && !broker->env->stopping &&
         sk_mqtt_message_read(sk_buffer_slice(&connection->will->message), &will))
         publish_will(connection, will);
     sk_buffer_deinit(&connection->will->message);

@@ -272,6 +272,7 @@ static void step_of_session(run *in, const sk_mqtt_record *step)
         break;
     case SK_MQTT_STEP_END:
         session->expiry_s = (uint32_t)step->expiry_s;
+        if (step->clean_disconnect == SK_MQTT_WILL_WITHHELD) sk_mqtt_session_withhold_will(change, session);
         sk_mqtt_session_end(change, &in->actor, step->clean_disconnect ? SK_MQTT_ENDING_CLEAN : SK_MQTT_ENDING_BROKEN);
         in->outdated = true;
         break;

@@ -33,6 +33,8 @@ typedef struct sk_mqtt_extension {
     const char *(*greeting)(const sk_keyspace *keyspace, sk_slice id, uint64_t publisher, sk_buffer *topic);
     // From level 6 on. A client is back so soon that its will on this topic is not published.
     void (*will_spared)(sk_keyspace *keyspace, sk_slice topic);
+    // From level 6 on. A client has gone without a goodbye, and has lost the right to publish this will.
+    void (*will_withheld)(sk_mqtt_change *change, const sk_mqtt_message *will);
     // From level 6 on. The queues have just got this message from a spool.
     void (*moved)(sk_mqtt_change *change, const sk_mqtt_message *message);
 } sk_mqtt_extension;

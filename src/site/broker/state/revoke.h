@@ -1,7 +1,7 @@
 // What a change of the users does to the broker's state. The default space's leader brings the copy of their topic rules
 // (readers.h) up to date by a step, and a task then goes through the sessions:
 //
-//   - A deleted user's sessions end, without their wills. A device's session is the device's, whatever its USER.
+//   - A deleted user's sessions end, and their wills are withheld. A device's session is the device's, whatever its USER.
 //   - Those that are away let go of what they may no longer read. They keep their subscriptions, so a right that is
 //     given back takes effect again.
 //   - Groups deal out what a member may read now.

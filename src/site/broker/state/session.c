@@ -234,6 +234,15 @@ static void give_back(sk_mqtt_change *change, uint64_t session)
     sk_buffer_deinit(&bytes);
 }
 
+void sk_mqtt_session_withhold_will(sk_mqtt_change *change, sk_mqtt_session *session)
+{
+    const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
+    sk_mqtt_message will;
+    if (extension && change->totals.level >= SK_LEVEL_6 && sk_mqtt_message_read(session->will, &will))
+        extension->will_withheld(change, &will);
+    session->will = (sk_slice){0};
+}
+
 static void publish_will(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
 {
     sk_mqtt_session *session = &loaded->session;
@@ -247,6 +256,8 @@ static void publish_will(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
         sk_mqtt_message_write(&bytes, &will);
         sk_mqtt_publish_logged(change, sk_buffer_slice(&bytes), false);
         sk_buffer_deinit(&bytes);
+    } else {
+        sk_mqtt_session_withhold_will(change, session);
     }
     session->will = (sk_slice){0};
     session->will_ms = 0;
@@ -316,10 +327,12 @@ void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk
 void sk_mqtt_session_discard(sk_mqtt_change *change, sk_slice id)
 {
     sk_mqtt_loaded loaded = {0};
-    if (sk_mqtt_session_load(change->keyspace, id, &loaded) && loaded.session.attachment)
+    if (sk_mqtt_session_load(change->keyspace, id, &loaded) && loaded.session.attachment) {
+        sk_mqtt_session_withhold_will(change, &loaded.session);
         sk_mqtt_session_end(change, &loaded, SK_MQTT_ENDING_CLEAN);
+    }
     if (sk_mqtt_session_load(change->keyspace, id, &loaded)) {
-        loaded.session.will = (sk_slice){0};
+        sk_mqtt_session_withhold_will(change, &loaded.session);
         sk_mqtt_session_remove(change, &loaded);
     }
     sk_buffer_deinit(&loaded.bytes);

@@ -41,12 +41,18 @@ enum sk_mqtt_ending {
     SK_MQTT_ENDING_UNHEARD, // not by its own node, so its last progress is missing
 };
 
+// From level 6 on, the `clean_disconnect` of an END step whose connection broke without the right to its will.
+enum { SK_MQTT_WILL_WITHHELD = 2 };
+
+// The will is not published, but the devices that it stands for are lost. It was allowed when its client connected, since
+// a session has no other. The row is not written.
+void sk_mqtt_session_withhold_will(sk_mqtt_change *change, sk_mqtt_session *session);
 // The session is owned. Load it again afterwards.
 void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk_mqtt_ending ending);
 // These two are for a session that is away.
 void sk_mqtt_session_will_due(sk_mqtt_change *change, sk_mqtt_loaded *loaded);
 void sk_mqtt_session_remove(sk_mqtt_change *change, sk_mqtt_loaded *loaded);
-// Ends the session with this id, if there is one, without its will. `id` is not borrowed from the table.
+// Ends the session with this id, if there is one, and withholds its will. `id` is not borrowed from the table.
 void sk_mqtt_session_discard(sk_mqtt_change *change, sk_slice id);
 
 // `text` is the filter as the client sent it.

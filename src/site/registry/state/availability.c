@@ -363,6 +363,25 @@ static bool is_same_speaker(sk_slice before, sk_slice now)
            (sk_account_is(before, SK_ACCOUNT_CLIENT) && sk_account_is(now, SK_ACCOUNT_CLIENT));
 }
 
+static bool tells_of_loss(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    sk_value row;
+    for (sk_slice id = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(WATCHER, message->topic, id), &id, NULL);) {
+        if (!sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, message->topic, id), &row)) continue;
+        witness one = {.how = sk_availability_read(row.bytes), .word.payload = message->payload};
+        if (!is_constant(&one.how)) return state_by(keyspace, &one) == SK_PRESENCE_LOST;
+    }
+    return false;
+}
+
+void sk_availability_hear_withheld(sk_mqtt_change *change, const sk_mqtt_message *will)
+{
+    last_word word;
+    if (load_word(change->keyspace, will->topic, &word) && tells_of_loss(change->keyspace, will) &&
+        (!will->account.size || is_same_speaker(word.account, will->account)))
+        sk_availability_hear(change, will);
+}
+
 // A topic that keeps the device lost, and that its reading from this account outweighs.
 static bool find_belied(const sk_keyspace *keyspace, sk_slice id, sk_slice account, bool is_measured, witness *out)
 {

@@ -24,6 +24,8 @@ void sk_availability_follow(sk_mqtt_change *change, sk_slice id);
 // A device that its gateway does not hear, or whose announcement is withdrawn, may report the end of a danger to nobody.
 void sk_availability_note_gaps(sk_keyspace *keyspace, sk_slice id);
 void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message);
+// A will whose client has lost the right to it can only make devices lost, and only if no other login has spoken last.
+void sk_availability_hear_withheld(sk_mqtt_change *change, const sk_mqtt_message *will);
 // Updates those devices of a topic that one entry could not reach. Returns false if the task is unfinished.
 bool sk_availability_run_task(sk_mqtt_change *change, sk_slice topic, int64_t *budget);
 

@@ -284,6 +284,7 @@ static const sk_mqtt_extension extension = {is_reserved,
                                             sk_devices_report,
                                             sk_greeting_for,
                                             sk_availability_note_spared_will,
+                                            sk_availability_hear_withheld,
                                             sk_late_commands_follow};
 
 static const char *const deleting[] = {"device|del", NULL};
