@@ -13,6 +13,7 @@
 #include "server/report/promise_overwritten.h"
 #include "server/report/promise_probes.h"
 #include "server/report/promise_programs.h"
+#include "server/report/promise_refused.h"
 #include "server/report/promise_spaces.h"
 #include "server/report/shares.h"
 #include "server/report/trouble.h"
@@ -391,5 +392,6 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
     sk_promises_judge_copies(node, out);
     sk_promises_judge_overwritten(node, out);
     sk_promises_judge_probes(node, out);
+    sk_promises_judge_refused(node, out);
     judge_certificates(&self);
 }

@@ -9,6 +9,7 @@
 //   promise_overwritten.h overwritten/SPACE
 //   promise_probes.h      probes/ID
 //   promise_programs.h    service/NAME, programs/SPACE
+//   promise_refused.h     link_failing/user/NAME, link_failing/device/ID
 //   promise_spaces.h      unwatched/SPACE/RULE, unsent/SPACE/UPLINK
 //   verdict.h             whether all is well, for NODE REPORT
 //   health_alarms.h       the alarms of the rule `health`

@@ -14,6 +14,7 @@
 #include "site/broker/node/merged.h"
 #include "site/broker/node/merged_quota.h"
 #include "site/broker/node/refusal.h"
+#include "site/broker/node/refused_readings.h"
 #include "site/broker/node/quotas.h"
 #include "site/broker/node/subscriptions.h"
 #include "site/broker/state/extension.h"
@@ -406,6 +407,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
         sk_mqtt_refused(connection, SK_MQTT_ACT_PUBLISH, message.topic,
                         connection->credential ? "a device may write below devices/ID/, and what its USER may"
                                                : "it may not write this topic");
+        sk_mqtt_note_refused_readings(connection, &message);
         return answer(connection, publish, SK_MQTT_NOT_AUTHORIZED);
     }
     if (sk_mqtt_payload_is_too_large(connection, message.payload)) {

@@ -5,6 +5,7 @@
 //     0               the version of the users       a varint: the id that the next user will get
 //     user's id       the version of its last change sk_mqtt_user
 //     2^32, its name  its id
+//     above 2^32      see former_rights.h
 //
 // Without a copy, and for a user that is newer than it, everything is allowed here. Nodes check each delivery themselves.
 #ifndef SK_SITE_BROKER_STATE_READERS_H

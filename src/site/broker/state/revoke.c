@@ -2,8 +2,10 @@
 
 #include "base/level.h"
 #include "site/broker/state/extension.h"
+#include "site/broker/state/former_rights.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/readers.h"
+#include "site/series/format/account.h"
 
 enum { USER_ANONYMOUS = 1 };                // as in acl/user.h. It is gone while a login is needed, and may come back
 enum { SESSION_COST = 16, CHECK_COST = 4 }; // they decide outcomes
@@ -20,6 +22,10 @@ static bool put_user(sk_mqtt_change *change, uint64_t id, sk_slice bytes, uint64
     bool had = sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(RIGHTS, id), &old);
     if (had) {
         sk_buffer_set(&change->key, sk_mqtt_user_read(old.bytes).name);
+        uint8_t room[SK_ACCOUNT_SIZE_MAX];
+        if (bytes.size && !sk_slice_equal(old.bytes, bytes)) sk_former_rights_of_user(change, old.bytes);
+        if (!bytes.size)
+            sk_former_rights_forget(change, sk_account_make(room, SK_ACCOUNT_LOGIN, sk_buffer_slice(&change->key)));
         const sk_mqtt_key *name = SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, sk_buffer_slice(&change->key));
         if (sk_mqtt_get(change->keyspace, name, &named) && named.meta == id) sk_mqtt_remove(change, name);
         sk_mqtt_remove(change, SK_MQTT_KEY1(RIGHTS, id));

@@ -6,6 +6,7 @@
 #include "site/registry/state/absence.h"
 #include "site/registry/state/announcement.h"
 #include "site/registry/state/announcers.h"
+#include "site/broker/state/former_rights.h"
 #include "site/broker/state/session.h"
 #include "redis/part.h"
 #include "site/registry/state/entities.h"
@@ -14,6 +15,7 @@
 #include "site/registry/state/output_rows.h"
 #include "site/registry/state/presence_series.h"
 #include "site/registry/state/withdrawn.h"
+#include "site/series/format/account.h"
 #include "site/series/state/removed_devices.h"
 #include "site/series/state/reselect.h"
 #include "site/series/state/table.h"
@@ -250,6 +252,11 @@ static bool load(const sk_keyspace *keyspace, sk_slice id, sk_buffer *bytes)
     return true;
 }
 
+static sk_slice if_replaced(const sk_device *old, const sk_device *device, enum sk_device_field field)
+{
+    return sk_slice_equal(old->fields[field], device->fields[field]) ? (sk_slice){0} : old->fields[field];
+}
+
 static void replace(sk_mqtt_change *change, sk_slice id, sk_slice old_bytes, sk_slice bytes)
 {
     sk_keyspace *keyspace = change->keyspace;
@@ -260,6 +267,8 @@ static void replace(sk_mqtt_change *change, sk_slice id, sk_slice old_bytes, sk_
     if (!old_bytes.size) put_presence(change, id, (sk_presence){0});
     if (!old_bytes.size) sk_absence_device_comes(change, id);
     tell_labels(change, id, &old, &device);
+    sk_former_rights_of_device(change, id, if_replaced(&old, &device, SK_DEVICE_USER),
+                               if_replaced(&old, &device, SK_DEVICE_VIA));
     if (!sk_orders_apply_to(&device)) sk_orders_suspend(change, id);
     else if (sk_orders_are_of_switches(keyspace, id)) sk_orders_forget(change, id);
     if (sk_presence_of(keyspace, id).state == SK_PRESENCE_LOST) tell_parts(keyspace, id);
@@ -337,6 +346,7 @@ static bool remove_device(sk_mqtt_change *change, sk_slice id, bool retires)
     tell_nodes(change, id);
     // A later device with this id must not inherit the queue, and the will would outlast the device.
     if (sk_device_has_login(&old)) sk_mqtt_session_discard(change, id);
+    sk_former_rights_forget(change, sk_account_make((uint8_t[SK_ACCOUNT_SIZE_MAX]){0}, SK_ACCOUNT_DEVICE, id));
     const char *const leaves[] = {"desired", "delta", "presence"};
     for (size_t i = 0; i < sizeof leaves / sizeof *leaves; i++)
         sk_device_publish(change, id, leaves[i], (sk_slice){0}, true);

@@ -1,0 +1,41 @@
+#include "server/report/promise_refused.h"
+
+#include "site/broker/node/refused_readings.h"
+#include "site/rules/state/retired.h"
+#include "site/series/format/account.h"
+
+enum { ROWS_MAX = 100 }; // further senders get theirs as these are dealt with
+
+// Topics and keys are not for all who may read the promises.
+static void add_row(sk_slice holder, sk_promises *out)
+{
+    sk_slice name = sk_account_name(holder);
+    const char *kind = sk_account_is(holder, SK_ACCOUNT_DEVICE) ? "device" : "user";
+    const char *who = sk_promises_print(out, "%.*s", (int)name.size, (const char *)name.data);
+    const char *text = sk_promises_print(out,
+                                         "Readings of the %s %s are refused since a change of rights, so rules see old "
+                                         "values: skein refusals names the topics. Give the right back, or see skein "
+                                         "series retire",
+                                         kind, who);
+    sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, sk_promises_print(out, "link_failing/%s/%s", kind, who),
+                                      "Readings are refused", text});
+}
+
+void sk_promises_judge_refused(const sk_node *node, sk_promises *out)
+{
+    if (!node->broker.keyspace) return;
+    sk_refused_series refused;
+    sk_slice told = {0};
+    size_t count = 0;
+    for (sk_mqtt_scan scan = sk_refused_series_rows(node->broker.keyspace);
+         count < ROWS_MAX && sk_refused_series_next(&scan, &refused);) {
+        const sk_keyspace *copy;
+        sk_series series;
+        if (sk_slice_equal(refused.holder, told) ||
+            !sk_mqtt_series_is_starved(&node->broker, &refused, &copy, &series) ||
+            sk_series_retired_since(copy, refused.key, &series))
+            continue;
+        add_row(told = refused.holder, out);
+        count++;
+    }
+}
