@@ -6,6 +6,6 @@
 #include "server/command/command.h"
 #include "server/report/promise_list.h"
 
-void sk_promises_judge_refused(const sk_node *node, sk_promises *out);
+void sk_promises_judge_refused(sk_node *node, sk_promises *out);
 
 #endif
