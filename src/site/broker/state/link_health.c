@@ -3,7 +3,6 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/words.h"
-#include "site/broker/state/former_rights.h"
 #include "site/broker/state/link_loss.h"
 #include "site/series/state/share.h"
 
@@ -146,7 +145,6 @@ static bool exists(sk_keyspace *keyspace, uint64_t id)
 
 void sk_link_take_step(sk_mqtt_change *change, const sk_mqtt_record *step)
 {
-    if (step->news_kind == SK_LINK_NEWS_OF_REFUSAL) sk_refused_series_take_step(change, step);
     sk_reader in = sk_reader_make(step->bytes);
     uint64_t count = sk_read_varint(&in);
     sk_slice reason = sk_read_sized(&in);
