@@ -1,6 +1,6 @@
 # all: twenty seconds, mostly asleep
 """What could keep an alarm from its receiver: a stream that overflows, a restless sensor, an Alertmanager that
-is away or has another time of day, a space without a receiver, and rules whose maker is gone."""
+is away or has another time of day, a receiver that fails its test, a space without a receiver, and rules whose maker is gone."""
 import concurrent.futures
 import email.utils
 import re
@@ -141,6 +141,26 @@ def another_hook(site):
             site.skein("connector", "remove", name)
 
 
+def failed_test(site):
+    """No rule has these receivers, so no alarm can show how they are."""
+    with Hook() as hook:
+        for name, recipe in ("idle-program", ()), ("idle-people", ("--recipe", "ntfy")):
+            site.notify(name, "--to", hook.url(name), "--rules", "none", *recipe)
+            site.holder(name)
+        # The second is asked to wait for an hour, so only a test that passes can end its failure.
+        hook.answer = lambda request: (401, "who?", {"Retry-After": 3600} if request.path == "idle-people" else {})
+        for name in "idle-program", "idle-people":
+            site.test(name, code=1)
+        for name in "idle-program", "idle-people":
+            check("its test fails: HTTP 401" in fails(site, name)["words"], "it does not say why")
+        hook.answer = TAKEN
+        site.test("idle-people")
+        for name in "idle-program", "idle-people":
+            site.holder(name)
+            check(b"Alarms reach you" in hook.at(name, 1)[0].body, "it is ready without a message")
+            site.skein("connector", "remove", name)
+
+
 def maker_is_gone(site):
     def make(user, *words):
         site.skein("rule", "add", *words, login={"SKEIN_USER": user, "SKEIN_PASS": "a-long-password"})
@@ -171,7 +191,7 @@ def maker_is_gone(site):
 def main():
     if not shutil.which("prometheus-alertmanager"):
         cannot_run("prometheus-alertmanager is missing")
-    parts = [one for one in (maker_is_gone, trimmed, restless_sensor, alertmanager, older_rule, another_hook)
+    parts = [one for one in (maker_is_gone, failed_test, trimmed, restless_sensor, alertmanager, older_rule, another_hook)
              if one.__name__ in sys.argv[1:] or not sys.argv[1:]]
     with Site(1) as site, concurrent.futures.ThreadPoolExecutor(3) as pool:
         site.ask("RULE", "CREATE", "health", "HEALTH")

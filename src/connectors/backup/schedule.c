@@ -200,7 +200,8 @@ static void rest(sk_connector *connector, int64_t seconds)
     bool watches = !job->saver.lineage.is_behind;
     while (watches && sk_client_now() < until) {
         watches = sk_endings_watch(&job->endings, sk_earlier(until, sk_client_now() + clock_pause));
-        if (watches && sk_client_now() < until && (has_time_leapt(job, &node) || has_authority_changed(job, &node)))
+        if (watches && sk_client_now() < until &&
+            (sk_connector_owes_test(connector) || has_time_leapt(job, &node) || has_authority_changed(job, &node)))
             break;
     }
     sk_server_deinit(&node);
@@ -208,8 +209,8 @@ static void rest(sk_connector *connector, int64_t seconds)
         sk_client_sleep(sk_minus(until, sk_client_now()));
 }
 
-// It looks every hour, to notice a store that has gone or been emptied before the next backup is due. A save costs the
-// link and the flash much more than a look, so the pauses after one that has failed grow faster.
+// It looks every hour and after a failed test, to notice a store that has gone or been emptied before the next backup is due.
+// A save costs the link and the flash much more than a look, so the pauses after one that has failed grow faster.
 static void run(sk_connector *connector)
 {
     schedule *job = connector->state;
@@ -217,6 +218,7 @@ static void run(sk_connector *connector)
     sk_connector_expect(connector, PAUSE_S_MAX * SK_S); // a share may hang
     for (;;) {
         job->save_failed = false;
+        sk_connector_owe_test(connector, false);
         int64_t wait_s = go_round(connector);
         sk_store_hang_up(&job->store);
         if (wait_s >= 0) {
@@ -240,8 +242,10 @@ static bool probe(sk_connector *connector)
 {
     schedule *job = connector->state;
     sk_saver *saver = &job->saver;
-    if (!sk_store_probe(&job->store, saver->level5.prefix, job->keep) || !sk_saver_list(saver))
+    if (!sk_store_probe(&job->store, saver->level5.prefix, job->keep) || !sk_saver_list(saver)) {
+        sk_connector_owe_test(connector, true);
         return sk_connector_refuse(connector, "%s", job->store.why);
+    }
     const sk_archive *archive = saver->archive.count ? &saver->archive : &saver->level5;
     size_t count = saver->archive.count + saver->level5.count;
     char newest[SK_BACKUP_NAME_SIZE] = "";

@@ -275,20 +275,15 @@ static void watch(sk_connector *connector)
     sk_notify_watch(connector->state);
 }
 
-// Alertmanager gets an alert that has ended, so it pages nobody.
+// A mail that some have taken is not owed, since each repeat would go to them too.
 static bool probe(sk_connector *connector)
 {
     sk_notify_receiver *receiver = connector->state;
-    char node[24], name[48], words[SK_NOTIFY_WORDS_SIZE];
+    char words[SK_NOTIFY_WORDS_SIZE];
     sk_notify_enter_zone(connector);
-    (void)snprintf(node, sizeof node, "node %" PRIu32, connector->node_id);
-    sk_notify_event event =
-        sk_notify_event_own("test", "test", node, joined(connector, "", "Alarms reach you by ", ""));
-    event.severity = SK_NOTIFY_INFO;
-    (void)snprintf(name, sizeof name, "test.%" PRIu64, event.time_ms);
-    sk_notify_message message = sk_notify_message_for(receiver, &event, 1, name);
-    if (sk_notify_send(receiver, &message) != SK_NOTIFY_TAKEN)
-        return sk_connector_refuse(connector, "%s", receiver->words);
+    enum sk_notify_result result = sk_notify_send_test(receiver);
+    sk_connector_owe_test(connector, result > SK_NOTIFY_PARTLY);
+    if (result != SK_NOTIFY_TAKEN) return sk_connector_refuse(connector, "%s", receiver->words);
     if (!receiver->heartbeat) return sk_connector_answer(connector, "%s", receiver->words);
     sk_connector_answer(connector, "%s", receiver->words);
     (void)snprintf(words, sizeof words, "%.150s", connector->said);

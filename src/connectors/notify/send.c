@@ -1,5 +1,6 @@
 #include "connectors/notify/send.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/assert.h"
@@ -105,6 +106,18 @@ enum sk_notify_result sk_notify_send(sk_notify_receiver *receiver, const sk_noti
         result = SK_NOTIFY_PARTLY;
     receiver->failures = result <= SK_NOTIFY_PARTLY ? 0 : receiver->failures + 1;
     return result;
+}
+
+enum sk_notify_result sk_notify_send_test(sk_notify_receiver *receiver)
+{
+    char node[24], name[48], text[32 + SK_CONNECTOR_NAME_MAX];
+    (void)snprintf(node, sizeof node, "node %" PRIu32, receiver->connector->node_id);
+    (void)snprintf(text, sizeof text, "Alarms reach you by %s", receiver->connector->name);
+    sk_notify_event event = sk_notify_event_own("test", "test", node, text);
+    event.severity = SK_NOTIFY_INFO;
+    (void)snprintf(name, sizeof name, "test.%" PRIu64, event.time_ms);
+    sk_notify_message message = sk_notify_message_for(receiver, &event, 1, name);
+    return sk_notify_attempt(receiver, &message);
 }
 
 enum sk_notify_result sk_notify_probe(sk_notify_receiver *receiver)

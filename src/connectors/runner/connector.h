@@ -67,6 +67,7 @@ typedef struct sk_connector_status {
     bool work_fails, watch_fails;             // whose failure it is; it ends when both have ended
     bool serves_some;                         // the failure of its work concerns only a part of it
     char work_state[SK_CONNECTOR_STATE_SIZE]; // the worker's last word, to which the state returns then
+    enum { SK_TEST_SETTLED, SK_TEST_OWED, SK_TEST_PASSED_SINCE } test; // see sk_connector_owe_test
 } sk_connector_status;
 
 // A file that sk_connector_file has put into memory.
@@ -160,6 +161,10 @@ bool sk_connector_is_failing(const sk_connector *connector); // also from its la
 bool sk_connector_is_well(const sk_connector *connector);    // it runs on this machine, neither failing nor overdue
 // Unless it calls this again in that time, it is "overdue", which raises an alert. So a hang does not look like health.
 void sk_connector_expect(sk_connector *connector, sk_ns within);
+// A `probe` that fails says true, if the worker might not find that failure soon. On the machine that runs the connector,
+// the worker then owes a test until it says false. A later test that passes starts the worker anew, without its pauses.
+void sk_connector_owe_test(sk_connector *connector, bool owes);
+bool sk_connector_owes_test(const sk_connector *connector);
 // For `watch`, while it holds the claim: as sk_connector_cannot_reach, and the end of that. The worker goes on, and for
 // the two functions above the connector is not failing.
 void sk_connector_watch_fails(sk_connector *connector, const char *format, ...) SK_CONNECTOR_FORMAT(2);

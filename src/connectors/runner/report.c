@@ -140,6 +140,16 @@ void sk_connector_expect(sk_connector *connector, sk_ns within)
     if (status_of(connector)) connector->status->due_at = sk_client_now() + within;
 }
 
+void sk_connector_owe_test(sk_connector *connector, bool owes)
+{
+    if (status_of(connector)) connector->status->test = owes ? SK_TEST_OWED : SK_TEST_SETTLED;
+}
+
+bool sk_connector_owes_test(const sk_connector *connector)
+{
+    return status_of(connector) && connector->status->test == SK_TEST_OWED;
+}
+
 // Words that differ only in their numbers, such as a time that has passed, are logged once.
 static bool is_news(const char *before, const char *after)
 {

@@ -38,6 +38,7 @@ typedef struct runner {
     struct {
         sk_connector_child child;
         int64_t id;
+        char name[SK_CONNECTOR_NAME_MAX + 1];
         sk_ns deadline;
         bool answered, passed;
         char answer[SK_CONNECTOR_WORDS_SIZE];
@@ -63,10 +64,21 @@ static void begin_probe(runner *job, int64_t id, sk_slice name)
     job->probe.answered = false;
     job->probe.deadline = sk_client_now() + probe_patience;
     const sk_keeper_slot *slot = sk_keepers_find(&job->keepers, name);
+    (void)snprintf(job->probe.name, sizeof job->probe.name, "%.*s", SK_CONNECTOR_NAME_MAX, slot ? slot->name : "");
     if (!slot) end_probe(job, false, "this machine knows no connector of that name");
     else if (!sk_connector_child_open(child, &job->keepers.machine, sk_buffer_slice(&slot->definition)) ||
              !sk_connector_child_start(child, "tester", slot->name, job->address))
         end_probe(job, false, strerror(errno));
+}
+
+static void tell_worker(const runner *job, bool passed)
+{
+    const sk_connector_handover *tester = job->probe.child.shared;
+    const sk_keeper_slot *slot = sk_keepers_find(&job->keepers, sk_slice_text(job->probe.name));
+    sk_connector_status *status = slot && slot->child.shared ? &slot->child.shared->status : NULL;
+    if (!status || !status->holds) return;
+    if (tester->status.test == SK_TEST_OWED) status->test = SK_TEST_OWED;
+    else if (passed && status->test == SK_TEST_OWED) status->test = SK_TEST_PASSED_SINCE;
 }
 
 static void watch_probe(runner *job)
@@ -76,6 +88,7 @@ static void watch_probe(runner *job)
     if (!child->pid) return;
     if (waitpid(child->pid, &how, WNOHANG) == child->pid) {
         child->pid = 0;
+        tell_worker(job, how == 0);
         end_probe(job, how == 0, WIFSIGNALED(how) ? "the test has crashed" : child->shared->status.words);
     } else if (sk_client_now() >= job->probe.deadline) {
         end_probe(job, false, "no answer within 90 s");
