@@ -9,6 +9,7 @@
 #define SK_EVAL_EVAL_H
 
 #include "base/log.h"
+#include "redis/maker.h"
 #include "redis/request.h"
 #include "eval/lua/script.h"
 
@@ -35,6 +36,7 @@ typedef struct sk_eval_setup {
     sk_slice prefix;           // of the space
     uint32_t database;
     uint32_t user;              // the request's
+    sk_maker maker;             // that user, for what ends with its login
     sk_command_context context; // of the entry that it will be
     sk_eval_limits limits;      // zeros: those above
     const bool *abandoned;      // stops it, and from then on `owner` is not used. May be NULL

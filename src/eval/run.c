@@ -254,8 +254,13 @@ static bool encode_call(sk_eval_run *run, const sk_command *row, size_t argc, co
     if (row->run == sk_run_copy && run->setup->shared)
         own = memcpy(sk_alloc(argc * sizeof *own), argv, argc * sizeof *own);
     bool stays = !own || sk_copy_stays(run->setup->database, argc, own);
+    sk_request call = {row, argc, own ? own : argv};
+    sk_buffer room = {0};
+    if (row->run == sk_run_device_invite && run->setup->context.level >= SK_LEVEL_6)
+        sk_maker_add(&call, run->setup->maker, &room);
     sk_buffer_clear(&run->scratch);
-    sk_command_encode(&run->scratch, argc, own ? own : argv);
+    sk_command_encode(&run->scratch, argc, call.argv);
+    if (room.data) sk_buffer_deinit(&room);
     sk_free(own);
     return stays;
 }

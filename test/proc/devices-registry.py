@@ -132,6 +132,8 @@ def invitations_end_with_their_maker(site):
         with site.client(1, 60) as client:
             client.call("AUTH", user, "p")
             words = ("DEVICE", "INVITE", sha(token), 9, 3600, *options)
+            if user.startswith("scripting"):
+                words = ("EVAL", "return redis.call(unpack(ARGV))", 0, *words)
             client.pipeline([("MULTI",), words, ("EXEC",)] if user == "queuing" else [words])
         site.settle()
         return token
@@ -143,7 +145,7 @@ def invitations_end_with_their_maker(site):
 
     expect(site.call(1, "NODE", "LEVEL", "RAISE"), "OK")
     endings = {"gone": ("DELUSER",), "queuing": ("DELUSER",), "off": ("SETUSER", "off"), "revoked": ("SETUSER", "resetcerts"),
-               "demoted": ("SETUSER", "-@admin")}
+               "demoted": ("SETUSER", "-@admin"), "scripting": ("DELUSER",), "scripting-revoked": ("SETUSER", "resetcerts")}
     tokens = {user: invite(user) for user in endings}
     for user, (verb, *rules) in endings.items():
         expect((user, admits(tokens[user]), admits(tokens[user])), (user, True, True))

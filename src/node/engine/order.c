@@ -2,6 +2,7 @@
 // (space/scripts.h).
 #include "node/engine/engine.h"
 
+#include "acl/user_maker.h"
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "eval/eval.h"
@@ -133,6 +134,7 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
     setup.prefix = sk_slice_make(space->prefix.data, space->prefix.size);
     setup.may_lose = space->status.may_lose;
     setup.user = envelope->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : envelope->caller.user;
+    setup.maker = sk_user_as_maker(sk_user_by_id(&space->all->users->table, setup.user));
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;
     if (space->id >= SK_SPACE_FIRST_ID && !space->prefix.size)
         setup.shared = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "acl/user_maker.h"
 #include "base/assert.h"
 #include "node/client/dialect.h"
 #include "node/client/prefetch.h"
@@ -17,7 +18,6 @@
 #include "node/members/level.h"
 #include "resp/too_large.h"
 #include "site/protection/node/flush.h"
-#include "site/registry/node/invitation.h"
 #include "wire/connectors.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
@@ -161,7 +161,7 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
         return sk_client_refuse(client, asked.command, refusal);
     }
     if (asked.command && asked.command->run == sk_run_device_invite && node->env.level >= SK_LEVEL_6)
-        sk_invitation_bind(&asked, sk_client_user(client), room);
+        sk_maker_add(&asked, sk_user_as_maker(sk_client_user(client)), room);
     size_t wrong = refusal->size;
     if (is_kept(client, &asked, &reply)) {
         sk_buffer_consume(refusal, wrong);

@@ -2,20 +2,6 @@
 
 #include "acl/check.h"
 
-void sk_invitation_bind(sk_request *request, const sk_user *maker, sk_buffer *room)
-{
-    bool binds = maker && maker->id != SK_USER_DEFAULT; // a new site switches the default user off
-    size_t words_size = request->argc * sizeof *request->argv;
-    sk_buffer_append(room, request->argv, words_size);
-    sk_buffer_append_slice(room, request->argv[2]);
-    sk_write_u8(room, SK_MAKER_MARK);
-    sk_write_u64(room, binds ? maker->id : 0);
-    sk_write_u64(room, binds ? maker->revoked_ms : 0);
-    sk_slice *words = (sk_slice *)(void *)room->data;
-    words[2] = sk_slice_make(room->data + words_size, room->size - words_size);
-    request->argv = words;
-}
-
 bool sk_invitation_stands(const sk_invitation *invitation, const sk_user_table *users)
 {
     if (!invitation->maker) return true;

@@ -4,11 +4,8 @@
 #define SK_SITE_REGISTRY_NODE_INVITATION_H
 
 #include "acl/user.h"
-#include "redis/request.h"
 #include "site/registry/state/store.h"
 
-// Adds the maker, who may be NULL, to a DEVICE INVITE. The request then borrows from `room`, which must be empty.
-void sk_invitation_bind(sk_request *request, const sk_user *maker, sk_buffer *room);
 // False: its maker is gone, off or revoked, or could no longer make it.
 bool sk_invitation_stands(const sk_invitation *invitation, const sk_user_table *users);
 

@@ -15,6 +15,7 @@
 #include "site/broker/state/apply.h"
 #include "site/series/state/removed_devices.h"
 #include "site/series/state/table.h"
+#include "redis/maker.h"
 #include "redis/table.h"
 
 // They decide outcomes.
@@ -346,16 +347,6 @@ static size_t reply_invitations(const sk_command_call *call, sk_reply *reply)
     return count;
 }
 
-// Returns the word without its maker.
-static sk_slice take_maker(sk_slice word, sk_invitation *invitation)
-{
-    if (word.size < SK_MAKER_SIZE || word.data[word.size - SK_MAKER_SIZE] != SK_MAKER_MARK) return word;
-    word.size -= SK_MAKER_SIZE;
-    invitation->maker = sk_get_u64(word.data + word.size + 1);
-    invitation->generation = sk_get_u64(word.data + word.size + 1 + sizeof(uint64_t));
-    return word;
-}
-
 // DEVICE INVITE sha256 count seconds [option value ...]
 void sk_run_device_invite(sk_command_call *call)
 {
@@ -364,8 +355,12 @@ void sk_run_device_invite(sk_command_call *call)
     if (!sk_device_call_is_home(call) || !sk_call_integer_in(call, 3, 0, INT32_MAX, &count) ||
         !sk_call_integer_in(call, 4, 0, UINT32_MAX, &seconds))
         return;
-    sk_invitation made = {.left = (uint64_t)count, .ends_ms = call->keyspace->clock_ms + (uint64_t)seconds * 1000};
-    sk_slice name = call->context->level >= SK_LEVEL_6 ? take_maker(call->argv[2], &made) : call->argv[2];
+    sk_maker maker = {0};
+    sk_slice name = call->context->level >= SK_LEVEL_6 ? sk_maker_take(call->argv[2], &maker) : call->argv[2];
+    sk_invitation made = {.left = (uint64_t)count,
+                          .ends_ms = call->keyspace->clock_ms + (uint64_t)seconds * 1000,
+                          .maker = maker.id,
+                          .generation = maker.generation};
     if (!sk_text_read_pasted_hex(name, digest, sizeof digest)) {
         sk_reply_error(&call->reply, "ERR an invitation is named by its token's SHA-256: 64 hexadecimal digits");
         return;

@@ -31,9 +31,6 @@ typedef struct sk_invitation {
     uint64_t maker, generation;
 } sk_invitation;
 
-// An entry does not say whose it is. So a node puts this mark, the maker and the generation behind DEVICE INVITE's hash.
-enum { SK_MAKER_MARK = '@', SK_MAKER_SIZE = 1 + 2 * sizeof(uint64_t) };
-
 // False: there is none, or it is over.
 bool sk_invitation_get(const sk_keyspace *keyspace, sk_slice hash, sk_invitation *out);
 void sk_invitation_put(sk_keyspace *keyspace, sk_slice hash, const sk_invitation *invitation); // none left: removes it

@@ -1,0 +1,18 @@
+// An entry does not say whose it is. So from level 6 on, a node puts a mark and the maker behind DEVICE INVITE's hash,
+// whether a client or a script has called it.
+#ifndef SK_REDIS_MAKER_H
+#define SK_REDIS_MAKER_H
+
+#include "redis/request.h"
+
+// A user's id, and that user's revoked_ms at the time. Zeros: nobody.
+typedef struct sk_maker {
+    uint64_t id, generation;
+} sk_maker;
+
+// The request then borrows from `room`, which must be empty.
+void sk_maker_add(sk_request *request, sk_maker maker, sk_buffer *room);
+// Returns the word without its maker. If it has none, `out` stays as it is.
+sk_slice sk_maker_take(sk_slice word, sk_maker *out);
+
+#endif
