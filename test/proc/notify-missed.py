@@ -142,23 +142,24 @@ def another_hook(site):
 
 
 def failed_test(site):
-    """No rule has these receivers, so no alarm can show how they are."""
+    """A new test ends the failure of the first, and an alarm that of the second. Neither sends a test of its own."""
     with Hook() as hook:
-        for name, recipe in ("idle-program", ()), ("idle-people", ("--recipe", "ntfy")):
-            site.notify(name, "--to", hook.url(name), "--rules", "none", *recipe)
+        for name, flags in ("idle-program", ("--rules", "none")), ("idle-people", ("--recipe", "ntfy", *space(site, "idle"))):
+            site.notify(name, "--to", hook.url(name), *flags)
             site.holder(name)
-        # The second is asked to wait for an hour, so only a test that passes can end its failure.
-        hook.answer = lambda request: (401, "who?", {"Retry-After": 3600} if request.path == "idle-people" else {})
+        sent = []
+        hook.answer = lambda request: sent.append(request) or (401, "who?", {})
         for name in "idle-program", "idle-people":
             site.test(name, code=1)
         for name in "idle-program", "idle-people":
-            check("its test fails: HTTP 401" in fails(site, name)["words"], "it does not say why")
-        hook.answer = TAKEN
-        site.test("idle-people")
+            check("HTTP 401" in fails(site, name)["words"], "it does not say why")
+        hook.answer = lambda request: sent.append(request) or TAKEN(request)
+        add(site, "idle:freezer", 1)
+        site.test("idle-program")
         for name in "idle-program", "idle-people":
             site.holder(name)
-            check(b"Alarms reach you" in hook.at(name, 1)[0].body, "it is ready without a message")
             site.skein("connector", "remove", name)
+        expect([sum(b"Alarms reach you" in one.body for one in sent if one.path == name) for name in ("idle-program", "idle-people")], [2, 1])
 
 
 def maker_is_gone(site):

@@ -275,14 +275,14 @@ static void watch(sk_connector *connector)
     sk_notify_watch(connector->state);
 }
 
-// A mail that some have taken is not owed, since each repeat would go to them too.
+// Only a message that nobody has taken counts against the worker, whatever becomes of the heartbeat.
 static bool probe(sk_connector *connector)
 {
     sk_notify_receiver *receiver = connector->state;
     char words[SK_NOTIFY_WORDS_SIZE];
     sk_notify_enter_zone(connector);
     enum sk_notify_result result = sk_notify_send_test(receiver);
-    sk_connector_owe_test(connector, result > SK_NOTIFY_PARTLY);
+    sk_connector_set_test(connector, result <= SK_NOTIFY_PARTLY ? SK_TEST_PASSED : SK_TEST_FAILED);
     if (result != SK_NOTIFY_TAKEN) return sk_connector_refuse(connector, "%s", receiver->words);
     if (!receiver->heartbeat) return sk_connector_answer(connector, "%s", receiver->words);
     sk_connector_answer(connector, "%s", receiver->words);

@@ -264,7 +264,7 @@ static void send_next(news_sender *sender, const next_news *next)
     enum sk_notify_result result = sk_notify_attempt(receiver, &message);
     message_fate fate = follow_outcomes(sender, next->to);
     bool is_only_for_some = result == SK_NOTIFY_TAKEN && (sender->failing || sender->has_refused);
-    if (is_only_for_some) sk_connector_succeeded(sender->worker->connector, 0);
+    if (is_only_for_some) sk_notify_worker_succeeded(sender->worker);
     else sk_notify_worker_attempted(sender->worker, result);
     conclude(sender, "CONFIRM", &message, fate.taken);
     if (fate.refused && message.count > 1) halve(sender, fate.refused, size);
@@ -311,7 +311,7 @@ static void report(news_sender *sender)
     // The others get the alarm about that recipient, so the heartbeat stays free to tell of a dark site.
     if ((size_t)__builtin_popcount(sender->failing) < sk_notify_recipient_count(sender->receiver) &&
         !sender->has_refused && sender->worker->failure != SK_NOTIFY_FAILS_TO_REACH &&
-        sender->worker->failure != SK_NOTIFY_FAILS_TEST)
+        !sk_connector_has_failed_test(sender->worker->connector))
         sk_connector_serves_some(sender->worker->connector);
     sender->had_refused = sender->has_refused;
 }
@@ -330,7 +330,6 @@ static void step(news_sender *sender)
         send_next(sender, &next);
         return;
     }
-    sk_notify_worker_repeat_test(sender->worker);
     report(sender);
     wait_for_change(sender, &next, until);
 }

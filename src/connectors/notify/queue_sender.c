@@ -418,7 +418,6 @@ static bool step(queue_sender *sender, bool is_idle)
     finish(sender, NULL, NULL);
     if (sender->is_new) send_unoffered(sender);
     if (!sk_notify_worker_probe(sender->worker)) return false;
-    sk_notify_worker_repeat_test(sender->worker);
     sk_notify_worker_report(sender->worker);
     return true;
 }

@@ -9,7 +9,6 @@
 
 static const sk_ns node_patience = 15 * SK_S, node_pause = 200 * SK_MS, election_max = 2 * SK_S;
 static const sk_ns overdue_after = 300 * SK_S, probe_period = SK_S * 24 * 60 * 60;
-static const sk_ns test_pause_min = 10 * SK_S, test_pause_max = 900 * SK_S;
 
 void sk_notify_worker_init(sk_notify_worker *worker, sk_notify_receiver *receiver, const sk_notify_names *names)
 {
@@ -82,11 +81,17 @@ bool sk_notify_worker_is_replaced(sk_notify_worker *worker)
 
 // ---- The far side ----
 
+// A test that has failed is not repeated, since that could lock the account, use up the far side's quota, or begin a pause
+// for which an alarm must then wait.
 void sk_notify_worker_report(sk_notify_worker *worker)
 {
+    sk_connector *connector = worker->connector;
     if (worker->failure == SK_NOTIFY_FAILS_TO_REACH) return; // only an attempt may say so, as it makes the keeper yield
-    if (worker->failure) sk_connector_fails(worker->connector, "%s", worker->words);
-    else if (worker->answered_until) sk_connector_works(worker->connector, "ready");
+    if (worker->failure) sk_connector_fails(connector, "%s", worker->words);
+    else if (sk_connector_has_failed_test(connector))
+        sk_connector_fails(connector, "its last test has failed (try skein connector test %s): %s", connector->name,
+                           connector->status->test_words);
+    else if (worker->answered_until) sk_connector_works(connector, "ready");
 }
 
 void sk_notify_worker_fails(sk_notify_worker *worker, const char *words)
@@ -104,6 +109,12 @@ static void fail_to_reach(sk_notify_worker *worker)
     sk_connector_cannot_reach(worker->connector, "%s", worker->receiver->words);
 }
 
+void sk_notify_worker_succeeded(sk_notify_worker *worker)
+{
+    sk_connector_succeeded(worker->connector, 0);
+    sk_connector_set_test(worker->connector, SK_TEST_SETTLED);
+}
+
 void sk_notify_worker_attempted(sk_notify_worker *worker, enum sk_notify_result result)
 {
     if (result == SK_NOTIFY_UNREACHED) {
@@ -111,36 +122,10 @@ void sk_notify_worker_attempted(sk_notify_worker *worker, enum sk_notify_result 
         return;
     }
     worker->answered_until = sk_client_now() + probe_period;
-    if (result <= SK_NOTIFY_PARTLY) {
-        sk_connector_succeeded(worker->connector, 0);
-        sk_connector_owe_test(worker->connector, false);
-        worker->test_at = worker->test_pause = 0;
-    }
+    if (result <= SK_NOTIFY_PARTLY) sk_notify_worker_succeeded(worker);
     worker->failure = SK_NOTIFY_NO_FAILURE;
     if (result == SK_NOTIFY_TAKEN) sk_notify_worker_report(worker);
     else sk_notify_worker_fails(worker, worker->receiver->words);
-}
-
-// While alarms fail, their own retries tell how it is.
-void sk_notify_worker_repeat_test(sk_notify_worker *worker)
-{
-    sk_notify_receiver *receiver = worker->receiver;
-    bool is_due = worker->failure == SK_NOTIFY_FAILS_TEST
-                      ? sk_client_now() >= worker->test_at
-                      : !worker->failure && sk_connector_owes_test(worker->connector);
-    if (!is_due || sk_notify_worker_is_replaced(worker)) return;
-    enum sk_notify_result result = sk_notify_send_test(receiver);
-    if (result <= SK_NOTIFY_PARTLY) {
-        sk_notify_worker_attempted(worker, SK_NOTIFY_TAKEN);
-        return;
-    }
-    worker->test_pause = sk_earlier(worker->test_pause ? 2 * worker->test_pause : test_pause_min, test_pause_max);
-    worker->test_at =
-        sk_client_now() + (worker->test_pause > receiver->retry_after ? worker->test_pause : receiver->retry_after);
-    if (result == SK_NOTIFY_UNREACHED) worker->answered_until = 0; // a probe decides whether another machine should try
-    worker->failure = SK_NOTIFY_FAILS_TEST;
-    (void)snprintf(worker->words, sizeof worker->words, "its test fails: %.1900s", receiver->words);
-    sk_notify_worker_report(worker);
 }
 
 // A probe shows less than a message, so it does not end the failure of one that was refused.
@@ -151,8 +136,7 @@ bool sk_notify_worker_probe(sk_notify_worker *worker)
     enum sk_notify_result result = sk_notify_probe(receiver);
     if (result == SK_NOTIFY_TAKEN) {
         worker->answered_until = sk_client_now() + probe_period;
-        if (worker->failure != SK_NOTIFY_FAILS_MESSAGE && worker->failure != SK_NOTIFY_FAILS_TEST)
-            worker->failure = SK_NOTIFY_NO_FAILURE;
+        if (worker->failure != SK_NOTIFY_FAILS_MESSAGE) worker->failure = SK_NOTIFY_NO_FAILURE;
         return true;
     }
     if (result == SK_NOTIFY_UNREACHED) {

@@ -30,15 +30,8 @@ typedef struct sk_notify_worker {
     // private
     sk_ns node_failing_since;
     sk_ns answered_until; // the far side needs no probe before
-    enum {
-        SK_NOTIFY_NO_FAILURE,
-        SK_NOTIFY_FAILS_TO_REACH,
-        SK_NOTIFY_FAILS_PROBE,
-        SK_NOTIFY_FAILS_MESSAGE,
-        SK_NOTIFY_FAILS_TEST
-    } failure;
+    enum { SK_NOTIFY_NO_FAILURE, SK_NOTIFY_FAILS_TO_REACH, SK_NOTIFY_FAILS_PROBE, SK_NOTIFY_FAILS_MESSAGE } failure;
     char words[SK_NOTIFY_WORDS_SIZE]; // of that
-    sk_ns test_at, test_pause;        // of an owed test; 0: it has not been repeated
 } sk_notify_worker;
 
 void sk_notify_worker_init(sk_notify_worker *worker, sk_notify_receiver *receiver, const sk_notify_names *names);
@@ -57,9 +50,8 @@ bool sk_notify_worker_is_replaced(sk_notify_worker *worker);
 
 // Probes the far side unless it has answered lately. False, after a pause: it does not answer, or refuses the login.
 bool sk_notify_worker_probe(sk_notify_worker *worker);
-// Call it while there is nothing to send. It repeats a test that has failed, until the far side takes that or any other
-// message. A probe cannot show that a web hook takes messages again, and the next alarm may be months away.
-void sk_notify_worker_repeat_test(sk_notify_worker *worker);
+// Somebody has taken a message, which makes up for a test that has failed.
+void sk_notify_worker_succeeded(sk_notify_worker *worker);
 // Of an attempt with a message, whose words the receiver has. A failure lasts until a message is taken whole.
 void sk_notify_worker_attempted(sk_notify_worker *worker, enum sk_notify_result result);
 // As a failed attempt, for a failure that outlasts a message which others have taken. It does not replace one to reach

@@ -57,6 +57,8 @@ typedef struct sk_connector_kind {
 
 enum { SK_CONNECTOR_STATE_SIZE = 24, SK_CONNECTOR_WORDS_SIZE = 320 };
 
+enum sk_connector_test { SK_TEST_SETTLED, SK_TEST_FAILED, SK_TEST_PASSED }; // see sk_connector_set_test
+
 // What a keeper and its worker tell the runner, in memory that they share. Times are on sk_client_now; 0: never.
 typedef struct sk_connector_status {
     bool holds;
@@ -67,7 +69,8 @@ typedef struct sk_connector_status {
     bool work_fails, watch_fails;             // whose failure it is; it ends when both have ended
     bool serves_some;                         // the failure of its work concerns only a part of it
     char work_state[SK_CONNECTOR_STATE_SIZE]; // the worker's last word, to which the state returns then
-    enum { SK_TEST_SETTLED, SK_TEST_OWED, SK_TEST_PASSED_SINCE } test; // see sk_connector_owe_test
+    enum sk_connector_test test;
+    char test_words[SK_CONNECTOR_WORDS_SIZE]; // of a test that has failed
 } sk_connector_status;
 
 // A file that sk_connector_file has put into memory.
@@ -161,10 +164,10 @@ bool sk_connector_is_failing(const sk_connector *connector); // also from its la
 bool sk_connector_is_well(const sk_connector *connector);    // it runs on this machine, neither failing nor overdue
 // Unless it calls this again in that time, it is "overdue", which raises an alert. So a hang does not look like health.
 void sk_connector_expect(sk_connector *connector, sk_ns within);
-// A `probe` that fails says true, if the worker might not find that failure soon. On the machine that runs the connector,
-// the worker then owes a test until it says false. A later test that passes starts the worker anew, without its pauses.
-void sk_connector_owe_test(sk_connector *connector, bool owes);
-bool sk_connector_owes_test(const sk_connector *connector);
+// A `probe` says FAILED if the worker might not find that failure soon. On the machine that runs the connector, the worker
+// then has a failed test until it says SETTLED, or a later probe says PASSED. That starts it anew, without its pauses.
+void sk_connector_set_test(sk_connector *connector, enum sk_connector_test test);
+bool sk_connector_has_failed_test(const sk_connector *connector);
 // For `watch`, while it holds the claim: as sk_connector_cannot_reach, and the end of that. The worker goes on, and for
 // the two functions above the connector is not failing.
 void sk_connector_watch_fails(sk_connector *connector, const char *format, ...) SK_CONNECTOR_FORMAT(2);

@@ -71,14 +71,18 @@ static void begin_probe(runner *job, int64_t id, sk_slice name)
         end_probe(job, false, strerror(errno));
 }
 
-static void tell_worker(const runner *job, bool passed)
+static void tell_worker(const runner *job)
 {
     const sk_connector_handover *tester = job->probe.child.shared;
     const sk_keeper_slot *slot = sk_keepers_find(&job->keepers, sk_slice_text(job->probe.name));
     sk_connector_status *status = slot && slot->child.shared ? &slot->child.shared->status : NULL;
     if (!status || !status->holds) return;
-    if (tester->status.test == SK_TEST_OWED) status->test = SK_TEST_OWED;
-    else if (passed && status->test == SK_TEST_OWED) status->test = SK_TEST_PASSED_SINCE;
+    if (tester->status.test == SK_TEST_FAILED) {
+        memcpy(status->test_words, tester->status.words, sizeof status->test_words);
+        status->test = SK_TEST_FAILED;
+    } else if (tester->status.test == SK_TEST_PASSED && status->test == SK_TEST_FAILED) {
+        status->test = SK_TEST_PASSED;
+    }
 }
 
 static void watch_probe(runner *job)
@@ -88,7 +92,7 @@ static void watch_probe(runner *job)
     if (!child->pid) return;
     if (waitpid(child->pid, &how, WNOHANG) == child->pid) {
         child->pid = 0;
-        tell_worker(job, how == 0);
+        tell_worker(job);
         end_probe(job, how == 0, WIFSIGNALED(how) ? "the test has crashed" : child->shared->status.words);
     } else if (sk_client_now() >= job->probe.deadline) {
         end_probe(job, false, "no answer within 90 s");
