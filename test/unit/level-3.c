@@ -86,8 +86,8 @@ static void help_has_no_newer_lines(void **state)
     assert_int_equal(strlen(run(SK_LEVEL_5, "ALARM HELP")), ALARM_LEVEL_5_SIZE);
     assert_non_null(strstr(run(SK_LEVEL_6, "RULE HELP"), "UNDO"));
     assert_non_null(strstr(run(SK_LEVEL_6, "ALARM HELP"), "SILENCES"));
-    assert_null(strstr(run(SK_LEVEL_5, "RECEIVER HELP"), "REPLACES"));
-    assert_non_null(strstr(run(SK_LEVEL_6, "RECEIVER HELP"), "REPLACES"));
+    assert_null(strstr(run(SK_LEVEL_5, "RECEIVER HELP"), "replace others"));
+    assert_non_null(strstr(run(SK_LEVEL_6, "RECEIVER HELP"), "replace others"));
 }
 
 static void linkinfo_is_unknown(void **state)

@@ -117,14 +117,12 @@ static bool has_new_hook(sk_connector *connector, sk_server *admin)
     return !sk_connector_is_like_replaced(connector, admin, has_same_hook);
 }
 
-// The worker that still runs does not know the new name, and so cannot take its news. Returns the former name.
-static const char *rename_hook(sk_connector *connector)
+// The worker that still runs does not know the new name, and so cannot take its news.
+static void rename_hook(sk_connector *connector)
 {
-    const char *former = sk_connector_keep(connector, sk_slice_text(sk_notify_recipient_name(connector->state, 0)));
     char name[32];
     (void)snprintf(name, sizeof name, "hook-%" PRIu64, (uint64_t)sk_wall_ms());
     sk_connector_remember(connector, SK_NOTIFY_HOOK_SETTING, name);
-    return former;
 }
 
 static void drop_uplink(sk_server *admin, const sk_notify_names *names)
@@ -183,7 +181,7 @@ static void make_receiver(sk_connector *connector, sk_server *admin, const sk_no
     sk_words_add_option(&words, "PREFIX", names->prefix);
     if (former == FORMER_WITH_RECEIVER && !admin->code && sk_server_has_level(admin, SK_LEVEL_6) &&
         has_new_hook(connector, admin))
-        sk_words_add_option(&words, "REPLACES", rename_hook(connector));
+        rename_hook(connector);
     for (size_t i = 0; i < sk_notify_recipient_count(receiver); i++)
         sk_words_add_option(&words, "TO", sk_notify_recipient_name(receiver, i));
     for (size_t i = 0; i < sizeof passed_on / sizeof *passed_on; i++)

@@ -50,7 +50,6 @@ static bool parse_severity(sk_command_call *call, size_t at, uint64_t *out)
 static bool parse_option(sk_command_call *call, size_t at, sk_alarm_receiver *receiver)
 {
     if (sk_call_is(call, at, "to")) return parse_text(call, at + 1, &(sk_slice){0});
-    if (sk_call_is(call, at, "replaces") && call->context->level >= SK_LEVEL_6) return true;
     if (sk_call_is(call, at, "rules")) return parse_text(call, at + 1, &receiver->rules);
     if (sk_call_is(call, at, "prefix")) return parse_text(call, at + 1, &receiver->prefix);
     if (sk_call_is(call, at, "severity")) return parse_severity(call, at + 1, &receiver->least_severity);
@@ -92,26 +91,19 @@ static bool is_given(const sk_command_call *call, sk_slice recipient)
     return false;
 }
 
-// A recipient is owed the alarms that have ended since this time. Whoever replaces another inherits that one's.
-static uint64_t time_of_newcomers(const sk_command_call *call, const sk_alarm_receiver *receiver)
-{
-    sk_recipient former;
-    for (size_t at = 5; at < call->argc; at += 2) {
-        if (sk_call_is(call, at, "replaces") && sk_recipient_get(call->keyspace, receiver, call->argv[at + 1], &former))
-            return former.added_at;
-    }
-    return call->context->clock_ms;
-}
-
 // Those who stay keep what they were told. They keep their budget too, unless that is what has been changed.
+// A recipient is owed the alarms that have ended since its `added_at`. Newcomers inherit the earliest of those who leave,
+// since one of them may be the correction of an address that nothing has reached.
 static void set_recipients(sk_command_call *call, sk_rule_editor *editor, sk_alarm_receiver *receiver, bool refills)
 {
-    uint64_t added_at = time_of_newcomers(call, receiver);
+    uint64_t added_at = call->context->clock_ms;
     sk_recipients before;
     sk_recipients_get(call->keyspace, receiver, &before);
     for (size_t i = before.count; i--;) {
         sk_slice name = sk_recipient_name(call->keyspace, receiver, i);
-        if (!is_given(call, name)) sk_rule_row_remove(editor, SK_RULE_ROW(RECIPIENT, .id = receiver->id, .name = name));
+        if (is_given(call, name)) continue;
+        if (call->context->level >= SK_LEVEL_6) added_at = sk_min(added_at, before.list[i].added_at);
+        sk_rule_row_remove(editor, SK_RULE_ROW(RECIPIENT, .id = receiver->id, .name = name));
     }
     for (size_t at = 5; at < call->argc; at += 2) {
         sk_recipient recipient;
@@ -207,8 +199,7 @@ void sk_run_receiver_help(sk_command_call *call)
         "SET <name> STREAM <key> TO <recipient> [TO <recipient> ...] [RULES <pattern>] [PREFIX <prefix>]",
         "    [SEVERITY <least>] [REMINDERS <n>] [BURST <n>] [DAILY <n>] [HOLD <ms>] [GATHER <ms>]",
         "    Makes or changes a receiver of the alarms of the rules that write to that stream.",
-        "SET <name> ... REPLACES <recipient>",
-        "    New recipients also hear of the unacknowledged alarms that ended in that one's time.",
+        "    Recipients who replace others also hear of the unacknowledged alarms that ended in their time.",
         "NEXT <name> [COUNT <count>] [SKIP <recipient> ...] [RETRY <recipient> ...]",
         "    Returns the alarms of the next message and its recipients, or how long it is until there is one.",
         "NOTE <name> TO|RETRY <recipient> [...] ALARMS <token> [...]",
