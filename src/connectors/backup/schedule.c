@@ -201,7 +201,8 @@ static void rest(sk_connector *connector, int64_t seconds)
     while (watches && sk_client_now() < until) {
         watches = sk_endings_watch(&job->endings, sk_earlier(until, sk_client_now() + clock_pause));
         if (watches && sk_client_now() < until &&
-            (sk_connector_has_failed_test(connector) || has_time_leapt(job, &node) || has_authority_changed(job, &node)))
+            (sk_connector_has_failed_test(connector) || has_time_leapt(job, &node) ||
+             has_authority_changed(job, &node)))
             break;
     }
     sk_server_deinit(&node);

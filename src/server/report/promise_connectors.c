@@ -231,11 +231,40 @@ static uint64_t receivers_of(const connector_judgement *self, const sk_space *sp
     return set;
 }
 
+// More alarms than these would keep the other news of the rule `health` waiting.
+enum { UNHEARD_ROWS_MAX = 16 };
+
+typedef struct unheard_rule {
+    enum sk_severity severity;
+    uint64_t id;
+    const char *name; // with its space's prefix
+} unheard_rule;
+
 typedef struct hearing {
     size_t unheard, cut_off;                   // rules without any receiver, and without one that works
     const char *first_unheard, *first_cut_off; // their names
     bool has_health, health_fails, health_is_heard;
+    unheard_rule gravest[UNHEARD_ROWS_MAX]; // the most severe first, and among equals the newest
+    size_t gravest_count;
 } hearing;
+
+static bool goes_before(const sk_rule *rule, const unheard_rule *other)
+{
+    return rule->severity != other->severity ? rule->severity > other->severity : rule->id > other->id;
+}
+
+static void rank_unheard(const connector_judgement *self, const sk_space *space, const sk_rule *rule, hearing *out)
+{
+    size_t at = out->gravest_count;
+    while (at && goes_before(rule, &out->gravest[at - 1])) at--;
+    if (at == UNHEARD_ROWS_MAX) return;
+    if (out->gravest_count < UNHEARD_ROWS_MAX) out->gravest_count++;
+    memmove(out->gravest + at + 1, out->gravest + at, (out->gravest_count - at - 1) * sizeof *out->gravest);
+    const char *prefix = space->prefix.size ? (const char *)space->prefix.data : "";
+    out->gravest[at] = (unheard_rule){
+        rule->severity, rule->id,
+        PRINT("%.*s%.*s", (int)space->prefix.size, prefix, (int)rule->name.size, (const char *)rule->name.data)};
+}
 
 static void add_rule(const connector_judgement *self, const sk_space *space, const sk_rule *rule, uint64_t set,
                      hearing *out)
@@ -247,6 +276,7 @@ static void add_rule(const connector_judgement *self, const sk_space *space, con
         out->health_is_heard |= !fails && (set & (self->site.working | self->vouched));
     }
     if ((set & self->site.working) || (rule->severity < SK_SEVERITY_WARNING && rule->watches != SK_RULE_HEALTH)) return;
+    if (!set) rank_unheard(self, space, rule, out);
     if ((set ? out->cut_off++ : out->unheard++) != 0) return;
     *(set ? &out->first_cut_off : &out->first_unheard) =
         PRINT("%.*s", (int)rule->name.size, (const char *)rule->name.data);
@@ -287,6 +317,19 @@ static void judge_heartbeat(const connector_judgement *self, const hearing *foun
     else if (!found->health_is_heard) list->no_health = "no receiver that works hears of the rule health";
 }
 
+// The alarm `delivery` may have been acknowledged for another rule, so each has a row of its own too.
+static void add_unheard(const connector_judgement *self, const hearing *found, const char *title)
+{
+    add(self, self->broken, "delivery", title,
+        PRINT("No receiver hears of %s: see their --rules, --severity and --stream, or say skein promise waive "
+              "delivery",
+              rules_named(self, found->first_unheard, found->unheard)));
+    if (self->node->env.level < SK_LEVEL_6) return;
+    for (const unheard_rule *one = found->gravest; one < found->gravest + found->gravest_count; one++)
+        add(self, SK_PROMISE_BROKEN, PRINT("delivery/%s", one->name), title,
+            PRINT("The %s alarms of the rule %s reach nobody", sk_rule_severity_name(one->severity), one->name));
+}
+
 static void judge_delivery(const connector_judgement *self)
 {
     static const char name[] = "delivery", title[] = "Some alarms reach nobody";
@@ -294,11 +337,7 @@ static void judge_delivery(const connector_judgement *self)
     judge_heartbeat(self, &found);
     bool is_complete = self->receiver_count && found.has_health && !found.unheard;
     bool is_waived = !is_complete && (self->waived & SK_WAIVED_DELIVERY);
-    if (found.unheard && self->receiver_count && !is_waived)
-        add(self, self->broken, name, title,
-            PRINT("No receiver hears of %s: see their --rules, --severity and --stream, or say skein promise waive "
-                  "delivery",
-                  rules_named(self, found.first_unheard, found.unheard)));
+    if (found.unheard && self->receiver_count && !is_waived) add_unheard(self, &found, title);
     else if (found.cut_off) // the connector's own row is the alarm
         add(self, SK_PROMISE_NOTED, name, title,
             PRINT("No receiver of %s works: see skein connector list",
