@@ -137,7 +137,17 @@ def another_hook(site):
                        *flags, "--replace")
             wait_for(f"{number} hears", lambda to=number.encode(): any(one.body.startswith(to) and b"freezer" in one.body for one in hook.at("sms")),
                      90, 0.1)
-        for name in "program", "people":
+        site.skein("rule", "set", "moved:warm", "--remind", 0)
+        check("no rule matches" in site.notify("narrow", "--to", hook.url("narrow"), "--stream", "moved:alarms", "--rules", "moved:wram"), "a typo")
+        site.skein("connector", "remove", "narrow")
+        check("waits for reminders" in site.notify("narrow", "--to", hook.url("narrow"), *flags, "--reminders", 2), "it gets none")
+        site.skein("connector", "remove", "narrow")
+        said = site.notify("narrow", "--to", hook.url("narrow"), *flags, "--severity", "critical")
+        check("no rule matches" not in said, said)
+        wait_for("it has passed over the old events", lambda: not fields(site.ask("UPLINK", "INFO", "moved:notify:narrow"))["depth"], 90)
+        site.skein("connector", "set", "narrow", "--unset", "severity")
+        heard("narrow", b"freezer")
+        for name in "program", "people", "narrow":
             site.skein("connector", "remove", name)
 
 

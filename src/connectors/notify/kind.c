@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/glob.h"
 #include "base/level.h"
 #include "base/numbers.h"
 #include "base/words.h"
@@ -106,15 +107,23 @@ static bool has_same_hook(const sk_connector *connector, const sk_connector *rep
            !strcmp(before->body ? before->body : "", now->body ? now->body : "");
 }
 
-// Whether a web hook may now lead to somebody else, who knows nothing of what the one that it replaces was told. In doubt
-// it does: an alarm that is told twice does less harm than one that is missed.
-static bool has_new_hook(sk_connector *connector, sk_server *admin)
+static bool hears_nothing_new(const sk_connector *connector, const sk_connector *replaced)
+{
+    const sk_notify_receiver *now = connector->state, *before = replaced->state;
+    return has_same_hook(connector, replaced) && now->severity >= before->severity &&
+           now->reminders >= before->reminders && (!strcmp(now->rules, before->rules) || !strcmp(before->rules, "*"));
+}
+
+// Whether a web hook may know less than the one that it replaces, judged by `is_like`. In doubt it does: an alarm that is
+// told twice does less harm than one that is missed.
+static bool has_new_hook(sk_connector *connector, sk_server *admin,
+                         bool (*is_like)(const sk_connector *connector, const sk_connector *replaced))
 {
     const sk_notify_receiver *now = connector->state;
     if (now->protocol != SK_NOTIFY_HOOK) return false;
     const char *file = sk_connector_setting(connector, "--credentials");
     if (!sk_connector_setting(connector, "--to") && !strncmp(file, "local:", strlen("local:"))) return true;
-    return !sk_connector_is_like_replaced(connector, admin, has_same_hook);
+    return !sk_connector_is_like_replaced(connector, admin, is_like);
 }
 
 // The worker that still runs does not know the new name, and so cannot take its news.
@@ -154,7 +163,7 @@ static void make_uplink(sk_connector *connector, sk_server *admin, const sk_noti
     sk_server_send(admin, "UPLINK CREATE %s STREAM %s", sk_slice_text(names->queue), sk_slice_text(names->stream));
     sk_server_needed_reply(admin);
     if (former == FORMER_WITH_RECEIVER) drop_receiver(admin, names);
-    if (former == FORMER_WITH_UPLINK && has_new_hook(connector, admin)) {
+    if (former == FORMER_WITH_UPLINK && has_new_hook(connector, admin, hears_nothing_new)) {
         sk_server_send(admin, "SET %s 0.1", sk_slice_text(names->missed_key)); // the next worker catches up (N4)
         sk_server_needed_reply(admin);
     }
@@ -180,7 +189,7 @@ static void make_receiver(sk_connector *connector, sk_server *admin, const sk_no
     sk_words_add_option(&words, "STREAM", names->stream);
     sk_words_add_option(&words, "PREFIX", names->prefix);
     if (former == FORMER_WITH_RECEIVER && !admin->code && sk_server_has_level(admin, SK_LEVEL_6) &&
-        has_new_hook(connector, admin))
+        has_new_hook(connector, admin, has_same_hook))
         rename_hook(connector);
     for (size_t i = 0; i < sk_notify_recipient_count(receiver); i++)
         sk_words_add_option(&words, "TO", sk_notify_recipient_name(receiver, i));
@@ -217,6 +226,31 @@ static void watch_health(sk_server *admin)
     else sk_server_open(admin); // the receiver is of use without it
 }
 
+// It is no error, since the rule may be added later. --severity is not judged, as an alarm's can exceed its rule's.
+static void warn_if_deaf(sk_connector *connector, sk_server *admin, const char *prefix)
+{
+    const sk_notify_receiver *receiver = connector->state;
+    if (admin->code || (!sk_connector_setting(connector, "--rules") && !receiver->reminders)) return;
+    if (sk_server_ask(admin, (const char *const[]){"RULE", "LIST", *prefix ? prefix : NULL, NULL})) {
+        (void)sk_server_open(admin); // the receiver is of use without this right
+        return;
+    }
+    bool matches = false, reminds = false;
+    sk_buffer name = {0};
+    for (size_t i = 0; i < admin->reply->count; i++) {
+        const sk_resp_value *rule = &admin->reply->items[i];
+        sk_buffer_set(&name, sk_slice_text(prefix));
+        sk_buffer_append_slice(&name, sk_resp_field(rule, "name")->text);
+        if (!sk_glob_match(sk_slice_text(receiver->rules), sk_buffer_slice(&name), false)) continue;
+        matches = true;
+        reminds |= sk_resp_field(rule, "remind")->integer != 0;
+    }
+    sk_buffer_deinit(&name);
+    if (!matches) sk_connector_log(connector, "no rule matches '%s' yet: see skein rule list", receiver->rules);
+    else if (receiver->reminders && !reminds)
+        sk_connector_log(connector, "it waits for reminders, which none of its rules sends: see their --remind");
+}
+
 // Adding a connector does not raise the level to 5, and the programs of an older release would refuse these settings.
 static bool suits_level_4(sk_connector *connector)
 {
@@ -241,6 +275,7 @@ static bool prepare(sk_connector *connector, sk_server *admin)
     if (receiver->is_for_people && has_level_5) make_receiver(connector, admin, &names, former);
     else make_uplink(connector, admin, &names, former);
     if (former == FORMER_NONE && !strcmp(names.stream, "alarms")) watch_health(admin);
+    warn_if_deaf(connector, admin, names.prefix);
     allow_under(connector, "+rule|list", "health", "*");
     allow_under(connector, "+alarm|list", names.prefix, "*");
     return true;
