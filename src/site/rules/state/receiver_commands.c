@@ -93,16 +93,19 @@ static bool is_given(const sk_command_call *call, sk_slice recipient)
 
 // Those who stay keep what they were told. They keep their budget too, unless that is what has been changed.
 // A recipient is owed the alarms that have ended since its `added_at`. Newcomers inherit the earliest of those who leave,
-// since one of them may be the correction of an address that nothing has reached.
-static void set_recipients(sk_command_call *call, sk_rule_editor *editor, sk_alarm_receiver *receiver, bool refills)
+// since one of them may be the correction of an address that nothing has reached. `old` is NULL for a new receiver.
+static void set_recipients(sk_command_call *call, sk_rule_editor *editor, sk_alarm_receiver *receiver,
+                           const sk_alarm_receiver *old)
 {
+    bool refills = old && (old->daily != receiver->daily || old->burst != receiver->burst);
+    bool inherits = old && call->context->level >= SK_LEVEL_6 && sk_slice_equal(old->stream, receiver->stream);
     uint64_t added_at = call->context->clock_ms;
     sk_recipients before;
     sk_recipients_get(call->keyspace, receiver, &before);
     for (size_t i = before.count; i--;) {
         sk_slice name = sk_recipient_name(call->keyspace, receiver, i);
         if (is_given(call, name)) continue;
-        if (call->context->level >= SK_LEVEL_6) added_at = sk_min(added_at, before.list[i].added_at);
+        if (inherits) added_at = sk_min(added_at, before.list[i].added_at);
         sk_rule_row_remove(editor, SK_RULE_ROW(RECIPIENT, .id = receiver->id, .name = name));
     }
     for (size_t at = 5; at < call->argc; at += 2) {
@@ -132,7 +135,7 @@ void sk_run_receiver_set(sk_command_call *call)
     receiver.id = exists ? old.id : sk_rule_next_serial(&editor, 0);
     receiver.seed = exists ? old.seed : sk_hash_mix(call->context->seed, receiver.id);
     receiver.last_recipient = exists ? old.last_recipient : 0;
-    set_recipients(call, &editor, &receiver, exists && (old.daily != receiver.daily || old.burst != receiver.burst));
+    set_recipients(call, &editor, &receiver, exists ? &old : NULL);
     sk_receiver_put(&editor, &receiver);
     call->steps += (size_t)sk_news_catch_up(&editor, &receiver, call->context->clock_ms) * SK_RECEIVER_STEPS_OF_ROW;
     sk_reply_simple(&call->reply, "OK");
