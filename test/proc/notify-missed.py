@@ -152,10 +152,11 @@ def another_hook(site):
 
 
 def failed_test(site):
-    """A new test ends the failure of the first, and an alarm that of the second. Neither sends a test of its own."""
-    with Hook() as hook:
-        for name, flags in ("idle-program", ("--rules", "none")), ("idle-people", ("--recipe", "ntfy", *space(site, "idle"))):
-            site.notify(name, "--to", hook.url(name), *flags)
+    """A new test ends the failure of the first, and an alarm that of the second. Neither sends a test of its own, or stops its heartbeat."""
+    with Hook() as hook, Hook() as watchdog:
+        site.skein("promise", "waive", "delivery")  # else the heartbeats would wait for a receiver that hears of the rule health
+        for name, flags in ("idle-program", ("--rules", "none", "--period", 1)), ("idle-people", ("--recipe", "ntfy", *space(site, "idle"))):
+            site.notify(name, "--to", hook.url(name), "--heartbeat", watchdog.url(name), *flags)
             site.holder(name)
         sent = []
         hook.answer = lambda request: sent.append(request) or (401, "who?", {})
@@ -163,6 +164,7 @@ def failed_test(site):
             site.test(name, code=1)
         for name in "idle-program", "idle-people":
             check("HTTP 401" in fails(site, name)["words"], "it does not say why")
+            watchdog.at(name, len(watchdog.at(name)) + 2)
         hook.answer = lambda request: sent.append(request) or TAKEN(request)
         add(site, "idle:freezer", 1)
         site.test("idle-program")

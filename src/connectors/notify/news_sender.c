@@ -310,8 +310,7 @@ static void report(news_sender *sender)
     else sk_notify_worker_report(sender->worker);
     // The others get the alarm about that recipient, so the heartbeat stays free to tell of a dark site.
     if ((size_t)__builtin_popcount(sender->failing) < sk_notify_recipient_count(sender->receiver) &&
-        !sender->has_refused && sender->worker->failure != SK_NOTIFY_FAILS_TO_REACH &&
-        !sk_connector_has_failed_test(sender->worker->connector))
+        !sender->has_refused && sender->worker->failure != SK_NOTIFY_FAILS_TO_REACH)
         sk_connector_serves_some(sender->worker->connector);
     sender->had_refused = sender->has_refused;
 }

@@ -82,16 +82,20 @@ bool sk_notify_worker_is_replaced(sk_notify_worker *worker)
 // ---- The far side ----
 
 // A test that has failed is not repeated, since that could lock the account, use up the far side's quota, or begin a pause
-// for which an alarm must then wait.
+// for which an alarm must then wait. So it may outlast its cause for good, and must not stop the heartbeat.
 void sk_notify_worker_report(sk_notify_worker *worker)
 {
     sk_connector *connector = worker->connector;
     if (worker->failure == SK_NOTIFY_FAILS_TO_REACH) return; // only an attempt may say so, as it makes the keeper yield
-    if (worker->failure) sk_connector_fails(connector, "%s", worker->words);
-    else if (sk_connector_has_failed_test(connector))
+    if (worker->failure) {
+        sk_connector_fails(connector, "%s", worker->words);
+    } else if (sk_connector_has_failed_test(connector)) {
         sk_connector_fails(connector, "its last test has failed (try skein connector test %s): %s", connector->name,
                            connector->status->test_words);
-    else if (worker->answered_until) sk_connector_works(connector, "ready");
+        sk_connector_serves_some(connector);
+    } else if (worker->answered_until) {
+        sk_connector_works(connector, "ready");
+    }
 }
 
 void sk_notify_worker_fails(sk_notify_worker *worker, const char *words)
