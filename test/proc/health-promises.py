@@ -62,12 +62,11 @@ def unheard_rule(site, hook):
     site.ask("RULE", "CREATE", "door", "EXTERNAL")
     told(hook, "duty", "No receiver hears of the rule door")
     site.skein("alarm", "ack", wait_alarm(site, "delivery")["id"])
-    told(hook, "duty", "The warning alarms of the rule door reach nobody")
     site.ask("RULE", "CREATE", "leak", "EXTERNAL", "SEVERITY", "critical")
     told(hook, "duty", "The critical alarms of the rule leak reach nobody")
     site.ask("RULE", "DROP", "leak")
     expect({event["series"] for event in hook.events("duty")} - {"connector/duty"},
-           {"delivery", "delivery/door", "delivery/leak"})  # the missing backup woke nobody
+           {"delivery", "delivery/leak"})  # the missing backup woke nobody
     site.skein("promise", "waive", "delivery")
     wait_well(site)
     site.ask("RULE", "PAUSE", "door")

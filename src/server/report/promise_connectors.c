@@ -235,7 +235,6 @@ static uint64_t receivers_of(const connector_judgement *self, const sk_space *sp
 enum { UNHEARD_ROWS_MAX = 16 };
 
 typedef struct unheard_rule {
-    enum sk_severity severity;
     uint64_t id;
     const char *name; // with its space's prefix
 } unheard_rule;
@@ -244,25 +243,20 @@ typedef struct hearing {
     size_t unheard, cut_off;                   // rules without any receiver, and without one that works
     const char *first_unheard, *first_cut_off; // their names
     bool has_health, health_fails, health_is_heard;
-    unheard_rule gravest[UNHEARD_ROWS_MAX]; // the most severe first, and among equals the newest
+    unheard_rule gravest[UNHEARD_ROWS_MAX]; // the critical ones of `unheard`, the newest first
     size_t gravest_count;
 } hearing;
-
-static bool goes_before(const sk_rule *rule, const unheard_rule *other)
-{
-    return rule->severity != other->severity ? rule->severity > other->severity : rule->id > other->id;
-}
 
 static void rank_unheard(const connector_judgement *self, const sk_space *space, const sk_rule *rule, hearing *out)
 {
     size_t at = out->gravest_count;
-    while (at && goes_before(rule, &out->gravest[at - 1])) at--;
+    while (at && rule->id > out->gravest[at - 1].id) at--;
     if (at == UNHEARD_ROWS_MAX) return;
     if (out->gravest_count < UNHEARD_ROWS_MAX) out->gravest_count++;
     memmove(out->gravest + at + 1, out->gravest + at, (out->gravest_count - at - 1) * sizeof *out->gravest);
     const char *prefix = space->prefix.size ? (const char *)space->prefix.data : "";
     out->gravest[at] = (unheard_rule){
-        rule->severity, rule->id,
+        rule->id,
         PRINT("%.*s%.*s", (int)space->prefix.size, prefix, (int)rule->name.size, (const char *)rule->name.data)};
 }
 
@@ -276,7 +270,7 @@ static void add_rule(const connector_judgement *self, const sk_space *space, con
         out->health_is_heard |= !fails && (set & (self->site.working | self->vouched));
     }
     if ((set & self->site.working) || (rule->severity < SK_SEVERITY_WARNING && rule->watches != SK_RULE_HEALTH)) return;
-    if (!set) rank_unheard(self, space, rule, out);
+    if (!set && rule->severity == SK_SEVERITY_CRITICAL) rank_unheard(self, space, rule, out);
     if ((set ? out->cut_off++ : out->unheard++) != 0) return;
     *(set ? &out->first_cut_off : &out->first_unheard) =
         PRINT("%.*s", (int)rule->name.size, (const char *)rule->name.data);
@@ -317,7 +311,8 @@ static void judge_heartbeat(const connector_judgement *self, const hearing *foun
     else if (!found->health_is_heard) list->no_health = "no receiver that works hears of the rule health";
 }
 
-// The alarm `delivery` may have been acknowledged for another rule, so each has a row of its own too.
+// The alarm `delivery` may have been acknowledged for another rule, so each critical one has a row of its own too.
+// Rows for warnings would be a heap of alarms on every site whose only receiver has --severity critical.
 static void add_unheard(const connector_judgement *self, const hearing *found, const char *title)
 {
     add(self, self->broken, "delivery", title,
@@ -327,7 +322,7 @@ static void add_unheard(const connector_judgement *self, const hearing *found, c
     if (self->node->env.level < SK_LEVEL_6) return;
     for (const unheard_rule *one = found->gravest; one < found->gravest + found->gravest_count; one++)
         add(self, SK_PROMISE_BROKEN, PRINT("delivery/%s", one->name), title,
-            PRINT("The %s alarms of the rule %s reach nobody", sk_rule_severity_name(one->severity), one->name));
+            PRINT("The critical alarms of the rule %s reach nobody", one->name));
 }
 
 static void judge_delivery(const connector_judgement *self)
