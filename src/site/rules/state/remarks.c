@@ -10,16 +10,17 @@
 
 typedef struct remark_list {
     const sk_rule *rule;
-    sk_reply *reply;
+    sk_reply *reply; // NULL: only the first limit that keeps the rule from firing is wanted, and stays in `text`
     sk_buffer text;
     size_t count;
 } remark_list;
 
 static void end_remark(remark_list *self)
 {
+    self->count++;
+    if (!self->reply) return;
     sk_reply_bulk(self->reply, sk_buffer_slice(&self->text));
     sk_buffer_clear(&self->text);
-    self->count++;
 }
 
 // ---- Limits ----
@@ -37,6 +38,7 @@ static void check_limit(remark_list *self, enum sk_binary sign, double limit, bo
     double low = self->rule->valid_low, high = self->rule->valid_high;
     bool is_above = (sign == SK_BINARY_GREATER || sign == SK_BINARY_AT_LEAST) != is_turned;
     bool is_strict = sign == SK_BINARY_GREATER || sign == SK_BINARY_LESS;
+    if (!self->reply && self->count) return;
     if (sign == SK_BINARY_UNEQUAL || (!is_strict && low <= limit && limit <= high)) return;
     if (sign != SK_BINARY_EQUAL && (is_above ? high > limit : low < limit)) return;
     append_number(self, "no valid reading, from ", low);
@@ -66,6 +68,7 @@ static void check_comparisons(remark_list *self, const sk_expr *expr)
 {
     bool compares = expr->kind == SK_EXPR_BINARY && sk_binary_compares(expr->binary);
     for (size_t i = 0; i < expr->argument_count; i++) {
+        if (!self->reply && i == 1 && expr->kind == SK_EXPR_BINARY && expr->binary == SK_BINARY_UNLESS) return;
         check_comparisons(self, expr->arguments[i]);
         if (compares && expr->arguments[1 - i]->kind == SK_EXPR_NUMBER && stays_among_readings(expr->arguments[i]))
             check_limit(self, expr->binary, expr->arguments[1 - i]->number, i == 1);
@@ -91,6 +94,14 @@ static void check_limits(remark_list *self)
     sk_arena_deinit(&syntax.arena);
 }
 
+bool sk_rule_find_excluded_limit(const sk_rule *rule, sk_buffer *out)
+{
+    remark_list self = {.rule = rule, .text = *out};
+    if (rule->has_range) check_limits(&self);
+    *out = self.text;
+    return self.count;
+}
+
 // ---- All remarks ----
 
 static void check_kind(remark_list *self, const sk_keyspace *keyspace, sk_slice kind)
@@ -107,10 +118,17 @@ static void check_kind(remark_list *self, const sk_keyspace *keyspace, sk_slice 
     sk_buffer_deinit(&term);
 }
 
+bool sk_rule_gets_remark_rows(const sk_rule *rule)
+{
+    if (!sk_rule_is_of_series(rule)) return rule->watches == SK_RULE_QUERY;
+    return sk_rule_tells_unknown(rule) &&
+           (rule->window_ms || (rule->when.size && memchr(rule->when.data, '|', rule->when.size)));
+}
+
 void sk_rule_remarks_mark(const sk_rule *rule, sk_buffer *out)
 {
     sk_buffer_append_byte(out, 0);
-    sk_buffer_printf(out, "%" PRIx64, sk_hash64(0, rule->when.data, rule->when.size));
+    sk_buffer_printf(out, "%" PRIx64, sk_hash64(rule->window_ms, rule->when.data, rule->when.size));
 }
 
 static bool is_surveyed(const sk_keyspace *keyspace, const sk_rule *rule)
@@ -135,14 +153,14 @@ static void add_surveyed(remark_list *self, const sk_keyspace *keyspace)
 
 void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool tells_of_kind)
 {
-    if (rule->watches == SK_RULE_QUERY && !is_surveyed(keyspace, rule)) {
+    if (sk_rule_gets_remark_rows(rule) && !is_surveyed(keyspace, rule)) {
         sk_reply_null(reply);
         return;
     }
     remark_list self = {.rule = rule, .reply = reply};
     size_t begin = reply->out->size;
     sk_slice source = rule->texts[SK_RULE_SOURCE];
-    if (rule->watches == SK_RULE_QUERY) add_surveyed(&self, keyspace);
+    if (sk_rule_gets_remark_rows(rule)) add_surveyed(&self, keyspace);
     if (rule->watches == SK_RULE_DEVICES && source.size && tells_of_kind) check_kind(&self, keyspace, source);
     if (rule->has_range) check_limits(&self);
     sk_reply_insert_head(reply, begin, sk_reply_array, self.count);

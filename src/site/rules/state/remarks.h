@@ -2,19 +2,29 @@
 //
 //     a > 8 or typo > 8               a selector that matches no series; also behind `unless`, or with an offset
 //     t < 18 unless window > 0        two sides whose labels never match
+//     leak{name=~"Bath|typo"} > 0     an alternative of a list that matches no series
 //     increase(water[1d]) > 500       a look-back that is longer than a series' retention
 //     DEVICES KIND typo               a kind that no device has
 //     t > -15 VALID -60 -20           a limit that no valid reading passes
 //
-// It is no alarm, and changes nothing that the rule does, since the same words may wait for a flag that nobody has written
-// yet, or for a device that is still to come. The leader's survey finds the first three, as rows REMARK. From level 6 on.
+// The leader's survey finds the first four, as rows REMARK. From level 6 on.
+//
+// A remark changes nothing that the rule does. One that keeps the rule from firing as it is written is also an alarm, as a
+// rule that matches nothing is: SK_SUBJECT_RETENTION, or else SK_SUBJECT_PART. These are none:
+//
+//   - What the query allows to be missing, such as a flag behind `unless` that nobody has written yet.
+//   - A kind, since the site is not well while any device is lost.
 #ifndef SK_SITE_RULES_STATE_REMARKS_H
 #define SK_SITE_RULES_STATE_REMARKS_H
 
 #include "site/rules/state/definition.h"
 
+// A query does. A plain rule does if it tells of the unknown, and has a window or may have a list of alternatives.
+bool sk_rule_gets_remark_rows(const sk_rule *rule);
 // Appends the name of the first of these rows, which is no sentence, but says of which condition the others are.
 void sk_rule_remarks_mark(const sk_rule *rule, sk_buffer *out);
+// Appends the remark on the first limit that VALID keeps the rule from firing by. False: there is none.
+bool sk_rule_find_excluded_limit(const sk_rule *rule, sk_buffer *out);
 // An array of texts. Null: the leader has not yet surveyed the present condition. Replicas know no rights, so
 // `tells_of_kind` is false for the rule of a named user, who could else learn of devices that it may not see.
 void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool tells_of_kind);
