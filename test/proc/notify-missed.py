@@ -1,6 +1,6 @@
 # all: twenty seconds, mostly asleep
 """What could keep an alarm from its receiver: a stream that overflows, a restless sensor, an Alertmanager that
-is away or has another time of day, a space without a receiver, and rules whose maker is gone."""
+is away or has another time of day, a receiver that fails its test, a space without a receiver, and rules whose maker is gone."""
 import concurrent.futures
 import email.utils
 import re
@@ -137,8 +137,41 @@ def another_hook(site):
                        *flags, "--replace")
             wait_for(f"{number} hears", lambda to=number.encode(): any(one.body.startswith(to) and b"freezer" in one.body for one in hook.at("sms")),
                      90, 0.1)
-        for name in "program", "people":
+        site.skein("rule", "set", "moved:warm", "--remind", 0)
+        check("no rule matches" in site.notify("narrow", "--to", hook.url("narrow"), "--stream", "moved:alarms", "--rules", "moved:wram"), "a typo")
+        site.skein("connector", "remove", "narrow")
+        check("waits for reminders" in site.notify("narrow", "--to", hook.url("narrow"), *flags, "--reminders", 2), "it gets none")
+        site.skein("connector", "remove", "narrow")
+        said = site.notify("narrow", "--to", hook.url("narrow"), *flags, "--severity", "critical")
+        check("no rule matches" not in said, said)
+        wait_for("it has passed over the old events", lambda: not fields(site.ask("UPLINK", "INFO", "moved:notify:narrow"))["depth"], 90)
+        site.skein("connector", "set", "narrow", "--unset", "severity")
+        heard("narrow", b"freezer")
+        for name in "program", "people", "narrow":
             site.skein("connector", "remove", name)
+
+
+def failed_test(site):
+    """A new test ends the failure of the first, and an alarm that of the second. Neither sends a test of its own, or stops its heartbeat."""
+    with Hook() as hook, Hook() as watchdog:
+        site.skein("promise", "waive", "delivery")  # else the heartbeats would wait for a receiver that hears of the rule health
+        for name, flags in ("idle-program", ("--rules", "none", "--period", 1)), ("idle-people", ("--recipe", "ntfy", *space(site, "idle"))):
+            site.notify(name, "--to", hook.url(name), "--heartbeat", watchdog.url(name), *flags)
+            site.holder(name)
+        sent = []
+        hook.answer = lambda request: sent.append(request) or (401, "who?", {})
+        for name in "idle-program", "idle-people":
+            site.test(name, code=1)
+        for name in "idle-program", "idle-people":
+            check("HTTP 401" in fails(site, name)["words"], "it does not say why")
+            watchdog.at(name, len(watchdog.at(name)) + 2)
+        hook.answer = lambda request: sent.append(request) or TAKEN(request)
+        add(site, "idle:freezer", 1)
+        site.test("idle-program")
+        for name in "idle-program", "idle-people":
+            site.holder(name)
+            site.skein("connector", "remove", name)
+        expect([sum(b"Alarms reach you" in one.body for one in sent if one.path == name) for name in ("idle-program", "idle-people")], [2, 1])
 
 
 def maker_is_gone(site):
@@ -171,7 +204,7 @@ def maker_is_gone(site):
 def main():
     if not shutil.which("prometheus-alertmanager"):
         cannot_run("prometheus-alertmanager is missing")
-    parts = [one for one in (maker_is_gone, trimmed, restless_sensor, alertmanager, older_rule, another_hook)
+    parts = [one for one in (maker_is_gone, failed_test, trimmed, restless_sensor, alertmanager, older_rule, another_hook)
              if one.__name__ in sys.argv[1:] or not sys.argv[1:]]
     with Site(1) as site, concurrent.futures.ThreadPoolExecutor(3) as pool:
         site.ask("RULE", "CREATE", "health", "HEALTH")

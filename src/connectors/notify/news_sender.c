@@ -264,7 +264,7 @@ static void send_next(news_sender *sender, const next_news *next)
     enum sk_notify_result result = sk_notify_attempt(receiver, &message);
     message_fate fate = follow_outcomes(sender, next->to);
     bool is_only_for_some = result == SK_NOTIFY_TAKEN && (sender->failing || sender->has_refused);
-    if (is_only_for_some) sk_connector_succeeded(sender->worker->connector, 0);
+    if (is_only_for_some) sk_notify_worker_succeeded(sender->worker);
     else sk_notify_worker_attempted(sender->worker, result);
     conclude(sender, "CONFIRM", &message, fate.taken);
     if (fate.refused && message.count > 1) halve(sender, fate.refused, size);

@@ -81,11 +81,21 @@ bool sk_notify_worker_is_replaced(sk_notify_worker *worker)
 
 // ---- The far side ----
 
+// A test that has failed is not repeated, since that could lock the account, use up the far side's quota, or begin a pause
+// for which an alarm must then wait. So it may outlast its cause for good, and must not stop the heartbeat.
 void sk_notify_worker_report(sk_notify_worker *worker)
 {
+    sk_connector *connector = worker->connector;
     if (worker->failure == SK_NOTIFY_FAILS_TO_REACH) return; // only an attempt may say so, as it makes the keeper yield
-    if (worker->failure) sk_connector_fails(worker->connector, "%s", worker->words);
-    else if (worker->answered_until) sk_connector_works(worker->connector, "ready");
+    if (worker->failure) {
+        sk_connector_fails(connector, "%s", worker->words);
+    } else if (sk_connector_has_failed_test(connector)) {
+        sk_connector_fails(connector, "its last test has failed (try skein connector test %s): %s", connector->name,
+                           connector->status->test_words);
+        sk_connector_serves_some(connector);
+    } else if (worker->answered_until) {
+        sk_connector_works(connector, "ready");
+    }
 }
 
 void sk_notify_worker_fails(sk_notify_worker *worker, const char *words)
@@ -103,6 +113,12 @@ static void fail_to_reach(sk_notify_worker *worker)
     sk_connector_cannot_reach(worker->connector, "%s", worker->receiver->words);
 }
 
+void sk_notify_worker_succeeded(sk_notify_worker *worker)
+{
+    sk_connector_succeeded(worker->connector, 0);
+    sk_connector_set_test(worker->connector, SK_TEST_SETTLED);
+}
+
 void sk_notify_worker_attempted(sk_notify_worker *worker, enum sk_notify_result result)
 {
     if (result == SK_NOTIFY_UNREACHED) {
@@ -110,7 +126,7 @@ void sk_notify_worker_attempted(sk_notify_worker *worker, enum sk_notify_result 
         return;
     }
     worker->answered_until = sk_client_now() + probe_period;
-    if (result <= SK_NOTIFY_PARTLY) sk_connector_succeeded(worker->connector, 0);
+    if (result <= SK_NOTIFY_PARTLY) sk_notify_worker_succeeded(worker);
     worker->failure = SK_NOTIFY_NO_FAILURE;
     if (result == SK_NOTIFY_TAKEN) sk_notify_worker_report(worker);
     else sk_notify_worker_fails(worker, worker->receiver->words);

@@ -50,6 +50,8 @@ bool sk_notify_worker_is_replaced(sk_notify_worker *worker);
 
 // Probes the far side unless it has answered lately. False, after a pause: it does not answer, or refuses the login.
 bool sk_notify_worker_probe(sk_notify_worker *worker);
+// Somebody has taken a message, which makes up for a test that has failed.
+void sk_notify_worker_succeeded(sk_notify_worker *worker);
 // Of an attempt with a message, whose words the receiver has. A failure lasts until a message is taken whole.
 void sk_notify_worker_attempted(sk_notify_worker *worker, enum sk_notify_result result);
 // As a failed attempt, for a failure that outlasts a message which others have taken. It does not replace one to reach
