@@ -7,7 +7,7 @@
 #include "connectors/modbus/poller.h"
 #include "connectors/modbus/replaced.h"
 #include "connectors/modbus/tester.h"
-#include "connectors/modbus/writing.h"
+#include "connectors/modbus/declaration.h"
 #include "crypto/sha256.h"
 #include "kit/errors.h"
 #include "kit/optional.h"

@@ -1,7 +1,7 @@
 #include "connectors/modbus/replaced.h"
 
 #include "base/words.h"
-#include "connectors/modbus/writing.h"
+#include "connectors/modbus/declaration.h"
 #include "wire/codec.h"
 
 enum { INHERITED_SIZE_MAX = 4096 }; // beyond it, names of earlier edits are dropped; a worker has long ended them

@@ -8,11 +8,6 @@
 
 #include "connectors/modbus/settings.h"
 
-typedef struct sk_modbus_replaced {
-    sk_buffer gone;         // names with blanks between them, the latest first
-    sk_buffer declarations; // for each device that stays, its id and its former declaration, each with its size
-} sk_modbus_replaced;
-
 // For `prepare`. `out` is zeroed, and stays so if there is no such definition, or this login may not read it.
 void sk_modbus_replaced_read(sk_modbus_replaced *out, sk_connector *connector, sk_server *admin);
 void sk_modbus_replaced_deinit(sk_modbus_replaced *replaced);

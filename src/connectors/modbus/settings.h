@@ -24,6 +24,12 @@
 #define SK_MODBUS_GONE_SETTING   "modbus-gone"   // the names of points that earlier maps have read (replaced.h)
 #define SK_MODBUS_LISTED         "listed"        // in place of a line: --devices has them
 
+// What is known of the definition that this one replaces (replaced.h).
+typedef struct sk_modbus_replaced {
+    sk_buffer gone;         // names with blanks between them, the latest first
+    sk_buffer declarations; // for each device that stays, its id and its former declaration, each with its size
+} sk_modbus_replaced;
+
 typedef struct sk_modbus_settings {
     sk_ring lines; // of pointers to distinct lines
     sk_ring units; // of sk_modbus_unit, with distinct devices
@@ -32,8 +38,8 @@ typedef struct sk_modbus_settings {
     bool is_modern;  // release 0.4.0 might run it, and do something else
     sk_buffer doubt; // of a legacy map
     const char *gateway;
-    sk_buffer remarks;                   // lines for the user
-    struct sk_modbus_replaced *replaced; // only within sk_modbus_replaced_read
+    sk_buffer remarks;            // lines for the user
+    sk_modbus_replaced *replaced; // only within sk_modbus_replaced_read
     // private
     sk_ring maps;
     sk_arena memory;

@@ -5,6 +5,7 @@
 
 #include "base/json_read.h"
 #include "base/json_write.h"
+#include "connectors/modbus/declaration.h"
 #include "connectors/modbus/writing.h"
 #include "site/series/format/text.h"
 

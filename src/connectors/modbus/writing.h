@@ -2,14 +2,11 @@
 #ifndef SK_CONNECTORS_MODBUS_WRITING_H
 #define SK_CONNECTORS_MODBUS_WRITING_H
 
-#include "connectors/modbus/unit.h"
+#include "connectors/modbus/point.h"
 #include "site/registry/format/order.h"
 
 // Takes those words off the end of `cell`. Returns NULL, or what is wrong.
 const char *sk_modbus_writing_read(sk_slice *cell, sk_modbus_point *point);
 sk_order_terms sk_modbus_terms_of(const sk_modbus_point *point);
-uint64_t sk_modbus_target_of(const sk_modbus_unit *unit, const sk_modbus_point *point); // never 0
-void sk_modbus_append_declaration(sk_buffer *out,
-                                  const sk_modbus_unit *unit); // the report that declares its set-points
 
 #endif

@@ -255,9 +255,8 @@ static void rank_unheard(const connector_judgement *self, const sk_space *space,
     if (out->gravest_count < UNHEARD_ROWS_MAX) out->gravest_count++;
     memmove(out->gravest + at + 1, out->gravest + at, (out->gravest_count - at - 1) * sizeof *out->gravest);
     const char *prefix = space->prefix.size ? (const char *)space->prefix.data : "";
-    out->gravest[at] = (unheard_rule){
-        rule->id,
-        PRINT("%.*s%.*s", (int)space->prefix.size, prefix, (int)rule->name.size, (const char *)rule->name.data)};
+    out->gravest[at] = (unheard_rule){rule->id, PRINT("%.*s%.*s", (int)space->prefix.size, prefix, (int)rule->name.size,
+                                                      (const char *)rule->name.data)};
 }
 
 static void add_rule(const connector_judgement *self, const sk_space *space, const sk_rule *rule, uint64_t set,
