@@ -218,7 +218,7 @@ async function rulesStay() {
     'WHEN "a == 1"', 'WHEN "a > 3" CHANGE 10m', "DEVICES KIND pump", "WHEN a BELOW 0 FOR 1m", "EXTERNAL SEVERITY info", "HEALTH FOR 1h",
     "SERIES FILTER k=t WINDOW 60000 AGGREGATION avg EVERY 30000 LATE 5 ABOVE 30 CLEAR 28 TO events MAXLEN 50 KEYS a* DESIRE d0 {} {}",
     `WHEN "a < 4" DESIRE heater '{"switch":"on"}' '{"switch":"off"}' SAFE off KEEP REFRESH 2m LEAST 1m 3m SWITCHONLY`];
-  const read = () => call("RULE", "LIST", "x").map((rule) => ({ ...rule, state: 0, unknown: 0, waiting: 0, alarms: 0, events: 0, inputs: 0, absent: 0, absent_series: 0 }));
+  const read = () => call("RULE", "LIST", "x").map((rule) => ({ ...rule, state: 0, unknown: 0, waiting: 0, alarms: 0, events: 0, inputs: 0, absent: 0, absent_series: 0, remarks: 0 }));
   callAll(definitions.map((words, index) => `RULE CREATE x${index.toString(16)} ${words}`));
   const before = read();
   assert.equal(before.length, definitions.length);
