@@ -8,6 +8,7 @@
 #include "connectors/modbus/replaced.h"
 #include "connectors/modbus/tester.h"
 #include "connectors/modbus/declaration.h"
+#include "connectors/modbus/writing.h"
 #include "crypto/sha256.h"
 #include "kit/errors.h"
 #include "kit/optional.h"
