@@ -256,7 +256,7 @@ static bool encode_call(sk_eval_run *run, const sk_command *row, size_t argc, co
     bool stays = !own || sk_copy_stays(run->setup->database, argc, own);
     sk_request call = {row, argc, own ? own : argv};
     sk_buffer room = {0};
-    if (row->run == sk_run_device_invite && run->setup->context.level >= SK_LEVEL_6)
+    if (sk_command_takes_maker(row) && run->setup->context.level >= SK_LEVEL_6)
         sk_maker_add(&call, run->setup->maker, &room);
     sk_buffer_clear(&run->scratch);
     sk_command_encode(&run->scratch, argc, call.argv);

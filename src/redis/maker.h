@@ -3,12 +3,19 @@
 #ifndef SK_REDIS_MAKER_H
 #define SK_REDIS_MAKER_H
 
+#include <string.h>
+
 #include "redis/request.h"
 
 // A user's id, and that user's revoked_ms at the time. Zeros: nobody.
 typedef struct sk_maker {
     uint64_t id, generation;
 } sk_maker;
+
+static inline bool sk_command_takes_maker(const sk_command *command)
+{
+    return *command->name == 'd' && !strcmp(command->name, "device|invite");
+}
 
 // The request then borrows from `room`, which must be empty.
 void sk_maker_add(sk_request *request, sk_maker maker, sk_buffer *room);

@@ -201,7 +201,7 @@ static void rest(sk_connector *connector, int64_t seconds)
     while (watches && sk_client_now() < until) {
         watches = sk_endings_watch(&job->endings, sk_earlier(until, sk_client_now() + clock_pause));
         if (watches && sk_client_now() < until &&
-            (sk_connector_has_failed_test(connector) || has_time_leapt(job, &node) ||
+            (sk_connector_has_failed_probe(connector) || has_time_leapt(job, &node) ||
              has_authority_changed(job, &node)))
             break;
     }
@@ -219,7 +219,7 @@ static void run(sk_connector *connector)
     sk_connector_expect(connector, PAUSE_S_MAX * SK_S); // a share may hang
     for (;;) {
         job->save_failed = false;
-        sk_connector_set_test(connector, SK_TEST_SETTLED);
+        sk_connector_set_outcome(connector, SK_PROBE_SETTLED);
         int64_t wait_s = go_round(connector);
         sk_store_hang_up(&job->store);
         if (wait_s >= 0) {
@@ -244,7 +244,7 @@ static bool probe(sk_connector *connector)
     schedule *job = connector->state;
     sk_saver *saver = &job->saver;
     if (!sk_store_probe(&job->store, saver->level5.prefix, job->keep) || !sk_saver_list(saver)) {
-        sk_connector_set_test(connector, SK_TEST_FAILED);
+        sk_connector_set_outcome(connector, SK_PROBE_FAILED);
         return sk_connector_refuse(connector, "%s", job->store.why);
     }
     const sk_archive *archive = saver->archive.count ? &saver->archive : &saver->level5;

@@ -314,8 +314,8 @@ static bool probe(sk_connector *connector)
     sk_notify_receiver *receiver = connector->state;
     char words[SK_NOTIFY_WORDS_SIZE];
     sk_notify_enter_zone(connector);
-    enum sk_notify_result result = sk_notify_send_test(receiver);
-    sk_connector_set_test(connector, result <= SK_NOTIFY_PARTLY ? SK_TEST_PASSED : SK_TEST_FAILED);
+    enum sk_notify_result result = sk_notify_send_trial(receiver);
+    sk_connector_set_outcome(connector, result <= SK_NOTIFY_PARTLY ? SK_PROBE_PASSED : SK_PROBE_FAILED);
     if (result != SK_NOTIFY_TAKEN) return sk_connector_refuse(connector, "%s", receiver->words);
     if (!receiver->heartbeat) return sk_connector_answer(connector, "%s", receiver->words);
     sk_connector_answer(connector, "%s", receiver->words);

@@ -108,7 +108,7 @@ enum sk_notify_result sk_notify_send(sk_notify_receiver *receiver, const sk_noti
     return result;
 }
 
-enum sk_notify_result sk_notify_send_test(sk_notify_receiver *receiver)
+enum sk_notify_result sk_notify_send_trial(sk_notify_receiver *receiver)
 {
     char node[24], name[48], text[32 + SK_CONNECTOR_NAME_MAX];
     (void)snprintf(node, sizeof node, "node %" PRIu32, receiver->connector->node_id);

@@ -19,7 +19,7 @@ enum sk_notify_result sk_notify_attempt_without_texts(sk_notify_receiver *receiv
 // event without the texts that came from devices, and the result is SK_NOTIFY_PARTLY at best.
 enum sk_notify_result sk_notify_send(sk_notify_receiver *receiver, const sk_notify_message *message);
 // One attempt with the message of `skein connector test`. Alertmanager gets an alert that has ended, so it pages nobody.
-enum sk_notify_result sk_notify_send_test(sk_notify_receiver *receiver);
+enum sk_notify_result sk_notify_send_trial(sk_notify_receiver *receiver);
 // Connects, with TLS and a mail server's login, and sends nothing. It counts in `failures` if it fails.
 enum sk_notify_result sk_notify_probe(sk_notify_receiver *receiver);
 bool sk_notify_beat(sk_notify_receiver *receiver); // calls the heartbeat's URL

@@ -89,9 +89,9 @@ void sk_notify_worker_report(sk_notify_worker *worker)
     if (worker->failure == SK_NOTIFY_FAILS_TO_REACH) return; // only an attempt may say so, as it makes the keeper yield
     if (worker->failure) {
         sk_connector_fails(connector, "%s", worker->words);
-    } else if (sk_connector_has_failed_test(connector)) {
+    } else if (sk_connector_has_failed_probe(connector)) {
         sk_connector_fails(connector, "its last test has failed (try skein connector test %s): %s", connector->name,
-                           connector->status->test_words);
+                           connector->status->probe_words);
         sk_connector_serves_some(connector);
     } else if (worker->answered_until) {
         sk_connector_works(connector, "ready");
@@ -116,7 +116,7 @@ static void fail_to_reach(sk_notify_worker *worker)
 void sk_notify_worker_succeeded(sk_notify_worker *worker)
 {
     sk_connector_succeeded(worker->connector, 0);
-    sk_connector_set_test(worker->connector, SK_TEST_SETTLED);
+    sk_connector_set_outcome(worker->connector, SK_PROBE_SETTLED);
 }
 
 void sk_notify_worker_attempted(sk_notify_worker *worker, enum sk_notify_result result)

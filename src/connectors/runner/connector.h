@@ -57,7 +57,7 @@ typedef struct sk_connector_kind {
 
 enum { SK_CONNECTOR_STATE_SIZE = 24, SK_CONNECTOR_WORDS_SIZE = 320 };
 
-enum sk_connector_test { SK_TEST_SETTLED, SK_TEST_FAILED, SK_TEST_PASSED }; // see sk_connector_set_test
+enum sk_probe_outcome { SK_PROBE_SETTLED, SK_PROBE_FAILED, SK_PROBE_PASSED }; // see sk_connector_set_outcome
 
 // What a keeper and its worker tell the runner, in memory that they share. Times are on sk_client_now; 0: never.
 typedef struct sk_connector_status {
@@ -69,8 +69,8 @@ typedef struct sk_connector_status {
     bool work_fails, watch_fails;             // whose failure it is; it ends when both have ended
     bool serves_some;                         // the failure of its work concerns only a part of it
     char work_state[SK_CONNECTOR_STATE_SIZE]; // the worker's last word, to which the state returns then
-    enum sk_connector_test test;
-    char test_words[SK_CONNECTOR_WORDS_SIZE]; // of a test that has failed
+    enum sk_probe_outcome outcome;
+    char probe_words[SK_CONNECTOR_WORDS_SIZE]; // of a test that has failed
 } sk_connector_status;
 
 // A file that sk_connector_file has put into memory.
@@ -166,8 +166,8 @@ bool sk_connector_is_well(const sk_connector *connector);    // it runs on this 
 void sk_connector_expect(sk_connector *connector, sk_ns within);
 // A `probe` says FAILED if the worker might not find that failure soon. On the machine that runs the connector, the worker
 // then has a failed test until it says SETTLED, or a later probe says PASSED. That starts it anew, without its pauses.
-void sk_connector_set_test(sk_connector *connector, enum sk_connector_test test);
-bool sk_connector_has_failed_test(const sk_connector *connector);
+void sk_connector_set_outcome(sk_connector *connector, enum sk_probe_outcome outcome);
+bool sk_connector_has_failed_probe(const sk_connector *connector);
 // For `watch`, while it holds the claim: as sk_connector_cannot_reach, and the end of that. The worker goes on, and for
 // the two functions above the connector is not failing.
 void sk_connector_watch_fails(sk_connector *connector, const char *format, ...) SK_CONNECTOR_FORMAT(2);

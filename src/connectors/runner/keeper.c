@@ -80,9 +80,9 @@ static void watch_worker(keeper *job)
 {
     int how;
     sk_ns now = sk_client_now();
-    if (job->status->test == SK_TEST_PASSED) {
+    if (job->status->outcome == SK_PROBE_PASSED) {
         sk_process_kill(&job->worker);
-        sk_connector_set_test(job->connector, SK_TEST_SETTLED);
+        sk_connector_set_outcome(job->connector, SK_PROBE_SETTLED);
     }
     if (job->worker && waitpid(job->worker, &how, WNOHANG) == job->worker) {
         if (WIFSIGNALED(how)) sk_connector_cannot_reach(job->connector, "it has crashed: %s", strsignal(WTERMSIG(how)));
@@ -120,7 +120,7 @@ static void stop_acting(keeper *job)
     if (job->connector->kind->let_go) job->connector->kind->let_go(job->connector);
     job->status->holds = false;
     job->status->due_at = job->status->waiting = 0;
-    sk_connector_set_test(job->connector, SK_TEST_SETTLED);
+    sk_connector_set_outcome(job->connector, SK_PROBE_SETTLED);
     set_state(job, "standby");
     sk_connector_log(job->connector, "it has stopped on this machine");
 }

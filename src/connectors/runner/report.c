@@ -140,14 +140,14 @@ void sk_connector_expect(sk_connector *connector, sk_ns within)
     if (status_of(connector)) connector->status->due_at = sk_client_now() + within;
 }
 
-void sk_connector_set_test(sk_connector *connector, enum sk_connector_test test)
+void sk_connector_set_outcome(sk_connector *connector, enum sk_probe_outcome outcome)
 {
-    if (status_of(connector)) connector->status->test = test;
+    if (status_of(connector)) connector->status->outcome = outcome;
 }
 
-bool sk_connector_has_failed_test(const sk_connector *connector)
+bool sk_connector_has_failed_probe(const sk_connector *connector)
 {
-    return status_of(connector) && connector->status->test == SK_TEST_FAILED;
+    return status_of(connector) && connector->status->outcome == SK_PROBE_FAILED;
 }
 
 // Words that differ only in their numbers, such as a time that has passed, are logged once.

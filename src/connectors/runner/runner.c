@@ -77,11 +77,11 @@ static void tell_worker(const runner *job)
     const sk_keeper_slot *slot = sk_keepers_find(&job->keepers, sk_slice_text(job->probe.name));
     sk_connector_status *status = slot && slot->child.shared ? &slot->child.shared->status : NULL;
     if (!status || !status->holds) return;
-    if (tester->status.test == SK_TEST_FAILED) {
-        memcpy(status->test_words, tester->status.words, sizeof status->test_words);
-        status->test = SK_TEST_FAILED;
-    } else if (tester->status.test == SK_TEST_PASSED && status->test == SK_TEST_FAILED) {
-        status->test = SK_TEST_PASSED;
+    if (tester->status.outcome == SK_PROBE_FAILED) {
+        memcpy(status->probe_words, tester->status.words, sizeof status->probe_words);
+        status->outcome = SK_PROBE_FAILED;
+    } else if (tester->status.outcome == SK_PROBE_PASSED && status->outcome == SK_PROBE_FAILED) {
+        status->outcome = SK_PROBE_PASSED;
     }
 }
 

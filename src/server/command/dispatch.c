@@ -160,7 +160,7 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
         sk_client_fail_transaction(node, client, asked.command);
         return sk_client_refuse(client, asked.command, refusal);
     }
-    if (asked.command && asked.command->run == sk_run_device_invite && node->env.level >= SK_LEVEL_6)
+    if (asked.command && sk_command_takes_maker(asked.command) && node->env.level >= SK_LEVEL_6)
         sk_maker_add(&asked, sk_user_as_maker(sk_client_user(client)), room);
     size_t wrong = refusal->size;
     if (is_kept(client, &asked, &reply)) {
