@@ -3,9 +3,7 @@
 #ifndef SK_REDIS_MAKER_H
 #define SK_REDIS_MAKER_H
 
-#include <string.h>
-
-#include "redis/request.h"
+#include "redis/part.h"
 
 // A user's id, and that user's revoked_ms at the time. Zeros: nobody.
 typedef struct sk_maker {
@@ -14,7 +12,7 @@ typedef struct sk_maker {
 
 static inline bool sk_command_takes_maker(const sk_command *command)
 {
-    return *command->name == 'd' && !strcmp(command->name, "device|invite");
+    return command->run && command->run == sk_part_for(command)->takes_maker;
 }
 
 // The request then borrows from `room`, which must be empty.

@@ -20,6 +20,7 @@
 #include "site/registry/state/twin_patch.h"
 #include "site/registry/state/unfed_entities.h"
 #include "redis/keyspace/collection.h"
+#include "redis/table.h"
 #include "site/broker/state/extension.h"
 #include "site/series/state/events.h"
 
@@ -302,6 +303,7 @@ static bool is_urgent(const sk_request *request)
 
 const sk_part sk_part_registry = {.hooks[SK_PART_series] = &series_hooks,
                                   .deleting = deleting,
+                                  .takes_maker = sk_run_device_invite,
                                   .is_urgent = is_urgent,
                                   .hooks[SK_PART_broker] = &extension,
                                   .outage = follow_outage,
