@@ -1,13 +1,19 @@
 #include "base/alloc.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 
 enum { EXIT_NO_MEMORY = 71 }; // EX_OSERR of sysexits.h
+enum { TELLING_S = 2 };       // longer than sk_print_last_line waits
 
 static _Noreturn void no_memory(size_t size)
 {
+    // Threads run out together. The first says so and ends the process, and the others leave it the time for that.
+    static atomic_flag is_told = ATOMIC_FLAG_INIT;
+    if (atomic_flag_test_and_set(&is_told)) sleep(TELLING_S);
     sk_print_last_line("level=error msg=\"out of memory\" wanted_bytes=%zu hint=\"the log holds everything that was "
                        "acknowledged; give the node more memory or a smaller bound and start it again\"",
                        size);
