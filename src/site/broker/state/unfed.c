@@ -247,8 +247,7 @@ static bool is_unfed(const sk_mqtt_change *change, inquiry *in, sk_slice key, co
            sk_series_pace_ms(NULL, series, series->newest.time, 0) == UINT64_MAX; // any other value runs out
 }
 
-// False: a transaction has locked its key.
-static bool end_value(sk_mqtt_change *change, sk_slice key)
+bool sk_unfed_end_value(sk_mqtt_change *change, sk_slice key)
 {
     sk_buffer_clear(&change->command);
     sk_batch_begin(&change->command, &(sk_batch_head){.is_unreadable = true});
@@ -289,7 +288,7 @@ void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
         one.after = sk_buffer_slice(&key);
         in.search.work = 1 + search.work;
         if (search.matches && is_unfed(change, &in, one.after, &search.series))
-            one.repeats |= !end_value(change, one.after);
+            one.repeats |= !sk_unfed_end_value(change, one.after);
         change->keyspace->machine.work += in.search.work;
         *budget -= (int64_t)in.search.work;
     } while (*budget > 0);

@@ -21,6 +21,8 @@ void sk_unfed_plan_topic(sk_mqtt_change *change, sk_slice topic);
 // A declared reading of this topic changes or goes. Without a `key`, it is the one for all that no other names.
 void sk_unfed_plan_reading(sk_mqtt_change *change, sk_slice device, sk_slice topic, sk_slice key);
 
+// Tells the series of a reading that is no number, even in a full space. False: a transaction has locked its key.
+bool sk_unfed_end_value(sk_mqtt_change *change, sk_slice key);
 // It plans a new task for what is left.
 void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget);
 

@@ -1,7 +1,7 @@
 #include "site/registry/state/lapses.h"
 
 #include "base/text.h"
-#include "site/broker/state/link_write.h"
+#include "site/broker/state/unfed.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/withdrawn.h"
 #include "site/series/format/description.h"
@@ -20,16 +20,10 @@ bool sk_lapse_is_due(const sk_keyspace *keyspace, int64_t wall_offset_ms, sk_sli
                             : found.newest.time <= since_ms + (uint64_t)wall_offset_ms;
 }
 
-void sk_lapse_take(sk_mqtt_change *change, sk_slice series, uint64_t since_ms)
+bool sk_lapse_take(sk_mqtt_change *change, sk_slice series, uint64_t since_ms)
 {
-    if (!sk_lapse_is_due(change->keyspace, change->totals.wall_offset_ms, series, since_ms)) return;
-    sk_buffer batch = {0};
-    sk_batch_begin(&batch, &(sk_batch_head){.is_unreadable = true});
-    const sk_slice argv[] = {sk_slice_text("ts.ingest"), series, sk_buffer_slice(&batch)};
-    sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms,
-                                  .level = (uint8_t)change->totals.level};
-    (void)sk_link_append(change->keyspace, &context, sizeof argv / sizeof *argv, argv, &change->reply);
-    sk_buffer_deinit(&batch);
+    return !sk_lapse_is_due(change->keyspace, change->totals.wall_offset_ms, series, since_ms) ||
+           sk_unfed_end_value(change, series);
 }
 
 static bool is_fed(sk_keyspace *keyspace, sk_slice id, sk_slice series)
@@ -49,9 +43,10 @@ static bool is_fed(sk_keyspace *keyspace, sk_slice id, sk_slice series)
 bool sk_lapse_run_task(sk_mqtt_change *change, sk_slice name)
 {
     sk_keyspace *keyspace = change->keyspace;
-    sk_slice id;
-    if (!sk_text_next(&name, '/', &id) || !name.size) return false;
-    if (sk_device_row_count(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id)) && !is_fed(keyspace, id, name))
-        sk_lapse_take(change, name, keyspace->clock_ms - SK_WITHDRAWN_GRACE_MS / 2);
+    sk_slice id, series = name;
+    if (!sk_text_next(&series, '/', &id) || !series.size) return false;
+    if (sk_device_row_count(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id)) && !is_fed(keyspace, id, series) &&
+        !sk_lapse_take(change, series, keyspace->clock_ms - SK_WITHDRAWN_GRACE_MS / 2))
+        sk_mqtt_plan(change, SK_MQTT_TASK_RETIRE, name, 0, sk_withdrawn_due_ms(keyspace));
     return true;
 }

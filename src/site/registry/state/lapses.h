@@ -12,7 +12,7 @@
 
 // Whether the series holds a value that has not been written after `since_ms`, by the space's clock.
 bool sk_lapse_is_due(const sk_keyspace *keyspace, int64_t wall_offset_ms, sk_slice series, uint64_t since_ms);
-void sk_lapse_take(sk_mqtt_change *change, sk_slice series, uint64_t since_ms); // if it is due
+bool sk_lapse_take(sk_mqtt_change *change, sk_slice series, uint64_t since_ms); // false: it is due, but locked
 bool sk_lapse_run_task(sk_mqtt_change *change, sk_slice name);                  // false: the name is not ID/SERIES
 
 #endif

@@ -96,7 +96,7 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
              change->totals.level >= SK_LEVEL_6)
         sk_presence_set_by_will(change, step->name, step->notice == SK_DEVICE_BY_WILL);
     else if (step->notice == SK_DEVICE_LACKS && change->totals.level >= SK_LEVEL_6)
-        sk_lapse_take(change, step->bytes, step->number);
+        (void)sk_lapse_take(change, step->bytes, step->number); // the next roll call tries a locked one again
     else notice(change, attachment, step->name, step->notice);
 }
 
