@@ -1,6 +1,6 @@
 #include "base/alloc.h"
 
-#include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -11,9 +11,8 @@ enum { TELLING_S = 2 };       // longer than sk_print_last_line waits
 
 static _Noreturn void no_memory(size_t size)
 {
-    // Threads run out together. The first says so and ends the process, and the others leave it the time for that.
-    static atomic_flag is_told = ATOMIC_FLAG_INIT;
-    if (atomic_flag_test_and_set(&is_told)) sleep(TELLING_S);
+    // Threads run out together. The first keeps the lock, says so and ends the process, while the others wait.
+    if (ftrylockfile(stderr)) sleep(TELLING_S);
     sk_print_last_line("level=error msg=\"out of memory\" wanted_bytes=%zu hint=\"the log holds everything that was "
                        "acknowledged; give the node more memory or a smaller bound and start it again\"",
                        size);
