@@ -2,6 +2,8 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/phrases.h"
+#include "base/words.h"
 #include "tls/names.h"
 #include "tls/dates.h"
 #include "tls/verify.h"
@@ -208,8 +210,16 @@ static bool establish(sk_tls_session *session)
     return session->established;
 }
 
+// A full node answers in plain text, since a handshake is what it cannot afford.
+static bool is_turned_away(const sk_tls_session *session, sk_slice input)
+{
+    return session->role == SK_TLS_CLIENT && !session->established &&
+           sk_text_begins(input, sk_slice_text("-ERR " SK_PHRASE_TOO_MANY_CLIENTS));
+}
+
 bool sk_tls_decrypt(sk_tls_session *session, sk_slice input, sk_buffer *plain)
 {
+    if (is_turned_away(session, input)) session->failure = SK_PHRASE_TOO_MANY_CLIENTS " (the setting clients-max)";
     if (session->failure || (!session->ssl && !start(session))) return fail(session);
     session->input = input;
     int result = 1;

@@ -1,5 +1,6 @@
 # all: about twenty starts of a node
 """TLS on every port: what must work, and handshakes that must fail."""
+import contextlib
 import datetime
 import ipaddress
 import os
@@ -275,6 +276,20 @@ def A03_a_bad_pair_keeps_the_old(site):
     site.refuses_to_start(1, "node.crt: No such file")
 
 
+def a_full_node_says_so(site):
+    site.start(1, "--clients-max", 1)
+    words = "status", "-p", site.port(1), "--cacert", site.authorities
+
+    def take_the_place():
+        with contextlib.suppress(OSError):
+            held.append(client := TlsResp(site.port(1), context(site.authorities)))
+            return client.call("PING")
+    held = []
+    wait_for("a client has the only place", take_the_place)
+    said = skein(*words, code=69)
+    check("clients-max" in said, said)
+
+
 def without_tls():
     with Site(tls=False) as site:
         check("ACL SETUSER" in site.refuses_to_start(1, "skein pki init", "--bind", "0.0.0.0"), "it names both commands")
@@ -299,6 +314,8 @@ def main():
         site.start_all()
         clients_work(site)
         A03_a_bad_pair_keeps_the_old(site)
+    with Site() as site:
+        a_full_node_says_so(site)
     figure("handshakes refused", len(refused))
 
 
