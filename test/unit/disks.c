@@ -344,6 +344,26 @@ static void a_disk_of_unknown_room_raises_no_bound(void **state)
     assert_in_range(engine_of(1)->space.controls.disk.majority, 1, bound + bound / 8);
 }
 
+// An import may begin at once, and a history that has outgrown the majority's disks stops the site.
+static void rooms_are_told_as_soon_as_the_level_is_known(void **state)
+{
+    sim_site_init(&site, 5, 1);
+    site.links_by_hand = true;
+    for (sk_node_id id = 1; id <= 5; id++) {
+        leave_room(id, site.gateways[id].disk_size = 2000000 * KIB);
+        sim_gateway_start(&site.gateways[id]);
+    }
+    sim_site_run(&site, 100 * SK_MS);
+    const sk_health *health = &site.gateways[1].node->health;
+    assert_true(health->env->level < SK_LEVEL_5);
+    for (sk_node_id id = 1; id <= 5; id++) {
+        for (sk_node_id peer = 1; peer < id; peer++) sim_site_link(&site, id, peer, true);
+    }
+    while (health->env->level < SK_LEVEL_5) sim_site_run(&site, 10 * SK_MS);
+    sim_site_run(&site, 100 * SK_MS);
+    for (sk_node_id id = 1; id <= 5; id++) assert_true(sk_health_vitals(health, id)->disk.room);
+}
+
 static void another_program_on_one_machine_erases_nothing(void **state)
 {
     open_site((uint64_t[]){20000, 20000, 20000, 0});
@@ -743,6 +763,7 @@ int main(void)
         TEST(a_full_log_without_room_for_its_own_snapshot_asks_for_the_leaders),
         TEST(a_node_that_cannot_store_a_snapshot_is_no_part_of_the_majority),
         TEST(a_disk_of_unknown_room_raises_no_bound),
+        TEST(rooms_are_told_as_soon_as_the_level_is_known),
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(one_small_disk_fills_alone_and_catches_up),
         TEST(a_disk_is_told_of_at_nine_tenths),

@@ -384,6 +384,15 @@ static bool is_any_low(const sk_health *health)
     return false;
 }
 
+// A start measures before the cluster's level is known. A leader takes an untold room for endless, and a history that
+// outgrows the disks meanwhile keeps its size.
+static bool is_room_untold(const sk_disks *disks, const sk_engines *engines, const sk_health *health)
+{
+    const sk_env *env = engines->env;
+    bool is_measurable = disks->free != UINT64_MAX && !env->identity.witness;
+    return is_measurable && env->level >= SK_LEVEL_5 && !health->list[0].vitals.disk.room;
+}
+
 void sk_disks_turn(sk_disks *disks, sk_engines *engines, sk_health *health)
 {
     sk_ns now = engines->env->now;
@@ -392,7 +401,8 @@ void sk_disks_turn(sk_disks *disks, sk_engines *engines, sk_health *health)
     bool is_busy = is_tight || disks->is_too_small || disks->durable != sk_wal_durable(engines->wal);
     bool is_due = has_changed || now >= disks->looked_at + busy_pause;
     disks->was_full = is_full;
-    if (!disks->measurements || has_changed || now >= disks->measured_at + (is_busy ? busy_pause : idle_pause))
+    if (!disks->measurements || has_changed || is_room_untold(disks, engines, health) ||
+        now >= disks->measured_at + (is_busy ? busy_pause : idle_pause))
         measure(disks, engines, health);
     engines->is_any_disk_low = is_any_low(health);
     keep_room_for_mending(engines, health);
