@@ -13,11 +13,15 @@
 
 enum { TIMES = 60000, STEP_MS = 1000, BATCH_MAX = 2500, LONG_BATCH = SK_INGEST_SAMPLES + 100, KEPT = 15000 };
 enum { SENT = 1, STORED = 2, DOUBTED = 4, DELETING = 8, DELETED = 16 }; // DOUBTED: a write may still be on its way
+// Other agents may need most of a minute after the healing, and a lone node with a fast disk answers ten thousand
+// requests a second. So beyond HURRIED_MAX requests there is a pause after each BURST.
+enum { HURRIED_MAX = 4000, BURST = 16 };
 
 typedef struct archivist {
     enum { NOTHING, TURNS_ON, ADDS, DELETES, READS } asked;
     uint32_t first, count, front;
     bool added, read; // after all was healed
+    uint32_t turns;   // likewise
     uint8_t samples[TIMES];
 } archivist;
 
@@ -104,6 +108,8 @@ static void ask(const sim_role_call *call, sk_buffer *out)
 {
     archivist *self = own(call);
     if (self->asked == ADDS) mark(self, DOUBTED);
+    self->turns += call->world->healed;
+    if (self->turns > HURRIED_MAX && self->turns % BURST == 0) return;
     uint64_t lot = self->front ? sk_prng_below(call->prng, 16) : 0;
     // A write that meets damage brings a snapshot, which would hide a repair that does not work.
     bool only_reads = ((archive_state *)call->state)->has_lost_files && call->world->swarm.seed % 8 == 1;
