@@ -10,8 +10,8 @@
 // Invariants
 //   B1  A window with an unknown part is also tried with that part bridged. A result ends only if it is given neither way,
 //       also in a rule that does not switch. Its end is then withheld, so E4 and E7 of state/evidence.h apply.
-//   B2  A rule that switches does not wait so for a level: a gap takes nothing off that, and an old value would outweigh
-//       the readings since.
+//   B2  A rule that only regulates does not wait so for a level. An old value would outweigh the readings since, and keep
+//       a heater off in a frost. One that guards against a danger does wait, or a single reading would be its whole mean.
 //   B3  Nor does a rule that only starts something. It makes no edge while a gap lies in an amount (E3 and E6 of
 //       state/evidence.h). For an amount over a short time, it has the trial as a part of G9 of gaps.h.
 //   B4  Nor does a critical rule whose end stops anything but a siren, or a daily gap would keep a pump running for good.

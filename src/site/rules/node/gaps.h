@@ -33,6 +33,7 @@ typedef struct sk_rule_gaps {
     bool only_starts;   // likewise
     bool tells_vetoes;  // it raises an alarm for a lost input with a veto
     bool heeds_vetoes;  // and G9 applies
+    bool regulates;     // it switches, has no alarm and is not critical, as a thermostat (B2 of bridges.h)
     bool outlasts_null; // behind `unless`, a value goes on though its sensor sends no number
     uint64_t grace_ms;  // the time that the option UNKNOWN gives
     uint64_t looks;
