@@ -1,7 +1,10 @@
 #include "site/rules/node/departures.h"
 
+#include "base/hash.h"
+#include "base/words.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/retired.h"
+#include "wire/codec.h"
 
 static sk_ordered_key key_of(const sk_condition *condition, uint64_t group, size_t selector, sk_slice set)
 {
@@ -56,6 +59,13 @@ static enum sk_departure departure_of(const sk_look *look, const sk_condition *c
     return anew && has_partners(look->inputs, condition, anew) ? SK_DEPARTURE_HARMLESS : SK_DEPARTURE_BY_EDIT;
 }
 
+static void note(sk_ordered *departures, sk_ordered_key key, enum sk_departure departure)
+{
+    enum sk_departure other;
+    if (!sk_ordered_get(departures, key, &other, sizeof other) || departure > other)
+        sk_ordered_put(departures, key, &departure, sizeof departure);
+}
+
 void sk_departures_note(sk_ordered *departures, const sk_look *look, const sk_condition *condition)
 {
     const sk_rule_inputs *inputs = look->inputs;
@@ -63,10 +73,60 @@ void sk_departures_note(sk_ordered *departures, const sk_look *look, const sk_co
     sk_ordered_key at = {0};
     for (const sk_watched_input *input; (input = sk_inputs_next(&inputs->by_group, &at));) {
         if (input->survey == inputs->survey || input->is_idle) continue;
-        sk_ordered_key key = key_of(condition, input->group, input->selector, input->labels);
-        enum sk_departure departure = departure_of(look, condition, input), other;
-        if (!sk_ordered_get(departures, key, &other, sizeof other) || departure > other)
-            sk_ordered_put(departures, key, &departure, sizeof departure);
+        note(departures, key_of(condition, input->group, input->selector, input->labels),
+             departure_of(look, condition, input));
+    }
+}
+
+uint64_t sk_departures_selection(const sk_rule *rule, unsigned level)
+{
+    if (!sk_rule_keeps_truth(rule, level) || !sk_rule_cuts_out(rule)) return 0;
+    return sk_hash64(rule->user, rule->when.data, rule->when.size) | 1;
+}
+
+void sk_departures_remember(sk_look *look, const sk_condition *condition, uint64_t selection,
+                            const sk_watched_input *input)
+{
+    sk_buffer name = {0};
+    if (!selection) return;
+    sk_write_u64(&name, selection);
+    sk_write_u64(&name, input->identity);
+    sk_write_u64(&name, input->group);
+    sk_write_u64(&name, sk_label_choice_hash(&condition->selectors[input->selector].shared, input->labels));
+    sk_write_varint(&name, input->space);
+    sk_write_varint(&name, input->selector);
+    sk_buffer_append_slice(&name, input->key);
+    (void)sk_findings_add(look->findings, sk_keyspace_of(look->space->machine),
+                          &(sk_finding){true, sk_buffer_slice(&name), .kind = SK_FOUND_SENSOR});
+    sk_buffer_deinit(&name);
+}
+
+static bool is_found(const sk_rule_inputs *inputs, const sk_watched_input *former)
+{
+    const sk_watched_input *input;
+    sk_ordered_key key = SK_ORDERED_KEY(sk_rule_index_hash(former->key), inputs->rule, former->identity);
+    return sk_ordered_get(inputs->readers, key, &input, sizeof(sk_watched_input *)) && input->survey == inputs->survey;
+}
+
+void sk_departures_recall(sk_ordered *departures, const sk_look *look, const sk_condition *condition,
+                          uint64_t selection)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(look->space->machine);
+    const sk_rule_row *rows = SK_RULE_ROW(SENSOR, .id = look->inputs->rule);
+    sk_slice name;
+    for (uint64_t i = 0; selection && sk_rule_row_at(keyspace, rows, i, &name, &(sk_value){0}); i++) {
+        sk_reader reader = sk_reader_make(name);
+        sk_watched_input former = {0};
+        if (sk_read_u64(&reader) != selection) continue;
+        former.identity = sk_read_u64(&reader);
+        former.group = sk_read_u64(&reader);
+        uint64_t shared = sk_read_u64(&reader);
+        former.space = (uint32_t)sk_read_varint(&reader);
+        former.selector = (size_t)sk_read_varint(&reader);
+        former.key = sk_text_after(name, name.size - sk_reader_left(&reader));
+        if (!reader.bad && !is_found(look->inputs, &former))
+            note(departures, SK_ORDERED_KEY(former.group, former.selector, shared),
+                 departure_of(look, condition, &former));
     }
 }
 

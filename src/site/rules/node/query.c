@@ -38,6 +38,7 @@ struct sk_rule_query {
     sk_when limits; // with CLEAR the condition has those of that, and a result begins only beyond these
     bool is_woken, compares_newest;
     uint64_t period_ms;
+    uint64_t selection;    // see departures.h
     bool has_short_window; // so the period is shorter than EVERY
     sk_rule_inputs *inputs;
     sk_rule_values values;
@@ -74,6 +75,7 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     sk_condition *condition = &self->condition;
     self->inputs = inputs;
     self->period_ms = rule->every_ms;
+    self->selection = sk_departures_selection(rule, level);
     self->results.backlog = &self->replay;
     self->results.for_ms = level >= SK_LEVEL_6 ? rule->for_ms : 0;
     self->values =
@@ -332,13 +334,14 @@ static bool has_room_for_input(const sk_look *look, const sk_rule *rule, const s
     return sk_rule_table(keyspace)->bytes < max / 8 && sk_keyspace_bytes(keyspace) < max - max / 4;
 }
 
-// See step/barred.h. The first reading of an idle input may trip a cut-out before the next survey.
-static void remember_input(sk_look *look, const sk_rule *rule, const sk_watched_input *input,
+// See step/barred.h and departures.h. The first reading of an idle input may trip a cut-out before the next survey.
+static void remember_input(const sk_rule_query *self, sk_look *look, const sk_rule *rule, const sk_watched_input *input,
                            const sk_watched_input *before)
 {
     const sk_keyspace *keyspace = sk_keyspace_of(look->space->machine);
-    if (look->user == SK_USER_NODE || look->space->env->level < SK_LEVEL_6 || input->is_idle) return;
-    if (!look->is_survey && !before->is_idle) return;
+    if (look->space->env->level < SK_LEVEL_6 || input->is_idle || (!look->is_survey && !before->is_idle)) return;
+    sk_departures_remember(look, &self->condition, self->selection, input);
+    if (look->user == SK_USER_NODE) return;
     if (has_room_for_input(look, rule, keyspace))
         (void)sk_findings_add(look->findings, keyspace, &(sk_finding){true, input->key, .kind = SK_FOUND_INPUT});
     else (void)sk_findings_keep(look->findings, keyspace, SK_FOUND_INPUT, input->key);
@@ -427,7 +430,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 follow_strays(keyspace, input, &before), sk_series_online_since(&look->hearing, series),
                                 input);
     }
-    remember_input(look, rule, input, &before);
+    remember_input(self, look, rule, input, &before);
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
     input->losses = self->inputs->losses;
@@ -505,12 +508,15 @@ static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
     keep_barred_inputs(self, look, rule);
     self->results.has_lost_input |=
         self->inputs->by_group.tree.count > self->inputs->found && sk_rule_keeps_truth(rule, look->space->env->level);
-    sk_departures_note(&self->results.departures, look, &self->condition);
-    sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
-    if (!self->knows_results)
+    if (self->knows_results) {
+        sk_departures_note(&self->results.departures, look, &self->condition);
+    } else {
         sk_rule_results_load(&self->results, sk_keyspace_of(look->space->machine), rule->id, &self->condition.group,
                              self->values.gaps.only_starts);
-    if (!self->knows_results) sk_moments_add_present(&self->moments, 0);
+        sk_departures_recall(&self->results.departures, look, &self->condition, self->selection);
+        sk_moments_add_present(&self->moments, 0);
+    }
+    sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
     self->knows_results = true;
     sk_rule_results_wake(&self->results, &self->moments);
     for (sk_ordered_key at = {0}; sk_ordered_from(&self->troubled, &at, NULL, 0); at = sk_ordered_after(at))
@@ -787,6 +793,7 @@ static void end_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
     self->has_skipped = false;
     if (self->is_woken) self->unjudged = sk_unjudged_after(look, self->replay.takes_over);
     sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_INPUT);
+    sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_SENSOR);
     // A result that has ended in the past is not seen again, and its mark must last until the present has had its turn.
     if (self->is_behind) sk_look_needs(look, SK_SURVEY_SOON);
     else sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_STALE);
