@@ -12,6 +12,7 @@
 //       also in a rule that does not switch. Its end is then withheld, so E4 and E7 of state/evidence.h apply.
 //   B2  A rule that only regulates does not wait so for a level. An old value would outweigh the readings since, and keep
 //       a heater off in a frost. One that guards against a danger does wait, or a single reading would be its whole mean.
+//       A rule that has an alarm and is not critical may be either, so it waits only if it looks back an hour at most.
 //   B3  Nor does a rule that only starts something. It makes no edge while a gap lies in an amount (E3 and E6 of
 //       state/evidence.h). For an amount over a short time, it has the trial as a part of G9 of gaps.h.
 //   B4  Nor does a critical rule whose end stops anything but a siren, or a daily gap would keep a pump running for good.

@@ -11,6 +11,7 @@
 
 // These bound how long a start may wait for a veto before anybody is told.
 enum { SHORT_MS = 15 * 60 * 1000, SHORT_PAUSES = 4, SHORT_DECLARED_MS = 60 * 60 * 1000 };
+enum { SHORT_LEVEL_MS = 60 * 60 * 1000 }; // bounds how long an old value may keep a heater off
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level)
 {
@@ -18,7 +19,8 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
     gaps.tells_vetoes = gaps.switches && !sk_rule_cuts_out(rule) && !gaps.protects && sk_rule_tells_unknown(rule);
     gaps.heeds_vetoes = gaps.tells_vetoes && gaps.only_starts && !rule->extras.until_ack; // a siren must sound
-    gaps.regulates = gaps.switches && rule->extras.only_switches && rule->severity != SK_SEVERITY_CRITICAL;
+    bool may_be_thermostat = gaps.switches && rule->severity != SK_SEVERITY_CRITICAL;
+    gaps.level_ms_max = !may_be_thermostat ? UINT64_MAX : rule->extras.only_switches ? 0 : SHORT_LEVEL_MS;
     // Such a contact must not start the device that it has kept off. From level 6 on, it keeps no siren silent.
     gaps.outlasts_null = rule->texts[SK_RULE_DEVICE].size &&
                          (gaps.switches ? gaps.only_starts && !rule->extras.until_ack : !sk_rule_cuts_out(rule));
@@ -58,7 +60,8 @@ uint64_t sk_gaps_bridged_ms(const sk_rule_gaps *gaps, const sk_watched_input *in
     uint64_t span_ms = 0;
     for (size_t i = 0; selector->is_input && i < condition->count; i++) {
         const sk_condition_selector *one = &condition->selectors[i];
-        if (!gaps->regulates || one->measure != SK_MEASURE_LEVEL) span_ms = sk_rule_later(span_ms, one->look_back_ms);
+        if (one->measure != SK_MEASURE_LEVEL || one->look_back_ms <= gaps->level_ms_max)
+            span_ms = sk_rule_later(span_ms, one->look_back_ms);
     }
     return span_ms;
 }

@@ -28,14 +28,14 @@
 
 typedef struct sk_rule_gaps {
     const sk_condition *condition;
-    bool switches;      // the rule switches; otherwise nothing here applies
-    bool protects;      // see state/evidence.h
-    bool only_starts;   // likewise
-    bool tells_vetoes;  // it raises an alarm for a lost input with a veto
-    bool heeds_vetoes;  // and G9 applies
-    bool regulates;     // it switches, has no alarm and is not critical, as a thermostat (B2 of bridges.h)
-    bool outlasts_null; // behind `unless`, a value goes on though its sensor sends no number
-    uint64_t grace_ms;  // the time that the option UNKNOWN gives
+    bool switches;         // the rule switches; otherwise nothing here applies
+    bool protects;         // see state/evidence.h
+    bool only_starts;      // likewise
+    bool tells_vetoes;     // it raises an alarm for a lost input with a veto
+    bool heeds_vetoes;     // and G9 applies
+    bool outlasts_null;    // behind `unless`, a value goes on though its sensor sends no number
+    uint64_t grace_ms;     // the time that the option UNKNOWN gives
+    uint64_t level_ms_max; // the longest look-back of a level that calls for the trial (B2 of bridges.h)
     uint64_t looks;
 } sk_rule_gaps;
 
