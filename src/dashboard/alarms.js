@@ -91,7 +91,13 @@ const shelve = (alarm) => openForm({
 /** @param {Alarm} alarm */
 const unshelve = (alarm) => openForm({
   title: "Take this alarm off the shelf", about: text(alarm.text, 512), verb: "Unshelve",
-  run: (_, act) => act(["ALARM", "SHELVE", alarm.rule, alarm.series, 0]).then(() => "It is off the shelf."),
+  async run(_, act) {
+    const end = (/** @type {string[]} */ ...more) => act(["ALARM", "SHELVE", alarm.rule, alarm.series, 0, ...more]);
+    const remains = await end("", "COUNT").catch((/** @type {Error} */ error) =>
+      (error.message.includes("level 6") ? end() : Promise.reject(error))); // below it, an alarm has only one shelf
+    if (remains === 1) throw new Error("This shelf has ended, but another one still silences the alarm.");
+    return "It is off the shelf.";
+  },
 });
 
 // ---- Drawing ----

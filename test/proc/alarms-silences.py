@@ -70,7 +70,11 @@ def a_new_web_hook(site):
     for device in "bc":
         sample(site, device, 5)
     have("firing", "firing", "shelved")
-    site.skein("alarm", "shelve", "*", "b", "0")
+    site.skein("alarm", "shelve", "warm", "*", "1h")
+    result, warning = site.skein("alarm", "shelve", "warm", "*", "0", "--json").splitlines()
+    expect(json.loads(result), {"shelved": False, "other_shelf": True})
+    check("another one still silences" in warning, warning)
+    expect(site.skein("alarm", "shelve", "*", "b", "0").strip(), "not shelved")
     have("firing", "firing", "firing")
     with Hook() as hook:
         site.notify("duty", "--to", hook.url("duty"), "--rules", "warm")

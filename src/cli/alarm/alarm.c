@@ -118,7 +118,7 @@ static int acknowledge(sk_server *server, const sk_arguments *arguments)
 }
 
 // A query's alarms are named by selectors, with quotes. Returns as sk_server_call.
-static int ask_shelve(sk_server *server, const sk_arguments *arguments, const char *comment, bool counts)
+static int ask_shelve(sk_server *server, const sk_arguments *arguments, const char *comment)
 {
     char *const *list = arguments->list;
     bool is_query = strchr(list[2], '{') &&
@@ -131,7 +131,7 @@ static int ask_shelve(sk_server *server, const sk_arguments *arguments, const ch
         is_query ? sk_spelling_as_result(list[2], &arena) : sk_silence_subject(server, &arena, list[2]);
     if (pattern)
         (void)sk_server_ask(server, (const char *const[]){"ALARM", "SHELVE", list[1], pattern, list[3],
-                                                          comment ? comment : "", counts ? "COUNT" : NULL, NULL});
+                                                          comment ? comment : "", "COUNT", NULL});
     sk_arena_deinit(&arena);
     return server->code;
 }
@@ -148,6 +148,18 @@ static int list_shelves(sk_server *server, const sk_arguments *arguments)
     return is_read || server->code ? 0 : SK_EXIT_FAILED;
 }
 
+static void report_end(const sk_server *server, const sk_arguments *arguments)
+{
+    bool remains = server->reply->type == SK_RESP_INTEGER && server->reply->integer;
+    if (sk_output_wants_json(arguments))
+        sk_output_json_line("{s:b, s:o*}", "shelved", false, "other_shelf", remains ? json_true() : NULL);
+    fflush(stdout);
+    if (remains)
+        fputs("skein alarm: warning: this shelf has ended, but another one still silences some or all of these alarms. "
+              "`skein alarm shelve` lists the shelves\n",
+              stderr);
+}
+
 static int shelve(sk_server *server, const sk_arguments *arguments)
 {
     char **list = arguments->list;
@@ -155,10 +167,11 @@ static int shelve(sk_server *server, const sk_arguments *arguments)
     bool shelves = strcmp(list[3], "0") != 0;
     if (shelves && !list[3][strspn(list[3], "0123456789")]) // the node would take it for milliseconds
         return sk_cli_usage(arguments->verb, "shelve takes a time with its unit, such as 30m or 8h");
-    if (ask_shelve(server, arguments, comment, shelves)) return 0;
+    if (ask_shelve(server, arguments, comment)) return 0;
     if (!sk_output_wants_json(arguments))
         printf("%s%s\n", shelves ? "shelved for " : "not shelved", shelves ? list[3] : "");
-    sk_silence_report(server, arguments, json_pack("{s:b}", "shelved", shelves));
+    if (shelves) sk_silence_report(server, arguments, json_pack("{s:b}", "shelved", true));
+    else report_end(server, arguments);
     return 0;
 }
 

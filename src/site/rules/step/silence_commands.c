@@ -114,13 +114,6 @@ static uint64_t count_matches(const sk_rule_step *step, sk_slice pattern)
     return is_exact_name(step, pattern);
 }
 
-static void finish(sk_rule_step *step, const sk_request *request, const sk_silence *silence, sk_reply *reply)
-{
-    sk_silences_review(&step->editor, silence->rule);
-    if (sk_silence_request_counts(request)) sk_reply_integer(reply, (int64_t)count_matches(step, request->argv[3]));
-    else sk_reply_simple(reply, "OK");
-}
-
 // ---- SHELVE ----
 
 static bool note_name(void *names, sk_slice key, sk_slice labels)
@@ -137,29 +130,40 @@ static void follow_name(sk_rule_step *step, sk_slice name)
     for (enum sk_alarm_cause cause = 0; cause < SK_ALARM_CAUSES; cause++) sk_alarm_follow_silences(step, cause, name);
 }
 
-static bool is_under_shelf(const sk_rule_step *step, sk_slice name)
+// A node has no sensors, and may be shelved before it has an alarm.
+static bool is_under_shelf(const sk_rule_step *step, const sk_silence *shelf)
 {
+    const sk_keyspace *keyspace = step->run->keyspace;
+    bool may_come = step->rule->watches == SK_RULE_HEALTH && may_have_alarm(keyspace, step->rule, shelf->pattern);
     bool is_under = false;
-    for (enum sk_alarm_cause cause = 0; step->rule && cause < SK_ALARM_CAUSES; cause++) {
+    for (enum sk_alarm_cause cause = 0; cause < SK_ALARM_CAUSES; cause++) {
         sk_alarm alarm;
-        is_under |= sk_alarm_get(step->run->keyspace, step->rule->id, cause, name, &alarm) &&
-                    sk_alarm_coverage(step, &alarm).silence.kind != SK_SILENCE_QUIET;
+        bool exists = sk_alarm_get(keyspace, step->rule->id, cause, shelf->pattern, &alarm);
+        is_under |= (exists || may_come) && sk_alarm_coverage(step, &alarm).silence.kind != SK_SILENCE_QUIET;
         sk_alarm_deinit(&alarm);
     }
-    return is_under;
+    return is_under || sk_coverage_has_shelf(keyspace, step->rule, shelf->pattern, shelf->set_ms);
 }
 
 static bool is_still_shelved(const sk_rule_step *step, const sk_silence *shelf)
 {
-    const sk_keyspace *keyspace = step->run->keyspace;
+    if (step->rule) return is_under_shelf(step, shelf);
     sk_rule rule;
-    if (step->rule)
-        return is_under_shelf(step, shelf->pattern) ||
-               sk_coverage_has_shelf(keyspace, step->rule, shelf->pattern, shelf->set_ms);
-    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
-        if (sk_coverage_has_shelf(keyspace, &rule, shelf->pattern, shelf->set_ms)) return true;
+    const sk_rule_step of_one = {.run = step->run, .rule = &rule, .now_ms = step->now_ms};
+    for (size_t i = 0; sk_rule_at(step->run->keyspace, i, &rule); i++) {
+        if (is_under_shelf(&of_one, shelf)) return true;
     }
     return false;
+}
+
+// For the end of a shelf, COUNT asks whether another one still silences anything that the pattern names.
+static void finish(sk_rule_step *step, const sk_request *request, const sk_silence *silence, sk_reply *reply)
+{
+    bool ends_shelf = silence->kind != SK_SILENCE_QUIET && sk_silence_is_over(silence, silence->set_ms);
+    sk_silences_review(&step->editor, silence->rule);
+    if (!sk_silence_request_counts(request)) sk_reply_simple(reply, "OK");
+    else if (ends_shelf) sk_reply_integer(reply, is_still_shelved(step, silence));
+    else sk_reply_integer(reply, (int64_t)count_matches(step, request->argv[3]));
 }
 
 // Also removes the shelves of `names`, the sensors that the pattern matches, so that any spelling will do.
