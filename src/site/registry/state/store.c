@@ -137,15 +137,15 @@ static void tell_labels(sk_mqtt_change *change, sk_slice id, const sk_device *ol
         former[i] = old->fields[label_fields[i]];
         are_same &= sk_slice_equal(former[i], now ? now->fields[label_fields[i]] : (sk_slice){0});
     }
-    if (now && change->totals.level >= SK_LEVEL_6) {
-        sk_buffer room = {0};
-        if (sk_removed_device_take(keyspace, id, former, &room) || !are_same)
-            sk_reselect_device(keyspace, id, former, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
-        sk_buffer_deinit(&room);
+    sk_buffer room = {0};
+    bool follows = now && change->totals.level >= SK_LEVEL_6;
+    if (follows && (sk_removed_device_take(keyspace, id, former, &room) || !are_same))
+        sk_reselect_device(keyspace, id, former, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_registry]) {
+        const sk_registry_hooks *hooks = part->hooks[SK_PART_registry];
+        if (!are_same) hooks->labels_change(keyspace, id, follows ? former : NULL);
     }
-    if (are_same) return;
-    SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
-        ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->labels_change(keyspace, id);
+    sk_buffer_deinit(&room);
 }
 
 // Removed devices may take as much memory as the registry itself.

@@ -221,6 +221,7 @@ static void add_known(sk_look *look, sk_slice name)
 void sk_look_complain(sk_look *look, const sk_rule *rule, sk_slice name, const char *why, sk_slice detail)
 {
     if (!sk_rule_tells_unknown(rule)) return;
+    look->has_complained_of_rule |= sk_slice_equal(name, SK_SUBJECT_RULE) || sk_slice_equal(name, SK_SUBJECT_PART);
     sk_buffer text = {0};
     sk_buffer_printf(&text, "%.*s %s", (int)rule->name.size, (const char *)rule->name.data, why);
     sk_buffer_append(&text, detail.data, (size_t)sk_min(detail.size, SK_ALARM_TEXT_MAX));

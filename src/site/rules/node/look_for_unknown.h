@@ -37,6 +37,7 @@ typedef struct sk_look {
     sk_remark_check remarks; // of a plain rule
     sk_buffer cursor, text;
     bool has_matched, has_live_series, is_at_offline;
+    bool has_complained_of_rule; // as (rule) or as (part)
 } sk_look;
 
 // It borrows its arguments, and must not be moved.

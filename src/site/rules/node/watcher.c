@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/node/left_alarms.h"
 #include "site/rules/node/stamping.h"
 #include "site/rules/node/survey.h"
 #include "site/rules/state/index.h"
@@ -532,6 +533,7 @@ static void end_survey(sk_rule_watcher *self, const sk_space *space, const sk_ru
     sk_look *look = &self->look;
     turn->has_inputs = true;
     if (turn->error.size) complain_of_error(self, rule);
+    sk_left_alarms_find(look, rule);
     sk_look_end(look, rule);
     if (sk_rule_keeps_truth(rule, space->env->level))
         (void)sk_findings_add(&self->findings, keyspace, &(sk_finding){true, .kind = SK_FOUND_JUDGED});

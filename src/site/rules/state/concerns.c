@@ -249,6 +249,8 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
         return visit_key(&walk, sk_text_after(subject, sizeof SK_SUBJECT_ZEROS - 1));
     if (cause == SK_ALARM_ABSENCE && sk_text_begins(subject, sk_slice_text(SK_SUBJECT_CLOCK)))
         return visit_key(&walk, sk_text_after(subject, sizeof SK_SUBJECT_CLOCK - 1));
+    if (cause == SK_ALARM_ABSENCE && sk_text_begins(subject, sk_slice_text(SK_SUBJECT_LEFT)))
+        return visit_device(&walk, sk_text_after(subject, sizeof SK_SUBJECT_LEFT - 1));
     if (rule->watches == SK_RULE_DEVICES && is_of_kind(&walk, subject)) {
         // A gateway's alarm also stands for the devices behind it, which get none.
         walk.gateway = subject;

@@ -50,7 +50,7 @@ bool sk_rule_expand(sk_slice text, sk_slice labels, sk_buffer *out)
 }
 
 // The registry's labels only select. They choose no key, topic or device, since claims rest on stored labels.
-static bool meets_condition(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice labels)
+bool sk_rule_meets_condition(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice labels)
 {
     sk_device_labels devices = sk_device_labels_of_registered(rule->has_device_labels ? keyspace : NULL);
     sk_buffer room = {0};
@@ -60,14 +60,18 @@ static bool meets_condition(const sk_keyspace *keyspace, const sk_rule *rule, sk
     return meets;
 }
 
-bool sk_rule_selects(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice labels)
+bool sk_rule_allows_key(const sk_rule *rule, sk_slice key, sk_slice labels)
 {
-    if (!meets_condition(keyspace, rule, key, labels)) return false;
     if (!rule->keys.size) return true;
     sk_buffer pattern = {0};
     bool selects = expand(rule->keys, labels, true, &pattern) && sk_glob_match(sk_buffer_slice(&pattern), key, false);
     sk_buffer_deinit(&pattern);
     return selects;
+}
+
+bool sk_rule_selects(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice labels)
+{
+    return sk_rule_meets_condition(keyspace, rule, key, labels) && sk_rule_allows_key(rule, key, labels);
 }
 
 // ---- Claims ----

@@ -13,6 +13,9 @@
 bool sk_rule_expand(sk_slice text, sk_slice labels, sk_buffer *out);
 // Is this a series of the rule, by its filter and KEYS? `keyspace` has the devices, and may be NULL.
 bool sk_rule_selects(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice labels);
+// Its two halves.
+bool sk_rule_meets_condition(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice labels);
+bool sk_rule_allows_key(const sk_rule *rule, sk_slice key, sk_slice labels);
 
 // Brings the track's claims in line with these labels. `is_new`: the series was not there before the rule.
 void sk_rule_claim(sk_rule_editor *editor, const sk_rule *rule, sk_slice labels, bool is_new, sk_rule_track *track);

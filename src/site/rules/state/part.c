@@ -14,6 +14,7 @@
 #include "site/rules/state/search.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/left.h"
 #include "site/rules/state/outdated.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/silence.h"
@@ -257,11 +258,12 @@ static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice 
 }
 
 // To a rule that has the registry's labels, the device's series have got other labels.
-static void device_labels_change(sk_keyspace *keyspace, sk_slice id)
+static void device_labels_change(sk_keyspace *keyspace, sk_slice id, const sk_slice *former)
 {
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         if (rule.has_device_labels) look_at_device(keyspace, &rule, id, 0);
+        if (former) sk_left_note(keyspace, &rule, id, former);
     }
 }
 

@@ -19,6 +19,7 @@
 //   evidence.h     whether a window can be believed, for a rule that switches
 //   unknown.h      series whose value is not known, and whose fault that is
 //   retired.h      series that rules pass by
+//   left.h         devices that a new kind, name or place has taken from a rule
 //   silence.h      shelves and quiet times; coverage.h says which alarms they cover
 //   room.h         how much of the space plain rules may take
 //   index.h        the rules of one series, among a thousand
@@ -101,6 +102,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_INPUT = 'i',          //             series             likewise: see step/barred.h
     SK_RULE_ROW_OUTDATED = 'o',       //             subject            likewise: see outdated.h
     SK_RULE_ROW_REMARK = '!',         //             sentence           likewise: see remarks.h
+    SK_RULE_ROW_LEFT = '<',           //             device             likewise: its former labels; see left.h
     SK_RULE_ROW_QUIET = 'Q',          //             pattern  its end   sk_silence
     SK_RULE_ROW_SILENCE = 'q',        // kind        likewise; from level 6 on, and without an id if it is for all rules
     // With the id of a receiver:

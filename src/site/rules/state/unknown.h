@@ -22,6 +22,7 @@
 #define SK_SUBJECT_UNITS     sk_slice_text("(units)") // see node/units.h
 #define SK_SUBJECT_ZEROS     "(zeros) "               // and the key of a counter; see node/zeros.h
 #define SK_SUBJECT_CLOCK     "(clock) "               // and the key of a series; see stuck_clock.h
+#define SK_SUBJECT_LEFT      "(left) "                // and the id of a device; see left.h
 #define SK_SUBJECT_PART      sk_slice_text("(part)")  // see remarks.h for this and the next
 #define SK_SUBJECT_RETENTION sk_slice_text("(retention)")
 
@@ -34,7 +35,8 @@ static inline bool sk_subject_only_warns(sk_slice subject)
 {
     return sk_subject_is_remark(subject) || sk_slice_equal(subject, SK_SUBJECT_UNITS) ||
            sk_text_begins(subject, sk_slice_text(SK_SUBJECT_ZEROS)) ||
-           sk_text_begins(subject, sk_slice_text(SK_SUBJECT_CLOCK));
+           sk_text_begins(subject, sk_slice_text(SK_SUBJECT_CLOCK)) ||
+           sk_text_begins(subject, sk_slice_text(SK_SUBJECT_LEFT));
 }
 
 enum { SK_AWAY_MS = 60 * 60 * 1000 }; // a device that has said goodbye may stay offline for so long

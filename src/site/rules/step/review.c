@@ -119,7 +119,7 @@ static bool is_obsolete(const sk_rule *rule, uint64_t reasons, enum sk_rule_row_
                           kind == SK_RULE_ROW_STALE || kind == SK_RULE_ROW_BEGUN_LATE;
     if (kind == SK_RULE_ROW_INPUT) return rule->watches != SK_RULE_QUERY && !sk_rule_is_of_series(rule);
     if (kind == SK_RULE_ROW_REMARK) return !sk_rule_gets_remark_rows(rule);
-    if (is_of_unknown && !sk_rule_tells_unknown(rule)) return true;
+    if ((is_of_unknown || kind == SK_RULE_ROW_LEFT) && !sk_rule_tells_unknown(rule)) return true;
     return (is_of_unknown || is_of_subjects) && (reasons & SK_REVIEW_SUBJECTS);
 }
 
