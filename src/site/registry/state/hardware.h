@@ -12,6 +12,12 @@
 // Its number is 1 if the name, as an id, is *spare*: a replacement has left it to the old hardware.
 #define SK_DEVICE_ROW_HARDWARE ((enum sk_device_row)'i')
 
+static inline bool sk_hardware_is_spare(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_value row;
+    return sk_device_row_get(keyspace, SK_DEVICE_KEY(HARDWARE, id), &row) && row.meta;
+}
+
 // Replaces an announced id with the one that this hardware has been given. False: it has no other.
 static inline bool sk_hardware_identify(const sk_keyspace *keyspace, sk_buffer *id)
 {

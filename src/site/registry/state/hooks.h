@@ -8,7 +8,7 @@ typedef struct sk_registry_hooks {
     void (*loss_changes)(sk_keyspace *keyspace,
                          sk_slice id); // a device is lost, or a lost one is back, changed or removed
     // Its kind, name or place is another now, or gone. `former` has those three as they last were, also if it
-    // returns from a removal. It is NULL for a removal, and below level 6.
+    // returns from a removal. It is NULL for a removal, for the return of a spare id (hardware.h), and below level 6.
     void (*labels_change)(sk_keyspace *keyspace, sk_slice id, const sk_slice *former);
     // A device is disabled or removed. From level 5 on, and even if the part has no state yet.
     void (*retires)(sk_keyspace *keyspace, sk_slice id, uint64_t wall_ms);

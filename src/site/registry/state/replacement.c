@@ -66,12 +66,6 @@ static const char *obstacle_of(const sk_keyspace *keyspace, sk_slice old, sk_sli
 
 // ---- The exchange ----
 
-static bool is_spare(const sk_keyspace *keyspace, sk_slice id)
-{
-    sk_value row;
-    return sk_device_row_get(keyspace, SK_DEVICE_KEY(HARDWARE, id), &row) && row.meta;
-}
-
 static void mark_spare(sk_keyspace *keyspace, sk_slice id, bool spare)
 {
     sk_buffer given = {0};
@@ -84,7 +78,7 @@ static void mark_spare(sk_keyspace *keyspace, sk_slice id, bool spare)
 static void put_hardware(sk_keyspace *keyspace, sk_slice hardware, sk_slice id)
 {
     if (sk_slice_equal(hardware, id)) sk_device_row_remove(keyspace, SK_DEVICE_KEY(HARDWARE, hardware));
-    else sk_device_row_put(keyspace, SK_DEVICE_KEY(HARDWARE, hardware), id, is_spare(keyspace, hardware));
+    else sk_device_row_put(keyspace, SK_DEVICE_KEY(HARDWARE, hardware), id, sk_hardware_is_spare(keyspace, hardware));
 }
 
 static void exchange_ids(sk_keyspace *keyspace, sk_slice one, sk_slice other)
@@ -245,7 +239,8 @@ void sk_run_device_withdrawn(sk_command_call *call)
     for (sk_slice at = {0}; count < LISTED_MAX && sk_announcer_next_former(call->keyspace, &at, &former);) {
         call->steps += SK_WORK_STEPS;
         sk_keyspace_pace(call->keyspace, 1);
-        if (!former.name.size || is_announced(call->keyspace, former.id) || is_spare(call->keyspace, former.id) ||
+        if (!former.name.size || is_announced(call->keyspace, former.id) ||
+            sk_hardware_is_spare(call->keyspace, former.id) ||
             !sk_announcer_finds_series(call->keyspace, former.id, &(sk_slice){0}))
             continue;
         sk_reply_map(&call->reply, 2);

@@ -11,6 +11,7 @@
 #include "redis/part.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/gateway.h"
+#include "site/registry/state/hardware.h"
 #include "site/registry/state/hooks.h"
 #include "site/registry/state/output_rows.h"
 #include "site/registry/state/presence_series.h"
@@ -139,8 +140,10 @@ static void tell_labels(sk_mqtt_change *change, sk_slice id, const sk_device *ol
     }
     sk_buffer room = {0};
     bool follows = now && change->totals.level >= SK_LEVEL_6;
-    if (follows && (sk_removed_device_take(keyspace, id, former, &room) || !are_same))
+    bool returns = follows && sk_removed_device_take(keyspace, id, former, &room);
+    if (returns || (follows && !are_same))
         sk_reselect_device(keyspace, id, former, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
+    if (returns && sk_hardware_is_spare(keyspace, id)) follows = false; // those labels were other hardware's
     SK_EACH_PART (part, keyspace, hooks[SK_PART_registry]) {
         const sk_registry_hooks *hooks = part->hooks[SK_PART_registry];
         if (!are_same) hooks->labels_change(keyspace, id, follows ? former : NULL);

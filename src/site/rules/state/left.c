@@ -16,31 +16,41 @@ static bool query_loses(const sk_keyspace *keyspace, const sk_condition *conditi
     const sk_selector_scope scope = {.devices = sk_device_labels_of_registered(keyspace)};
     bool was_read = false, is_read = false;
     int gained = 0;
-    for (const sk_condition_selector *one = condition->selectors; one < condition->selectors + condition->count;
-         one++) {
-        bool was = sk_selector_matches(one->expr, &scope, key, before, work);
-        bool is = sk_selector_matches(one->expr, &scope, key, now, work);
-        was_read |= was;
-        is_read |= is;
-        if (!one->may_be_missing) gained += is - was;
+    for (size_t i = 0; i < condition->count; i++) {
+        if (!sk_selector_matches(condition->selectors[i].expr, &scope, key, before, work)) continue;
+        was_read = true;
+        gained -= !condition->selectors[i].may_be_missing;
+    }
+    for (size_t i = 0; was_read && i < condition->count; i++) {
+        if (!sk_selector_matches(condition->selectors[i].expr, &scope, key, now, work)) continue;
+        is_read = true;
+        gained += !condition->selectors[i].may_be_missing;
     }
     return gained < 0 || (was_read && !is_read);
 }
 
-// It spares most queries the parser.
-static bool may_choose_by_device(const sk_rule *rule)
+// Each change of a device asks each rule, so this spares most queries the parser.
+static bool may_choose_by_lost_label(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice device,
+                                     const sk_slice former[SK_DEVICE_LABEL_COUNT])
 {
-    sk_slice text = rule->when;
-    if (rule->watches != SK_RULE_QUERY) return rule->has_device_labels;
-    return memmem(text.data, text.size, "kind", 4) || memmem(text.data, text.size, "name", 4) ||
-           memmem(text.data, text.size, "place", 5);
+    static const char *const names[SK_DEVICE_LABEL_COUNT] = {"kind", "name", "place"};
+    bool is_query = rule->watches == SK_RULE_QUERY;
+    if (!is_query && !rule->has_device_labels) return false;
+    sk_device_labels devices = sk_device_labels_of_registered(keyspace);
+    sk_slice now[SK_DEVICE_LABEL_COUNT] = {0};
+    (void)sk_device_labels_find(&devices, device, now);
+    for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++) {
+        if (!former[i].size || sk_slice_equal(former[i], now[i])) continue;
+        if (!is_query || memmem(rule->when.data, rule->when.size, names[i], strlen(names[i]))) return true;
+    }
+    return false;
 }
 
 bool sk_left_visit(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice device,
                    const sk_slice former[SK_DEVICE_LABEL_COUNT], sk_concern_visitor *visit, void *context,
                    uint64_t *work)
 {
-    if (!may_choose_by_device(rule)) return true;
+    if (!may_choose_by_lost_label(keyspace, rule, device, former)) return true;
     bool is_registered = sk_device_get(keyspace, device, &(sk_device){0});
     sk_filter filter = {1, {{.name = sk_slice_text("device"), .values = device}}};
     sk_series_store store = sk_series_store_of(keyspace);
