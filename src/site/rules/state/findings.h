@@ -25,6 +25,7 @@ enum sk_finding_kind {
     SK_FOUND_OUTDATED, // see outdated.h
     SK_FOUND_REMARK,   // the name is a sentence (remarks.h)
     SK_FOUND_SENSOR,   // the name describes an input of a cut-out (node/departures.h)
+    SK_FOUND_LEFT,     // the name is a device (left.h). The leader only ends these
     SK_FINDING_KINDS
 };
 
