@@ -24,6 +24,10 @@ enum {
     SK_SCRIPT_THROTTLED_MS = 20,
 };
 
+// For a request that the leader has not run, and that its node is to send again (node/engine/give_way.h).
+#define SK_REPLY_GAVE_WAY \
+    "-TRYAGAIN this user's scripts take so long that others had to go first: certainly not applied, try again\r\n"
+
 typedef struct sk_eval_limits {
     uint64_t work_max, request_ms_max, script_ms_max;
     sk_script_limits script; // its reply_max also bounds the writes

@@ -438,6 +438,9 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     } else if (sk_is_locked_reply(result)) { // its node would run it again
         reply->out->size = before;
         sk_reply_error(reply, "ERR the script ran, but returned an error that is reserved for locked keys");
+    } else if (sk_slice_equal(result, sk_slice_text(SK_REPLY_GAVE_WAY))) { // likewise
+        reply->out->size = before;
+        sk_reply_error(reply, "ERR the script ran, but returned an error that is reserved for scripts that have not");
     }
     return compiled;
 }

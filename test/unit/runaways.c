@@ -14,9 +14,9 @@ static sk_cpu_time read_used(sk_node_host *host)
 // Returns whether the user is throttled afterwards.
 static bool stop(sk_runaways *all, sk_env *env, uint32_t user, sk_ns cost, const char *error)
 {
-    sk_runaways_begin(all, env, user, cost > SK_S);
+    sk_runaways_begin(all, env);
     used += cost;
-    sk_runaways_note_stop(all, env, user, sk_slice_text(error));
+    sk_runaways_note_stop(all, env, user, sk_runaways_cost(all, env), sk_slice_text(error));
     return sk_runaways_is_throttled(all, env, user);
 }
 

@@ -37,10 +37,11 @@ static void claim(sk_space *space, const sk_task *task)
     sk_buffer_deinit(&bytes);
 }
 
-static void resend(sk_space *space, const sk_task *task, bool submitted)
+static void resend(sk_space *space, const sk_parked *one)
 {
+    const sk_task *task = &one->task;
     sk_client *client = task->client;
-    if (task->slot == client->slot_first) claim(space, task);
+    if (task->slot == client->slot_first && !one->gave_way) claim(space, task);
     if (sk_is_transaction(task->command)) {
         sk_engine_submit_encoded(sk_engine_of(space), client, task->slot, task->resp, task->command);
         return;
@@ -49,7 +50,7 @@ static void resend(sk_space *space, const sk_task *task, bool submitted)
     enum sk_reads_mode mode = client->ordered ? SK_READS_LINEARIZABLE : client->read_mode;
     sk_request_read read;
     sk_request_read_begin(&read, task->command);
-    if (submitted) sk_engine_submit_request(sk_engine_of(space), client, task->slot, &read.request);
+    if (one->ordered) sk_engine_submit_request(sk_engine_of(space), client, task->slot, &read.request);
     else sk_pending_read(&sk_engine_of(space)->pending, mode, client, task->slot, read.request.argc, read.argv);
     sk_request_read_end(&read);
 }
@@ -77,10 +78,10 @@ static void retry(const sk_spaces *spaces, const sk_parked *one, bool overtaken)
     if (!space || space->closing || task->routing != sk_space_routing(space))
         sk_buffer_append_text(&refusal, SK_REPLY_SPACES_CHANGING);
     else if (overtaken || task->deadline <= env->now || sk_proposals_full(&sk_engine_of(space)->pending.proposals))
-        sk_buffer_append_text(&refusal, SK_REPLY_LOCKED);
+        sk_buffer_append_text(&refusal, one->gave_way ? SK_REPLY_GAVE_WAY : SK_REPLY_LOCKED);
     else if (!sk_space_doubts(space, task->caller) ||
              sk_space_allows(space, task->caller, env->identity.node, task->command, &refusal))
-        resend(space, task, one->ordered);
+        resend(space, one);
     if (refusal.size) sk_client_answer(task->client, task->slot, sk_buffer_slice(&refusal));
     sk_buffer_deinit(&refusal);
 }

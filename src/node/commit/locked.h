@@ -1,4 +1,5 @@
 // Retries ordinary requests that found a key locked (pending/parking.h), with growing pauses, until request-timeout.
+// Scripts that have given way (engine/give_way.h) take the same path, without pauses or claims.
 //
 // A connection's requests stay in order: only its oldest is retried, and only if none behind it has run. If one has,
 // which takes a pipeline with writes, the older one fails with TRYAGAIN.

@@ -25,7 +25,7 @@ sk_ns sk_engine_holds_until(const sk_engine *engine)
     if (engine->env->now >= engine->hold_until || engine->env->stopping || waiting->count >= engine->members->count)
         return 0;
     for (size_t i = 0; i < waiting->count; i++) {
-        if (!may_wait(((const sk_envelope *)sk_ring_at(waiting, i))->command)) return 0;
+        if (!may_wait(((const sk_script_waiting *)sk_ring_at(waiting, i))->envelope.command)) return 0;
     }
     return waiting->count ? engine->hold_until : 0;
 }

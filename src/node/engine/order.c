@@ -9,6 +9,7 @@
 #include "node/catalogue/internal_reply.h"
 #include "node/engine/answers.h"
 #include "node/engine/durability.h"
+#include "node/engine/give_way.h"
 #include "node/engine/hold.h"
 #include "node/engine/risk.h"
 #include "node/engine/step.h"
@@ -92,6 +93,9 @@ static void run_here_traced(sk_engine *engine, const sk_envelope *envelope)
 // A larger ordinary request is not worth running twice: it ends the batch.
 enum { BATCHED_SIZE_MAX = 64 * 1024 };
 
+// Lua's steps can take far longer than they count, so a turn is charged at least a unit for so much processor time.
+static const sk_ns unit_time_max = 2 * SK_US;
+
 _Static_assert(SK_EVAL_ENTRY_MAX + 1024 * 1024 <= SK_FRAME_SIZE_MAX, "an entry and its headers travel in one frame");
 
 static bool allows_call(void *owner, const sk_request *call, sk_reply *refusal)
@@ -149,10 +153,11 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
 }
 
 // The entry is in space->reply.
-static void take_result(sk_space *space, sk_envelope *envelope, bool was_stopped)
+static void take_result(sk_space *space, sk_envelope *envelope, sk_ns cost, bool was_stopped)
 {
     sk_slice entry = sk_buffer_slice(&space->reply);
-    if (was_stopped) sk_runaways_note_stop(&space->scripts.runaways, space->env, envelope->caller.user, entry);
+    if (was_stopped) sk_runaways_note_stop(&space->scripts.runaways, space->env, envelope->caller.user, cost, entry);
+    sk_give_way_note_run(&space->scripts, space->env, envelope, cost, was_stopped);
     envelope->command = entry;
 }
 
@@ -163,15 +168,17 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     sk_space *space = &engine->space;
     if (envelope->origin && !sk_script_batch_takes(batch, &space->dedup, envelope)) return;
     if (envelope->command.size && sk_space_turns_away(space, envelope->routing, envelope->command)) return;
-    sk_runaways_begin(&space->scripts.runaways, engine->env, envelope->caller.user, false);
+    sk_runaways_begin(&space->scripts.runaways, engine->env);
     sk_script_owner owner = {space, envelope};
     sk_eval_setup setup = setup_of(space, &owner, batch->machine);
     setup.is_throttled = sk_runaways_is_throttled(&space->scripts.runaways, engine->env, envelope->caller.user);
     if (envelope->level >= SK_LEVEL_3) setup.too_large = &space->scripts.first_is_long;
     uint64_t work = batch->machine->work;
     bool reusable = sk_eval(&setup, envelope->command, &space->reply);
-    engine->all->ordered_work += batch->machine->work - work;
-    if (!space->scripts.first_is_long) take_result(space, envelope, !reusable);
+    sk_ns cost = sk_runaways_cost(&space->scripts.runaways, engine->env);
+    uint64_t counted = batch->machine->work - work, timed = cost / unit_time_max;
+    engine->all->ordered_work += counted > timed ? counted : timed;
+    if (!space->scripts.first_is_long) take_result(space, envelope, cost, !reusable);
     if (!reusable) sk_script_batch_end(batch);
 }
 
@@ -326,9 +333,9 @@ static void order_long(sk_engine *engine)
     sk_scripts *scripts = &space->scripts;
     if (!scripts->running) {
         if (!sk_engine_is_settled(engine)) return;
-        scripts->stamped = *(const sk_envelope *)sk_ring_at(&scripts->waiting, 0);
+        scripts->stamped = ((const sk_script_waiting *)sk_ring_at(&scripts->waiting, 0))->envelope;
         stamp(engine, &scripts->stamped);
-        sk_runaways_begin(&scripts->runaways, engine->env, scripts->stamped.caller.user, true);
+        sk_runaways_begin(&scripts->runaways, engine->env);
         scripts->owner = (sk_script_owner){space, &scripts->stamped};
         sk_eval_setup setup = setup_of(space, &scripts->owner, space->machine);
         scripts->running =
@@ -338,12 +345,22 @@ static void order_long(sk_engine *engine)
     sk_envelope envelope = scripts->stamped, taken;
     sk_buffer_clear(&space->reply);
     sk_buffer_append_slice(&space->reply, sk_long_script_entry(scripts->running));
-    take_result(space, &envelope, sk_long_script_was_stopped(scripts->running));
+    take_result(space, &envelope, sk_runaways_cost(&scripts->runaways, engine->env),
+                sk_long_script_was_stopped(scripts->running));
     sk_scripts_take(scripts, &taken);
     sk_free((void *)(uintptr_t)taken.command.data);
     if (hand_over(engine, &envelope)) return;
     sk_engine_refuse_waiting(engine, SK_EBUSY);
     sk_engine_refuse(engine, &envelope, SK_EBUSY);
+}
+
+// True: space->reply has what to order in its place.
+static bool is_turned_back(sk_space *space, const sk_script_waiting *waiting)
+{
+    if (!waiting->gives_way) return is_denied(space, &waiting->envelope);
+    sk_buffer_clear(&space->reply);
+    sk_buffer_append_text(&space->reply, SK_REPLY_GAVE_WAY);
+    return true;
 }
 
 // Scripts, and what came behind them. Ordinary writes run on the same fork, so that a script behind one of them need
@@ -366,10 +383,11 @@ void sk_engine_order_waiting(sk_engine *engine)
     bool good = true;
     while (good && space->scripts.waiting.count && !space->scripts.first_is_long && !awaits_commits(engine)) {
         if (sk_script_batch_is_full(&batch)) sk_script_batch_end(&batch);
-        const sk_envelope *first = sk_ring_at(&space->scripts.waiting, 0);
+        const sk_script_waiting *waiting = sk_ring_at(&space->scripts.waiting, 0);
+        const sk_envelope *first = &waiting->envelope;
         bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
         if (must_catch_up(space, first) && !sk_engine_is_settled(engine)) break;
-        bool denied = is_denied(space, first);
+        bool denied = is_turned_back(space, waiting);
         bool runs = !denied && (joins || is_script(space, first));
         if (runs && !batch.machine && !sk_engine_is_settled(engine)) break;
         if (runs && !sk_engines_have_time(engine->all)) break;

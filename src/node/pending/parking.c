@@ -78,6 +78,15 @@ void sk_park_locked(sk_parking *parking, const sk_space *from, const sk_task *ta
     slot->locked = task->client->exclusive = true;
 }
 
+// A pause that grows with the wait would let its user's newer scripts pass it again and again.
+void sk_park_given_way(sk_parking *parking, const sk_space *from, const sk_task *task)
+{
+    sk_park_locked(parking, from, task, true);
+    sk_parked *one = SK_CONTAINER(parking->locked.previous, sk_parked, link);
+    one->retry_at = from->env->now;
+    one->gave_way = true;
+}
+
 // Puts the space's prefix back in front of each key.
 static void restore_prefix(const sk_space *space, sk_slice command, sk_buffer *out)
 {

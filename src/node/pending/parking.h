@@ -5,6 +5,7 @@
 //     its space is not open here yet           --> parked --(it opens)--------------------------> routed again
 //     SPACE CREATE or SPACE DROP has begun     --> waiting --(its outcome is in the catalogue)--> answered
 //     it has found a key locked                --> locked --(a pause)---------------------------> sent again
+//     it is a script that has given way        --> locked --(at once)---------------------------> sent again
 //
 // All end within request-timeout. A parked request has certainly not been applied. Its connection runs nothing new
 // until all its slots are answered, so later requests stay behind it. The lists are bounded by what the space's queues
@@ -25,6 +26,7 @@ typedef struct sk_parked {
     uint64_t version; // route it by this catalogue version or a later one
     bool ordered;     // it needs a place in the log
     sk_ns retry_at;   // if it waits for a lock
+    bool gave_way;    // it waits like one, but has met no lock (engine/give_way.h)
 } sk_parked;
 
 typedef struct sk_outcome_waiter {
@@ -54,6 +56,7 @@ void sk_park_again(sk_parking *parking, const sk_space *from, const sk_task *tas
 // For a proposal that got an internal reply (catalogue/internal_reply.h).
 void sk_park_by_reply(sk_parking *parking, const sk_space *from, const sk_task *task, sk_slice reply);
 void sk_park_locked(sk_parking *parking, const sk_space *from, const sk_task *task, bool write);
+void sk_park_given_way(sk_parking *parking, const sk_space *from, const sk_task *task);
 void sk_parked_free(sk_parked *parked); // also removes it from the list
 
 // A read must stay behind an earlier request of its connection that waits for a lock.

@@ -83,6 +83,8 @@ static void settle(sk_proposals *proposals, sk_proposal *item, sk_slice reply)
         sk_park_by_reply(proposals->parking, proposals->space, &item->task, reply);
     } else if (item->task.client && sk_is_locked_reply(reply)) {
         sk_park_locked(proposals->parking, proposals->space, &item->task, !item->read);
+    } else if (item->task.client && sk_slice_equal(reply, sk_slice_text(SK_REPLY_GAVE_WAY))) {
+        sk_park_given_way(proposals->parking, proposals->space, &item->task);
     } else if (item->task.client) {
         sk_client_answer(item->task.client, item->task.slot, reply);
     }

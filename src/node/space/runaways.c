@@ -35,17 +35,21 @@ bool sk_runaways_is_throttled(const sk_runaways *runaways, const sk_env *env, ui
     return debt_of(runaways, env, user) > allowance;
 }
 
-// Measuring takes a system call, which a user without debt is spared.
-void sk_runaways_begin(sk_runaways *runaways, const sk_env *env, uint32_t user, bool is_long)
+void sk_runaways_begin(sk_runaways *runaways, const sk_env *env)
 {
-    runaways->cpu_began = is_long || debt_of(runaways, env, user) ? cpu_time(env) : SK_NEVER;
+    runaways->cpu_began = cpu_time(env);
 }
 
-void sk_runaways_note_stop(sk_runaways *runaways, const sk_env *env, uint32_t user, sk_slice entry)
+sk_ns sk_runaways_cost(const sk_runaways *runaways, const sk_env *env)
+{
+    sk_ns now = cpu_time(env);
+    return now > runaways->cpu_began ? now - runaways->cpu_began : 0;
+}
+
+void sk_runaways_note_stop(sk_runaways *runaways, const sk_env *env, uint32_t user, sk_ns cost, sk_slice entry)
 {
     // A locked key is no fault of the script, and its node tries again by itself.
     if (memmem(entry.data, entry.size, SK_REPLY_LOCKED, strlen(SK_REPLY_LOCKED))) return;
-    sk_ns cost = runaways->cpu_began == SK_NEVER ? SK_SCRIPT_CPU_MAX_MS * SK_MS : cpu_time(env) - runaways->cpu_began;
     if (cost < SK_SCRIPT_THROTTLED_MS * SK_MS || sk_runaways_is_throttled(runaways, env, user)) return;
     sk_ns debt = debt_of(runaways, env, user) + cost;
     runaways->list[place_of(runaways, user)] = (sk_runaway){user, env->now + debt * REPAY_FACTOR};

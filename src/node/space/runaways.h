@@ -16,12 +16,13 @@ typedef struct sk_runaway {
 // A zeroed struct has no debts.
 typedef struct sk_runaways {
     sk_runaway list[SK_RUNAWAYS_MAX];
-    sk_ns cpu_began; // the CPU time when this run began, or SK_NEVER if it is not measured
+    sk_ns cpu_began; // the CPU time when this run began
 } sk_runaways;
 
 bool sk_runaways_is_throttled(const sk_runaways *runaways, const sk_env *env, uint32_t user);
-void sk_runaways_begin(sk_runaways *runaways, const sk_env *env, uint32_t user, bool is_long); // before each run
+void sk_runaways_begin(sk_runaways *runaways, const sk_env *env);       // before each run
+sk_ns sk_runaways_cost(const sk_runaways *runaways, const sk_env *env); // of that run so far, to the clock's tick
 // After a request's last run, if that was stopped. `entry` has its error.
-void sk_runaways_note_stop(sk_runaways *runaways, const sk_env *env, uint32_t user, sk_slice entry);
+void sk_runaways_note_stop(sk_runaways *runaways, const sk_env *env, uint32_t user, sk_ns cost, sk_slice entry);
 
 #endif

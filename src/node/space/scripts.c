@@ -6,7 +6,7 @@
 void sk_scripts_init(sk_scripts *scripts)
 {
     *scripts = (sk_scripts){0};
-    sk_ring_init(&scripts->waiting, sizeof(sk_envelope));
+    sk_ring_init(&scripts->waiting, sizeof(sk_script_waiting));
 }
 
 void sk_scripts_deinit(sk_scripts *scripts)
@@ -23,9 +23,9 @@ void sk_scripts_wait(sk_scripts *scripts, const sk_envelope *envelope)
 {
     uint8_t *own = sk_alloc(envelope->command.size);
     if (envelope->command.size) memcpy(own, envelope->command.data, envelope->command.size);
-    sk_envelope *waiting = sk_ring_push(&scripts->waiting);
-    *waiting = *envelope;
-    waiting->command.data = own;
+    sk_script_waiting *waiting = sk_ring_push(&scripts->waiting);
+    *waiting = (sk_script_waiting){.envelope = *envelope, .spent_before = scripts->spent};
+    waiting->envelope.command.data = own;
 }
 
 static void end_long(sk_scripts *scripts)
@@ -39,7 +39,7 @@ bool sk_scripts_take(sk_scripts *scripts, sk_envelope *out)
 {
     if (!scripts->waiting.count) return false;
     end_long(scripts);
-    *out = *(sk_envelope *)sk_ring_at(&scripts->waiting, 0);
+    *out = ((sk_script_waiting *)sk_ring_at(&scripts->waiting, 0))->envelope;
     sk_ring_pop_front(&scripts->waiting, 1);
     return true;
 }
@@ -49,7 +49,7 @@ bool sk_scripts_take_last(sk_scripts *scripts, sk_envelope *out)
     size_t count = scripts->waiting.count;
     if (!count) return false;
     if (count == 1) end_long(scripts);
-    *out = *(sk_envelope *)sk_ring_at(&scripts->waiting, count - 1);
+    *out = ((sk_script_waiting *)sk_ring_at(&scripts->waiting, count - 1))->envelope;
     sk_ring_pop_back(&scripts->waiting, 1);
     return true;
 }

@@ -26,13 +26,20 @@ typedef struct sk_script_owner {
     const sk_envelope *envelope;
 } sk_script_owner;
 
+typedef struct sk_script_waiting {
+    sk_envelope envelope; // its command is owned
+    sk_ns spent_before;   // sk_scripts.spent when it came
+    bool gives_way;       // it is not to run
+} sk_script_waiting;
+
 typedef struct sk_scripts {
     sk_script_engine *engine; // from the first script on
-    sk_ring waiting;          // of sk_envelope, their commands owned
+    sk_ring waiting;          // of sk_script_waiting
     bool first_is_long;       // the first that waits needs a second attempt, in slices
     sk_long_script *running;  // that attempt; NULL: not begun
     sk_script_owner owner;    // of `running`
     sk_envelope stamped;      // its envelope, with the clock that it sees
+    sk_ns spent;              // on clients' scripts so far, as engine/give_way.h counts it
     sk_runaways runaways;
 } sk_scripts;
 

@@ -1,0 +1,55 @@
+#include "node/engine/give_way.h"
+
+#include "redis/table.h"
+#include "redis/transaction.h"
+
+// Only clients send these. A node's own requests would not be sent again.
+static bool can_give_way(const sk_envelope *envelope)
+{
+    if (envelope->flags & SK_ENVELOPE_CONTROL) return false;
+    if (sk_is_transaction(envelope->command)) return sk_eval_is_needed(envelope->command);
+    sk_slice name;
+    const sk_command *row = sk_command_peek(envelope->command, &name, 1) ? sk_command_find(name) : NULL;
+    return row && sk_eval_is_scripting(row) && !sk_command_part(row);
+}
+
+// A script that gives way to a later write of its own connection fails. So its user's other requests count only if it
+// is a runaway, or if they may be a peer's own, which are anonymous while there are no users.
+static bool deserves_way(const sk_envelope *held, const sk_env *env, uint32_t user, bool is_runaway)
+{
+    if (held->caller.user != user) return true;
+    bool may_be_a_peers = user == SK_USER_ANONYMOUS && !held->caller.version && held->origin != env->identity.node;
+    return (is_runaway || may_be_a_peers) && !can_give_way(held);
+}
+
+static bool is_script_of(const sk_envelope *envelope, uint32_t user)
+{
+    return envelope->caller.user == user && can_give_way(envelope);
+}
+
+static bool holds_up(const sk_scripts *scripts, const sk_env *env, uint32_t user, sk_ns patience, bool is_runaway)
+{
+    bool is_behind = false;
+    for (size_t i = 1; i < scripts->waiting.count; i++) {
+        const sk_script_waiting *one = sk_ring_at(&scripts->waiting, i);
+        if (scripts->spent - one->spent_before < patience) return false; // the others came later still
+        if (is_behind && deserves_way(&one->envelope, env, user, is_runaway)) return true;
+        is_behind = is_behind || is_script_of(&one->envelope, user);
+    }
+    return false;
+}
+
+void sk_give_way_note_run(sk_scripts *scripts, const sk_env *env, const sk_envelope *ran, sk_ns cost, bool was_stopped)
+{
+    if (!cost || !can_give_way(ran)) return;
+    // One run is never enough, however long. Two runaways are, however short: each takes a commit of its own.
+    sk_ns half = env->config.request_timeout / 8;
+    bool is_runaway = was_stopped && cost >= SK_SCRIPT_THROTTLED_MS * SK_MS;
+    scripts->spent += is_runaway || cost > half ? half : cost;
+    if (!holds_up(scripts, env, ran->caller.user, 2 * half, is_runaway)) return;
+    // Also those further back, so that each connection's scripts keep their order.
+    for (size_t i = 1; i < scripts->waiting.count; i++) {
+        sk_script_waiting *one = sk_ring_at(&scripts->waiting, i);
+        one->gives_way |= is_script_of(&one->envelope, ran->caller.user);
+    }
+}
