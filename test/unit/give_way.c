@@ -17,7 +17,8 @@ typedef struct site {
     sk_ns slowest;       // of the probe's writes
 } site;
 
-static sk_ns used, used_per_look;
+static sk_ns used, used_per_look, turn_began;
+static unsigned slowdown; // of the node, by other processes
 
 static sk_cpu_time read_used(sk_node_host *host)
 {
@@ -25,11 +26,19 @@ static sk_cpu_time read_used(sk_node_host *host)
     return (sk_cpu_time){.user = used};
 }
 
+static uint64_t read_wall_us(sk_node_host *host)
+{
+    return group_node_wall_us(host) + (used - turn_began) * (slowdown - 1) / SK_US;
+}
+
 static void site_open(site *s, size_t nodes, bool at_leader)
 {
     *s = (site){.ops = group_host_ops};
     s->ops.cpu_time = read_used;
+    s->ops.wall_us = read_wall_us;
     used_per_look = 0;
+    turn_began = used;
+    slowdown = 1;
     group *g = &s->g;
     group_prepare(g, nodes);
     for (sk_node_id id = 1; id <= nodes; id++) {
@@ -61,10 +70,11 @@ static void site_close(site *s)
 // Time passes by what the turn has used. Each worker that has its replies sends `line`, unless that is NULL.
 static void work(site *s, const char *line)
 {
-    sk_ns before = used;
     group_turn(&s->g);
-    assert_true(used - before < s->g.nodes[1].config.timing.election_min);
-    s->g.now += used - before;
+    sk_ns took = (used - turn_began) * slowdown;
+    assert_true(took < s->g.nodes[1].config.timing.election_min);
+    s->g.now += took;
+    turn_began = used;
     for (size_t i = 0; i < WORKERS; i++) {
         connection *worker = &s->workers[i];
         if (worker->resumed) feed(&s->g.nodes[s->at].w, worker);
@@ -121,6 +131,32 @@ static void scripts_that_give_way_run_once_and_see_no_error(void **state)
     }
 }
 
+static void a_busy_machine_does_not_lengthen_the_wait(void **state)
+{
+    static site s;
+    site_open(&s, 1, true);
+    used_per_look = SK_MS;
+    slowdown = 10;
+    write_beside(&s, costly);
+    assert_true(s.slowest < SK_S);
+    site_close(&s);
+}
+
+// Each stop costs a commit, however quickly it comes.
+static void few_stopped_scripts_go_before_others(void **state)
+{
+    static site s;
+    site_open(&s, 1, true);
+    used_per_look = 0;
+    work(&s, endless);
+    group_send(&s.g, s.at, &s.probe, "SET reading 1");
+    sk_buffer_clear(&s.probe.output);
+    while (!s.probe.output.size) work(&s, NULL);
+    assert_true(s.failed < WORKERS / 2);
+    while (s.failed < WORKERS) work(&s, NULL);
+    site_close(&s);
+}
+
 // A script that gave way could not come before the write behind it any more.
 static void a_user_does_not_give_way_to_itself(void **state)
 {
@@ -149,6 +185,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(endless_loops_let_others_through),
                                        cmocka_unit_test(scripts_that_give_way_run_once_and_see_no_error),
+                                       cmocka_unit_test(a_busy_machine_does_not_lengthen_the_wait),
+                                       cmocka_unit_test(few_stopped_scripts_go_before_others),
                                        cmocka_unit_test(a_user_does_not_give_way_to_itself),
                                        cmocka_unit_test(a_script_that_has_written_cannot_ask_for_another_run)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -18,6 +18,7 @@
 #include "node/space/other_times.h"
 #include "node/space/timekeeper.h"
 #include "protocol/byzantine.h"
+#include "redis/commit/step.h"
 #include "redis/transaction.h"
 
 static bool is_script(const sk_space *space, const sk_envelope *envelope)
@@ -93,7 +94,7 @@ static void run_here_traced(sk_engine *engine, const sk_envelope *envelope)
 // A larger ordinary request is not worth running twice: it ends the batch.
 enum { BATCHED_SIZE_MAX = 64 * 1024 };
 
-// Lua's steps can take far longer than they count, so a turn is charged at least a unit for so much processor time.
+// Lua's steps can take far longer than they count, so a turn is charged at least a unit for so much time.
 static const sk_ns unit_time_max = 2 * SK_US;
 
 _Static_assert(SK_EVAL_ENTRY_MAX + 1024 * 1024 <= SK_FRAME_SIZE_MAX, "an entry and its headers travel in one frame");
@@ -152,12 +153,28 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
     return setup;
 }
 
+// 0 for a host that cannot tell what a run costs.
+static uint64_t wall_us(const sk_space *space)
+{
+    return space->scripts.runaways.cpu_began ? space->env->host->ops->wall_us(space->env->host) : 0;
+}
+
+// On a busy machine a run holds up the node for much longer than it uses the processor. If the clock is set meanwhile,
+// one run counts as long.
+static sk_ns time_held(const sk_space *space, uint64_t began_us, sk_ns cost)
+{
+    uint64_t now_us = cost ? wall_us(space) : 0;
+    sk_ns elapsed = now_us > began_us ? (now_us - began_us) * SK_US : 0;
+    return elapsed > cost ? elapsed : cost;
+}
+
 // The entry is in space->reply.
-static void take_result(sk_space *space, sk_envelope *envelope, sk_ns cost, bool was_stopped)
+static void take_result(sk_space *space, sk_envelope *envelope, sk_ns cost, sk_ns held, bool was_stopped)
 {
     sk_slice entry = sk_buffer_slice(&space->reply);
     if (was_stopped) sk_runaways_note_stop(&space->scripts.runaways, space->env, envelope->caller.user, cost, entry);
-    sk_give_way_note_run(&space->scripts, space->env, envelope, cost, was_stopped);
+    bool is_at_fault = was_stopped && !memmem(entry.data, entry.size, SK_REPLY_LOCKED, strlen(SK_REPLY_LOCKED));
+    sk_give_way_note_run(&space->scripts, space->env, envelope, held, is_at_fault);
     envelope->command = entry;
 }
 
@@ -173,12 +190,12 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     sk_eval_setup setup = setup_of(space, &owner, batch->machine);
     setup.is_throttled = sk_runaways_is_throttled(&space->scripts.runaways, engine->env, envelope->caller.user);
     if (envelope->level >= SK_LEVEL_3) setup.too_large = &space->scripts.first_is_long;
-    uint64_t work = batch->machine->work;
+    uint64_t work = batch->machine->work, began_us = wall_us(space);
     bool reusable = sk_eval(&setup, envelope->command, &space->reply);
-    sk_ns cost = sk_runaways_cost(&space->scripts.runaways, engine->env);
-    uint64_t counted = batch->machine->work - work, timed = cost / unit_time_max;
+    sk_ns cost = sk_runaways_cost(&space->scripts.runaways, engine->env), held = time_held(space, began_us, cost);
+    uint64_t counted = batch->machine->work - work, timed = held / unit_time_max;
     engine->all->ordered_work += counted > timed ? counted : timed;
-    if (!space->scripts.first_is_long) take_result(space, envelope, cost, !reusable);
+    if (!space->scripts.first_is_long) take_result(space, envelope, cost, held, !reusable);
     if (!reusable) sk_script_batch_end(batch);
 }
 
@@ -345,8 +362,8 @@ static void order_long(sk_engine *engine)
     sk_envelope envelope = scripts->stamped, taken;
     sk_buffer_clear(&space->reply);
     sk_buffer_append_slice(&space->reply, sk_long_script_entry(scripts->running));
-    take_result(space, &envelope, sk_runaways_cost(&scripts->runaways, engine->env),
-                sk_long_script_was_stopped(scripts->running));
+    sk_ns cost = sk_runaways_cost(&scripts->runaways, engine->env);
+    take_result(space, &envelope, cost, cost, sk_long_script_was_stopped(scripts->running));
     sk_scripts_take(scripts, &taken);
     sk_free((void *)(uintptr_t)taken.command.data);
     if (hand_over(engine, &envelope)) return;
