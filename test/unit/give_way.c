@@ -28,7 +28,7 @@ static sk_cpu_time read_used(sk_node_host *host)
 
 static uint64_t read_wall_us(sk_node_host *host)
 {
-    return group_node_wall_us(host) + (used - turn_began) * (slowdown - 1) / SK_US;
+    return group_node_wall_us(host) + (used - turn_began) * slowdown / SK_US;
 }
 
 static void site_open(site *s, size_t nodes, bool at_leader)
@@ -135,11 +135,39 @@ static void a_busy_machine_does_not_lengthen_the_wait(void **state)
 {
     static site s;
     site_open(&s, 1, true);
-    used_per_look = SK_MS;
-    slowdown = 10;
+    used_per_look = 4 * SK_MS;
+    slowdown = 4;
     write_beside(&s, costly);
     assert_true(s.slowest < SK_S);
     site_close(&s);
+}
+
+// Together they take longer than request-timeout, so the probe's write would fail.
+static void short_scripts_give_way_before_others_time_out(void **state)
+{
+    static site s;
+    site_open(&s, 1, true);
+    used_per_look = SK_MS;
+    slowdown = 20;
+    write_beside(&s, "EVAL \"for i=1,70000 do end return redis.call('INCR','n')\" 0");
+    site_close(&s);
+}
+
+// As a queue library's workers do. Each script that gave way would fail, and the write behind it would not.
+static void short_scripts_keep_their_place_while_others_are_in_time(void **state)
+{
+    static site s;
+    char line[200];
+    snprintf(line, sizeof line, "%s\r\n%s\r\nSET own 1", costly, costly);
+    for (int way = 0; way < 2; way++) {
+        site_open(&s, 3, way);
+        used_per_look = way ? SK_MS : 3 * SK_MS;
+        slowdown = way ? 5 : 1;
+        write_beside(&s, line);
+        assert_int_equal(s.failed, 0);
+        assert_true(s.slowest > s.g.nodes[1].config.request_timeout / 4);
+        site_close(&s);
+    }
 }
 
 // Each stop costs a commit, however quickly it comes.
@@ -186,6 +214,8 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(endless_loops_let_others_through),
                                        cmocka_unit_test(scripts_that_give_way_run_once_and_see_no_error),
                                        cmocka_unit_test(a_busy_machine_does_not_lengthen_the_wait),
+                                       cmocka_unit_test(short_scripts_give_way_before_others_time_out),
+                                       cmocka_unit_test(short_scripts_keep_their_place_while_others_are_in_time),
                                        cmocka_unit_test(few_stopped_scripts_go_before_others),
                                        cmocka_unit_test(a_user_does_not_give_way_to_itself),
                                        cmocka_unit_test(a_script_that_has_written_cannot_ask_for_another_run)};

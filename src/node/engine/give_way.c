@@ -39,16 +39,19 @@ static bool holds_up(const sk_scripts *scripts, const sk_env *env, uint32_t user
     return false;
 }
 
-void sk_give_way_note_run(sk_scripts *scripts, const sk_env *env, const sk_envelope *ran, sk_ns cost, bool was_stopped)
+void sk_give_way_note_run(sk_scripts *scripts, const sk_env *env, const sk_envelope *ran, sk_ns cost, sk_ns held,
+                          bool was_stopped)
 {
-    if ((!cost && !was_stopped) || !can_give_way(ran)) return;
+    if ((!held && !was_stopped) || !can_give_way(ran)) return;
     // One sound run is never enough, however long. A stop counts for more than its time, since the next script must
     // wait for a commit.
     sk_ns half = env->config.request_timeout / 8;
-    bool is_runaway = was_stopped && cost >= SK_SCRIPT_THROTTLED_MS * SK_MS;
-    if (is_runaway) scripts->spent += cost > half ? 2 * half : half;
+    bool is_runaway = was_stopped && held >= SK_SCRIPT_THROTTLED_MS * SK_MS;
+    // Giving way breaks pipelines, so a queue of short scripts does it only when others are about to time out.
+    bool is_short = cost < SK_SCRIPT_THROTTLED_MS * SK_MS;
+    if (is_runaway) scripts->spent += held > half ? 2 * half : half;
     else if (was_stopped) scripts->spent += half / 4;
-    else scripts->spent += sk_earlier(cost, half);
+    else scripts->spent += sk_earlier(held, half) / (is_short ? 3 : 1);
     if (!holds_up(scripts, env, ran->caller.user, 2 * half, is_runaway)) return;
     // Also those further back, so that each connection's scripts keep their order.
     for (size_t i = 1; i < scripts->waiting.count; i++) {
