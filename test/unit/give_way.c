@@ -154,15 +154,15 @@ static void short_scripts_give_way_before_others_time_out(void **state)
 }
 
 // As a queue library's workers do. Each script that gave way would fail, and the write behind it would not.
-static void short_scripts_keep_their_place_while_others_are_in_time(void **state)
+static void pipelined_scripts_keep_their_place_while_others_are_in_time(void **state)
 {
     static site s;
     char line[200];
     snprintf(line, sizeof line, "%s\r\n%s\r\nSET own 1", costly, costly);
-    for (int way = 0; way < 2; way++) {
+    for (int way = 0; way < 3; way++) {
         site_open(&s, 3, way);
-        used_per_look = way ? SK_MS : 3 * SK_MS;
-        slowdown = way ? 5 : 1;
+        used_per_look = (sk_ns[]){3, 1, 6}[way] * SK_MS;
+        slowdown = way == 1 ? 5 : 1;
         write_beside(&s, line);
         assert_int_equal(s.failed, 0);
         assert_true(s.slowest > s.g.nodes[1].config.request_timeout / 4);
@@ -215,7 +215,7 @@ int main(void)
                                        cmocka_unit_test(scripts_that_give_way_run_once_and_see_no_error),
                                        cmocka_unit_test(a_busy_machine_does_not_lengthen_the_wait),
                                        cmocka_unit_test(short_scripts_give_way_before_others_time_out),
-                                       cmocka_unit_test(short_scripts_keep_their_place_while_others_are_in_time),
+                                       cmocka_unit_test(pipelined_scripts_keep_their_place_while_others_are_in_time),
                                        cmocka_unit_test(few_stopped_scripts_go_before_others),
                                        cmocka_unit_test(a_user_does_not_give_way_to_itself),
                                        cmocka_unit_test(a_script_that_has_written_cannot_ask_for_another_run)};

@@ -27,6 +27,15 @@ static bool is_script_of(const sk_envelope *envelope, uint32_t user)
     return envelope->caller.user == user && can_give_way(envelope);
 }
 
+static bool has_plain_request(const sk_scripts *scripts, uint32_t user)
+{
+    for (size_t i = 1; i < scripts->waiting.count; i++) {
+        const sk_script_waiting *one = sk_ring_at(&scripts->waiting, i);
+        if (one->envelope.caller.user == user && !can_give_way(&one->envelope)) return true;
+    }
+    return false;
+}
+
 static bool holds_up(const sk_scripts *scripts, const sk_env *env, uint32_t user, sk_ns patience, bool is_runaway)
 {
     bool is_behind = false;
@@ -39,20 +48,21 @@ static bool holds_up(const sk_scripts *scripts, const sk_env *env, uint32_t user
     return false;
 }
 
-void sk_give_way_note_run(sk_scripts *scripts, const sk_env *env, const sk_envelope *ran, sk_ns cost, sk_ns held,
-                          bool was_stopped)
+void sk_give_way_note_run(sk_scripts *scripts, const sk_env *env, const sk_envelope *ran, sk_ns held, bool was_stopped)
 {
     if ((!held && !was_stopped) || !can_give_way(ran)) return;
     // One sound run is never enough, however long. A stop counts for more than its time, since the next script must
     // wait for a commit.
     sk_ns half = env->config.request_timeout / 8;
     bool is_runaway = was_stopped && held >= SK_SCRIPT_THROTTLED_MS * SK_MS;
-    // Giving way breaks pipelines, so a queue of short scripts does it only when others are about to time out.
-    bool is_short = cost < SK_SCRIPT_THROTTLED_MS * SK_MS;
     if (is_runaway) scripts->spent += held > half ? 2 * half : half;
     else if (was_stopped) scripts->spent += half / 4;
-    else scripts->spent += sk_earlier(held, half) / (is_short ? 3 : 1);
+    else scripts->spent += sk_earlier(held, half);
     if (!holds_up(scripts, env, ran->caller.user, 2 * half, is_runaway)) return;
+    // A script fails if a later write of its pipeline passes it. Sound ones risk that only when others would time out.
+    if (!was_stopped && has_plain_request(scripts, ran->caller.user) &&
+        !holds_up(scripts, env, ran->caller.user, 6 * half, false))
+        return;
     // Also those further back, so that each connection's scripts keep their order.
     for (size_t i = 1; i < scripts->waiting.count; i++) {
         sk_script_waiting *one = sk_ring_at(&scripts->waiting, i);

@@ -4,15 +4,14 @@
 // (commit/locked.h).
 //
 // That happens once another user's request, or a node's own, has waited behind scripts for a quarter of request-timeout,
-// or three quarters behind short ones. Only the time of runs counts, so that a slow disk or link turns no script back. Clients' transactions that the leader
-// runs count as scripts.
+// or for three quarters if sound scripts have plain writes of their user behind them. Only the time of runs counts, so
+// that a slow disk or link turns no script back. Clients' transactions that the leader runs count as scripts.
 #ifndef SK_NODE_ENGINE_GIVE_WAY_H
 #define SK_NODE_ENGINE_GIVE_WAY_H
 
 #include "node/space/scripts.h"
 
-// After each run of the first request that waits, which is `ran`. It has used the processor for `cost`, and held up the node for `held`.
-void sk_give_way_note_run(sk_scripts *scripts, const sk_env *env, const sk_envelope *ran, sk_ns cost, sk_ns held,
-                          bool was_stopped);
+// After each run of the first request that waits, which is `ran`. It has held up the node for `held`.
+void sk_give_way_note_run(sk_scripts *scripts, const sk_env *env, const sk_envelope *ran, sk_ns held, bool was_stopped);
 
 #endif

@@ -170,12 +170,12 @@ static sk_ns time_held(const sk_space *space, uint64_t began_us, sk_ns cost)
 }
 
 // The entry is in space->reply.
-static void take_result(sk_space *space, sk_envelope *envelope, sk_ns cost, sk_ns held, bool was_stopped)
+static void take_result(sk_space *space, sk_envelope *envelope, sk_ns held, bool was_stopped)
 {
     sk_slice entry = sk_buffer_slice(&space->reply);
     if (was_stopped) sk_runaways_note_stop(&space->scripts.runaways, space->env, envelope->caller.user, held, entry);
     bool is_at_fault = was_stopped && !memmem(entry.data, entry.size, SK_REPLY_LOCKED, strlen(SK_REPLY_LOCKED));
-    sk_give_way_note_run(&space->scripts, space->env, envelope, cost, held, is_at_fault);
+    sk_give_way_note_run(&space->scripts, space->env, envelope, held, is_at_fault);
     envelope->command = entry;
 }
 
@@ -196,7 +196,7 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     sk_ns cost = sk_runaways_cost(&space->scripts.runaways, engine->env), held = time_held(space, began_us, cost);
     uint64_t counted = batch->machine->work - work, timed = held / unit_time_max;
     engine->all->ordered_work += counted > timed ? counted : timed;
-    if (!space->scripts.first_is_long) take_result(space, envelope, cost, held, !reusable);
+    if (!space->scripts.first_is_long) take_result(space, envelope, held, !reusable);
     if (!reusable) sk_script_batch_end(batch);
 }
 
@@ -364,7 +364,7 @@ static void order_long(sk_engine *engine)
     sk_buffer_clear(&space->reply);
     sk_buffer_append_slice(&space->reply, sk_long_script_entry(scripts->running));
     sk_ns cost = sk_runaways_cost(&scripts->runaways, engine->env);
-    take_result(space, &envelope, cost, cost, sk_long_script_was_stopped(scripts->running));
+    take_result(space, &envelope, cost, sk_long_script_was_stopped(scripts->running));
     sk_scripts_take(scripts, &taken);
     sk_free((void *)(uintptr_t)taken.command.data);
     if (hand_over(engine, &envelope)) return;
