@@ -14,6 +14,8 @@ enum { ITEM_SIZE = 1 + 2 * 8, ID_SIZE_MAX = 128 };
 // These decide outcomes. Rows stop growing beyond CROWDED_MAX absences when the table has an eighth of the space's room.
 enum { CROWDED_MAX = 16, TABLE_PART = 8 };
 enum { SITE_PATIENCE_MS = 15 * 60 * 1000 }; // It is three of a sender's periods, and decides outcomes too.
+// The clocks of nodes may differ by so much (members/wall.h). It decides outcomes.
+enum { CLOCKS_APART_MS = 5000 };
 
 static size_t count_of(sk_slice row)
 {
@@ -216,6 +218,30 @@ void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event)
     put_unread(keyspace, key, &row);
 }
 
+// A return's entry comes before anything new is stored. But a time without a majority is entered later, and the readings
+// that have waited through it may be there by then.
+void sk_absence_mark_last_samples(sk_keyspace *keyspace, const sk_outage *outage)
+{
+    if (outage->kind == SK_OUTAGE_CONFIRMED) return;
+    bool is_return = outage->kind == SK_OUTAGE_GUESSED || outage->lost_ms;
+    uint64_t from_ms = outage->dark.from_ms, last_ms = is_return ? INT64_MAX - 3 : from_ms + CLOCKS_APART_MS;
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series_search search;
+    sk_filter all;
+    all.count = 0;
+    for (sk_series_search_begin(&search, &store, &all, NULL); sk_series_search_next(&search);
+         keyspace->machine.work++) {
+        if (!search.matches || !search.series.filled) continue;
+        uint64_t time = search.series.newest.time;
+        if (time <= from_ms || time > last_ms) continue;
+        sk_slice old = sk_absence_unread_row(keyspace, search.key);
+        if (last_of(old).end == INT64_MAX) continue; // its value has ended already
+        sk_buffer row = {0};
+        write_row(keyspace, old, (sk_absence){SK_ABSENCE_DARK, (int64_t)time + 1, (int64_t)time + 2}, &row);
+        put_unread(keyspace, search.key, &row);
+    }
+}
+
 static int64_t moved(int64_t time, sk_window window, int64_t step_ms)
 {
     return window.from <= (uint64_t)time && (uint64_t)time < window.end ? time + step_ms : time;
@@ -235,7 +261,10 @@ void sk_absence_move_unread(sk_keyspace *keyspace, sk_slice key, sk_window windo
     sk_buffer row = {0};
     for (size_t i = 0; i < count_of(old); i++) {
         sk_absence item = item_at(old, i);
-        item = (sk_absence){item.kind, moved(item.from, window, step_ms), moved(item.end, window, step_ms)};
+        // A mark stays with its outage. But it must not keep later absences from moving back.
+        if (item.kind != SK_ABSENCE_DARK)
+            item = (sk_absence){item.kind, moved(item.from, window, step_ms), moved(item.end, window, step_ms)};
+        else if (i + 1 < count_of(old) && moved(item_at(old, i + 1).from, window, step_ms) < item.end) continue;
         int64_t least = last_of(sk_buffer_slice(&row)).end, newest = 0;
         if (item.end == INT64_MAX && read_ms) item.end = (int64_t)sk_min(read_ms, INT64_MAX - 1);
         if (item.end == INT64_MAX) newest = newest_time_of(keyspace, key);
@@ -285,8 +314,8 @@ bool sk_absence_is_unread_row(sk_slice row)
     int64_t least = 0;
     for (size_t i = 0; i < count_of(row); i++) {
         sk_absence item = item_at(row, i);
-        bool is_patchy = item.kind == SK_ABSENCE_PATCHY && item.end != INT64_MAX;
-        if ((item.kind != SK_ABSENCE_UNREAD && !is_patchy) || item.from < least || item.from >= item.end) return false;
+        bool is_past = (item.kind == SK_ABSENCE_PATCHY || item.kind == SK_ABSENCE_DARK) && item.end != INT64_MAX;
+        if ((item.kind != SK_ABSENCE_UNREAD && !is_past) || item.from < least || item.from >= item.end) return false;
         least = item.end;
     }
     return true;
@@ -372,6 +401,7 @@ sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keysp
     if (own) {
         records.rules = own->metadata.tables[SK_TABLE_RULES];
         records.own_rows = *sk_series_table(own);
+        if (own != site) records.own_time = *sk_time_record(own);
     }
     SK_EACH_PART (part, NULL, hooks[SK_PART_series]) {
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
@@ -400,16 +430,16 @@ bool sk_absence_guess_after(const sk_absence_records *records, uint64_t time_ms,
 
 void sk_absence_records_hold(sk_absence_records *records)
 {
-    sk_tree *trees[] = {&records->rows,  &records->devices,  &records->time,
-                        &records->rules, &records->own_rows, &records->kept};
+    sk_tree *trees[] = {&records->rows,     &records->devices,  &records->time, &records->rules,
+                        &records->own_rows, &records->own_time, &records->kept};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++)
         *trees[i] = trees[i]->count ? sk_tree_snapshot(trees[i]) : (sk_tree){0};
 }
 
 void sk_absence_records_release(sk_absence_records *records)
 {
-    sk_tree *trees[] = {&records->rows,  &records->devices,  &records->time,
-                        &records->rules, &records->own_rows, &records->kept};
+    sk_tree *trees[] = {&records->rows,     &records->devices,  &records->time, &records->rules,
+                        &records->own_rows, &records->own_time, &records->kept};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) {
         if (trees[i]->count) sk_tree_drop(trees[i]);
     }
@@ -437,7 +467,8 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
     absences->records = records;
     absences->patience_ms = sk_goodbye_patience_ms(declared_ms);
     absences->retired_ms = records->retired_since ? (int64_t)records->retired_since(&records->rules, key, series) : 0;
-    absences->unread = declared_ms == SK_HOLD_CHANGE ? unread_row_of(&records->own_rows, key) : (sk_slice){0};
+    absences->marks = unread_row_of(&records->own_rows, key);
+    absences->unread = declared_ms == SK_HOLD_CHANGE ? absences->marks : (sk_slice){0};
     absences->merged = declared_ms == SK_HOLD_CHANGE && key.size && series->store ? series : NULL;
     absences->count = 0;
     for (; id.size && absences->count < SK_ABSENCE_DEVICES_MAX; absences->count++) {
@@ -485,11 +516,16 @@ uint64_t sk_absence_ms_within(const sk_keyspace *keyspace, sk_slice device, sk_t
     return sum_ms;
 }
 
+static bool take_unless_mark(const sk_series_absences *absences, sk_absence item, int64_t time, sk_reception *out)
+{
+    return item.kind != SK_ABSENCE_DARK && take(absences, item, time, out);
+}
+
 static void take_past(const sk_series_absences *absences, sk_slice row, int64_t time, sk_reception *out)
 {
     size_t low = count_begun(row, time), high = low;
-    while (low && !take(absences, item_at(row, low - 1), time, out)) low--;
-    while (high < count_of(row) && !take(absences, item_at(row, high), time, out)) high++;
+    while (low && !take_unless_mark(absences, item_at(row, low - 1), time, out)) low--;
+    while (high < count_of(row) && !take_unless_mark(absences, item_at(row, high), time, out)) high++;
 }
 
 static sk_absence absence_of(sk_time_period period)
@@ -498,17 +534,43 @@ static sk_absence absence_of(sk_time_period period)
                         (int64_t)sk_min(period.to_ms, INT64_MAX)};
 }
 
+// Each mark within the period begins an absence, which lasts at least until `end`.
+static void take_marks(const sk_series_absences *absences, sk_absence period, int64_t end, int64_t time,
+                       sk_reception *out)
+{
+    for (size_t i = count_begun(absences->marks, period.from); i < count_of(absences->marks); i++) {
+        sk_absence mark = item_at(absences->marks, i);
+        if (mark.from >= period.end) return;
+        if (mark.end < end) mark.end = end;
+        if (mark.kind == SK_ABSENCE_DARK) take(absences, mark, time, out);
+    }
+}
+
+static void take_darkness(const sk_series_absences *absences, sk_time_period period, int64_t time, sk_reception *out)
+{
+    sk_absence dark = absence_of(period);
+    sk_time_period own;
+    take(absences, dark, time, out);
+    take_marks(absences, dark, dark.end, time, out);
+    // A mergeable space has no entry for an outage, so its stamps get the most that they may be ahead.
+    if (absences->merged) own.from_ms = period.from_ms + CLOCKS_APART_MS;
+    else if (!sk_time_period_after(&absences->records->own_time, SK_PERIOD_DARK, period.from_ms, &own)) return;
+    if (period.from_ms < own.from_ms && own.from_ms < period.to_ms)
+        take(absences, absence_of((sk_time_period){own.from_ms, period.to_ms}), time, out);
+}
+
 static void take_site_time(const sk_series_absences *absences, int64_t time, sk_reception *out)
 {
     const sk_tree *record = &absences->records->time;
     uint64_t at = time < 0 ? 0 : (uint64_t)time;
     sk_time_period period;
-    if (sk_time_period_after(record, SK_PERIOD_DARK, at, &period)) take(absences, absence_of(period), time, out);
+    if (sk_time_period_after(record, SK_PERIOD_DARK, at, &period)) take_darkness(absences, period, time, out);
     // What belongs to no device, such as a tariff, cannot have changed unheard.
     if (absences->count && sk_time_period_before(record, SK_PERIOD_DARK, at, &period))
-        take(absences, absence_of(period), time, out);
+        take_darkness(absences, period, time, out);
     if (!sk_absence_guess_after(absences->records, at, &period)) return;
     sk_absence guessed = absence_of(period);
+    if (absences->count) take_marks(absences, guessed, 0, time, out); // nobody knows yet how long it was dark
     out->is_time_guessed = guessed.from <= time;
     if (out->is_time_guessed) out->affected = INT64_MAX;
     sk_reception_limit(out, out->is_time_guessed ? guessed.end : guessed.from);

@@ -8,6 +8,10 @@
 //     an UNREAD row             in the series' own space: from a reading that is no number to the next sample; from level 6 on.
 //                               A mergeable space has marks instead (merged_gaps.h)
 //
+// Darkness begins at the default space's last entry, but a series may have later samples from before the outage: their clock
+// was ahead, or their space was written later. So it begins once more behind them. The space's own record says when its log
+// ended, and a *mark* in the UNREAD row, which is a DARK absence of a millisecond, follows a sample that was ahead of the log.
+//
 // None lies in the series, so a device's loss costs the same for any number of series in any space, and no retention takes it.
 //
 // A row is a list of a kind in a byte and two times of eight bytes. Invariants: the absences ascend and do not overlap,
@@ -36,6 +40,8 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 // In the series' own space. Only a value with the hold `change` needs it, since any other runs out.
 void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms);
 void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event); // of ADDED or LATE
+// At an outage's entry, it marks the series whose newest sample lies beyond the outage's beginning.
+void sk_absence_mark_last_samples(sk_keyspace *keyspace, const sk_outage *outage);
 // After its samples have moved (restamp.h), the times in `window` follow. An open absence ends at `read_ms`. If that is 0,
 // it stays behind the newest sample.
 void sk_absence_move_unread(sk_keyspace *keyspace, sk_slice key, sk_window window, int64_t step_ms, uint64_t read_ms);
@@ -67,7 +73,7 @@ uint64_t sk_absence_ms_within(const sk_keyspace *keyspace, sk_slice device, sk_t
 
 // The records are borrowed until a space is written. Zeroed records have no absences.
 typedef struct sk_absence_records {
-    sk_tree rows, devices, time, rules, own_rows;
+    sk_tree rows, devices, time, rules, own_rows, own_time;
     sk_tree
         kept; // its periods of `kept_kind` are guessed in this space, though the default space has moved its readings
     enum sk_time_period_kind kept_kind;
@@ -91,7 +97,7 @@ typedef struct sk_series_absences {
     const sk_absence_records *records;
     int64_t patience_ms, retired_ms;
     sk_absence of_site;      // For a copy, this is the absence of the site that sent it.
-    sk_slice unread;         // its UNREAD row
+    sk_slice marks, unread;  // its UNREAD row; the second is empty unless the hold is `change`
     const sk_series *merged; // in place of that, if it is in a mergeable space; borrowed
     size_t count;
     struct {

@@ -144,6 +144,12 @@ static uint32_t weigh(const sk_keyspace *keyspace, const sk_request *request)
     return !strcmp(name, "ts.add") || !strcmp(name, "ts.madd") || !strcmp(name, "ts.ingest");
 }
 
+static void outage(sk_keyspace *keyspace, const sk_outage *latest)
+{
+    sk_restamp_outage(keyspace, latest);
+    sk_absence_mark_last_samples(keyspace, latest);
+}
+
 static const char *const deleting[] = {
     "ts.del", "ts.alter", "ts.remove", "ts.downsample|set", "ts.downsample|drop", "trash|empty", NULL};
 
@@ -161,7 +167,7 @@ const sk_part sk_part_series = {.type = &type,
                                 .make_room = sk_series_make_room,
                                 .advance = advance,
                                 .deadline = deadline,
-                                .outage = sk_restamp_outage,
+                                .outage = outage,
                                 .has_prefix = has_prefix,
                                 .flush = sk_trash_empty,
                                 .merge_allows = sk_merge_guard_series,
