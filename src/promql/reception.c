@@ -1,5 +1,9 @@
 #include "promql/reception.h"
 
+// An outage begins at the log's last entry. A node stamps readings by its own clock, so the last may lie a little later.
+// Marks (site/series/state/absences.h) reach further, but mergeable spaces have none, and downsampling reads none.
+enum { STAMP_AHEAD_MS = 1000 };
+
 static void raise_to(int64_t *time, int64_t least)
 {
     if (*time < least) *time = least;
@@ -25,6 +29,7 @@ sk_reception sk_reception_clear(void)
 void sk_reception_add(sk_reception *reception, enum sk_absence_kind kind, int64_t from, bool lasts)
 {
     raise_to(lasts ? &reception->since[kind] : &reception->doubted, from);
+    if (lasts && kind == SK_ABSENCE_DARK) from = after(from, STAMP_AHEAD_MS);
     raise_to(&reception->affected, lasts && kind == SK_ABSENCE_LEFT ? INT64_MAX : from);
 }
 
@@ -44,6 +49,8 @@ sk_value_span sk_reception_cut(const sk_reception *reception, int64_t declared_m
     if (time > reception->affected) return span;
     for (enum sk_absence_kind kind = SK_ABSENCE_LEFT; kind < SK_ABSENCE_KINDS; kind++) {
         int64_t end = reception->since[kind];
+        if (kind == SK_ABSENCE_DARK && end != INT64_MIN && end < time && time <= after(end, STAMP_AHEAD_MS))
+            end = after(time, 1);
         if (end == INT64_MIN || (end < time && kind != SK_ABSENCE_LEFT)) continue;
         // A connection may have been too short for the registry to note it.
         if (end < time) end = after(time, sk_goodbye_patience_ms(declared_ms));

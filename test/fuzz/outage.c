@@ -17,6 +17,7 @@ static void check_round_trip(const sk_outage *outage)
     SK_ASSERT(again.back_clock_ms == outage->back_clock_ms && again.number == outage->number);
     SK_ASSERT(again.lost_ms == outage->lost_ms && again.leap_ms == outage->leap_ms);
     SK_ASSERT(again.now_ms == outage->now_ms && again.step_ms == outage->step_ms);
+    SK_ASSERT(again.awake_ms == outage->awake_ms);
     sk_buffer_deinit(&bytes);
 }
 

@@ -22,6 +22,8 @@ static const int64_t year_ms = (int64_t)365 * 24 * HOUR_MS;
 //     F      the owner forces the true time          C      the gateway starts ten minutes ahead
 //     z, Z   the gateway hears the others' clocks but not the site's log, or both again
 //     q      as z, but the others go on without it   e      the others store something else
+//     c      a device reports a change to the gateway               Q      the others start with a right clock
+//     k      its value has been known ever since                    l      an outage has ended it
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
     {"the link returns after the confirmation", "= goWx GO =!= U = X = T =!"},
@@ -64,6 +66,9 @@ static const char *const stories[][2] = {
     {"the gateway starts alone a year ahead", "= gxW B ?w? Xw =!"},
     {"the gateway starts alone a year ahead, and is set right", "= gxW B ?w? T w Xw =!"},
     {"the gateway starts alone a little ahead, after a long outage", "= gxW C ? Xw = ?W ="},
+    {"a change is heard while the others are off", "= ow c w Q w k"},
+    {"a change is heard before the others are back", "= goW R c w Q w k"},
+    {"a change is heard before all lose power, and the gateway is back first", "= w c goW R w Q w l"},
 };
 
 typedef struct story {
@@ -98,11 +103,11 @@ static void befall(story *self, sk_node_id id, char event)
     if (event == (is_gateway ? 'g' : 'o')) group_stop(g, id);
     if (event == (is_gateway ? 'T' : 'U')) g->nodes[id].wall_error_ms = 0;
     if (event == 'Y') g->nodes[id].wall_error_ms = year_ms;
-    if (!strchr(is_gateway ? "GAPRBC" : "OD", event)) return;
+    if (!strchr(is_gateway ? "GAPRBC" : "ODQ", event)) return;
     g->nodes[id].wall_error_ms = event == 'A'          ? 60 * 1000
                                  : event == 'C'        ? HOUR_MS / 6
                                  : event == 'P'        ? -HOUR_MS / 2
-                                 : event == 'R'        ? 0
+                                 : strchr("RQ", event) ? 0
                                  : strchr("BD", event) ? year_ms
                                                        : -9 * HOUR_MS;
     group_start(g, id);
@@ -140,6 +145,13 @@ static void add_ahead(story *self)
     (void)say_to(self->s, GATEWAY, line);
 }
 
+static void assert_change(site *s, bool is_known)
+{
+    const char *reply = say_to(s, GATEWAY, "TS.QUERY 'integrate(door[2h])' NOTES");
+    assert_non_null(strstr(reply, "door"));
+    assert_int_equal(!strstr(reply, "+gap"), is_known);
+}
+
 static void play(story *self, const char *event)
 {
     group *g = &self->s->g;
@@ -154,6 +166,8 @@ static void play(story *self, const char *event)
     if (*event == 's') (void)say_to(self->s, GATEWAY, "TS.ADD gw/other * 1");
     if (*event == 'd') send_from_device(self);
     if (*event == 'f') add_ahead(self);
+    if (*event == 'c') (void)say_to(self->s, GATEWAY, "TS.ADD gw/door * 2");
+    if (strchr("kl", *event)) assert_change(self->s, *event == 'k');
     if (*event == '!') assert_alarms(self->s);
     if (strchr("HF", *event)) {
         snprintf(line, sizeof line, "NODE SETTIME %" PRId64 "%s", group_wall_ms(g), *event == 'F' ? " FORCE" : "");
@@ -166,7 +180,7 @@ static void play(story *self, const char *event)
                  self->count++);
         (void)say_to(self->s, strchr("mn", *event) ? 1 : GATEWAY, line);
     }
-    if (strchr("GPRBCYOXTUWH=?~mn", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
+    if (strchr("GPRBCYOQXTUWH=?~mnc", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
 }
 
 static void check_reading(const story *self, size_t index)
@@ -188,7 +202,8 @@ static void tell(void **state)
 {
     const char *events = *state;
     story self = {.s = open_site(8)};
-    (void)say_to(self.s, 1, "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 3 failover manual");
+    (void)say_to(self.s, 1,
+                 "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 3 failover manual promql sensors");
     group_run(&self.s->g, 3 * SK_S);
     (void)say_to(self.s, 1, "TS.ADD t * 1");
     (void)say_to(self.s, 1, "MQTT LINK far SERIES gw/far");
@@ -196,6 +211,8 @@ static void tell(void **state)
         (void)say_to(self.s, GATEWAY, "TS.ADD gw/boiler * 20 LABELS __name__ boiler");
         (void)say_to(self.s, GATEWAY, "RULE CREATE gw/hot WHEN 'boiler > 60'");
     }
+    if (strchr(events, 'c'))
+        (void)say_to(self.s, GATEWAY, "TS.CREATE gw/door HOLD CHANGE LABELS __name__ door device door");
     (void)say_to(self.s, GATEWAY, "SET gw/lock me EX 1800");
     for (const char *event = events; *event; event++) play(&self, event);
     for (size_t i = 0; i < self.count; i++) check_reading(&self, i);

@@ -226,6 +226,7 @@ sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
     outage.kind = SK_OUTAGE_MEASURED;
     outage.dark.to_ms = sk_shifted_ms(outage.dark.to_ms, outage.step_ms);
     outage.step_ms = 0;
+    outage.awake_ms = sk_minus(outage.now_ms, uptime_ms(space));
     return outage;
 }
 

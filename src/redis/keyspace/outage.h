@@ -31,6 +31,7 @@ typedef struct sk_outage {
     bool may_be_pause;      // a time server had borne out the clocks before their step, so they may have stood still
     uint64_t leap_ms;       // not of CONFIRMED: how far unsure clocks have put the time ahead of the log's count
     uint64_t number;        // the default space counts them, so that other spaces know which they have copied
+    uint64_t awake_ms;      // in such a copy, since when the space's leader has been running; 0: it is not known
     uint64_t first_back_clock_ms; // the first return of several outages that may each have lost the time; not stored
 } sk_outage;
 

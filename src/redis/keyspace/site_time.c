@@ -257,6 +257,7 @@ void sk_outage_write(sk_buffer *out, const sk_outage *outage)
     sk_write_varint(out, outage->number);
     sk_write_varint(out, outage->now_ms);
     sk_write_varint(out, outage->now_ms - (uint64_t)outage->step_ms);
+    if (outage->awake_ms) sk_write_varint(out, outage->awake_ms);
 }
 
 static uint64_t read_time(sk_reader *reader)
@@ -280,6 +281,7 @@ bool sk_outage_read(sk_slice bytes, sk_outage *out)
     out->number = sk_read_varint(&reader);
     out->now_ms = read_time(&reader);
     out->step_ms = (int64_t)out->now_ms - (int64_t)read_time(&reader);
+    if (sk_reader_left(&reader)) out->awake_ms = read_time(&reader);
     return sk_reader_done(&reader);
 }
 

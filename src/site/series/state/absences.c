@@ -219,12 +219,15 @@ void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event)
 }
 
 // A return's entry comes before anything new is stored. But a time without a majority is entered later, and the readings
-// that have waited through it may be there by then.
+// that have waited through it may be there by then. Another space may have run meanwhile, or have been back first.
 void sk_absence_mark_last_samples(sk_keyspace *keyspace, const sk_outage *outage)
 {
     if (outage->kind == SK_OUTAGE_CONFIRMED) return;
     bool is_return = outage->kind == SK_OUTAGE_GUESSED || outage->lost_ms;
     uint64_t from_ms = outage->dark.from_ms, last_ms = is_return ? INT64_MAX - 3 : from_ms + CLOCKS_APART_MS;
+    if (outage->awake_ms) last_ms = sk_min(last_ms, outage->awake_ms);
+    // Only an outage whose length is not proven may yet reach a later sample.
+    if (outage->kind == SK_OUTAGE_MEASURED && !outage->leap_ms) last_ms = sk_min(last_ms, outage->dark.to_ms);
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series_search search;
     sk_filter all;
