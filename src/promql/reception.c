@@ -1,6 +1,7 @@
 #include "promql/reception.h"
 
 // An outage begins at the log's last entry. A node stamps readings by its own clock, so the last may lie a little later.
+// Marks (site/series/state/absences.h) reach further, but mergeable spaces have none, and downsampling reads none.
 enum { STAMP_AHEAD_MS = 1000 };
 
 static void raise_to(int64_t *time, int64_t least)
