@@ -46,6 +46,12 @@ def running(nodes, name, *words, port=None):
         process.wait(60)
 
 
+def freeze(process):
+    """One thread takes the signal, and the others go on serving until that one has had the processor."""
+    process.send_signal(signal.SIGSTOP)
+    wait_for("all its threads have stopped", lambda: os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT), 90)
+
+
 def sender(nodes, number, name, url, *more, log="sender"):
     return running(nodes, log, SKEIN, "uplink", "run", name, "--to", url, "-p", nodes.port(number), *more)
 
@@ -170,7 +176,7 @@ listener {secure} 127.0.0.1\ncertfile server.crt\nkeyfile server.key\n""")
         fails(nodes, "mqtt", url, "Not authorized", *trusting(nodes))
         with sender(nodes, 1, "mqtt", url, "--timeout", 1, *trusting(nodes, "ca", login)):
             drained(nodes, "mqtt")
-            broker.send_signal(signal.SIGSTOP)
+            freeze(broker)
             before = len(nodes.log("sender"))
             add(nodes, "mqtt:in", range(601, 701))
             wait_for("it gives up on the connection", lambda: "still trying" in nodes.log("sender")[before:], 90)
@@ -218,7 +224,7 @@ def to_nats(nodes, base):
         fails(nodes, "nats", url + "/up.a", "Authentication")
         with sender(nodes, 1, "nats", url + "/up.a", "--timeout", 1, *token):
             drained(nodes, "nats")
-            process.send_signal(signal.SIGSTOP)
+            freeze(process)
             before = len(nodes.log("sender"))
             add(nodes, "nats:in", range(41, 61))
             wait_for("it gives up on the connection", lambda: "still trying" in nodes.log("sender")[before:], 90)
@@ -302,7 +308,7 @@ def to_influx(nodes, base):
         fails(nodes, "influx", url, "database not found")
         fails(nodes, "influx", f"influx://127.0.0.1:{port}/write?rp=none", "HTTP 400")  # not the records' fault
         wait_for("a database", lambda: query("CREATE DATABASE site"), 60)
-        server.send_signal(signal.SIGSTOP)
+        freeze(server)
         fails(nodes, "influx", url, "timed out", "--timeout", 1)
         server.send_signal(signal.SIGCONT)
         ask_http(port, "/write?db=site&precision=ms", f'influx:text value="a" {NOW - 500_000}'.encode())
@@ -423,7 +429,7 @@ def through_failures(nodes, base):
             other = leader % 3 + 1
             with sender(nodes, leader, "cloud", url, "--timeout", 1), sender(nodes, other, "cloud", url, "--timeout", 1, log="second"):
                 if round_ % 2:
-                    redis.send_signal(signal.SIGSTOP)
+                    freeze(redis)
                 add(nodes, "events", range(total + 1, total + 301), other)
                 nodes.end(leader)
                 redis.send_signal(signal.SIGCONT)
