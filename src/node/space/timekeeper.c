@@ -309,7 +309,8 @@ sk_ns sk_timekeeper_deadline(const sk_space *space)
 {
     const sk_own_wall *own = &space->members->wall;
     bool may_guess = own->is_back ? own->is_guess : own->watch.trust == SK_TRUST_DOUBTFUL;
-    bool waits = space->clock.is_guess || own->runs_slow || (may_guess && sk_may_have_site(space));
+    bool waits =
+        space->clock.is_guess || own->runs_slow || has_just_stepped(space) || (may_guess && sk_may_have_site(space));
     return waits && !space->clock.keeper.pauses && sk_keeps_time(space) ? space->clock.keeper.look_at : SK_NEVER;
 }
 
