@@ -48,12 +48,14 @@ static void check_reads(const sk_raft_replica *raft)
 static void check_window(const sk_raft_replica *raft)
 {
     uint32_t requests = 0;
-    for (size_t i = 0; i < raft->log.window.count; i++) {
-        const sk_raft_entry *entry = sk_ring_at(&raft->log.window, i);
+    const sk_ring window = raft->log.window;
+    for (size_t i = 0; i < window.count; i++) {
+        const sk_raft_entry *entry = sk_ring_at(&window, i);
+        if (!entry->request) continue;
         uint64_t index = sk_raft_log_window_first(&raft->log) + i;
-        requests += entry->request != 0;
-        SK_ASSERT(!entry->request || index > raft->applied);
-        SK_ASSERT(!entry->request || index <= raft->commit || raft->role == SK_RAFT_LEADER);
+        requests++;
+        SK_ASSERT(index > raft->applied);
+        SK_ASSERT(index <= raft->commit || raft->role == SK_RAFT_LEADER);
     }
     SK_ASSERT(requests == raft->submits_pending); // I7
 }

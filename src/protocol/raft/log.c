@@ -358,16 +358,18 @@ void sk_raft_log_check(const sk_raft_log *log)
         term = run->term;
     }
     SK_ASSERT((log->runs.count > 0) == (log->last > log->floor.index) && index <= log->last);
-    size_t bytes = 0, run = 0; // the run behind the one that an entry is in
+    const sk_ring window = log->window;
+    size_t bytes = 0, seen = 0;
     uint64_t record = 0;
-    for (size_t i = 0; i < log->window.count; i++) {
-        const sk_raft_entry *entry = sk_ring_at(&log->window, i);
-        while (run < log->runs.count && run_at(log, run)->first <= first + i) run++;
-        SK_ASSERT(run > 0 && entry->term == run_at(log, run - 1)->term);
-        SK_ASSERT(entry->record > record);
-        record = entry->record;
-        bytes += cost(entry->payload.size);
+    for (size_t run = 0; run < log->runs.count; run++) {
+        uint64_t end = run + 1 < log->runs.count ? run_at(log, run + 1)->first : log->last + 1;
+        for (term = run_at(log, run)->term; first + seen < end; seen++) {
+            const sk_raft_entry *entry = sk_ring_at(&window, seen);
+            SK_ASSERT(entry->term == term && entry->record > record);
+            record = entry->record;
+            bytes += cost(entry->payload.size);
+        }
     }
-    SK_ASSERT(bytes == log->bytes);
+    SK_ASSERT(seen == window.count && bytes == log->bytes);
     SK_ASSERT(!log->extras.count || extra_at(log, log->extras.count - 1)->index <= log->last);
 }
