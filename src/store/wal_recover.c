@@ -99,8 +99,10 @@ static uint64_t next_magic(sk_wal_window *window, uint64_t offset)
         uint64_t left = window->size - offset;
         size_t piece = left < READ_PIECE ? (size_t)left : READ_PIECE;
         const uint8_t *bytes = sk_wal_window_get(window, offset, piece);
-        for (size_t i = 0; i + sizeof magic <= piece; i += 8)
-            if (bytes[i] == magic[0] && memcmp(bytes + i, magic, sizeof magic) == 0) return offset + i;
+        for (const uint8_t *at = bytes; (at = memchr(at, magic[0], (size_t)(bytes + piece - at))); at++) {
+            size_t i = (size_t)(at - bytes);
+            if (i % 8 == 0 && i + sizeof magic <= piece && memcmp(at, magic, sizeof magic) == 0) return offset + i;
+        }
         offset += sk_wal_aligned(piece);
     }
     return window->size;
