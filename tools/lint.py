@@ -73,8 +73,8 @@ def digest(path: str) -> str:
         return hashlib.sha256(file.read()).hexdigest()
 
 
-def analyze(path: str, flags: list[str]) -> str:
-    command = [CLANG_TIDY, "--quiet", "--config-file=.clang-tidy", path, "--", *flags]
+def analyze(path: str, flags: list[str], *options: str) -> str:
+    command = [CLANG_TIDY, "--quiet", "--config-file=.clang-tidy", *options, path, "--", *flags]
     status, rule = output("cc", "-M", *flags, path)
     program, inputs = shutil.which(CLANG_TIDY), [word for word in rule.split()[1:] if word != "\\"]
     if status or not program or not all(map(os.path.isfile, inputs)):
@@ -97,6 +97,21 @@ def lint_c(path: str, flags: list[str], exempt: set[str]) -> str:
         return text
     return "".join(finding for finding in findings
                    if os.path.relpath(finding.split(":")[0]) not in exempt or "[clang-diagnostic-error]" in finding)
+
+
+def only_declares(path: str) -> bool:
+    return path.endswith(".h") and not re.search(r"\)\s*{", read(path))
+
+
+def lint_declarations(paths: list[str], flags: list[str], exempt: set[str]) -> str:
+    """Headers without functions are parsed together, because most of the time goes to what they all include.
+
+    If anything is found, each is checked by itself. script/tidy sees to it that each compiles alone."""
+    names = "|".join(re.escape(os.path.basename(path)) for path in paths)
+    together = flags + [word for path in paths[1:] for word in ("-include", path)]
+    if not analyze(paths[0], together, f"--header-filter=/({names})$"):
+        return ""
+    return "".join(lint_c(path, flags, exempt) for path in paths)
 
 
 def check_types(paths: list[str]) -> str:
@@ -142,7 +157,13 @@ def main() -> int:
     if any(path.startswith(DASHBOARD) for path in paths):
         jobs.append(check_dashboard)
     flags = compiler_flags() if c else []
-    jobs += [functools.partial(lint_c, path, flags, exempt) for path in c]
+    folders: dict[str, list[str]] = {}
+    for path in c:
+        if only_declares(path):
+            folders.setdefault(os.path.dirname(path), []).append(path)
+        else:
+            jobs.append(functools.partial(lint_c, path, flags, exempt))
+    jobs += [functools.partial(lint_declarations, headers, flags, exempt) for headers in folders.values()]
     found = "".join(in_parallel(lambda job: job(), jobs, len(os.sched_getaffinity(0))))
     counts = f"{len(c)} C, {len(shell)} shell, {len(python)} Python and {len(javascript)} JavaScript files"
     print(f"{found}lint: {counts}: {'FAILED' if found else 'clean'}")

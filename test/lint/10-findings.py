@@ -16,6 +16,7 @@ def reading(field):
 FILES = {
     "src/null.c": ("int f(int *p)\n{\n    return p ? 0 : *p;\n}\n", "core.NullDereference", "int f(int *p)\n{\n    return p ? *p : 0;\n}\n"),
     "test/twice.h": ("#define TWICE(x) x * 2\n", "bugprone-macro-parentheses", "#define TWICE(x) ((x) * 2)\n"),
+    "test/beside.h": ("extern int _Count;\n", "bugprone-reserved-identifier", "extern int count;\n"),
     "script/list": ("#!/bin/sh\nls $1\n", "SC2086", '#!/bin/sh\nls "$1"\n'),
     "test/unused.py": ("import os\n", "F401", "def tests_need_no(types):\n    return types\n"),
     "tools/typed.py": ('COUNT: int = "1"\n', "[assignment]", "COUNT: int = 1\n"),
@@ -28,11 +29,11 @@ FILES = {
 }
 
 
-def lint(tree, texts):
+def lint(tree, texts, *paths):
     for path, text in texts.items():
         (tree / path).parent.mkdir(exist_ok=True)
         (tree / path).write_text(text)
-    done = subprocess.run([tree / "script/lint"], capture_output=True, text=True)
+    done = subprocess.run([tree / "script/lint", *paths], cwd=tree, capture_output=True, text=True)
     print(done.stdout, done.stderr)
     return done.returncode, done.stdout.splitlines()
 
@@ -51,6 +52,9 @@ def main():
         old = {"tools/train.py": "import os\n", "src/dashboard/model.js": FILES["src/dashboard/bare.js"][0]}
         assert lint(tree, right | old)[0] == 0, "right files and exempt ones pass"
         assert lint(tree, {"tools/typed.py": FILES["tools/typed.py"][0]})[0] == 1, "a type error alone fails"
+        headers = [path for path in FILES if path.endswith(".h")]
+        for path in headers:
+            assert lint(tree, right | {path: FILES[path][0]}, *headers)[0] == 1, f"{path} fails among right headers"
         status, lines = lint(tree, {path: texts[0] for path, texts in FILES.items()})
         assert status == 1
         for path, (_, finding, _) in FILES.items():
