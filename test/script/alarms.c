@@ -129,7 +129,6 @@ static sk_ns duration_of(const char *text)
     return ms * SK_MS;
 }
 
-// The node gets a turn only when it has asked for one, so a deadline that it forgets shows.
 static void pass(sk_ns duration)
 {
     world *w = &site.w;
@@ -143,9 +142,7 @@ static void pass(sk_ns duration)
             }
             if (one->period) next = sk_earlier(next, one->due);
         }
-        next = sk_earlier(next, sk_node_turn(w->node));
-        next = sk_earlier(next, sim_disk_next(w->disk));
-        turn(w, next > w->now ? next - w->now : SK_MS / 10);
+        turn_when_due(w, next);
     }
 }
 

@@ -26,6 +26,7 @@ typedef struct group_node {
     sk_node_config config;
     sk_identity identity;
     bool disk_stopped;
+    sk_ns due;             // when it wants its next turn; 0: it has had input since the last
     int64_t wall_error_ms; // what its wall clock shows more than is right
 } group_node;
 
@@ -203,7 +204,9 @@ static inline void group_close(group *g)
 static inline void group_receive(group *g, const letter *l)
 {
     sk_node *to = g->nodes[l->to].w.node;
-    if (to && sk_peer_linked(&to->members, l->from)) sk_node_peer_receive(to, l->from, &l->frame);
+    if (!to || !sk_peer_linked(&to->members, l->from)) return;
+    sk_node_peer_receive(to, l->from, &l->frame);
+    g->nodes[l->to].due = 0;
 }
 
 static inline void group_deliver(group *g)
@@ -252,15 +255,29 @@ static inline void group_turn(group *g)
             sim_disk_run_until(w->disk, g->now);
         }
         sk_node_time(w->node, g->now);
-        sk_node_turn(w->node);
+        g->nodes[id].due = sk_node_turn(w->node);
         sk_node_check(w->node);
     }
     group_deliver(g);
 }
 
+// Passes over the milliseconds before `end` in which no node, disk or letter has anything to do. A daemon sleeps so
+// too, and a deadline that a node forgets shows. Call it right after a turn.
+static inline void group_sleep(group *g, sk_ns end)
+{
+    sk_ns next = g->mail.count ? 0 : end;
+    for (sk_node_id id = 1; id <= g->count; id++) {
+        const group_node *n = &g->nodes[id];
+        if (!n->w.node) continue;
+        next = sk_earlier(next, n->due);
+        if (!n->disk_stopped) next = sk_earlier(next, sim_disk_next(n->w.disk));
+    }
+    if (next > g->now) g->now += (next - g->now - 1) / SK_MS * SK_MS;
+}
+
 static inline void group_run(group *g, sk_ns time)
 {
-    for (sk_ns end = g->now + time; g->now < end;) group_turn(g);
+    for (sk_ns end = g->now + time; g->now < end; group_sleep(g, end)) group_turn(g);
 }
 
 // Turns until it holds; fails when it does not within ten seconds.

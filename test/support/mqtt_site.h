@@ -183,6 +183,18 @@ static inline void step(site *s)
     group_turn(&s->g);
 }
 
+// As group_run, while the devices answer.
+static inline void run_site(site *s, sk_ns time)
+{
+    for (sk_ns end = s->g.now + time; s->g.now < end;) {
+        step(s);
+        bool is_busy = false;
+        for (device *one = s->devices; one < s->devices + DEVICES; one++)
+            is_busy |= one->c.output.size || (one->c.client && one->c.input.size);
+        if (!is_busy) group_sleep(&s->g, end);
+    }
+}
+
 #define UNTIL(s, condition)                                                     \
     do {                                                                        \
         for (int turns_ = 0; turns_ < 60000 && !(condition); turns_++) step(s); \

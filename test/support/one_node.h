@@ -119,13 +119,36 @@ static inline void world_close(world *w)
     sim_disk_close(w->disk);
 }
 
-static inline void turn(world *w, sk_ns step)
+// Returns when the node wants its next turn.
+static inline sk_ns turn(world *w, sk_ns step)
 {
     w->now += step;
     sim_disk_time(w->disk, w->now);
     sim_disk_run_until(w->disk, w->now);
     sk_node_time(w->node, w->now);
-    sk_node_turn(w->node);
+    return sk_node_turn(w->node);
+}
+
+// As so many turns, without those between the first and the last in which neither node nor disk has anything to do.
+static inline void turn_often(world *w, int64_t count, sk_ns step)
+{
+    for (sk_ns due = 0; count--;) {
+        if (count && w->now + step < sk_earlier(due, sim_disk_next(w->disk))) w->now += step;
+        else due = turn(w, step);
+    }
+}
+
+// The next turn that the node or its disk asks for, so a deadline that the node forgets shows.
+static inline void turn_when_due(world *w, sk_ns latest)
+{
+    sk_ns next = sk_earlier(latest, sk_node_turn(w->node));
+    next = sk_earlier(next, sim_disk_next(w->disk));
+    turn(w, next > w->now ? next - w->now : SK_MS / 10);
+}
+
+static inline void run_when_due(world *w, sk_ns time)
+{
+    for (sk_ns end = w->now + time; w->now < end;) turn_when_due(w, end);
 }
 
 static inline void feed(world *w, connection *from)

@@ -23,13 +23,15 @@ static inline void talk_turn(talk *t)
 {
     group_turn(&t->g);
     for (int i = 0; i < TALKERS; i++) {
-        if (t->list[i].client && t->list[i].resumed) feed(&t->g.nodes[talk_node(i)].w, &t->list[i]);
+        if (!t->list[i].client || !t->list[i].resumed) continue;
+        feed(&t->g.nodes[talk_node(i)].w, &t->list[i]);
+        t->g.nodes[talk_node(i)].due = 0;
     }
 }
 
 static inline void talk_run(talk *t, int ms)
 {
-    while (ms--) talk_turn(t);
+    for (sk_ns end = t->g.now + (sk_ns)ms * SK_MS; t->g.now < end; group_sleep(&t->g, end)) talk_turn(t);
 }
 
 static inline void talk_flatten(const sk_resp_value *value, sk_buffer *out)

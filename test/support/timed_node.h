@@ -36,8 +36,8 @@ static inline uint64_t running_wall_us(sk_node_host *host)
 static inline void wait_ms(int64_t ms)
 {
     int64_t turns = ms < 100 ? ms : 100;
-    for (int64_t i = 0; i < turns; i++) turn(&site.w, (sk_ns)ms * SK_MS / (sk_ns)turns);
-    for (int i = 0; i < 20; i++) turn(&site.w, SK_MS);
+    if (turns > 0) turn_often(&site.w, turns, (sk_ns)ms * SK_MS / (sk_ns)turns);
+    turn_often(&site.w, 20, SK_MS);
 }
 
 __attribute__((format(printf, 1, 2))) static inline const char *say(const char *format, ...)

@@ -76,15 +76,9 @@ typedef struct boiler {
     int64_t true_ms[READINGS_MAX];
 } boiler;
 
-// It skips most idle turns, or the stories would take minutes.
-static void run(site *s, sk_ns time)
-{
-    for (sk_ns end = s->g.now + time; s->g.now < end; s->g.now += 10 * SK_MS) step(s);
-}
-
 static void report(boiler *b, int count)
 {
-    for (device *probe = &b->s->devices[0]; count--; run(b->s, 5 * SK_S)) {
+    for (device *probe = &b->s->devices[0]; count--; run_site(b->s, 5 * SK_S)) {
         if (b->is_off[GATEWAY]) continue;
         char value[24];
         snprintf(value, sizeof value, "%zu", b->count + (b->is_hot ? HOT : 0));
@@ -115,7 +109,7 @@ static void set_power(boiler *b, sk_node_id first, sk_node_id last, bool is_on)
         else group_stop(&b->s->g, id);
     }
     if (b->is_cut) set_link(b, false);
-    if (is_on) run(b->s, 4 * SK_S);
+    if (is_on) run_site(b->s, 4 * SK_S);
 }
 
 static void confirm(site *s)
@@ -166,7 +160,7 @@ static void add_fans(site *s)
         "RULE CREATE fan1 WHEN 't > 999' TO fans DESIRE fan1 '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'",
         "RULE CREATE fan2 WHEN 'max(t) > 999' TO fans DESIRE fan2 '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'"};
     for (size_t i = 0; i < sizeof setup / sizeof *setup; i++) (void)say(s, setup[i]);
-    run(s, SK_S);
+    run_site(s, SK_S);
 }
 
 static void assert_fans(site *s, bool are_on)
@@ -180,7 +174,7 @@ static void assert_fans(site *s, bool are_on)
 // A second probe, which alone decides about the query's fan.
 static void report_neighbour(site *s, bool is_hot)
 {
-    for (int i = 0; i < 3; i++, run(s, 5 * SK_S))
+    for (int i = 0; i < 3; i++, run_site(s, 5 * SK_S))
         (void)say(s, is_hot ? "TS.ADD other * 2000" : "TS.ADD other * 1 LABELS __name__ t");
     assert_int_equal(strstr(say(s, "XREVRANGE fan2 + - COUNT 1"), "\r\nON\r\n") != NULL, is_hot);
 }
@@ -194,7 +188,7 @@ static void happen(boiler *b, char event)
     case 'G': set_power(b, GATEWAY, GATEWAY, event == 'G'); break;
     case 'x':
         set_link(b, false);
-        run(b->s, 12 * SK_S); // until it takes connections again
+        run_site(b->s, 12 * SK_S); // until it takes connections again
         break;
     case 'l': set_link(b, true); break;
     case 'L':
@@ -213,7 +207,7 @@ static void happen(boiler *b, char event)
     case 'S': assert_fans(b->s, event == 'S'); break;
     case 'h': b->is_hot = true; break;
     case 'c': b->is_hot = false; break;
-    case 'w': run(b->s, 10 * SK_S); break;
+    case 'w': run_site(b->s, 10 * SK_S); break;
     case '?': assert_tripped(b->s); break;
     case 'a':
         assert_non_null(strstr(say(b->s, "XRANGE events - +"), "plain"));
@@ -224,7 +218,7 @@ static void happen(boiler *b, char event)
     case '+': assert_running(b->s); break;
     case '.': report(b, 2); break;
     case '_': b->s->g.now += 40 * SK_S; break;
-    case '~': run(b->s, 610 * SK_S); break;
+    case '~': run_site(b->s, 610 * SK_S); break;
     case '=': b->s->g.now += 8 * (sk_ns)HOUR_MS * SK_MS; break;
     default: report(b, 3); assert_tripped(b->s);
     }
@@ -256,7 +250,7 @@ static void play(void **state)
     const story *one = *state;
     boiler b = {.s = open_site(8)};
     (void)say(b.s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
-    run(b.s, SK_S);
+    run_site(b.s, SK_S);
     static const char *const setup[] = {
         "MQTT LINK edge/t SERIES t",
         "DEVICE ADD one",
@@ -270,7 +264,7 @@ static void play(void **state)
         "RULE CREATE query WHEN 'max(t) > 999' TO events SEVERITY critical DESIRE two '{\"switch\":\"off\"}' "
         "'{\"switch\":\"on\"}'"};
     for (size_t i = 0; i < sizeof setup / sizeof *setup; i++) (void)say(b.s, setup[i]);
-    run(b.s, SK_S);
+    run_site(b.s, SK_S);
     report(&b, 2);
     for (const char *event = one->events; *event; event++) happen(&b, *event);
     report(&b, 3);

@@ -64,12 +64,6 @@ static void add_reading_ahead(site *s, const char *name)
     sk_buffer_deinit(&series);
 }
 
-// In long turns, which cost less.
-static void idle(site *s, sk_ns time)
-{
-    for (sk_ns end = s->g.now + time; s->g.now < end; s->g.now += 9 * SK_MS) step(s);
-}
-
 // Meanwhile two devices are heard, of which one has no value to store.
 static void pass_seconds(site *s, unsigned seconds)
 {
@@ -77,7 +71,7 @@ static void pass_seconds(site *s, unsigned seconds)
         report(s, "alive", "1", (unsigned)(s->g.now / SK_MS));
         report(s, "unread", "null", (unsigned)(s->g.now / SK_MS));
         report(s, "repeated", "1", 1);
-        idle(s, SK_S);
+        run_site(s, SK_S);
     }
 }
 
@@ -108,7 +102,7 @@ static void silent_devices_are_given_up(void **state)
 
     // An outage that outlasts the timeout of six seconds. The gateway may have heard them all meanwhile.
     drop(s, &s->devices[0]);
-    idle(s, 7 * SK_S);
+    run_site(s, 7 * SK_S);
     connect_gateway(s, 2);
     pass_seconds(s, 2);
     expect_lost(s, "");

@@ -74,9 +74,7 @@ static void run_site(sk_ns duration)
     world *w = &site.w;
     for (sk_ns end = w->now + duration; w->now < end;) {
         if (house.link.client && house.link.input.size) feed(w, &house.link);
-        sk_ns next = sk_earlier(end, sk_node_turn(w->node));
-        next = sk_earlier(next, sim_disk_next(w->disk));
-        turn(w, next > w->now ? next - w->now : SK_MS / 10);
+        turn_when_due(w, end);
     }
     sk_buffer *output = &house.link.output;
     if (output->size && memmem(output->data, output->size, STATUS_TOPIC, strlen(STATUS_TOPIC)) && !house.repeat_at)

@@ -3,11 +3,6 @@
 
 enum { GATEWAY = 3 };
 
-static void run(site *s, sk_ns time)
-{
-    for (sk_ns end = s->g.now + time; s->g.now < end; s->g.now += 9 * SK_MS) step(s);
-}
-
 static void report(site *s, const char *value, int count)
 {
     device *sensor = &s->devices[0];
@@ -18,7 +13,7 @@ static void report(site *s, const char *value, int count)
         UNTIL(s, sensor->pubacks > before);
     }
     drop(s, sensor);
-    run(s, SK_S);
+    run_site(s, SK_S);
 }
 
 #define ON  "'{\"switch\":\"on\"}'"
@@ -52,26 +47,26 @@ static site *open_boiler(void)
 {
     site *s = open_site(8);
     (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
-    run(s, SK_S);
+    run_site(s, SK_S);
     (void)say(s, "MQTT LINK edge/t SERIES t");
     (void)say(s, "MQTT LINK cmnd/# STREAM sent MAXLEN 1000");
-    run(s, SK_S);
+    run_site(s, SK_S);
     report(s, "70", 1);
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) add_rule(s, rules[i][0], rules[i][1], rules[i][2]);
-    run(s, 2 * SK_S);
+    run_site(s, 2 * SK_S);
     return s;
 }
 
 static void cut_off(site *s)
 {
     for (sk_node_id id = 1; id < GATEWAY; id++) group_unlink(&s->g, id, GATEWAY);
-    run(s, 6 * SK_S);
+    run_site(s, 6 * SK_S);
 }
 
 static void link_again(site *s, sk_ns seconds)
 {
     for (sk_node_id id = 1; id < GATEWAY; id++) group_link(&s->g, id, GATEWAY);
-    run(s, seconds * SK_S);
+    run_site(s, seconds * SK_S);
 }
 
 static void assert_no_heater_has_started(site *s)
@@ -86,7 +81,7 @@ static void a_short_backlog_starts_nothing(void **state)
     site *s = open_boiler();
     cut_off(s);
     report(s, "21", 2);
-    run(s, 10 * SK_S);
+    run_site(s, 10 * SK_S);
     report(s, "90", 1);
     link_again(s, 40);
     assert_no_heater_has_started(s);
@@ -98,7 +93,7 @@ static void a_backlog_of_many_entries_starts_nothing(void **state)
     site *s = open_boiler();
     cut_off(s);
     report(s, "21", 2200);
-    run(s, 70 * SK_S);
+    run_site(s, 70 * SK_S);
     report(s, "90", 1);
     link_again(s, 40);
     assert_no_heater_has_started(s);
@@ -109,13 +104,13 @@ static void a_dip_releases_no_cut_out_that_waits(void **state)
 {
     site *s = open_boiler();
     add_rule(s, "waits", "'t > 60' FOR 15s SEVERITY critical", OFF " " ON);
-    run(s, 20 * SK_S);
+    run_site(s, 20 * SK_S);
     assert_true(was_sent(s, "waits", "OFF"));
     cut_off(s);
     report(s, "50", 1);
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     report(s, "90", 1);
-    run(s, 15 * SK_S);
+    run_site(s, 15 * SK_S);
     report(s, "90", 1);
     link_again(s, 20);
     assert_false(was_sent(s, "waits", "ON"));
@@ -131,7 +126,7 @@ static void a_danger_that_is_over_still_latches(void **state)
         cut_off(s);
         report(s, "90", 1);
         report(s, "70", 1);
-        run(s, (sk_ns)age_s * SK_S);
+        run_site(s, (sk_ns)age_s * SK_S);
         link_again(s, 5);
         assert_true(was_sent(s, "latch", "OFF") && was_sent(s, "maxlatch", "OFF"));
         close_site(s);
@@ -146,7 +141,7 @@ static void a_stop_does_not_wait(void **state)
     (void)say(s, "XTRIM sent MAXLEN 0");
     cut_off(s);
     report(s, "90", 1);
-    run(s, 15 * SK_S);
+    run_site(s, 15 * SK_S);
     link_again(s, 5);
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) assert_true(was_sent(s, rules[i][0], "OFF"));
     close_site(s);
@@ -158,7 +153,7 @@ static void its_last_reading_counts(void **state)
         site *s = open_boiler();
         cut_off(s);
         report(s, "21", 2);
-        run(s, (sk_ns)age_s * SK_S);
+        run_site(s, (sk_ns)age_s * SK_S);
         link_again(s, 40);
         int count = 0;
         for (const char *at = say(s, "XRANGE sent - +"); (at = strstr(at, "\r\nON\r\n")); at++) count++;
@@ -176,7 +171,7 @@ static void a_paced_backlog_starts_nothing(void **state)
     for (sk_node_id id = 1; id <= NODES; id++) node_of(s, id)->env.config.mqtt.progress_interval = 3 * SK_S;
     join(s, logger, 2, true, 1);
     subscribe(s, logger, "edge/log", 1, 0);
-    run(s, SK_S);
+    run_site(s, SK_S);
     cut_off(s);
     report(s, "21", 2);
     join(s, other, GATEWAY, false, 0);
@@ -185,7 +180,7 @@ static void a_paced_backlog_starts_nothing(void **state)
         UNTIL(s, other->pubacks > i);
     }
     drop(s, other);
-    run(s, 70 * SK_S);
+    run_site(s, 70 * SK_S);
     report(s, "90", 1);
     link_again(s, 0);
     for (int i = 0; i < 12; i++) {

@@ -23,8 +23,7 @@ static void order(const char *line)
 
 static void pass_seconds(int seconds)
 {
-    int64_t end_ms = group_wall_ms(&s->g) + (int64_t)seconds * 1000;
-    while (group_wall_ms(&s->g) < end_ms) step(s);
+    run_site(s, (sk_ns)seconds * SK_S);
 }
 
 static void hear(device *self, const sk_mqtt_publish *message)

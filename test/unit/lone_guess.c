@@ -8,11 +8,6 @@
 enum { FIRST = 3, HOUR_MS = 3600 * 1000 };
 static const int64_t to_1970_ms = -1700000000000;
 
-static void run(site *s, sk_ns time)
-{
-    for (sk_ns end = s->g.now + time; s->g.now < end;) step(s);
-}
-
 // Returns its true time.
 static int64_t report(site *s, sk_node_id node, const char *value)
 {
@@ -22,7 +17,7 @@ static int64_t report(site *s, sk_node_id node, const char *value)
     int64_t now_ms = group_wall_ms(&s->g);
     publish(sensor, (sk_mqtt_publish){sk_slice_text("edge/t"), sk_slice_text(value), .qos = 1});
     UNTIL(s, sensor->pubacks > before);
-    run(s, SK_S);
+    run_site(s, SK_S);
     drop(s, sensor);
     return now_ms;
 }
@@ -31,17 +26,17 @@ static int64_t report(site *s, sk_node_id node, const char *value)
 static int64_t cut_power(site *s, int64_t others_error_ms, bool is_set_meanwhile)
 {
     (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
-    run(s, SK_S);
+    run_site(s, SK_S);
     (void)say(s, "MQTT LINK edge/t SERIES t");
     (void)say(s, "MQTT LINK edge/t SERIES edge/copy");
-    run(s, SK_S);
+    run_site(s, SK_S);
     (void)report(s, 1, "1");
     for (sk_node_id id = 1; id <= NODES; id++) group_stop(&s->g, id);
     s->g.now += 8 * (sk_ns)HOUR_MS * SK_MS;
     s->g.nodes[FIRST].wall_error_ms = -9 * HOUR_MS;
     group_start(&s->g, FIRST);
     connection reader = {0};
-    run(s, 40 * SK_S);
+    run_site(s, 40 * SK_S);
     group_connect(&s->g, FIRST, &reader);
     assert_non_null(strstr(group_ask(&s->g, FIRST, &reader, "TS.GET edge/copy{topic=edge/t}"), "+1\r\n"));
     group_disconnect(&s->g, FIRST, &reader);
@@ -49,7 +44,7 @@ static int64_t cut_power(site *s, int64_t others_error_ms, bool is_set_meanwhile
     int64_t last_ms = report(s, FIRST, "2");
     if (is_set_meanwhile) {
         s->g.nodes[FIRST].wall_error_ms = 0;
-        run(s, 3 * SK_S);
+        run_site(s, 3 * SK_S);
         (void)report(s, FIRST, "4");
     }
     for (sk_node_id id = 1; id < FIRST; id++) {
@@ -57,9 +52,9 @@ static int64_t cut_power(site *s, int64_t others_error_ms, bool is_set_meanwhile
         group_start(&s->g, id);
         group_unlink(&s->g, id, FIRST); // so that another one leads
     }
-    run(s, 3 * SK_S);
+    run_site(s, 3 * SK_S);
     for (sk_node_id id = 1; id < FIRST; id++) group_link(&s->g, id, FIRST);
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     return last_ms;
 }
 
@@ -97,27 +92,27 @@ static void a_session_gets_no_restamped_message_again(void **state)
     (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
     join(s, pump, FIRST, true, 0);
     subscribe(s, pump, "edge/t", 1, 0);
-    run(s, 2 * SK_S);
+    run_site(s, 2 * SK_S);
     drop(s, pump);
-    run(s, SK_S);
+    run_site(s, SK_S);
     sk_engine_of(group_space(&s->g, FIRST))->snapshot_wanted = true; // or it would not know the session
     (void)say(s, "SET a b");
-    run(s, SK_S);
+    run_site(s, SK_S);
     group_stop(&s->g, FIRST);
     s->g.nodes[FIRST].wall_error_ms = -HOUR_MS;
-    run(s, 10 * SK_S);
+    run_site(s, 10 * SK_S);
     group_start(&s->g, FIRST);
     for (sk_node_id id = 1; id < FIRST; id++) group_unlink(&s->g, id, FIRST);
-    run(s, 10 * SK_S);
+    run_site(s, 10 * SK_S);
     join(s, pump, FIRST, true, 0);
     subscribe(s, pump, "edge/t", 1, 0);
     (void)report(s, FIRST, "5");
     assert_int_equal(pump->heard[0], 1);
     for (sk_node_id id = 1; id < FIRST; id++) group_link(&s->g, id, FIRST);
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     drop(s, pump);
     join(s, pump, FIRST, true, 0);
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     assert_int_equal(pump->heard[0], 1);
     close_site(s);
 }
@@ -135,25 +130,25 @@ static void a_time_server_meanwhile_changes_no_order(void **state)
 static void open_boiler(site *s)
 {
     (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
-    run(s, SK_S);
+    run_site(s, SK_S);
     (void)say(s, "MQTT LINK edge/t SERIES t");
     (void)say(s, "MQTT LINK edge/t SERIES edge/copy");
     (void)say(s, "DEVICE ADD heater");
     (void)say(s, "DEVICE ENTITY heater switch COMMAND cmnd/heater SEND on ON SEND off OFF");
     (void)say(s, "MQTT LINK cmnd/heater STREAM sent MAXLEN 1000");
-    run(s, SK_S);
+    run_site(s, SK_S);
     (void)report(s, 1, "50");
     (void)say(s,
               "RULE CREATE plain WHEN 't < 40' TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'");
     (void)say(
         s, "RULE CREATE query WHEN 'max(t) < 40' TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'");
     (void)say(s, "RULE CREATE hot WHEN 't > 60' SEVERITY critical");
-    run(s, SK_S);
+    run_site(s, SK_S);
     for (sk_node_id id = 1; id <= NODES; id++) group_stop(&s->g, id);
     s->g.now += 8 * (sk_ns)HOUR_MS * SK_MS;
     for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = -9 * HOUR_MS;
     group_start(&s->g, FIRST);
-    run(s, 10 * SK_S);
+    run_site(s, 10 * SK_S);
 }
 
 // Returns the true time of the first reading.
@@ -161,13 +156,13 @@ static int64_t heat_alone(site *s, bool restarts)
 {
     int64_t first_ms = report(s, FIRST, "21");
     for (int i = 0; i < 3; i++) (void)report(s, FIRST, "22");
-    run(s, 70 * SK_S);
+    run_site(s, 70 * SK_S);
     (void)report(s, FIRST, "80");
     if (restarts) {
         group_stop(&s->g, FIRST);
         s->g.nodes[FIRST].wall_error_ms -= HOUR_MS;
         group_start(&s->g, FIRST);
-        run(s, 10 * SK_S);
+        run_site(s, 10 * SK_S);
     }
     (void)report(s, FIRST, "90");
     return first_ms;
@@ -179,9 +174,9 @@ static void start_others(site *s, bool hear_first)
         group_start(&s->g, id);
         if (!hear_first) group_unlink(&s->g, id, FIRST);
     }
-    run(s, 3 * SK_S);
+    run_site(s, 3 * SK_S);
     for (sk_node_id id = 1; !hear_first && id < FIRST; id++) group_link(&s->g, id, FIRST);
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
 }
 
 static void assert_hot(site *s)
@@ -218,12 +213,12 @@ static void the_guess_of_the_site_leaves_room_for_its_readings(void **state)
     s->g.post = without_votes;
     start_others(s, true);
     s->g.post = NULL;
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     assert_int_not_equal(group_leader(&s->g), FIRST);
     assert_hot(s);
     assert_true(has_note(s, time_of_first(s)));
     for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = 0;
-    run(s, 10 * SK_S);
+    run_site(s, 10 * SK_S);
     assert_in_range(time_of_first(s), true_ms - 1000, true_ms + 1000);
     assert_null(strstr(say(s, "TS.RANGE t{topic=edge/t} - + NOTES"), "not sure of the time"));
     assert_hot(s);
@@ -239,7 +234,7 @@ static void old_readings_without_room_do_not_pass_for_the_present(void **state)
         start_others(s, false);
         assert_hot(s);
         for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = 0;
-        run(s, 5 * SK_S);
+        run_site(s, 5 * SK_S);
         assert_true(has_note(s, time_of_first(s)));
         assert_hot(s);
         (void)report(s, 1, "30");
@@ -260,16 +255,16 @@ static void another_node_leaves_them_to_their_origin(void **state)
             group_start(&s->g, id);
             group_unlink(&s->g, id, FIRST);
         }
-        run(s, 3 * SK_S);
+        run_site(s, 3 * SK_S);
         sk_node_id oldest = sk_mqtt_is_oldest(&node_of(s, 1)->broker) ? 1 : 2;
         s->g.post = without_votes;
         group_link(&s->g, FIRST - oldest, FIRST);
-        run(s, 5 * SK_S);
+        run_site(s, 5 * SK_S);
         assert_true(node_of(s, oldest)->broker.spool.messages.count >= 6);
         if (links) s->g.post = NULL;
         if (links) group_link(&s->g, oldest, FIRST);
         else group_stop(&s->g, FIRST);
-        run(s, (links ? 5 : 35) * SK_S);
+        run_site(s, (links ? 5 : 35) * SK_S);
         assert_hot(s);
         if (links) assert_in_range(time_of_first(s), true_ms - 1000, true_ms + 1000);
         assert_int_equal(has_note(s, time_of_first(s)), !links);
@@ -301,18 +296,18 @@ static void a_node_that_misses_the_confirmation_goes_on_guessing(void **state)
         start_others(s, true);
         s->g.post = only_clocks;
         for (sk_node_id id = 1; has_returned && id < FIRST; id++) group_unlink(&s->g, id, FIRST);
-        run(s, 5 * SK_S);
+        run_site(s, 5 * SK_S);
         char line[100];
         snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(&s->g));
         (void)say(s, line);
-        run(s, 65 * SK_S);
+        run_site(s, 65 * SK_S);
         int64_t true_ms = report(s, FIRST, "21");
         s->g.post = NULL;
         for (sk_node_id id = 1; id < FIRST; id++) {
             if (!has_returned) group_unlink(&s->g, id, FIRST);
             group_link(&s->g, id, FIRST);
         }
-        run(s, 8 * SK_S);
+        run_site(s, 8 * SK_S);
         assert_in_range(time_of_first(s), true_ms - 1000, true_ms + 1000);
         assert_true(copy_has_note(s));
         close_site(s);
@@ -327,12 +322,12 @@ static void a_detached_node_is_not_awaited_under_the_same_guess(void **state)
     s->g.post = only_clocks;
     start_others(s, true);
     s->g.post = NULL;
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     s->g.post = only_clocks;
     group_unlink(&s->g, sk_mqtt_is_oldest(&node_of(s, 1)->broker) ? 1 : 2, FIRST);
-    run(s, 20 * SK_S);
+    run_site(s, 20 * SK_S);
     (void)report(s, FIRST, "90");
-    run(s, 2 * SK_S);
+    run_site(s, 2 * SK_S);
     assert_hot(s);
     assert_in_range(sk_wall_look(&node_of(s, 1)->members).now_ms -
                         strtoull(strchr(say(s, "TS.GET t{topic=edge/t}"), ':') + 1, NULL, 10),
@@ -355,18 +350,18 @@ static void later_writes_do_not_hide_a_missed_confirmation(void **state)
     start_others(s, true);
     s->g.post = only_clocks;
     for (sk_node_id id = 1; id < FIRST; id++) group_unlink(&s->g, id, FIRST);
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     snprintf(line, sizeof line, "NODE SETTIME %" PRId64, group_wall_ms(&s->g));
     (void)say(s, line);
-    run(s, 15 * SK_S);
+    run_site(s, 15 * SK_S);
     int64_t time_ms = stamp_copy(s);
     for (sk_node_id id = 1; id < FIRST; id++) group_link(&s->g, id, FIRST);
     for (int i = 0; i < 200; i++) {
         if (i == 15) s->g.post = NULL;
         (void)say_to(s, FIRST, "SET edge/k v");
-        run(s, 20 * SK_MS);
+        run_site(s, 20 * SK_MS);
     }
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     snprintf(line, sizeof line, "TS.RANGE edge/copy{topic=edge/t} %" PRId64 " %" PRId64 " NOTES", time_ms, time_ms);
     assert_non_null(strstr(say(s, line), "not sure of the time"));
     close_site(s);
@@ -377,28 +372,28 @@ static void a_guess_that_was_ahead_keeps_its_note_through_a_restart(void **state
     site *s = open_site(8);
     char line[100];
     (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
-    run(s, SK_S);
+    run_site(s, SK_S);
     (void)say(s, "MQTT LINK edge/t SERIES t");
     (void)say(s, "MQTT LINK edge/t SERIES edge/copy");
     for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].wall_error_ms = (int64_t)365 * 24 * HOUR_MS;
-    run(s, 3 * SK_S);
+    run_site(s, 3 * SK_S);
     (void)report(s, 1, "1");
     for (sk_node_id id = 1; id <= NODES; id++) {
         group_stop(&s->g, id);
         s->g.nodes[id].wall_error_ms = 0;
     }
     group_start(&s->g, FIRST);
-    run(s, 40 * SK_S);
+    run_site(s, 40 * SK_S);
     int64_t time_ms = stamp_copy(s);
     assert_true(time_ms > group_wall_ms(&s->g) + HOUR_MS);
     group_stop(&s->g, FIRST);
     for (sk_node_id id = 1; id < FIRST; id++) group_start(&s->g, id);
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     snprintf(line, sizeof line, "NODE SETTIME %" PRId64 " FORCE", group_wall_ms(&s->g));
     (void)say(s, line);
-    run(s, SK_S);
+    run_site(s, SK_S);
     group_start(&s->g, FIRST);
-    run(s, 10 * SK_S);
+    run_site(s, 10 * SK_S);
     snprintf(line, sizeof line, "TS.RANGE edge/copy{topic=edge/t} %" PRId64 " %" PRId64 " NOTES", time_ms, time_ms);
     assert_non_null(strstr(say(s, line), "not sure of the time"));
     close_site(s);
@@ -416,7 +411,7 @@ static int64_t error_of_new_card(sk_node_id back_count, int64_t start_error_ms, 
     site *s = open_site(8);
     group_node *fresh = &s->g.nodes[1];
     (void)say(s, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
-    run(s, SK_S);
+    run_site(s, SK_S);
     group_stop(&s->g, 1);
     sim_disk_close(fresh->w.disk);
     sk_prng prng;
@@ -428,18 +423,18 @@ static int64_t error_of_new_card(sk_node_id back_count, int64_t start_error_ms, 
     fresh->config.seed++;
     s->g.post = withholds_default_space;
     group_start(&s->g, 1);
-    run(s, 20 * SK_S);
+    run_site(s, 20 * SK_S);
     for (sk_node_id id = 1; id <= NODES; id++) group_stop(&s->g, id);
     for (sk_node_id id = 1; id <= back_count; id++) {
         s->g.nodes[id].wall_error_ms = start_error_ms;
         group_start(&s->g, id);
         s->g.nodes[id].wall_error_ms = later_error_ms;
     }
-    run(s, 5 * SK_S);
+    run_site(s, 5 * SK_S);
     if (back_count > 1) {
         assert_true(node_of(s, 1)->spaces.list[SK_SPACE_SYSTEM]->clock.leading);
         node_of(s, 1)->spaces.list[SK_SPACE_SYSTEM]->clock.entry_wanted = true;
-        run(s, SK_S);
+        run_site(s, SK_S);
     }
     (void)report(s, 1, "1");
     sk_wall wall = sk_wall_look(&node_of(s, 1)->members);

@@ -14,7 +14,7 @@ static void end_delay(site *s)
 
 static void run_ms(site *s, int ms)
 {
-    while (ms--) step(s);
+    run_site(s, (sk_ns)ms * SK_MS);
 }
 
 static void count_message(device *self, const sk_mqtt_publish *message)

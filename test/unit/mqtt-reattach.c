@@ -169,7 +169,7 @@ static void a_leader_with_slow_disks_refuses_nobody(void **state)
     const sk_broker *broker = &node_of(s, leader)->broker;
     for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].disk_stopped = true;
     dial(s, &s->devices[0], leader, (sk_mqtt_connect){.session_expiry_s = 3600});
-    for (sk_ns ms = 0; ms < 12 * SK_S / SK_MS; ms++) step(s);
+    run_site(s, 12 * SK_S);
     assert_true(sk_space_leads(broker->home));
     assert_int_equal(broker->counts.refused + broker->counts.connections, 0);
     for (sk_node_id id = 1; id <= NODES; id++) s->g.nodes[id].disk_stopped = false;

@@ -14,11 +14,6 @@ static sk_wal_stats log_of(site *s)
     return sk_wal_stats_of(node_of(s, 1)->engines.wal);
 }
 
-static void pass(site *s, sk_ns time)
-{
-    for (sk_ns end = node_of(s, 1)->env.now + time; node_of(s, 1)->env.now < end;) step(s);
-}
-
 static void retain(device *one, const char *payload)
 {
     char topic[32];
@@ -30,7 +25,7 @@ static void expect_prompt_answer(site *s, device *one, const char *payload)
 {
     uint32_t before = one->pubacks;
     retain(one, payload);
-    pass(s, 40 * SK_MS);
+    run_site(s, 40 * SK_MS);
     assert_int_equal(one->pubacks, before + 1);
 }
 
@@ -42,13 +37,13 @@ static void readings_share_syncs_while_a_node_is_away(void **state)
     order(s, "MQTT LINK site/+ SERIES air LABELS device");
     group_stop(&s->g, 3);
     for (size_t i = 0; i < DEVICES; i++) join(s, &s->devices[i], (sk_node_id)(1 + i % 2), false, 8);
-    pass(s, 12 * SK_S);
+    run_site(s, 12 * SK_S);
     uint64_t before = log_of(s).batches;
     for (size_t i = 0; i < SENSORS; i++) {
         retain(&s->devices[i], "21.5");
-        pass(s, 85 * SK_MS);
+        run_site(s, 85 * SK_MS);
     }
-    pass(s, 600 * SK_MS);
+    run_site(s, 600 * SK_MS);
     assert_in_range(log_of(s).batches - before, 4, 6);
     for (size_t i = 0; i < SENSORS; i++) assert_int_equal(s->devices[i].pubacks, 1);
 
@@ -65,13 +60,13 @@ static void a_long_entry_takes_one_block_while_a_node_is_away(void **state)
     sk_buffer line = {0};
     order(s, "SPACE ALTER default OPTION sync-every 5s");
     group_stop(&s->g, 3);
-    pass(s, 12 * SK_S);
+    run_site(s, 12 * SK_S);
     sk_buffer_append_text(&line, "SET cursor ");
     for (unsigned row = 0; line.size < 3 * BLOCK / 2; row++) sk_buffer_printf(&line, "%u.1.0.1790000000000.", row);
     sk_buffer_append_byte(&line, 0);
     sk_wal_stats before = log_of(s);
     order(s, (const char *)line.data);
-    pass(s, 40 * SK_MS);
+    run_site(s, 40 * SK_MS);
     assert_int_equal(log_of(s).batches, before.batches + 1);
     assert_in_range(log_of(s).batch_bytes - before.batch_bytes, 1, BLOCK);
     sk_buffer_deinit(&line);

@@ -23,7 +23,7 @@ static int set_up(void **state)
     sk_node_config config;
     world_prepare(&config);
     world_open(&s->w, &config);
-    for (int i = 0; i < 3000; i++) turn(&s->w, SK_MS);
+    turn_often(&s->w, 3000, SK_MS);
     connect_client(&s->w, &s->client, "10.0.0.9:1");
     return 0;
 }

@@ -28,12 +28,7 @@ typedef struct logger {
 
 static void pass(int64_t ms)
 {
-    world *w = &site.w;
-    for (sk_ns end = w->now + (sk_ns)ms * SK_MS; w->now < end;) {
-        sk_ns next = sk_earlier(end, sk_node_turn(w->node));
-        next = sk_earlier(next, sim_disk_next(w->disk));
-        turn(w, next > w->now ? next - w->now : SK_MS / 10);
-    }
+    run_when_due(&site.w, (sk_ns)ms * SK_MS);
 }
 
 static int draw(sk_prng *random, int count)

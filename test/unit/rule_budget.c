@@ -7,12 +7,7 @@ enum { SERIES = 200, MEMORY = 512 * 1024, FITTING = 8, TOO_MANY = 100 };
 
 static void pass_s(int seconds)
 {
-    world *w = &site.w;
-    for (sk_ns end = w->now + (sk_ns)seconds * SK_S; w->now < end;) {
-        sk_ns next = sk_earlier(end, sk_node_turn(w->node));
-        next = sk_earlier(next, sim_disk_next(w->disk));
-        turn(w, next > w->now ? next - w->now : SK_MS / 10);
-    }
+    run_when_due(&site.w, (sk_ns)seconds * SK_S);
 }
 
 static void add_series(const char *name, int from, int end)

@@ -184,7 +184,7 @@ static void begin(bool holds, bool is_dense)
 // A query takes many turns to judge a night's buffer.
 static void replay(void)
 {
-    for (int i = 0; i < 1500; i++) turn(&site.w, SK_MS);
+    turn_often(&site.w, 1500, SK_MS);
 }
 
 static int all_faults;

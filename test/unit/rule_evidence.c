@@ -120,14 +120,9 @@ static void let_water_flow(history *self, int64_t ms)
     for (probe *one = self->probes; one < self->probes + PROBES; one++) one->total += one->is_high * (double)ms / 600;
 }
 
-// The node gets a turn only when it has asked for one, so a deadline that it forgets shows.
 static void pass_time(history *self)
 {
-    world *w = &site.w;
-    for (sk_ns end = w->now + TICK_MS * SK_MS; w->now < end;) {
-        sk_ns next = sk_earlier(sk_earlier(end, sk_node_turn(w->node)), sim_disk_next(w->disk));
-        turn(w, next > w->now ? next - w->now : SK_MS / 10);
-    }
+    run_when_due(&site.w, TICK_MS * SK_MS);
     let_water_flow(self, TICK_MS);
     take_commands(self);
 }

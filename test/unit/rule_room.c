@@ -6,12 +6,7 @@ enum { SERIES = 400, RULES = 40, MIB = 1 << 20 };
 
 static void pass_s(int seconds)
 {
-    world *w = &site.w;
-    for (sk_ns end = w->now + (sk_ns)seconds * SK_S; w->now < end;) {
-        sk_ns next = sk_earlier(end, sk_node_turn(w->node));
-        next = sk_earlier(next, sim_disk_next(w->disk));
-        turn(w, next > w->now ? next - w->now : SK_MS / 10);
-    }
+    run_when_due(&site.w, (sk_ns)seconds * SK_S);
 }
 
 static const sk_space *space(void)

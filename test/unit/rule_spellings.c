@@ -14,15 +14,9 @@ typedef struct history {
     const char *protocol; // of a space that has twins of the series, which the queries read; NULL: there is none
 } history;
 
-// The node gets a turn only when it has asked for one, so a deadline that it forgets shows.
 static void pass(int64_t ms)
 {
-    world *w = &site.w;
-    for (sk_ns end = w->now + (sk_ns)ms * SK_MS; w->now < end;) {
-        sk_ns next = sk_earlier(end, sk_node_turn(w->node));
-        next = sk_earlier(next, sim_disk_next(w->disk));
-        turn(w, next > w->now ? next - w->now : SK_MS / 10);
-    }
+    run_when_due(&site.w, (sk_ns)ms * SK_MS);
 }
 
 static int draw(sk_prng *random, int count)

@@ -62,15 +62,9 @@ typedef struct history {
 
 // ---- The site ----
 
-// The node gets a turn only when it has asked for one, so a deadline that it forgets shows.
 static void pass(int64_t ms)
 {
-    world *w = &site.w;
-    for (sk_ns end = w->now + (sk_ns)ms * SK_MS; w->now < end;) {
-        sk_ns next = sk_earlier(end, sk_node_turn(w->node));
-        next = sk_earlier(next, sim_disk_next(w->disk));
-        turn(w, next > w->now ? next - w->now : SK_MS / 10);
-    }
+    run_when_due(&site.w, (sk_ns)ms * SK_MS);
 }
 
 __attribute__((format(printf, 2, 3))) static void command(history *self, const char *format, ...)

@@ -9,11 +9,7 @@
 static void pass_until(int64_t ms)
 {
     world *w = &site.w;
-    for (sk_ns end = (sk_ns)(ms - EPOCH) * SK_MS; w->now < end;) {
-        sk_ns next = sk_earlier(end, sk_node_turn(w->node));
-        next = sk_earlier(next, sim_disk_next(w->disk));
-        turn(w, next > w->now ? next - w->now : SK_MS / 10);
-    }
+    for (sk_ns end = (sk_ns)(ms - EPOCH) * SK_MS; w->now < end;) turn_when_due(w, end);
 }
 
 // ---- Mixtures. Something is done at the start of each tick. A silence ends a minute into one ----
