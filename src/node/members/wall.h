@@ -28,11 +28,10 @@
 #ifndef SK_NODE_WALL_H
 #define SK_NODE_WALL_H
 
+#include "base/wall_apart.h"
 #include "node/members/members.h"
 
 enum {
-    // clocks this close count as equal, to allow for message delay
-    SK_WALL_APART_MS = 5000,
     SK_WALL_SET_MS = 500,                // a larger jump means that the clock was set
     SK_WALL_SLOW_MAX_MS = 5 * 60 * 1000, // clocks that are further behind are not waited for
     SK_WALL_SLOW_PART = 10,              // running slow loses one part in so many

@@ -1,5 +1,6 @@
 // The commands of series in a mergeable space (slices.h).
 #include "base/level.h"
+#include "base/wall_apart.h"
 #include "resp/error_codes.h"
 #include "site/series/state/read_commands.h"
 #include "redis/keyspace/expiry.h"
@@ -16,7 +17,6 @@
 enum { VERSION_PLAIN = 0, VERSION_WITH_SAMPLE = 1 };
 enum { COUNTED_EXACTLY_MAX = 256 * 1024, SLICE_OVERHEAD = 256, SLICE_WORK = 8 };
 enum { SLICES_CHANGED_MAX = 16384, DEADLINE_GRAIN_MS = 10 * 60 * 1000 };
-enum { JUST_NOW_MS = 5000 };
 
 static sk_series_store store_of(const sk_command_call *call)
 {
@@ -252,9 +252,10 @@ static const char *add(adder *self, sk_sample sample)
 static uint64_t own_clock_lead_ms(const adder *self, uint64_t arrived_ms, uint64_t step_ms)
 {
     uint64_t site_ms = sk_merge_wall_ms(self->call), own_ms = self->call->context->later_ms;
-    if (!own_ms || !self->count || arrived_ms + JUST_NOW_MS < site_ms || arrived_ms > site_ms + JUST_NOW_MS) return 0;
+    if (!own_ms || !self->count || arrived_ms + SK_WALL_APART_MS < site_ms || arrived_ms > site_ms + SK_WALL_APART_MS)
+        return 0;
     uint64_t newest_ms = self->tail[self->count - 1].time;
-    if (newest_ms <= site_ms + JUST_NOW_MS || newest_ms > own_ms + JUST_NOW_MS) return 0;
+    if (newest_ms <= site_ms + SK_WALL_APART_MS || newest_ms > own_ms + SK_WALL_APART_MS) return 0;
     return (own_ms - site_ms) / step_ms * step_ms;
 }
 

@@ -3,13 +3,11 @@
 #include <math.h>
 
 #include "base/numbers.h"
+#include "base/wall_apart.h"
 #include "site/series/format/description.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/events.h"
 #include "site/series/state/slices.h"
-
-// Times of arrival that are so close do not tell the order: clocks differ, and a burst's times run ahead.
-enum { NEAR_MS = 5000 };
 
 typedef struct series_marks {
     sk_buffer name;
@@ -137,8 +135,8 @@ bool sk_merged_gap_begin(const sk_series *series, const sk_batch_head *unreadabl
     if (unreadable->timing.repeatable && is_repeat(series, &marks, time)) time = 0;
     sk_buffer_deinit(&marks.name);
     *mark = (sk_sample){time, (double)time};
-    // It has waited, and later readings have passed it.
-    if (!time || (time + NEAR_MS < gap.newest_ms && gap.newest_ms <= wall_ms)) return time != 0;
+    // It has waited, and later readings have passed it. Close times tell no order: clocks differ, and a burst's run ahead.
+    if (!time || (time + SK_WALL_APART_MS < gap.newest_ms && gap.newest_ms <= wall_ms)) return time != 0;
     if (gap.since_ms && gap.since_ms < time) mark->value = (double)gap.since_ms;
     if (mark->time <= gap.newest_ms) mark->time = gap.newest_ms + 1;
     if (mark->time <= gap.mark_ms) mark->time = gap.mark_ms + 1;
@@ -148,7 +146,7 @@ bool sk_merged_gap_begin(const sk_series *series, const sk_batch_head *unreadabl
 bool sk_merged_gap_void(const sk_open_gap *gap, uint64_t time, bool is_arrival, uint64_t wall_ms, sk_sample *mark)
 {
     if (!gap->since_ms || time >= gap->mark_ms) return false;
-    bool follows = is_arrival ? time + NEAR_MS >= sk_min(gap->mark_ms, wall_ms)
+    bool follows = is_arrival ? time + SK_WALL_APART_MS >= sk_min(gap->mark_ms, wall_ms)
                               : time > gap->newest_ms || time + SK_SERIES_OLD_MS >= wall_ms;
     if (follows) *mark = (sk_sample){gap->mark_ms, INFINITY};
     return follows;

@@ -2,11 +2,12 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
+#include "base/wall_apart.h"
 #include "redis/keyspace/site_time.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
 
-enum { NEAR_MS = 5000, PRESENT_MS = 60 * 1000 };
+enum { PRESENT_MS = 60 * 1000 };
 
 typedef struct arrivals {
     uint64_t first, last;
@@ -34,7 +35,7 @@ static bool has_leapt_over(const sk_keyspace *keyspace, uint64_t time, uint64_t 
 {
     sk_time_period leap;
     return sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_LEAPT, time, &leap) && leap.from_ms <= time &&
-           leap.to_ms <= newest + NEAR_MS;
+           leap.to_ms <= newest + SK_WALL_APART_MS;
 }
 
 static void note_late(sk_keyspace *keyspace, const sk_series_event *late)
@@ -46,7 +47,7 @@ static void note_late(sk_keyspace *keyspace, const sk_series_event *late)
     // The leader's clock, or only that of the stamping node, may be back before the step is recorded.
     bool is_recorded = sk_is_wrong_date(keyspace, newest);
     bool is_early = !is_recorded && late->has_arrival_times && !late->step_ms &&
-                    (newest > now_ms + NEAR_MS || has_leapt_over(keyspace, time, newest));
+                    (newest > now_ms + SK_WALL_APART_MS || has_leapt_over(keyspace, time, newest));
     if (!is_recorded && !is_early) return;
     arrivals known = load_row(keyspace, late->key);
     uint64_t before = known.last || is_early ? known.last : newest;
