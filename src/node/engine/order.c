@@ -19,7 +19,6 @@
 #include "node/space/other_times.h"
 #include "node/space/timekeeper.h"
 #include "protocol/byzantine.h"
-#include "redis/commit/step.h"
 #include "redis/transaction.h"
 
 static bool is_script(const sk_space *space, const sk_envelope *envelope)
@@ -173,8 +172,8 @@ static sk_ns time_held(const sk_space *space, uint64_t began_us, sk_ns cost)
 static void take_result(sk_space *space, sk_envelope *envelope, sk_ns held, bool was_stopped)
 {
     sk_slice entry = sk_buffer_slice(&space->reply);
-    if (was_stopped) sk_runaways_note_stop(&space->scripts.runaways, space->env, envelope->caller.user, held, entry);
-    bool is_at_fault = was_stopped && !memmem(entry.data, entry.size, SK_REPLY_LOCKED, strlen(SK_REPLY_LOCKED));
+    bool is_at_fault =
+        was_stopped && sk_runaways_note_stop(&space->scripts.runaways, space->env, envelope->caller.user, held, entry);
     sk_give_way_note_run(&space->scripts, space->env, envelope, held, is_at_fault);
     envelope->command = entry;
 }

@@ -46,11 +46,12 @@ sk_ns sk_runaways_cost(const sk_runaways *runaways, const sk_env *env)
     return now > runaways->cpu_began ? now - runaways->cpu_began : 0;
 }
 
-void sk_runaways_note_stop(sk_runaways *runaways, const sk_env *env, uint32_t user, sk_ns cost, sk_slice entry)
+bool sk_runaways_note_stop(sk_runaways *runaways, const sk_env *env, uint32_t user, sk_ns cost, sk_slice entry)
 {
     // A locked key is no fault of the script, and its node tries again by itself.
-    if (memmem(entry.data, entry.size, SK_REPLY_LOCKED, strlen(SK_REPLY_LOCKED))) return;
-    if (cost < SK_SCRIPT_THROTTLED_MS * SK_MS || sk_runaways_is_throttled(runaways, env, user)) return;
+    if (memmem(entry.data, entry.size, SK_REPLY_LOCKED, strlen(SK_REPLY_LOCKED))) return false;
+    if (cost < SK_SCRIPT_THROTTLED_MS * SK_MS || sk_runaways_is_throttled(runaways, env, user)) return true;
     sk_ns debt = debt_of(runaways, env, user) + cost;
     runaways->list[place_of(runaways, user)] = (sk_runaway){user, env->now + debt * REPAY_FACTOR};
+    return true;
 }

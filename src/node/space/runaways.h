@@ -22,7 +22,7 @@ typedef struct sk_runaways {
 bool sk_runaways_is_throttled(const sk_runaways *runaways, const sk_env *env, uint32_t user);
 void sk_runaways_begin(sk_runaways *runaways, const sk_env *env);       // before each run
 sk_ns sk_runaways_cost(const sk_runaways *runaways, const sk_env *env); // of that run so far, to the clock's tick
-// After a request's last run, if that was stopped. `entry` has its error.
-void sk_runaways_note_stop(sk_runaways *runaways, const sk_env *env, uint32_t user, sk_ns cost, sk_slice entry);
+// After a request's last run, if that was stopped. `entry` has its error. False: the script was not at fault.
+bool sk_runaways_note_stop(sk_runaways *runaways, const sk_env *env, uint32_t user, sk_ns cost, sk_slice entry);
 
 #endif
