@@ -17,6 +17,7 @@
 //     cut-after 3 COMMAND            a power cut of a minute, when so many more entries have followed the command
 //     restore 10m                    a power cut, after which the data is as a restore leaves it
 //     clock +30m                     sets the node's clock, or with - sets it back
+//     lock KEY, unlock KEY           as a transaction across spaces does, but only in memory
 //     level 4                        what the node takes for the cluster's level
 //     told PATTERN                   half a minute later, the message of the receiver `phone` (phone.h), or "nothing"
 //     ! RULE EVENT STATE: TEXT       the next event in the stream `alarms`, as a pattern
@@ -296,6 +297,17 @@ static void restore(sk_ns duration)
 
 // ---- A case ----
 
+static void set_locked(const char *key, bool is_locked)
+{
+    sk_machine *machine = site.w.node->spaces.list[SK_SPACE_DEFAULT]->machine;
+    sk_metadata *metadata = &SK_CONTAINER(machine, sk_keyspace, machine)->metadata;
+    const enum sk_table tables[] = {SK_TABLE_LOCKED, SK_TABLE_PREPARED}; // Recovery passes over a part that is empty.
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
+        if (is_locked) sk_metadata_put(metadata, tables[i], sk_slice_text(key), (sk_slice){0}, 0);
+        else (void)sk_metadata_remove(metadata, tables[i], sk_slice_text(key));
+    }
+}
+
 static void follow(const char *word, char *rest)
 {
     char *arrow = strstr(rest, " -> ");
@@ -314,6 +326,7 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "power-cut")) cut_power(duration_of(rest));
     else if (!strcmp(word, "card-cut")) cut_without_battery(duration_of(rest));
     else if (!strcmp(word, "clock") && !strcmp(rest, "right")) set_clock_right();
+    else if (!strcmp(word, "lock") || !strcmp(word, "unlock")) set_locked(rest, *word == 'l');
     else if (!strcmp(word, "cut-after")) cut_after(rest);
     else if (!strcmp(word, "restore")) restore(duration_of(rest));
     else if (!strcmp(word, "clock")) site_step_time((*rest == '-' ? -1 : 1) * (int64_t)(duration_of(rest + 1) / SK_MS));
