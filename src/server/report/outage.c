@@ -78,10 +78,12 @@ static void shorten_first_gap(sk_node *node)
 }
 
 // A machine without a clock battery learns the time only a while after its start. So the length is worked out anew each
-// time, and is never 0, which would say that this node has seen the site store.
+// time, and is never 0, which would say that this node has seen the site store. A lone guess gives no length, since the
+// leader would record an outage that is too short, and never correct it.
 static uint64_t first_gap_s(sk_node *node, sk_ns age)
 {
     if (!node->gap.last_write_ms) return for_ever_s;
+    if (sk_wall_guesses_alone(&node->members)) return 1;
     uint64_t ended_ms = sk_minus(sk_wall_look(&node->members).now_ms, age / SK_MS);
     uint64_t length_s = sk_min(sk_minus(ended_ms, node->gap.last_write_ms) / 1000, for_ever_s);
     return length_s ? length_s : 1;
