@@ -1,8 +1,6 @@
 #include "promql/reception.h"
 
-// An outage begins at the log's last entry. A node stamps readings by its own clock, so the last may lie a little later.
-// Marks (site/series/state/absences.h) reach further, but mergeable spaces have none, and downsampling reads none.
-enum { STAMP_AHEAD_MS = 1000 };
+#include "base/wall_apart.h"
 
 static void raise_to(int64_t *time, int64_t least)
 {
@@ -29,8 +27,19 @@ sk_reception sk_reception_clear(void)
 void sk_reception_add(sk_reception *reception, enum sk_absence_kind kind, int64_t from, bool lasts)
 {
     raise_to(lasts ? &reception->since[kind] : &reception->doubted, from);
-    if (lasts && kind == SK_ABSENCE_DARK) from = after(from, STAMP_AHEAD_MS);
+    if (lasts && kind == SK_ABSENCE_DARK) from = after(from, SK_WALL_APART_MS);
     raise_to(&reception->affected, lasts && kind == SK_ABSENCE_LEFT ? INT64_MAX : from);
+}
+
+void sk_reception_add_period(sk_reception *reception, sk_absence absence, int64_t time)
+{
+    bool lasts = time < absence.end && absence.kind != SK_ABSENCE_PATCHY;
+    int64_t from = absence.kind == SK_ABSENCE_PATCHY ? absence.end - 1 : absence.from;
+    if (!lasts && absence.kind == SK_ABSENCE_DARK) {
+        from = after(from, SK_WALL_APART_MS);
+        lower_to(&from, absence.end - 1);
+    }
+    sk_reception_add(reception, absence.kind, from, lasts);
 }
 
 void sk_reception_limit(sk_reception *reception, int64_t end)
@@ -49,7 +58,7 @@ sk_value_span sk_reception_cut(const sk_reception *reception, int64_t declared_m
     if (time > reception->affected) return span;
     for (enum sk_absence_kind kind = SK_ABSENCE_LEFT; kind < SK_ABSENCE_KINDS; kind++) {
         int64_t end = reception->since[kind];
-        if (kind == SK_ABSENCE_DARK && end != INT64_MIN && end < time && time <= after(end, STAMP_AHEAD_MS))
+        if (kind == SK_ABSENCE_DARK && end != INT64_MIN && end < time && time <= after(end, SK_WALL_APART_MS))
             end = after(time, 1);
         if (end == INT64_MIN || (end < time && kind != SK_ABSENCE_LEFT)) continue;
         // A connection may have been too short for the registry to note it.

@@ -7,6 +7,9 @@
 // been imported, so that one counts as usual. Afterwards the old value is a guess for the rest of its hold (pace.h): a
 // quiet door keeps its state, but it may have been opened unheard.
 //
+// The site's darkness begins at its log's last entry, but a node stamps readings by its own clock. So the samples of its
+// first SK_WALL_APART_MS count as from before it.
+//
 // A series without a declared hold first gets its usual silence, since its device may sleep without having said so.
 #ifndef SK_PROMQL_RECEPTION_H
 #define SK_PROMQL_RECEPTION_H
@@ -51,7 +54,8 @@ typedef struct sk_value_span {
 sk_reception sk_reception_clear(void); // without any absence, for ever
 // Adds an absence that has begun. `lasts`: it has not ended yet.
 void sk_reception_add(sk_reception *reception, enum sk_absence_kind kind, int64_t from, bool lasts);
-void sk_reception_limit(sk_reception *reception, int64_t end); // something changes then
+void sk_reception_add_period(sk_reception *reception, sk_absence absence, int64_t time); // It has begun by `time`.
+void sk_reception_limit(sk_reception *reception, int64_t end);                           // something changes then
 // For how long a device may stay away after a goodbye, for a series with that declared hold.
 int64_t sk_goodbye_patience_ms(int64_t declared_ms);
 

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/numbers.h"
+#include "base/wall_apart.h"
 #include "redis/part.h"
 #include "site/series/format/description.h"
 #include "site/series/format/origin.h"
@@ -14,8 +15,6 @@ enum { ITEM_SIZE = 1 + 2 * 8, ID_SIZE_MAX = 128 };
 // These decide outcomes. Rows stop growing beyond CROWDED_MAX absences when the table has an eighth of the space's room.
 enum { CROWDED_MAX = 16, TABLE_PART = 8 };
 enum { SITE_PATIENCE_MS = 15 * 60 * 1000 }; // It is three of a sender's periods, and decides outcomes too.
-// The clocks of nodes may differ by so much (members/wall.h). It decides outcomes.
-enum { CLOCKS_APART_MS = 5000 };
 
 static size_t count_of(sk_slice row)
 {
@@ -222,12 +221,14 @@ void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event)
 // that have waited through it may be there by then. Another space may have run meanwhile, or have been back first.
 void sk_absence_mark_last_samples(sk_keyspace *keyspace, const sk_outage *outage)
 {
-    if (outage->kind == SK_OUTAGE_CONFIRMED) return;
-    bool is_return = outage->kind == SK_OUTAGE_GUESSED || outage->lost_ms;
-    uint64_t from_ms = outage->dark.from_ms, last_ms = is_return ? INT64_MAX - 3 : from_ms + CLOCKS_APART_MS;
+    bool is_measured = outage->kind == SK_OUTAGE_MEASURED;
+    if (is_measured ? !outage->lost_ms : outage->kind != SK_OUTAGE_GUESSED) return;
+    // The darkness reaches so far by itself (reception.h), but a guessed one may be shorter than that.
+    uint64_t from_ms = outage->dark.from_ms + (is_measured ? SK_WALL_APART_MS : 0), last_ms = INT64_MAX - 3;
     if (outage->awake_ms) last_ms = sk_min(last_ms, outage->awake_ms);
     // Only an outage whose length is not proven may yet reach a later sample.
-    if (outage->kind == SK_OUTAGE_MEASURED && !outage->leap_ms) last_ms = sk_min(last_ms, outage->dark.to_ms);
+    if (is_measured && !outage->leap_ms) last_ms = sk_min(last_ms, outage->dark.to_ms);
+    if (last_ms <= from_ms) return;
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series_search search;
     sk_filter all;
@@ -500,8 +501,7 @@ static bool take(const sk_series_absences *absences, sk_absence absence, int64_t
         absence.from += absences->patience_ms;
     if (time < absence.end) sk_reception_limit(out, time < absence.from ? absence.from : absence.end);
     if (time < absence.from) return true;
-    if (absence.kind == SK_ABSENCE_PATCHY) sk_reception_add(out, absence.kind, absence.end - 1, false);
-    else sk_reception_add(out, absence.kind, absence.from, time < absence.end);
+    sk_reception_add_period(out, absence, time);
     return true;
 }
 
@@ -555,9 +555,9 @@ static void take_darkness(const sk_series_absences *absences, sk_time_period per
     sk_time_period own;
     take(absences, dark, time, out);
     take_marks(absences, dark, dark.end, time, out);
-    // A mergeable space has no entry for an outage, so its stamps get the most that they may be ahead.
-    if (absences->merged) own.from_ms = period.from_ms + CLOCKS_APART_MS;
-    else if (!sk_time_period_after(&absences->records->own_time, SK_PERIOD_DARK, period.from_ms, &own)) return;
+    // A mergeable space has no entry for an outage, so any sample within it may be from before the cut.
+    if (absences->merged && time >= dark.end) sk_reception_add(out, SK_ABSENCE_DARK, dark.end - 1, false);
+    if (!sk_time_period_after(&absences->records->own_time, SK_PERIOD_DARK, period.from_ms, &own)) return;
     if (period.from_ms < own.from_ms && own.from_ms < period.to_ms)
         take(absences, absence_of((sk_time_period){own.from_ms, period.to_ms}), time, out);
 }

@@ -9,8 +9,9 @@
 //                               A mergeable space has marks instead (merged_gaps.h)
 //
 // Darkness begins at the default space's last entry, but a series may have later samples from before the outage: their clock
-// was ahead, or their space was written later. So it begins once more behind them. The space's own record says when its log
-// ended, and a *mark* in the UNREAD row, which is a DARK absence of a millisecond, follows a sample that was ahead of the log.
+// was ahead, or their space was written later. It reaches a few seconds by itself, and begins once more behind later ones. The
+// space's own record says when its log ended, and a *mark* in the UNREAD row, which is a DARK absence of a millisecond, follows
+// a sample that was further ahead of the log.
 //
 // None lies in the series, so a device's loss costs the same for any number of series in any space, and no retention takes it.
 //
@@ -40,7 +41,7 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 // In the series' own space. Only a value with the hold `change` needs it, since any other runs out.
 void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms);
 void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event); // of ADDED or LATE
-// At an outage's entry, it marks the series whose newest sample lies beyond the outage's beginning.
+// At the entry of a return, it marks the series whose newest sample lies beyond the outage's beginning.
 void sk_absence_mark_last_samples(sk_keyspace *keyspace, const sk_outage *outage);
 // After its samples have moved (restamp.h), the times in `window` follow. An open absence ends at `read_ms`. If that is 0,
 // it stays behind the newest sample.

@@ -135,7 +135,7 @@ static void merge_segment(backfill *job, int level, const waiting_sample *sample
         return;
     }
     const sk_resolution *resolution = &series->resolutions.list[level];
-    sk_known_time_init(&job->known, series->keyspace, series->series);
+    sk_known_time_init(&job->known, series->keyspace, series->key, series->series);
     sk_bucket_editor_init(&job->editor, series->keyspace, series->branch, resolution);
     for (size_t at = 0, end = 0; at < count; at = end) {
         uint64_t bucket_end = sk_round_up(samples[at].sample.time + 1, resolution->bucket_ms);

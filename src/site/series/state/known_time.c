@@ -15,7 +15,7 @@ void sk_known_time_turn_on(sk_keyspace *keyspace)
     if (!is_on(keyspace)) sk_series_row_put(keyspace, SK_SERIES_ROW_KNOWN_TIME, (sk_slice){0}, (sk_slice){0}, 0);
 }
 
-void sk_known_time_init(sk_known_time *known, const sk_keyspace *keyspace, const sk_series *series)
+void sk_known_time_init(sk_known_time *known, const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
     sk_description description = sk_description_of(series->description);
     (void)sk_calibration_read(series->description, &known->calibration);
@@ -24,6 +24,7 @@ void sk_known_time_init(sk_known_time *known, const sk_keyspace *keyspace, const
     bool has_absences = known->ends_at_nan && known->declared_ms != SK_HOLD_OBSERVED;
     known->records = sk_absence_records_of(has_absences ? keyspace : NULL, NULL, 0);
     sk_series_absences_init(&known->absences, &known->records, (sk_slice){0}, series, known->declared_ms);
+    if (has_absences) known->absences.marks = sk_absence_unread_row(keyspace, key);
     known->reception_from = INT64_MAX;
 }
 

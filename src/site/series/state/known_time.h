@@ -21,7 +21,7 @@ typedef struct sk_known_time {
 // Deferred work does not know the cluster's level. So an entry of level 6 tells its space, for good.
 void sk_known_time_turn_on(sk_keyspace *keyspace);
 
-void sk_known_time_init(sk_known_time *known, const sk_keyspace *keyspace, const sk_series *series);
+void sk_known_time_init(sk_known_time *known, const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 // In place of sk_rollup_add and sk_rollup_merge.
 void sk_known_time_add(sk_known_time *known, sk_rollup *bucket, const sk_promql_sample *samples, size_t count);
 void sk_known_time_merge(sk_known_time *known, sk_rollup *bucket, const sk_rollup *later);

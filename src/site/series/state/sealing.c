@@ -118,7 +118,7 @@ uint64_t sk_downsampled_calculate(sk_downsampled *self, uint64_t budget)
     if (all->migration || sk_downsampled_is_calculated(all)) return 0;
     calculation *job = sk_alloc(sizeof *job);
     job->work = 0;
-    sk_known_time_init(&job->known, self->keyspace, self->series);
+    sk_known_time_init(&job->known, self->keyspace, self->key, self->series);
     sk_timeline_open(&job->timeline, NULL, (sk_slice){0}, self->series);
     job->timeline.resolutions = *all;
     for (size_t i = 0; i < all->count; i++) {

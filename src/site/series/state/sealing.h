@@ -9,6 +9,7 @@
 // A series whose branch is open for writing.
 typedef struct sk_downsampled {
     sk_keyspace *keyspace;
+    sk_slice key;
     sk_branch *branch;
     const sk_series *series; // all its samples are stored, so it can be read
     sk_resolutions resolutions;

@@ -48,6 +48,7 @@ void sk_series_writer_take(sk_series_writer *writer, sk_keyspace *keyspace, uint
     writer->tail_count = sk_series_tail(&writer->series, writer->tail);
     sk_downsampled *downsampled = &writer->downsampled;
     downsampled->keyspace = keyspace;
+    downsampled->key = writer->key;
     downsampled->branch = writer->branch;
     downsampled->series = &writer->series;
     sk_resolutions_read(writer->series.resolutions, &downsampled->resolutions);
