@@ -24,6 +24,25 @@ bool sk_source_feeds(sk_source_search *search, const sk_readings_link *link, con
     return feeds;
 }
 
+bool sk_source_replay(sk_source_search *search, sk_readings_link link, const sk_mqtt_message *message,
+                      uint64_t *time_ms)
+{
+    sk_readings readings;
+    sk_batch batch;
+    sk_sample sample;
+    link.level = SK_LEVEL_6;
+    link.keyspace = search->keyspace;
+    (void)sk_readings_init(&readings, &link, message, message->arrived_ms);
+    size_t at = 1;
+    while (at < readings.argc && !sk_slice_equal(readings.argv[at], search->key)) at += 2;
+    bool feeds = at < readings.argc;
+    *time_ms =
+        feeds && sk_batch_open(&batch, readings.argv[at + 1]) && sk_batch_next(&batch, &sample) ? sample.time : 0;
+    search->work += 1 + readings.work + readings.argc;
+    sk_readings_deinit(&readings);
+    return feeds;
+}
+
 // Puts the labels' values in place of the filter's wildcards. False: the key has none for a +. That level could be
 // empty, but far more likely the series is a program's, such as a set-point.
 static bool spell_topic(guess *in)

@@ -12,6 +12,7 @@
 
 typedef struct sk_source_search sk_source_search;
 struct sk_source_search {
+    const sk_keyspace *keyspace;
     sk_slice key;
     // The source is valid during the call. Those of one `field` come together: they differ in how the name is cut.
     void (*visit)(sk_source_search *search, const sk_reading_source *source, size_t field);
@@ -21,5 +22,8 @@ struct sk_source_search {
 void sk_sources_visit(sk_source_search *search, const sk_readings_link *link);
 // Whether the link stores a value from this source under the search's key, if it gets the message.
 bool sk_source_feeds(sk_source_search *search, const sk_readings_link *link, const sk_reading_source *source);
+// The same for a real message, which leaves no doubt. `time_ms` gets the time of its sample, or 0 if it has no number.
+bool sk_source_replay(sk_source_search *search, sk_readings_link link, const sk_mqtt_message *message,
+                      uint64_t *time_ms);
 
 #endif

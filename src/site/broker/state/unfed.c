@@ -5,6 +5,7 @@
 #include "mqtt/topic.h"
 #include "site/broker/state/entity_link.h"
 #include "site/broker/state/extension.h"
+#include "site/broker/state/publish.h"
 #include "site/broker/state/sources.h"
 #include "site/broker/state/waiting.h"
 #include "site/series/format/origin.h"
@@ -13,6 +14,7 @@
 
 // These decide outcomes. The cost is of a budget that counts rows.
 enum { GRACE_MS = 30 * 1000, ENDING_COST = 64 };
+enum { AHEAD_MS = 1000 }; // The times of a burst run so far ahead of their arrival.
 
 // A task's name is this, as three varints and the sized texts.
 typedef struct task {
@@ -126,11 +128,12 @@ void sk_unfed_plan_reading(sk_mqtt_change *change, sk_slice device, sk_slice top
 
 typedef struct inquiry {
     sk_source_search search; // first, so that a visit finds the rest
-    const sk_keyspace *keyspace;
     const task *task;
+    const sk_series *series;
     sk_readings_link former;
-    sk_buffer found, scratch;
-    bool is_lost, is_taken_over;
+    sk_buffer found, scratch, replayed; // the last is the topic of the source before
+    bool is_lost, is_in_doubt, is_taken_over;
+    bool misses_witness, keeps_witness;
     // Of the sources of one field so far.
     size_t field;
     bool misses_one, keeps_one;
@@ -153,6 +156,16 @@ static bool skips(const sk_readings_link *link, const sk_reading_source *source)
     return false;
 }
 
+// Whether a TAG would give the series another key, if its messages have that field.
+static bool may_tag(const sk_readings_link *link, sk_slice labels)
+{
+    sk_link_option one;
+    for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
+        if (one.kind == SK_LINK_TAG && !sk_labels_get(labels, one.first, &(sk_slice){0})) return true;
+    }
+    return false;
+}
+
 static void end_field(inquiry *in)
 {
     in->is_lost |= in->misses_one && !in->keeps_one;
@@ -165,29 +178,61 @@ static void visit_former(sk_source_search *search, const sk_reading_source *sour
     if (field != in->field) end_field(in);
     in->field = field;
     if (in->task->topic.size && !sk_slice_equal(in->task->topic, source->topic)) return;
-    sk_mqtt_routes routes = sk_mqtt_routes_of(in->keyspace, source->topic, &in->found, &in->scratch);
-    bool is_declared = has_declared_readings(in->keyspace, routes), is_fed = false, is_skipped = false;
+    sk_mqtt_routes routes = sk_mqtt_routes_of(in->search.keyspace, source->topic, &in->found, &in->scratch);
+    bool is_declared = has_declared_readings(in->search.keyspace, routes), is_fed = false, is_skipped = false;
     search->work += 2 + routes.count;
     if (is_declared && in->former.is_own && !in->task->topic.size) return; // the former link left it out too
     for (size_t i = 0; i < routes.count; i++) {
         sk_readings_link link;
-        if (!get_link(in->keyspace, routes.list[i].number, &(sk_slice){0}, &link) || (is_declared && link.is_own))
+        if (!get_link(in->search.keyspace, routes.list[i].number, &(sk_slice){0}, &link) ||
+            (is_declared && link.is_own))
             continue;
         is_fed |= sk_source_feeds(search, &link, source);
         is_skipped |= sk_slice_equal(link.name, in->former.name) && skips(&link, source);
+        in->is_in_doubt |= may_tag(&link, in->series->labels);
     }
+    in->is_in_doubt |= !is_fed;
     in->misses_one |= !is_fed;
     in->keeps_one |= is_fed;
     in->is_lost |= !is_fed && is_skipped;
 }
 
+static void visit_witness(sk_source_search *search, const sk_reading_source *source, size_t field)
+{
+    (void)field;
+    inquiry *in = (inquiry *)search;
+    sk_mqtt_retained witness;
+    uint64_t time_ms;
+    if (sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
+    sk_buffer_set(&in->replayed, source->topic);
+    if (!sk_mqtt_retained_get(search->keyspace, NULL, source->topic, &witness) ||
+        !sk_source_replay(search, in->former, &witness.message, &time_ms) || !time_ms ||
+        time_ms + AHEAD_MS < in->series->newest.time)
+        return;
+    sk_mqtt_routes routes = sk_mqtt_routes_of(search->keyspace, source->topic, &in->found, &in->scratch);
+    bool is_declared = has_declared_readings(search->keyspace, routes), is_fed = false;
+    for (size_t i = 0; !is_fed && i < routes.count; i++) {
+        sk_readings_link link;
+        is_fed = get_link(search->keyspace, routes.list[i].number, &(sk_slice){0}, &link) &&
+                 !(is_declared && link.is_own) && sk_source_replay(search, link, &witness.message, &time_ms);
+    }
+    sk_slice cut = in->task->topic;
+    bool was_followed = cut.size ? sk_slice_equal(cut, source->topic) : !(is_declared && in->former.is_own);
+    in->misses_witness |= was_followed && !is_fed;
+    in->keeps_witness |= is_fed;
+}
+
 static bool has_lost_link(inquiry *in)
 {
     in->search.visit = visit_former;
-    in->is_lost = false;
+    in->is_lost = in->is_in_doubt = in->misses_witness = in->keeps_witness = false;
     sk_sources_visit(&in->search, &in->former);
     end_field(in);
-    return in->is_lost;
+    if (in->is_lost || !in->is_in_doubt) return in->is_lost;
+    in->search.visit = visit_witness;
+    sk_buffer_clear(&in->replayed);
+    sk_sources_visit(&in->search, &in->former);
+    return in->misses_witness && !in->keeps_witness;
 }
 
 static void visit_heir(sk_source_search *search, const sk_reading_source *source, size_t field)
@@ -212,13 +257,14 @@ static bool has_lost_reading(inquiry *in, sk_slice labels)
 {
     const task *one = in->task;
     if (one->key.size ? !sk_slice_equal(one->key, in->search.key) : !may_be_unnamed(labels)) return false;
-    sk_mqtt_routes routes = sk_mqtt_routes_of(in->keyspace, one->topic, &in->found, &in->scratch);
-    bool is_declared = has_declared_readings(in->keyspace, routes);
+    sk_mqtt_routes routes = sk_mqtt_routes_of(in->search.keyspace, one->topic, &in->found, &in->scratch);
+    bool is_declared = has_declared_readings(in->search.keyspace, routes);
     in->search.visit = visit_heir;
     in->is_taken_over = false;
     for (size_t i = 0; i < routes.count; i++) {
         sk_readings_link link;
-        if (get_link(in->keyspace, routes.list[i].number, &(sk_slice){0}, &link) && !(is_declared && link.is_own))
+        if (get_link(in->search.keyspace, routes.list[i].number, &(sk_slice){0}, &link) &&
+            !(is_declared && link.is_own))
             sk_sources_visit(&in->search, &link);
     }
     return !in->is_taken_over;
@@ -239,11 +285,12 @@ static bool is_unfed(const sk_mqtt_change *change, inquiry *in, sk_slice key, co
         sk_text_begins(key, sk_slice_text(SK_PRESENCE_METRIC "{")) || was_read_since(change, in, series))
         return false;
     in->search.key = key;
+    in->series = series;
     if (!(in->task->link.size ? has_lost_link(in) : has_lost_reading(in, series->labels))) return false;
     in->search.work += ENDING_COST;
     bool counts_unnamed = !in->task->key.size && may_be_unnamed(series->labels);
-    return !sk_mqtt_extension_in(NULL)->feeds(in->keyspace, sk_labels_own_device(series->labels), key, counts_unnamed,
-                                              &in->search.work) &&
+    return !sk_mqtt_extension_in(NULL)->feeds(in->search.keyspace, sk_labels_own_device(series->labels), key,
+                                              counts_unnamed, &in->search.work) &&
            sk_series_pace_ms(NULL, series, series->newest.time, 0) == UINT64_MAX; // any other value runs out
 }
 
@@ -273,7 +320,7 @@ static bool has_waiting_readings(const sk_keyspace *keyspace, const task *one)
 void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
 {
     task one = read_task(name);
-    inquiry in = {.keyspace = change->keyspace, .task = &one};
+    inquiry in = {.search.keyspace = change->keyspace, .task = &one};
     if (one.link.size) in.former = sk_readings_link_of(sk_mqtt_route_parse(one.link), 0);
     one.repeats |= has_waiting_readings(change->keyspace, &one);
     sk_filter filter = {one.label.size > 0, {{.name = one.label, .values = one.value}}};
@@ -302,4 +349,5 @@ void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
     sk_buffer_deinit(&key);
     sk_buffer_deinit(&in.found);
     sk_buffer_deinit(&in.scratch);
+    sk_buffer_deinit(&in.replayed);
 }

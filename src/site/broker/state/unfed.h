@@ -6,8 +6,10 @@
 // the alarms are then those of a null, and the next sample ends them.
 //
 // A series is unfed if none of its sources (sources.h) in one field of the former path reaches it any more, or a SKIP
-// names one of them, and the registry knows of nothing else that feeds it. So a doubt spares the value: a false null can
-// bring a safe word, and lasts until the sensor's next change.
+// names one of them, and the registry knows of nothing else that feeds it. If only some are lost, or a TAG may divert
+// them, its *witnesses* decide: the retained messages from which the former link makes its newest sample, or a later
+// one. It is unfed if it has some, and no link stores any of them in it. Any other doubt spares the value: a false null
+// can bring a safe word, and lasts until the sensor's next change.
 #ifndef SK_SITE_BROKER_STATE_UNFED_H
 #define SK_SITE_BROKER_STATE_UNFED_H
 
