@@ -1,6 +1,7 @@
 #include "site/broker/state/unfed.h"
 
 #include "base/level.h"
+#include "base/numbers.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "site/broker/state/entity_link.h"
@@ -14,7 +15,7 @@
 
 // These decide outcomes. The cost is of a budget that counts rows.
 enum { GRACE_MS = 30 * 1000, ENDING_COST = 64 };
-enum { AHEAD_MS = 1000 }; // The times of a burst run so far ahead of their arrival.
+enum { TWIN_MS = 5 * 1000 }; // A sample so near may be the same reading, in a form that is not retained.
 
 // A task's name is this, as three varints and the sized texts.
 typedef struct task {
@@ -133,7 +134,7 @@ typedef struct inquiry {
     sk_readings_link former;
     sk_buffer found, scratch, replayed; // the last is the topic of the source before
     bool is_lost, is_in_doubt, is_taken_over;
-    bool misses_witness, keeps_witness;
+    bool has_witness, keeps_retained;
     // Of the sources of one field so far.
     size_t field;
     bool misses_one, keeps_one;
@@ -197,42 +198,51 @@ static void visit_former(sk_source_search *search, const sk_reading_source *sour
     in->is_lost |= !is_fed && is_skipped;
 }
 
-static void visit_witness(sk_source_search *search, const sk_reading_source *source, size_t field)
+static bool is_witness(inquiry *in, const sk_mqtt_retained *retained)
+{
+    const sk_mqtt_message *message = &retained->message;
+    uint64_t time_ms;
+    if (in->former.is_own &&
+        !sk_mqtt_extension_in(NULL)->is_report(in->search.keyspace, message->topic, message->publisher))
+        return false;
+    if (!sk_source_replay(&in->search, in->former, message, &time_ms) || !time_ms) return false;
+    bool is_newest = time_ms == in->series->newest.time;
+    if (!is_newest && (time_ms < in->series->newest.time || retained->stamp.sequence <= in->task->sequence))
+        return false;
+    in->search.work += ENDING_COST;
+    return sk_series_count(in->series, sk_minus(time_ms, TWIN_MS), SK_TIME_MAX) == is_newest;
+}
+
+static void visit_retained(sk_source_search *search, const sk_reading_source *source, size_t field)
 {
     (void)field;
     inquiry *in = (inquiry *)search;
-    sk_mqtt_retained witness;
-    uint64_t time_ms;
-    if (sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
+    sk_mqtt_retained retained;
+    if (in->keeps_retained || sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
     sk_buffer_set(&in->replayed, source->topic);
-    if (!sk_mqtt_retained_get(search->keyspace, NULL, source->topic, &witness) ||
-        !sk_source_replay(search, in->former, &witness.message, &time_ms) || !time_ms ||
-        time_ms + AHEAD_MS < in->series->newest.time)
-        return;
+    if (!sk_mqtt_retained_get(search->keyspace, NULL, source->topic, &retained)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_of(search->keyspace, source->topic, &in->found, &in->scratch);
-    bool is_declared = has_declared_readings(search->keyspace, routes), is_fed = false;
-    for (size_t i = 0; !is_fed && i < routes.count; i++) {
+    bool is_declared = has_declared_readings(search->keyspace, routes);
+    for (size_t i = 0; !in->keeps_retained && i < routes.count; i++) {
         sk_readings_link link;
-        is_fed = get_link(search->keyspace, routes.list[i].number, &(sk_slice){0}, &link) &&
-                 !(is_declared && link.is_own) && sk_source_replay(search, link, &witness.message, &time_ms);
+        in->keeps_retained = get_link(search->keyspace, routes.list[i].number, &(sk_slice){0}, &link) &&
+                             !(is_declared && link.is_own) &&
+                             sk_source_replay(search, link, &retained.message, &(uint64_t){0});
     }
-    sk_slice cut = in->task->topic;
-    bool was_followed = cut.size ? sk_slice_equal(cut, source->topic) : !(is_declared && in->former.is_own);
-    in->misses_witness |= was_followed && !is_fed;
-    in->keeps_witness |= is_fed;
+    in->has_witness |= !in->keeps_retained && is_witness(in, &retained);
 }
 
 static bool has_lost_link(inquiry *in)
 {
     in->search.visit = visit_former;
-    in->is_lost = in->is_in_doubt = in->misses_witness = in->keeps_witness = false;
+    in->is_lost = in->is_in_doubt = in->has_witness = in->keeps_retained = false;
     sk_sources_visit(&in->search, &in->former);
     end_field(in);
     if (in->is_lost || !in->is_in_doubt) return in->is_lost;
-    in->search.visit = visit_witness;
+    in->search.visit = visit_retained;
     sk_buffer_clear(&in->replayed);
     sk_sources_visit(&in->search, &in->former);
-    return in->misses_witness && !in->keeps_witness;
+    return in->has_witness && !in->keeps_retained;
 }
 
 static void visit_heir(sk_source_search *search, const sk_reading_source *source, size_t field)

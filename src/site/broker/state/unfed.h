@@ -7,9 +7,9 @@
 //
 // A series is unfed if none of its sources (sources.h) in one field of the former path reaches it any more, or a SKIP
 // names one of them, and the registry knows of nothing else that feeds it. If only some are lost, or a TAG may divert
-// them, its *witnesses* decide: the retained messages from which the former link makes its newest sample, or a later
-// one. It is unfed if it has some, and no link stores any of them in it. Any other doubt spares the value: a false null
-// can bring a safe word, and lasts until the sensor's next change.
+// them, it is unfed if no link stores any retained message of its sources in it, and one of those is a *witness*: it has
+// brought the newest sample, or has come since the edit and would have, and no other sample is near it. Any other doubt
+// spares the value: a false null can bring a safe word, and lasts until the sensor's next change.
 #ifndef SK_SITE_BROKER_STATE_UNFED_H
 #define SK_SITE_BROKER_STATE_UNFED_H
 
