@@ -10,6 +10,7 @@
 #include "site/series/state/presence.h"
 
 enum { BRIEF_LOSS_MS = SK_RULE_UNKNOWN_MS }; // as long as a rule usually waits before it tells of a silence
+enum { LEVEL_WAIT_MS = 60 * 60 * 1000 };     // bounds how long an old value may keep a heater off
 
 // Returns the loss that remains if the one at `since` is brief. An earlier one may outlast it, such as that of a removed
 // gateway, and another may have begun by then.
@@ -91,7 +92,8 @@ bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms)
     return absence_ms > sk_rule_later(BRIEF_LOSS_MS, look_back_ms / SK_LOOK_BACK_PARTS);
 }
 
-bool sk_end_stops_machine(const sk_look *look, const sk_rule *rule)
+// UNTILACK tells of a siren on a plug. A device that a label names is taken for no siren.
+static bool end_stops_machine(const sk_look *look, const sk_rule *rule)
 {
     const sk_keyspace *site = sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
     sk_slice patch;
@@ -103,4 +105,39 @@ bool sk_end_stops_machine(const sk_look *look, const sk_rule *rule)
             return true;
     }
     return false;
+}
+
+// Another selector may read the same series with an offset, and is then no input. So all of them count.
+static uint64_t longest_look_back_ms(const sk_condition *condition, uint64_t level_ms_max)
+{
+    uint64_t span_ms = 0;
+    for (size_t i = 0; i < condition->count; i++) {
+        const sk_condition_selector *one = &condition->selectors[i];
+        if (one->measure != SK_MEASURE_LEVEL || one->look_back_ms <= level_ms_max)
+            span_ms = sk_rule_later(span_ms, one->look_back_ms);
+    }
+    return span_ms;
+}
+
+// Whether the present reading says too little against a gap of the input, whose longest look-back is `span_ms`.
+static bool distrusts_present(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
+                              const sk_watched_input *input, uint64_t span_ms)
+{
+    if (!gaps->switches) return true;
+    if (!gaps->protects && (gaps->only_starts || end_stops_machine(look, rule))) return false;
+    if (rule->severity == SK_SEVERITY_CRITICAL) return true;
+    // The cut-out of an amount has itself made the present reading low. A rule on a level may be a thermostat.
+    uint64_t wait_ms = rule->extras.only_switches ? 0 : LEVEL_WAIT_MS;
+    uint64_t whole_ms = longest_look_back_ms(gaps->condition, wait_ms);
+    if (whole_ms && sk_longest_absence_ms(look, input, whole_ms)) return true;
+    return wait_ms && sk_absence_is_gap(sk_longest_absence_ms(look, input, sk_min(wait_ms, span_ms)), span_ms);
+}
+
+enum sk_bridging sk_bridging_of(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
+                                const sk_watched_input *input)
+{
+    if (!gaps->condition->selectors[input->selector].is_input) return SK_BRIDGING_NONE;
+    uint64_t span_ms = longest_look_back_ms(gaps->condition, UINT64_MAX);
+    if (!span_ms || !sk_longest_absence_ms(look, input, span_ms)) return SK_BRIDGING_NONE;
+    return distrusts_present(gaps, look, rule, input, span_ms) ? SK_BRIDGING_WHOLE : SK_BRIDGING_PRESENT;
 }

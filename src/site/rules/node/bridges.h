@@ -8,18 +8,18 @@
 // A device that was away for long may have had no power, so its last value must not begin anything, nor see FOR out.
 //
 // Invariants
-//   B1  A window with an unknown part is also tried with that part bridged. A result ends only if it is given neither way,
-//       also in a rule that does not switch. Its end is then withheld, so E4 and E7 of state/evidence.h apply.
-//   B2  A rule that only regulates does not wait so for a level. An old value would outweigh the readings since, and keep
-//       a heater off in a frost. One that guards against a danger does wait, or a single reading would be its whole mean.
-//       A rule that has an alarm and is not critical may be either, so it waits only if it looks back an hour at most.
-//   B3  Nor does a rule that only starts something. It makes no edge while a gap lies in an amount (E3 and E6 of
-//       state/evidence.h). For an amount over a short time, it has the trial as a part of G9 of gaps.h.
-//   B4  Nor does a critical rule whose end stops anything but a siren, or a daily gap would keep a pump running for good.
+//   B1  A gap alone ends no result, whatever the rule does. A window with an unknown part is also tried with that part
+//       bridged. While that gives the result, its end is withheld, so E4 and E7 of state/evidence.h apply.
+//   B2  Where waiting does harm, the *present* reading is evidence too: the result ends unless it is also given as if that
+//       reading had held all along. Otherwise an old value would run a pump dry, or keep a heater off in a frost.
+//       sk_bridging_of says for which rules that holds.
+//   B3  A rule that only starts something makes no edge while a gap lies in an amount (E3 and E6 of state/evidence.h).
+//       For an amount over a short time, a beginning has the trial too, as a part of G9 of gaps.h.
 #ifndef SK_SITE_RULES_NODE_BRIDGES_H
 #define SK_SITE_RULES_NODE_BRIDGES_H
 
 #include "promql/source.h"
+#include "site/rules/node/gaps.h"
 #include "site/rules/node/look_for_unknown.h"
 
 // Of the open series. Zeroed: none is bridged.
@@ -37,7 +37,14 @@ void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block);
 // 0: there is none, or the input's hold is not `change`.
 uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms); // B3
-// B4. UNTILACK tells of a siren on a plug. A device that a label names is taken for no siren.
-bool sk_end_stops_machine(const sk_look *look, const sk_rule *rule);
+
+enum sk_bridging {
+    SK_BRIDGING_NONE,    // the input has no absence in the look-back
+    SK_BRIDGING_WHOLE,   // B1
+    SK_BRIDGING_PRESENT, // B1 and B2
+};
+
+enum sk_bridging sk_bridging_of(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
+                                const sk_watched_input *input);
 
 #endif

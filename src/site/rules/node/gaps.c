@@ -11,7 +11,6 @@
 
 // These bound how long a start may wait for a veto before anybody is told.
 enum { SHORT_MS = 15 * 60 * 1000, SHORT_PAUSES = 4, SHORT_DECLARED_MS = 60 * 60 * 1000 };
-enum { SHORT_LEVEL_MS = 60 * 60 * 1000 }; // bounds how long an old value may keep a heater off
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level)
 {
@@ -19,8 +18,6 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
     gaps.tells_vetoes = gaps.switches && !sk_rule_cuts_out(rule) && !gaps.protects && sk_rule_tells_unknown(rule);
     gaps.heeds_vetoes = gaps.tells_vetoes && gaps.only_starts && !rule->extras.until_ack; // a siren must sound
-    bool may_be_thermostat = gaps.switches && rule->severity != SK_SEVERITY_CRITICAL;
-    gaps.level_ms_max = !may_be_thermostat ? UINT64_MAX : rule->extras.only_switches ? 0 : SHORT_LEVEL_MS;
     // Such a contact must not start the device that it has kept off. From level 6 on, it keeps no siren silent.
     gaps.outlasts_null = rule->texts[SK_RULE_DEVICE].size &&
                          (gaps.switches ? gaps.only_starts && !rule->extras.until_ack : !sk_rule_cuts_out(rule));
@@ -50,20 +47,10 @@ static bool is_short_amount(const sk_condition_selector *selector)
     return selector->measure != SK_MEASURE_LEVEL && selector->look_back_ms <= SHORT_MS;
 }
 
-uint64_t sk_gaps_bridged_ms(const sk_rule_gaps *gaps, const sk_watched_input *input)
+uint64_t sk_gaps_vetoed_ms(const sk_rule_gaps *gaps, const sk_watched_input *input)
 {
-    const sk_condition *condition = gaps->condition;
-    const sk_condition_selector *selector = &condition->selectors[input->selector];
-    if (gaps->switches && gaps->only_starts)
-        return gaps->heeds_vetoes && input->has_veto && is_short_amount(selector) ? selector->look_back_ms : 0;
-    // Another selector may read the same series with an offset, and is then no input.
-    uint64_t span_ms = 0;
-    for (size_t i = 0; selector->is_input && i < condition->count; i++) {
-        const sk_condition_selector *one = &condition->selectors[i];
-        if (one->measure != SK_MEASURE_LEVEL || one->look_back_ms <= gaps->level_ms_max)
-            span_ms = sk_rule_later(span_ms, one->look_back_ms);
-    }
-    return span_ms;
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    return gaps->heeds_vetoes && input->has_veto && is_short_amount(selector) ? selector->look_back_ms : 0;
 }
 
 uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watched_input *input, uint64_t wall_ms)

@@ -28,14 +28,13 @@
 
 typedef struct sk_rule_gaps {
     const sk_condition *condition;
-    bool switches;         // the rule switches; otherwise nothing here applies
-    bool protects;         // see state/evidence.h
-    bool only_starts;      // likewise
-    bool tells_vetoes;     // it raises an alarm for a lost input with a veto
-    bool heeds_vetoes;     // and G9 applies
-    bool outlasts_null;    // behind `unless`, a value goes on though its sensor sends no number
-    uint64_t grace_ms;     // the time that the option UNKNOWN gives
-    uint64_t level_ms_max; // the longest look-back of a level that calls for the trial (B2 of bridges.h)
+    bool switches;      // the rule switches; otherwise nothing here applies
+    bool protects;      // see state/evidence.h
+    bool only_starts;   // likewise
+    bool tells_vetoes;  // it raises an alarm for a lost input with a veto
+    bool heeds_vetoes;  // and G9 applies
+    bool outlasts_null; // behind `unless`, a value goes on though its sensor sends no number
+    uint64_t grace_ms;  // the time that the option UNKNOWN gives
     uint64_t looks;
 } sk_rule_gaps;
 
@@ -48,8 +47,8 @@ bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_c
                        const sk_series *series, uint64_t now_ms);
 // G9, for an input that looks back. Returns when it was last whole, by its own clock. 0: it is not lost.
 uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watched_input *input, uint64_t wall_ms);
-// B1 of bridges.h. Returns how far back an unknown part of the input calls for the trial. 0: none does.
-uint64_t sk_gaps_bridged_ms(const sk_rule_gaps *gaps, const sk_watched_input *input);
+// G9, for an input that is back. Returns how far back an absence is bridged in the trial. 0: none is.
+uint64_t sk_gaps_vetoed_ms(const sk_rule_gaps *gaps, const sk_watched_input *input);
 // After each judgement of an input that is not idle.
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                           const sk_series *series, const sk_watched_input *before, sk_watched_input *input);

@@ -82,6 +82,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->resumed);
     sk_ordered_clear(&results->recent);
     sk_ordered_clear(&results->unvetoed);
+    sk_ordered_clear(&results->present);
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
@@ -244,10 +245,14 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
     sk_finding_name_of(set, &self->name);
     self->look->work += RESULT_WORK;
     sk_ordered_key key = key_of(self->moment.group, sk_buffer_slice(&self->name));
-    if (self->values->trial == SK_TRIAL_BRIDGED && awaits_for(self, sk_buffer_slice(&self->name))) return;
+    if (self->values->trial == SK_TRIAL_BRIDGED) {
+        bool is_refuted = (self->trials & SK_TRIAL_PRESENT) && !sk_ordered_get(&results->present, key, NULL, 0); // B2
+        if (is_refuted || awaits_for(self, sk_buffer_slice(&self->name))) return;
+    }
     if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_PRESENT) sk_ordered_put(&results->present, key, NULL, 0);
     else if (self->values->trial & (SK_TRIAL_BRIDGED | SK_TRIAL_STAMPED))
         sk_ordered_put(&results->bridged, key, NULL, 0);
     else if (may_begin || sk_ordered_get(&results->held, key, &(held_result *){0}, sizeof(held_result *)))
@@ -570,6 +575,7 @@ void sk_result_diff_end(sk_result_diff *self)
         release(results, at);
     }
     if (self->values->gaps.switches && !self->moment.is_late) end_trials(results, self->moment.group);
+    sk_ordered_clear(&results->present);
     sk_ordered_clear(&results->bridged);
     results->evaluations++;
 }

@@ -19,8 +19,8 @@ typedef struct sk_rule_results {
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches
     sk_ordered departures;                 // likewise, for any rule
     // What the trials give (values.h), with the keys of `held`.
-    sk_ordered filled, fresh, resumed, recent, unvetoed, bridged; // in the evaluation under way
-    sk_ordered filled_before;                                     // `filled` of each group's last evaluation
+    sk_ordered filled, fresh, resumed, recent, unvetoed, present, bridged; // in the evaluation under way
+    sk_ordered filled_before;                                              // `filled` of each group's last evaluation
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,

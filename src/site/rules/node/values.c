@@ -98,7 +98,12 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     base->counts_from = series->counts_from;
     bool has_presence = self->history->open(self->history, series);
     base->meter = self->history->meter;
-    return has_presence && !self->lasts_from && !self->bridges.over_all;
+    sk_promql_sample *flat = &self->flat_sample;
+    if (self->flat.tree.count && sk_ordered_get(&self->flat, series_key(series->key), flat, sizeof *flat)) {
+        if (series->word) flat->value = sk_promql_word_value(flat->value, series->word);
+        self->opened = flat;
+    }
+    return has_presence && !self->opened && !self->lasts_from && !self->bridges.over_all;
 }
 
 static bool is_time_guessed(sk_promql_source *base, int64_t from, int64_t end)
@@ -368,18 +373,28 @@ static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched
     else add_last_value(self, look, input, input->last_value);
 }
 
-// B1 of bridges.h. An input that is still missing puts its results in doubt anyway.
+static void bridge_in(sk_rule_values *self, unsigned trials, const sk_watched_input *input)
+{
+    if (self->trial & trials) sk_ordered_put(&self->bridged, series_key(input->key), NULL, 0);
+}
+
+// B1 to B3 of bridges.h. An input that is still missing puts its results in doubt anyway.
 static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
 {
     if (!self->is_level_6 || self->replays || input->is_idle || input->is_missing) return;
-    bool is_start = self->gaps.switches && self->gaps.only_starts;
-    if (!is_start && !self->has_results) return;
-    if (!is_start && self->gaps.switches && !self->gaps.protects && sk_end_stops_machine(look, rule)) return;
-    uint64_t span_ms = sk_gaps_bridged_ms(&self->gaps, input);
-    if (!span_ms || !sk_longest_absence_ms(look, input, span_ms)) return;
-    enum sk_values_trial trial = is_start ? SK_TRIAL_VETOES : SK_TRIAL_BRIDGED;
-    self->trials |= trial;
-    if (self->trial == trial) sk_ordered_put(&self->bridged, series_key(input->key), NULL, 0);
+    uint64_t vetoed_ms = sk_gaps_vetoed_ms(&self->gaps, input);
+    if (vetoed_ms && sk_longest_absence_ms(look, input, vetoed_ms)) {
+        self->trials |= SK_TRIAL_VETOES;
+        bridge_in(self, SK_TRIAL_VETOES, input);
+    }
+    enum sk_bridging bridging = self->has_results ? sk_bridging_of(&self->gaps, look, rule, input) : SK_BRIDGING_NONE;
+    if (!bridging) return;
+    self->trials |= SK_TRIAL_BRIDGED;
+    bridge_in(self, SK_TRIAL_BRIDGED | SK_TRIAL_PRESENT, input);
+    sk_promql_sample present = {0, input->verdict.reading.value};
+    if (bridging != SK_BRIDGING_PRESENT || isnan(present.value)) return;
+    self->trials |= SK_TRIAL_PRESENT;
+    if (self->trial == SK_TRIAL_PRESENT) sk_ordered_put(&self->flat, series_key(input->key), &present, sizeof present);
 }
 
 // B3 of bridges.h. The evaluation before this one must have been without the gap too. A siren must sound.
@@ -431,6 +446,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
+    sk_ordered_clear(&self->flat);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
@@ -456,5 +472,6 @@ void sk_rule_values_clear(sk_rule_values *self)
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
+    sk_ordered_clear(&self->flat);
     sk_buffer_deinit(&self->bridges.presence);
 }

@@ -12,14 +12,15 @@
 // A query is also evaluated with other values than it has (gaps.h), in all cases but BRIDGED only if it switches. These are bits.
 enum sk_values_trial {
     SK_TRIAL_NONE,
-    SK_TRIAL_FILLED,       // each missing input has its last valid value
-    SK_TRIAL_FRESH,        // inputs with old readings are left out
-    SK_TRIAL_RESUMED = 4,  // the readings before the gap of G7 are left out
-    SK_TRIAL_RECENT = 8,   // all that is outdated is left out (state/outdated.h)
-    SK_TRIAL_VETOES = 16,  // each lost input with a veto is as it last was (G9)
-    SK_TRIAL_BRIDGED = 32, // the values of inputs that are back have held while they were away (bridges.h)
-    SK_TRIAL_STAMPED = 64, // each input has its value of state/last_stamped.h, and each missing one its last
-    SK_TRIALS_ALL = 127
+    SK_TRIAL_FILLED,        // each missing input has its last valid value
+    SK_TRIAL_FRESH,         // inputs with old readings are left out
+    SK_TRIAL_RESUMED = 4,   // the readings before the gap of G7 are left out
+    SK_TRIAL_RECENT = 8,    // all that is outdated is left out (state/outdated.h)
+    SK_TRIAL_VETOES = 16,   // each lost input with a veto is as it last was (G9)
+    SK_TRIAL_PRESENT = 32,  // as BRIDGED, but an input of B2 of bridges.h has had its present value all along
+    SK_TRIAL_BRIDGED = 64,  // the values of inputs that are back have held while they were away (bridges.h)
+    SK_TRIAL_STAMPED = 128, // each input has its value of state/last_stamped.h, and each missing one its last
+    SK_TRIALS_ALL = 255
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -39,6 +40,7 @@ typedef struct sk_rule_values {
     sk_ordered lags;    // hash of a key: the lag of its input, if that has one (stamping.h)
     sk_ordered gapped;  // hash of a key, selector: the sk_input_gap of its input, if that has one
     sk_ordered bridged; // hash of a key: the trial bridges all absences of that series
+    sk_ordered flat;    // hash of a key: the sample that is all of that series in the trial
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series
     int64_t back_ms;   // in SK_TRIAL_RECENT, `history` begins then
@@ -46,6 +48,7 @@ typedef struct sk_rule_values {
 
     size_t selector, at;            // the position of the search under way
     const sk_promql_sample *opened; // NULL: the open series is one of `history`
+    sk_promql_sample flat_sample;   // `opened` points here for a series of `flat`
     int64_t read_from;              // the open series' samples before this time are left out
     int64_t lasts_from;             // unless it is 0, so are its absences, and its samples after this time
     bool is_level_6;
