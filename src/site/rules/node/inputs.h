@@ -11,7 +11,7 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/unknown.h"
 
-// What state/device_clock.h says of a query's input. Zeroed while the site's time is sure.
+// What state/device_clock.h says of a query's input. Zeroed once the site's time is sure and its last burst has settled.
 typedef struct sk_input_guess {
     uint64_t settles_in_ms;
     uint64_t present_time; // of a reading that outranks the newest sample

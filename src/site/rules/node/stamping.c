@@ -25,6 +25,22 @@ sk_late_runs sk_stamping_runs(const sk_space *space, const sk_watched_input *inp
     return sk_late_runs_of(keyspace, input->key, clock_of(space, input));
 }
 
+// The confirmation ends a device's clock, but not the burst that was on its way. Returns how long more of that is awaited.
+static uint64_t burst_left_ms(const sk_space *space, const sk_watched_input *input, const sk_keyspace *keyspace,
+                              uint64_t newest)
+{
+    sk_outage outage = sk_outage_latest(keyspace);
+    uint64_t now_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
+    if (outage.kind != SK_OUTAGE_CONFIRMED || now_ms - outage.now_ms >= SK_STALE_SETTLES_MS) return 0;
+    // A reading that is older still would stay stale for good, and might never trip its cut-out.
+    uint64_t end_ms = outage.now_ms + SK_STALE_SETTLES_MS;
+    if (newest + SK_STALE_AGE_MS >= outage.now_ms || newest + SK_STALE_FOR_GOOD_MS <= end_ms + SK_STALE_AGE_MS)
+        return 0;
+    sk_late_runs runs = sk_stamping_runs(space, input, keyspace);
+    const sk_late_run *last = runs.count ? &runs.list[runs.count - 1] : NULL;
+    return last && last->was_deferred && last->number >= outage.now_ms && last->to == newest ? end_ms - now_ms : 0;
+}
+
 static void follow_guess(const sk_space *space, sk_watched_input *input, const sk_keyspace *keyspace, uint64_t newest)
 {
     sk_device_clock clock = {0};
@@ -39,6 +55,8 @@ static void follow_guess(const sk_space *space, sk_watched_input *input, const s
                                     .is_unordered = keyspace && sk_restamp_is_unordered(keyspace, input->key, newest),
                                     .is_stale = sk_device_clock_is_stale(&clock),
                                     .ends_nothing = sk_device_clock_ends_nothing(&clock)};
+    uint64_t left_ms = keyspace ? burst_left_ms(space, input, keyspace, newest) : 0;
+    if (left_ms) input->guess = (sk_input_guess){.settles_in_ms = left_ms, .is_stale = true};
 }
 
 void sk_stamping_hear(const sk_space *space, sk_watched_input *input, uint64_t time)
