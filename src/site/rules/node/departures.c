@@ -4,6 +4,8 @@
 #include "base/words.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/retired.h"
+#include "site/series/state/removed_devices.h"
+#include "site/series/state/selection.h"
 #include "wire/codec.h"
 
 static sk_ordered_key key_of(const sk_condition *condition, uint64_t group, size_t selector, sk_slice set)
@@ -48,13 +50,27 @@ static bool has_partners(const sk_rule_inputs *inputs, const sk_condition *condi
     return true;
 }
 
+// A user's removal retires only the series of the default space. Another has left by it if the last labels choose it.
+static bool left_by_removal(const sk_space *space, const sk_expr *selector, sk_slice key, const sk_series *series)
+{
+    sk_selector_scope scope = {sk_slice_text(space->name), sk_buffer_slice(&space->prefix),
+                               sk_device_labels_of(sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine))};
+    sk_slice device;
+    return space->id != SK_SPACE_DEFAULT && sk_labels_get(series->labels, sk_slice_text("device"), &device) &&
+           sk_device_was_removed_by_user(&scope.devices.removed, device) &&
+           sk_selector_matches(selector, &scope, key, series, NULL);
+}
+
 static enum sk_departure departure_of(const sk_look *look, const sk_condition *condition, const sk_watched_input *input)
 {
     sk_series_store room;
     sk_series series;
     if (!sk_look_series(look, input, &room, &series)) return SK_DEPARTURE_NONE;
-    const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine);
+    const sk_space *space = sk_spaces_find(look->space->all, input->space);
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
     if (keyspace && sk_series_retired_since(keyspace, input->key, &series)) return SK_DEPARTURE_HARMLESS;
+    if (left_by_removal(space, condition->selectors[input->selector].expr, input->key, &series))
+        return SK_DEPARTURE_HARMLESS;
     const sk_watched_input *anew = find_anew(look->inputs, input);
     return anew && has_partners(look->inputs, condition, anew) ? SK_DEPARTURE_HARMLESS : SK_DEPARTURE_BY_EDIT;
 }
@@ -124,7 +140,7 @@ void sk_departures_recall(sk_ordered *departures, const sk_look *look, const sk_
         former.space = (uint32_t)sk_read_varint(&reader);
         former.selector = (size_t)sk_read_varint(&reader);
         former.key = sk_text_after(name, name.size - sk_reader_left(&reader));
-        if (!reader.bad && !is_found(look->inputs, &former))
+        if (!reader.bad && former.selector < condition->count && !is_found(look->inputs, &former))
             note(departures, SK_ORDERED_KEY(former.group, former.selector, shared),
                  departure_of(look, condition, &former));
     }

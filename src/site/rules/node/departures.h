@@ -14,7 +14,7 @@
 // Of several, the last counts.
 enum sk_departure {
     SK_DEPARTURE_NONE,     // also if its series is deleted: programs end a flag so, and await `resolved`
-    SK_DEPARTURE_HARMLESS, // its series is retired, or the query judges it under other labels
+    SK_DEPARTURE_HARMLESS, // its series is retired or its device removed, or the query judges it under other labels
     SK_DEPARTURE_BY_EDIT,
 };
 

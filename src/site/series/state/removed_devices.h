@@ -21,6 +21,7 @@ bool sk_removed_device_take(sk_keyspace *keyspace, sk_slice id, sk_slice out[SK_
 // These read the series' table (table.h), or a snapshot of it. Results are borrowed from that.
 uint64_t sk_removed_devices_count(const sk_tree *table);
 bool sk_removed_device_find(const sk_tree *table, sk_slice id, sk_slice out[SK_DEVICE_LABEL_COUNT]);
-bool sk_removed_device_next(const sk_tree *table, sk_slice *id); // `id` begins empty. False: there are no more
+bool sk_device_was_removed_by_user(const sk_tree *table, sk_slice id); // and not withdrawn by a gateway
+bool sk_removed_device_next(const sk_tree *table, sk_slice *id);       // `id` begins empty. False: there are no more
 
 #endif
