@@ -22,7 +22,6 @@ static bool stop_at_readable(void *context, sk_slice key, sk_slice labels)
 static void complain(sk_look *look, const sk_rule *rule, sk_slice subject, sk_slice device,
                      const sk_slice former[SK_DEVICE_LABEL_COUNT])
 {
-    static const char *const names[SK_DEVICE_LABEL_COUNT] = {"kind", "name", "place"};
     sk_device_labels devices = sk_device_labels_of_registered(look->hearing.own);
     sk_slice now[SK_DEVICE_LABEL_COUNT] = {0};
     sk_buffer text = {0};
@@ -30,7 +29,7 @@ static void complain(sk_look *look, const sk_rule *rule, sk_slice subject, sk_sl
     sk_buffer_append_slice(&text, device);
     for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++) {
         if (!former[i].size || sk_slice_equal(former[i], now[i])) continue;
-        sk_buffer_printf(&text, ", whose %s was ", names[i]);
+        sk_buffer_printf(&text, ", whose %s was ", sk_device_label_name(i));
         sk_json_append_string(&text, former[i], SK_JSON_SHORTEST);
     }
     sk_buffer_append_text(&text, ". Correct the rule or the device, or acknowledge this if you meant it");
@@ -53,12 +52,10 @@ static bool follow_row(sk_look *look, const sk_rule *rule, sk_slice subject, sk_
     if (sk_device_get(keyspace, device, &record) && record.fields[SK_DEVICE_DISABLED].size)
         return sk_rule_row_count(keyspace, SK_RULE_ROW(LEFT, .id = rule->id)) <= SK_LEFT_MAX / 2;
     if (rule->watches == SK_RULE_QUERY) sk_look_needs(look, SK_SURVEY_SOON); // no step of a query brings a survey
-    // The same change has emptied the rule or a part of it, and one alarm is enough.
-    if (look->has_complained_of_rule && row.meta != SK_LEFT_AFTER_COMPLAINT &&
-        !alarm_has(look, rule, subject, SK_ALARM_ACTIVE))
-        return !alarm_has(look, rule, SK_SUBJECT_RULE, SK_ALARM_ACTIVE) &&
-               !alarm_has(look, rule, SK_SUBJECT_PART, SK_ALARM_ACTIVE);
-    complain(look, rule, subject, device, former);
+    // The same change has emptied the rule or a part of it, and one alarm is enough for as long as that lasts.
+    if (!look->has_complained_of_rule || row.meta == SK_LEFT_AFTER_COMPLAINT ||
+        alarm_has(look, rule, subject, SK_ALARM_ACTIVE))
+        complain(look, rule, subject, device, former);
     return true;
 }
 

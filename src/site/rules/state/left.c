@@ -33,7 +33,6 @@ static bool query_loses(const sk_keyspace *keyspace, const sk_condition *conditi
 static bool may_choose_by_lost_label(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice device,
                                      const sk_slice former[SK_DEVICE_LABEL_COUNT])
 {
-    static const char *const names[SK_DEVICE_LABEL_COUNT] = {"kind", "name", "place"};
     bool is_query = rule->watches == SK_RULE_QUERY;
     if (!is_query && !rule->has_device_labels) return false;
     sk_device_labels devices = sk_device_labels_of_registered(keyspace);
@@ -41,7 +40,8 @@ static bool may_choose_by_lost_label(const sk_keyspace *keyspace, const sk_rule 
     (void)sk_device_labels_find(&devices, device, now);
     for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++) {
         if (!former[i].size || sk_slice_equal(former[i], now[i])) continue;
-        if (!is_query || memmem(rule->when.data, rule->when.size, names[i], strlen(names[i]))) return true;
+        const char *name = sk_device_label_name(i);
+        if (!is_query || memmem(rule->when.data, rule->when.size, name, strlen(name))) return true;
     }
     return false;
 }

@@ -7,6 +7,11 @@
 
 static const char names[SK_DEVICE_LABEL_COUNT][6] = {"kind", "name", "place"};
 
+const char *sk_device_label_name(size_t label)
+{
+    return names[label];
+}
+
 unsigned sk_device_label_bit(sk_slice name)
 {
     for (unsigned i = 0; i < SK_DEVICE_LABEL_COUNT; i++) {

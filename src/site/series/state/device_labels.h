@@ -12,6 +12,7 @@
 
 enum { SK_DEVICE_LABELS_ALL = (1 << SK_DEVICE_LABEL_COUNT) - 1 };
 
+const char *sk_device_label_name(size_t label); // of an enum sk_device_label
 // Sets of these labels are bits, 1 << enum sk_device_label. 0: it is another label.
 unsigned sk_device_label_bit(sk_slice name);
 unsigned sk_device_labels_in(const sk_filter *filter);
