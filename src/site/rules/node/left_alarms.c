@@ -51,11 +51,12 @@ static bool follow_row(sk_look *look, const sk_rule *rule, sk_slice subject, sk_
     // Devices that are out of service must not take all rows.
     if (sk_device_get(keyspace, device, &record) && record.fields[SK_DEVICE_DISABLED].size)
         return sk_rule_row_count(keyspace, SK_RULE_ROW(LEFT, .id = rule->id)) <= SK_LEFT_MAX / 2;
-    if (rule->watches == SK_RULE_QUERY) sk_look_needs(look, SK_SURVEY_SOON); // no step of a query brings a survey
     // The same change has emptied the rule or a part of it, and one alarm is enough for as long as that lasts.
-    if (!look->has_complained_of_rule || row.meta == SK_LEFT_AFTER_COMPLAINT ||
-        alarm_has(look, rule, subject, SK_ALARM_ACTIVE))
-        complain(look, rule, subject, device, former);
+    if (look->has_complained_of_rule && row.meta != SK_LEFT_AFTER_COMPLAINT &&
+        !alarm_has(look, rule, subject, SK_ALARM_ACTIVE))
+        return true;
+    if (rule->watches == SK_RULE_QUERY) sk_look_needs(look, SK_SURVEY_SOON); // no step of a query brings a survey
+    complain(look, rule, subject, device, former);
     return true;
 }
 
