@@ -133,11 +133,11 @@ static bool distrusts_present(const sk_rule_gaps *gaps, const sk_look *look, con
     return wait_ms && sk_absence_is_gap(sk_longest_absence_ms(look, input, sk_min(wait_ms, span_ms)), span_ms);
 }
 
-enum sk_bridging sk_bridging_of(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
-                                const sk_watched_input *input)
+enum sk_gap_trial sk_gap_trial_of(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
+                                  const sk_watched_input *input)
 {
-    if (!gaps->condition->selectors[input->selector].is_input) return SK_BRIDGING_NONE;
+    if (!gaps->condition->selectors[input->selector].is_input) return SK_GAP_TRIAL_NONE;
     uint64_t span_ms = longest_look_back_ms(gaps->condition, UINT64_MAX);
-    if (!span_ms || !sk_longest_absence_ms(look, input, span_ms)) return SK_BRIDGING_NONE;
-    return distrusts_present(gaps, look, rule, input, span_ms) ? SK_BRIDGING_WHOLE : SK_BRIDGING_PRESENT;
+    if (!span_ms || !sk_longest_absence_ms(look, input, span_ms)) return SK_GAP_TRIAL_NONE;
+    return distrusts_present(gaps, look, rule, input, span_ms) ? SK_GAP_TRIAL_WHOLE : SK_GAP_TRIAL_PRESENT;
 }

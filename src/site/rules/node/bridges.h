@@ -12,7 +12,7 @@
 //       bridged. While that gives the result, its end is withheld, so E4 and E7 of state/evidence.h apply.
 //   B2  Where waiting does harm, the *present* reading is evidence too: the result ends unless it is also given as if that
 //       reading had held all along. Otherwise an old value would run a pump dry, or keep a heater off in a frost.
-//       sk_bridging_of says for which rules that holds.
+//       sk_gap_trial_of says for which rules that holds.
 //   B3  A rule that only starts something makes no edge while a gap lies in an amount (E3 and E6 of state/evidence.h).
 //       For an amount over a short time, a beginning has the trial too, as a part of G9 of gaps.h.
 #ifndef SK_SITE_RULES_NODE_BRIDGES_H
@@ -38,13 +38,13 @@ void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block);
 uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms); // B3
 
-enum sk_bridging {
-    SK_BRIDGING_NONE,    // the input has no absence in the look-back
-    SK_BRIDGING_WHOLE,   // B1
-    SK_BRIDGING_PRESENT, // B1 and B2
+enum sk_gap_trial {
+    SK_GAP_TRIAL_NONE,    // the input has no absence in the look-back
+    SK_GAP_TRIAL_WHOLE,   // B1
+    SK_GAP_TRIAL_PRESENT, // B1 and B2
 };
 
-enum sk_bridging sk_bridging_of(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
-                                const sk_watched_input *input);
+enum sk_gap_trial sk_gap_trial_of(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
+                                  const sk_watched_input *input);
 
 #endif

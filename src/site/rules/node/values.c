@@ -387,12 +387,12 @@ static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_rule
         self->trials |= SK_TRIAL_VETOES;
         bridge_in(self, SK_TRIAL_VETOES, input);
     }
-    enum sk_bridging bridging = self->has_results ? sk_bridging_of(&self->gaps, look, rule, input) : SK_BRIDGING_NONE;
-    if (!bridging) return;
+    enum sk_gap_trial trial = self->has_results ? sk_gap_trial_of(&self->gaps, look, rule, input) : SK_GAP_TRIAL_NONE;
+    if (!trial) return;
     self->trials |= SK_TRIAL_BRIDGED;
     bridge_in(self, SK_TRIAL_BRIDGED | SK_TRIAL_PRESENT, input);
     sk_promql_sample present = {0, input->verdict.reading.value};
-    if (bridging != SK_BRIDGING_PRESENT || isnan(present.value)) return;
+    if (trial != SK_GAP_TRIAL_PRESENT || isnan(present.value)) return;
     self->trials |= SK_TRIAL_PRESENT;
     if (self->trial == SK_TRIAL_PRESENT) sk_ordered_put(&self->flat, series_key(input->key), &present, sizeof present);
 }
