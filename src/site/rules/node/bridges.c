@@ -10,7 +10,7 @@
 #include "site/series/state/presence.h"
 
 enum { BRIEF_LOSS_MS = SK_RULE_UNKNOWN_MS }; // as long as a rule usually waits before it tells of a silence
-enum { LEVEL_WAIT_MS = 60 * 60 * 1000 };     // bounds how long an old value may keep a heater off
+enum { SHORT_LEVEL_MS = 60 * 60 * 1000 };    // bounds how long an old value may keep a heater off
 
 // Returns the loss that remains if the one at `since` is brief. An earlier one may outlast it, such as that of a removed
 // gateway, and another may have begun by then.
@@ -119,25 +119,23 @@ static uint64_t longest_look_back_ms(const sk_condition *condition, uint64_t lev
     return span_ms;
 }
 
-// Whether the present reading says too little against a gap of the input, whose longest look-back is `span_ms`.
-static bool distrusts_present(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
-                              const sk_watched_input *input, uint64_t span_ms)
+// Returns how far back a gap is waited out whatever the present reading says. 0: B2 applies.
+// It is one answer for all inputs, or the present reading of one would end the wait for another's gap.
+static uint64_t whole_wait_ms(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule)
 {
-    if (!gaps->switches) return true;
-    if (!gaps->protects && (gaps->only_starts || end_stops_machine(look, rule))) return false;
-    if (rule->severity == SK_SEVERITY_CRITICAL) return true;
+    if (gaps->switches && !gaps->protects && (gaps->only_starts || end_stops_machine(look, rule))) return 0;
     // The cut-out of an amount has itself made the present reading low. A rule on a level may be a thermostat.
-    uint64_t wait_ms = rule->extras.only_switches ? 0 : LEVEL_WAIT_MS;
-    uint64_t whole_ms = longest_look_back_ms(gaps->condition, wait_ms);
-    if (whole_ms && sk_longest_absence_ms(look, input, whole_ms)) return true;
-    return wait_ms && sk_absence_is_gap(sk_longest_absence_ms(look, input, sk_min(wait_ms, span_ms)), span_ms);
+    bool may_be_thermostat = gaps->switches && rule->severity != SK_SEVERITY_CRITICAL;
+    uint64_t level_ms_max = !may_be_thermostat ? UINT64_MAX : rule->extras.only_switches ? 0 : SHORT_LEVEL_MS;
+    return longest_look_back_ms(gaps->condition, level_ms_max);
 }
 
 enum sk_gap_trial sk_gap_trial_of(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
                                   const sk_watched_input *input)
 {
     if (!gaps->condition->selectors[input->selector].is_input) return SK_GAP_TRIAL_NONE;
-    uint64_t span_ms = longest_look_back_ms(gaps->condition, UINT64_MAX);
+    uint64_t whole_ms = whole_wait_ms(gaps, look, rule);
+    uint64_t span_ms = whole_ms ? whole_ms : longest_look_back_ms(gaps->condition, UINT64_MAX);
     if (!span_ms || !sk_longest_absence_ms(look, input, span_ms)) return SK_GAP_TRIAL_NONE;
-    return distrusts_present(gaps, look, rule, input, span_ms) ? SK_GAP_TRIAL_WHOLE : SK_GAP_TRIAL_PRESENT;
+    return whole_ms ? SK_GAP_TRIAL_WHOLE : SK_GAP_TRIAL_PRESENT;
 }

@@ -13,7 +13,7 @@
 //   E2  Ordinary loss is no doubt. A level needs the last half of its look-back, a difference both edges and most of what
 //       lies between, and only a total all of it.
 //   E3  Doubt never delays a stop. Only a rule that *protects*, whose end may start something, goes on holding until that
-//       is witnessed. Any other ends at once, but that is no edge.
+//       is witnessed. Any other ends at once, but that is no edge. For the hold `change`, see also node/bridges.h.
 //   E4  Every wait is bounded or told. A rule that withholds its end for longer than sk_evidence_patience is blind,
 //       whatever UNKNOWN says.
 //   E5  Silence alone ends no protection that measures an amount, whatever the hold: a dead meter looks like a closed tap.
