@@ -15,6 +15,7 @@
 //       sk_gap_trial_of says for which rules that holds.
 //   B3  A rule that only starts something makes no edge while a gap lies in an amount (E3 and E6 of state/evidence.h).
 //       For an amount over a short time, a beginning has the trial too, as a part of G9 of gaps.h.
+//   B4  A result that has outlasted a gap by B2 returns without an edge, so a pump that a person has stopped stays off.
 #ifndef SK_SITE_RULES_NODE_BRIDGES_H
 #define SK_SITE_RULES_NODE_BRIDGES_H
 

@@ -16,6 +16,7 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
 {
     sk_rule_gaps gaps = {condition, sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
+    gaps.keeps_stops = gaps.switches && !gaps.protects && !rule->extras.until_ack;
     gaps.tells_vetoes = gaps.switches && !sk_rule_cuts_out(rule) && !gaps.protects && sk_rule_tells_unknown(rule);
     gaps.heeds_vetoes = gaps.tells_vetoes && gaps.only_starts && !rule->extras.until_ack; // a siren must sound
     // Such a contact must not start the device that it has kept off. From level 6 on, it keeps no siren silent.

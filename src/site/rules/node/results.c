@@ -32,6 +32,7 @@ typedef struct held_result {
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
     bool awaits_upload;           // it began during an upload, and starts nothing yet (G6)
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
+    bool keeps_stop;              // its return from that lapse makes no edge (B4 of bridges.h)
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
     enum sk_departure departure;  // of its inputs, since it was last given
 } held_result;
@@ -453,6 +454,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,
          renews = is_reported || (is_read && !begins);
     if (result->has_lapsed && !result->is_old) { // E7 of state/evidence.h
+        if (result->keeps_stop) doubts.flags |= SK_DOUBT_WAS_AWAY;
         result->has_lapsed = false;
         renews = true;
         if (!finding.time) finding.time = self->look->wall_ms;
@@ -561,6 +563,8 @@ void sk_result_diff_end(sk_result_diff *self)
             !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;
         is_long |= is_among(self, &results->bridged, result); // a dip would have ended it without the trial
         result->has_lapsed |= is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts);
+        if (is_among(self, &results->bridged, result))
+            result->keeps_stop = self->values->gaps.keeps_stops && (self->trials & SK_TRIAL_PRESENT);
         if (!ends) mark_outdated(self, result, doubts);
         if (!ends) continue;
         if ((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.protects) unmark_doubts(self, result, doubts);
