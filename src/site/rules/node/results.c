@@ -32,6 +32,7 @@ typedef struct held_result {
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
     bool awaits_upload;           // it began during an upload, and starts nothing yet (G6)
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
+    bool keeps_stop;              // its return from that lapse makes no edge (B4 of bridges.h)
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
     enum sk_departure departure;  // of its inputs, since it was last given
 } held_result;
@@ -82,6 +83,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->resumed);
     sk_ordered_clear(&results->recent);
     sk_ordered_clear(&results->unvetoed);
+    sk_ordered_clear(&results->present);
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
@@ -244,10 +246,14 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
     sk_finding_name_of(set, &self->name);
     self->look->work += RESULT_WORK;
     sk_ordered_key key = key_of(self->moment.group, sk_buffer_slice(&self->name));
-    if (self->values->trial == SK_TRIAL_BRIDGED && awaits_for(self, sk_buffer_slice(&self->name))) return;
+    if (self->values->trial == SK_TRIAL_BRIDGED) {
+        bool is_refuted = (self->trials & SK_TRIAL_PRESENT) && !sk_ordered_get(&results->present, key, NULL, 0); // B2
+        if (is_refuted || awaits_for(self, sk_buffer_slice(&self->name))) return;
+    }
     if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_PRESENT) sk_ordered_put(&results->present, key, NULL, 0);
     else if (self->values->trial & (SK_TRIAL_BRIDGED | SK_TRIAL_STAMPED))
         sk_ordered_put(&results->bridged, key, NULL, 0);
     else if (may_begin || sk_ordered_get(&results->held, key, &(held_result *){0}, sizeof(held_result *)))
@@ -448,6 +454,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,
          renews = is_reported || (is_read && !begins);
     if (result->has_lapsed && !result->is_old) { // E7 of state/evidence.h
+        if (result->keeps_stop) doubts.flags |= SK_DOUBT_WAS_AWAY;
         result->has_lapsed = false;
         renews = true;
         if (!finding.time) finding.time = self->look->wall_ms;
@@ -556,6 +563,8 @@ void sk_result_diff_end(sk_result_diff *self)
             !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;
         is_long |= is_among(self, &results->bridged, result); // a dip would have ended it without the trial
         result->has_lapsed |= is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts);
+        if (is_among(self, &results->bridged, result))
+            result->keeps_stop = self->values->gaps.keeps_stops && (self->trials & SK_TRIAL_PRESENT);
         if (!ends) mark_outdated(self, result, doubts);
         if (!ends) continue;
         if ((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.protects) unmark_doubts(self, result, doubts);
@@ -570,6 +579,7 @@ void sk_result_diff_end(sk_result_diff *self)
         release(results, at);
     }
     if (self->values->gaps.switches && !self->moment.is_late) end_trials(results, self->moment.group);
+    sk_ordered_clear(&results->present);
     sk_ordered_clear(&results->bridged);
     results->evaluations++;
 }
