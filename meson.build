@@ -26,8 +26,6 @@ endif
 if get_option('b_sanitize') != 'none'
     # What is found ends the program: undefined behaviour that is only printed fails no test.
     add_project_arguments('-fno-sanitize-recover=all', language: 'c')
-    # It lets a file's public functions be inlined there, which saves their stack frames' set-up.
-    add_project_arguments('-fno-semantic-interposition', language: 'c')
     # The checks that sanitizers add make gcc believe in null formats and overlaps.
     add_project_arguments(cc.get_supported_arguments('-Wno-format-truncation', '-Wno-restrict'), language: 'c')
 endif
