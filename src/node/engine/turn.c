@@ -75,6 +75,7 @@ static void turn(sk_engine *engine)
 {
     sk_space *space = &engine->space;
     if (space->closing) return;
+    sk_proposals_note_backlog(&engine->pending.proposals, engine->backlog.waiting.count ? engine->backlog.handed : 0);
     sk_engine_catch_up(engine);
     if (engine->byzantine) turn_byzantine(engine);
     bool confirmed;

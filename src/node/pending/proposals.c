@@ -27,6 +27,7 @@ static const char maybe_outlived[] =
 static const char too_slow[] =
     "-CLUSTERDOWN the links between the nodes are too slow for so large a request: certainly "
     "not applied; send less at once, or raise request-timeout\r\n";
+static const char too_costly[] = "-TRYAGAIN costly writes keep this space busy: certainly not applied, try again\r\n";
 static const char maybe_before_drop[] = "-UNKNOWN may or may not have been applied: its space has been dropped\r\n";
 
 void sk_proposals_init(sk_proposals *proposals, sk_space *space, sk_parking *parking)
@@ -209,23 +210,52 @@ static bool lacks_room(const sk_proposals *proposals, const sk_proposal *item)
     return !sk_last_room_takes_encoded(item->task.command);
 }
 
+void sk_proposals_note_backlog(sk_proposals *proposals, uint64_t handed)
+{
+    sk_brake_note_backlog(&proposals->brake, proposals->space, handed, proposals->answered_to + proposals->sent.count);
+}
+
+// A write that goes ahead has a deadline to meet, and only one does so at a time.
+static bool awaits_round(sk_proposals *proposals, sk_proposal *item)
+{
+    if (!sk_brake_is_on(&proposals->brake, proposals->env) || !item->task.client || item->read || item->large)
+        return false;
+    item->costly = item->costly || sk_brake_is_costly(proposals->space, item->task.command);
+    return item->costly && sk_brake_holds(&proposals->brake, proposals->env);
+}
+
+// A program that gives up and connects again would otherwise lengthen the queue without end.
+static bool is_abandoned(const sk_proposals *proposals, const sk_proposal *item)
+{
+    const sk_client *client = item->task.client;
+    return item->braked && item->task.deadline <= proposals->env->now && (!client->handle || client->hung_up);
+}
+
 // Without room a client is refused. The node's own writes wait, as they do without a leader, and may be passed.
 void sk_proposals_number(sk_proposals *proposals)
 {
     sk_ns patience = sk_space_patience(proposals->space);
     size_t held = 0;
+    sk_brake *brake = &proposals->brake;
+    if (sk_brake_is_on(brake, proposals->env))
+        sk_brake_begin_pass(brake, proposals->env, proposals->answered_to,
+                            proposals->answered_to + proposals->sent.count);
+    else brake->holds = false;
     for (size_t i = 0; i < proposals->waiting.count; i++) {
         sk_proposal *item = item_at(&proposals->waiting, i);
         bool lacks = lacks_room(proposals, item), passes = proposals->only_frees && !item->task.client;
-        if (lacks && item->task.client) {
-            settle(proposals, item, sk_slice_text(SK_REPLY_DISKS_FULL));
+        if ((lacks && item->task.client) || is_abandoned(proposals, item)) {
+            settle(proposals, item, sk_slice_text(lacks ? SK_REPLY_DISKS_FULL : too_costly));
             continue;
         }
-        if (lacks || (!passes && must_stay(proposals, item, held))) {
+        if (lacks || (!passes && (awaits_round(proposals, item) || must_stay(proposals, item, held)))) {
             item->passed = true;
+            item->braked |= brake->holds && item->task.client;
             *item_at(&proposals->waiting, held++) = *item;
             continue;
         }
+        if (item->costly) sk_brake_admit(brake, number_at(proposals, proposals->sent.count));
+        if (item->braked) item->task.deadline = proposals->env->now + proposals->env->config.request_timeout;
         item->task.deadline += patience;
         if (item->passed) proposals->passed_until = sk_earlier(proposals->passed_until, item->task.deadline);
         *(sk_proposal *)sk_ring_push(&proposals->sent) = *item;
@@ -438,6 +468,14 @@ void sk_proposals_answer_frame(sk_proposals *proposals, sk_slice payload)
 
 // ---- Timeouts and resends ----
 
+// When the first proposal without a number times out. There must be one.
+static sk_ns waiting_until(const sk_proposals *proposals)
+{
+    const sk_proposal *first = item_at(&proposals->waiting, 0);
+    bool is_patient = first->braked && first->task.deadline < proposals->brake.patient_until;
+    return is_patient ? proposals->brake.patient_until : first->task.deadline;
+}
+
 static void expire(sk_proposals *proposals)
 {
     sk_ns now = proposals->env->now;
@@ -448,10 +486,11 @@ static void expire(sk_proposals *proposals)
     }
     if (now < proposals->patient_until) return;
     bool leaderless = proposals->space->protocol->leaderless; // then only delivered proposals can have run
-    while (proposals->waiting.count && item_at(&proposals->waiting, 0)->task.deadline <= now) {
+    while (proposals->waiting.count && waiting_until(proposals) <= now) {
         sk_proposal *first = item_at(&proposals->waiting, 0);
         bool is_slow = first->large && first->passed && proposals->space->status.leader;
-        settle(proposals, first, is_slow ? sk_slice_text(too_slow) : undelivered(proposals));
+        if (first->braked && proposals->leader) settle(proposals, first, sk_slice_text(too_costly));
+        else settle(proposals, first, is_slow ? sk_slice_text(too_slow) : undelivered(proposals));
         sk_ring_pop_front(&proposals->waiting, 1);
     }
     // An expired proposal keeps its number, but gives up its client and its command.
@@ -550,7 +589,7 @@ bool sk_proposals_turn(sk_proposals *proposals)
 sk_ns sk_proposals_deadline(const sk_proposals *proposals)
 {
     sk_ns at = SK_NEVER;
-    if (proposals->waiting.count) at = item_at(&proposals->waiting, 0)->task.deadline;
+    if (proposals->waiting.count) at = waiting_until(proposals);
     if (proposals->expired_count < proposals->sent.count) {
         sk_ns expires = item_at(&proposals->sent, proposals->expired_count)->task.deadline;
         if (expires < at) at = expires;
@@ -560,6 +599,8 @@ sk_ns sk_proposals_deadline(const sk_proposals *proposals)
     if (sk_ahead_is_busy(&proposals->ahead)) at = sk_earlier(at, sk_ahead_deadline(&proposals->ahead));
     if (proposals->leader && proposals->sent.count && proposals->resend_at < at) at = proposals->resend_at;
     bool left = proposals->leader && !proposals->paused && proposals->sent_count < proposals->sent.count;
+    bool round_is_due = proposals->brake.holds && proposals->brake.last <= proposals->answered_to;
+    left |= round_is_due && proposals->waiting.count && proposals->leader && !proposals->paused;
     if (left || proposals->turn_due) at = proposals->env->now;
     return at;
 }

@@ -13,6 +13,7 @@
 // node when that entry is applied, so it costs the other nodes nothing.
 //
 // A large write stays in `waiting` while its bytes go ahead (ahead.h), and so does what its connection sends after it.
+// The same holds for a costly write while the space lags (brake.h). Its request-timeout begins anew with its number.
 //
 // In a leaderless space the "leader" is this node's own replica, which never gets a proposal twice.
 // What it could not take in time is answered TRYAGAIN or LOADING. What is waiting for the disk when the replica begins
@@ -24,6 +25,7 @@
 #define SK_NODE_PENDING_PROPOSALS_H
 
 #include "node/pending/ahead.h"
+#include "node/pending/brake.h"
 #include "node/pending/parking.h"
 #include "node/pending/slab.h"
 
@@ -35,6 +37,8 @@ typedef struct sk_proposal {
     bool answered;
     bool large;  // it may go ahead
     bool passed; // others may have been numbered before it
+    bool costly; // only known while the brake is on
+    bool braked; // it has waited for a round
 } sk_proposal;
 
 typedef struct sk_proposals {
@@ -51,6 +55,7 @@ typedef struct sk_proposals {
     sk_slab slab;          // holds the commands
     size_t bytes;
     sk_ahead ahead;
+    sk_brake brake;
     sk_ns passed_until; // not after the first deadline of those in `sent` that were passed
     // Nothing times out before then, because a long command had come as far as `advanced` a request-timeout earlier.
     sk_ns patient_until;
@@ -84,6 +89,7 @@ void sk_proposals_leave(sk_proposals *proposals);
 
 // Once a turn: timeouts, new leaders, resends. True: `leader` can be given proposals now.
 bool sk_proposals_turn(sk_proposals *proposals);
+void sk_proposals_note_backlog(sk_proposals *proposals, uint64_t handed); // see sk_brake_note_backlog
 sk_ns sk_proposals_deadline(const sk_proposals *proposals);
 void sk_proposals_number(sk_proposals *proposals); // moves `waiting` to `sent`, but for what is held
 // The numbered proposals that the leader does not have yet, from index 0; NULL past the last.
