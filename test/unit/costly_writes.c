@@ -11,12 +11,13 @@ typedef struct site {
     sk_node_id at; // where all are connected
     connection workers[WORKERS], probe;
     sk_ns unit_time;
+    sk_space *timed;              // whose work takes time; NULL: the default space at `at`
     size_t done[WORKERS], failed; // replies to the workers
 } site;
 
 static uint64_t work_of(site *s)
 {
-    return group_space(&s->g, group_leader(&s->g))->machine->work;
+    return (s->timed ? s->timed : group_space(&s->g, s->at))->machine->work;
 }
 
 // One `sort` takes `cost`.
@@ -153,11 +154,221 @@ static void rounds_grow_when_the_writes_turn_out_cheap(void **state)
     site_close(&s);
 }
 
+static const sk_proposals *proposals_of(site *s)
+{
+    return &sk_engine_of(group_space(&s->g, s->at))->pending.proposals;
+}
+
+// The probe sends `lines` behind the workers' writes. Its first write is held.
+static void hold(site *s, const char *lines)
+{
+    sk_buffer_clear(&s->probe.output);
+    group_send(&s->g, s->at, &s->probe, lines);
+    for (int i = 0; i < 3; i++) work(s, sort);
+    const sk_ring *waiting = &proposals_of(s)->waiting;
+    for (size_t i = 0; i < waiting->count; i++) {
+        const sk_proposal *item = sk_ring_at(waiting, i);
+        if (item->task.client == s->probe.client && item->braked) return;
+    }
+    fail_msg("not held: %s", lines);
+}
+
+// The probe's replies. The workers send nothing new, and are answered too.
+static const char *finish(site *s)
+{
+    for (sk_ns end = s->g.now + 6 * SK_S; s->g.now < end;) {
+        work(s, NULL);
+        if (s->probe.resumed) feed(&s->g.nodes[s->at].w, &s->probe);
+    }
+    for (size_t i = 0; i < WORKERS; i++) assert_true(sk_client_idle(s->workers[i].client));
+    assert_true(sk_client_idle(s->probe.client));
+    sk_buffer_append_byte(&s->probe.output, 0);
+    return (const char *)s->probe.output.data;
+}
+
+static void expect_start(const char *reply, const char *start)
+{
+    if (strncmp(reply, start, strlen(start))) fail_msg("%s does not begin with %s", reply, start);
+}
+
+// The source is too light for the router to run a write that reads it alone.
+static void open_with_part(site *s, size_t nodes, bool at_leader)
+{
+    site_open(s, nodes, at_leader, 150 * SK_MS);
+    assert_string_equal(group_ask(&s->g, s->at, &s->probe, "SORT big BY nosort LIMIT 0 150 STORE part"), ":150\r\n");
+    pass_first_round(s, sort);
+}
+
+static void what_follows_a_held_write_sees_it(void **state)
+{
+    static const char *const cases[][2] = {
+        {"SORT part BY nosort STORE mine\r\nLTRIM mine 1 0\r\nRPUSH mine x\r\nBLMOVE mine other LEFT LEFT 1",
+         ":150\r\n+OK\r\n:1\r\n$1\r\nx\r\n"},
+        {"SORT part BY nosort STORE mine\r\nMULTI\r\nLLEN mine\r\nDEL mine\r\nEXEC",
+         ":150\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:150\r\n:1\r\n"},
+        {"SORT part BY nosort STORE mine\r\nWATCH mine\r\nMULTI\r\nLLEN mine\r\nEXEC",
+         ":150\r\n+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:150\r\n"},
+        {"MULTI\r\nEVAL return(1) 0\r\nSORT part BY nosort STORE mine\r\nEXEC\r\nLPUSH mine x",
+         "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:150\r\n:151\r\n"},
+    };
+    static site s;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        open_with_part(&s, 1, true);
+        hold(&s, cases[i][0]);
+        assert_string_equal(finish(&s), cases[i][1]);
+        site_close(&s);
+    }
+}
+
+static void a_watch_sees_a_write_that_passed(void **state)
+{
+    static site s;
+    static connection other;
+    open_with_part(&s, 1, true);
+    group_connect(&s.g, s.at, &other);
+    group_send(&s.g, s.at, &s.probe, "WATCH flag");
+    while (!sk_client_idle(s.probe.client)) work(&s, sort);
+    work(&s, sort);
+    hold(&s, "MULTI\r\nSORT part BY nosort STORE mine\r\nEXEC");
+    group_send(&s.g, s.at, &other, "SET flag 1");
+    assert_string_equal(finish(&s), "+OK\r\n+QUEUED\r\n*-1\r\n");
+    group_disconnect(&s.g, s.at, &other);
+    site_close(&s);
+}
+
+static void a_user_who_loses_the_right_meanwhile_is_refused(void **state)
+{
+    static site s;
+    static connection admin;
+    site_open(&s, 1, true, 150 * SK_MS);
+    group_connect(&s.g, s.at, &admin);
+    assert_string_equal(group_ask(&s.g, s.at, &admin, "ACL SETUSER ann on nopass ~* +@all"), "+OK\r\n");
+    assert_string_equal(group_ask(&s.g, s.at, &s.probe, "AUTH ann x"), "+OK\r\n");
+    pass_first_round(&s, sort);
+    hold(&s, "SORT big BY nosort STORE mine");
+    group_send(&s.g, s.at, &admin, "ACL SETUSER ann -sort");
+    expect_start(finish(&s), "-NOPERM");
+    assert_string_equal(group_ask(&s.g, s.at, &admin, "EXISTS mine"), ":0\r\n");
+    group_disconnect(&s.g, s.at, &admin);
+    site_close(&s);
+}
+
+static void a_call_whose_deadline_passes_meanwhile_never_runs(void **state)
+{
+    static site s;
+    for (int is_late = 0; is_late < 2; is_late++) {
+        open_with_part(&s, 1, true);
+        char line[100];
+        snprintf(line, sizeof line, "ONCE me 1 %lld SORT part BY nosort STORE mine",
+                 (long long)group_wall_ms(&s.g) + (is_late ? 1000 : 20000));
+        hold(&s, line);
+        expect_start(finish(&s), is_late ? "-LATE" : "*2\r\n");
+        assert_string_equal(group_ask(&s.g, s.at, &s.probe, "EXISTS mine"), is_late ? ":0\r\n" : ":1\r\n");
+        site_close(&s);
+    }
+}
+
+static void held_writes_outlast_a_failover(void **state)
+{
+    static site s;
+    open_with_part(&s, 3, false);
+    hold(&s, "SORT part BY nosort STORE mine\r\nLPUSH mine x");
+    group_stop(&s.g, group_leader(&s.g));
+    assert_string_equal(finish(&s), ":150\r\n:151\r\n");
+    site_close(&s);
+}
+
+static void without_a_majority_they_are_refused_and_never_applied(void **state)
+{
+    static site s;
+    for (int at_leader = 0; at_leader < 2; at_leader++) {
+        open_with_part(&s, 3, at_leader);
+        hold(&s, "SORT part BY nosort STORE mine");
+        for (sk_node_id id = 1; id <= 3; id++) {
+            if (id != s.at) group_stop(&s.g, id);
+        }
+        expect_start(finish(&s), "-CLUSTERDOWN");
+        group_start(&s.g, s.at % 3 + 1);
+        group_run(&s.g, 3 * SK_S);
+        assert_string_equal(group_ask(&s.g, s.at, &s.probe, "EXISTS mine"), ":0\r\n");
+        site_close(&s);
+    }
+}
+
+static void a_node_that_stops_answers_them_all(void **state)
+{
+    static site s;
+    site_open(&s, 1, true, 400 * SK_MS);
+    work_for(&s, sort, 5 * SK_S);
+    pass_first_round(&s, sort);
+    hold(&s, "SORT big BY nosort STORE mine");
+    sk_ns began = s.g.now;
+    while (!sk_node_stopping(s.g.nodes[s.at].w.node)) {
+        work(&s, NULL);
+        assert_true(s.g.now - began < 4 * SK_S);
+    }
+    expect_start(finish(&s), "-TRYAGAIN");
+    site_close(&s);
+}
+
+// Else the source would be deleted although it was never copied. Behind a heavy write, the DEL has not been read yet.
+static void what_follows_an_abandoned_write_is_dropped_too(void **state)
+{
+    static site s;
+    for (int is_heavy = 1; is_heavy >= 0; is_heavy--) {
+        open_with_part(&s, 1, true);
+        hold(&s, is_heavy ? "SORT big BY nosort STORE mine" : "SORT part BY nosort STORE mine");
+        work_for(&s, sort, 400 * SK_MS);
+        group_send(&s.g, s.at, &s.probe, is_heavy ? "DEL big" : "DEL part");
+        if (is_heavy) sk_node_client_hung_up(s.probe.client);
+        else group_disconnect(&s.g, s.at, &s.probe);
+        for (sk_ns end = s.g.now + 5 * SK_S; s.g.now < end; work(&s, NULL)) {
+            if (s.probe.client && s.probe.resumed) feed(&s.g.nodes[s.at].w, &s.probe);
+        }
+        if (is_heavy) group_disconnect(&s.g, s.at, &s.probe);
+        s.probe = (connection){0};
+        group_connect(&s.g, s.at, &s.probe);
+        assert_string_equal(group_ask(&s.g, s.at, &s.probe, "EXISTS mine"), ":0\r\n");
+        assert_string_equal(group_ask(&s.g, s.at, &s.probe, "EXISTS big part"), ":2\r\n");
+        site_close(&s);
+    }
+}
+
+static void a_dropped_space_answers_them_all(void **state)
+{
+    static site s;
+    site_open(&s, 1, true, 150 * SK_MS);
+    assert_string_equal(group_ask(&s.g, s.at, &s.probe, "SPACE CREATE m PREFIX m/ PROTOCOL raft"), "+OK\r\n");
+    char line[ELEMENT_SIZE + 20];
+    for (int i = 0; i < ELEMENTS; i++) {
+        snprintf(line, sizeof line, "RPUSH m/big %0*d", ELEMENT_SIZE, i);
+        assert_int_equal(group_ask(&s.g, s.at, &s.probe, line)[0], ':');
+    }
+    const sk_spaces *spaces = &s.g.nodes[s.at].w.node->spaces;
+    s.timed = spaces->list[spaces->count - 1];
+    pass_first_round(&s, "SORT m/big BY nosort STORE m/out");
+    assert_true(sk_engine_of(s.timed)->pending.proposals.waiting.count > WORKERS / 2);
+    s.timed = NULL;
+    sk_buffer_clear(&s.probe.output);
+    group_send(&s.g, s.at, &s.probe, "SPACE DROP m FORCE");
+    expect_start(finish(&s), "+OK");
+    site_close(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(readings_pass_and_every_worker_gets_its_turn),
                                        cmocka_unit_test(a_connection_keeps_its_order),
                                        cmocka_unit_test(a_write_whose_client_has_left_does_not_stay_queued),
-                                       cmocka_unit_test(rounds_grow_when_the_writes_turn_out_cheap)};
+                                       cmocka_unit_test(rounds_grow_when_the_writes_turn_out_cheap),
+                                       cmocka_unit_test(what_follows_a_held_write_sees_it),
+                                       cmocka_unit_test(a_watch_sees_a_write_that_passed),
+                                       cmocka_unit_test(a_user_who_loses_the_right_meanwhile_is_refused),
+                                       cmocka_unit_test(a_call_whose_deadline_passes_meanwhile_never_runs),
+                                       cmocka_unit_test(held_writes_outlast_a_failover),
+                                       cmocka_unit_test(without_a_majority_they_are_refused_and_never_applied),
+                                       cmocka_unit_test(a_node_that_stops_answers_them_all),
+                                       cmocka_unit_test(what_follows_an_abandoned_write_is_dropped_too),
+                                       cmocka_unit_test(a_dropped_space_answers_them_all)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -231,6 +231,21 @@ static bool is_abandoned(const sk_proposals *proposals, const sk_proposal *item)
     return item->braked && item->task.deadline <= proposals->env->now && (!client->handle || client->hung_up);
 }
 
+// What its client sent after it may rely on it, as a DEL of what it copies does. So that is dropped too, in this pass.
+static void abandon(sk_proposals *proposals, size_t index)
+{
+    sk_proposal *item = item_at(&proposals->waiting, index);
+    while (++index < proposals->waiting.count) {
+        sk_proposal *next = item_at(&proposals->waiting, index);
+        if (next->task.client != item->task.client) continue;
+        next->braked = true;
+        next->task.deadline = item->task.deadline;
+        break;
+    }
+    if (item->task.client->handle) sk_client_close(item->task.client); // for the input that has not been read
+    settle(proposals, item, sk_slice_text(too_costly));
+}
+
 // Without room a client is refused. The node's own writes wait, as they do without a leader, and may be passed.
 void sk_proposals_number(sk_proposals *proposals)
 {
@@ -244,8 +259,12 @@ void sk_proposals_number(sk_proposals *proposals)
     for (size_t i = 0; i < proposals->waiting.count; i++) {
         sk_proposal *item = item_at(&proposals->waiting, i);
         bool lacks = lacks_room(proposals, item), passes = proposals->only_frees && !item->task.client;
-        if ((lacks && item->task.client) || is_abandoned(proposals, item)) {
-            settle(proposals, item, sk_slice_text(lacks ? SK_REPLY_DISKS_FULL : too_costly));
+        if (is_abandoned(proposals, item)) {
+            abandon(proposals, i);
+            continue;
+        }
+        if (lacks && item->task.client) {
+            settle(proposals, item, sk_slice_text(SK_REPLY_DISKS_FULL));
             continue;
         }
         if (lacks || (!passes && (awaits_round(proposals, item) || must_stay(proposals, item, held)))) {
