@@ -31,12 +31,14 @@ uint64_t sk_paxos_age_ms(const sk_paxos_replica *paxos, const sk_paxos_register 
     return own_ms > wall_ms ? own_ms : wall_ms;
 }
 
-// The key's last proposer goes first, then the others in turn.
+// The key's last proposer goes first, then the others in turn. A turn lasts at least a round trip. Otherwise chores
+// outbid each other, a late one creates a forgotten register again, and an idle space writes for ever.
 sk_ns sk_paxos_chore_at(const sk_paxos_replica *paxos, const sk_paxos_register *reg)
 {
     if (reg->value.bytes.size && !reg->value.timer.id) return SK_NEVER;
     size_t turn = reg->promised.node == paxos->self || !paxos->own ? 0 : 2 + sk_paxos_set_size(paxos->own - 1);
-    sk_ns pause = paxos->timing.heartbeat_idle;
+    sk_ns pause = sk_paxos_round_trip(paxos);
+    if (pause < paxos->timing.heartbeat_idle) pause = paxos->timing.heartbeat_idle;
     if (!reg->value.bytes.size) return reg->changed + (turn + 1) * pause;
     uint64_t age_ms = sk_paxos_age_ms(paxos, reg), due_ms = reg->value.timer.due_ms + turn * pause / SK_MS;
     if (age_ms < due_ms) {
