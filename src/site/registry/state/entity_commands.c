@@ -9,6 +9,7 @@
 #include "site/registry/format/danger.h"
 #include "site/registry/state/availability.h"
 #include "site/registry/state/entity_readings.h"
+#include "site/registry/state/old_wills.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/store.h"
 #include "site/registry/state/unfed_entities.h"
@@ -79,6 +80,7 @@ void sk_run_device_entity(sk_command_call *call)
         if (removes) sk_device_row_remove(call->keyspace, SK_DEVICE_IN(CHOICE, id, key));
         else keep_device(&change, id);
         sk_entity_take_retained(&change, id, key);
+        if (!chooses) sk_old_will_take(&change, id, key);
         sk_mqtt_finish(&change);
         sk_reply_simple(&call->reply, "OK");
     }
