@@ -1,9 +1,11 @@
 """A Shelly that has kept a shared login is known by its will, also when it moves between nodes."""
+import subprocess
 import time
 
-from harness import check, expect, run, wait_for
+from harness import SKEIN, check, expect, run, wait_for
 from mqtt import Brokers, Client
 from nodes import fields, skein
+from terminal import Terminal
 
 LOGIN, WILL = ("mqtt", "its password"), ("moved/online", "false", 1, True, {})
 
@@ -59,6 +61,24 @@ def same_client_id(site):
     becomes(site, "lost", "same")
 
 
+def add_at_terminal(site, *words):
+    with Terminal() as tty:
+        subprocess.run([SKEIN, "device", "add", *words, "--addr", site.address(1)], stdout=subprocess.PIPE, stderr=tty.fd, check=True)
+    return tty.shown
+
+
+def away_when_added(site):
+    for topic in "asleep/online", "shellies/cellar/online", "piped/online", "tele/plug/LWT":
+        site.call(1, "MQTT", "PUBLISH", topic, "Offline" if "LWT" in topic else "false", "RETAIN")
+    for name, profile in ("asleep", "shelly"), ("cellar", "shelly-gen1"):
+        check(f"skein device set {name} sha256 ''" in add_at_terminal(site, name, "--profile", profile), "add does not warn")
+    check("locked out" not in add_at_terminal(site, "new", "--profile", "shelly"), "it was never connected")
+    expect(len(add(site, "piped").split()), 1)
+    shown = add_at_terminal(site, "plug", "sha256", "", "--profile", "tasmota")
+    check("no login of its own" in shown and "MqttUser" not in shown and "locked out" not in shown, shown)
+    becomes(site, "lost", "plug")
+
+
 def main():
     with Brokers(3) as site:
         site.wait_all_serve()
@@ -83,6 +103,7 @@ def main():
         wills_without_the_right(site)
         own_login_too(site)
         same_client_id(site)
+        away_when_added(site)
 
 
 run(main)

@@ -193,6 +193,23 @@ static void tell(FILE *out, const json_t *facts)
 
 // ---- Secrets ----
 
+// NULL: `add` lacks this option.
+static const char *option_of_add(const sk_arguments *arguments, const char *name)
+{
+    const char *value = NULL;
+    for (int i = 2; !strcmp(arguments->list[0], "add") && i < arguments->count; i += 2) {
+        if (sk_slice_equal_nocase(sk_slice_text(arguments->list[i]), name))
+            value = i + 1 < arguments->count ? arguments->list[i + 1] : "";
+    }
+    return value;
+}
+
+static bool gets_no_login(const sk_arguments *arguments)
+{
+    const char *hash = option_of_add(arguments, "sha256"), *certificate = option_of_add(arguments, "certificate");
+    return (hash || certificate) && !(hash && *hash) && !(certificate && *certificate);
+}
+
 // Programs read the secret alone from standard output, some with standard error. So the rest goes only to a terminal.
 static int print_login(sk_device_session *session, const char *id, sk_slice secret, const sk_device_profile *profile)
 {
@@ -200,6 +217,12 @@ static int print_login(sk_device_session *session, const char *id, sk_slice secr
     if (secret.size && !as_json) printf("%.*s\n", (int)secret.size, (const char *)secret.data);
     int code = sk_output_flush(session->arguments->verb);
     if (code || !id || !(as_json || isatty(STDERR_FILENO))) return code;
+    if (!as_json && !secret.size && gets_no_login(session->arguments)) {
+        fprintf(stderr,
+                "%s has no login of its own, so leave the user name and the password in the device as they are.\n", id);
+        if (profile->name) fprintf(stderr, "Its MQTT prefix or topic must be %s.\n", id);
+        return 0;
+    }
     json_t *facts = json_pack("{ssss}", "id", id, "user", id);
     if (secret.size) json_object_set_new(facts, "password", sk_device_text(secret));
     complete(session, facts, id);
@@ -220,34 +243,48 @@ static bool find_client(sk_server *server, const char *id, char *user, size_t si
     return strcmp(user, id) != 0;
 }
 
+// A Shelly retains whether it is connected, and by default has its prefix as its client id.
+static bool was_connected(sk_server *server, const char *id)
+{
+    static const char *const roots[] = {"", "shellies/"};
+    char topic[SK_DEVICE_WORD_MAX + 32];
+    for (size_t i = 0; i < sizeof roots / sizeof *roots && sk_device_is_word(sk_slice_text(id)); i++) {
+        snprintf(topic, sizeof topic, "%s%s/online", roots[i], id);
+        if (!sk_server_ask(server, (const char *[]){"MQTT", "GET", topic, NULL}) && server->reply->count) return true;
+    }
+    return false;
+}
+
+// `user` is NULL for a client that is away.
 static void warn_of_lockout(const char *id, const char *user)
 {
-    fprintf(stderr,
-            "skein device: a client with the id %s uses %s%s, and is locked out from now on.\n"
-            "Give it the device's own login, or let it keep the old one: skein device set %s sha256 ''\n",
-            id, *user ? "the login " : "another login", user, id);
+    if (user)
+        fprintf(stderr, "skein device: a client with the id %s uses %s%s, and is locked out from now on.\n", id,
+                *user ? "the login " : "another login", user);
+    else
+        fprintf(stderr,
+                "skein device: %s has been connected before. If it has this client id and another login, "
+                "it is locked out from now on.\n",
+                id);
+    fprintf(stderr, "Give it the device's own login, or let it keep the old one: skein device set %s sha256 ''\n", id);
 }
 
 static int run_with_secret(sk_device_session *session)
 {
     const sk_arguments *arguments = session->arguments;
     const char *verb = arguments->list[0];
-    bool invites = !strcmp(verb, "invite"), has_login = false, locks_out = !strcmp(verb, "add");
+    bool invites = !strcmp(verb, "invite"), reserves_id = !strcmp(verb, "add") && !gets_no_login(arguments);
+    bool has_login = option_of_add(arguments, "sha256") || option_of_add(arguments, "certificate");
     if (arguments->count < 2 + invites)
         return sk_cli_usage(arguments->verb, "%s needs %s", verb, invites ? "a count and seconds" : "an id");
-    for (int i = 2; !strcmp(verb, "add") && i < arguments->count; i += 2) {
-        sk_slice option = sk_slice_text(arguments->list[i]);
-        has_login |= sk_slice_equal_nocase(option, "sha256") || sk_slice_equal_nocase(option, "certificate");
-        if (sk_slice_equal_nocase(option, "sha256") && i + 1 < arguments->count && !*arguments->list[i + 1])
-            locks_out = false;
-    }
     sk_buffer secret = {0};
     sk_device_profile profile = {0};
     const char *wanted = sk_cli_value(arguments, "--profile");
     int code = wanted ? sk_device_prepare_profile(session, wanted, arguments->list[1], &profile) : 0;
     if (code) return code;
     char user[SK_DEVICE_WORD_MAX + 1];
-    locks_out = locks_out && find_client(&session->server, arguments->list[1], user, sizeof user);
+    bool locks_out = reserves_id && find_client(&session->server, arguments->list[1], user, sizeof user);
+    bool may_lock_out = reserves_id && isatty(STDERR_FILENO) && was_connected(&session->server, arguments->list[1]);
     sk_device_add_word(session, strcmp(verb, "secret") ? verb : "SET");
     if (!invites) sk_device_add_word(session, arguments->list[1]);
     if (!invites && !has_login) sk_device_add_word(session, "SHA256");
@@ -258,7 +295,7 @@ static int run_with_secret(sk_device_session *session)
     if (!code) code = sk_device_call(session);
     if (!code) code = print_login(session, invites ? NULL : arguments->list[1], sk_buffer_slice(&secret), &profile);
     if (!code && wanted) code = sk_device_declare_profile(session, arguments->list[1], &profile);
-    if (!code && locks_out) warn_of_lockout(arguments->list[1], user);
+    if (!code && (locks_out || may_lock_out)) warn_of_lockout(arguments->list[1], locks_out ? user : NULL);
     sk_device_profile_deinit(&profile);
     sk_buffer_deinit(&secret);
     return code;
