@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/words.h"
 #include "kit/errors.h"
 #include "kit/series_removal.h"
 #include "site/series/format/selector.h"
@@ -69,7 +70,8 @@ void sk_select_series(sk_server *server, const char *selector, sk_word_list *key
 
 void sk_select_in_place_of_key(sk_server *server, const char *word, sk_word_list *keys)
 {
-    if (server->code || !sk_is_surely_selector(word) || sk_is_open_selector(word)) return;
+    bool is_name = sk_text_is_name(sk_slice_text(word), "_:") && sk_is_selector(word);
+    if (server->code || !(is_name || sk_is_surely_selector(word)) || sk_is_open_selector(word)) return;
     if (!sk_server_ask(server, (const char *const[]){"EXISTS", word, NULL}) && !server->reply->integer)
         sk_select_series(server, word, keys);
     if (server->code && server->reply) (void)sk_server_open(server);
@@ -80,7 +82,7 @@ void sk_advise_quotes(sk_server *server, const char *word)
     sk_arena arena = {0};
     sk_word_list keys = {.arena = &arena};
     sk_buffer quoted = {0};
-    sk_select_in_place_of_key(server, word, &keys);
+    if (sk_is_surely_selector(word)) sk_select_in_place_of_key(server, word, &keys);
     sk_selector_quote_all(&quoted, sk_slice_text(word));
     if (keys.count)
         fprintf(stderr,

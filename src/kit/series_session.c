@@ -24,6 +24,7 @@ int sk_series_refused(sk_slice key, const sk_resp_value *reply)
     sk_terminal_copy(error, sizeof error, reply->text);
     fprintf(stderr, "skein series: %.*s: %s\n", (int)key.size, (const char *)key.data, error);
     sk_advice_print(error);
+    if (strstr(error, "the key does not exist")) fputs("skein series list shows the series that exist.\n", stderr);
     return sk_cli_exit_code(reply->text);
 }
 

@@ -116,6 +116,19 @@ def export_and_plot(series):
     check(series("plot", "long", "--to", "2100-01-01T00:00:00Z")[0].endswith("2100-01-01T00:00:00Z\n"), "--to is not obeyed")
 
 
+def names_without_labels(series):
+    site = series.site
+    site.call(1, "TS.ADD", "frost{device=a,topic=s}", T0, -18, "LABELS", "__name__", "frost", "device", "a", "topic", "s")
+    drawn = series("plot", "frost{device=a,topic=s}")[0]
+    expect([series("plot", word)[0] for word in ("frost", "frost{device=a}")], [drawn, drawn])
+    site.call(1, "TS.ADD", "frost{device=b}", T0, -20, "LABELS", "__name__", "frost", "device", "b")
+    expect(series("plot", "frost", code=1)[1].splitlines()[1:], ["  frost{device=a,topic=s}", "  frost{device=b}"])
+    expect(series("export", "frost")[0], series("export", "frost*")[0])
+    check("skein series list" in series("plot", "frist", code=1)[1], "it does not say what to do")
+    site.call(1, "TS.ADD", "frost", T0, 7)
+    expect(series("export", "frost")[0].splitlines()[0], 'time,"frost"')
+
+
 def totals_for_people(series: Tool) -> None:
     series.site.call(1, "SPACE", "ALTER", "default", "OPTION", "promql", "sensors")
     series("import", "monthly", "-", text="2023-11-30,1\n2023-12-30,1.1\n2024-01-29,1.34\n2024-03-03,1.5\n2024-04-01,2\n")
@@ -182,6 +195,7 @@ def main():
         for part in (saved_forms, unclear_files, long_form, export_and_plot, alarms):
             part(series)
         topics(site, series)
+        names_without_labels(series)
         totals_for_people(series)
 
 

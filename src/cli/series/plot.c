@@ -6,6 +6,8 @@
 #include "cli/series/chart.h"
 #include "cli/series/query.h"
 #include "cli/series/series.h"
+#include "kit/selection.h"
+#include "kit/terminal.h"
 
 // Leaves `end` alone if there is no sample. With an aggregation the node also reads downsampled periods.
 static int find_end(sk_series_session *session, sk_chart *chart, const char *command, uint64_t *end)
@@ -129,7 +131,7 @@ static int read_held(sk_series_session *session, sk_chart *chart, const sk_resp_
     return 0;
 }
 
-int sk_series_plot(sk_series_session *session)
+static int draw(sk_series_session *session)
 {
     sk_chart chart = {.from = session->from, .to = session->to};
     uint64_t first = UINT64_MAX, last = 0;
@@ -155,5 +157,38 @@ int sk_series_plot(sk_series_session *session)
     if (!code) sk_chart_print(&chart, &alarms);
     if (notes) sk_series_print_notes(notes);
     sk_alarms_deinit(&alarms);
+    return code;
+}
+
+static int offer_choice(const sk_word_list *keys)
+{
+    enum { SHOWN_MAX = 10 };
+    sk_buffer text = {0};
+    for (size_t i = 0; i < keys->count && i < SHOWN_MAX; i++) {
+        sk_buffer_append_text(&text, "  ");
+        sk_terminal_append(&text, sk_slice_text(keys->list[i]));
+        sk_buffer_append_byte(&text, '\n');
+    }
+    fprintf(stderr,
+            "skein series: %zu series match, and plot draws one. Name it as below, or draw all with "
+            "skein series query --from 1d\n%.*s%s",
+            keys->count, (int)text.size, (const char *)text.data, keys->count > SHOWN_MAX ? "  ...\n" : "");
+    sk_buffer_deinit(&text);
+    return SK_EXIT_FAILED;
+}
+
+int sk_series_plot(sk_series_session *session)
+{
+    const sk_arguments *typed = session->arguments;
+    sk_arena arena = {0};
+    sk_word_list keys = {.arena = &arena};
+    sk_select_in_place_of_key(&session->server, typed->list[1], &keys);
+    sk_arguments resolved = *typed;
+    char *words[] = {typed->list[0], keys.count ? keys.list[0] : typed->list[1]};
+    resolved.list = words;
+    session->arguments = &resolved;
+    int code = keys.count > 1 ? offer_choice(&keys) : draw(session);
+    session->arguments = typed;
+    sk_arena_deinit(&arena);
     return code;
 }
