@@ -46,7 +46,7 @@ static const char *colour(const playground *ground, const char *code)
     return ground->colour ? code : "";
 }
 
-static void draw_node(const playground *ground, const playground_node *node)
+static void draw_node(const playground *ground, const playground_node *node, int row_width)
 {
     const sk_node_view *view = &ground->view->nodes[node->number - 1];
     const sk_space_view *space = sk_view_default_space(view);
@@ -71,7 +71,8 @@ static void draw_node(const playground *ground, const playground_node *node)
         if (!space || !space->serving) code = YELLOW;
         else if (strcmp(space->role, "leader") == 0) code = GREEN BOLD;
     }
-    printf("%s%-74.74s%s %5u" LINE_END, colour(ground, code), row, colour(ground, PLAIN), node->port);
+    printf("%s%-*.*s%s %5u" LINE_END, colour(ground, code), row_width, row_width, row, colour(ground, PLAIN),
+           node->port);
 }
 
 void sk_playground_screen_draw(playground *ground)
@@ -79,13 +80,17 @@ void sk_playground_screen_draw(playground *ground)
     if (!ground->screen) return;
     struct winsize size = {0};
     unsigned rows = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row ? size.ws_row : 24;
+    // The last column stays empty, since LINE_END would erase it. A narrow table ends behind a whole column.
+    int width = size.ws_col ? size.ws_col - 1 : 80;
+    int row_width = width >= 80 ? 74 : width >= 76 ? 70 : width >= 60 ? 54 : width >= 52 ? 46 : 20;
     uint64_t seconds = (sk_client_now() - ground->started_at) / SK_S;
     printf("\x1b[H%sskein playground%s  %u nodes, up %" PRIu64 ":%02" PRIu64 ":%02" PRIu64 LINE_END,
            colour(ground, BOLD), colour(ground, PLAIN), ground->node_count, seconds / 3600, seconds / 60 % 60,
            seconds % 60);
-    printf("%.80s" LINE_END LINE_END, ground->directory);
-    printf("%s%s    port%s" LINE_END, colour(ground, DIM), sk_view_heading, colour(ground, PLAIN));
-    for (uint32_t i = 0; i < ground->node_count; i++) draw_node(ground, &ground->nodes[i]);
+    printf("%.*s" LINE_END LINE_END, width, ground->directory);
+    printf("%s%-*.*s  port%s" LINE_END, colour(ground, DIM), row_width, row_width, sk_view_heading,
+           colour(ground, PLAIN));
+    for (uint32_t i = 0; i < ground->node_count; i++) draw_node(ground, &ground->nodes[i], row_width);
     const sk_node_view *leader = sk_view_leader(ground->view);
     if (leader) {
         printf(LINE_END "node %u leads, term %" PRIu64 ", %" PRIu64 " keys. Try: redis-cli -p %u set a 1" LINE_END,
@@ -94,13 +99,13 @@ void sk_playground_screen_draw(playground *ground)
     } else {
         printf(LINE_END "no leader: writes are refused until a majority has elected one" LINE_END);
     }
-    printf("%sk kill -9  t stop  s start  p pause  r resume  c cut  h heal, then a number; q quits%s" LINE_END LINE_END,
-           colour(ground, DIM), colour(ground, PLAIN));
-    unsigned used = 9 + ground->node_count;
+    printf("%sk kill -9  t stop  s start  p pause  r resume  c cut%sh heal, then a number; q quits%s" LINE_END LINE_END,
+           colour(ground, DIM), width >= 84 ? "  " : LINE_END, colour(ground, PLAIN));
+    unsigned used = 10 + ground->node_count;
     unsigned room = rows > used ? rows - used : 0;
     size_t shown = ground->event_count < room ? ground->event_count : room;
     for (size_t i = ground->event_count - shown; i < ground->event_count; i++)
-        printf("%.80s" LINE_END, ground->events[i]);
+        printf("%.*s" LINE_END, width, ground->events[i]);
     if (ground->key) printf("which node? (1 to %u)", ground->node_count);
     fputs("\x1b[J", stdout);
     fflush(stdout);
