@@ -17,6 +17,7 @@ static const struct translation {
     {"NODE LEVEL", "skein call NODE LEVEL"},
     {"RULE DROP", "skein rule remove NAME"},
     {"RULE CREATE", "skein rule add NAME ... --replace"},
+    {"a comparison, ABOVE", "skein rule add NAME 'temperature > -15'"},
     {"ALARM LIST", "skein alarm list"},
     {"DEVICE SET", "skein device set ID OPTION VALUE"},
     {"DEVICE HELP", "skein help device"},

@@ -52,12 +52,13 @@
       "it cannot write its audit log, so records are lost: make room, or repair the folder 'audit' in its directory")  \
     X(space_full, "a space has reached its memory limit: delete keys, or SPACE ALTER name OPTION memory-max size")     \
     X(mqtt_dropping, "stored MQTT sessions lose messages for want of room: see MQTT CLIENTS, and KICK id FORGET")      \
-    X(link_failing, "an MQTT link cannot store its messages: MQTT LINKINFO says which, and why")                       \
-    X(link_zoneless, "an MQTT link gets times without a zone and cannot use them: see MQTT LINKINFO; give it a ZONE")  \
-    X(link_commas, "an MQTT link gets values with a decimal comma, and cannot store them: see MQTT LINKINFO")          \
+    X(link_failing, "an MQTT link cannot store its messages: skein link list says which, and skein link show why")     \
+    X(link_zoneless,                                                                                                   \
+      "an MQTT link gets times without a zone and cannot use them: see skein link list; give it a zone")               \
+    X(link_commas, "an MQTT link gets values with a decimal comma, and cannot store them: see skein link list")        \
     X(link_hidden, "an MQTT link is older than the space that its keys belong to: give its MQTT LINK again")           \
     X(rule_failing, "a rule fails or cannot go on: see skein rule list, and skein rule show NAME for its error")       \
-    X(uplink_stalled, "an uplink has delivered nothing for a minute: see INFO uplinks, and its sender's log")          \
+    X(uplink_stalled, "an uplink has delivered nothing for a minute: skein connector list says why")                   \
     X(uplink_losing,                                                                                                   \
       "an uplink has lost records, or its receiver has rejected some: see INFO uplinks, and skein uplink rejected")    \
     X(connector_failing, "a connector fails on its machine, or is overdue: see skein connector list")                  \
