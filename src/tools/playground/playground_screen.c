@@ -82,7 +82,7 @@ void sk_playground_screen_draw(playground *ground)
     unsigned rows = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row ? size.ws_row : 24;
     // The last column stays empty, since LINE_END would erase it. A narrow table ends behind a whole column.
     int width = size.ws_col ? size.ws_col - 1 : 80;
-    int row_width = width >= 80 ? 74 : width >= 76 ? 70 : width >= 60 ? 54 : width >= 52 ? 46 : 20;
+    int row_width = width >= 80 ? 74 : width >= 77 ? width - 6 : width >= 61 ? 55 : width >= 53 ? 47 : 21;
     uint64_t seconds = (sk_client_now() - ground->started_at) / SK_S;
     printf("\x1b[H%sskein playground%s  %u nodes, up %" PRIu64 ":%02" PRIu64 ":%02" PRIu64 LINE_END,
            colour(ground, BOLD), colour(ground, PLAIN), ground->node_count, seconds / 3600, seconds / 60 % 60,
