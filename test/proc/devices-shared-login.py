@@ -68,8 +68,10 @@ def add_at_terminal(site, *words):
 
 
 def away_when_added(site):
-    for topic in "asleep/online", "shellies/cellar/online", "piped/online", "tele/plug/LWT":
-        site.call(1, "MQTT", "PUBLISH", topic, "Offline" if "LWT" in topic else "false", "RETAIN")
+    for topic in "asleep/online", "shellies/cellar/online", "piped/online":
+        site.call(1, "MQTT", "PUBLISH", topic, "false", "RETAIN")
+    site.connect(1, "plug", will=("tele/plug/LWT", "Offline", *WILL[2:]), login=LOGIN).drop()
+    wait_for("its will is retained", lambda: site.call(1, "MQTT", "GET", "tele/plug/LWT"), 60)
     for name, profile in ("asleep", "shelly"), ("cellar", "shelly-gen1"):
         check(f"skein device set {name} sha256 ''" in add_at_terminal(site, name, "--profile", profile), "add does not warn")
     check("locked out" not in add_at_terminal(site, "new", "--profile", "shelly"), "it was never connected")

@@ -6,8 +6,8 @@
 #include "site/registry/state/entities.h"
 #include "site/registry/state/store.h"
 
-// The sender must be the device, or nobody, as after an import. Any other may be a bridge, behind which the device
-// never connects, so that nothing would end its loss.
+// The sender must be the device. With any other, or with none, as after an import, it may be behind a bridge. There it
+// never connects, so nothing would end its loss, and it would not be switched.
 static bool says_away(const sk_keyspace *keyspace, sk_slice id, sk_slice start, const char *last)
 {
     sk_buffer topic = {0};
@@ -17,7 +17,7 @@ static bool says_away(const sk_keyspace *keyspace, sk_slice id, sk_slice start, 
     bool is_retained = sk_mqtt_retained_get(keyspace, NULL, sk_buffer_slice(&topic), &will);
     sk_buffer_deinit(&topic);
     return is_retained && sk_text_is_among(will.message.payload, "false Offline") &&
-           (!will.message.publisher || will.message.publisher == sk_mqtt_publisher(id));
+           will.message.publisher == sk_mqtt_publisher(id);
 }
 
 static bool has_will_beside(const sk_keyspace *keyspace, sk_slice id, sk_slice topic)
