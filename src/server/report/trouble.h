@@ -58,7 +58,7 @@
     X(link_commas, "an MQTT link gets values with a decimal comma, and cannot store them: see skein link list")        \
     X(link_hidden, "an MQTT link is older than the space that its keys belong to: give its MQTT LINK again")           \
     X(rule_failing, "a rule fails or cannot go on: see skein rule list, and skein rule show NAME for its error")       \
-    X(uplink_stalled, "an uplink has delivered nothing for a minute: skein connector list says why")                   \
+    X(uplink_stalled, "an uplink has delivered nothing for a minute: see INFO uplinks, and its sender's log")          \
     X(uplink_losing,                                                                                                   \
       "an uplink has lost records, or its receiver has rejected some: see INFO uplinks, and skein uplink rejected")    \
     X(connector_failing, "a connector fails on its machine, or is overdue: see skein connector list")                  \
