@@ -1,11 +1,12 @@
 # all: sets up a site of three machines
-"""A command that leaves a receiver without a machine says so."""
+"""A command that leaves a receiver without a machine says so. Pins and the agent follow a replacement."""
 import re
 
 from bare import Namespaces, enter_namespace
 from harness import check, run, wait_for
 
 SILENCE = "NO CONNECTOR THAT SENDS ALARMS"
+AS_AGENT = "set -a; . /etc/skein/agent.env; [ $SKEIN_USER ] && skein call SERVICE LIST"
 
 
 def join(site, number, said):
@@ -30,10 +31,15 @@ def main():
         check(not re.search("loses|phone|pump|has not said", said), said)
 
         site.type(2, "sudo skein connector set phone --unset on --node 2")
+        site.type(2, "sudo skein-setup --agent && sudo skein call ACL SETUSER agent:2 '(~heat:lock +lock)'")
         said = patiently(site, 1, "sudo skein member replace 2 --new-number 2>&1")
         check(SILENCE in said, said)
+        site.type(2, AS_AGENT)  # until its replacement has come
         check("NO MACHINE" not in join(site, 3, said), "the replacement does not count")
         wait_for("the pin moves", lambda: re.search(r"^node +3$", patiently(site, 3, "sudo skein connector show phone"), re.M), 90, 0.3)
+        site.type(3, AS_AGENT)
+        users = patiently(site, 3, "sudo skein user list")
+        check("agent:2" not in users and re.search(r"^agent:3 .*~heat:lock", users, re.M), users)
         said = patiently(site, 3, "sudo skein member leave --no-wait 2>&1")
         check("needs node 3" in said and SILENCE in said, said)
         wait_for("it has left", lambda: "10.0.0.3" not in patiently(site, 1, "sudo skein member list"), 90, 0.3)

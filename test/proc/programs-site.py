@@ -168,7 +168,8 @@ def agents(site):
     site.switch_off(holder)
     wait_for("the other agent takes over", lambda: not site.attempt(7 - holder, "test -e /run/ran").returncode, 90, 0.3)
     wait_for("the machine is given up", lambda: not site.attempt(1, f"sudo skein member replace {holder}").returncode, 90, 0.3)
-    expect(re.findall(r"agent:\d", site.type(1, "sudo skein user list")), [f"agent:{7 - holder}"])
+    users = site.type(1, "sudo skein call ACL LIST")
+    check(f"agent:{holder} off sanitize-payload ~" in users and f"agent:{7 - holder} on sanitize-payload #" in users, users)
 
 
 def main():

@@ -53,17 +53,6 @@ static int call(member_session *session, const char *const *words, bool quiet)
     return quiet ? code : sk_server_complain(&session->node);
 }
 
-// The password that skein-setup --agent has made lies on the card of the machine that goes.
-static void end_agent_login(member_session *session, const char *node)
-{
-    char user[32];
-    snprintf(user, sizeof user, SK_AGENT_USER "%lu", strtoul(node, NULL, 10));
-    if (call(session, (const char *[]){"ACL", "GETUSER", user, NULL}, true) || !session->node.reply->count) return;
-    if (call(session, (const char *[]){"ACL", "DELUSER", user, NULL}, true))
-        fprintf(stderr, "skein member: its agent can still log in: run skein user remove %s\n", user);
-    else fputs("skein member: its agent's login has ended. skein-setup --agent gives a machine a new one\n", stderr);
-}
-
 static const sk_resp_value *ask_and_keep(void *context, const char *const *words)
 {
     member_session *session = context;
@@ -129,6 +118,50 @@ static int run_list(member_session *session)
         putchar('\n');
     }
     return code;
+}
+
+// ---- The agent of a machine that goes. The password that skein-setup --agent has made lies on its card ----
+
+enum { AGENT_USER_SIZE = 32 };
+
+static bool find_agent(member_session *session, unsigned long node, char user[AGENT_USER_SIZE])
+{
+    snprintf(user, AGENT_USER_SIZE, SK_AGENT_USER "%lu", node);
+    return !call(session, (const char *[]){"ACL", "GETUSER", user, NULL}, true) && session->node.reply->count;
+}
+
+static void end_agent_login(member_session *session, const char *const *words, const char *user, const char *advice)
+{
+    if (call(session, words, true))
+        fprintf(stderr, "skein member: its agent can still log in: run skein user remove %s\n", user);
+    else fprintf(stderr, "skein member: its agent's login has ended. %s\n", advice);
+}
+
+static void remove_agent(member_session *session, unsigned long node)
+{
+    char user[AGENT_USER_SIZE];
+    if (find_agent(session, node, user))
+        end_agent_login(session, (const char *[]){"ACL", "DELUSER", user, NULL}, user,
+                        "Services run only on machines that have had skein-setup --agent");
+}
+
+// The user stays, so that the new machine's set-up can take its rights over (cli/setup/agent.c). A machine that still
+// runs keeps its services until then, since its replacement may never come.
+static void hold_agent_for_replacement(member_session *session, unsigned long node)
+{
+    char user[AGENT_USER_SIZE];
+    if (!find_agent(session, node, user)) return;
+    member_rows rows;
+    const member_row *old = fetch_rows(session, &rows, true) ? NULL : find_row(&rows, node);
+    if (old && (old->self || old->linked))
+        fprintf(stderr,
+                "skein member: its agent goes on until skein-setup starts one on the new machine. If that starts "
+                "none, run skein user remove %s afterwards\n",
+                user);
+    else
+        end_agent_login(session, (const char *[]){"ACL", "SETUSER", user, "off", "resetpass", NULL}, user,
+                        "skein-setup starts an agent on the new machine");
+    fputs("skein member: put the programs of its services into the new machine's /etc/skein/programs\n", stderr);
 }
 
 // ---- Tokens ----
@@ -233,8 +266,9 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     if (bare) puts(tls ? token : secret);
     else print_join(session, tls ? token : secret, replaces, admits);
     if (!replaces) return SK_EXIT_OK;
-    end_agent_login(session, replaces);
-    if (find_stranded(session, strtoul(replaces, NULL, 10)))
+    unsigned long old = strtoul(replaces, NULL, 10);
+    hold_agent_for_replacement(session, old);
+    if (find_stranded(session, old))
         sk_buffer_append_text(&session->stranded, "A new machine that joins with skein-setup gets the old one's labels "
                                                   "and connectors, so you may also wait for it.\n");
     return SK_EXIT_OK;
@@ -289,7 +323,7 @@ static int run_change(member_session *session, const char *verb, unsigned long i
     bool force = !role && sk_cli_value(session->arguments, "--force");
     code = call(session, (const char *[]){"NODE", verb, number, force ? "FORCE" : NULL, NULL}, false);
     if (code && !session->node.in_doubt) session->stranded.size = 0;
-    if (!code && !role) end_agent_login(session, number);
+    if (!code && !role) remove_agent(session, id);
     return code || sk_cli_value(session->arguments, "--no-wait") ? code : await(session, id, role, row && row->self);
 }
 

@@ -74,12 +74,13 @@ static const sk_resp_value *call(sk_setup_job *job, admin_login login, unsigned 
         reply->text = sk_arena_copy(job->arena, sk_slice_text(problem.text));
         return reply;
     }
+    sk_word_list list = words ? sk_setup_words(job, words) : (sk_word_list){0};
     sk_ns deadline = sk_setup_deadline(patience_s);
     int code;
     do {
         sk_server server;
         sk_server_init_node(&server, NULL, &login.node, 0);
-        code = words ? sk_server_ask(&server, words) : sk_new_site_add(&server, part);
+        code = words ? sk_words_call(&server, &list) : sk_new_site_add(&server, part);
         if (code) reply->text = sk_arena_copy(job->arena, sk_slice_text(server.problem));
         else *reply = sk_resp_copy(job->arena, server.reply);
         sk_server_deinit(&server);

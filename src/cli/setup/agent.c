@@ -1,4 +1,7 @@
-// skein-setup --agent: gives this machine's agent a login of its own, and starts it.
+// skein-setup --agent: gives this machine's agent a login of its own, and starts it. A replacement gets the agent of
+// the machine before it.
+#include <stdlib.h>
+
 #include "base/text.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/steps.h"
@@ -6,13 +9,22 @@
 
 #define ENVIRONMENT "/etc/skein/agent.env"
 
-static const char *own_user(sk_setup_job *job)
+// `node` is a number, or NULL for this machine's. NULL: it is no member.
+static const sk_resp_value *find_member(sk_setup_job *job, const char *node)
 {
     const sk_resp_value *nodes = sk_setup_send(job, SK_WORDS("NODE", "LIST"));
     for (size_t i = 0; i < nodes->count; i++) {
-        if (sk_resp_field(&nodes->items[i], "self")->integer)
-            return sk_setup_format(job->arena, SK_AGENT_USER "%d", (int)sk_resp_field(&nodes->items[i], "id")->integer);
+        const sk_resp_value *row = &nodes->items[i];
+        if (node ? sk_resp_field(row, "id")->integer == strtol(node, NULL, 10) : sk_resp_field(row, "self")->integer)
+            return row;
     }
+    return NULL;
+}
+
+static const char *own_user(sk_setup_job *job)
+{
+    const sk_resp_value *self = find_member(job, NULL);
+    if (self) return sk_setup_format(job->arena, SK_AGENT_USER "%d", (int)sk_resp_field(self, "id")->integer);
     sk_setup_fail(job, "this machine is no member of the site");
     return "";
 }
@@ -50,4 +62,62 @@ void sk_setup_agent(sk_setup_job *job)
                  "The agent runs, as the user %s. Put a program into /etc/skein/programs, and then:\n\n"
                  "    sudo skein service add NAME -- PROGRAM",
                  user);
+}
+
+// ---- The agent of the machine before this one ----
+
+// The user's rules, as ACL LIST has them. Empty: there is no such user.
+static sk_slice rules_of(sk_setup_job *job, const char *user)
+{
+    const sk_resp_value *all = sk_setup_send(job, SK_WORDS("ACL", "LIST"));
+    const char *start = sk_setup_format(job->arena, "user %s ", user);
+    for (size_t i = 0; i < all->count; i++) {
+        sk_slice line = all->items[i].text;
+        if (sk_text_take(&line, start)) return line;
+    }
+    return sk_slice_text("");
+}
+
+static bool is_in_state(sk_setup_job *job, const char *node, const char *state)
+{
+    const sk_resp_value *member = find_member(job, node);
+    return member && sk_slice_equal(sk_resp_field(member, "state")->text, sk_slice_text(state));
+}
+
+// The old node begins to leave when this one has joined. It stays if the token was not for a replacement.
+static bool await_leaving(sk_setup_job *job, const char *old)
+{
+    sk_ns deadline = sk_setup_deadline(SK_SETUP_PATIENCE_S);
+    while (is_in_state(job, NULL, "joining") && sk_setup_pause(job, deadline)) {}
+    return !find_member(job, old) || is_in_state(job, old, "leaving");
+}
+
+// The new user has no password yet, like one that `skein member replace` has kept for the same number.
+static void take_rights(sk_setup_job *job, const char *old, const char *user)
+{
+    const char *old_user = sk_setup_format(job->arena, SK_AGENT_USER "%s", old);
+    sk_slice rules = rules_of(job, old_user);
+    if (!rules.size) return;
+    if (!await_leaving(job, old)) {
+        sk_setup_warn(job,
+                      "node %s is still a member, and keeps its agent. When it has left, run here: sudo skein user "
+                      "remove %s; sudo skein-setup --agent",
+                      old, old_user);
+        return;
+    }
+    sk_word_list words = sk_setup_words(job, SK_WORDS("ACL", "SETUSER", user));
+    sk_words_add_each(&words, sk_setup_keep(job->arena, rules));
+    sk_words_add_each(&words, "off resetpass");
+    sk_setup_send(job, (const char *const *)words.list);
+    sk_setup_send(job, SK_WORDS("ACL", "DELUSER", old_user));
+}
+
+void sk_setup_inherit_agent(sk_setup_job *job)
+{
+    const char *user = own_user(job), *old = sk_setup_noted(job, "succeeds");
+    if (*old && strcmp(old, user + strlen(SK_AGENT_USER)) != 0) take_rights(job, old, user);
+    const char *rules = sk_setup_keep(job->arena, rules_of(job, user));
+    if (!*rules || strstr(rules, " #") || strstr(rules, " nopass ")) return;
+    sk_setup_say(job, "The machine before this one had an agent, whose rights this one gets. Programs are not copied.");
+    sk_setup_agent(job);
 }

@@ -37,6 +37,7 @@ void sk_setup_finish(sk_setup_job *job); // gives the machine what it gets from 
 
 // agent.c
 void sk_setup_agent(sk_setup_job *job);
+void sk_setup_inherit_agent(sk_setup_job *job); // after a join: starts one if the machine before had one
 
 // upgrade.c
 void sk_setup_after_restart(sk_setup_job *job); // waits until it is safe to upgrade the next machine
