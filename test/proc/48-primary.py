@@ -17,6 +17,10 @@ def once(nodes, number, *words):
         return client.pipeline([words])[0]
 
 
+def attempt(nodes, number, *words):
+    return subprocess.run([SKEIN, *words, "--addr", nodes.address(number)], capture_output=True, text=True, timeout=120)
+
+
 def refused(nodes, number, command, text):
     reply = once(nodes, number, *command.split())
     check(isinstance(reply, RespError) and text in str(reply), f"{command}: {reply!r}")
@@ -148,6 +152,11 @@ def moving_and_dropping(nodes):
     alter(nodes, 1, "far", "nodes 3")
     settled(nodes, "far", "3", 3)
     expect(nodes.call(1, "GET", "far:a"), b"2")
+    nodes.end(3)
+    said = wait_for("a token", lambda: (done := attempt(nodes, 1, "member", "replace", "3")).returncode == 0 and done, 60).stderr
+    check("COPY of the space far," in said and said.count("COPY") == 1, said)
+    nodes.start(3)
+    settled(nodes, "far", "3", 3)
     wait_for("far is dropped", lambda: "no space" in str(once(nodes, 1, "SPACE", "DROP", "far", "FORCE")), 60)
 
 
@@ -163,6 +172,7 @@ def k03_k04_last_copy_lost(nodes):
     for number in (1, 2):  # one is empty, the other stale
         wait_for("it says what to do", lambda: b"force-primary" in info(nodes, number, "sync")["why"], 60)
     refused(nodes, 2, "SCARD sync:s", "CLUSTERDOWN")
+    wait_for("a node without a copy has an alarm", lambda: "node/1/no_primary" in attempt(nodes, 3, "promise").stdout, 60)
     alter(nodes, 3, "sync", "force-primary 2")
     expect([size(nodes, 3, name) for name in ("sync", "strict")], [300, 300])
 

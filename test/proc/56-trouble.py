@@ -38,6 +38,7 @@ ELSEWHERE |= {"rollout_stopped"}  # devices-rollout
 ELSEWHERE |= {"over_share"}  # devices-shares
 ELSEWHERE |= {"site_succeeded", "disk_replaced", "two_sites", "retired_ahead"}  # lineage-nodes
 ELSEWHERE |= {"signing_key_missing"}  # programs-site
+ELSEWHERE |= {"no_primary"}  # 48-primary
 ELSEWHERE |= {"address_lost"}  # install-life
 ELSEWHERE |= {"clock_unset", "setup_unfinished"}  # tls-expiry
 ELSEWHERE |= {"clock_behind"}  # test/unit/power_cut.c

@@ -68,6 +68,27 @@ static bool find_stranded(member_session *session, unsigned long leaver)
     return sk_stranded_describe(&search, &session->stranded);
 }
 
+// The protocol never serves from an empty copy by itself, since the old disk may still come back.
+static void warn_of_only_copies(member_session *session, unsigned long node)
+{
+    char number[24], name[SK_ADDRESS_TEXT_MAX];
+    snprintf(number, sizeof number, "%lu", node);
+    const sk_resp_value *spaces = ask_and_keep(session, (const char *[]){"SPACE", "LIST", NULL});
+    for (size_t i = 0; i < spaces->count; i++) {
+        if (!sk_slice_equal(sk_resp_field(&spaces->items[i], "protocol")->text, sk_slice_text("primary"))) continue;
+        sk_log_escape(name, sizeof name, sk_resp_field(&spaces->items[i], "name")->text);
+        const sk_resp_value *info = ask_and_keep(session, (const char *[]){"SPACE", "INFO", name, NULL});
+        if (!sk_slice_equal(sk_resp_field(sk_resp_field(info, "options"), "in-sync")->text, sk_slice_text(number)))
+            continue;
+        fprintf(stderr,
+                "skein member: node %s has THE ONLY CURRENT COPY of the space %s, with its readings and rules.\n"
+                "    The space stays stopped until you give that copy up. When the new machine has joined:\n"
+                "        sudo skein space alter %s option force-primary N\n"
+                "    N is a node with an older copy, or %s to begin empty. Then add its rules and uplinks again.\n",
+                number, name, name, number);
+    }
+}
+
 // ---- The list ----
 
 static int fetch_rows(member_session *session, member_rows *out, bool quiet)
@@ -268,6 +289,7 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     if (!replaces) return SK_EXIT_OK;
     unsigned long old = strtoul(replaces, NULL, 10);
     hold_agent_for_replacement(session, old);
+    warn_of_only_copies(session, old);
     if (find_stranded(session, old))
         sk_buffer_append_text(&session->stranded, "A new machine that joins with skein-setup gets the old one's labels "
                                                   "and connectors, so you may also wait for it.\n");

@@ -24,6 +24,7 @@
 
 static const sk_ns look_pause = 1 * SK_S, descriptors_shown = 60 * SK_S;
 static const sk_ns start_patience = 5 * SK_S; // for nodes that start together
+static const sk_ns primary_patience = 5 * SK_S; // for a failover
 
 static const struct {
     const char *name, *text;
@@ -138,6 +139,27 @@ static bool reaches_majority(const sk_node *node)
     return sk_members_reach_majority(&node->members);
 }
 
+// A node without a copy takes the recorded primary for working while it has a link to it. So only those with a copy can
+// tell that it does not lead. While one of them is away, that has an alarm of its own.
+static bool lacks_primary(const sk_space *space)
+{
+    const sk_protocol *protocol = space->protocol;
+    if (!protocol->refuses.removal_of_copy || space->status.leader) return false;
+    for (size_t i = 0; i < space->members->peer_count; i++) {
+        const sk_peer *peer = &space->members->peers[i];
+        if (!peer->linked && !protocol->peer_status(space->replica, peer->id).remote) return false;
+    }
+    return !protocol->peer_status(space->replica, space->members->self->id).remote;
+}
+
+static bool stays_without_primary(sk_node *node)
+{
+    sk_ns *at = &node->troubles.no_primary_at;
+    if (!reaches_majority(node) || !any_space(node, lacks_primary)) *at = 0;
+    else if (!*at) *at = node->env.now + primary_patience;
+    return *at && node->env.now >= *at;
+}
+
 static bool is_refilling(const sk_node *node)
 {
     return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
@@ -241,6 +263,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
         return node->env.now < node->cluster.lineage.ancestor_ahead_until ||
                sk_lineage_is_retired_ahead(&node->cluster.lineage);
     case SK_TROUBLE_signing_key_missing: return any_space(node, lacks_signing_key);
+    case SK_TROUBLE_no_primary: return stays_without_primary(node);
     case SK_TROUBLE_COUNT: break;
     }
     return false;
