@@ -88,7 +88,8 @@ static bool is_in_state(sk_setup_job *job, const char *node, const char *state)
 static bool await_leaving(sk_setup_job *job, const char *old)
 {
     sk_ns deadline = sk_setup_deadline(SK_SETUP_PATIENCE_S);
-    while (is_in_state(job, NULL, "joining") && sk_setup_pause(job, deadline)) {}
+    while (is_in_state(job, NULL, "joining") && sk_setup_pause(job, deadline)) {
+    }
     return !find_member(job, old) || is_in_state(job, old, "leaving");
 }
 

@@ -23,7 +23,7 @@
 #include "site/series/state/drop_oldest.h"
 
 static const sk_ns look_pause = 1 * SK_S, descriptors_shown = 60 * SK_S;
-static const sk_ns start_patience = 5 * SK_S; // for nodes that start together
+static const sk_ns start_patience = 5 * SK_S;   // for nodes that start together
 static const sk_ns primary_patience = 5 * SK_S; // for a failover
 
 static const struct {

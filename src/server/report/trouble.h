@@ -95,8 +95,8 @@
     X(clock_behind, "the clocks show a date before the site's last write, so the site counts on by itself. Check "     \
                     "it with date. Only if it is right, run: sudo skein time confirm --force now")                     \
     X(retired_ahead, "a retired machine may have writes that the recovery lacks. Look at them before you erase it or " \
-                     "add it anew: see 'Retired machines' in docs/manual/recovery.md") \
-    X(no_primary, "one of its spaces has no primary, as after a new card, and so stores nothing and runs no rules: " \
+                     "add it anew: see 'Retired machines' in docs/manual/recovery.md")                                 \
+    X(no_primary, "one of its spaces has no primary, as after a new card, and so stores nothing and runs no rules: "   \
                   "skein status says which, and what to do")
 
 enum sk_trouble {
