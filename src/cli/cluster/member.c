@@ -68,14 +68,13 @@ static bool find_stranded(member_session *session, unsigned long leaver)
     return sk_stranded_describe(&search, &session->stranded);
 }
 
-// The protocol never serves from an empty copy by itself, since the old disk may still come back.
+// A primary space never serves from an empty copy by itself, since the old disk may still come back.
 static void warn_of_only_copies(member_session *session, unsigned long node)
 {
     char number[24], name[SK_ADDRESS_TEXT_MAX];
     snprintf(number, sizeof number, "%lu", node);
     const sk_resp_value *spaces = ask_and_keep(session, (const char *[]){"SPACE", "LIST", NULL});
     for (size_t i = 0; i < spaces->count; i++) {
-        if (!sk_slice_equal(sk_resp_field(&spaces->items[i], "protocol")->text, sk_slice_text("primary"))) continue;
         sk_log_escape(name, sizeof name, sk_resp_field(&spaces->items[i], "name")->text);
         const sk_resp_value *info = ask_and_keep(session, (const char *[]){"SPACE", "INFO", name, NULL});
         if (!sk_slice_equal(sk_resp_field(sk_resp_field(info, "options"), "in-sync")->text, sk_slice_text(number)))
