@@ -150,19 +150,35 @@ static bool find_agent(member_session *session, unsigned long node, char user[AG
     return !call(session, (const char *[]){"ACL", "GETUSER", user, NULL}, true) && session->node.reply->count;
 }
 
-static void end_agent_login(member_session *session, const char *const *words, const char *user, const char *advice)
-{
-    if (call(session, words, true))
-        fprintf(stderr, "skein member: its agent can still log in: run skein user remove %s\n", user);
-    else fprintf(stderr, "skein member: its agent's login has ended. %s\n", advice);
-}
-
 static void remove_agent(member_session *session, unsigned long node)
 {
     char user[AGENT_USER_SIZE];
-    if (find_agent(session, node, user))
-        end_agent_login(session, (const char *[]){"ACL", "DELUSER", user, NULL}, user,
-                        "Services run only on machines that have had skein-setup --agent");
+    if (!find_agent(session, node, user)) return;
+    if (call(session, (const char *[]){"ACL", "DELUSER", user, NULL}, true))
+        fprintf(stderr, "skein member: its agent can still log in: run skein user remove %s\n", user);
+    else fputs("skein member: its agent's login has ended. skein-setup --agent gives a machine a new one\n", stderr);
+}
+
+// `user` is a reply to ACL GETUSER. One that is off and has no password is kept for a replacement already.
+static bool is_off_by_owner(const sk_resp_value *user)
+{
+    return sk_slice_equal(sk_resp_item(sk_resp_field(user, "flags"), 0)->text, sk_slice_text("off")) &&
+           sk_resp_field(user, "passwords")->count;
+}
+
+static bool goes_on_running(member_session *session, unsigned long node)
+{
+    member_rows rows;
+    if (!sk_cli_value(session->arguments, "--new-number") || fetch_rows(session, &rows, true)) return false;
+    const member_row *row = find_row(&rows, node);
+    return row && (row->self || row->linked);
+}
+
+// Ends all that removing the user would. That fails below level 6.
+static bool lock_user(member_session *session, const char *user)
+{
+    return !call(session,
+                 (const char *[]){"ACL", "SETUSER", user, "off", "resetpass", "resetcerts", "disconnect", NULL}, true);
 }
 
 // The user stays, so that the new machine's set-up can take its rights over (cli/setup/agent.c). A machine that still
@@ -171,16 +187,18 @@ static void hold_agent_for_replacement(member_session *session, unsigned long no
 {
     char user[AGENT_USER_SIZE];
     if (!find_agent(session, node, user)) return;
-    member_rows rows;
-    const member_row *old = fetch_rows(session, &rows, true) ? NULL : find_row(&rows, node);
-    if (old && (old->self || old->linked))
+    bool is_wanted = !is_off_by_owner(session->node.reply);
+    if (is_wanted && goes_on_running(session, node)) {
         fprintf(stderr,
                 "skein member: its agent goes on until skein-setup starts one on the new machine. If that starts "
                 "none, run skein user remove %s afterwards\n",
                 user);
-    else
-        end_agent_login(session, (const char *[]){"ACL", "SETUSER", user, "off", "resetpass", NULL}, user,
-                        "skein-setup starts an agent on the new machine");
+    } else if (is_wanted && lock_user(session, user)) {
+        fputs("skein member: its agent's login has ended. skein-setup starts an agent on the new machine\n", stderr);
+    } else {
+        remove_agent(session, node);
+        return;
+    }
     fputs("skein member: put the programs of its services into the new machine's /etc/skein/programs\n", stderr);
 }
 

@@ -106,14 +106,17 @@ static void take_rights(sk_setup_job *job, const char *old, const char *user)
                       old, old_user);
         return;
     }
+    // The old login ends first, whatever becomes of the new one. That also makes room among the users.
+    sk_setup_send(job, SK_WORDS("ACL", "DELUSER", old_user));
+    const char *text = sk_setup_keep(job->arena, rules);
+    if (sk_text_begins(rules, sk_slice_text("off ")) && strstr(text, " #")) return; // the owner has switched it off
     sk_word_list words = sk_setup_words(job, SK_WORDS("ACL", "SETUSER", user));
-    sk_words_add_each(&words, sk_setup_keep(job->arena, rules));
+    sk_words_add_each(&words, text);
     sk_words_add_each(&words, "off resetpass");
     sk_setup_send(job, (const char *const *)words.list);
-    sk_setup_send(job, SK_WORDS("ACL", "DELUSER", old_user));
 }
 
-void sk_setup_inherit_agent(sk_setup_job *job)
+static void inherit_agent(sk_setup_job *job)
 {
     const char *user = own_user(job), *old = sk_setup_noted(job, "succeeds");
     if (*old && strcmp(old, user + strlen(SK_AGENT_USER)) != 0) take_rights(job, old, user);
@@ -121,4 +124,17 @@ void sk_setup_inherit_agent(sk_setup_job *job)
     if (!*rules || strstr(rules, " #") || strstr(rules, " nopass ")) return;
     sk_setup_say(job, "The machine before this one had an agent, whose rights this one gets. Programs are not copied.");
     sk_setup_agent(job);
+}
+
+// A node without an agent is better than one whose set-up is unfinished.
+void sk_setup_inherit_agent(sk_setup_job *job)
+{
+    if (job->has_failed) return;
+    inherit_agent(job);
+    if (!job->has_failed) return;
+    job->has_failed = false;
+    job->exit_code = SK_EXIT_FAILED;
+    sk_setup_warn(job,
+                  "the node runs, but no agent. If the machine before it had one, run sudo skein-setup --agent, and "
+                  "remove the old one's user if sudo skein user list still shows it");
 }
