@@ -337,6 +337,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_rules_deadline(&node->rules));
     at = sk_earlier(at, sk_policy_makers_deadline(&node->policy_makers));
     at = sk_earlier(at, sk_health_deadline(&node->health));
+    at = sk_earlier(at, sk_troubles_deadline(&node->troubles));
     at = sk_earlier(at, sk_relay_deadline(&node->relay));
     at = sk_earlier(at, sk_lead_deadline(&node->lead));
     at = sk_earlier(at, sk_access_deadline(&node->access));

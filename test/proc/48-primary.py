@@ -186,6 +186,7 @@ def restored(nodes):
     shutil.rmtree(nodes.path(2))
     skein("restore", nodes.path("strict.backup"), "--dir", nodes.path(2))
     nodes.start(2)
+    wait_for("an idle node says so", lambda: "trouble=no_primary" in nodes.log(2), 30)
     alter(nodes, 2, "strict", "nodes 2 min-copies 1 primary 0 force-primary 2")
     expect(size(nodes, 2, "strict"), 300)
 

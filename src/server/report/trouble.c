@@ -306,6 +306,12 @@ void sk_troubles_turn(sk_node *node)
     sk_troubles_look(node);
 }
 
+sk_ns sk_troubles_deadline(const sk_troubles *troubles)
+{
+    if (!troubles->no_primary_at || troubles->now & SK_TROUBLE_BIT(no_primary)) return SK_NEVER;
+    return troubles->no_primary_at > troubles->look_at ? troubles->no_primary_at : troubles->look_at;
+}
+
 const char *sk_trouble_name(enum sk_trouble trouble)
 {
     return table[trouble].name;

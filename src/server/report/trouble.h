@@ -116,6 +116,7 @@ enum { SK_TROUBLE_TEXT_MAX = 320 };
 // Its message, with what else is known. May use `room`.
 const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX]);
 void sk_troubles_turn(sk_node *node);
+sk_ns sk_troubles_deadline(const sk_troubles *troubles);      // a node without peers may have no other turn
 void sk_troubles_look(sk_node *node);                         // checks now
 void sk_troubles_names(const sk_node *node, sk_buffer *out);  // with commas between them
 void sk_troubles_reply(const sk_node *node, sk_reply *reply); // an array of texts
