@@ -29,8 +29,9 @@ static bool has_caught_up(const sk_node *node)
 
 static void write_record(const sk_settings *settings, const sk_node *node, sk_buffer *out)
 {
-    static const char *const names[] = {"advertise", "labels",         "node-type",  "location",
-                                        "mqtt-port", "mqtt-listeners", "http-hosts", "two-node-tie-break"};
+    static const char *const names[] = {"advertise",      "labels",         "node-type",  "location",
+                                        "mqtt-port",      "mqtt-listeners", "http-hosts", "two-node-tie-break",
+                                        "leader-priority"};
     sk_node_id self = node->env.identity.node;
     sk_buffer_printf(out, "%u role %s\n%u members", self, sk_member_role_name(node->members.self->role), self);
     for (uint32_t i = 0; i < node->members.count; i++) sk_buffer_printf(out, " %u", node->members.list[i].id);

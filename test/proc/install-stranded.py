@@ -23,6 +23,7 @@ def main():
         for number in 1, 2, 3:
             site.switch_on(number)
             site.type(number, "sudo apt install ./skein_*.deb")
+        site.type(2, "echo leader-priority = 7 | sudo tee -a /etc/skein/skein.conf")
         join(site, 2, site.type(1, "sudo skein-setup 10.0.0.1 --nodes 2 --labels modem"))
         site.type(1, "sudo skein connector add phone notify --to http://127.0.0.1:9/ --on modem; sudo skein service add pump --on modem -- pumpd")
         said = site.type(1, "sudo skein-setup --labels disk=usb 2>&1")
@@ -38,6 +39,7 @@ def main():
         check("NO MACHINE" not in join(site, 3, said), "the replacement does not count")
         wait_for("the pin moves", lambda: re.search(r"^node +3$", patiently(site, 3, "sudo skein connector show phone"), re.M), 90, 0.3)
         site.type(3, AS_AGENT)
+        site.type(3, "grep 'leader-priority = 7' /etc/skein/skein.conf")
         users = patiently(site, 3, "sudo skein user list")
         check("agent:2" not in users and re.search(r"^agent:3 .*~heat:lock", users, re.M), users)
         said = patiently(site, 3, "sudo skein member leave --no-wait 2>&1")

@@ -54,7 +54,8 @@ bool sk_setup_inherit(sk_setup_job *job)
         if (!is_own_place) sk_setup_say(job, "The site has no settings of a node %s.", from);
         return false;
     }
-    const char *const *names = SK_WORDS("labels", "node-type", "location", "http-hosts", "mqtt-port", "mqtt-listeners");
+    const char *const *names =
+        SK_WORDS("labels", "node-type", "location", "http-hosts", "mqtt-port", "mqtt-listeners", "leader-priority");
     while (*names) inherit_setting(job, from, *names++);
     if (is_own_place) inherit_setting(job, from, TIE_BREAK);
     else if (!strcmp(of_place(job, from, TIE_BREAK), "yes"))
