@@ -443,7 +443,10 @@ int sk_security_open(sk_security *security, const sk_security_config *config, sk
     }
     snprintf(problem, problem_size, "tls-dir: %s", why.text);
     size_t used = strlen(problem);
-    if (sk_pki_has(config->tls_dir, SK_TLS_AUTHORITY_KEY))
+    if (!sk_pki_has(config->tls_dir, SK_TLS_AUTHORITIES))
+        snprintf(problem + used, problem_size - used,
+                 " (if it is lost, copy " SK_TLS_AUTHORITIES " from another node or a client)");
+    else if (sk_pki_has(config->tls_dir, SK_TLS_AUTHORITY_KEY))
         snprintf(problem + used, problem_size - used,
                  " (for a new node.crt and node.key: skein pki node %u ADDRESS --dir %s --out %s)", self,
                  config->tls_dir, config->tls_dir);

@@ -136,6 +136,9 @@ def damaged_certificate():
         os.truncate(site.path("1/tls/node.crt"), 100)
         advice = site.refuses_to_start(1, "skein pki node").split(": skein ")[-1].strip(")\n")
         skein(*advice.replace("ADDRESS", "127.0.0.1").split())
+        os.rename(site.path("1/tls/ca.crt"), site.path("elsewhere.crt"))
+        check("skein pki" not in site.refuses_to_start(1, "copy ca.crt from another node"), "advice that needs the lost file")
+        os.rename(site.path("elsewhere.crt"), site.path("1/tls/ca.crt"))
         site.start_all()
 
 
