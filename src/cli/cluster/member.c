@@ -53,17 +53,6 @@ static int call(member_session *session, const char *const *words, bool quiet)
     return quiet ? code : sk_server_complain(&session->node);
 }
 
-// The password that skein-setup --agent has made lies on the card of the machine that goes.
-static void end_agent_login(member_session *session, const char *node)
-{
-    char user[32];
-    snprintf(user, sizeof user, SK_AGENT_USER "%lu", strtoul(node, NULL, 10));
-    if (call(session, (const char *[]){"ACL", "GETUSER", user, NULL}, true) || !session->node.reply->count) return;
-    if (call(session, (const char *[]){"ACL", "DELUSER", user, NULL}, true))
-        fprintf(stderr, "skein member: its agent can still log in: run skein user remove %s\n", user);
-    else fputs("skein member: its agent's login has ended. skein-setup --agent gives a machine a new one\n", stderr);
-}
-
 static const sk_resp_value *ask_and_keep(void *context, const char *const *words)
 {
     member_session *session = context;
@@ -77,6 +66,26 @@ static bool find_stranded(member_session *session, unsigned long leaver)
 {
     sk_stranded_search search = {.ask = ask_and_keep, .context = session, .leaver = leaver};
     return sk_stranded_describe(&search, &session->stranded);
+}
+
+// A primary space never serves from an empty copy by itself, since the old disk may still come back.
+static void warn_of_only_copies(member_session *session, unsigned long node)
+{
+    char number[24], name[SK_ADDRESS_TEXT_MAX];
+    snprintf(number, sizeof number, "%lu", node);
+    const sk_resp_value *spaces = ask_and_keep(session, (const char *[]){"SPACE", "LIST", NULL});
+    for (size_t i = 0; i < spaces->count; i++) {
+        sk_log_escape(name, sizeof name, sk_resp_field(&spaces->items[i], "name")->text);
+        const sk_resp_value *info = ask_and_keep(session, (const char *[]){"SPACE", "INFO", name, NULL});
+        if (!sk_slice_equal(sk_resp_field(sk_resp_field(info, "options"), "in-sync")->text, sk_slice_text(number)))
+            continue;
+        fprintf(stderr,
+                "skein member: node %s has THE ONLY CURRENT COPY of the space %s, with its readings and rules.\n"
+                "    The space stays stopped until you give that copy up. When the new machine has joined:\n"
+                "        sudo skein space alter %s option force-primary N\n"
+                "    N is a node with an older copy, or %s to begin empty. Then add its rules and uplinks again.\n",
+                number, name, name, number);
+    }
 }
 
 // ---- The list ----
@@ -129,6 +138,68 @@ static int run_list(member_session *session)
         putchar('\n');
     }
     return code;
+}
+
+// ---- The agent of a machine that goes. The password that skein-setup --agent has made lies on its card ----
+
+enum { AGENT_USER_SIZE = 32 };
+
+static bool find_agent(member_session *session, unsigned long node, char user[AGENT_USER_SIZE])
+{
+    snprintf(user, AGENT_USER_SIZE, SK_AGENT_USER "%lu", node);
+    return !call(session, (const char *[]){"ACL", "GETUSER", user, NULL}, true) && session->node.reply->count;
+}
+
+static void remove_agent(member_session *session, unsigned long node)
+{
+    char user[AGENT_USER_SIZE];
+    if (!find_agent(session, node, user)) return;
+    if (call(session, (const char *[]){"ACL", "DELUSER", user, NULL}, true))
+        fprintf(stderr, "skein member: its agent can still log in: run skein user remove %s\n", user);
+    else fputs("skein member: its agent's login has ended. skein-setup --agent gives a machine a new one\n", stderr);
+}
+
+// `user` is a reply to ACL GETUSER. One that is off and has no password is kept for a replacement already.
+static bool is_off_by_owner(const sk_resp_value *user)
+{
+    return sk_slice_equal(sk_resp_item(sk_resp_field(user, "flags"), 0)->text, sk_slice_text("off")) &&
+           sk_resp_field(user, "passwords")->count;
+}
+
+static bool goes_on_running(member_session *session, unsigned long node)
+{
+    member_rows rows;
+    if (!sk_cli_value(session->arguments, "--new-number") || fetch_rows(session, &rows, true)) return false;
+    const member_row *row = find_row(&rows, node);
+    return row && (row->self || row->linked);
+}
+
+// Ends all that removing the user would. That fails below level 6.
+static bool lock_user(member_session *session, const char *user)
+{
+    return !call(session,
+                 (const char *[]){"ACL", "SETUSER", user, "off", "resetpass", "resetcerts", "disconnect", NULL}, true);
+}
+
+// The user stays, so that the new machine's set-up can take its rights over (cli/setup/agent.c). A machine that still
+// runs keeps its services until then, since its replacement may never come.
+static void hold_agent_for_replacement(member_session *session, unsigned long node)
+{
+    char user[AGENT_USER_SIZE];
+    if (!find_agent(session, node, user)) return;
+    bool is_wanted = !is_off_by_owner(session->node.reply);
+    if (is_wanted && goes_on_running(session, node)) {
+        fprintf(stderr,
+                "skein member: its agent goes on until skein-setup starts one on the new machine. If that starts "
+                "none, run skein user remove %s afterwards\n",
+                user);
+    } else if (is_wanted && lock_user(session, user)) {
+        fputs("skein member: its agent's login has ended. skein-setup starts an agent on the new machine\n", stderr);
+    } else {
+        remove_agent(session, node);
+        return;
+    }
+    fputs("skein member: put the programs of its services into the new machine's /etc/skein/programs\n", stderr);
 }
 
 // ---- Tokens ----
@@ -233,8 +304,10 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     if (bare) puts(tls ? token : secret);
     else print_join(session, tls ? token : secret, replaces, admits);
     if (!replaces) return SK_EXIT_OK;
-    end_agent_login(session, replaces);
-    if (find_stranded(session, strtoul(replaces, NULL, 10)))
+    unsigned long old = strtoul(replaces, NULL, 10);
+    hold_agent_for_replacement(session, old);
+    warn_of_only_copies(session, old);
+    if (find_stranded(session, old))
         sk_buffer_append_text(&session->stranded, "A new machine that joins with skein-setup gets the old one's labels "
                                                   "and connectors, so you may also wait for it.\n");
     return SK_EXIT_OK;
@@ -289,7 +362,7 @@ static int run_change(member_session *session, const char *verb, unsigned long i
     bool force = !role && sk_cli_value(session->arguments, "--force");
     code = call(session, (const char *[]){"NODE", verb, number, force ? "FORCE" : NULL, NULL}, false);
     if (code && !session->node.in_doubt) session->stranded.size = 0;
-    if (!code && !role) end_agent_login(session, number);
+    if (!code && !role) remove_agent(session, id);
     return code || sk_cli_value(session->arguments, "--no-wait") ? code : await(session, id, role, row && row->self);
 }
 

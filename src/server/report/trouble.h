@@ -96,7 +96,9 @@
     X(clock_behind, "the clocks show a date before the site's last write, so the site counts on by itself. Check "     \
                     "it with date. Only if it is right, run: sudo skein time confirm --force now")                     \
     X(retired_ahead, "a retired machine may have writes that the recovery lacks. Look at them before you erase it or " \
-                     "add it anew: see 'Retired machines' in docs/manual/recovery.md")
+                     "add it anew: see 'Retired machines' in docs/manual/recovery.md")                                 \
+    X(no_primary, "one of its spaces has no primary, as after a new card, and so stores nothing and runs no rules: "   \
+                  "skein status says which, and what to do")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,
@@ -115,6 +117,7 @@ enum { SK_TROUBLE_TEXT_MAX = 320 };
 // Its message, with what else is known. May use `room`.
 const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX]);
 void sk_troubles_turn(sk_node *node);
+sk_ns sk_troubles_deadline(const sk_troubles *troubles);      // a node without peers may have no other turn
 void sk_troubles_look(sk_node *node);                         // checks now
 void sk_troubles_names(const sk_node *node, sk_buffer *out);  // with commas between them
 void sk_troubles_reply(const sk_node *node, sk_reply *reply); // an array of texts
