@@ -126,18 +126,28 @@ static void a_connection_keeps_its_order(void **state)
     site_close(&s);
 }
 
-static void a_write_whose_client_has_left_does_not_stay_queued(void **state)
+// As if so many requests waited that no more are kept for clients that have left.
+static void crowd(site *s)
+{
+    s->g.nodes[s->at].w.node->env.config.origin_pending_max = WORKERS + 4;
+}
+
+static void a_write_whose_client_has_left_is_dropped_only_from_a_crowded_queue(void **state)
 {
     static site s;
-    site_open(&s, 1, true, 150 * SK_MS);
-    pass_first_round(&s, sort);
-    group_send(&s.g, s.at, &s.probe, "SORT big BY nosort STORE mine");
-    group_disconnect(&s.g, s.at, &s.probe);
-    work_for(&s, NULL, 5 * SK_S);
-    s.probe = (connection){0};
-    group_connect(&s.g, s.at, &s.probe);
-    assert_string_equal(group_ask(&s.g, s.at, &s.probe, "EXISTS mine"), ":0\r\n");
-    site_close(&s);
+    for (int is_crowded = 0; is_crowded < 2; is_crowded++) {
+        site_open(&s, 1, true, 400 * SK_MS);
+        work_for(&s, sort, 5 * SK_S);
+        pass_first_round(&s, sort);
+        if (is_crowded) crowd(&s);
+        group_send(&s.g, s.at, &s.probe, "SORT big BY nosort STORE mine");
+        group_disconnect(&s.g, s.at, &s.probe);
+        work_for(&s, NULL, 10 * SK_S);
+        s.probe = (connection){0};
+        group_connect(&s.g, s.at, &s.probe);
+        assert_string_equal(group_ask(&s.g, s.at, &s.probe, "EXISTS mine"), is_crowded ? ":0\r\n" : ":1\r\n");
+        site_close(&s);
+    }
 }
 
 static void rounds_grow_when_the_writes_turn_out_cheap(void **state)
@@ -317,12 +327,14 @@ static void what_follows_an_abandoned_write_is_dropped_too(void **state)
     static site s;
     for (int is_heavy = 1; is_heavy >= 0; is_heavy--) {
         open_with_part(&s, 1, true);
+        s.unit_time *= 3;
+        crowd(&s);
         hold(&s, is_heavy ? "SORT big BY nosort STORE mine" : "SORT part BY nosort STORE mine");
         work_for(&s, sort, 400 * SK_MS);
         group_send(&s.g, s.at, &s.probe, is_heavy ? "DEL big" : "DEL part");
         if (is_heavy) sk_node_client_hung_up(s.probe.client);
         else group_disconnect(&s.g, s.at, &s.probe);
-        for (sk_ns end = s.g.now + 5 * SK_S; s.g.now < end; work(&s, NULL)) {
+        for (sk_ns end = s.g.now + 12 * SK_S; s.g.now < end; work(&s, NULL)) {
             if (s.probe.client && s.probe.resumed) feed(&s.g.nodes[s.at].w, &s.probe);
         }
         if (is_heavy) group_disconnect(&s.g, s.at, &s.probe);
@@ -332,6 +344,32 @@ static void what_follows_an_abandoned_write_is_dropped_too(void **state)
         assert_string_equal(group_ask(&s.g, s.at, &s.probe, "EXISTS big part"), ":2\r\n");
         site_close(&s);
     }
+}
+
+// The host closes such a connection after a while, so its later commands must not wait unread.
+static void a_half_closed_client_is_answered_in_time_and_all_its_writes_run_in_order(void **state)
+{
+    static site s;
+    for (size_t nodes = 1; nodes <= 3; nodes += 2) {
+        site_open(&s, nodes, false, 150 * SK_MS);
+        pass_first_round(&s, sort);
+        hold(&s, "SORT big BY nosort STORE mine\r\nLPUSH mine x\r\nRENAME mine kept");
+        sk_node_client_hung_up(s.probe.client);
+        expect_start(finish(&s), "-UNKNOWN");
+        assert_string_equal(group_ask(&s.g, s.at, &s.probe, "LLEN kept"), ":401\r\n");
+        site_close(&s);
+    }
+}
+
+// A refusal would let the next command of the pipeline delete what was never copied.
+static void a_held_write_outwaits_a_slow_round(void **state)
+{
+    static site s;
+    open_with_part(&s, 1, true);
+    hold(&s, "SORT big BY nosort STORE mine\r\nDEL part");
+    s.g.now += 3 * SK_S;
+    assert_string_equal(finish(&s), ":400\r\n:1\r\n");
+    site_close(&s);
 }
 
 static void a_dropped_space_answers_them_all(void **state)
@@ -359,7 +397,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(readings_pass_and_every_worker_gets_its_turn),
                                        cmocka_unit_test(a_connection_keeps_its_order),
-                                       cmocka_unit_test(a_write_whose_client_has_left_does_not_stay_queued),
+                                       cmocka_unit_test(a_write_whose_client_has_left_is_dropped_only_from_a_crowded_queue),
                                        cmocka_unit_test(rounds_grow_when_the_writes_turn_out_cheap),
                                        cmocka_unit_test(what_follows_a_held_write_sees_it),
                                        cmocka_unit_test(a_watch_sees_a_write_that_passed),
@@ -369,6 +407,8 @@ int main(void)
                                        cmocka_unit_test(without_a_majority_they_are_refused_and_never_applied),
                                        cmocka_unit_test(a_node_that_stops_answers_them_all),
                                        cmocka_unit_test(what_follows_an_abandoned_write_is_dropped_too),
+                                       cmocka_unit_test(a_half_closed_client_is_answered_in_time_and_all_its_writes_run_in_order),
+                                       cmocka_unit_test(a_held_write_outwaits_a_slow_round),
                                        cmocka_unit_test(a_dropped_space_answers_them_all)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

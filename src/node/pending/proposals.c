@@ -155,6 +155,7 @@ size_t sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal, co
     item->task.deadline = proposals->env->now + proposals->env->config.request_timeout;
     item->task.routing = sk_space_routing(space);
     if (item->task.client) item->task.caller = item->task.client->caller;
+    item->sender = item->task.client ? item->task.client->id : 0;
     if (item->task.future) item->task.caller = item->task.future->caller;
     item->large = size >= proposals->env->config.send_chunk && item->task.client && !item->read &&
                   sk_ahead_suits(&proposals->ahead, item->task.command);
@@ -199,7 +200,7 @@ void sk_proposals_leave(sk_proposals *proposals)
 static bool must_stay(sk_proposals *proposals, const sk_proposal *item, size_t held)
 {
     while (held--) {
-        if (item_at(&proposals->waiting, held)->task.client == item->task.client) return true;
+        if (item_at(&proposals->waiting, held)->sender == item->sender) return true;
     }
     return item->large && sk_ahead_holds(&proposals->ahead, item->task.command, item->task.deadline);
 }
@@ -218,17 +219,38 @@ void sk_proposals_note_backlog(sk_proposals *proposals, uint64_t handed)
 // A write that goes ahead has a deadline to meet, and only one does so at a time.
 static bool awaits_round(sk_proposals *proposals, sk_proposal *item)
 {
-    if (!sk_brake_is_on(&proposals->brake, proposals->env) || !item->task.client || item->read || item->large)
-        return false;
+    if (!sk_brake_is_on(&proposals->brake, proposals->env) || !item->sender || item->read || item->large) return false;
     item->costly = item->costly || sk_brake_is_costly(proposals->space, item->task.command);
     return item->costly && sk_brake_holds(&proposals->brake, proposals->env);
 }
 
-// A program that gives up and connects again would otherwise lengthen the queue without end.
-static bool is_abandoned(const sk_proposals *proposals, const sk_proposal *item)
+// The error for a proposal that has certainly not been applied.
+static sk_slice undelivered(const sk_proposals *proposals)
+{
+    const sk_space *space = proposals->space;
+    if (space->protocol->mergeable && space->status.role == SK_ROLE_HALTED) return sk_slice_text(halted);
+    if (space->protocol->mergeable && sk_space_is_loading(space)) return sk_slice_text(loading);
+    return sk_slice_text(space->protocol->timed_out ? space->protocol->timed_out : not_ordered);
+}
+
+static bool is_overdue_and_left(const sk_proposals *proposals, const sk_proposal *item)
 {
     const sk_client *client = item->task.client;
-    return item->braked && item->task.deadline <= proposals->env->now && (!client->handle || client->hung_up);
+    return client && item->braked && item->task.deadline <= proposals->env->now && (!client->handle || client->hung_up);
+}
+
+// The host keeps a half-closed connection only for a while. The answer lets it read the client's next command.
+static void answer_and_keep(const sk_proposals *proposals, sk_proposal *item)
+{
+    sk_slice reply = is_read(item) ? undelivered(proposals) : sk_slice_text(maybe_ordered);
+    sk_client_answer(item->task.client, item->task.slot, reply);
+    item->task.client = NULL;
+}
+
+// A program that gives up and connects again would otherwise fill the queue, and keep readings out of it.
+static bool is_crowded(const sk_node_config *config, size_t held, size_t held_bytes)
+{
+    return held >= config->origin_pending_max / 2 || held_bytes >= config->origin_bytes_max / 2;
 }
 
 // What its client sent after it may rely on it, as a DEL of what it copies does. So that is dropped too, in this pass.
@@ -250,26 +272,28 @@ static void abandon(sk_proposals *proposals, size_t index)
 void sk_proposals_number(sk_proposals *proposals)
 {
     sk_ns patience = sk_space_patience(proposals->space);
-    size_t held = 0;
+    size_t held = 0, held_bytes = 0;
     sk_brake *brake = &proposals->brake;
     if (sk_brake_is_on(brake, proposals->env))
-        sk_brake_begin_pass(brake, proposals->env, proposals->answered_to,
-                            proposals->answered_to + proposals->sent.count);
+        sk_brake_begin_pass(brake, proposals->answered_to, proposals->answered_to + proposals->sent.count);
     else brake->holds = false;
     for (size_t i = 0; i < proposals->waiting.count; i++) {
         sk_proposal *item = item_at(&proposals->waiting, i);
-        bool lacks = lacks_room(proposals, item), passes = proposals->only_frees && !item->task.client;
-        if (is_abandoned(proposals, item)) {
+        bool lacks = lacks_room(proposals, item), passes = proposals->only_frees && !item->sender;
+        bool is_left = is_overdue_and_left(proposals, item);
+        if (is_left && is_crowded(&proposals->env->config, held, held_bytes)) {
             abandon(proposals, i);
             continue;
         }
-        if (lacks && item->task.client) {
+        if (lacks && item->sender) {
             settle(proposals, item, sk_slice_text(SK_REPLY_DISKS_FULL));
             continue;
         }
         if (lacks || (!passes && (awaits_round(proposals, item) || must_stay(proposals, item, held)))) {
             item->passed = true;
-            item->braked |= brake->holds && item->task.client;
+            item->braked |= brake->holds && item->sender;
+            if (is_left) answer_and_keep(proposals, item);
+            held_bytes += item->task.command.size;
             *item_at(&proposals->waiting, held++) = *item;
             continue;
         }
@@ -411,15 +435,6 @@ void sk_proposals_answer(sk_proposals *proposals, uint64_t number, sk_slice repl
     if (proposals->paused && proposals->crowded) proposals->resend_at = proposals->env->now;
 }
 
-// The error for a proposal that has certainly not been applied.
-static sk_slice undelivered(const sk_proposals *proposals)
-{
-    const sk_space *space = proposals->space;
-    if (space->protocol->mergeable && space->status.role == SK_ROLE_HALTED) return sk_slice_text(halted);
-    if (space->protocol->mergeable && sk_space_is_loading(space)) return sk_slice_text(loading);
-    return sk_slice_text(space->protocol->timed_out ? space->protocol->timed_out : not_ordered);
-}
-
 void sk_proposals_refused(sk_proposals *proposals, uint64_t number, int why)
 {
     if (number <= proposals->answered_to || number - proposals->answered_to > proposals->sent.count) return;
@@ -503,6 +518,7 @@ static void expire(sk_proposals *proposals)
         proposals->advanced = status->slices;
         proposals->patient_until = now + proposals->env->config.request_timeout;
     }
+    if (proposals->leader) sk_brake_renew_patience(&proposals->brake, proposals->env);
     if (now < proposals->patient_until) return;
     bool leaderless = proposals->space->protocol->leaderless; // then only delivered proposals can have run
     while (proposals->waiting.count && waiting_until(proposals) <= now) {
