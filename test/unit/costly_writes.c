@@ -395,20 +395,21 @@ static void a_dropped_space_answers_them_all(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(readings_pass_and_every_worker_gets_its_turn),
-                                       cmocka_unit_test(a_connection_keeps_its_order),
-                                       cmocka_unit_test(a_write_whose_client_has_left_is_dropped_only_from_a_crowded_queue),
-                                       cmocka_unit_test(rounds_grow_when_the_writes_turn_out_cheap),
-                                       cmocka_unit_test(what_follows_a_held_write_sees_it),
-                                       cmocka_unit_test(a_watch_sees_a_write_that_passed),
-                                       cmocka_unit_test(a_user_who_loses_the_right_meanwhile_is_refused),
-                                       cmocka_unit_test(a_call_whose_deadline_passes_meanwhile_never_runs),
-                                       cmocka_unit_test(held_writes_outlast_a_failover),
-                                       cmocka_unit_test(without_a_majority_they_are_refused_and_never_applied),
-                                       cmocka_unit_test(a_node_that_stops_answers_them_all),
-                                       cmocka_unit_test(what_follows_an_abandoned_write_is_dropped_too),
-                                       cmocka_unit_test(a_half_closed_client_is_answered_in_time_and_all_its_writes_run_in_order),
-                                       cmocka_unit_test(a_held_write_outwaits_a_slow_round),
-                                       cmocka_unit_test(a_dropped_space_answers_them_all)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(readings_pass_and_every_worker_gets_its_turn),
+        cmocka_unit_test(a_connection_keeps_its_order),
+        cmocka_unit_test(a_write_whose_client_has_left_is_dropped_only_from_a_crowded_queue),
+        cmocka_unit_test(rounds_grow_when_the_writes_turn_out_cheap),
+        cmocka_unit_test(what_follows_a_held_write_sees_it),
+        cmocka_unit_test(a_watch_sees_a_write_that_passed),
+        cmocka_unit_test(a_user_who_loses_the_right_meanwhile_is_refused),
+        cmocka_unit_test(a_call_whose_deadline_passes_meanwhile_never_runs),
+        cmocka_unit_test(held_writes_outlast_a_failover),
+        cmocka_unit_test(without_a_majority_they_are_refused_and_never_applied),
+        cmocka_unit_test(a_node_that_stops_answers_them_all),
+        cmocka_unit_test(what_follows_an_abandoned_write_is_dropped_too),
+        cmocka_unit_test(a_half_closed_client_is_answered_in_time_and_all_its_writes_run_in_order),
+        cmocka_unit_test(a_held_write_outwaits_a_slow_round),
+        cmocka_unit_test(a_dropped_space_answers_them_all)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
