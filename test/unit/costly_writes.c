@@ -372,6 +372,87 @@ static void a_held_write_outwaits_a_slow_round(void **state)
     site_close(&s);
 }
 
+static void reconnect(site *s, connection *one)
+{
+    group_disconnect(&s->g, s->at, one);
+    *one = (connection){0};
+    group_connect(&s->g, s->at, one);
+}
+
+// The node makes these writes on the client's behalf, so they would not wait behind the copy.
+static void nothing_overtakes_the_write_of_a_half_closed_client(void **state)
+{
+    static const char *const cases[][2] = {
+        {"SPACE CREATE m PREFIX m/ PROTOCOL raft", "MULTI\r\nDEL big\r\nSET m/x 1\r\nEXEC"},
+        {"PING", "BLMOVE big other LEFT LEFT 1"},
+        {"SELECT 2\r\nSET x 1\r\nSELECT 0", "FLUSHALL"},
+    };
+    static site s;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        site_open(&s, 1, true, 150 * SK_MS);
+        group_send(&s.g, s.at, &s.probe, cases[i][0]);
+        (void)finish(&s);
+        pass_first_round(&s, sort);
+        char lines[200];
+        snprintf(lines, sizeof lines, "SORT big BY nosort STORE mine\r\n%s\r\nDEL mine", cases[i][1]);
+        hold(&s, lines);
+        sk_node_client_hung_up(s.probe.client);
+        for (sk_ns end = s.g.now + 6 * SK_S; s.g.now < end; work(&s, NULL)) {
+            if (s.probe.client && s.probe.resumed) feed(&s.g.nodes[s.at].w, &s.probe);
+        }
+        reconnect(&s, &s.probe);
+        assert_string_equal(group_ask(&s.g, s.at, &s.probe, "LLEN mine"), ":400\r\n");
+        assert_string_equal(group_ask(&s.g, s.at, &s.probe, "LLEN big"), ":400\r\n");
+        site_close(&s);
+    }
+}
+
+static void the_bytes_of_a_client_that_has_left_keep_no_reading_out(void **state)
+{
+    static site s;
+    static char lines[10000];
+    open_with_part(&s, 1, true);
+    s.unit_time *= 3;
+    s.g.nodes[s.at].w.node->env.config.origin_bytes_max = 8000;
+    snprintf(lines, sizeof lines, "SORT part BY nosort STORE mine\r\nSET large %09000d\r\nDEL part", 1);
+    hold(&s, lines);
+    reconnect(&s, &s.probe);
+    work_for(&s, NULL, 3 * SK_S);
+    assert_true(proposals_of(&s)->brake.holds);
+    assert_false(sk_proposals_full(proposals_of(&s)));
+    work_for(&s, NULL, 10 * SK_S);
+    assert_string_equal(group_ask(&s.g, s.at, &s.probe, "EXISTS part mine large"), ":2\r\n");
+    site_close(&s);
+}
+
+// They send twice as much as the space can apply.
+static void workers_that_give_up_and_try_again_do_not_lengthen_the_queue_for_ever(void **state)
+{
+    static site s;
+    site_open(&s, 1, true, 500 * SK_MS);
+    s.g.nodes[s.at].w.node->env.config.clients_max = 10 * WORKERS;
+    for (int tries = 0; tries < 40; tries++) {
+        work_for(&s, sort, 5 * SK_S);
+        for (size_t i = 0; i < WORKERS; i++) reconnect(&s, &s.workers[i]);
+    }
+    assert_in_range(proposals_of(&s)->waiting.count, 0, 8 * WORKERS);
+    site_close(&s);
+}
+
+static void a_held_write_is_refused_at_last_when_the_disks_hang(void **state)
+{
+    static site s;
+    for (size_t nodes = 1; nodes <= 3; nodes += 2) {
+        open_with_part(&s, nodes, false);
+        hold(&s, "SORT part BY nosort STORE mine");
+        for (sk_node_id id = 1; id <= nodes; id++) s.g.nodes[id].disk_stopped = true;
+        work_for(&s, NULL, 30 * SK_S);
+        expect_start(finish(&s), "-TRYAGAIN");
+        for (sk_node_id id = 1; id <= nodes; id++) s.g.nodes[id].disk_stopped = false;
+        site_close(&s);
+    }
+}
+
 static void a_dropped_space_answers_them_all(void **state)
 {
     static site s;
@@ -410,6 +491,10 @@ int main(void)
         cmocka_unit_test(what_follows_an_abandoned_write_is_dropped_too),
         cmocka_unit_test(a_half_closed_client_is_answered_in_time_and_all_its_writes_run_in_order),
         cmocka_unit_test(a_held_write_outwaits_a_slow_round),
+        cmocka_unit_test(nothing_overtakes_the_write_of_a_half_closed_client),
+        cmocka_unit_test(the_bytes_of_a_client_that_has_left_keep_no_reading_out),
+        cmocka_unit_test(workers_that_give_up_and_try_again_do_not_lengthen_the_queue_for_ever),
+        cmocka_unit_test(a_held_write_is_refused_at_last_when_the_disks_hang),
         cmocka_unit_test(a_dropped_space_answers_them_all)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

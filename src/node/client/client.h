@@ -258,6 +258,7 @@ struct sk_client {
     sk_buffer pushes;    // wait while it is `writing`
     bool writing;        // the last reply in `out` is unfinished
     bool hung_up;        // the other side has closed its end
+    bool left_write;     // and was answered for a write that had no place in the log yet (pending/proposals.h)
     size_t stalled_at;   // open slots when it stalled
     sk_ns blocked_since; // since when its next request has found the space full; 0: it has not
     uint32_t blocked_by; // that space
@@ -390,5 +391,10 @@ sk_ns sk_clients_deadline(const sk_clients *clients);
 void sk_client_may_lose_write(sk_client *client); // it begins one, in a space whose failovers may lose it
 void sk_client_drained(sk_client *client);        // the host has written all of `out`
 void sk_client_gone(sk_client *client);           // the connection has ended; may free the client
+
+#define SK_ERR_OVERTAKING "TRYAGAIN an earlier write of this connection still waits: certainly not applied, try again"
+// Before the node writes on the client's behalf. True: that could overtake a write of the client, so answer with this
+// error. The client is being closed, since its next commands may rely on this one.
+bool sk_client_close_if_overtaking(sk_client *client);
 
 #endif

@@ -172,6 +172,12 @@ void sk_client_close(sk_client *client)
     sk_client_touch(client);
 }
 
+bool sk_client_close_if_overtaking(sk_client *client)
+{
+    if (client->left_write) sk_client_close(client);
+    return client->left_write;
+}
+
 void sk_client_set_gate(sk_client *client, enum sk_gate_kind kind, sk_gate *gate)
 {
     sk_gate *before = client->gates[kind];

@@ -377,6 +377,7 @@ static bool needs_sick_space(const sk_coordinator *coordinator, const sk_plan *p
 const char *sk_coordinator_begin(sk_coordinator *coordinator, sk_plan *plan, sk_client *client, uint64_t slot)
 {
     const sk_env *env = coordinator->env;
+    if (sk_client_close_if_overtaking(client)) return SK_ERR_OVERTAKING;
     if (needs_sick_space(coordinator, plan))
         return "TRYAGAIN a space of this transaction takes no writes at present: certainly not applied, try again";
     if (coordinator->own_count == OWN_MAX || coordinator->bytes >= env->config.origin_bytes_max)

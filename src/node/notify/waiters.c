@@ -520,6 +520,7 @@ static void begin(sk_waiters *waiters, sk_client *client, uint64_t slot, sk_spac
                   const sk_blocking *blocking)
 {
     const char *error = check_room(waiters, space, request, blocking);
+    if (sk_client_close_if_overtaking(client)) error = "-" SK_ERR_OVERTAKING "\r\n";
     if (error) {
         sk_client_answer(client, slot, sk_slice_text(error));
         return;

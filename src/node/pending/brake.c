@@ -25,10 +25,12 @@ void sk_brake_note_backlog(sk_brake *brake, const sk_space *space, uint64_t hand
     brake->until = env->now + env->config.request_timeout;
 }
 
-void sk_brake_begin_pass(sk_brake *brake, uint64_t answered, uint64_t numbered)
+void sk_brake_begin_pass(sk_brake *brake, const sk_env *env, uint64_t answered, uint64_t numbered)
 {
     bool held = brake->holds;
     brake->holds = false;
+    if (!held || answered != brake->answered) brake->advanced_at = env->now;
+    brake->answered = answered;
     // In a new life the numbers begin again, so `last` may be beyond them.
     if (!brake->admitted || (answered < brake->last && brake->last <= numbered)) return;
     if (held && !brake->has_lagged) brake->size *= 2;
@@ -38,7 +40,9 @@ void sk_brake_begin_pass(sk_brake *brake, uint64_t answered, uint64_t numbered)
 
 void sk_brake_renew_patience(sk_brake *brake, const sk_env *env)
 {
-    if (brake->holds && !env->stopping) brake->until = brake->patient_until = env->now + env->config.request_timeout;
+    sk_ns timeout = env->config.request_timeout;
+    bool is_stuck = env->now - brake->advanced_at > SK_BRAKE_PATIENCE * timeout; // as when a disk hangs
+    if (brake->holds && !is_stuck && !env->stopping) brake->until = brake->patient_until = env->now + timeout;
 }
 
 // The commands of a part, such as readings, never count.

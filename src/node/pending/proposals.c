@@ -243,14 +243,19 @@ static bool is_overdue_and_left(const sk_proposals *proposals, const sk_proposal
 static void answer_and_keep(const sk_proposals *proposals, sk_proposal *item)
 {
     sk_slice reply = is_read(item) ? undelivered(proposals) : sk_slice_text(maybe_ordered);
+    item->task.client->left_write = true;
     sk_client_answer(item->task.client, item->task.slot, reply);
     item->task.client = NULL;
 }
 
 // A program that gives up and connects again would otherwise fill the queue, and keep readings out of it.
-static bool is_crowded(const sk_node_config *config, size_t held, size_t held_bytes)
+// Once true, it stays so for the rest of the pass.
+static bool is_crowded(const sk_proposals *proposals, size_t held, size_t held_bytes)
 {
-    return held >= config->origin_pending_max / 2 || held_bytes >= config->origin_bytes_max / 2;
+    const sk_node_config *config = &proposals->env->config;
+    sk_ns due = held ? item_at(&proposals->waiting, 0)->task.deadline : proposals->env->now;
+    return held >= config->origin_pending_max / 2 || held_bytes >= config->origin_bytes_max / 2 ||
+           due + SK_BRAKE_PATIENCE * config->request_timeout < proposals->env->now;
 }
 
 // What its client sent after it may rely on it, as a DEL of what it copies does. So that is dropped too, in this pass.
@@ -275,13 +280,15 @@ void sk_proposals_number(sk_proposals *proposals)
     size_t held = 0, held_bytes = 0;
     sk_brake *brake = &proposals->brake;
     if (sk_brake_is_on(brake, proposals->env))
-        sk_brake_begin_pass(brake, proposals->answered_to, proposals->answered_to + proposals->sent.count);
+        sk_brake_begin_pass(brake, proposals->env, proposals->answered_to,
+                            proposals->answered_to + proposals->sent.count);
     else brake->holds = false;
     for (size_t i = 0; i < proposals->waiting.count; i++) {
         sk_proposal *item = item_at(&proposals->waiting, i);
         bool lacks = lacks_room(proposals, item), passes = proposals->only_frees && !item->sender;
         bool is_left = is_overdue_and_left(proposals, item);
-        if (is_left && is_crowded(&proposals->env->config, held, held_bytes)) {
+        if (is_left && is_crowded(proposals, held, held_bytes + item->task.command.size)) {
+            held_bytes += item->task.command.size; // so that what follows it is dropped too
             abandon(proposals, i);
             continue;
         }

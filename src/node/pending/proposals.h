@@ -14,7 +14,7 @@
 //
 // A large write stays in `waiting` while its bytes go ahead (ahead.h), and so does what its connection sends after it.
 // The same holds for a costly write while the space lags (brake.h). Its request-timeout begins anew with its number.
-// If its client has hung up, that is told UNKNOWN in time, and the write keeps its place unless the queue is half full.
+// If its client has hung up, that is told UNKNOWN in time, and the write keeps its place unless the queue is crowded.
 //
 // In a leaderless space the "leader" is this node's own replica, which never gets a proposal twice.
 // What it could not take in time is answered TRYAGAIN or LOADING. What is waiting for the disk when the replica begins

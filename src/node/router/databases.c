@@ -338,6 +338,10 @@ static bool start_flush(sk_databases *databases, sk_client *client, const sk_req
         answer_empty(client, request); // the error
         return true;
     }
+    if (sk_client_close_if_overtaking(client)) {
+        sk_client_answer(client, sk_client_open_slot(client, NULL), sk_slice_text("-" SK_ERR_OVERTAKING "\r\n"));
+        return true;
+    }
     flushing *flush = sk_alloc_zeroed(sizeof *flush);
     flush->spaces = databases->spaces;
     flush->with_site = with_site;
