@@ -24,7 +24,7 @@ typedef struct panes {
 
 typedef struct selector_state {
     sk_promql_operator base; // a subquery is its input
-    enum sk_function_code function;
+    enum sk_function_code asked;
     sk_promql_stored *stored; // by a row's source
     sk_sorter found;
     bool is_counted;         // a subquery takes the steps between its values for use
@@ -33,6 +33,8 @@ typedef struct selector_state {
 
     // Of the row under way.
     bool open;
+    enum sk_function_code function; // by which it is calculated
+    double scale;                   // of that function's summed up values
     sk_sample_cursor cursor;
     int64_t range_ms, lag_ms, reached;
     // Whether values hold at the series' own pace, and whether the panes are a walk's. A strict row walks only the windows
@@ -95,6 +97,12 @@ static bool is_for_sensors(const sk_evaluation *evaluation, const sk_promql_stor
     return series->for_sensors && !evaluation->is_strict;
 }
 
+// A sum of evenly spaced readings is their area, divided by their interval.
+static enum sk_function_code function_for(const selector_state *self, const sk_promql_stored *series)
+{
+    return self->asked == SK_FN_SUM_OVER_TIME && series->every_ms ? SK_FN_INTEGRATE : self->asked;
+}
+
 // Whether the function depends on how long the series' values hold.
 static bool needs_hold(const sk_evaluation *evaluation, const sk_expr *expr, enum sk_function_code function,
                        const sk_promql_stored *series)
@@ -141,7 +149,8 @@ static bool selects(selector_state *self, const sk_promql_found *found)
     const sk_expr *expr = self->base.expr;
     if (!found->labels.size) return false;
     int64_t start = expr->range_ms ? start_of(self, 0) : end_of(self, 0) - range_of(evaluation, expr, &found->stored);
-    bool may_have_value = found->newest > start || needs_hold(evaluation, expr, self->function, &found->stored);
+    bool may_have_value =
+        found->newest > start || needs_hold(evaluation, expr, function_for(self, &found->stored), &found->stored);
     if (!may_have_value || !has_labels(evaluation, expr, found->labels)) return false;
     return !found->original.size || !has_labels(evaluation, expr, found->original); // so that a reading counts once
 }
@@ -273,6 +282,8 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     sk_evaluation *evaluation = self->base.evaluation;
     self->range_ms = range_of(evaluation, self->base.expr, series);
     self->lag_ms = series->lag_ms;
+    self->function = function_for(self, series);
+    self->scale = self->function == self->asked ? 1 : 1000.0 / series->every_ms;
     self->holds = needs_hold(evaluation, self->base.expr, self->function, series);
     sk_promql_stored opened = *series;
     opened.unused = fields_unused_by(self->function);
@@ -549,7 +560,7 @@ static bool take_summaries(selector_state *self)
         if (self->is_filling) return false;
         double value = 0;
         bool has_value = find_value(self, &window, &value);
-        put(self, has_value, value);
+        put(self, has_value, value * self->scale);
         base->evaluation->work += STEP_WORK;
     }
     return true;
@@ -710,7 +721,8 @@ sk_promql_operator *sk_operator_select(sk_evaluation *evaluation, const sk_expr 
     static const sk_operator_kind kind = {prepare, compute};
     SK_ASSERT(function <= SK_FN_TIMESTAMP && (expr->kind == SK_EXPR_SUBQUERY || !inner));
     selector_state *self = (selector_state *)sk_operator_open(evaluation, &kind, sizeof *self, expr, steps);
-    self->function = function;
+    self->asked = self->function = function;
+    self->scale = 1;
     self->base.inputs[0] = inner;
     if (sk_sample_walk_is_for_meters(function)) mark_counted(inner);
     return &self->base;

@@ -11,6 +11,7 @@
 
 enum { BRIEF_LOSS_MS = SK_RULE_UNKNOWN_MS }; // as long as a rule usually waits before it tells of a silence
 enum { SHORT_LEVEL_MS = 60 * 60 * 1000 };    // bounds how long an old value may keep a heater off
+enum { PAUSES_WORK = 128 };
 
 // Returns the loss that remains if the one at `since` is brief. An earlier one may outlast it, such as that of a removed
 // gateway, and another may have begun by then.
@@ -92,6 +93,55 @@ bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms)
     return absence_ms > sk_rule_later(BRIEF_LOSS_MS, look_back_ms / SK_LOOK_BACK_PARTS);
 }
 
+// Returns the call of `integrate` or `sum_over_time` that takes the selector's values as they are, or by way of a subquery.
+// NULL: there is none. `total` is the one around `expr`.
+// NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
+static const sk_expr *find_total(const sk_expr *expr, const sk_expr *selector, const sk_expr *total)
+{
+    if (expr == selector) return total;
+    if (expr->kind == SK_EXPR_CALL && expr->function->code <= SK_FN_TIMESTAMP)
+        total = expr->function->code == SK_FN_INTEGRATE || expr->function->code == SK_FN_SUM_OVER_TIME ? expr : NULL;
+    const sk_expr *found = NULL;
+    for (size_t i = 0; !found && i < expr->argument_count; i++) found = find_total(expr->arguments[i], selector, total);
+    return found;
+}
+
+// A query that counts readings asks for their pauses. A sum that is divided by the count is a mean, which they do not lower.
+static bool counts_readings(const sk_condition *condition)
+{
+    for (size_t i = 0; i < condition->count; i++) {
+        const sk_condition_selector *one = &condition->selectors[i];
+        if (one->counts && !find_total(condition->expr, one->expr, NULL)) return true;
+    }
+    return false;
+}
+
+void sk_bridges_follow_pauses(const sk_rule_gaps *gaps, sk_look *look, const sk_rule *rule, const sk_series *series,
+                              sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    if (look->space->env->level < SK_LEVEL_6 || selector->measure != SK_MEASURE_TOTAL || gaps->protects) return;
+    const sk_expr *total = find_total(gaps->condition->expr, selector->expr, NULL);
+    if (!total || !selector->is_evidence || !sk_gaps_matter(gaps, rule, selector)) return;
+    sk_description description = sk_description_of(series->description);
+    bool is_sum = total->function->code == SK_FN_SUM_OVER_TIME;
+    if (sk_description_hold_ms(&description) == SK_HOLD_CHANGE || (is_sum && counts_readings(gaps->condition))) return;
+    sk_pauses pauses = sk_pauses_of(rule, series, look->wall_ms + SK_PRESENT_SLACK_MS, selector->look_back_ms);
+    look->work += PAUSES_WORK;
+    // A sum lacks readings only if they were due. A rain gauge with a long hold has merely rested.
+    bool was_due = pauses.every_ms && pauses.every_ms <= UINT32_MAX &&
+                   sk_gaps_hold_is_short(gaps, series, input, pauses.every_ms + pauses.every_ms / 2);
+    if (was_due || !is_sum || !selector->expr->range_ms) input->pauses = pauses;
+}
+
+static bool has_pause(const sk_look *look, const sk_watched_input *input, uint64_t span_ms)
+{
+    const sk_pauses *pauses = &input->pauses;
+    uint64_t now_ms = sk_input_own_time(input, look->wall_ms);
+    return pauses->least_ms &&
+           (pauses->ended_ms > sk_minus(now_ms, span_ms) || now_ms > pauses->last_ms + pauses->least_ms);
+}
+
 // UNTILACK tells of a siren on a plug. A device that a label names is taken for no siren.
 static bool end_stops_machine(const sk_look *look, const sk_rule *rule)
 {
@@ -136,6 +186,6 @@ enum sk_gap_trial sk_gap_trial_of(const sk_rule_gaps *gaps, const sk_look *look,
     if (!gaps->condition->selectors[input->selector].is_input) return SK_GAP_TRIAL_NONE;
     uint64_t whole_ms = whole_wait_ms(gaps, look, rule);
     uint64_t span_ms = whole_ms ? whole_ms : longest_look_back_ms(gaps->condition, UINT64_MAX);
-    if (!span_ms || !sk_longest_absence_ms(look, input, span_ms)) return SK_GAP_TRIAL_NONE;
+    if (!span_ms || !(has_pause(look, input, span_ms) || sk_longest_absence_ms(look, input, span_ms))) return SK_GAP_TRIAL_NONE;
     return whole_ms ? SK_GAP_TRIAL_WHOLE : SK_GAP_TRIAL_PRESENT;
 }

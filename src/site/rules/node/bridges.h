@@ -1,9 +1,12 @@
 // Which absences (promql/reception.h) a value outlasts in the window of a rule, from level 6 on. To *bridge* an absence is
-// to let the last value hold through it. Only a series with the hold `change` needs that, since its silence is an answer.
+// to let the last value hold through it. The silence of a series with the hold `change` is an answer, so its gaps are these:
 //
 //     a null                    is bridged, unless the series is opened with `shows_unread`
 //     a loss of up to a minute  is bridged once it is over, so that a poor radio link takes nothing off an amount
 //     any other absence         is bridged only in a trial (B1)
+//
+// Any other series has a gap wherever its readings pause. That matters to `integrate` and `sum_over_time`, which take a gap
+// for zero, so B1 bridges it for them. A rule that protects needs no trial for that: it waits for evidence (state/evidence.h).
 //
 // A device that was away for long may have had no power, so its last value must not begin anything, nor see FOR out.
 //
@@ -39,8 +42,12 @@ void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block);
 uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms); // B3
 
+// Sets the `pauses` of an input that has just been judged, and is not idle.
+void sk_bridges_follow_pauses(const sk_rule_gaps *gaps, sk_look *look, const sk_rule *rule, const sk_series *series,
+                              sk_watched_input *input);
+
 enum sk_gap_trial {
-    SK_GAP_TRIAL_NONE,    // the input has no absence in the look-back
+    SK_GAP_TRIAL_NONE,    // the input has no gap in the look-back
     SK_GAP_TRIAL_WHOLE,   // B1
     SK_GAP_TRIAL_PRESENT, // B1 and B2
 };

@@ -97,6 +97,8 @@ typedef struct sk_watched_input {
     uint64_t stored_place;             // its hash
     struct sk_holes *holes;            // owned; NULL: it is not of a mergeable space
 
+    sk_pauses pauses; // of a query that adds it up, while that has results (bridges.h)
+
     // Of a query that switches (gaps.h).
     double last_value;     // the last valid one; NaN: it has none
     bool was_present;      // ever, for this definition and this leader

@@ -398,6 +398,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     bool is_barred = series && sk_look_is_barred(look, input);
     input->was_just_retired = retired_ms && retired_ms + 2 * rule->every_ms + RETIRED_LATELY_MS > look->wall_ms;
     sk_finding_name_of(input->labels, &self->name);
+    input->pauses = (sk_pauses){0};
     if (series) sk_stamping_follow(look->space, input, keyspace, series, !self->is_woken);
     sk_look_shift(look, -input->lag_ms);
     if (retired_ms || is_empty || (is_barred && input->is_idle)) {
@@ -424,6 +425,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         if (input->guess.settles_in_ms) sk_inputs_plan(self->inputs, input, sk_earlier(input->due, settles));
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
         if (selector->is_input) sk_look_at_outdating(look, rule, input, sk_buffer_slice(&self->name), series, false);
+        if (self->results.held.tree.count || !self->knows_results)
+            sk_bridges_follow_pauses(&self->values.gaps, look, rule, series, input);
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
         if (self->values.gaps.switches && selector->is_evidence && selector->look_back_ms)
             sk_gaps_weigh_input(&self->values.gaps, sk_keyspace_of(look->space->machine), rule, selector, series,

@@ -31,6 +31,11 @@ static sk_ordered_key gapped_key(sk_slice series, size_t selector)
     return SK_ORDERED_KEY(sk_hash64(0, series.data, series.size), selector, 0);
 }
 
+static bool is_bridged(const sk_rule_values *self, sk_slice series, sk_pauses *pauses)
+{
+    return self->bridged.tree.count && sk_ordered_get(&self->bridged, series_key(series), pauses, sizeof *pauses);
+}
+
 // ---- The source ----
 
 static void choose(sk_promql_source *base, const void *expr)
@@ -72,6 +77,11 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             if (gap.lasts_from) out->stored.hold_ms = SK_HOLD_CHANGE;
             if (gap.lag_ms) out->stored.lag_ms = gap.lag_ms;
         }
+        sk_pauses pauses;
+        if (out->labels.size && is_bridged(self, out->stored.key, &pauses) && pauses.least_ms) {
+            out->stored.hold_ms = SK_HOLD_CHANGE;
+            out->stored.every_ms = (uint32_t)pauses.every_ms;
+        }
         out->newest += out->stored.lag_ms;
         if (self->trial == SK_TRIAL_RECENT) out->stored.read_from = self->back_ms;
         return true;
@@ -93,10 +103,12 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     self->lasts_from = series->lasts_from;
     self->bridges.over_null = !series->shows_unread;
     self->bridges.over_brief_loss = self->is_level_6 && series->hold_ms == SK_HOLD_CHANGE;
-    self->bridges.over_all =
-        self->bridged.tree.count && sk_ordered_get(&self->bridged, series_key(series->key), NULL, 0);
+    sk_pauses pauses = {0};
+    self->bridges.over_all = is_bridged(self, series->key, &pauses);
+    sk_promql_stored stored = *series;
+    if (pauses.least_ms) stored.marks_invalid = false; // an invalid reading is a part of its pause
     base->counts_from = series->counts_from;
-    bool has_presence = self->history->open(self->history, series);
+    bool has_presence = self->history->open(self->history, &stored);
     base->meter = self->history->meter;
     sk_promql_sample *flat = &self->flat_sample;
     if (self->flat.tree.count && sk_ordered_get(&self->flat, series_key(series->key), flat, sizeof *flat)) {
@@ -375,7 +387,8 @@ static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched
 
 static void bridge_in(sk_rule_values *self, unsigned trials, const sk_watched_input *input)
 {
-    if (self->trial & trials) sk_ordered_put(&self->bridged, series_key(input->key), NULL, 0);
+    if (self->trial & trials)
+        sk_ordered_put(&self->bridged, series_key(input->key), &input->pauses, sizeof input->pauses);
 }
 
 // B1 to B3 of bridges.h. An input that is still missing puts its results in doubt anyway.

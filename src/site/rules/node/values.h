@@ -39,7 +39,7 @@ typedef struct sk_rule_values {
     sk_ordered doubts;  // selector, hash of shared labels: what is wrong with the inputs that have them
     sk_ordered lags;    // hash of a key: the lag of its input, if that has one (stamping.h)
     sk_ordered gapped;  // hash of a key, selector: the sk_input_gap of its input, if that has one
-    sk_ordered bridged; // hash of a key: the trial bridges all absences of that series
+    sk_ordered bridged; // hash of a key: the trial bridges all gaps of that series, and these are its sk_pauses
     sk_ordered flat;    // hash of a key: the sample that is all of that series in the trial
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series

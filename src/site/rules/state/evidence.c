@@ -22,6 +22,7 @@ enum {
 
 typedef struct series_rhythm {
     uint64_t usual_ms; // few intervals are longer
+    uint64_t median_ms;
     bool is_regular;
     bool has_zero, has_one, has_other; // which values the series has had
 } series_rhythm;
@@ -57,6 +58,7 @@ static series_rhythm rhythm_of(sk_series_reader *reader, const sk_rule *rule, sk
     qsort(intervals, count, sizeof *intervals, compare_intervals);
     uint64_t lower_ms = intervals[(count - 1) / 4], upper_ms = intervals[3 * (count - 1) / 4];
     rhythm.usual_ms = sk_rule_later(sk_rule_later(upper_ms, recent_ms), BURST_MS);
+    rhythm.median_ms = intervals[(count - 1) / 2];
     rhythm.is_regular = count >= REGULAR_MIN && upper_ms <= lower_ms + lower_ms / 4;
     return rhythm;
 }
@@ -229,6 +231,27 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
     evidence.borne_out_ms =
         sk_rule_later(evidence.borne_out_ms + lag_ms, evidence.whole_ms) + pause_ms + question->every_ms;
     return evidence;
+}
+
+// Two strides pass at least `least_ms`, so STEPS_MAX of them cross the look-back.
+sk_pauses sk_pauses_of(const sk_rule *rule, const sk_series *series, uint64_t until, uint64_t look_back_ms)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample last, earlier;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    if (!sk_rule_last_valid(&reader, rule, until, &last)) return (sk_pauses){0};
+    series_rhythm rhythm = rhythm_of(&reader, rule, last, BURST_MS);
+    sk_pauses pauses = {.least_ms = sk_rule_later(rhythm.usual_ms + rhythm.usual_ms / 2, 2 * look_back_ms / STEPS_MAX),
+                        .last_ms = last.time};
+    if (rhythm.is_regular && (rhythm.has_zero || rhythm.has_other)) pauses.every_ms = rhythm.median_ms;
+    for (uint64_t time = last.time; time > sk_minus(until, look_back_ms); time = earlier.time) {
+        if (sk_rule_first_valid(&reader, rule, sk_minus(time, pauses.least_ms), &earlier) && earlier.time < time)
+            continue;
+        if (sk_series_last_until(&reader, time - 1, &earlier)) pauses.ended_ms = time; // else the series begins here
+        break;
+    }
+    return pauses;
 }
 
 sk_evidence sk_evidence_shifted(sk_evidence evidence, uint64_t by_ms)

@@ -13,7 +13,7 @@
 //   E2  Ordinary loss is no doubt. A level needs the last half of its look-back, a difference both edges and most of what
 //       lies between, and only a total all of it.
 //   E3  Doubt never delays a stop. Only a rule that *protects*, whose end may start something, goes on holding until that
-//       is witnessed. Any other ends at once, but that is no edge. For the hold `change`, see also node/bridges.h.
+//       is witnessed. Any other ends at once, but that is no edge. A query also asks node/bridges.h.
 //   E4  Every wait is bounded or told. A rule that withholds its end for longer than sk_evidence_patience is blind,
 //       whatever UNKNOWN says.
 //   E5  Silence alone ends no protection that measures an amount, whatever the hold: a dead meter looks like a closed tap.
@@ -64,6 +64,17 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
 // Whether the series only says that something has happened, at no fixed pace. Unless a window `counts` it, that takes
 // nothing but ones.
 bool sk_series_tells_events(const sk_rule *rule, const sk_series *series, uint64_t until, bool counts);
+
+// The pauses of a series' valid readings, by its own clock. Zeroed: nothing is known.
+typedef struct sk_pauses {
+    uint64_t least_ms; // a shorter time between two readings is no pause
+    uint64_t ended_ms; // when the latest pause that reaches into the look-back ended; 0: there is none
+    uint64_t last_ms;  // the time of the last reading, after which the next pause may be under way
+    uint64_t every_ms; // the median interval; 0: the readings are irregular, or only say that something has happened
+} sk_pauses;
+
+sk_pauses sk_pauses_of(const sk_rule *rule, const sk_series *series, uint64_t until, uint64_t look_back_ms);
+
 sk_evidence sk_evidence_shifted(sk_evidence evidence, uint64_t by_ms); // as a clock that is so far ahead has it
 void sk_evidence_merge(sk_evidence *all, const sk_evidence *more);
 
