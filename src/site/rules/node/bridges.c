@@ -1,5 +1,6 @@
 #include "site/rules/node/bridges.h"
 
+#include <stdio.h>
 #include "base/json_read.h"
 #include "base/numbers.h"
 #include "site/registry/format/wish.h"
@@ -169,13 +170,21 @@ static uint64_t longest_look_back_ms(const sk_condition *condition, uint64_t lev
     return span_ms;
 }
 
+// Only the safe word tells a cut-out that makes an alarm from a thermostat that is written alike.
+static bool is_safe_when_stopped(const sk_rule *rule)
+{
+    char word[SK_ORDER_VALUE_SIZE];
+    snprintf(word, sizeof word, "%.*s", (int)rule->extras.safe.size, (const char *)rule->extras.safe.data);
+    return *word && sk_word_stops(word) && !rule->extras.only_switches && sk_rule_cuts_out(rule);
+}
+
 // Returns how far back a gap is waited out whatever the present reading says. 0: B2 applies.
 // It is one answer for all inputs, or the present reading of one would end the wait for another's gap.
 static uint64_t whole_wait_ms(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule)
 {
     if (gaps->switches && !gaps->protects && (gaps->only_starts || end_stops_machine(look, rule))) return 0;
     // The cut-out of an amount has itself made the present reading low. A rule on a level may be a thermostat.
-    bool may_be_thermostat = gaps->switches && rule->severity != SK_SEVERITY_CRITICAL;
+    bool may_be_thermostat = gaps->switches && rule->severity != SK_SEVERITY_CRITICAL && !is_safe_when_stopped(rule);
     uint64_t level_ms_max = !may_be_thermostat ? UINT64_MAX : rule->extras.only_switches ? 0 : SHORT_LEVEL_MS;
     return longest_look_back_ms(gaps->condition, level_ms_max);
 }
