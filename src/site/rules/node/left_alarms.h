@@ -1,5 +1,5 @@
-// The alarms SK_SUBJECT_LEFT, one for each device that has left a rule (state/left.h). They only warn. Only a person can
-// tell whether a move was meant, so an acknowledgement ends one for good, as a correction of the device or the rule does.
+// The alarms SK_SUBJECT_LEFT, one for each device or series that has left a rule (state/left.h). They only warn. Only a
+// person can tell whether a move was meant, so an acknowledgement ends one for good, as a correction does.
 #ifndef SK_SITE_RULES_NODE_LEFT_ALARMS_H
 #define SK_SITE_RULES_NODE_LEFT_ALARMS_H
 

@@ -235,6 +235,12 @@ uint64_t sk_rule_count_sensors(const sk_keyspace *keyspace, const sk_rule *rule,
     return count.watched;
 }
 
+sk_slice sk_left_key_of(sk_slice name)
+{
+    bool is_of_series = sk_text_begins(name, sk_slice_text(SK_LEFT_SERIES));
+    return is_of_series ? sk_text_after(name, sizeof SK_LEFT_SERIES - 1) : (sk_slice){0};
+}
+
 bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_alarm_cause cause,
                               sk_slice subject, sk_concern_visitor *visit, void *context)
 {
@@ -249,8 +255,10 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
         return visit_key(&walk, sk_text_after(subject, sizeof SK_SUBJECT_ZEROS - 1));
     if (cause == SK_ALARM_ABSENCE && sk_text_begins(subject, sk_slice_text(SK_SUBJECT_CLOCK)))
         return visit_key(&walk, sk_text_after(subject, sizeof SK_SUBJECT_CLOCK - 1));
-    if (cause == SK_ALARM_ABSENCE && sk_text_begins(subject, sk_slice_text(SK_SUBJECT_LEFT)))
-        return visit_device(&walk, sk_text_after(subject, sizeof SK_SUBJECT_LEFT - 1));
+    if (cause == SK_ALARM_ABSENCE && sk_text_begins(subject, sk_slice_text(SK_SUBJECT_LEFT))) {
+        sk_slice name = sk_text_after(subject, sizeof SK_SUBJECT_LEFT - 1), key = sk_left_key_of(name);
+        return key.size ? visit_key(&walk, key) : visit_device(&walk, name);
+    }
     if (rule->watches == SK_RULE_DEVICES && is_of_kind(&walk, subject)) {
         // A gateway's alarm also stands for the devices behind it, which get none.
         walk.gateway = subject;

@@ -19,4 +19,8 @@ bool sk_rule_visit_watched(const sk_keyspace *keyspace, const sk_rule *rule, sk_
 // series. A query counts a series once for each selector. `work` grows by the number that were looked at.
 uint64_t sk_rule_count_sensors(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice device, size_t *work);
 
+// What has left a rule (left.h) is named by the id of a device, which has no blank, or by this and the key of a series.
+#define SK_LEFT_SERIES "series "
+sk_slice sk_left_key_of(sk_slice name); // empty: it is a device
+
 #endif

@@ -1,6 +1,8 @@
 #include "site/rules/state/left.h"
 
+#include "base/words.h"
 #include "site/rules/state/condition.h"
+#include "site/rules/state/findings.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/unknown.h"
@@ -81,21 +83,30 @@ static bool stop_at_first(void *context, sk_slice key, sk_slice labels)
     return false;
 }
 
+static bool has_room_for_row(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    return sk_rule_tells_unknown(rule) && sk_rule_row_count(keyspace, SK_RULE_ROW(LEFT, .id = rule->id)) < SK_LEFT_MAX;
+}
+
+static void put_row(sk_keyspace *keyspace, const sk_rule *rule, sk_slice name, sk_slice bytes)
+{
+    bool has_complained = sk_rule_row_exists(keyspace, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_RULE)) ||
+                          sk_rule_row_exists(keyspace, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_PART));
+    sk_rule_row_put(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(LEFT, .id = rule->id, .name = name), bytes,
+                    has_complained ? SK_LEFT_AFTER_COMPLAINT : 0);
+}
+
 void sk_left_note(sk_keyspace *keyspace, const sk_rule *rule, sk_slice device,
                   const sk_slice former[SK_DEVICE_LABEL_COUNT])
 {
     uint64_t work = 0;
-    bool has_left = sk_rule_tells_unknown(rule) &&
-                    sk_rule_row_count(keyspace, SK_RULE_ROW(LEFT, .id = rule->id)) < SK_LEFT_MAX &&
-                    !sk_left_visit(keyspace, rule, device, former, stop_at_first, NULL, &work);
+    bool has_left =
+        has_room_for_row(keyspace, rule) && !sk_left_visit(keyspace, rule, device, former, stop_at_first, NULL, &work);
     keyspace->machine.work += work;
     if (!has_left) return;
     sk_buffer bytes = {0};
     for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++) sk_write_sized(&bytes, former[i]);
-    bool has_complained = sk_rule_row_exists(keyspace, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_RULE)) ||
-                          sk_rule_row_exists(keyspace, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_PART));
-    sk_rule_row_put(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(LEFT, .id = rule->id, .name = device),
-                    sk_buffer_slice(&bytes), has_complained ? SK_LEFT_AFTER_COMPLAINT : 0);
+    put_row(keyspace, rule, device, sk_buffer_slice(&bytes));
     sk_buffer_deinit(&bytes);
 }
 
@@ -103,4 +114,58 @@ void sk_left_read(sk_slice row, sk_slice former[SK_DEVICE_LABEL_COUNT])
 {
     sk_reader in = sk_reader_make(row);
     for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++) former[i] = sk_read_sized(&in);
+}
+
+// ---- Stored labels ----
+
+// A query need not spell the label of the metric's name, nor that of the device whose place it chooses.
+static bool may_choose_by_edited_label(const sk_rule *rule, sk_slice former, sk_slice present)
+{
+    for (sk_slice name, value, now; sk_labels_next(&former, &name, &value);) {
+        if (sk_labels_get(present, name, &now) && sk_slice_equal(now, value)) continue;
+        if (rule->watches != SK_RULE_QUERY || sk_text_is_among(name, "__name__ device") ||
+            memmem(rule->when.data, rule->when.size, name.data, name.size))
+            return true;
+    }
+    return false;
+}
+
+bool sk_left_by_edit(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice former_labels,
+                     uint64_t *work)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series now;
+    sk_slice device;
+    if (!sk_series_get(&store, key, &now) || !may_choose_by_edited_label(rule, former_labels, now.labels)) return false;
+    bool has_device = sk_labels_get(now.labels, sk_slice_text("device"), &device) &&
+                      device.size <= SK_DEVICE_WORD_MAX && sk_device_get(keyspace, device, &(sk_device){0});
+    if (!has_device && sk_series_retired_since(keyspace, key, &now)) return false;
+    if (rule->watches != SK_RULE_QUERY)
+        return sk_rule_is_of_series(rule) && sk_rule_selects(keyspace, rule, key, former_labels) &&
+               !sk_rule_selects(keyspace, rule, key, now.labels);
+    sk_series before = now;
+    sk_condition condition;
+    sk_buffer why = {0};
+    before.labels = former_labels;
+    bool is_lost =
+        sk_condition_init(&condition, rule->when, &why) && query_loses(keyspace, &condition, key, &before, &now, work);
+    sk_condition_deinit(&condition);
+    sk_buffer_deinit(&why);
+    return is_lost;
+}
+
+void sk_left_note_edit(sk_keyspace *keyspace, sk_slice key, sk_slice former_labels)
+{
+    sk_buffer name = {0};
+    sk_rule rule;
+    uint64_t work = 0;
+    if (sizeof SK_SUBJECT_LEFT SK_LEFT_SERIES + key.size > SK_FINDING_NAME_MAX) return;
+    sk_buffer_append_text(&name, SK_LEFT_SERIES);
+    sk_buffer_append_slice(&name, key);
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        if (has_room_for_row(keyspace, &rule) && sk_left_by_edit(keyspace, &rule, key, former_labels, &work))
+            put_row(keyspace, &rule, sk_buffer_slice(&name), former_labels);
+    }
+    keyspace->machine.work += work;
+    sk_buffer_deinit(&name);
 }

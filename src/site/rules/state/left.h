@@ -8,6 +8,9 @@
 // retires the series, which ends it.
 //
 // A label that was empty takes nothing away: a new device is only being described. Only the default space is looked at.
+//
+// A series leaves in the same way if TS.ALTER replaces its stored labels. Its row is named SK_LEFT_SERIES and its key, and
+// has all its former labels. A rule of any space gets that for the series of its own space.
 #ifndef SK_SITE_RULES_STATE_LEFT_H
 #define SK_SITE_RULES_STATE_LEFT_H
 
@@ -26,6 +29,10 @@ bool sk_left_visit(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice de
                    uint64_t *work);
 void sk_left_note(sk_keyspace *keyspace, const sk_rule *rule, sk_slice device,
                   const sk_slice former[SK_DEVICE_LABEL_COUNT]);
+void sk_left_note_edit(sk_keyspace *keyspace, sk_slice key, sk_slice former_labels);
+// Whether the rule would choose the series with those stored labels, and does not with its present ones.
+bool sk_left_by_edit(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice former_labels,
+                     uint64_t *work);
 void sk_left_read(sk_slice row, sk_slice former[SK_DEVICE_LABEL_COUNT]); // they borrow from the row's bytes
 
 #endif

@@ -431,6 +431,7 @@ static bool is_urgent(const sk_request *request)
 const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
                                                                                  .hear_old = hear_old,
                                                                                  .correct = correct,
+                                                                                 .edited = sk_left_note_edit,
                                                                                  .redescribe = redescribe,
                                                                                  .settle = sk_rules_settle,
                                                                                  .needs = needs_series,

@@ -140,6 +140,8 @@ void sk_run_ts_alter(sk_command_call *call)
     if (!error) error = sk_series_options_parse(call, 2, &options);
     if (!error) {
         sk_series_writes writes;
+        sk_buffer former = {0};
+        if (options.has_labels) sk_buffer_set(&former, series.labels);
         sk_series_begin(&writes, call->keyspace, call->context);
         if (writes.level >= SK_LEVEL_5)
             sk_series_note_retention(call->keyspace, call->argv[1], options.settings.retention_ms, writes.wall_ms);
@@ -150,6 +152,9 @@ void sk_run_ts_alter(sk_command_call *call)
         if (options.has_labels) sk_series_writer_set_labels(&writes.writer, sk_buffer_slice(&options.labels));
         sk_series_describe_as(&writes, SK_AUTHOR_OWNER, &options.description);
         sk_series_close(&writes);
+        if (former.size && writes.level >= SK_LEVEL_6)
+            sk_series_tell_edit(call->keyspace, call->argv[1], sk_buffer_slice(&former));
+        sk_buffer_deinit(&former);
     }
     reply_done(call, error);
     sk_buffer_deinit(&options.labels);

@@ -54,6 +54,14 @@ void sk_series_tell_deletion(sk_keyspace *keyspace, sk_slice key, const sk_serie
     }
 }
 
+void sk_series_tell_edit(sk_keyspace *keyspace, sk_slice key, sk_slice former_labels)
+{
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->edited) hooks->edited(keyspace, key, former_labels);
+    }
+}
+
 void sk_series_tell_rename(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series)
 {
     SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {

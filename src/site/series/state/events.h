@@ -50,6 +50,7 @@ void sk_series_tell_correction(sk_keyspace *keyspace, sk_slice key); // likewise
 void sk_series_tell_description(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
 void sk_series_tell_deletion(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
                              uint64_t wall_ms);
+void sk_series_tell_edit(sk_keyspace *keyspace, sk_slice key, sk_slice former_labels);
 void sk_series_tell_rename(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series);
 
 // What the registry's table says of a device (device_labels.h). False: it has no such device.
@@ -78,6 +79,8 @@ typedef struct sk_series_hooks {
     // TS.DEL has taken readings of this period, which was told as REMOVING before. From level 6 on.
     void (*deleted)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
                     uint64_t wall_ms);
+    // TS.ALTER has replaced its labels, which was told as APPEARED before. From level 6 on.
+    void (*edited)(sk_keyspace *keyspace, sk_slice key, sk_slice former_labels);
     // It has APPEARED at `to`, and the last event was its DROPPING at `from`.
     void (*rename)(sk_keyspace *keyspace, sk_slice from, sk_slice to, const sk_series *series);
     // TS.UNDO: brings back what the part has put into this deletion. Replies [key, why] for each that stays, and returns
