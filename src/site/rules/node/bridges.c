@@ -195,6 +195,7 @@ enum sk_gap_trial sk_gap_trial_of(const sk_rule_gaps *gaps, const sk_look *look,
     if (!gaps->condition->selectors[input->selector].is_input) return SK_GAP_TRIAL_NONE;
     uint64_t whole_ms = whole_wait_ms(gaps, look, rule);
     uint64_t span_ms = whole_ms ? whole_ms : longest_look_back_ms(gaps->condition, UINT64_MAX);
-    if (!span_ms || !(has_pause(look, input, span_ms) || sk_longest_absence_ms(look, input, span_ms))) return SK_GAP_TRIAL_NONE;
+    if (!span_ms || !(has_pause(look, input, span_ms) || sk_longest_absence_ms(look, input, span_ms)))
+        return SK_GAP_TRIAL_NONE;
     return whole_ms ? SK_GAP_TRIAL_WHOLE : SK_GAP_TRIAL_PRESENT;
 }
