@@ -117,6 +117,20 @@ static bool counts_readings(const sk_condition *condition)
     return false;
 }
 
+// A sum lacks readings only if they were due. A rain gauge with a long hold has merely rested.
+static bool lacks_readings(sk_look *look, const sk_rule *rule, const sk_series *series, const sk_pauses *pauses)
+{
+    if (!pauses->every_ms) return false;
+    sk_description description = sk_description_of(series->description);
+    uint64_t hold_ms = (uint64_t)sk_description_hold_ms(&description);
+    // Observing a hold is costly, so it waits for a pause. A survey soon follows the beginning of one.
+    if (!hold_ms && (pauses->ended_ms || look->wall_ms > pauses->last_ms + pauses->least_ms)) {
+        hold_ms = sk_rule_observed_hold_ms(&look->hearing, rule, series, pauses->last_ms, 1);
+        look->work += 2 * PAUSES_WORK;
+    }
+    return hold_ms <= sk_gaps_short_hold_ms(series, pauses->every_ms + pauses->every_ms / 2);
+}
+
 void sk_bridges_follow_pauses(const sk_rule_gaps *gaps, sk_look *look, const sk_rule *rule, const sk_series *series,
                               sk_watched_input *input)
 {
@@ -129,10 +143,8 @@ void sk_bridges_follow_pauses(const sk_rule_gaps *gaps, sk_look *look, const sk_
     if (sk_description_hold_ms(&description) == SK_HOLD_CHANGE || (is_sum && counts_readings(gaps->condition))) return;
     sk_pauses pauses = sk_pauses_of(rule, series, look->wall_ms + SK_PRESENT_SLACK_MS, selector->look_back_ms);
     look->work += PAUSES_WORK;
-    // A sum lacks readings only if they were due. A rain gauge with a long hold has merely rested.
-    bool was_due = pauses.every_ms && pauses.every_ms <= UINT32_MAX &&
-                   sk_gaps_hold_is_short(gaps, series, input, pauses.every_ms + pauses.every_ms / 2);
-    if (was_due || !is_sum || !selector->expr->range_ms) input->pauses = pauses;
+    if (pauses.every_ms > UINT32_MAX) pauses.every_ms = 0;
+    if (!is_sum || !selector->expr->range_ms || lacks_readings(look, rule, series, &pauses)) input->pauses = pauses;
 }
 
 static bool has_pause(const sk_look *look, const sk_watched_input *input, uint64_t span_ms)
