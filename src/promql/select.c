@@ -25,6 +25,7 @@ typedef struct panes {
 typedef struct selector_state {
     sk_promql_operator base; // a subquery is its input
     enum sk_function_code asked;
+    uint32_t every_ms;        // of the row under way, if its sum is taken from its area; else 0
     sk_promql_stored *stored; // by a row's source
     sk_sorter found;
     bool is_counted;         // a subquery takes the steps between its values for use
@@ -34,7 +35,6 @@ typedef struct selector_state {
     // Of the row under way.
     bool open;
     enum sk_function_code function; // by which it is calculated
-    double scale;                   // of that function's summed up values
     sk_sample_cursor cursor;
     int64_t range_ms, lag_ms, reached;
     // Whether values hold at the series' own pace, and whether the panes are a walk's. A strict row walks only the windows
@@ -283,10 +283,10 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     self->range_ms = range_of(evaluation, self->base.expr, series);
     self->lag_ms = series->lag_ms;
     self->function = function_for(self, series);
-    self->scale = self->function == self->asked ? 1 : 1000.0 / series->every_ms;
+    self->every_ms = self->function == self->asked ? 0 : series->every_ms;
     self->holds = needs_hold(evaluation, self->base.expr, self->function, series);
     sk_promql_stored opened = *series;
-    opened.unused = fields_unused_by(self->function);
+    opened.unused = (uint16_t)fields_unused_by(self->function);
     opened.marks_invalid = self->holds;
     opened.counts_steps = self->holds && sk_sample_walk_is_for_meters(self->function) &&
                           (self->function != SK_FN_DELTA || series->is_counter);
@@ -560,7 +560,7 @@ static bool take_summaries(selector_state *self)
         if (self->is_filling) return false;
         double value = 0;
         bool has_value = find_value(self, &window, &value);
-        put(self, has_value, value * self->scale);
+        put(self, has_value, self->every_ms ? value * 1000 / self->every_ms : value);
         base->evaluation->work += STEP_WORK;
     }
     return true;
@@ -722,7 +722,6 @@ sk_promql_operator *sk_operator_select(sk_evaluation *evaluation, const sk_expr 
     SK_ASSERT(function <= SK_FN_TIMESTAMP && (expr->kind == SK_EXPR_SUBQUERY || !inner));
     selector_state *self = (selector_state *)sk_operator_open(evaluation, &kind, sizeof *self, expr, steps);
     self->asked = self->function = function;
-    self->scale = 1;
     self->base.inputs[0] = inner;
     if (sk_sample_walk_is_for_meters(function)) mark_counted(inner);
     return &self->base;

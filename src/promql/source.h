@@ -24,9 +24,9 @@ typedef struct sk_promql_stored {
     int64_t counts_from; // likewise; see sk_promql_source
     int64_t lasts_from;  // likewise: the sample at this time holds, whatever has followed it
     unsigned word;       // the source's own: 0, or which word of a state this series stands for
-    unsigned unused;     // when it is opened: fields of its buckets (enum sk_rollup_field) that may be left as NaN
     uint32_t unit;       // the same for series whose values have the same unit; 0: not known
     uint32_t every_ms;   // unless it is 0, sum_over_time counts a reading this often for as long as a value holds
+    uint16_t unused;     // when it is opened: fields of its buckets (enum sk_rollup_field) that may be left as NaN
 
     // These are bits, since a query keeps this record for each of its series.
     bool shows_unread : 1;  // the source's own: a reading that is no number ends its value, even in a rule
