@@ -72,12 +72,12 @@ static void a_pause_of_the_readings_stops_no_pump(void **state)
     group_close(&g);
 }
 
-static void a_cool_reading_releases_no_cut_out_that_is_safe_when_off(void **state)
+static void a_cool_reading_releases_no_critical_cut_out(void **state)
 {
     group g;
     open_site(&g);
     call(&g, "TS.ADD x * 90 HOLD change LABELS __name__ x");
-    call(&g, "RULE CREATE cut WHEN 'avg_over_time(x[2h]) > 60' EVERY 1s TO told " STOPS_BOILER " SAFE off");
+    call(&g, "RULE CREATE cut WHEN 'avg_over_time(x[2h]) > 60' EVERY 1s SEVERITY critical TO told " STOPS_BOILER);
     group_run(&g, 3 * SK_S);
     assert_true(replies(&g, "XRANGE sent - +", "OFF"));
     for (sk_node_id id = 1; id <= 3; id++) group_stop(&g, id);
@@ -91,7 +91,7 @@ static void a_cool_reading_releases_no_cut_out_that_is_safe_when_off(void **stat
     group_close(&g);
 }
 
-static void a_cool_probe_that_is_edited_away_is_told_and_latches_nothing(void **state)
+static void a_probe_that_is_edited_away_in_a_pause_is_told_and_latches(void **state)
 {
     group g;
     open_site(&g);
@@ -106,8 +106,8 @@ static void a_cool_probe_that_is_edited_away_is_told_and_latches_nothing(void **
     fail_over(&g);
     call(&g, "RULE RESUME hot");
     group_run(&g, 15 * SK_S);
-    assert_false(replies(&g, "DEVICE ORDERS boiler", "latched"));
-    assert_true(replies(&g, "XRANGE told - +", "resolved"));
+    assert_true(replies(&g, "DEVICE ORDERS boiler", "latched"));
+    assert_true(replies(&g, "XRANGE told - +", "dropped"));
     assert_true(replies(&g, "XRANGE told - +", "(left) series tank"));
     group_close(&g);
 }
@@ -116,8 +116,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pause_of_the_readings_stops_no_pump),
-        cmocka_unit_test(a_cool_reading_releases_no_cut_out_that_is_safe_when_off),
-        cmocka_unit_test(a_cool_probe_that_is_edited_away_is_told_and_latches_nothing),
+        cmocka_unit_test(a_cool_reading_releases_no_critical_cut_out),
+        cmocka_unit_test(a_probe_that_is_edited_away_in_a_pause_is_told_and_latches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,5 @@
 #include "site/rules/node/bridges.h"
 
-#include <stdio.h>
 #include "base/json_read.h"
 #include "base/numbers.h"
 #include "site/registry/format/wish.h"
@@ -12,7 +11,7 @@
 
 enum { BRIEF_LOSS_MS = SK_RULE_UNKNOWN_MS }; // as long as a rule usually waits before it tells of a silence
 enum { SHORT_LEVEL_MS = 60 * 60 * 1000 };    // bounds how long an old value may keep a heater off
-enum { PAUSES_WORK = 128 };
+enum { PAUSES_WORK = 128, DUE_INTERVALS_MAX = 6 };
 
 // Returns the loss that remains if the one at `since` is brief. An earlier one may outlast it, such as that of a removed
 // gateway, and another may have begun by then.
@@ -117,18 +116,11 @@ static bool counts_readings(const sk_condition *condition)
     return false;
 }
 
-// A sum lacks readings only if they were due. A rain gauge with a long hold has merely rested.
-static bool lacks_readings(sk_look *look, const sk_rule *rule, const sk_series *series, const sk_pauses *pauses)
+// A sum lacks readings only if they were due, which only a declared hold can say. A meter that reports while water flows
+// looks as regular as any sensor, and its rest must stop the pump.
+static bool lacks_readings(uint64_t declared_ms, const sk_pauses *pauses)
 {
-    if (!pauses->every_ms) return false;
-    sk_description description = sk_description_of(series->description);
-    uint64_t hold_ms = (uint64_t)sk_description_hold_ms(&description);
-    // Observing a hold is costly, so it waits for a pause. A survey soon follows the beginning of one.
-    if (!hold_ms && (pauses->ended_ms || look->wall_ms > pauses->last_ms + pauses->least_ms)) {
-        hold_ms = sk_rule_observed_hold_ms(&look->hearing, rule, series, pauses->last_ms, 1);
-        look->work += 2 * PAUSES_WORK;
-    }
-    return hold_ms <= sk_gaps_short_hold_ms(series, pauses->every_ms + pauses->every_ms / 2);
+    return declared_ms && declared_ms <= DUE_INTERVALS_MAX * pauses->every_ms;
 }
 
 void sk_bridges_follow_pauses(const sk_rule_gaps *gaps, sk_look *look, const sk_rule *rule, const sk_series *series,
@@ -140,11 +132,12 @@ void sk_bridges_follow_pauses(const sk_rule_gaps *gaps, sk_look *look, const sk_
     if (!total || !selector->is_evidence || !sk_gaps_matter(gaps, rule, selector)) return;
     sk_description description = sk_description_of(series->description);
     bool is_sum = total->function->code == SK_FN_SUM_OVER_TIME;
-    if (sk_description_hold_ms(&description) == SK_HOLD_CHANGE || (is_sum && counts_readings(gaps->condition))) return;
+    int64_t hold_ms = sk_description_hold_ms(&description);
+    if (hold_ms == SK_HOLD_CHANGE || (is_sum && counts_readings(gaps->condition))) return;
     sk_pauses pauses = sk_pauses_of(rule, series, look->wall_ms + SK_PRESENT_SLACK_MS, selector->look_back_ms);
     look->work += PAUSES_WORK;
     if (pauses.every_ms > UINT32_MAX) pauses.every_ms = 0;
-    if (!is_sum || !selector->expr->range_ms || lacks_readings(look, rule, series, &pauses)) input->pauses = pauses;
+    if (!is_sum || !selector->expr->range_ms || lacks_readings((uint64_t)hold_ms, &pauses)) input->pauses = pauses;
 }
 
 static bool has_pause(const sk_look *look, const sk_watched_input *input, uint64_t span_ms)
@@ -182,21 +175,13 @@ static uint64_t longest_look_back_ms(const sk_condition *condition, uint64_t lev
     return span_ms;
 }
 
-// Only the safe word tells a cut-out that makes an alarm from a thermostat that is written alike.
-static bool is_safe_when_stopped(const sk_rule *rule)
-{
-    char word[SK_ORDER_VALUE_SIZE];
-    snprintf(word, sizeof word, "%.*s", (int)rule->extras.safe.size, (const char *)rule->extras.safe.data);
-    return *word && sk_word_stops(word) && !rule->extras.only_switches && sk_rule_cuts_out(rule);
-}
-
 // Returns how far back a gap is waited out whatever the present reading says. 0: B2 applies.
 // It is one answer for all inputs, or the present reading of one would end the wait for another's gap.
 static uint64_t whole_wait_ms(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule)
 {
     if (gaps->switches && !gaps->protects && (gaps->only_starts || end_stops_machine(look, rule))) return 0;
     // The cut-out of an amount has itself made the present reading low. A rule on a level may be a thermostat.
-    bool may_be_thermostat = gaps->switches && rule->severity != SK_SEVERITY_CRITICAL && !is_safe_when_stopped(rule);
+    bool may_be_thermostat = gaps->switches && rule->severity != SK_SEVERITY_CRITICAL;
     uint64_t level_ms_max = !may_be_thermostat ? UINT64_MAX : rule->extras.only_switches ? 0 : SHORT_LEVEL_MS;
     return longest_look_back_ms(gaps->condition, level_ms_max);
 }

@@ -1,19 +1,12 @@
 #include "site/rules/node/departures.h"
 
 #include "base/hash.h"
-#include "base/numbers.h"
 #include "base/words.h"
-#include "site/rules/state/alarm.h"
 #include "site/rules/state/index.h"
-#include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
-#include "site/rules/state/when.h"
-#include "site/series/format/description.h"
 #include "site/series/state/removed_devices.h"
 #include "site/series/state/selection.h"
 #include "wire/codec.h"
-
-enum { RECALLED_SAMPLES_MAX = 256 * 1024 }; // for all inputs of a rule; one that is not read counts as in danger
 
 static sk_ordered_key key_of(const sk_condition *condition, uint64_t group, size_t selector, sk_slice set)
 {
@@ -131,53 +124,13 @@ static bool is_found(const sk_rule_inputs *inputs, const sk_watched_input *forme
     return sk_ordered_get(inputs->readers, key, &input, sizeof(sk_watched_input *)) && input->survey == inputs->survey;
 }
 
-// Returns when the oldest of the rule's results began to hold. 0: that is not known.
-static uint64_t oldest_beginning(const sk_keyspace *keyspace, uint64_t rule)
+void sk_departures_recall(sk_ordered *departures, const sk_look *look, const sk_condition *condition,
+                          uint64_t selection)
 {
-    uint64_t since_ms = SK_TIME_MAX;
-    sk_slice name;
-    for (uint64_t i = 0; sk_rule_row_at(keyspace, SK_RULE_ROW(CONDITION, .id = rule), i, &name, &(sk_value){0}); i++) {
-        sk_alarm alarm;
-        bool is_found = sk_alarm_get(keyspace, rule, SK_ALARM_VALUE, name, &alarm);
-        since_ms = sk_min(since_ms, is_found ? alarm.since : 0);
-        sk_alarm_deinit(&alarm);
-    }
-    return since_ms;
-}
-
-// Whether the input had a value at `since_ms`, and neither that nor any later one is beyond the limit.
-static bool stayed_within(const sk_look *look, const sk_rule *rule, const sk_watched_input *input, sk_when limit,
-                          uint64_t since_ms, uint64_t *samples)
-{
-    sk_series_store store;
-    sk_series series;
-    sk_rule_readings room;
-    sk_series_reader reader;
-    sk_sample first;
-    const sk_sample *run;
-    if (!sk_look_series(look, input, &store, &series) || sk_description_of(series.description).words.size) return false;
-    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, &series));
-    if (!sk_rule_last_valid(&reader, rule, since_ms, &first)) return false;
-    for (uint64_t from = first.time, count; from <= series.newest.time; from = run[count - 1].time + 1) {
-        count = sk_series_read(&reader, from, series.newest.time, &run);
-        if (!count || (*samples += count) > RECALLED_SAMPLES_MAX) return false;
-        for (size_t i = 0; i < count; i++) {
-            if (sk_when_holds(&limit, run[i].value)) return false;
-        }
-    }
-    return true;
-}
-
-void sk_departures_recall(sk_ordered *departures, const sk_look *look, const sk_rule *rule,
-                          const sk_condition *condition, uint64_t selection)
-{
-    if (!selection || !condition->expr) return;
     const sk_keyspace *keyspace = sk_keyspace_of(look->space->machine);
     const sk_rule_row *rows = SK_RULE_ROW(SENSOR, .id = look->inputs->rule);
-    sk_when limit = sk_when_of_any(condition->expr);
-    uint64_t since_ms = limit.form == SK_WHEN_QUERY ? 0 : oldest_beginning(keyspace, rule->id), samples = 0;
     sk_slice name;
-    for (uint64_t i = 0; sk_rule_row_at(keyspace, rows, i, &name, &(sk_value){0}); i++) {
+    for (uint64_t i = 0; selection && sk_rule_row_at(keyspace, rows, i, &name, &(sk_value){0}); i++) {
         sk_reader reader = sk_reader_make(name);
         sk_watched_input former = {0};
         if (sk_read_u64(&reader) != selection) continue;
@@ -187,8 +140,7 @@ void sk_departures_recall(sk_ordered *departures, const sk_look *look, const sk_
         former.space = (uint32_t)sk_read_varint(&reader);
         former.selector = (size_t)sk_read_varint(&reader);
         former.key = sk_text_after(name, name.size - sk_reader_left(&reader));
-        if (reader.bad || former.selector >= condition->count || is_found(look->inputs, &former)) continue;
-        if (!since_ms || !stayed_within(look, rule, &former, limit, since_ms, &samples))
+        if (!reader.bad && former.selector < condition->count && !is_found(look->inputs, &former))
             note(departures, SK_ORDERED_KEY(former.group, former.selector, shared),
                  departure_of(look, condition, &former));
     }

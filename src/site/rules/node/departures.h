@@ -26,9 +26,9 @@ void sk_departures_remember(sk_look *look, const sk_condition *condition, uint64
 
 // Call this when a survey has found all inputs, before it removes the others. It notes nothing below level 6.
 void sk_departures_note(sk_ordered *departures, const sk_look *look, const sk_condition *condition);
-// A first survey calls this instead, once the results are loaded. It leaves out an input that cannot have kept one up.
-void sk_departures_recall(sk_ordered *departures, const sk_look *look, const sk_rule *rule,
-                          const sk_condition *condition, uint64_t selection);
+// A first survey calls this instead, once the results are loaded.
+void sk_departures_recall(sk_ordered *departures, const sk_look *look, const sk_condition *condition,
+                          uint64_t selection);
 // Of the inputs behind the group's result with this label set.
 enum sk_departure sk_departure_behind(const sk_ordered *departures, const sk_condition *condition, uint64_t group,
                                       sk_slice set);

@@ -198,13 +198,6 @@ static bool changes_twice(sk_series_reader *reader, uint64_t from, uint64_t unti
     return false;
 }
 
-uint64_t sk_gaps_short_hold_ms(const sk_series *series, uint64_t pause_ms)
-{
-    sk_description description = sk_description_of(series->description);
-    bool is_declared = sk_description_hold_ms(&description) != SK_HOLD_OBSERVED;
-    return sk_rule_later(is_declared ? SHORT_DECLARED_MS : SHORT_MS, SHORT_PAUSES * pause_ms);
-}
-
 // G9. A look-back feels a silence before the sensor's hold has ended. With a long hold that may be a rest, of which
 // nobody is told.
 static void follow_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_evidence_question *question,
@@ -212,7 +205,10 @@ static void follow_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_
 {
     sk_rule_readings room;
     sk_series_reader reader;
-    uint64_t pause_ms = input->evidence.pause_ms, short_ms = sk_gaps_short_hold_ms(question->series, pause_ms);
+    sk_description description = sk_description_of(question->series->description);
+    bool is_declared = sk_description_hold_ms(&description) != SK_HOLD_OBSERVED;
+    uint64_t pause_ms = input->evidence.pause_ms;
+    uint64_t short_ms = sk_rule_later(is_declared ? SHORT_DECLARED_MS : SHORT_MS, SHORT_PAUSES * pause_ms);
     input->is_awaited = pause_ms && input->verdict.next_ms <= input->verdict.since_ms + short_ms + gaps->grace_ms;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, question->series));
     input->last_time = last_valid_time(&reader, rule, question->until);

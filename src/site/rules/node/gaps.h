@@ -46,8 +46,6 @@ bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_cond
 // G9. The silence of a series of events is an answer.
 bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                        const sk_series *series, uint64_t now_ms);
-// Returns the longest hold with which the series' silence is no rest. `pause_ms` is the longest that is usual for it.
-uint64_t sk_gaps_short_hold_ms(const sk_series *series, uint64_t pause_ms);
 // G9, for an input that looks back. Returns when it was last whole, by its own clock. 0: it is not lost.
 uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watched_input *input, uint64_t wall_ms);
 // G9, for an input that is back. Returns how far back an absence is bridged in the trial. 0: none is.

@@ -516,7 +516,7 @@ static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
     } else {
         sk_rule_results_load(&self->results, sk_keyspace_of(look->space->machine), rule->id, &self->condition.group,
                              self->values.gaps.only_starts);
-        sk_departures_recall(&self->results.departures, look, rule, &self->condition, self->selection);
+        sk_departures_recall(&self->results.departures, look, &self->condition, self->selection);
         sk_moments_add_present(&self->moments, 0);
     }
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);

@@ -223,8 +223,8 @@ static uint64_t usual_rest_ms(const sk_series *series, uint64_t time)
 }
 
 // Nights and weekends come back at the same time of day. Other pauses were dropouts, and delay no critical alarm.
-uint64_t sk_rule_observed_hold_ms(const sk_hearing *hearing, const sk_rule *rule, const sk_series *series,
-                                  uint64_t time, uint64_t least_ms)
+static uint64_t pace_of_input(const sk_hearing *hearing, const sk_rule *rule, const sk_series *series, uint64_t time,
+                              uint64_t least_ms)
 {
     uint64_t pace_ms = pace_of(hearing, rule, series, time, least_ms);
     if (rule->severity != SK_SEVERITY_CRITICAL || !hearing->is_level_6) return pace_ms;
@@ -451,7 +451,7 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
     if (facts->invalid_ms && last_ms >= facts->invalid_ms + input->lookback_ms)
         input->memory->pace_ms = sk_min(sk_series_usual_pace_ms(input->series, facts->valid_time), FOR_EVER);
     else if (!input->memory->pace_ms || facts->invalid_ms)
-        input->memory->pace_ms = sk_rule_observed_hold_ms(hearing, rule, input->series, facts->valid_time, least_ms);
+        input->memory->pace_ms = pace_of_input(hearing, rule, input->series, facts->valid_time, least_ms);
     // For so long IGNORE may drop every reading.
     const sk_series_settings *settings = &input->series->settings;
     uint64_t ignored_ms = settings->duplicates == SK_DUPLICATES_LAST ? settings->ignore_ms : 0;

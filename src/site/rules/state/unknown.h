@@ -63,11 +63,6 @@ bool sk_hearing_is_wrong_date(const sk_hearing *hearing, const sk_keyspace *keys
 uint64_t sk_rule_pace_ms(const sk_keyspace *site, const sk_rule *rule, const sk_series *series, uint64_t time,
                          uint64_t least_ms);
 
-// The hold that the rule gives the reading at `time` of a series that declares none. A verdict knows only `least_ms` of it,
-// until the series has been silent for so long.
-uint64_t sk_rule_observed_hold_ms(const sk_hearing *hearing, const sk_rule *rule, const sk_series *series,
-                                  uint64_t time, uint64_t least_ms);
-
 enum { SK_ROUTE_GATEWAYS_MAX = 4 };
 
 typedef struct sk_reading_route {

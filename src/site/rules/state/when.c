@@ -124,16 +124,6 @@ sk_when sk_when_outer(sk_slice text)
     return outer;
 }
 
-sk_when sk_when_of_any(const sk_expr *expr)
-{
-    sk_when when, none = {.form = SK_WHEN_QUERY};
-    const sk_expr *call = read_comparison(expr, &when);
-    if (!call || call->kind != SK_EXPR_CALL || (when.form != SK_WHEN_ABOVE && when.form != SK_WHEN_BELOW)) return none;
-    if (call->function->code != (when.form == SK_WHEN_ABOVE ? SK_FN_MAX : SK_FN_MIN)) return none;
-    const sk_expr *selector = call->arguments[0];
-    return selector->kind == SK_EXPR_SELECTOR && !selector->has_offset && !selector->at ? when : none;
-}
-
 bool sk_when_holds(const sk_when *outer, double value)
 {
     if (outer->form == SK_WHEN_BELOW) return value < outer->limit;

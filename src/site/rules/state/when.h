@@ -31,8 +31,6 @@ const sk_expr *sk_when_selector(sk_syntax *syntax, sk_slice text); // NULL: it i
 // ---- Hysteresis for any condition that ends in a limit or a band ----
 
 sk_when sk_when_outer(sk_slice text); // of the form ABOVE, BELOW or OUTSIDE, and else QUERY
-// The limit of max(SELECTOR) > N or min(SELECTOR) < N, which holds if any one series is beyond it. Else the form is QUERY.
-sk_when sk_when_of_any(const sk_expr *expr);
 bool sk_when_holds(const sk_when *outer, double value);
 // The same condition with the limits of CLEAR. It shares the selectors of `expr`, whose own limits go to `outer`.
 const sk_expr *sk_when_widen(sk_syntax *syntax, const sk_expr *expr, double low, double limit, sk_when *outer);
