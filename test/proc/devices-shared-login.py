@@ -81,6 +81,13 @@ def away_when_added(site):
     becomes(site, "lost", "plug")
 
 
+def named_as_a_user(site):
+    site.call(1, "ACL", "SETUSER", "iot", "on", ">its password", "topic=#")
+    check("name of a user" in add_at_terminal(site, "iot"), "add does not warn")
+    check("name of a user" not in add_at_terminal(site, "nobody"), "there is no such user")
+    site.connect(1, "another-id", login=("iot", "its password")).drop()
+
+
 def main():
     with Brokers(3) as site:
         site.wait_all_serve()
@@ -106,6 +113,7 @@ def main():
         own_login_too(site)
         same_client_id(site)
         away_when_added(site)
+        named_as_a_user(site)
 
 
 run(main)

@@ -269,6 +269,17 @@ static void warn_of_lockout(const char *id, const char *user)
     fprintf(stderr, "Give it the device's own login, or let it keep the old one: skein device set %s sha256 ''\n", id);
 }
 
+// Each logs in with its own password, and gets its own rights. But the client id is the device's alone.
+static void warn_of_namesake(sk_server *server, const char *id)
+{
+    if (!sk_server_ask(server, (const char *[]){"ACL", "GETUSER", id, NULL}) && server->reply->count)
+        fprintf(stderr,
+                "skein device: %s is also the name of a user. Its password still works, but no longer with the MQTT "
+                "client id %s.\nIf you did not mean that: skein device remove %s\n",
+                id, id, id);
+    server->code = 0; // the user may lack the right for this remark
+}
+
 static int run_with_secret(sk_device_session *session)
 {
     const sk_arguments *arguments = session->arguments;
@@ -296,6 +307,7 @@ static int run_with_secret(sk_device_session *session)
     if (!code) code = print_login(session, invites ? NULL : arguments->list[1], sk_buffer_slice(&secret), &profile);
     if (!code && wanted) code = sk_device_declare_profile(session, arguments->list[1], &profile);
     if (!code && (locks_out || may_lock_out)) warn_of_lockout(arguments->list[1], locks_out ? user : NULL);
+    if (!code && reserves_id && isatty(STDERR_FILENO)) warn_of_namesake(&session->server, arguments->list[1]);
     sk_device_profile_deinit(&profile);
     sk_buffer_deinit(&secret);
     return code;
