@@ -280,6 +280,31 @@ static void warn_of_namesake(sk_server *server, const char *id)
     server->code = 0; // the user may lack the right for this remark
 }
 
+static bool has_said_offline(sk_server *server, const char *id)
+{
+    static const char *const wills[][2] = {{"", "/online"}, {"shellies/", "/online"}, {"tele/", "/LWT"}};
+    char topic[SK_DEVICE_WORD_MAX + 32];
+    for (size_t i = 0; i < sizeof wills / sizeof *wills; i++) {
+        snprintf(topic, sizeof topic, "%s%s%s", wills[i][0], id, wills[i][1]);
+        if (!sk_server_ask(server, (const char *[]){"MQTT", "GET", topic, NULL}) &&
+            sk_text_is_among(sk_resp_field(server->reply, topic)->text, "false Offline"))
+            return true;
+    }
+    return false;
+}
+
+// The site ignores a will whose sender it does not know, such as an imported one (site/registry/state/old_wills.h).
+static void warn_of_old_readings(sk_server *server, const char *id)
+{
+    if (has_said_offline(server, id) && !sk_server_ask(server, (const char *[]){"DEVICE", "GET", id, NULL}) &&
+        sk_slice_equal(sk_resp_field(server->reply, "presence")->text, sk_slice_text("unknown")))
+        fprintf(stderr,
+                "skein device: %s has said that it is offline. Until it connects, Skein cannot tell the age of its "
+                "readings, and rules may take old ones for current. Check that it works.\n",
+                id);
+    server->code = 0; // the user may lack the rights for this remark
+}
+
 static int run_with_secret(sk_device_session *session)
 {
     const sk_arguments *arguments = session->arguments;
@@ -307,6 +332,7 @@ static int run_with_secret(sk_device_session *session)
     if (!code) code = print_login(session, invites ? NULL : arguments->list[1], sk_buffer_slice(&secret), &profile);
     if (!code && wanted) code = sk_device_declare_profile(session, arguments->list[1], &profile);
     if (!code && (locks_out || may_lock_out)) warn_of_lockout(arguments->list[1], locks_out ? user : NULL);
+    if (!code && wanted && isatty(STDERR_FILENO)) warn_of_old_readings(&session->server, arguments->list[1]);
     if (!code && reserves_id && isatty(STDERR_FILENO)) warn_of_namesake(&session->server, arguments->list[1]);
     sk_device_profile_deinit(&profile);
     sk_buffer_deinit(&secret);
