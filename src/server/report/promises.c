@@ -184,7 +184,8 @@ static const char *remedy_for_absence(const judgement *self, sk_node_id id)
                      "sudo skein-setup --recover",
                      image, image == id ? self->node->env.identity.node : id);
     if (!sk_members_reach_majority(members))
-        return ". If most machines are dead for good, run on one that lives: sudo skein-setup --recover";
+        return ". Check its power and network. If most machines are dead for good, run on one that lives: sudo "
+               "skein-setup --recover";
     // The witness makes a majority, but elects nobody, so no member can be replaced.
     for (size_t i = SK_SPACE_SYSTEM; i <= SK_SPACE_DEFAULT; i++) {
         const sk_space *space = self->node->spaces.list[i];
@@ -194,7 +195,7 @@ static const char *remedy_for_absence(const judgement *self, sk_node_id id)
     }
     if (member && member->state == SK_STATE_JOINING)
         return PRINT(". It has not finished joining. To give it up: sudo skein member remove %u", id);
-    return PRINT(". If it is dead for good: sudo skein member replace %u", id);
+    return PRINT(". Check its power and network. If it is dead for good: sudo skein member replace %u", id);
 }
 
 static void add_absence(const judgement *self, sk_node_id id)
@@ -202,7 +203,7 @@ static void add_absence(const judgement *self, sk_node_id id)
     const sk_peer *peer = sk_members_peer(&self->node->members, id);
     const char *address = peer && peer->client_address[0] ? PRINT(" (%s)", peer->client_address) : "";
     add(self, SK_PROMISE_BROKEN, PRINT("node/%u", id), PRINT("Node %u is out of reach", id),
-        PRINT("Node %u%s is down or cut off: see skein status%s", id, address, remedy_for_absence(self, id)));
+        PRINT("Node %u%s is down or cut off%s", id, address, remedy_for_absence(self, id)));
 }
 
 static void add_troubles(const judgement *self, const sk_member_health *member, uint64_t bits)
