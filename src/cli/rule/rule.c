@@ -98,7 +98,17 @@ static json_t *read_added(sk_server *server, const sk_word_list *words, const ch
     }
 }
 
-static void warn_if_unmatched(const json_t *rule)
+// True also if the node does not tell.
+static bool has_other_spaces(sk_server *server)
+{
+    bool found = sk_server_ask(server, (const char *const[]){"SPACE", "LIST", NULL}) != 0;
+    for (size_t i = 0; !found && i < server->reply->count; i++)
+        found = sk_resp_field(&server->reply->items[i], "prefix")->text.size > 0;
+    server->code = 0;
+    return found;
+}
+
+static void warn_if_unmatched(sk_server *server, const json_t *rule)
 {
     if (strcmp(sk_ask_text(rule, "state"), "unmatched") != 0) return;
     if (!strcmp(sk_ask_text(rule, "type"), "query"))
@@ -106,20 +116,24 @@ static void warn_if_unmatched(const json_t *rule)
             "skein rule: it cannot fire yet, since a selector matches no series or the two sides' labels never match; "
             "try each part with `skein series query`\n",
             stderr);
+    else if (!has_other_spaces(server))
+        fputs("skein rule: no series matches it yet. It will watch those that come. If one should be there already, "
+              "look for its name with `skein series list`\n",
+              stderr);
     else
         fputs("skein rule: no series of its space matches it yet; try the selector with `skein series query`. For "
               "those of another space, begin the rule's name with that space's prefix, or add --every 10s\n",
               stderr);
 }
 
-static void print_added(const json_t *rule, const char *name, bool was_there)
+static void print_added(sk_server *server, const json_t *rule, const char *name, bool was_there)
 {
     printf("%s the rule %s", was_there ? "replaced" : "added", name);
     if (sk_ask_number(rule, "series")) printf(", which watches %lld series", sk_ask_number(rule, "series"));
     putchar('\n');
     if (json_string_length(json_object_get(rule, "dropped")))
         printf("dropped: %s\nTo change only what you name, use skein rule set.\n", sk_ask_text(rule, "dropped"));
-    warn_if_unmatched(rule);
+    warn_if_unmatched(server, rule);
 }
 
 // NULL if the rule is the site's, or that of the user `default`, as all are on a site without users.
@@ -184,7 +198,7 @@ static int add(sk_server *server, const sk_arguments *arguments)
     sk_arena_deinit(&arena);
     if (rule && sk_output_wants_json(arguments)) sk_output_json(rule);
     if (!code && !sk_output_wants_json(arguments)) {
-        print_added(rule, arguments->list[1], replaces);
+        print_added(server, rule, arguments->list[1], replaces);
         sk_rule_warn_of_remarks(rule, arguments->list[1]);
         sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
         sk_rule_warn_of_state_words(server, rule);
@@ -245,7 +259,7 @@ static int set(sk_server *server, const sk_arguments *arguments)
                                  : sk_rule_read_with_remarks(server, arguments->list[1]);
     sk_rule_warn_of_remarks(rule, arguments->list[1]);
     if (has_condition) {
-        warn_if_unmatched(rule);
+        warn_if_unmatched(server, rule);
         if (named_user(rule))
             fprintf(stderr, "skein rule: it watches only what the user %s may read\n", named_user(rule));
         sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
