@@ -41,7 +41,11 @@ static const sk_peer *peer_of(const sk_members *members, sk_node_id id)
 static void say_foreign(const sk_members *members, uint64_t founding, const sk_hello *hello, char *why, size_t why_size)
 {
     bool replaces = founding && !hello->founding && !hello->members_size && peer_of(members, hello->node);
-    int used = snprintf(why, why_size, "it belongs to another cluster");
+    bool both_are_new = !founding && !members->table.version && !hello->founding && !hello->members_size;
+    int used = snprintf(why, why_size, "it belongs to another cluster%s",
+                        both_are_new ? ": new nodes need the same peers and cluster-name. Correct the one that "
+                                       "differs, and give it a new directory"
+                                     : "");
     if (!replaces || (size_t)used >= why_size) return;
     char id[2 * SK_CLUSTER_ID_SIZE + 1];
     for (size_t i = 0; i < SK_CLUSTER_ID_SIZE; i++)
