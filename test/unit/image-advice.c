@@ -19,6 +19,7 @@ static void both_advise_to_recover_on_the_sound_one(void **state)
     sk_hello old;
     group_prepare(&g, 2);
     group_open(&g);
+    group_run(&g, 5 * SK_S); // which founds the cluster
     sk_node_hello(g.nodes[1].w.node, &old);
     group_stop(&g, 1);
     group_start(&g, 1);
@@ -37,8 +38,28 @@ static void both_advise_to_recover_on_the_sound_one(void **state)
     group_close(&g);
 }
 
+static void a_cluster_that_has_never_begun_is_not_to_be_recovered(void **state)
+{
+    group g;
+    char why[200];
+    sk_hello other;
+    group_prepare(&g, 2);
+    group_open(&g);
+    group_unlink(&g, 1, 2);
+    group_run(&g, 20 * SK_S);
+    assert_true(advises(g.nodes[1].w.node, "up together"));
+    assert_false(advises(g.nodes[1].w.node, "--recover"));
+
+    sk_node_hello(g.nodes[2].w.node, &other);
+    other.cluster[0] ^= 1;
+    assert_int_equal(sk_node_peer_judge(g.nodes[1].w.node, &other, why, sizeof why), SK_EFOREIGN);
+    assert_non_null(strstr(why, "the same peers"));
+    group_close(&g);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(both_advise_to_recover_on_the_sound_one)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(both_advise_to_recover_on_the_sound_one),
+                                       cmocka_unit_test(a_cluster_that_has_never_begun_is_not_to_be_recovered)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -183,6 +183,8 @@ static const char *remedy_for_absence(const judgement *self, sk_node_id id)
                      "on node %u: "
                      "sudo skein-setup --recover",
                      image, image == id ? self->node->env.identity.node : id);
+    if (!sk_members_reach_majority(members) && sk_troubles_is_unfounded(self->node))
+        return ". Start it, or check its network. A new cluster begins once all its nodes have been up together";
     if (!sk_members_reach_majority(members))
         return ". Check its power and network. If most machines are dead for good, run on one that lives: sudo "
                "skein-setup --recover";

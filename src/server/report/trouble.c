@@ -165,6 +165,12 @@ static bool is_refilling(const sk_node *node)
     return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
 }
 
+bool sk_troubles_is_unfounded(const sk_node *node)
+{
+    const sk_status *system = &node->spaces.list[SK_SPACE_SYSTEM]->status;
+    return !system->last && !system->founding && !node->members.table.version && !is_refilling(node);
+}
+
 // This directory still has its seat, so no new founding can begin, and too few others have theirs for an election.
 static bool majority_replaced(const sk_node *node)
 {
@@ -269,6 +275,17 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     return false;
 }
 
+static const char *no_majority_text(const sk_node *node)
+{
+    if (is_refilling(node)) // a sound survivor is the one to recover on
+        return "it reaches too few of the other nodes for a majority: start them, or repair the network. If they are "
+               "dead for good, see 'A lost majority' in docs/manual/recovery.md";
+    if (sk_troubles_is_unfounded(node))
+        return "it has no data yet, and reaches too few of the other nodes: start them, or repair the network. A new "
+               "cluster begins once all its nodes have been up together";
+    return table[SK_TROUBLE_no_majority].text;
+}
+
 void sk_troubles_look(sk_node *node)
 {
     sk_troubles *troubles = &node->troubles;
@@ -277,7 +294,8 @@ void sk_troubles_look(sk_node *node)
         bool there = is_there(node, (enum sk_trouble)i), was = troubles->now & bit;
         if (there == was) continue;
         troubles->now ^= bit;
-        if (there) sk_log(node->env.sink, SK_LOG_WARN, "msg=\"trouble: %s\" trouble=%s", table[i].text, table[i].name);
+        const char *text = i == SK_TROUBLE_no_majority ? no_majority_text(node) : table[i].text;
+        if (there) sk_log(node->env.sink, SK_LOG_WARN, "msg=\"trouble: %s\" trouble=%s", text, table[i].name);
         else sk_log(node->env.sink, SK_LOG_INFO, "msg=\"trouble is over\" trouble=%s", table[i].name);
     }
     sk_vitals *own = sk_health_own(&node->health);
@@ -344,9 +362,7 @@ const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char r
                        space->name, first, last);
         return room;
     }
-    if (trouble == SK_TROUBLE_no_majority && is_refilling(node)) // a sound survivor is the one to recover on
-        return "it reaches too few of the other nodes for a majority: start them, or repair the network. If they are "
-               "dead for good, see 'A lost majority' in docs/manual/recovery.md";
+    if (trouble == SK_TROUBLE_no_majority) return no_majority_text(node);
     if (trouble != SK_TROUBLE_at_risk) return table[trouble].text;
     (void)snprintf(room, SK_TROUBLE_TEXT_MAX, "%s; %s", table[trouble].text,
                    sk_risk_text(node->health.list[0].vitals.risk, risk));

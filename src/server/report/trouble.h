@@ -113,6 +113,7 @@ enum sk_trouble {
 const char *sk_trouble_name(enum sk_trouble trouble);
 const char *sk_trouble_message(enum sk_trouble trouble);
 bool sk_troubles_snapshot_fails(const sk_node *node);
+bool sk_troubles_is_unfounded(const sk_node *node); // it has never been part of a cluster, so it has nothing to recover
 enum { SK_TROUBLE_TEXT_MAX = 320 };
 // Its message, with what else is known. May use `room`.
 const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX]);
