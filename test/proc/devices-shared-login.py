@@ -79,6 +79,17 @@ def away_when_added(site):
     shown = add_at_terminal(site, "plug", "sha256", "", "--profile", "tasmota")
     check("no login of its own" in shown and "MqttUser" not in shown and "locked out" not in shown, shown)
     becomes(site, "lost", "plug")
+    check("it is offline" not in shown, "the site knows that it is lost")
+    for name, said in ("dead", "false"), ("alive", "true"):  # without a sender, as after an import
+        site.call(1, "MQTT", "PUBLISH", f"shellies/{name}/online", said, "RETAIN")
+        expect("it is offline" in add_at_terminal(site, name, "sha256", "", "--profile", "shelly-gen1"), name == "dead")
+
+
+def named_as_a_user(site):
+    site.call(1, "ACL", "SETUSER", "iot", "on", ">its password", "topic=#")
+    check("name of a user" in add_at_terminal(site, "iot"), "add does not warn")
+    check("name of a user" not in add_at_terminal(site, "nobody"), "there is no such user")
+    site.connect(1, "another-id", login=("iot", "its password")).drop()
 
 
 def main():
@@ -106,6 +117,7 @@ def main():
         own_login_too(site)
         same_client_id(site)
         away_when_added(site)
+        named_as_a_user(site)
 
 
 run(main)
