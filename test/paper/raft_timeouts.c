@@ -208,6 +208,25 @@ static void a_quick_candidate_learns_to_wait_for_a_slow_voter(void **state)
     elect_with_disks(2 * SK_S, SK_MS, 800 * SK_MS);
 }
 
+// Only a leader measures round trips, so a cluster that has just started knows none.
+static void a_candidate_learns_to_wait_for_a_slow_link(void **state)
+{
+    for (sk_ns trip = 700 * SK_MS; trip <= 1500 * SK_MS; trip += 400 * SK_MS) {
+        cluster *c = cluster_new_idle(3, 1);
+        c->timing.election_min = 300 * SK_MS;
+        c->latency = trip / 2;
+        cluster_start_all(c);
+        cluster_run(c, 60 * SK_S);
+        sk_node_id leader = cluster_leader(c);
+        assert_true(leader);
+        uint64_t term = status_of(c, leader).epoch;
+        cluster_run(c, 60 * SK_S);
+        assert_int_equal(cluster_leader(c), leader);
+        assert_int_equal(status_of(c, leader).epoch, term);
+        cluster_close(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -220,6 +239,7 @@ int main(void)
         cmocka_unit_test(the_timeout_covers_an_election_on_slow_disks),
         cmocka_unit_test(votes_may_take_longer_than_the_longest_timeout),
         cmocka_unit_test(a_quick_candidate_learns_to_wait_for_a_slow_voter),
+        cmocka_unit_test(a_candidate_learns_to_wait_for_a_slow_link),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

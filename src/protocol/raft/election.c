@@ -398,11 +398,19 @@ void sk_raft_on_prevote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft
     if (raft->role == SK_RAFT_LEADER) sk_raft_heartbeat_to(raft, from); // it has missed our heartbeats
 }
 
+// A grant has come after we gave up waiting for it. This doubles the timeout, within its bounds.
+static void wait_longer(sk_raft_replica *raft)
+{
+    raft->lateness = sk_raft_later(raft->lateness, sk_raft_election_timeout(raft) / 2);
+}
+
 // A newer term in the answer has already made us a follower of it: so a replica left behind catches up (R11).
 // An older one is fine: the voter may know less than we do.
 void sk_raft_on_prevote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     if (raft->role != SK_RAFT_PRECANDIDATE || message->attempt != raft->attempt) {
+        // Only a leader measures round trips, so nothing else tells us that the link is slower than our timeout.
+        if (raft->role == SK_RAFT_PRECANDIDATE && message->flags & SK_RAFT_GRANTED) wait_longer(raft);
         sk_raft_ignore(raft, SK_RAFT_IGNORE_wrong_role);
         return;
     }
@@ -437,9 +445,8 @@ void sk_raft_on_vote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_
 {
     SK_ASSERT(message->term == raft->term);
     if (raft->role != SK_RAFT_CANDIDATE) {
-        // We gave up too early, on a disk that is slower than ours. This doubles the timeout, within its bounds.
-        if (elections_fail(raft) && message->flags & SK_RAFT_GRANTED)
-            raft->lateness = sk_raft_later(raft->lateness, sk_raft_election_timeout(raft) / 2);
+        // We gave up too early, on a disk that is slower than ours.
+        if (elections_fail(raft) && message->flags & SK_RAFT_GRANTED) wait_longer(raft);
         sk_raft_ignore(raft, SK_RAFT_IGNORE_wrong_role);
         return;
     }
