@@ -1,4 +1,4 @@
-// Paxos forgets deleted keys and then rests, however slow its links are.
+// Paxos forgets deleted and expired keys and then rests, also on slow links and after a step of the clocks.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -42,10 +42,45 @@ static void a_round_trip_longer_than_a_heartbeat_ends_in_rest(void **state)
     }
 }
 
+// Node 3 goes by the wall clocks, and the others by their own counts.
+static void a_step_of_the_wall_clocks_does_not_keep_a_restarted_node_writing(void **state)
+{
+    (void)state;
+    const sk_ns step = 3600 * SK_S;
+    paxos_cluster *c = paxos_open(3, 0);
+    assert_string_equal(paxos_ask(c, PAXOS_ALL, "SET k a EX 300"), "+OK");
+    paxos_restart(c, 3, false);
+    c->now += step;
+    for (sk_node_id id = 1; id <= c->count; id++) c->nodes[id].ahead -= step;
+    paxos_run(c, PAXOS_ALL, 60 * SK_S);
+
+    uint64_t records = paxos_at(c, 1)->number;
+    paxos_run(c, PAXOS_ALL, 200 * SK_S);
+    assert_in_range(paxos_at(c, 1)->number - records, 0, 6);
+    assert_true(sk_paxos_load(paxos_at(c, 1), sk_slice_text("k")).value.bytes.size);
+    paxos_run(c, PAXOS_ALL, 50 * SK_S);
+    assert_int_equal(sk_paxos_load(paxos_at(c, 1), sk_slice_text("k")).number, 0);
+    paxos_close(c);
+}
+
+static void what_expired_during_a_power_cut_is_forgotten_soon(void **state)
+{
+    (void)state;
+    paxos_cluster *c = paxos_open(3, 0);
+    assert_string_equal(paxos_ask(c, PAXOS_ALL, "SET k a EX 300"), "+OK");
+    c->now += 3600 * SK_S;
+    for (sk_node_id id = 1; id <= c->count; id++) paxos_restart(c, id, false);
+    paxos_run(c, PAXOS_ALL, 5 * SK_S);
+    assert_int_equal(sk_paxos_load(paxos_at(c, 1), sk_slice_text("k")).number, 0);
+    paxos_close(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_round_trip_longer_than_a_heartbeat_ends_in_rest),
+        cmocka_unit_test(a_step_of_the_wall_clocks_does_not_keep_a_restarted_node_writing),
+        cmocka_unit_test(what_expired_during_a_power_cut_is_forgotten_soon),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,8 +48,10 @@ sk_ns sk_paxos_chore_at(const sk_paxos_replica *paxos, const sk_paxos_register *
         return sk_paxos_earlier(at, paxos->agreed_ms ? reg->changed + (turn + 1) * pause : paxos->now + pause);
     }
     // If it was written when it was already due by our count, the others' counts are behind: back off.
-    sk_ns written_at_age = reg->changed - reg->since;
-    return reg->changed + pause + (written_at_age / SK_MS > due_ms ? written_at_age - due_ms * SK_MS : 0);
+    // An age by the wall clocks may include a power cut, so wait no longer than we had known the timer.
+    uint64_t due_since_ms = age_ms - due_ms, written_since_ms = (paxos->now - reg->changed) / SK_MS;
+    uint64_t overdue_ms = due_since_ms > written_since_ms ? due_since_ms - written_since_ms : 0;
+    return reg->changed + pause + sk_paxos_earlier(overdue_ms, (reg->changed - reg->since) / SK_MS) * SK_MS;
 }
 
 // ---- Reading ----
