@@ -211,6 +211,7 @@ static bool omitted(sim_network *network, sk_node_id from, sk_node_id to, const 
     uint32_t omits = network->world->computers[from].omit_send;
     if (omits && sk_prng_chance(&network->prng, omits, 1000000)) return true;
     const sim_network_way *way = &towards(network, from, to)->way;
+    if (way->lost == UINT32_MAX) return true; // also the kinds that have no bit
     return (way->lost & kind_bit(frame)) || (way->cut_space && frame->space == way->cut_space);
 }
 
