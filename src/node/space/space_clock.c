@@ -246,8 +246,10 @@ static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_w
     sk_wall_offset last = *out = last_offset(clock);
     if (clock->is_guess && last.source != SK_OFFSET_NONE) return false;
     sk_wall wall = sk_wall_look(clock->members);
+    // A time that runs slow towards agreed clocks is later than theirs, so it too makes no outage look longer.
+    bool measures = wall.agreed || (wall.runs_slow && wall.true_ms && !wall.in_doubt);
     *out = (sk_wall_offset){(int64_t)(wall.agreed ? wall.most_ms : wall.earliest_ms) - (int64_t)clock_ms,
-                            wall.agreed ? SK_OFFSET_AGREED : SK_OFFSET_ALONE};
+                            measures ? SK_OFFSET_AGREED : SK_OFFSET_ALONE};
     // A clock that is far behind what a majority has logged is wrong, if another clock is not.
     sk_wall_offset agreed = last_agreed(clock);
     int64_t floor = agreed.ms, latest = (int64_t)wall.most_ms - (int64_t)clock_ms;
