@@ -52,6 +52,8 @@ bool sim_nemesis_kill(sim_nemesis *nemesis, sim_computer *computer, bool power)
     if (!computer->node) return false;
     if (world->swarm.preset.failure == SIM_FAILURE_CRASH_STOP) {
         uint32_t tolerated = (world->computer_count - 1) / (world->swarm.protocol->byzantine ? 3 : 2);
+        uint32_t min_copies = world->swarm.copies.min_copies; // a primary space may be on only five of the nodes
+        if (min_copies && tolerated >= min_copies) tolerated = min_copies - 1;
         if (world->healed || nemesis->stopped >= tolerated || !sim_nemesis_is_founded(world)) return false;
         nemesis->stopped++;
         computer->gone = true;
