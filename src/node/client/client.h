@@ -238,7 +238,6 @@ struct sk_client {
     bool unsettled;    // that space was not open yet, or is the default one as 1 by a catalogue that may be old
     bool redirects;    // CLIENT CAPA redirect
     bool reads_here;   // READONLY
-    bool altered;      // it has set a bound or a policy, which its next write must meet
     sk_ns held_since;  // of its next request (router/databases.h); 0: it is not held
     enum sk_reads_mode read_mode;
     uint32_t staleness_ms; // READMODE bounded: a linearizable read may be so far behind (pending/reads.h); else 0

@@ -154,19 +154,6 @@ static bool leaves_empty(const sk_client *client, const sk_command *command)
            (!strcmp(command->family, "generic") || is_named(command, "flushdb"));
 }
 
-// A bound or a policy is in the catalogue first, and reaches a space's log a moment later.
-static bool limits_are_told(const sk_databases *databases)
-{
-    const sk_catalogue *known = known_by(databases);
-    for (const sk_space_record *record = known->records; record < known->records + known->count; record++) {
-        const sk_space *space = record->prefix.size ? NULL : sk_spaces_find(databases->spaces, record->id);
-        bool has_limit = record->memory_max || sk_space_options_history(record->options).max;
-        if (!space || (!has_limit && !space->controls.limit_version)) continue;
-        if (space->controls.limit_version < record->limit_version) return false;
-    }
-    return true;
-}
-
 // SPACE ALTER and CONFIG SET maxmemory look their space up here, where it may be missing in a cluster's first moments
 // too.
 static bool alters_unknown(const sk_catalogue *known, const sk_request *request)
@@ -180,24 +167,12 @@ static bool alters_unknown(const sk_catalogue *known, const sk_request *request)
            !sk_catalogue_by_id(known, SK_SPACE_DEFAULT);
 }
 
-// Whether the request has to find the bound or policy that its client has set.
-static bool meets_altered(const sk_client *client, const sk_request *request)
-{
-    if (!client->altered) return false;
-    if (!(request->command->flags & SK_COMMAND_NODE)) return request->command->flags & SK_COMMAND_WRITE;
-    return is_named(request->command, "config") && request->argc > 2 && sk_slice_equal_nocase(request->argv[1], "get");
-}
-
 static enum sk_hold check(sk_databases *databases, sk_client *client, const sk_request *request, sk_reply *refusal)
 {
     const sk_command *command = request->command;
     if (is_named(command, "select")) return check_select(databases, client, request->argv[1], refusal);
     if (alters_unknown(known_by(databases), request))
         return sk_catalogue_by_id(known_by(databases), SK_SPACE_DEFAULT) ? confirm(databases, client) : SK_HOLD_WAIT;
-    if (meets_altered(client, request)) {
-        if (!is_confirmed(databases, client) || !limits_are_told(databases)) return SK_HOLD_WAIT;
-        client->altered = false;
-    }
     if ((command->flags & SK_COMMAND_NODE) && !is_named(command, "watch")) return SK_HOLD_PASS;
     if (is_named(command, "flushall")) return confirm(databases, client);
     if (sk_databases_share(databases, client, command)) return SK_HOLD_PASS;
@@ -223,7 +198,6 @@ static void give_up(const sk_databases *databases, sk_client *client, const sk_r
 {
     if (is_named(request->command, "select") && !client->gates[SK_GATE_TRANSACTION])
         bind_to(databases, client, (selection){.id = SK_SPACE_UNMADE});
-    client->altered = false;
     if (sk_catalogue_cache_lost(&databases->spaces->cache)) sk_buffer_append_text(refusal->out, SK_REPLY_LIST_LOST);
     else if (databases->confirmed >= client->confirmation)
         sk_buffer_append_text(refusal->out, SK_REPLY_SPACES_CHANGING);
@@ -237,8 +211,8 @@ enum sk_hold sk_databases_hold(sk_databases *databases, sk_client *client, const
     const sk_env *env = client->env;
     if (env->identity.witness) return SK_HOLD_PASS;
     // A confirmation serves one run of the request, so nothing may hold that up afterwards.
-    bool plain = !(request->command->flags & SK_COMMAND_WRITE) && client->bound != SK_SPACE_UNMADE &&
-                 !client->unsettled && !meets_altered(client, request);
+    bool plain =
+        !(request->command->flags & SK_COMMAND_WRITE) && client->bound != SK_SPACE_UNMADE && !client->unsettled;
     if (!plain && !sk_client_idle(client)) return SK_HOLD_WAIT;
     enum sk_hold hold = check(databases, client, request, refusal);
     if (hold == SK_HOLD_WAIT) {
@@ -365,9 +339,7 @@ bool sk_databases_start(sk_databases *databases, sk_client *client, const sk_req
 static uint64_t progress_of(const sk_databases *databases)
 {
     const sk_spaces *spaces = databases->spaces;
-    uint64_t progress = databases->confirmed + spaces->cache.known.version + spaces->cache.heard;
-    for (size_t i = 0; i < spaces->count; i++) progress += 1 + spaces->list[i]->controls.limit_version;
-    return progress;
+    return databases->confirmed + spaces->cache.known.version + spaces->cache.heard + spaces->count;
 }
 
 void sk_databases_turn(sk_databases *databases)

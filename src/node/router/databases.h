@@ -53,7 +53,7 @@ bool sk_databases_share(const sk_databases *databases, const sk_client *client, 
 // False for nearly all requests: they need none of the above.
 static inline bool sk_databases_concern(const sk_client *client, const sk_command *command)
 {
-    return client->bound == SK_SPACE_UNMADE || client->unsettled || client->altered || client->held_since ||
+    return client->bound == SK_SPACE_UNMADE || client->unsettled || client->held_since ||
            (command->flags & (SK_COMMAND_NODE | SK_COMMAND_WHOLE_SPACE));
 }
 

@@ -34,13 +34,19 @@ void sk_subrequests_turn(sk_subrequests *subrequests)
     }
 }
 
-void sk_subrequest_begin(sk_subrequests *subrequests, sk_subrequest *subrequest, const sk_wait_ops *ops,
-                         sk_client *client, uint64_t slot)
+void sk_subrequest_init(sk_subrequests *subrequests, sk_subrequest *subrequest, const sk_wait_ops *ops,
+                        sk_client *client)
 {
     subrequest->future = (sk_future){.resolved = &subrequests->resolved, .caller = client->caller};
     sk_list_push_back(&subrequests->list, &subrequest->link);
     sk_wait_init(&subrequest->wait, ops, SK_WAIT_TOLD, client->env->now + client->env->config.request_timeout);
     client->exclusive = true;
+}
+
+void sk_subrequest_begin(sk_subrequests *subrequests, sk_subrequest *subrequest, const sk_wait_ops *ops,
+                         sk_client *client, uint64_t slot)
+{
+    sk_subrequest_init(subrequests, subrequest, ops, client);
     sk_wait_begin(&subrequest->wait, client, slot);
 }
 

@@ -23,6 +23,9 @@ void sk_subrequests_turn(sk_subrequests *subrequests);
 // `subrequest` begins a zeroed allocation, which sk_subrequest_close frees. Its deadline is request-timeout.
 void sk_subrequest_begin(sk_subrequests *subrequests, sk_subrequest *subrequest, const sk_wait_ops *ops,
                          sk_client *client, uint64_t slot);
+// The same without sk_wait_begin, which frees it at once if the client has gone and nothing has been asked.
+void sk_subrequest_init(sk_subrequests *subrequests, sk_subrequest *subrequest, const sk_wait_ops *ops,
+                        sk_client *client);
 void sk_subrequest_close(sk_wait *wait); // as, or at the end of, ops->close
 
 void sk_subrequest_submit(sk_subrequest *subrequest, sk_space *space, sk_slice command);

@@ -9,6 +9,7 @@
 #include "redis/keyspace/gap.h"
 #include "site/broker/node/link_status.h"
 #include "node/engine/byzantine.h"
+#include "node/router/new_limit.h"
 #include "resp/number.h"
 #include "server/command/own_key.h"
 #include "server/command/spread.h"
@@ -268,7 +269,7 @@ static bool read_options(sk_node_call *call, const sk_protocol *protocol, argume
         if (sk_slice_equal_nocase(name, SK_OPTION_PROTECT)) {
             kept[count++] = sk_slice_text(SK_OPTION_PROTECT);
             kept[count++] = value;
-            out->what |= SK_ALTER_POLICY; // so that this client's next write waits until it holds
+            out->what |= SK_ALTER_POLICY; // so that the reply waits until it holds
             if (read_protect_option(call, value)) continue;
             return false;
         }
@@ -361,7 +362,8 @@ static bool durability_and_reads_ok(sk_node_call *call, const sk_protocol *proto
 
 // ---- Changes: asked of the system space, answered when they are done ----
 
-static void submit(sk_node_call *call, const sk_buffer *request)
+// `limited`: the space whose bound or policy the request changes, or NULL.
+static void submit(sk_node_call *call, const sk_buffer *request, const sk_space_record *limited)
 {
     sk_space *system = call->node->spaces.list[SK_SPACE_SYSTEM];
     if (sk_proposals_full(&sk_engine_of(system)->pending.proposals)) {
@@ -370,8 +372,9 @@ static void submit(sk_node_call *call, const sk_buffer *request)
         return;
     }
     call->deferred = true;
-    sk_engine_submit_encoded(sk_engine_of(system), call->client, call->slot, call->client->resp,
-                             sk_buffer_slice(request));
+    sk_slice bytes = sk_buffer_slice(request);
+    if (limited) sk_new_limit_begin(&call->node->router.databases, call->client, call->slot, limited->id, bytes);
+    else sk_engine_submit_encoded(sk_engine_of(system), call->client, call->slot, call->client->resp, bytes);
 }
 
 static bool genesis_ok(sk_node_call *call, const sk_space_record *record)
@@ -408,7 +411,7 @@ void sk_node_run_space_create(sk_node_call *call)
     if (durability_and_reads_ok(call, protocol, &args) && options_ok(call, protocol, &args, NULL, &given, &options)) {
         args.record.options = sk_buffer_slice(&options);
         sk_catalogue_write_create(&request, &args.record);
-        if (!protocol->byzantine || genesis_ok(call, &args.record)) submit(call, &request);
+        if (!protocol->byzantine || genesis_ok(call, &args.record)) submit(call, &request, NULL);
     }
     sk_buffer_deinit(&given);
     sk_buffer_deinit(&options);
@@ -467,8 +470,7 @@ void sk_call_alter_space(sk_node_call *call, uint32_t also)
     if (good && options_ok(call, protocol, &args, record, &given, &options)) {
         args.record.options = sk_buffer_slice(&given);
         sk_catalogue_write_alter(&request, &args.record, args.what | also);
-        call->client->altered |= !record->prefix.size && (args.what & (SK_ALTER_MEMORY | SK_ALTER_POLICY));
-        submit(call, &request);
+        submit(call, &request, args.what & (SK_ALTER_MEMORY | SK_ALTER_POLICY) ? record : NULL);
     }
     sk_buffer_deinit(&given);
     sk_buffer_deinit(&options);
@@ -505,7 +507,7 @@ void sk_node_run_space_separate(sk_node_call *call)
 {
     sk_buffer request = {0};
     sk_catalogue_write_separate(&request);
-    submit(call, &request);
+    submit(call, &request, NULL);
     sk_buffer_deinit(&request);
 }
 
@@ -565,7 +567,7 @@ void sk_node_run_space_drop(sk_node_call *call)
     if (lacks_primary(call) || (!force && drop_refused(call))) return;
     sk_buffer request = {0};
     sk_catalogue_write_drop(&request, call->argv[2], force);
-    submit(call, &request);
+    submit(call, &request, NULL);
     sk_buffer_deinit(&request);
 }
 
