@@ -36,6 +36,7 @@ CLEAR = [
     ("t,v\n24.03.13 23:30,0.5\n24.03.14 00:30,1.5\n", {"k": [(T0 - 10 * HOUR, 0.5), (T0 - 9 * HOUR, 1.5)]}),
     ('t,v,rgb\n2024-03-14 09:30,1.5,"118,118,118"\n2024-03-14 13:30,2.5,"118,118,118"\n', {"k": BOTH}),
     ("t,v,fan\n2024-03-14 09:30,1.5,on\n2024-03-14 13:30,2.5,OFF\n", {"k": BOTH, "k_fan": [(T0, 1), (T0 + 4 * HOUR, 0)]}),
+    ("t,Celsius(°C),Küche\n2024-03-14 09:30,1,2\n".encode("cp1252").decode(errors="surrogateescape"), {"k_celsius_°c": [(T0, 1)], "k_küche": [(T0, 2)]}),
     ("t,Solar,Solar+\n2024-03-14 09:30,1,2\n", {"k_solar": [(T0, 1)], "k_solar_3": [(T0, 2)]}),
     ("entity_id,state,last_changed\nswitch.a,on,2024-03-14T09:30:00.000Z\nswitch.a,unavailable,2024-03-14T09:31:00.000Z\n"
      "sensor.b,1.5,2024-03-14T09:30:00.000Z\n", {"k{entity_id=switch.a}": [(T0, 1)], "k{entity_id=sensor.b}": [(T0, 1.5)]}),
@@ -69,7 +70,8 @@ class Tool:
     def imported(self, text, options="", code=0):
         """What is stored, and what was said."""
         self.site.call(1, "FLUSHALL")
-        done = subprocess.run(self.command("import", "k", "-", *options.split()), input=text, capture_output=True, text=True, timeout=120)
+        done = subprocess.run(self.command("import", "k", "-", *options.split()), input=text, capture_output=True, text=True,
+                              errors="surrogateescape", timeout=120)
         check(done.returncode == code, (text, options, done.returncode, done.stderr))
         return {key.decode(): [(at, float(value)) for at, value in self.site.call(1, "TS.RANGE", key, "-", "+")]
                 for key in self.site.call(1, "KEYS", "k*")}, done.stderr

@@ -92,11 +92,23 @@ void sk_csv_append_text(sk_buffer *out, sk_slice text)
     sk_buffer_append_byte(out, '"');
 }
 
+// What Excel saves as plain "CSV" in western Europe and the Americas.
+static uint32_t from_windows_1252(uint8_t byte)
+{
+    static const uint16_t points[32] = {0x20ac, 0x81,   0x201a, 0x192,  0x201e, 0x2026, 0x2020, 0x2021,
+                                        0x2c6,  0x2030, 0x160,  0x2039, 0x152,  0x8d,   0x17d,  0x8f,
+                                        0x90,   0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014,
+                                        0x2dc,  0x2122, 0x161,  0x203a, 0x153,  0x9d,   0x17e,  0x178};
+    return byte >= 0x80 && byte < 0xa0 ? points[byte - 0x80] : byte;
+}
+
 void sk_csv_append_plain(sk_buffer *out, sk_slice cell)
 {
+    bool is_utf8 = sk_text_is_utf8(cell);
     for (size_t i = 0; i < cell.size; i++) {
         if (cell.data[i] == '\'' && is_risky(cell, i) && is_risky(sk_text_after(cell, i + 1), 0)) i++;
-        sk_buffer_append_byte(out, cell.data[i]);
+        if (is_utf8) sk_buffer_append_byte(out, cell.data[i]);
+        else sk_text_append_character(out, from_windows_1252(cell.data[i]));
         i += cell.data[i] == '"' && i + 1 < cell.size && cell.data[i + 1] == '"';
     }
 }

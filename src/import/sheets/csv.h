@@ -29,7 +29,7 @@ static inline sk_slice sk_csv_cell(const sk_csv_row *row, size_t column)
 
 // Appends text as a cell that no spreadsheet takes for a formula, whether it splits at commas or at semicolons.
 void sk_csv_append_text(sk_buffer *out, sk_slice text);
-// The reverse, for a cell of a row.
+// The reverse, for a cell of a row. One that is not UTF-8 is read as Windows-1252.
 void sk_csv_append_plain(sk_buffer *out, sk_slice cell);
 
 #endif

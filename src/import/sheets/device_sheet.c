@@ -84,7 +84,6 @@ bool sk_device_sheet_open(sk_device_sheet *sheet, sk_slice text)
         if (count > most) best = *separator;
         if (count > most) most = count;
     }
-    sheet->is_utf8 = sk_text_is_utf8(text);
     return best && find_titles(sheet, text, best);
 }
 
@@ -110,26 +109,6 @@ bool sk_device_sheet_read_titles(sk_device_sheet *sheet, sk_buffer *why)
 }
 
 // ---- Rows ----
-
-// What Excel saves as plain "CSV" in western Europe and the Americas.
-static uint32_t from_windows_1252(uint8_t byte)
-{
-    static const uint16_t points[32] = {0x20ac, 0x81,   0x201a, 0x192,  0x201e, 0x2026, 0x2020, 0x2021,
-                                        0x2c6,  0x2030, 0x160,  0x2039, 0x152,  0x8d,   0x17d,  0x8f,
-                                        0x90,   0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014,
-                                        0x2dc,  0x2122, 0x161,  0x203a, 0x153,  0x9d,   0x17e,  0x178};
-    return byte >= 0x80 && byte < 0xa0 ? points[byte - 0x80] : byte;
-}
-
-static void read_cell(const sk_device_sheet *sheet, sk_slice cell, sk_buffer *out)
-{
-    sk_buffer plain = {0};
-    sk_csv_append_plain(&plain, cell);
-    if (sheet->is_utf8) sk_buffer_append_slice(out, sk_buffer_slice(&plain));
-    for (size_t i = 0; !sheet->is_utf8 && i < plain.size; i++)
-        sk_text_append_character(out, from_windows_1252(plain.data[i]));
-    sk_buffer_deinit(&plain);
-}
 
 // NULL: it is neither.
 static const char *truth_of(sk_slice text)
@@ -197,7 +176,7 @@ static void append_members(const sk_device_sheet *sheet, bool labels, sk_buffer 
     for (size_t i = 0; i < sheet->row.count && !why->size; i++, sk_buffer_clear(&cell)) {
         const struct device_column *column = &known[i < SK_CSV_CELLS_MAX ? sheet->columns[i] : UNTITLED];
         sk_slice title = sk_csv_cell(&sheet->titles, i), name = sk_slice_text(column->member);
-        read_cell(sheet, sk_csv_cell(&sheet->row, i), &cell);
+        sk_csv_append_plain(&cell, sk_csv_cell(&sheet->row, i));
         if (!cell.size || column->type == IGNORED || (column->type == LABEL) != labels) continue;
         if (column->type == UNTITLED) {
             sk_buffer_printf(why, "column %zu has a value, but no title", i + 1);

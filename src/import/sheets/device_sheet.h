@@ -12,7 +12,6 @@ typedef struct sk_device_sheet {
     sk_csv csv;
     sk_csv_row titles, row;
     uint8_t columns[SK_CSV_CELLS_MAX]; // what each holds
-    bool is_utf8;                      // else Windows-1252
 } sk_device_sheet;
 
 // `text` has been decoded (base/text.h), and is borrowed. False: there is no row of titles with "id" near its beginning.
