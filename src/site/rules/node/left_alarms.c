@@ -1,17 +1,20 @@
 #include "site/rules/node/left_alarms.h"
 
 #include "base/json_write.h"
+#include "base/numbers.h"
+#include "base/words.h"
 #include "site/rules/state/left.h"
 #include "site/series/state/device_labels.h"
 
-static bool alarm_has(const sk_look *look, const sk_rule *rule, sk_slice subject, unsigned flags)
-{
-    sk_alarm alarm;
-    bool has =
-        sk_alarm_get(look->hearing.own, rule->id, SK_ALARM_ABSENCE, subject, &alarm) && (alarm.flags & flags) == flags;
-    sk_alarm_deinit(&alarm);
-    return has;
-}
+// What a survey has found of the rows that share an alarm.
+typedef struct left_group {
+    sk_buffer subject;
+    bool is_active, is_acknowledged;
+    sk_buffer first; // describes the first row that the rule still misses. Empty: there is none
+    bool is_series;  // that row is
+    size_t others;   // the rows behind that one, which are not examined
+    bool has_stand_in;
+} left_group;
 
 static bool stop_at_readable(void *context, sk_slice key, sk_slice labels)
 {
@@ -26,7 +29,7 @@ static void append_loss(sk_buffer *text, sk_slice label, sk_slice former, sk_sli
     sk_json_append_string(text, former, SK_JSON_SHORTEST);
 }
 
-// These two return whether the rule still misses it. Then `text` says what it was, and what to correct.
+// These two return whether the rule still misses it. Then `text` says what it was.
 
 static bool misses_device(sk_look *look, const sk_rule *rule, sk_slice device, sk_slice row, sk_buffer *text)
 {
@@ -40,62 +43,97 @@ static bool misses_device(sk_look *look, const sk_rule *rule, sk_slice device, s
     sk_buffer_printf(text, "device %.*s", (int)device.size, (const char *)device.data);
     for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++)
         append_loss(text, sk_slice_text(sk_device_label_name(i)), former[i], now[i]);
-    sk_buffer_append_text(text, ". Correct the rule or the device");
     return true;
 }
 
-static bool misses_series(sk_look *look, const sk_rule *rule, sk_slice key, sk_slice former, sk_slice *device,
-                          sk_buffer *text)
+static bool misses_series(sk_look *look, const sk_rule *rule, sk_slice key, sk_slice former, sk_buffer *text)
 {
     sk_series series;
     if (!sk_rule_user_may_read(look->space, look->user, look->space->id, key) ||
         !sk_left_by_edit(look->hearing.own, rule, key, former, &look->work) ||
         !sk_series_get(&look->store, key, &series))
         return false;
-    *device = sk_reading_route_of_series(&look->hearing, &series).device;
     sk_buffer_printf(text, "series %.*s", (int)key.size, (const char *)key.data);
     for (sk_slice label, value, now; sk_labels_next(&former, &label, &value);)
         append_loss(text, label, value, sk_labels_get(series.labels, label, &now) ? now : (sk_slice){0});
-    sk_buffer_append_text(text, ". Correct the rule or the labels");
     return true;
 }
 
-// False: the row has done its job. `text` is empty room.
-static bool follow_row(sk_look *look, const sk_rule *rule, sk_slice subject, sk_slice name, sk_value row,
-                       sk_buffer *text)
+static bool is_disabled(const sk_look *look, sk_slice name)
 {
-    const sk_keyspace *keyspace = look->hearing.own;
     sk_slice key = sk_left_key_of(name), device = name;
+    sk_series series;
     sk_device record;
-    if (alarm_has(look, rule, subject, SK_ALARM_ACTIVE | SK_ALARM_ACKNOWLEDGED) ||
-        !(key.size ? misses_series(look, rule, key, row.bytes, &device, text)
-                   : misses_device(look, rule, device, row.bytes, text)))
-        return false;
-    // Devices that are out of service must not take all rows.
-    if (device.size && sk_device_get(keyspace, device, &record) && record.fields[SK_DEVICE_DISABLED].size)
-        return sk_rule_row_count(keyspace, SK_RULE_ROW(LEFT, .id = rule->id)) <= SK_LEFT_MAX / 2;
+    if (key.size && !sk_series_get(&look->store, key, &series)) return false;
+    if (key.size) device = sk_reading_route_of_series(&look->hearing, &series).device;
+    return device.size && sk_device_get(look->hearing.own, device, &record) && record.fields[SK_DEVICE_DISABLED].size;
+}
+
+static void begin_group(const sk_look *look, const sk_rule *rule, unsigned number, sk_slice name, left_group *group)
+{
+    sk_left_subject(number, name, &group->subject);
+    sk_slice subject = sk_buffer_slice(&group->subject);
+    group->is_active = sk_left_alarm_has(look->hearing.own, rule, subject, SK_ALARM_ACTIVE);
+    group->is_acknowledged =
+        sk_left_alarm_has(look->hearing.own, rule, subject, SK_ALARM_ACTIVE | SK_ALARM_ACKNOWLEDGED);
+}
+
+// False: the row has done its job.
+static bool follow_row(sk_look *look, const sk_rule *rule, sk_slice name, sk_value row, left_group *group)
+{
+    if (group->is_acknowledged) return false;
     // The same change has emptied the rule or a part of it, and one alarm is enough for as long as that lasts.
-    if (look->has_complained_of_rule && row.meta != SK_LEFT_AFTER_COMPLAINT &&
-        !alarm_has(look, rule, subject, SK_ALARM_ACTIVE))
+    if (look->has_complained_of_rule && !(row.meta & SK_LEFT_AFTER_COMPLAINT) && !group->is_active) return true;
+    if (sk_text_begins(name, sk_slice_text(SK_LEFT_GROUP))) return group->has_stand_in = true;
+    if (group->first.size) {
+        group->others++;
         return true;
-    if (rule->watches == SK_RULE_QUERY) sk_look_needs(look, SK_SURVEY_SOON); // no step of a query brings a survey
-    sk_buffer_append_text(text, ", or acknowledge this if you meant it");
-    sk_look_complain(look, rule, subject, "no longer watches the ", sk_buffer_slice(text));
-    return true;
+    }
+    if (is_disabled(look, name)) return true;
+    sk_slice key = sk_left_key_of(name);
+    group->is_series = key.size;
+    return key.size ? misses_series(look, rule, key, row.bytes, &group->first)
+                    : misses_device(look, rule, name, row.bytes, &group->first);
+}
+
+// A long key or label may cut the text short, so the number comes first. It leaves `group` zeroed.
+static void end_group(sk_look *look, const sk_rule *rule, left_group *group)
+{
+    sk_buffer text = {0};
+    if (group->first.size) {
+        if (group->has_stand_in) sk_buffer_append_text(&text, "many devices or series, such as ");
+        else if (group->others) sk_buffer_printf(&text, "up to %zu devices or series, such as ", group->others + 1);
+        sk_buffer_append_text(&text, "the ");
+        sk_buffer_append_slice(&text, sk_buffer_slice(&group->first));
+        sk_buffer_printf(&text, ". Correct the rule or the %s, or acknowledge this if you meant it",
+                         group->is_series ? "labels" : "device");
+        sk_look_complain(look, rule, sk_buffer_slice(&group->subject), "no longer watches ", sk_buffer_slice(&text));
+    } else if (group->has_stand_in) {
+        sk_look_complain(look, rule, sk_buffer_slice(&group->subject),
+                         "has lost devices or series to new labels, and cannot tell whether they are back. ",
+                         sk_slice_text("Check what it watches, and acknowledge this"));
+    }
+    // No step of a query brings a survey.
+    if ((group->first.size || group->has_stand_in) && rule->watches == SK_RULE_QUERY)
+        sk_look_needs(look, SK_SURVEY_SOON);
+    sk_buffer_deinit(&text);
+    sk_buffer_deinit(&group->subject);
+    sk_buffer_deinit(&group->first);
+    *group = (left_group){0};
 }
 
 void sk_left_alarms_find(sk_look *look, const sk_rule *rule)
 {
-    sk_buffer subject = {0}, text = {0};
+    left_group groups[1 + SK_LEFT_GROUPS_MAX] = {0}; // the first serves each row that is alone
     sk_slice name;
     sk_value row;
     for (uint64_t i = 0; sk_rule_row_at(look->hearing.own, SK_RULE_ROW(LEFT, .id = rule->id), i, &name, &row); i++) {
-        sk_buffer_set(&subject, sk_slice_text(SK_SUBJECT_LEFT));
-        sk_buffer_append_slice(&subject, name);
-        sk_buffer_clear(&text);
-        if (!follow_row(look, rule, sk_buffer_slice(&subject), name, row, &text))
+        unsigned number = (unsigned)sk_min(row.meta & SK_LEFT_GROUP_BITS, SK_LEFT_GROUPS_MAX);
+        left_group *group = &groups[number];
+        if (!group->subject.size) begin_group(look, rule, number, name, group);
+        if (!follow_row(look, rule, name, row, group))
             sk_findings_change(look->findings, &(sk_finding){.name = name, .kind = SK_FOUND_LEFT});
+        if (!number) end_group(look, rule, group);
     }
-    sk_buffer_deinit(&subject);
-    sk_buffer_deinit(&text);
+    for (size_t i = 1; i <= SK_LEFT_GROUPS_MAX; i++) end_group(look, rule, &groups[i]);
 }

@@ -1,4 +1,4 @@
-// The alarms SK_SUBJECT_LEFT, one for each device or series that has left a rule (state/left.h). They only warn. Only a
+// The alarms SK_SUBJECT_LEFT, for the devices and series that have left a rule (state/left.h). They only warn. Only a
 // person can tell whether a move was meant, so an acknowledgement ends one for good, as a correction does.
 #ifndef SK_SITE_RULES_NODE_LEFT_ALARMS_H
 #define SK_SITE_RULES_NODE_LEFT_ALARMS_H

@@ -257,6 +257,7 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
         return visit_key(&walk, sk_text_after(subject, sizeof SK_SUBJECT_CLOCK - 1));
     if (cause == SK_ALARM_ABSENCE && sk_text_begins(subject, sk_slice_text(SK_SUBJECT_LEFT))) {
         sk_slice name = sk_text_after(subject, sizeof SK_SUBJECT_LEFT - 1), key = sk_left_key_of(name);
+        if (sk_text_begins(name, sk_slice_text(SK_LEFT_GROUP))) return true;
         return key.size ? visit_key(&walk, key) : visit_device(&walk, name);
     }
     if (rule->watches == SK_RULE_DEVICES && is_of_kind(&walk, subject)) {

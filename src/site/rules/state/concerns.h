@@ -21,6 +21,7 @@ uint64_t sk_rule_count_sensors(const sk_keyspace *keyspace, const sk_rule *rule,
 
 // What has left a rule (left.h) is named by the id of a device, which has no blank, or by this and the key of a series.
 #define SK_LEFT_SERIES "series "
+#define SK_LEFT_GROUP  "group "         // and its number. Its alarm is no single sensor's
 sk_slice sk_left_key_of(sk_slice name); // empty: it is a device
 
 #endif

@@ -1,8 +1,8 @@
 #include "site/rules/state/left.h"
 
 #include "base/words.h"
+#include "site/rules/state/alarm.h"
 #include "site/rules/state/condition.h"
-#include "site/rules/state/findings.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/unknown.h"
@@ -83,17 +83,54 @@ static bool stop_at_first(void *context, sk_slice key, sk_slice labels)
     return false;
 }
 
-static bool has_room_for_row(const sk_keyspace *keyspace, const sk_rule *rule)
+void sk_left_subject(unsigned group, sk_slice name, sk_buffer *out)
 {
-    return sk_rule_tells_unknown(rule) && sk_rule_row_count(keyspace, SK_RULE_ROW(LEFT, .id = rule->id)) < SK_LEFT_MAX;
+    sk_buffer_set(out, sk_slice_text(SK_SUBJECT_LEFT));
+    if (group) sk_buffer_printf(out, SK_LEFT_GROUP "%u", group);
+    else sk_buffer_append_slice(out, name);
+}
+
+bool sk_left_alarm_has(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject, unsigned flags)
+{
+    sk_alarm alarm;
+    bool has = sk_alarm_get(keyspace, rule->id, SK_ALARM_ABSENCE, subject, &alarm) && (alarm.flags & flags) == flags;
+    sk_alarm_deinit(&alarm);
+    return has;
+}
+
+// The first group whose alarm lacks one of these flags, or 0.
+static unsigned find_group_without(const sk_keyspace *keyspace, const sk_rule *rule, unsigned flags)
+{
+    sk_buffer subject = {0};
+    unsigned group = 1;
+    for (; group <= SK_LEFT_GROUPS_MAX; group++) {
+        sk_left_subject(group, (sk_slice){0}, &subject);
+        if (!sk_left_alarm_has(keyspace, rule, sk_buffer_slice(&subject), flags)) break;
+    }
+    sk_buffer_deinit(&subject);
+    return group <= SK_LEFT_GROUPS_MAX ? group : 0;
 }
 
 static void put_row(sk_keyspace *keyspace, const sk_rule *rule, sk_slice name, sk_slice bytes)
 {
     bool has_complained = sk_rule_row_exists(keyspace, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_RULE)) ||
                           sk_rule_row_exists(keyspace, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_PART));
+    sk_value old;
+    sk_buffer stand_in = {0};
+    uint64_t count = sk_rule_row_count(keyspace, SK_RULE_ROW(LEFT, .id = rule->id));
+    bool had = sk_rule_row_get(keyspace, SK_RULE_ROW(LEFT, .id = rule->id, .name = name), &old);
+    bool has_room = had || (count < SK_LEFT_MAX && name.size <= SK_LEFT_NAME_MAX);
+    bool is_alone = had ? !(old.meta & SK_LEFT_GROUP_BITS) : has_room && count < SK_LEFT_ALONE_MAX;
+    unsigned group = is_alone ? 0 : find_group_without(keyspace, rule, SK_ALARM_ACTIVE);
+    if (!is_alone && !group) group = find_group_without(keyspace, rule, SK_ALARM_ACTIVE | SK_ALARM_ACKNOWLEDGED);
+    if (!has_room) {
+        sk_buffer_printf(&stand_in, SK_LEFT_GROUP "%u", group);
+        name = sk_buffer_slice(&stand_in);
+        bytes = (sk_slice){0};
+    }
     sk_rule_row_put(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(LEFT, .id = rule->id, .name = name), bytes,
-                    has_complained ? SK_LEFT_AFTER_COMPLAINT : 0);
+                    group | (has_complained ? SK_LEFT_AFTER_COMPLAINT : 0));
+    sk_buffer_deinit(&stand_in);
 }
 
 void sk_left_note(sk_keyspace *keyspace, const sk_rule *rule, sk_slice device,
@@ -101,7 +138,7 @@ void sk_left_note(sk_keyspace *keyspace, const sk_rule *rule, sk_slice device,
 {
     uint64_t work = 0;
     bool has_left =
-        has_room_for_row(keyspace, rule) && !sk_left_visit(keyspace, rule, device, former, stop_at_first, NULL, &work);
+        sk_rule_tells_unknown(rule) && !sk_left_visit(keyspace, rule, device, former, stop_at_first, NULL, &work);
     keyspace->machine.work += work;
     if (!has_left) return;
     sk_buffer bytes = {0};
@@ -159,11 +196,10 @@ void sk_left_note_edit(sk_keyspace *keyspace, sk_slice key, sk_slice former_labe
     sk_buffer name = {0};
     sk_rule rule;
     uint64_t work = 0;
-    if (sizeof SK_SUBJECT_LEFT SK_LEFT_SERIES + key.size > SK_FINDING_NAME_MAX) return;
     sk_buffer_append_text(&name, SK_LEFT_SERIES);
     sk_buffer_append_slice(&name, key);
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
-        if (has_room_for_row(keyspace, &rule) && sk_left_by_edit(keyspace, &rule, key, former_labels, &work))
+        if (sk_rule_tells_unknown(&rule) && sk_left_by_edit(keyspace, &rule, key, former_labels, &work))
             put_row(keyspace, &rule, sk_buffer_slice(&name), former_labels);
     }
     keyspace->machine.work += work;

@@ -11,16 +11,26 @@
 //
 // A series leaves in the same way if TS.ALTER replaces its stored labels. Its row is named SK_LEFT_SERIES and its key, and
 // has all its former labels. A rule of any space gets that for the series of its own space.
+//
+// A rule's first rows have an alarm each. Further ones share the alarm of a *group*. Once that has fired, later rows begin
+// another group, so that its acknowledgement dismisses nothing new. What gets no row, for want of room, is stood for by a
+// row with its group's name. Only an acknowledgement ends that one.
 #ifndef SK_SITE_RULES_STATE_LEFT_H
 #define SK_SITE_RULES_STATE_LEFT_H
 
 #include "site/rules/state/concerns.h"
 #include "site/series/state/events.h"
 
-enum { SK_LEFT_MAX = 64 }; // rows of one rule; it decides what is stored
+// These decide what is stored. All are for one rule.
+enum { SK_LEFT_MAX = 1024, SK_LEFT_ALONE_MAX = 3, SK_LEFT_GROUPS_MAX = 8, SK_LEFT_NAME_MAX = 8200 };
 
-// The row's number: the rule had the alarm (rule) or (part) before, so that one does not tell of this device.
-enum { SK_LEFT_AFTER_COMPLAINT = 1 };
+// A row's number has its group, or 0, and perhaps this flag: the rule had the alarm (rule) or (part) before, so that one
+// does not tell of this device.
+enum { SK_LEFT_GROUP_BITS = 0xff, SK_LEFT_AFTER_COMPLAINT = 0x100 };
+
+// Replaces `out` by the subject of a group's alarm, or for the group 0 by that of the row `name`.
+void sk_left_subject(unsigned group, sk_slice name, sk_buffer *out);
+bool sk_left_alarm_has(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject, unsigned flags);
 
 // Visits the series that the rule has lost. Retired ones count unless the device is removed, since the reading that
 // revives one may be a leak's. False: the visitor has stopped it.
