@@ -159,13 +159,6 @@ static void remove_agent(member_session *session, unsigned long node)
     else fputs("skein member: its agent's login has ended. skein-setup --agent gives a machine a new one\n", stderr);
 }
 
-// `user` is a reply to ACL GETUSER. One that is off and has no password is kept for a replacement already.
-static bool is_off_by_owner(const sk_resp_value *user)
-{
-    return sk_slice_equal(sk_resp_item(sk_resp_field(user, "flags"), 0)->text, sk_slice_text("off")) &&
-           sk_resp_field(user, "passwords")->count;
-}
-
 static bool goes_on_running(member_session *session, unsigned long node)
 {
     member_rows rows;
@@ -174,26 +167,19 @@ static bool goes_on_running(member_session *session, unsigned long node)
     return row && (row->self || row->linked);
 }
 
-// Ends all that removing the user would. That fails below level 6.
-static bool lock_user(member_session *session, const char *user)
-{
-    return !call(session,
-                 (const char *[]){"ACL", "SETUSER", user, "off", "resetpass", "resetcerts", "disconnect", NULL}, true);
-}
-
 // The user stays, so that the new machine's set-up can take its rights over (cli/setup/agent.c). A machine that still
 // runs keeps its services until then, since its replacement may never come.
 static void hold_agent_for_replacement(member_session *session, unsigned long node)
 {
     char user[AGENT_USER_SIZE];
     if (!find_agent(session, node, user)) return;
-    bool is_wanted = !is_off_by_owner(session->node.reply);
+    bool is_wanted = sk_agent_login_of(session->node.reply) != SK_AGENT_OFF;
     if (is_wanted && goes_on_running(session, node)) {
         fprintf(stderr,
                 "skein member: its agent goes on until skein-setup starts one on the new machine. If that starts "
                 "none, run skein user remove %s afterwards\n",
                 user);
-    } else if (is_wanted && lock_user(session, user)) {
+    } else if (is_wanted && !call(session, (const char *[]){"ACL", "SETUSER", user, SK_AGENT_LOCK, NULL}, true)) {
         fputs("skein member: its agent's login has ended. skein-setup starts an agent on the new machine\n", stderr);
     } else {
         remove_agent(session, node);

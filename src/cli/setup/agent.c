@@ -78,6 +78,11 @@ static sk_slice rules_of(sk_setup_job *job, const char *user)
     return sk_slice_text("");
 }
 
+static enum sk_agent_login login_of(sk_setup_job *job, const char *user)
+{
+    return sk_agent_login_of(sk_setup_send(job, SK_WORDS("ACL", "GETUSER", user)));
+}
+
 static bool is_in_state(sk_setup_job *job, const char *node, const char *state)
 {
     const sk_resp_value *member = find_member(job, node);
@@ -106,12 +111,12 @@ static void take_rights(sk_setup_job *job, const char *old, const char *user)
                       old, old_user);
         return;
     }
+    bool is_wanted = login_of(job, old_user) != SK_AGENT_OFF;
     // The old login ends first, whatever becomes of the new one. That also makes room among the users.
     sk_setup_send(job, SK_WORDS("ACL", "DELUSER", old_user));
-    const char *text = sk_setup_keep(job->arena, rules);
-    if (sk_text_begins(rules, sk_slice_text("off ")) && strstr(text, " #")) return; // the owner has switched it off
+    if (!is_wanted) return;
     sk_word_list words = sk_setup_words(job, SK_WORDS("ACL", "SETUSER", user));
-    sk_words_add_each(&words, text);
+    sk_words_add_each(&words, sk_setup_keep(job->arena, rules));
     sk_words_add_each(&words, "off resetpass");
     sk_setup_send(job, (const char *const *)words.list);
 }
@@ -120,8 +125,7 @@ static void inherit_agent(sk_setup_job *job)
 {
     const char *user = own_user(job), *old = sk_setup_noted(job, "succeeds");
     if (*old && strcmp(old, user + strlen(SK_AGENT_USER)) != 0) take_rights(job, old, user);
-    const char *rules = sk_setup_keep(job->arena, rules_of(job, user));
-    if (!*rules || strstr(rules, " #") || strstr(rules, " nopass ")) return;
+    if (login_of(job, user) != SK_AGENT_VACANT) return;
     sk_setup_say(job, "The machine before this one had an agent, whose rights this one gets. Programs are not copied.");
     sk_setup_agent(job);
 }

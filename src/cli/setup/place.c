@@ -82,10 +82,20 @@ static void show_vacancy(sk_setup_job *job, const char *node)
                  sk_setup_address(job->arena, job->address, job->port), token ? token : "TOKEN");
 }
 
-// The agent's password is still on that machine's card.
+// The agent's password is still on that machine's card. Its rights stay for the machine that takes the place (agent.c).
 static void end_agent(sk_setup_job *job, const char *node)
 {
     const char *user = sk_setup_format(job->arena, SK_AGENT_USER "%s", node);
+    enum sk_agent_login login =
+        sk_agent_login_of(sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("ACL", "GETUSER", user)));
+    if ((login == SK_AGENT_ON || login == SK_AGENT_VACANT) &&
+        sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("ACL", "SETUSER", user, SK_AGENT_LOCK))->type !=
+            SK_RESP_FAILURE) {
+        sk_setup_say(job,
+                     "The login of node %s's agent has ended. The machine that joins with --place %s gets an agent.",
+                     node, node);
+        return;
+    }
     const sk_resp_value *reply = sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("ACL", "DELUSER", user));
     if (reply->type == SK_RESP_FAILURE)
         sk_setup_warn(job, "if node %s had an agent, that can still log in: run sudo skein user remove %s", node, user);

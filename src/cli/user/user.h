@@ -5,6 +5,18 @@
 
 #define SK_AGENT_USER "agent:" // and its node's number
 
+// These rules end all that removing a user would, but keep its rights for a replacement. They fail below level 6.
+#define SK_AGENT_LOCK "off", "resetpass", "resetcerts", "disconnect"
+
+enum sk_agent_login {
+    SK_AGENT_NONE,   // there is no such user
+    SK_AGENT_VACANT, // it has rights, but no password: it waits for a machine
+    SK_AGENT_OFF,    // the owner has switched it off
+    SK_AGENT_ON,
+};
+
+enum sk_agent_login sk_agent_login_of(const sk_resp_value *user); // a reply to ACL GETUSER
+
 typedef struct sk_listed_user {
     const char *name;
     bool is_on, has_password, is_open; // open: any password is taken
