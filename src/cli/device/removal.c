@@ -67,7 +67,7 @@ static void warn_of_invitations(sk_device_session *session)
     if (sk_server_ask(server, (const char *const[]){"DEVICE", "INVITATIONS", NULL})) server->code = 0; // all is removed
     else if (server->reply->count)
         fputs("skein device: an invitation is open, and a device that knows it can register again: "
-              "see skein device invitations\n",
+              "see skein device invitations. To keep it out, add it again with: disabled yes\n",
               stderr);
 }
 

@@ -262,6 +262,19 @@ static bool rules_say_on_or_off(const sk_arguments *arguments)
     return false;
 }
 
+// The change is made, and before it this login could list the users.
+static void warn_of_own_demotion(sk_server *server, const sk_word_list *request)
+{
+    bool is_demoted = has_rule(request, "off") ||
+                      (!has_rule(request, "disconnect") &&
+                       sk_server_ask(server, (const char *const[]){"ACL", "LIST", NULL}) == SK_EXIT_NO_PERMISSION);
+    server->code = 0;
+    if (is_demoted)
+        fputs("skein user: this was your own user, and it can no longer manage users. If no other administrator is "
+              "left, docs/manual/users.md has the way back in\n",
+              stderr);
+}
+
 static int add(sk_server *server, const sk_arguments *arguments)
 {
     bool none = sk_cli_value(arguments, "--no-password"), from_file = sk_cli_value(arguments, "--password-file");
@@ -291,7 +304,13 @@ static int add(sk_server *server, const sk_arguments *arguments)
     if (sk_cli_value(arguments, "--viewer")) sk_words_add_each(&request, viewer_rights);
     sk_words_add_list(&request, arguments->list + 2, (size_t)arguments->count - 2);
     if (exists) add_disconnect(server, &old, &request);
+    bool changes_self = false, is_default = !strcmp(arguments->list[1], "default"); // which is meant to be switched off
+    if (exists && !is_default && !server->code && !sk_cli_value(arguments, "--json")) {
+        changes_self = is_own(server, arguments->list[1]);
+        server->code = 0; // only a warning depends on it
+    }
     send_change(server, arguments, &request, password);
+    if (changes_self && !server->code) warn_of_own_demotion(server, &request);
     if (exists && !old.is_on && !server->code && !rules_say_on_or_off(arguments) && !sk_cli_value(arguments, "--json"))
         fputs("skein user: this user was switched off, and can now log in. To keep it off, repeat this with off\n",
               stderr);
