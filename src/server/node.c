@@ -370,6 +370,16 @@ void sk_node_meet(sk_node *node, const sk_hello *hello)
     sk_lineage_meet(&node->cluster.lineage, founding(node), hello);
 }
 
+// Whether it is another directory, or an earlier state of it, than the linked one. A replaced one retires by itself.
+static bool is_twin(sk_node *node, const sk_hello *hello)
+{
+    const sk_peer *peer = sk_members_peer(&node->members, hello->node);
+    bool is_of_site = !memcmp(hello->cluster, node->env.identity.cluster.bytes, sizeof hello->cluster) &&
+                      (!hello->founding || hello->founding == founding(node));
+    return is_of_site && peer && peer->linked && (hello->mark != peer->mark || hello->boot < peer->boot) &&
+           !sk_replaced_is_over(&sk_lineage_past(&node->cluster.lineage)->replaced, hello->mark);
+}
+
 int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t why_size)
 {
     sk_member_table table;
@@ -380,7 +390,9 @@ int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t w
     bool has_seat = hello->mark && sk_peer_linked(&node->members, hello->node) &&
                     sk_seats_holder(&node->cluster, hello->node) == hello->mark;
     int error = sk_handshake_judge(&node->members, founding(node), hello, has_seat, why, why_size);
-    return error ? error : sk_lineage_judge(&node->cluster.lineage, hello, why, why_size);
+    if (!error) error = sk_lineage_judge(&node->cluster.lineage, hello, why, why_size);
+    if (error && is_twin(node, hello)) sk_troubles_note_twin(node);
+    return error;
 }
 
 static void link_up(sk_node *node, const sk_hello *hello, bool relayed)

@@ -39,6 +39,7 @@ ELSEWHERE |= {"over_share"}  # devices-shares
 ELSEWHERE |= {"site_succeeded", "disk_replaced", "two_sites", "retired_ahead"}  # lineage-nodes
 ELSEWHERE |= {"signing_key_missing"}  # programs-site
 ELSEWHERE |= {"no_primary"}  # 48-primary
+ELSEWHERE |= {"node_twice"}  # test/unit/image-advice.c
 ELSEWHERE |= {"address_lost"}  # install-life
 ELSEWHERE |= {"clock_unset", "setup_unfinished"}  # tls-expiry
 ELSEWHERE |= {"clock_behind"}  # test/unit/power_cut.c

@@ -57,9 +57,41 @@ static void a_cluster_that_has_never_begun_is_not_to_be_recovered(void **state)
     group_close(&g);
 }
 
+static void dial_node_1(group *g, const sk_hello *hello, int times)
+{
+    char why[200];
+    for (int i = 0; i < times; i++) {
+        assert_int_not_equal(sk_node_peer_judge(g->nodes[1].w.node, hello, why, sizeof why), 0);
+        group_run(g, 4 * SK_S);
+    }
+}
+
+static void a_clone_that_keeps_dialling_is_told_by_every_node(void **state)
+{
+    group g;
+    sk_hello clone, stranger;
+    group_prepare(&g, 3);
+    g.level = SK_LEVEL_6;
+    group_open(&g);
+    group_run(&g, 5 * SK_S);
+    sk_node_hello(g.nodes[3].w.node, &clone);
+    clone.mark++;
+    stranger = clone;
+    stranger.cluster[0] ^= 1;
+    dial_node_1(&g, &stranger, 8);
+    dial_node_1(&g, &clone, 3);
+    assert_false(advises(g.nodes[1].w.node, "cloned card"));
+    dial_node_1(&g, &clone, 5);
+    for (sk_node_id id = 1; id <= 3; id++) assert_true(advises(g.nodes[id].w.node, "cloned card"));
+    group_run(&g, 20 * SK_S);
+    for (sk_node_id id = 1; id <= 3; id++) assert_false(advises(g.nodes[id].w.node, "cloned card"));
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(both_advise_to_recover_on_the_sound_one),
+                                       cmocka_unit_test(a_clone_that_keeps_dialling_is_told_by_every_node),
                                        cmocka_unit_test(a_cluster_that_has_never_begun_is_not_to_be_recovered)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

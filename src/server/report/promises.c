@@ -30,7 +30,7 @@ static const uint64_t shared = BIT(history_filling) | BIT(history_full) | BIT(hi
                                BIT(space_full) | BIT(mqtt_dropping) | BIT(link_failing) | BIT(link_zoneless) |
                                BIT(link_commas) | BIT(link_hidden) | BIT(rule_failing) | BIT(uplink_stalled) |
                                BIT(uplink_losing) | BIT(rollout_stopped) | BIT(history_dropping) | BIT(over_share) |
-                               BIT(two_sites) | BIT(clock_behind) | BIT(retired_ahead);
+                               BIT(two_sites) | BIT(clock_behind) | BIT(retired_ahead) | BIT(node_twice);
 // These follow from a member that is down.
 static const uint64_t implied = BIT(voter_absent) | BIT(peer_behind) | BIT(no_majority);
 // The promises `store` and `certificates` tell of these.

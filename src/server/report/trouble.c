@@ -25,6 +25,8 @@
 static const sk_ns look_pause = 1 * SK_S, descriptors_shown = 60 * SK_S;
 static const sk_ns start_patience = 5 * SK_S;   // for nodes that start together
 static const sk_ns primary_patience = 5 * SK_S; // for a failover
+// A refused machine dials every few seconds. The link of one that has died lasts for a while beside its successor.
+static const sk_ns twin_pause_max = 15 * SK_S, twin_patience = 20 * SK_S;
 
 static const struct {
     const char *name, *text;
@@ -160,6 +162,17 @@ static bool stays_without_primary(sk_node *node)
     return *at && node->env.now >= *at;
 }
 
+static bool twin_dials(const sk_node *node)
+{
+    return node->troubles.twin_at && node->env.now < node->troubles.twin_at + twin_pause_max;
+}
+
+void sk_troubles_note_twin(sk_node *node)
+{
+    if (!twin_dials(node)) node->troubles.twin_since = node->env.now;
+    node->troubles.twin_at = node->env.now;
+}
+
 static bool is_refilling(const sk_node *node)
 {
     return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
@@ -270,6 +283,8 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
                sk_lineage_is_retired_ahead(&node->cluster.lineage);
     case SK_TROUBLE_signing_key_missing: return any_space(node, lacks_signing_key);
     case SK_TROUBLE_no_primary: return stays_without_primary(node);
+    case SK_TROUBLE_node_twice:
+        return twin_dials(node) && node->troubles.twin_at >= node->troubles.twin_since + twin_patience;
     case SK_TROUBLE_COUNT: break;
     }
     return false;

@@ -98,7 +98,9 @@
     X(retired_ahead, "a retired machine may have writes that the recovery lacks. Look at them before you erase it or " \
                      "add it anew: see 'Retired machines' in docs/manual/recovery.md")                                 \
     X(no_primary, "one of its spaces has no primary, as after a new card, and so stores nothing and runs no rules: "   \
-                  "skein status says which, and what to do")
+                  "skein status says which, and what to do")                                                           \
+    X(node_twice, "two machines run as the same node, as with a cloned card, and one is refused: switch off the one "  \
+                  "whose address skein member list lacks. The other nodes' logs have that address")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,
@@ -117,6 +119,7 @@ bool sk_troubles_is_unfounded(const sk_node *node); // it has never been part of
 enum { SK_TROUBLE_TEXT_MAX = 320 };
 // Its message, with what else is known. May use `room`.
 const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX]);
+void sk_troubles_note_twin(sk_node *node); // it has refused a machine that has the number of a linked member
 void sk_troubles_turn(sk_node *node);
 sk_ns sk_troubles_deadline(const sk_troubles *troubles);      // a node without peers may have no other turn
 void sk_troubles_look(sk_node *node);                         // checks now
