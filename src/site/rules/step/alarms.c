@@ -156,6 +156,28 @@ static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
     return true;
 }
 
+static bool is_due(const sk_rule_step *step, uint64_t clock_ms)
+{
+    return clock_ms && clock_ms <= clock_of(step);
+}
+
+// A node that stops publishes its clients' wills, and they cannot come back while the site is dark. So a lost device
+// has its whole time again after an outage, and further ones pause it. So has a rule that waits for its first series.
+static uint64_t heard_enough_at(const sk_rule_step *step, const sk_alarm *alarm, uint64_t began_ms)
+{
+    enum { RECONNECT_MS = 60 * 1000 }; // a device gets so long even if FOR is shorter
+    uint64_t resumed_ms = sk_rule_row_number(step->run->keyspace, SK_RULE_ROW(HEARD, .id = 0));
+    bool is_unmatched =
+        alarm->cause == SK_ALARM_ABSENCE && sk_slice_equal(sk_buffer_slice(&alarm->subject), SK_SUBJECT_RULE);
+    bool waits = (step->rule->watches == SK_RULE_DEVICES || is_unmatched) && is_level_6(step) && resumed_ms;
+    if (!waits) return 1;
+    sk_hearing hearing = {0};
+    sk_hearing_init(&hearing, step->run->keyspace, clock_of(step), step->now_ms);
+    uint64_t wait_ms = sk_alarm_wait_ms(step, alarm);
+    if (step->rule->watches == SK_RULE_DEVICES) wait_ms = sk_rule_later(wait_ms, RECONNECT_MS);
+    return resumed_ms + sk_hearing_wait_left_ms(&hearing, NULL, began_ms, wait_ms);
+}
+
 static bool begin(sk_rule_step *step, sk_alarm *alarm, const sk_rule_event *event)
 {
     // This takes back an acknowledgement, and overrides what a hand has switched since.
@@ -164,7 +186,7 @@ static bool begin(sk_rule_step *step, sk_alarm *alarm, const sk_rule_event *even
         return fire(step, alarm, *event);
     if (has(alarm, SK_ALARM_ACTIVE | SK_ALARM_WAITING)) return true;
     uint64_t wait_ms = sk_alarm_wait_ms(step, alarm);
-    if (!wait_ms) return fire(step, alarm, *event);
+    if (!wait_ms && is_due(step, heard_enough_at(step, alarm, event->time))) return fire(step, alarm, *event);
     if (step->run->setup->context.level >= SK_LEVEL_5) alarm->lag = 1 + sk_minus(sk_past_now(step, alarm), event->time);
     alarm->flags |= SK_ALARM_WAITING;
     alarm->began = event->time;
@@ -310,11 +332,6 @@ void sk_alarm_plan_again(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice
 
 // ---- What is due ----
 
-static bool is_due(const sk_rule_step *step, uint64_t clock_ms)
-{
-    return clock_ms && clock_ms <= clock_of(step);
-}
-
 static void check_silence(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
     if (!has(alarm, SK_ALARM_WAITING)) alarm->due = 0;
@@ -347,20 +364,6 @@ static void note_lasting(sk_rule_step *step, sk_alarm *alarm, sk_rule_event even
     sk_alarm_put(&step->editor, step->rule->id, alarm);
 }
 
-// A node that stops publishes its clients' wills, and they cannot come back while the site is dark. So a lost device
-// has its whole time again after an outage, and further ones pause it. So has a rule that waits for its first series.
-static uint64_t heard_enough_at(const sk_rule_step *step, const sk_alarm *alarm)
-{
-    uint64_t resumed_ms = sk_rule_row_number(step->run->keyspace, SK_RULE_ROW(HEARD, .id = 0));
-    bool is_unmatched =
-        alarm->cause == SK_ALARM_ABSENCE && sk_slice_equal(sk_buffer_slice(&alarm->subject), SK_SUBJECT_RULE);
-    bool waits = (step->rule->watches == SK_RULE_DEVICES || is_unmatched) && is_level_6(step) && resumed_ms;
-    if (!waits) return 1;
-    sk_hearing hearing = {0};
-    sk_hearing_init(&hearing, step->run->keyspace, clock_of(step), step->now_ms);
-    return resumed_ms + sk_hearing_wait_left_ms(&hearing, NULL, alarm->began, sk_alarm_wait_ms(step, alarm));
-}
-
 // One thing of those that may be due together; the alarm's timer brings the next.
 static void take_timer(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
@@ -370,8 +373,8 @@ static void take_timer(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
         check_silence(step, alarm, event);
     } else if (is_due(step, alarm->check_at)) {
         note_lasting(step, alarm, event);
-    } else if (has(alarm, SK_ALARM_WAITING) && !is_due(step, heard_enough_at(step, alarm))) {
-        alarm->due = heard_enough_at(step, alarm);
+    } else if (has(alarm, SK_ALARM_WAITING) && !is_due(step, heard_enough_at(step, alarm, alarm->began))) {
+        alarm->due = heard_enough_at(step, alarm, alarm->began);
         sk_alarm_put(&step->editor, step->rule->id, alarm);
     } else if (has(alarm, SK_ALARM_WAITING)) {
         event.time = alarm->began + sk_alarm_wait_ms(step, alarm);
