@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/calendar.h"
 #include "base/assert.h"
 #include "base/json_write.h"
 #include "base/numbers.h"
@@ -86,10 +87,34 @@ static void put_tag(const sk_notify_event *event, sk_buffer *out)
     sk_buffer_append_text(out, event->is_flapping ? ", flapping] " : "] ");
 }
 
+// Reads a minute in UTC, as in 2031-05-17 08:15.
+static bool read_minute(const char *text, int64_t *ms)
+{
+    char whole[SK_MINUTE_TEXT_SIZE];
+    sk_date date;
+    (void)snprintf(whole, sizeof whole, "%.16s:00", text);
+    return sk_date_read(sk_slice_text(whole), &date) && sk_date_to_ms(&date, ms) && *ms >= 0;
+}
+
+// The node knows no time zone, so it gives an outage's period in UTC. A message has all its times in the local zone.
+static void put_text(const sk_notify_event *event, sk_buffer *out)
+{
+    enum { FROM = sizeof "between " - 1, TO = FROM + 16 + sizeof " and " - 1, ZONE = TO + 16, END = ZONE + 4 };
+    const char *period =
+        sk_text_begins(sk_slice_text(event->series), sk_slice_text("dark/")) ? strstr(event->text, "between ") : NULL;
+    int64_t from_ms, to_ms;
+    char from[SK_NOTIFY_TIME_SIZE], to[SK_NOTIFY_TIME_SIZE];
+    if (period && strlen(period) >= END && !memcmp(period + ZONE, " UTC", END - ZONE) &&
+        read_minute(period + FROM, &from_ms) && read_minute(period + TO, &to_ms))
+        sk_buffer_printf(out, "%.*sbetween %s and %s%s", (int)(period - event->text), event->text,
+                         local_time((uint64_t)from_ms, from), local_time((uint64_t)to_ms, to), period + END);
+    else sk_buffer_append_text(out, event->text);
+}
+
 static void put_headline(const sk_notify_event *event, sk_buffer *out)
 {
     put_tag(event, out);
-    sk_buffer_append_text(out, event->text);
+    put_text(event, out);
     // An alarm keeps the text of its firing. Only an event of the stream has the value that has ended it.
     if (sk_notify_event_is(event, "resolved") && event->id && *event->entry && *event->value &&
         strcmp(event->value, "nan") != 0)
