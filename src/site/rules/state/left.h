@@ -22,7 +22,7 @@
 #include "site/series/state/events.h"
 
 // These decide what is stored. All are for one rule.
-enum { SK_LEFT_MAX = 1024, SK_LEFT_ALONE_MAX = 3, SK_LEFT_GROUPS_MAX = 8, SK_LEFT_NAME_MAX = 8200 };
+enum { SK_LEFT_MAX = 1024, SK_LEFT_ALONE_MAX = 3, SK_LEFT_GROUPS_MAX = 64, SK_LEFT_NAME_MAX = 8200 };
 
 // A row's number has its group, or 0, and perhaps this flag: the rule had the alarm (rule) or (part) before, so that one
 // does not tell of this device.
