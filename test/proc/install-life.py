@@ -83,6 +83,13 @@ class Owner:
         socket.create_connection((f"{self.site.subnet}.2", 8884), 30).close()
         self.typed.clear()
 
+    def agents(self, number):
+        """The machines whose agents' users can log in, by the ends of their addresses. None stands for a user without a machine."""
+        nodes = json.loads(self.until(number, "sudo skein status --json"))["nodes"]
+        machines = {f"agent:{node['id']}": int(re.search(r"(\d+):", node["client_address"])[1]) for node in nodes}
+        users = json.loads(self.until(number, "sudo skein user list --json"))
+        return {machines.get(user["name"]) for user in users if user["name"].startswith("agent:") and user["enabled"]}
+
     def fills_places(self, said):
         places = re.findall(r"which was at [\d.]+\.(\d).*\n +(sudo skein-setup .*)", said)
         expect(len(places), 2)
@@ -144,9 +151,12 @@ def two_dead_cards(owner):
     owner.site.switch_off(2)
     owner.until(3, "sudo skein status", "sudo skein-setup --recover")
     check("nothing was changed" in owner.site.type(3, "sudo skein-setup --recover", code=1), "it does not ask")
-    owner.fills_places(owner.type(3, "sudo skein-setup --recover --yes"))
-    expect(re.findall(r"agent:\d", owner.site.type(3, "sudo skein user list")), ["agent:3"])
+    said = owner.type(3, "sudo skein-setup --recover --yes")
+    expect(owner.agents(3), {3})
+    owner.fills_places(said)
     owner.ends("two dead cards")
+    check("agent:2" not in owner.site.type(3, "sudo skein user list"), "the dead card's user is left")
+    expect(owner.agents(3), {2, 3})
 
 
 def new_router(owner):
@@ -165,8 +175,11 @@ def fire(owner):
         site.switch_off(number)
     owner.new_card(2)
     site.type(2, passphrase)
-    owner.fills_places(owner.type(2, f"sudo skein-setup ITS-ADDRESS --restore {site.nas} --passphrase-file passphrase"))
+    said = owner.type(2, f"sudo skein-setup ITS-ADDRESS --restore {site.nas} --passphrase-file passphrase")
+    expect(owner.agents(2), set())  # every old card is lost, also that of the restored node
+    owner.fills_places(said)
     owner.ends("a fire")
+    expect(owner.agents(2), {3})
 
 
 def main():

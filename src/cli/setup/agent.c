@@ -47,6 +47,12 @@ static void save_login(sk_setup_job *job, const char *user, const char *password
     sk_buffer_deinit(&text);
 }
 
+bool sk_setup_has_agent_login(sk_setup_job *job, const char *node)
+{
+    const char *line = sk_setup_format(job->arena, "SKEIN_USER=" SK_AGENT_USER "%s\n", node);
+    return strstr(sk_setup_read(job, ENVIRONMENT), line);
+}
+
 void sk_setup_agent(sk_setup_job *job)
 {
     if (sk_setup_has_role(job, "self", "witness")) sk_setup_fail(job, "a witness serves no agent");

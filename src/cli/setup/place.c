@@ -83,7 +83,7 @@ static void show_vacancy(sk_setup_job *job, const char *node)
 }
 
 // The agent's password is still on that machine's card. Its rights stay for the machine that takes the place (agent.c).
-static void end_agent(sk_setup_job *job, const char *node)
+static void end_agent(sk_setup_job *job, const char *node, bool is_own)
 {
     const char *user = sk_setup_format(job->arena, SK_AGENT_USER "%s", node);
     enum sk_agent_login login =
@@ -91,9 +91,10 @@ static void end_agent(sk_setup_job *job, const char *node)
     if ((login == SK_AGENT_ON || login == SK_AGENT_VACANT) &&
         sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("ACL", "SETUSER", user, SK_AGENT_LOCK))->type !=
             SK_RESP_FAILURE) {
-        sk_setup_say(job,
-                     "The login of node %s's agent has ended. The machine that joins with --place %s gets an agent.",
-                     node, node);
+        sk_setup_say(job, "The login of node %s's agent has ended. %s", node,
+                     is_own
+                         ? "skein-setup --agent gives this machine a new one."
+                         : sk_setup_format(job->arena, "The machine that joins with --place %s gets an agent.", node));
         return;
     }
     const sk_resp_value *reply = sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("ACL", "DELUSER", user));
@@ -104,11 +105,13 @@ static void end_agent(sk_setup_job *job, const char *node)
                      node);
 }
 
-void sk_setup_end_lost_agents(sk_setup_job *job)
+void sk_setup_end_lost_agents(sk_setup_job *job, bool is_restored)
 {
     const char *self = of_place(job, "self", "node");
+    // After a restore onto a new card, the card of this very node is lost too.
+    if (is_restored && !sk_setup_has_agent_login(job, self)) end_agent(job, self, true);
     for (sk_slice rest = sk_slice_text(of_place(job, self, "members")), node; sk_text_next_word(&rest, &node);) {
-        if (!sk_slice_equal(node, sk_slice_text(self))) end_agent(job, sk_setup_keep(job->arena, node));
+        if (!sk_slice_equal(node, sk_slice_text(self))) end_agent(job, sk_setup_keep(job->arena, node), false);
     }
 }
 

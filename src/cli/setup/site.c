@@ -296,7 +296,8 @@ void sk_setup_finish(sk_setup_job *job)
     if (take_login_and_port(job, !asked->plain_port && !has_inherited && (*task || asked->finish))) {
         sk_setup_configure_plain_port(job);
         sk_setup_save_settings(job);
-        if (!strcmp(task, "restore") || !strcmp(task, "recover")) sk_setup_end_lost_agents(job);
+        bool is_restored = !strcmp(task, "restore");
+        if (is_restored || !strcmp(task, "recover")) sk_setup_end_lost_agents(job, is_restored);
         if (!strcmp(task, "join") && !sk_setup_has_role(job, "self", "witness") && has_login(job))
             sk_setup_inherit_agent(job);
         sk_setup_note(job, "unfinished", NULL);
