@@ -2,8 +2,10 @@
 """The site's promises, as status, the rule `health` and the heartbeat tell of them: what was never set up, a rule that nobody hears,
 a backup that runs nowhere, a device's certificate, a heartbeat that fails, a full space, full disks, a power cut, and a restart."""
 import concurrent.futures
+import datetime
 import json
 import os
+import re
 import resource
 import signal
 import sys
@@ -218,7 +220,9 @@ def one_full_disk():
 def power_cut():
     with Site(1) as site, Hook() as hook:
         site.notify("duty", "--to", hook.url("duty"))
+        site.notify("local", "--to", hook.url("local"), "--tz", "Asia/Kolkata", "--body", "{message}", "--type", "text/plain")
         site.holder("duty")
+        site.holder("local")
         site.kill(1)
         since = time.monotonic()
         wait_for("it has lasted long enough to be called dark", lambda: time.monotonic() > since + 12, 60, 0.2)
@@ -226,6 +230,10 @@ def power_cut():
         text = told(hook, "duty", "The site was dark")[0]["text"]
         seconds = int(text.split("up to ")[1].split()[0]) * (60 if " min," in text else 1)
         check(seconds >= 11, text)
+        ahead = datetime.timedelta(hours=5, minutes=30)
+        period = [datetime.datetime.fromisoformat(one) + ahead for one in re.search("between (.*) and (.*) UTC", text).groups()]
+        message = wait_for("the message for people", lambda: [one.body for one in hook.at("local") if b"was dark" in one.body], 90, 0.1)[0]
+        check("between {:%F %R} IST and {:%F %R} IST: readings".format(*period) in message.decode(), message)
 
 
 def idle_restart():
