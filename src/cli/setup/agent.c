@@ -7,8 +7,6 @@
 #include "cli/setup/steps.h"
 #include "cli/user/user.h"
 
-#define ENVIRONMENT "/etc/skein/agent.env"
-
 // `node` is a number, or NULL for this machine's. NULL: it is no member.
 static const sk_resp_value *find_member(sk_setup_job *job, const char *node)
 {
@@ -33,7 +31,7 @@ static const char *own_user(sk_setup_job *job)
 static void save_login(sk_setup_job *job, const char *user, const char *password)
 {
     sk_buffer text = {0};
-    const char *old = sk_setup_read(job, ENVIRONMENT);
+    const char *old = sk_setup_read(job, SK_SETUP_AGENT_ENV);
     const char *server =
         sk_setup_format(job->arena, "SKEIN_ADDR=127.0.0.1:%s\nSKEIN_CACERT=" SK_SETUP_AUTHORITY "\n", job->port);
     if (!strstr(old, server)) sk_buffer_append_text(&text, server);
@@ -43,14 +41,8 @@ static void save_login(sk_setup_job *job, const char *user, const char *password
         sk_buffer_append_byte(&text, '\n');
     }
     sk_buffer_printf(&text, "SKEIN_USER=%s\nSKEIN_PASS=%s\n", user, password);
-    sk_setup_write(job, ENVIRONMENT, sk_setup_keep(job->arena, sk_buffer_slice(&text)), 0600);
+    sk_setup_write(job, SK_SETUP_AGENT_ENV, sk_setup_keep(job->arena, sk_buffer_slice(&text)), 0600);
     sk_buffer_deinit(&text);
-}
-
-bool sk_setup_has_agent_login(sk_setup_job *job, const char *node)
-{
-    const char *line = sk_setup_format(job->arena, "SKEIN_USER=" SK_AGENT_USER "%s\n", node);
-    return strstr(sk_setup_read(job, ENVIRONMENT), line);
 }
 
 void sk_setup_agent(sk_setup_job *job)

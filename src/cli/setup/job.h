@@ -14,6 +14,7 @@
 #define SK_SETUP_CONFIG    "/etc/skein/skein.conf"
 #define SK_SETUP_LOGIN     "/etc/skein/login"
 #define SK_SETUP_AUTHORITY "/etc/skein/ca.crt"
+#define SK_SETUP_AGENT_ENV "/etc/skein/agent.env"
 #define SK_SETUP_ADMIN     "/etc/skein/admin" // has the saved login's certificate
 #define SK_SETUP_USER      "skein"
 

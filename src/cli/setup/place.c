@@ -105,11 +105,17 @@ static void end_agent(sk_setup_job *job, const char *node, bool is_own)
                      node);
 }
 
+static bool has_agent_login(sk_setup_job *job, const char *node)
+{
+    const char *line = sk_setup_format(job->arena, "SKEIN_USER=" SK_AGENT_USER "%s\n", node);
+    return strstr(sk_setup_read(job, SK_SETUP_AGENT_ENV), line);
+}
+
 void sk_setup_end_lost_agents(sk_setup_job *job, bool is_restored)
 {
     const char *self = of_place(job, "self", "node");
     // After a restore onto a new card, the card of this very node is lost too.
-    if (is_restored && !sk_setup_has_agent_login(job, self)) end_agent(job, self, true);
+    if (is_restored && !has_agent_login(job, self)) end_agent(job, self, true);
     for (sk_slice rest = sk_slice_text(of_place(job, self, "members")), node; sk_text_next_word(&rest, &node);) {
         if (!sk_slice_equal(node, sk_slice_text(self))) end_agent(job, sk_setup_keep(job->arena, node), false);
     }

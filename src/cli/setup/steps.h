@@ -25,8 +25,7 @@ void sk_setup_resume_recovery(sk_setup_job *job); // asks nothing, since the own
 
 // place.c: what belongs to a machine's place in the site, and not to its card (daemon/place.h)
 bool sk_setup_has_role(sk_setup_job *job, const char *node, const char *role); // `node` is a number, or "self"
-bool sk_setup_inherit(sk_setup_job *job);                           // false: there was no machine before this one
-bool sk_setup_has_agent_login(sk_setup_job *job, const char *node); // this machine has saved that of the node's agent
+bool sk_setup_inherit(sk_setup_job *job); // false: there was no machine before this one
 // Ends the agent logins of machines that the site has lost.
 void sk_setup_end_lost_agents(sk_setup_job *job, bool is_restored);
 void sk_setup_show_vacancies(sk_setup_job *job);
