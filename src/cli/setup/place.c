@@ -82,10 +82,21 @@ static void show_vacancy(sk_setup_job *job, const char *node)
                  sk_setup_address(job->arena, job->address, job->port), token ? token : "TOKEN");
 }
 
-// The agent's password is still on that machine's card.
-static void end_agent(sk_setup_job *job, const char *node)
+// The agent's password is still on that machine's card. Its rights stay for the machine that takes the place (agent.c).
+static void end_agent(sk_setup_job *job, const char *node, bool is_own)
 {
     const char *user = sk_setup_format(job->arena, SK_AGENT_USER "%s", node);
+    enum sk_agent_login login =
+        sk_agent_login_of(sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("ACL", "GETUSER", user)));
+    if ((login == SK_AGENT_ON || login == SK_AGENT_VACANT) &&
+        sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("ACL", "SETUSER", user, SK_AGENT_LOCK))->type !=
+            SK_RESP_FAILURE) {
+        sk_setup_say(job, "The login of node %s's agent has ended. %s", node,
+                     is_own
+                         ? "skein-setup --agent gives this machine a new one."
+                         : sk_setup_format(job->arena, "The machine that joins with --place %s gets an agent.", node));
+        return;
+    }
     const sk_resp_value *reply = sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("ACL", "DELUSER", user));
     if (reply->type == SK_RESP_FAILURE)
         sk_setup_warn(job, "if node %s had an agent, that can still log in: run sudo skein user remove %s", node, user);
@@ -94,11 +105,19 @@ static void end_agent(sk_setup_job *job, const char *node)
                      node);
 }
 
-void sk_setup_end_lost_agents(sk_setup_job *job)
+static bool has_agent_login(sk_setup_job *job, const char *node)
+{
+    const char *line = sk_setup_format(job->arena, "SKEIN_USER=" SK_AGENT_USER "%s\n", node);
+    return strstr(sk_setup_read(job, SK_SETUP_AGENT_ENV), line);
+}
+
+void sk_setup_end_lost_agents(sk_setup_job *job, bool is_restored)
 {
     const char *self = of_place(job, "self", "node");
+    // After a restore onto a new card, the card of this very node is lost too.
+    if (is_restored && !has_agent_login(job, self)) end_agent(job, self, true);
     for (sk_slice rest = sk_slice_text(of_place(job, self, "members")), node; sk_text_next_word(&rest, &node);) {
-        if (!sk_slice_equal(node, sk_slice_text(self))) end_agent(job, sk_setup_keep(job->arena, node));
+        if (!sk_slice_equal(node, sk_slice_text(self))) end_agent(job, sk_setup_keep(job->arena, node), false);
     }
 }
 
