@@ -79,10 +79,6 @@ def away_when_added(site):
     shown = add_at_terminal(site, "plug", "sha256", "", "--profile", "tasmota")
     check("no login of its own" in shown and "MqttUser" not in shown and "locked out" not in shown, shown)
     becomes(site, "lost", "plug")
-    check("it is offline" not in shown, "the site knows that it is lost")
-    for name, said in ("dead", "false"), ("alive", "true"):  # without a sender, as after an import
-        site.call(1, "MQTT", "PUBLISH", f"shellies/{name}/online", said, "RETAIN")
-        expect("it is offline" in add_at_terminal(site, name, "sha256", "", "--profile", "shelly-gen1"), name == "dead")
 
 
 def named_as_a_user(site):

@@ -9,6 +9,7 @@
 //     quiet 1h                       waits, and nothing but the repeated commands may be written meanwhile
 //     connect ID, lose ID, leave ID  a device's MQTT connection begins, breaks, or ends with a goodbye
 //     connect ID TOPIC               with a will on that topic
+//     refuse ID                      the site must refuse that connection
 //     login USER PASSWORD            later connections log in so
 //     retain ID TOPIC PAYLOAD        that connection publishes a retained message; retain0 does so at QoS 0
 //     power-cut 10m
@@ -209,7 +210,7 @@ static void hang_up(device *one)
 }
 
 // MQTT 3.1.1, with a clean session and no keep-alive.
-static void connect_device(char *rest)
+static void connect_device(char *rest, bool is_let_in)
 {
     device *one = device_named(strsep(&rest, " "));
     sk_mqtt_connect connect = {.version = SK_MQTT_3_1_1, .clean_start = true, .client_id = sk_slice_text(one->id)};
@@ -222,7 +223,9 @@ static void connect_device(char *rest)
     one->link.client = sk_node_client_open_as(site.w.node, &sk_mqtt_dialect, &one->link, "10.0.0.3:1");
     send_packet(one, (sk_slice){0});
     for (int i = 0; i < 50 && !one->link.output.size; i++) send_packet(one, (sk_slice){0});
-    if (one->link.output.size != 4 || one->link.output.data[3]) FAIL("%s could not connect", one->id);
+    if (one->link.output.size != 4 || !one->link.output.data[3] != is_let_in)
+        FAIL("%s %s", one->id, is_let_in ? "could not connect" : "was not refused");
+    if (!is_let_in) hang_up(one);
 }
 
 static void retain(char *rest, uint8_t qos)
@@ -316,7 +319,7 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "wait")) pass(duration_of(rest));
     else if (!strcmp(word, "quiet")) be_quiet(duration_of(rest));
     else if (!strcmp(word, "login")) assert_int_equal(sscanf(rest, "%63s %63s", run.user, run.password), 2);
-    else if (!strcmp(word, "connect")) connect_device(rest);
+    else if (!strcmp(word, "connect") || !strcmp(word, "refuse")) connect_device(rest, *word == 'c');
     else if (!strcmp(word, "leave")) send_packet(device_named(rest), sk_slice_make("\xe0", 2));
     else if (!strcmp(word, "retain")) retain(rest, 1);
     else if (!strcmp(word, "retain0")) retain(rest, 0);

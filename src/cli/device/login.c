@@ -243,14 +243,15 @@ static bool find_client(sk_server *server, const char *id, char *user, size_t si
     return strcmp(user, id) != 0;
 }
 
-// A Shelly retains whether it is connected, and by default has its prefix as its client id.
+// A device that is away has left retained messages below its prefix. A Shelly has that as its client id by default.
 static bool was_connected(sk_server *server, const char *id)
 {
     static const char *const roots[] = {"", "shellies/"};
-    char topic[SK_DEVICE_WORD_MAX + 32];
+    char filter[SK_DEVICE_WORD_MAX + 32];
     for (size_t i = 0; i < sizeof roots / sizeof *roots && sk_device_is_word(sk_slice_text(id)); i++) {
-        snprintf(topic, sizeof topic, "%s%s/online", roots[i], id);
-        if (!sk_server_ask(server, (const char *[]){"MQTT", "GET", topic, NULL}) && server->reply->count) return true;
+        snprintf(filter, sizeof filter, "%s%s/#", roots[i], id);
+        if (!sk_server_ask(server, (const char *[]){"MQTT", "GET", filter, "COUNT", "1", NULL}) && server->reply->count)
+            return true;
     }
     return false;
 }
@@ -280,31 +281,6 @@ static void warn_of_namesake(sk_server *server, const char *id)
     server->code = 0; // the user may lack the right for this remark
 }
 
-static bool has_said_offline(sk_server *server, const char *id)
-{
-    static const char *const wills[][2] = {{"", "/online"}, {"shellies/", "/online"}, {"tele/", "/LWT"}};
-    char topic[SK_DEVICE_WORD_MAX + 32];
-    for (size_t i = 0; i < sizeof wills / sizeof *wills; i++) {
-        snprintf(topic, sizeof topic, "%s%s%s", wills[i][0], id, wills[i][1]);
-        if (!sk_server_ask(server, (const char *[]){"MQTT", "GET", topic, NULL}) &&
-            sk_text_is_among(sk_resp_field(server->reply, topic)->text, "false Offline"))
-            return true;
-    }
-    return false;
-}
-
-// The site ignores a will whose sender it does not know, such as an imported one (site/registry/state/old_wills.h).
-static void warn_of_old_readings(sk_server *server, const char *id)
-{
-    if (has_said_offline(server, id) && !sk_server_ask(server, (const char *[]){"DEVICE", "GET", id, NULL}) &&
-        sk_slice_equal(sk_resp_field(server->reply, "presence")->text, sk_slice_text("unknown")))
-        fprintf(stderr,
-                "skein device: %s has said that it is offline. Until it connects, Skein cannot tell the age of its "
-                "readings, and rules may take old ones for current. Check that it works.\n",
-                id);
-    server->code = 0; // the user may lack the rights for this remark
-}
-
 static int run_with_secret(sk_device_session *session)
 {
     const sk_arguments *arguments = session->arguments;
@@ -332,7 +308,6 @@ static int run_with_secret(sk_device_session *session)
     if (!code) code = print_login(session, invites ? NULL : arguments->list[1], sk_buffer_slice(&secret), &profile);
     if (!code && wanted) code = sk_device_declare_profile(session, arguments->list[1], &profile);
     if (!code && (locks_out || may_lock_out)) warn_of_lockout(arguments->list[1], locks_out ? user : NULL);
-    if (!code && wanted && isatty(STDERR_FILENO)) warn_of_old_readings(&session->server, arguments->list[1]);
     if (!code && reserves_id && isatty(STDERR_FILENO)) warn_of_namesake(&session->server, arguments->list[1]);
     sk_device_profile_deinit(&profile);
     sk_buffer_deinit(&secret);

@@ -21,6 +21,7 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
+#include "site/registry/state/unheard.h"
 #include "site/registry/state/zigbee2mqtt.h"
 
 // ---- The broker's hooks ----
@@ -108,6 +109,7 @@ static bool adopts(sk_devices *devices)
     if (devices->content == keyspace->metadata.content[SK_TABLE_DEVICES]) return devices->adopts;
     devices->has_lost =
         sk_device_row_from(keyspace, SK_DEVICE_GROUP(INDEX, sk_presence_term(SK_PRESENCE_LOST)), &(sk_slice){0}, NULL);
+    devices->has_unheard = sk_device_row_from(keyspace, SK_DEVICE_ROWS(UNHEARD), &(sk_slice){0}, NULL);
     devices->adopts = sk_device_row_from(keyspace, SK_DEVICE_ROWS(ADOPTION), &(sk_slice){0}, NULL) ||
                       sk_device_row_from(keyspace, SK_DEVICE_ROWS(WATCHED), &(sk_slice){0}, NULL);
     devices->content = keyspace->metadata.content[SK_TABLE_DEVICES];
@@ -161,9 +163,8 @@ static void notice_gateway(sk_devices *devices, const sk_mqtt_message *message)
 }
 
 // A repeated report or "online" needs no entry, unless a different one may be under way before it. A gateway's does.
-static bool wants(void *owner, const sk_mqtt_message *message)
+static bool is_news(sk_devices *devices, const sk_mqtt_message *message)
 {
-    sk_devices *devices = owner;
     const sk_broker *broker = devices->broker;
     if (message->topic.data[0] != '$' && !adopts(devices)) return false;
     notice_gateway(devices, message);
@@ -175,6 +176,13 @@ static bool wants(void *owner, const sk_mqtt_message *message)
     if (changes_nothing(broker->keyspace, message)) return *last > broker->log.completed;
     *last = broker->log.last + !sk_mqtt_lane_open(&broker->log);
     return true;
+}
+
+static bool wants(void *owner, const sk_mqtt_message *message)
+{
+    sk_devices *devices = owner;
+    return is_news(devices, message) ||
+           (devices->has_unheard && sk_unheard_would_end(devices->broker->keyspace, message));
 }
 
 void sk_devices_init(sk_devices *devices, sk_broker *broker)

@@ -15,6 +15,7 @@
 #include "site/registry/node/kept.h"
 #include "site/registry/state/apply.h"
 #include "site/registry/state/gateway.h"
+#include "site/registry/state/unheard.h"
 
 // Changes with anything that a login depends on. Never 0.
 static uint64_t credential_of(const sk_device *device)
@@ -49,6 +50,19 @@ static enum sk_mqtt_verdict refuse(sk_devices *devices, sk_mqtt_connection *conn
     sk_mqtt_refused(connection, SK_MQTT_ACT_DEVICE, id, why);
     devices->refusals++;
     return SK_MQTT_DECIDED;
+}
+
+// The client may be the device itself, with the login that it had before it was added. That costs one entry a device.
+static enum sk_mqtt_verdict refuse_client_id(sk_devices *devices, sk_mqtt_connection *connection)
+{
+    sk_broker *broker = devices->broker;
+    sk_slice id = connection->id;
+    sk_unheard unheard;
+    enum sk_mqtt_verdict verdict = refuse(devices, connection, id, "only the device itself may use this client id");
+    if (verdict == SK_MQTT_DECIDED && broker->attachment.id && sk_unheard_get(broker->keyspace, id, &unheard) &&
+        !unheard.was_refused && !sk_mqtt_lane_is_full(broker, &broker->log))
+        sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_REFUSED, .name = id));
+    return verdict;
 }
 
 static enum sk_mqtt_verdict accept_device(sk_devices *devices, sk_mqtt_connection *connection, sk_slice id,
@@ -153,7 +167,7 @@ enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *c
     if (named && sk_device_has_login(&device) && !sk_user_by_name(&broker->access->users->table, connect->user))
         return refuse(devices, connection, connect->user, "wrong secret");
     if (sk_device_last_known(devices, connection->id, &device) && sk_device_has_login(&device))
-        return refuse(devices, connection, connection->id, "only the device itself may use this client id");
+        return refuse_client_id(devices, connection);
     return SK_MQTT_NOT_MINE;
 }
 

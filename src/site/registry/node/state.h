@@ -40,6 +40,7 @@ typedef struct sk_devices {
     uint64_t under_way[SK_DEVICES_UNDER_WAY]; // by a topic's hash: the last entry with a message for the registry
     uint64_t content;                         // the hash of the table when it last looked
     bool has_lost;                            // whether a device was lost then
+    bool has_unheard;                         // likewise (state/unheard.h)
     bool adopts;                              // whether topics outside $skein/ mattered then
 
     uint64_t logins, refusals, revocations, notices; // since the start

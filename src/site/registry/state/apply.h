@@ -22,6 +22,7 @@ enum sk_device_notice {
     SK_DEVICE_BY_WILL = 13,     // its connection has a shared login (node/wills.h); level 6
     SK_DEVICE_BY_LOGIN = 14,    // it has its own again; level 6
     SK_DEVICE_LACKS = 15,       // it no longer feeds the step's series, unless it has since the step's number; level 6
+    SK_DEVICE_REFUSED = 16,     // it is unheard, and a client with its id has another login (unheard.h); level 6
 };
 
 enum { SK_DEVICE_HASH_SIZE = 64 }; // SK_MQTT_STEP_ENROL has two: of the invitation's token, and of the device's secret

@@ -10,6 +10,7 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/old_wills.h"
+#include "site/registry/state/unheard.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/store.h"
 #include "site/registry/state/unfed_entities.h"
@@ -74,6 +75,7 @@ void sk_run_device_entity(sk_command_call *call)
     } else if (chooses || removes || read_declaration(call, &old, &items)) {
         sk_mqtt_change change;
         sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
+        bool had_feed = sk_device_has_feed(call->keyspace, id);
         if (!(chooses && enables)) sk_entity_plan_unfed(&change, id, key, sk_buffer_slice(&items));
         if (chooses) sk_entity_choose(&change, id, key, enables);
         else sk_entity_save(&change, id, key, sk_buffer_slice(&items));
@@ -81,6 +83,7 @@ void sk_run_device_entity(sk_command_call *call)
         else keep_device(&change, id);
         sk_entity_take_retained(&change, id, key);
         if (!chooses) sk_old_will_take(&change, id, key);
+        sk_unheard_follow_entities(&change, id, had_feed);
         sk_mqtt_finish(&change);
         sk_reply_simple(&call->reply, "OK");
     }

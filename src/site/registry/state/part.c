@@ -19,6 +19,7 @@
 #include "site/registry/state/silence.h"
 #include "site/registry/state/twin_patch.h"
 #include "site/registry/state/unfed_entities.h"
+#include "site/registry/state/unheard.h"
 #include "redis/keyspace/collection.h"
 #include "redis/table.h"
 #include "site/broker/state/extension.h"
@@ -97,6 +98,7 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
         sk_presence_set_by_will(change, step->name, step->notice == SK_DEVICE_BY_WILL);
     else if (step->notice == SK_DEVICE_LACKS && change->totals.level >= SK_LEVEL_6)
         (void)sk_lapse_take(change, step->bytes, step->number); // the next roll call tries a locked one again
+    else if (step->notice == SK_DEVICE_REFUSED) sk_unheard_note_refusal(change->keyspace, step->name);
     else notice(change, attachment, step->name, step->notice);
 }
 
@@ -291,7 +293,8 @@ static const sk_mqtt_extension extension = {is_reserved,
                                             sk_availability_note_spared_will,
                                             sk_availability_hear_withheld,
                                             sk_late_commands_follow,
-                                            sk_entities_feed};
+                                            sk_entities_feed,
+                                            sk_unheard_hear};
 
 static const char *const deleting[] = {"device|del", NULL};
 

@@ -12,6 +12,7 @@
 #include "site/broker/state/publish.h"
 #include "site/registry/state/adopt.h"
 #include "site/registry/state/entities.h"
+#include "site/registry/state/unheard.h"
 #include "site/registry/state/hooks.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/query.h"
@@ -144,6 +145,7 @@ static void restore(sk_mqtt_change *change, sk_slice id, sk_slice bytes)
         sk_presence_set(change, id, state, 0);
     }
     while (sk_reader_left(&in) && !in.bad) hear_again(change, sk_read_sized(&in));
+    sk_unheard_follow_entities(change, id, false);
 }
 
 static const char *obstacle_of(const sk_keyspace *keyspace, sk_slice id)

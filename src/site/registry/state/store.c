@@ -210,6 +210,7 @@ void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state
     sk_presence old = sk_presence_of(change->keyspace, id);
     if (old.state == state && old.attachment == attachment) return;
     visit_presence(&(listing){remove_row, change->keyspace, id}, old);
+    if (old.state == SK_PRESENCE_UNKNOWN) sk_device_row_remove(change->keyspace, SK_DEVICE_KEY(UNHEARD, id));
     if (old.state != state) sk_absence_presence_ends(change, id, old);
     put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, attachment, old.by_will});
     if ((old.state == SK_PRESENCE_LOST) != (state == SK_PRESENCE_LOST)) tell_parts(change->keyspace, id);
@@ -333,6 +334,7 @@ static bool remove_device(sk_mqtt_change *change, sk_slice id, bool retires)
     }
     sk_device_row_remove(keyspace, SK_DEVICE_KEY(RECORD, id));
     sk_device_row_remove(keyspace, SK_DEVICE_KEY(PRESENCE, id));
+    sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
     sk_device_row_remove(keyspace, SK_DEVICE_KEY(DESIRED, id));
     sk_device_row_remove(keyspace, SK_DEVICE_KEY(REPORTED, id));
     if (change->totals.level >= SK_LEVEL_5) {

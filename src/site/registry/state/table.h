@@ -6,6 +6,7 @@
 //   store.h         adding, changing and removing devices; the index; presence; invitations
 //   presence_series.h  the history of losses, as a series; absence.h tells the readers of series
 //   silence.h       how long a sleeping device has been waited for
+//   unheard.h       devices that have readings, and have not been heard yet
 //   twin.h          desired and reported state
 //   orders.h        what becomes of desired set-points; order_rows.h stores that
 //   switches.h      orders that go to a command topic; late_commands.h keeps older ones from undoing a stop
@@ -70,6 +71,7 @@ enum sk_device_row {
     SK_DEVICE_ROW_REPORTER = 'q',     // series     id/key    a mark of its value, or 0 if any sample is news
     SK_DEVICE_ROW_SERVICE = 'v',      //            id        the time when it was last disabled or enabled
     SK_DEVICE_ROW_STOP = 't',         // topic      id/key    its sequence      see last_stop.h
+    SK_DEVICE_ROW_UNHEARD = 'j',      //            id        since when        not empty after a refusal; see unheard.h
 };
 // clang-format on
 

@@ -769,7 +769,9 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     bool is_overdue =
         has_alarm || (is_lost ? latest_ms <= look->wall_ms : is_alarmed(look, rule, id, SK_ALARM_WAITING));
     if (is_overdue || route.broken.size) route.since_ms = 0;
-    uint64_t due_ms = !is_lost ? sk_device_away_at(&look->hearing, rule, &route, &look->work) : 0;
+    uint64_t due_ms =
+        !is_lost && route.presence.state ? sk_device_away_at(&look->hearing, rule, &route, &look->work) : 0;
+    if (!route.presence.state) due_ms = sk_device_unheard_at(&look->hearing, rule, &route, look->clock_ms);
     // The device has its period to show itself after its gateway's return.
     if (is_lost && from_ms < route.since_ms)
         due_ms = sk_min(latest_ms, route.since_ms + sk_hearing_wait_left_ms(&look->hearing, &route, from_ms, wait_ms));
@@ -780,23 +782,26 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     }
     bool is_own = is_overdue && latest_ms <= look->wall_ms;
     if (!is_own && route.broken.size && count_behind(look, &route, sk_rule_later(from_ms, 1))) return;
-    sk_buffer_set(&look->text, sk_slice_text(is_lost ? " is lost" : " has said goodbye, and has not come back"));
+    sk_buffer_clear(&look->text);
+    sk_device_explain_absence(&look->hearing, &route, &look->text);
     add_unknown(look, id, route.presence.since_ms);
 }
 
 static bool look_at_devices(sk_look *look, const sk_rule *rule)
 {
-    sk_slice term = sk_presence_term(look->is_at_offline ? SK_PRESENCE_OFFLINE : SK_PRESENCE_LOST);
+    sk_slice term = sk_presence_term(look->stage == SK_LOOK_AT_OFFLINE ? SK_PRESENCE_OFFLINE : SK_PRESENCE_LOST);
     sk_slice id = sk_buffer_slice(&look->cursor);
+    sk_device_key row =
+        look->stage == SK_LOOK_AT_UNHEARD ? *SK_DEVICE_KEY(UNHEARD, id) : *SK_DEVICE_IN(INDEX, term, id);
     bool more = true;
-    while (look->work < SK_LOOK_SLICE_WORK &&
-           (more = sk_device_row_after(keyspace_of(look), SK_DEVICE_IN(INDEX, term, id), &id, NULL))) {
+    for (; look->work < SK_LOOK_SLICE_WORK && (more = sk_device_row_after(keyspace_of(look), &row, &id, NULL));
+         row.name = id) {
         look_at_device(look, rule, id);
         look->work += SUBJECT_WORK;
     }
     sk_buffer_set(&look->cursor, more ? id : (sk_slice){0});
-    if (more || look->is_at_offline) return !more;
-    look->is_at_offline = true;
+    if (more || look->stage == SK_LOOK_AT_UNHEARD) return !more;
+    look->stage++;
     return false;
 }
 

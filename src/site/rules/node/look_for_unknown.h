@@ -36,7 +36,8 @@ typedef struct sk_look {
     sk_unit_check units;
     sk_remark_check remarks; // of a plain rule
     sk_buffer cursor, text;
-    bool has_matched, has_live_series, is_at_offline;
+    enum { SK_LOOK_AT_LOST, SK_LOOK_AT_OFFLINE, SK_LOOK_AT_UNHEARD } stage; // of a survey of devices
+    bool has_matched, has_live_series;
     bool has_complained_of_rule; // as (rule) or as (part)
 } sk_look;
 

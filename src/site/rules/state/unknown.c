@@ -5,6 +5,7 @@
 #include "promql/request.h"
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/gateway.h"
+#include "site/registry/state/unheard.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/readings.h"
 #include "site/series/format/description.h"
@@ -679,6 +680,41 @@ uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const
     }
     return end_of_patience(hearing, route, heard_ms,
                            pace_ms == FOR_EVER ? patience_ms : sk_rule_later(pace_ms, patience_ms));
+}
+
+static bool is_locked_out(const sk_hearing *hearing, sk_slice id)
+{
+    sk_unheard unheard;
+    sk_device device;
+    return sk_unheard_get(hearing->registry, id, &unheard) && unheard.was_refused &&
+           sk_device_get(hearing->registry, id, &device) && sk_device_has_credential(&device);
+}
+
+uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
+                              uint64_t clock_ms)
+{
+    enum { UNHEARD_MS = 15 * 60 * 1000 }; // to set the device up, and for Tasmota's usual period of five minutes
+    sk_unheard unheard;
+    sk_device device;
+    if (is_locked_out(hearing, route->device) || !sk_unheard_get(hearing->registry, route->device, &unheard)) return 0;
+    sk_device_get(hearing->registry, route->device, &device);
+    uint64_t periods_ms = (uint64_t)sk_device_every_s(&device) * 2500;
+    return end_of_patience(hearing, route, sk_minus(hearing->now_ms, sk_minus(clock_ms, unheard.since_ms)),
+                           sk_rule_later(periods_ms, rule->idle_ms ? rule->idle_ms : UNHEARD_MS));
+}
+
+void sk_device_explain_absence(const sk_hearing *hearing, const sk_reading_route *route, sk_buffer *out)
+{
+    if (route->presence.state == SK_PRESENCE_LOST) sk_buffer_append_text(out, " is lost");
+    else if (route->presence.state) sk_buffer_append_text(out, " has said goodbye, and has not come back");
+    else if (!is_locked_out(hearing, route->device))
+        sk_buffer_append_text(out, " has not been heard since it was added, so its readings may be old. "
+                                   "Check its power and its MQTT settings");
+    else
+        sk_buffer_printf(out,
+                         " seems locked out: a client with its id has another login. "
+                         "Give it its own, or let it keep that one: skein device set %.*s sha256 ''",
+                         (int)route->device.size, (const char *)route->device.data);
 }
 
 uint64_t sk_rule_unknown_count(const sk_keyspace *keyspace, const sk_rule *rule)

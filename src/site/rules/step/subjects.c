@@ -5,6 +5,7 @@
 #include "base/words.h"
 #include "site/series/format/selector.h"
 #include "site/registry/state/gateway.h"
+#include "site/registry/state/unheard.h"
 #include "site/rules/state/findings.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/review_row.h"
@@ -82,8 +83,8 @@ static void read_device(const sk_rule_step *step, sk_slice id, sk_alarm_subject 
     sk_presence presence = sk_presence_of(step->run->keyspace, id);
     bool is_lost = presence.state == SK_PRESENCE_LOST;
     bool may_be_excused = sk_rule_tells_unknown(step->rule) && sk_gateway_of(step->run->keyspace, id, &device).size;
-    out->holds = out->is_unknown ? is_lost || presence.state == SK_PRESENCE_OFFLINE
-                                 : is_lost && (!may_be_excused || is_active(step, id));
+    bool is_away = presence.state == SK_PRESENCE_OFFLINE || sk_unheard_get(step->run->keyspace, id, &(sk_unheard){0});
+    out->holds = out->is_unknown ? is_lost || is_away : is_lost && (!may_be_excused || is_active(step, id));
     out->since = presence.since_ms;
     add_label(&out->labels, "device", id);
     add_label(&out->labels, "name", device.fields[SK_DEVICE_NAME]);

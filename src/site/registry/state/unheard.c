@@ -1,0 +1,85 @@
+#include "site/registry/state/unheard.h"
+
+#include "base/level.h"
+#include "base/words.h"
+#include "site/broker/state/publish.h"
+#include "site/registry/state/entities.h"
+
+bool sk_unheard_get(const sk_keyspace *keyspace, sk_slice id, sk_unheard *out)
+{
+    sk_value row;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(UNHEARD, id), &row)) return false;
+    *out = (sk_unheard){row.meta, row.bytes.size > 0};
+    return true;
+}
+
+bool sk_device_has_feed(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_entity entity;
+    for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
+        if (!entity.fields[SK_ENTITY_PROBLEM].size &&
+            sk_entity_next(&entity.items, SK_ENTITY_FEED, &(sk_slice){0}, &(sk_slice){0}))
+            return true;
+    }
+    return false;
+}
+
+void sk_unheard_follow_entities(sk_mqtt_change *change, sk_slice id, bool had_feed)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_device device;
+    if (change->totals.level < SK_LEVEL_6 || !sk_device_get(keyspace, id, &device)) return;
+    if (!sk_device_has_feed(keyspace, id)) sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
+    else if (!had_feed && !device.fields[SK_DEVICE_ADOPTED].size &&
+             sk_presence_of(keyspace, id).state == SK_PRESENCE_UNKNOWN)
+        sk_device_row_put(keyspace, SK_DEVICE_KEY(UNHEARD, id), (sk_slice){0}, keyspace->clock_ms);
+}
+
+void sk_unheard_note_refusal(sk_keyspace *keyspace, sk_slice id)
+{
+    sk_unheard unheard;
+    if (sk_unheard_get(keyspace, id, &unheard))
+        sk_device_row_put(keyspace, SK_DEVICE_KEY(UNHEARD, id), sk_slice_text("refused"), unheard.since_ms);
+}
+
+// ---- Messages ----
+
+// A bridge repeats what is retained at each connection, and an import brings it without a sender.
+static bool is_live(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    sk_mqtt_retained old;
+    if (!message->payload.size || !message->retain) return message->payload.size;
+    return sk_mqtt_retained_get(keyspace, NULL, message->topic, &old)
+               ? !sk_slice_equal(old.message.payload, message->payload)
+               : message->publisher != 0;
+}
+
+// Goes on behind the FEED row `feed` to the next one of an unheard device. Both results are borrowed from the table.
+static bool find_reader(const sk_keyspace *keyspace, sk_slice topic, sk_slice *feed, sk_slice *id)
+{
+    if (!sk_device_row_from(keyspace, SK_DEVICE_ROWS(UNHEARD), &(sk_slice){0}, NULL)) return false;
+    for (sk_slice last = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(FEED, topic, *feed), feed, NULL); last = *id) {
+        sk_slice path = *feed;
+        sk_text_next(&path, '/', id);
+        if (!sk_slice_equal(*id, last) && sk_device_row_get(keyspace, SK_DEVICE_KEY(UNHEARD, *id), &(sk_value){0}))
+            return true;
+    }
+    return false;
+}
+
+bool sk_unheard_would_end(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    return find_reader(keyspace, message->topic, &(sk_slice){0}, &(sk_slice){0}) && is_live(keyspace, message);
+}
+
+void sk_unheard_hear(sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    if (!sk_unheard_would_end(keyspace, message)) return;
+    sk_buffer kept = {0};
+    for (sk_slice feed = {0}, id; find_reader(keyspace, message->topic, &feed, &id); keyspace->machine.work++) {
+        sk_buffer_set(&kept, feed);
+        feed = sk_buffer_slice(&kept);
+        sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, sk_slice_make(feed.data, id.size)));
+    }
+    sk_buffer_deinit(&kept);
+}

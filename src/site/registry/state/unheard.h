@@ -1,0 +1,28 @@
+// A device that has been given readings, and has not been heard since. From level 6 on; it decides outcomes.
+//
+// Such a device may be dead or locked out, while the retained readings that it has left behind look current. Or it is
+// behind a bridge, and never connects. So its presence stays unknown, and its commands are not held back. The UNHEARD row
+// only makes the rules for lost devices raise an alarm, once the device should have spoken.
+//
+// The row begins with the device's first declared reading. It ends with any presence, or with a *live* message on the
+// topic of a reading. A retained message is not live if it may be a bridge's replay or an import's copy.
+#ifndef SK_SITE_REGISTRY_STATE_UNHEARD_H
+#define SK_SITE_REGISTRY_STATE_UNHEARD_H
+
+#include "site/broker/state/table.h"
+
+typedef struct sk_unheard {
+    uint64_t since_ms; // by the space's clock
+    bool was_refused;  // a client with its id has come with another login than the device's own
+} sk_unheard;
+
+bool sk_unheard_get(const sk_keyspace *keyspace, sk_slice id, sk_unheard *out); // false: it has no such row
+bool sk_unheard_would_end(const sk_keyspace *keyspace, const sk_mqtt_message *message);
+
+bool sk_device_has_feed(const sk_keyspace *keyspace, sk_slice id); // an entity of it reads a topic
+// Call it after the device's entities have changed, with what sk_device_has_feed said before.
+void sk_unheard_follow_entities(sk_mqtt_change *change, sk_slice id, bool had_feed);
+void sk_unheard_hear(sk_keyspace *keyspace, const sk_mqtt_message *message); // before the message is retained
+void sk_unheard_note_refusal(sk_keyspace *keyspace, sk_slice id);
+
+#endif
