@@ -170,7 +170,7 @@ uint64_t sk_device_wait_ends_by(const sk_hearing *hearing, const sk_reading_rout
 uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
                            uint64_t *work);
 
-// When an unheard device (registry/state/unheard.h) should have spoken. `clock_ms` is the space's clock now.
+// When an unheard device (site/registry/state/unheard.h) should have spoken. `clock_ms` is the space's clock now.
 uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
                               uint64_t clock_ms);
 // Why a device that is not online is missed, as a sentence without its subject.
