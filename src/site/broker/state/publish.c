@@ -277,7 +277,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
     uint64_t sequence = ++change->totals.sequence;
     bool is_replay = is_replayed(change, &message);
     const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
-    if (extension && way == LOGGED) extension->overhear(change->keyspace, &message);
+    if (extension) extension->overhear(change->keyspace, &message);
     if (way == LOGGED && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change,

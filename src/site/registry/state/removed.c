@@ -21,6 +21,7 @@
 #include "site/registry/state/twin_patch.h"
 
 enum { DEVICES_AT_ONCE = 64 }; // decides outcomes
+enum { WAS_UNHEARD = 128 };    // a flag in the byte of the presence; level 6
 
 static void write_orders(sk_buffer *out, const sk_keyspace *keyspace, sk_slice id)
 {
@@ -42,7 +43,8 @@ void sk_device_keep(sk_keyspace *keyspace, sk_slice id)
     if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(RECORD, id), &record)) return;
     sk_write_sized(&bytes, record.bytes);
     sk_presence presence = sk_presence_of(keyspace, id);
-    sk_write_u8(&bytes, (uint8_t)(presence.state + (presence.by_will ? SK_PRESENCE_STATES : 0)));
+    unsigned flag = sk_unheard_get(keyspace, id, &(sk_unheard){0}) ? WAS_UNHEARD : 0;
+    sk_write_u8(&bytes, (uint8_t)(flag + presence.state + (presence.by_will ? SK_PRESENCE_STATES : 0)));
     sk_twin twin = sk_twin_of(keyspace, id);
     for (enum sk_twin_side side = SK_TWIN_DESIRED; side <= SK_TWIN_REPORTED; side++) {
         sk_write_varint(&bytes, twin.version[side]);
@@ -131,7 +133,7 @@ static void restore(sk_mqtt_change *change, sk_slice id, sk_slice bytes)
 {
     sk_reader in = sk_reader_make(bytes);
     sk_device old = sk_device_read(sk_read_sized(&in));
-    uint8_t stored = sk_read_u8(&in);
+    uint8_t byte = sk_read_u8(&in), stored = byte % WAS_UNHEARD;
     enum sk_presence_state state = (enum sk_presence_state)(stored % SK_PRESENCE_STATES);
     restore_record(change, id, old);
     restore_twin(change, id, &in);
@@ -145,7 +147,7 @@ static void restore(sk_mqtt_change *change, sk_slice id, sk_slice bytes)
         sk_presence_set(change, id, state, 0);
     }
     while (sk_reader_left(&in) && !in.bad) hear_again(change, sk_read_sized(&in));
-    sk_unheard_follow_entities(change, id, false);
+    if (byte & WAS_UNHEARD) sk_unheard_follow_entities(change, id, false);
 }
 
 static const char *obstacle_of(const sk_keyspace *keyspace, sk_slice id)
