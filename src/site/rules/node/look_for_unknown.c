@@ -782,6 +782,8 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     }
     bool is_own = is_overdue && latest_ms <= look->wall_ms;
     if (!is_own && route.broken.size && count_behind(look, &route, sk_rule_later(from_ms, 1))) return;
+    size_t begun = look->findings->begun[SK_FOUND_UNKNOWN];
+    if (!route.presence.state && !sk_rule_has_room_for_unheard(&look->hearing, rule, id, begun)) return;
     sk_buffer_clear(&look->text);
     sk_device_explain_absence(&look->hearing, &route, &look->text);
     add_unknown(look, id, route.presence.since_ms);

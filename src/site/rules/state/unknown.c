@@ -703,6 +703,14 @@ uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, co
                            sk_rule_later(periods_ms, rule->idle_ms ? rule->idle_ms : UNHEARD_MS));
 }
 
+bool sk_rule_has_room_for_unheard(const sk_hearing *hearing, const sk_rule *rule, sk_slice id, size_t begun)
+{
+    enum { UNHEARD_ALARMS_MAX = 50 }; // they fit into one message
+    return sk_rule_row_count(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id)) + begun < UNHEARD_ALARMS_MAX ||
+           sk_rule_row_exists(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = id)) ||
+           is_locked_out(hearing, id);
+}
+
 void sk_device_explain_absence(const sk_hearing *hearing, const sk_reading_route *route, sk_buffer *out)
 {
     if (route->presence.state == SK_PRESENCE_LOST) sk_buffer_append_text(out, " is lost");

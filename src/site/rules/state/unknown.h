@@ -173,6 +173,9 @@ uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const
 // When an unheard device (site/registry/state/unheard.h) should have spoken. `clock_ms` is the space's clock now.
 uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
                               uint64_t clock_ms);
+// A fleet may be added long before it is installed, and must not keep the alarms of lost devices waiting. `begun` counts
+// the rule's UNKNOWN rows that are on their way.
+bool sk_rule_has_room_for_unheard(const sk_hearing *hearing, const sk_rule *rule, sk_slice id, size_t begun);
 // Why a device that is not online is missed, as a sentence without its subject.
 void sk_device_explain_absence(const sk_hearing *hearing, const sk_reading_route *route, sk_buffer *out);
 
