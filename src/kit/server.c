@@ -157,6 +157,8 @@ bool sk_server_retry(sk_server *server, int *attempts)
 
 int sk_server_call(sk_server *server, size_t argc, const sk_slice *argv)
 {
+    // A connection whose login was put off would repeat that answer for ever.
+    if (server->remote.refused && server->code == SK_EXIT_TRY_LATER) sk_remote_close(&server->remote);
     for (size_t tried = 1;; tried++) {
         server->code = 0;
         server->reply = NULL;

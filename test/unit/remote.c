@@ -12,9 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "client/remote.h"
+#include "kit/server.h"
 
 typedef struct server {
     int listener;
@@ -222,6 +224,38 @@ static void a_refused_connection_says_so(void **state)
 }
 
 // A big pipeline: what the socket does not take at once waits, and nothing is lost or reordered.
+// Answers the first two requests of the next connection, or fewer if the client closes it.
+static void answer_in_child(const server *server, const char *to_login)
+{
+    char request[256];
+    int peer = accept(server->listener, NULL, NULL);
+    const char *replies[] = {to_login, "+PONG\r\n"};
+    for (size_t i = 0; i < 2 && recv(peer, request, sizeof request, 0) > 0; i++)
+        send(peer, replies[i], strlen(replies[i]), MSG_NOSIGNAL);
+}
+
+// A connector keeps one connection for as long as it runs.
+static void a_call_dials_again_after_a_login_was_put_off(void **state)
+{
+    server server;
+    server_open(&server);
+    pid_t child = fork();
+    if (!child) {
+        alarm(60);
+        answer_in_child(&server, "-ERR max number of clients reached\r\n");
+        answer_in_child(&server, "+OK\r\n");
+        _exit(0);
+    }
+    sk_server node;
+    server.endpoint.credentials.password = "secret";
+    sk_server_init_node(&node, NULL, &server.endpoint, 0);
+    assert_int_equal(sk_server_ask(&node, (const char *const[]){"PING", NULL}), SK_EXIT_TRY_LATER);
+    assert_int_equal(sk_server_ask(&node, (const char *const[]){"PING", NULL}), 0);
+    sk_server_deinit(&node);
+    assert_int_equal(waitpid(child, NULL, 0), child);
+    server_close(&server);
+}
+
 static void a_long_pipeline_keeps_its_order(void **state)
 {
     enum { COUNT = 20000 };
@@ -275,6 +309,7 @@ int main(void)
         cmocka_unit_test(what_is_not_resp_closes),
         cmocka_unit_test(silence_times_out),
         cmocka_unit_test(a_refused_connection_says_so),
+        cmocka_unit_test(a_call_dials_again_after_a_login_was_put_off),
         cmocka_unit_test(a_long_pipeline_keeps_its_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
