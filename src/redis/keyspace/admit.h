@@ -21,6 +21,9 @@ bool sk_keyspace_admit(sk_keyspace *keyspace, const sk_command_context *context,
 #define SK_ERR_KEPT_FOR_SENSORS \
     SK_ERR_OOM " The rest of this space is kept for sensors: delete keys, or raise its memory-max"
 
+// What the keys of programs take of a protected space, and 0 elsewhere. Its time grows with the site's streams.
+uint64_t sk_keyspace_programs_bytes(const sk_keyspace *keyspace);
+
 // False: the error has been replied.
 bool sk_admit_bytes(sk_command_call *call, uint64_t more);
 bool sk_admit_value(sk_command_call *call, sk_slice key, const sk_value *value); // in place of the key's own

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/numbers.h"
+#include "redis/keyspace/admit.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/packed.h"
@@ -406,6 +407,14 @@ void sk_keyspace_protect(sk_keyspace *keyspace, uint64_t version, bool is_on)
     sk_metadata_clear(&keyspace->metadata, SK_TABLE_PROTECTION);
     if (is_on)
         sk_metadata_put(&keyspace->metadata, SK_TABLE_PROTECTION, sk_slice_text(protection_row), (sk_slice){0}, 0);
+}
+
+uint64_t sk_keyspace_programs_bytes(const sk_keyspace *keyspace)
+{
+    if (!sk_keyspace_is_protected(keyspace)) return 0;
+    uint64_t bytes = sk_minus(bytes_of_keys(keyspace), keyspace->in_series);
+    SK_EACH_PART (part, keyspace, site_bytes) bytes = sk_minus(bytes, part->site_bytes(keyspace));
+    return bytes;
 }
 
 // Together they have the share of one account (site/series/format/account.h). This decides outcomes.

@@ -1,6 +1,7 @@
 #include "site/series/state/share.h"
 
 #include "base/numbers.h"
+#include "redis/keyspace/admit.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/part.h"
 #include "site/series/format/foreign.h"
@@ -116,12 +117,14 @@ static uint64_t excess_of_rules(const sk_keyspace *keyspace)
     return excess && sk_tree_get(rules, sk_slice_make(&key, 1), &(sk_value){0}) ? excess : 0;
 }
 
-// The reserve is one of memory. A history that refuses writes has none.
+// The reserve is one of memory. A history that refuses writes has none. Programs' keys do not count against it, since
+// they can outgrow their share by commands that must not be refused, such as EXPIRE and XREADGROUP.
 static bool is_within(const sk_keyspace *keyspace, uint64_t coming, uint64_t sixteenths)
 {
-    uint64_t most = keyspace->limits.memory_max;
-    return !sk_history_is_full(keyspace) &&
-           sk_minus(sk_keyspace_bytes(keyspace) + coming, most + excess_of_rules(keyspace)) <= most / 16 * sixteenths;
+    if (sk_history_is_full(keyspace)) return false;
+    uint64_t most = keyspace->limits.memory_max, reserve = most / 16 * sixteenths;
+    uint64_t beyond = sk_minus(sk_keyspace_bytes(keyspace) + coming, most + excess_of_rules(keyspace));
+    return beyond <= reserve || beyond - reserve <= sk_keyspace_programs_bytes(keyspace);
 }
 
 bool sk_series_reserve_takes_all(const sk_keyspace *keyspace, uint64_t coming)

@@ -6,7 +6,9 @@
 //     up to 17/16             refused                      taken
 //     up to 18/16             refused                      within its account's share
 //
-// The last two lines are the *reserve*. A series counts for the device that its label `device` names. Unless that one
+// The last two lines are the *reserve*. In a protected space, programs' keys do not count against it.
+//
+// A series counts for the device that its label `device` names. Unless that one
 // is registered, it also counts for its *maker*, the account whose message or request has made it: a gateway that
 // invents a device for each passing address must not get a share for each. A foreign series (foreign.h) counts for no device.
 #ifndef SK_SITE_SERIES_STATE_SHARE_H
