@@ -26,6 +26,7 @@ typedef struct client_connection {
     sk_framing *framing; // NULL: not a WebSocket
     sk_buffer *unframed; // the client's output, while it waits for earlier frames to go
     sk_list link;
+    bool is_spare; // see has_spare_place_for
     char address[];
 } client_connection;
 
@@ -258,6 +259,7 @@ static void on_closed(sk_stream *stream, const char *why)
     sk_list_remove(&one->link);
     host->connection_count--;
     one->port->connection_count--;
+    one->port->spare_count -= one->is_spare;
     if (one->framing) sk_framing_deinit(one->framing);
     sk_free(one->framing);
     sk_free(one);
@@ -324,6 +326,16 @@ static bool makes_room_for(const sk_client_port *port)
            sk_stream_close_queued(&host->security.budgets[SK_PORT_MQTT]);
 }
 
+// This machine's administrator and connectors may take a quarter of the spare places. Who connects is only known at
+// the login, where the node turns all others away (sk_client_lacks_place).
+static bool has_spare_place_for(const sk_client_port *port, int fd)
+{
+    const sk_host *host = port->host;
+    if (is_for_mqtt(port) || !host->node || !sk_node_has_users(host->node)) return false;
+    uint32_t beyond = host->connection_count - host->config.clients_max, spare = host->config.clients_spare;
+    return beyond < spare && (beyond < spare / 4 || port->spare_count < spare / 4) && sk_socket_is_local(fd);
+}
+
 static void on_accepted(void *owner, int fd, const sk_socket_address *from)
 {
     sk_client_port *port = owner;
@@ -335,7 +347,8 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     char address[SK_ADDRESS_TEXT_MAX];
     sk_address_format(from, address);
     bool port_is_full = port->config->clients_max > 0 && port->connection_count >= port->config->clients_max;
-    if (port_is_full || (node_is_full_for(port) && !makes_room_for(port))) {
+    bool needs_spare = !port_is_full && node_is_full_for(port) && !makes_room_for(port);
+    if (port_is_full || (needs_spare && !has_spare_place_for(port, fd))) {
         sk_buffer words = {0};
         if (port->config->websocket) sk_http_write_refusal(&words, 503, SK_PHRASE_TOO_MANY_CLIENTS);
         else port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, SK_PHRASE_TOO_MANY_CLIENTS);
@@ -356,6 +369,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         sk_alloc_zeroed(sizeof *one + (port->config->proxy ? sizeof address : strlen(address) + 1));
     one->handle.ops = &handle_ops;
     one->port = port;
+    one->is_spare = needs_spare;
     memcpy(one->address, address, strlen(address) + 1);
     if (!sk_stream_accept(&one->stream, &host->streams, &stream_ops, fd)) {
         sk_free(one);
@@ -364,6 +378,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     sk_list_push_back(&port->connections, &one->link);
     host->connection_count++;
     port->connection_count++;
+    port->spare_count += needs_spare;
     if (port->config->websocket) one->framing = sk_alloc_zeroed(sizeof *one->framing);
     one->stream.owner_keeps_input = port->config->websocket;
     if (is_for_mqtt(port))

@@ -9,6 +9,7 @@
 #include "node/client/credential.h"
 #include "node/client/dialect.h"
 #include "node/client/rights.h"
+#include "node/client/spare.h"
 #include "node/client/wait.h"
 #include "node/engine/log.h"
 #include "node/members/wall.h"
@@ -504,7 +505,10 @@ void sk_node_peer_receive(sk_node *node, sk_node_id id, const sk_frame *frame)
 
 sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address)
 {
-    return sk_node_client_open_as(node, &sk_resp_dialect, handle, address);
+    if (node->clients.count < node->env.config.clients_max)
+        return sk_node_client_open_as(node, &sk_resp_dialect, handle, address);
+    node->clients.rejected++; // only a client port hands out spare places
+    return NULL;
 }
 
 sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void *handle, const char *address)
@@ -540,6 +544,7 @@ void sk_node_client_certified(sk_node *node, sk_client *client, const char *name
         (void)sk_node_note_refusal(node, "login", client->address, ending);
         return;
     }
+    if (sk_client_lacks_place(client, user)) return;
     client->credential.kind = SK_CREDENTIAL_CERTIFICATE;
     sk_client_log_in(client, user->id, "certificate");
 }

@@ -238,6 +238,36 @@ def too_many(folder):
         wait_for("room again", lambda: served(daemon.port))
 
 
+def leaked_by_a_program(folder):
+    """The places on top of clients-max are for administrators and connectors."""
+    with Daemon("--dir", os.path.join(folder, "leak"), "--clients-max", "80", "--password-rounds", "1000") as daemon:
+        def log_in(user):
+            link = Resp(daemon.port, 30)
+            try:
+                link.call("AUTH", user, "secret")
+                return link
+            except (ConnectionLost, RespError) as error:
+                link.close()
+                check(isinstance(error, ConnectionLost) or "max number of clients" in str(error), error)
+                return None
+
+        wait_for("it serves", lambda: served(daemon.port))
+        with Resp(daemon.port, 30) as first:
+            for user, *rights in ("admin", "+@all"), ("connector:phone", "+ping"), ("app", "+ping"):
+                first.call("ACL", "SETUSER", user, "on", ">secret", *rights)
+            first.call("AUTH", "admin", "secret")
+            first.call("ACL", "SETUSER", "default", "off")
+            wait_for("only this one is connected", lambda: len(first.call("CLIENT", "LIST").splitlines()) == 1)
+            links = [log_in("app") for _ in range(79)]
+            check(all(links) and not log_in("app"), "a program gets clients-max, and no more")
+            check(links[0].call("AUTH", "app", "secret") == "OK", "one that has a place may log in again")
+            links += [wait_for(f"{user} gets in", lambda user=user: log_in(user), 10) for user in ("admin", "connector:phone")]
+            check(all(link.call("PING") == "PONG" for link in links), "all are served")
+            check(not log_in("admin"), "the rest of the spare places stays for devices")
+        for link in links:
+            link.close()
+
+
 def served(port):
     try:
         with Resp(port) as client:
@@ -288,7 +318,7 @@ def few_descriptors_of(process, text):
 
 def main():
     folder = tempfile.mkdtemp(prefix="skein-test.")
-    for part in (start_matrix, alone, stop_while_starting, founders, manners, too_many, few_descriptors, many_segments):
+    for part in (start_matrix, alone, stop_while_starting, founders, manners, too_many, leaked_by_a_program, few_descriptors, many_segments):
         started = time.monotonic()
         part(folder)
         print(f"{part.__name__}: {time.monotonic() - started:.1f} s")

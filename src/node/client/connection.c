@@ -68,7 +68,8 @@ static void init_slots(sk_client *client)
 sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address)
 {
     uint32_t most = clients->env->config.clients_max;
-    if (dialect->slotless) most += most / SK_CLIENTS_SPARE_PART; // the host says when MQTT may use these
+    bool must_log_in = clients->users->known && !sk_user_by_id(&clients->users->table, SK_USER_ANONYMOUS);
+    if (dialect->slotless || must_log_in) most += most / SK_CLIENTS_SPARE_PART; // the host says who may use these
     if (clients->count >= most || clients->env->stopping) {
         clients->rejected++;
         return NULL;

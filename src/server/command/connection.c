@@ -2,10 +2,12 @@
 #include "server/command/family.h"
 
 #include "base/alloc.h"
+#include "base/phrases.h"
 #include "base/version.h"
 #include "node/access/login.h"
 #include "node/client/credential.h"
 #include "node/client/rights.h"
+#include "node/client/spare.h"
 #include "node/client/wait.h"
 #include "resp/number.h"
 
@@ -78,6 +80,10 @@ static void end_login(const pending_login *pending, sk_client *client, sk_reply 
     uint32_t id = sk_login_user(&pending->login);
     if (!id) {
         sk_reply_error(reply, WRONGPASS);
+        return;
+    }
+    if (sk_client_lacks_place(client, sk_user_by_id(&client->all->users->table, id))) {
+        sk_reply_error(reply, "ERR " SK_PHRASE_TOO_MANY_CLIENTS);
         return;
     }
     client->credential.kind = SK_CREDENTIAL_PASSWORD;
