@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include "acl/generation_list.h"
 #include "base/alloc.h"
+#include "base/phrases.h"
 #include "base/assert.h"
 #include "node/access/spread.h"
 #include "node/client/credential.h"
@@ -544,7 +545,10 @@ void sk_node_client_certified(sk_node *node, sk_client *client, const char *name
         (void)sk_node_note_refusal(node, "login", client->address, ending);
         return;
     }
-    if (sk_client_lacks_place(client, user)) return;
+    if (sk_client_lacks_place(client, user)) {
+        sk_client_push(client, sk_slice_text("-ERR " SK_PHRASE_TOO_MANY_CLIENTS "\r\n"));
+        return;
+    }
     client->credential.kind = SK_CREDENTIAL_CERTIFICATE;
     sk_client_log_in(client, user->id, "certificate");
 }

@@ -290,6 +290,26 @@ def a_full_node_says_so(site):
     check("clients-max" in said, said)
 
 
+def spare_places_go_by_the_certificate(site):
+    app, admin = site.user("app"), site.user("admin")
+    site.start_all("--clients-max", 32, "--request-timeout", "30s")
+    with site.client(1, admin) as first:
+        first.call("ACL", "SETUSER", "app", "on", "+ping")
+        first.call("ACL", "SETUSER", "admin", "on", ">secret", "+@all")
+        first.call("AUTH", "admin", "secret")
+        first.call("ACL", "SETUSER", "default", "off")
+        held = []
+        for _ in range(31):
+            held.append(site.client(1, app))
+            expect(held[-1].call("PING"), "PONG")
+        expect(until_closed(connect(site.port(1), context(site.authorities, app))), b"-ERR max number of clients reached\r\n")
+
+        def gets_in():
+            with contextlib.suppress(OSError), site.client(1, admin) as client:
+                return works(client, "PING")
+        wait_for("the administrator gets in", gets_in)
+
+
 def without_tls():
     with Site(tls=False) as site:
         check("ACL SETUSER" in site.refuses_to_start(1, "skein pki init", "--bind", "0.0.0.0"), "it names both commands")
@@ -316,6 +336,8 @@ def main():
         A03_a_bad_pair_keeps_the_old(site)
     with Site() as site:
         a_full_node_says_so(site)
+    with Site() as site:
+        spare_places_go_by_the_certificate(site)
     figure("handshakes refused", len(refused))
 
 

@@ -240,7 +240,8 @@ def too_many(folder):
 
 def leaked_by_a_program(folder):
     """The places on top of clients-max are for administrators and connectors."""
-    with Daemon("--dir", os.path.join(folder, "leak"), "--clients-max", "80", "--password-rounds", "1000") as daemon:
+    with Daemon("--dir", os.path.join(folder, "leak"), "--clients-max", "80", "--password-rounds", "1000",
+                "--first-byte-timeout", "60s", "--login-timeout", "60s", "--request-timeout", "30s") as daemon:
         def log_in(user):
             link = Resp(daemon.port, 30)
             try:
@@ -258,10 +259,18 @@ def leaked_by_a_program(folder):
             first.call("AUTH", "admin", "secret")
             first.call("ACL", "SETUSER", "default", "off")
             wait_for("only this one is connected", lambda: len(first.call("CLIENT", "LIST").splitlines()) == 1)
-            links = [log_in("app") for _ in range(79)]
+            links = [log_in("app") for _ in range(78)]
+            with Resp(daemon.port, 30) as late:
+                wait_for("it has the last place", lambda: len(first.call("CLIENT", "LIST").splitlines()) == 80)
+                with Resp(daemon.port, 30):
+                    wait_for("another has a spare place", lambda: len(first.call("CLIENT", "LIST").splitlines()) == 81)
+                    check(late.call("AUTH", "app", "secret") == "OK", "who came in time is not refused for those who came later")
+            wait_for("both have gone", lambda: len(first.call("CLIENT", "LIST").splitlines()) == 79)
+            links.append(log_in("app"))
             check(all(links) and not log_in("app"), "a program gets clients-max, and no more")
+            links += [wait_for(f"{user} gets in", lambda user=user: log_in(user)) for user in ("admin", "connector:phone")]
+            links[0].call("RESET")
             check(links[0].call("AUTH", "app", "secret") == "OK", "one that has a place may log in again")
-            links += [wait_for(f"{user} gets in", lambda user=user: log_in(user), 10) for user in ("admin", "connector:phone")]
             check(all(link.call("PING") == "PONG" for link in links), "all are served")
             check(not log_in("admin"), "the rest of the spare places stays for devices")
         for link in links:

@@ -223,7 +223,6 @@ static void a_refused_connection_says_so(void **state)
     sk_remote_deinit(&remote);
 }
 
-// A big pipeline: what the socket does not take at once waits, and nothing is lost or reordered.
 // Answers the first two requests of the next connection, or fewer if the client closes it.
 static void answer_in_child(const server *server, const char *to_login)
 {
@@ -256,6 +255,7 @@ static void a_call_dials_again_after_a_login_was_put_off(void **state)
     server_close(&server);
 }
 
+// A big pipeline: what the socket does not take at once waits, and nothing is lost or reordered.
 static void a_long_pipeline_keeps_its_order(void **state)
 {
     enum { COUNT = 20000 };
