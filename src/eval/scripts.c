@@ -59,7 +59,9 @@ void sk_eval_script_load(sk_eval_run *run, const sk_request *request, sk_reply *
     sk_slice text = request->argv[2];
     sk_sha1_hex(text, name);
     if (!sk_tree_get(&run->keyspace->metadata.tables[SK_TABLE_SCRIPTS], sk_slice_text(name), &(sk_value){0})) {
-        if (!has_room(run, SK_TABLE_SCRIPTS, text)) {
+        // On a protected site, one program's scripts must not make everybody's SCRIPT LOAD fail.
+        bool stays = has_room(run, SK_TABLE_SCRIPTS, text);
+        if (!stays && (!sk_keyspace_is_protected(run->keyspace) || text.size > SK_EVAL_TEXTS_MAX)) {
             sk_reply_errorf(reply, "ERR there are more than %d bytes of scripts: SCRIPT FLUSH forgets them",
                             SK_EVAL_TEXTS_MAX);
             return;
@@ -69,9 +71,10 @@ void sk_eval_script_load(sk_eval_run *run, const sk_request *request, sk_reply *
         sk_script_run script = {.text = text, .resp = reply->resp, .world = sk_eval_world(run)};
         memcpy(script.name, name, sizeof name);
         if (!engine || !sk_script_compile_timed(engine, &script, reply->out)) return;
-        sk_eval_edit(run,
-                     (sk_metadata_edit){
-                         .kind = SK_EDIT_PUT, .table = SK_TABLE_SCRIPTS, .key = sk_slice_text(name), .bytes = text});
+        sk_metadata_edit put = {
+            .kind = SK_EDIT_PUT, .table = SK_TABLE_SCRIPTS, .key = sk_slice_text(name), .bytes = text};
+        if (stays) sk_eval_edit(run, put);
+        else cache(run, &script);
     }
     sk_reply_text(reply, name);
 }

@@ -1,4 +1,5 @@
 // What Redis's commands may do to the site's own keys, and to the room that these need (owned.h).
+#include "base/numbers.h"
 #include "base/words.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/admit.h"
@@ -116,6 +117,14 @@ static bool spares_other_types(const sk_command_call *call)
     return is_among(call->command, "setnx msetnx");
 }
 
+static bool renames_beyond_share(const sk_command_call *call)
+{
+    if (call->command->run != sk_run_rename && call->command->run != sk_run_renamenx) return false;
+    sk_slice from = call->argv[1], to = call->argv[2];
+    return !sk_keyspace_look(call->keyspace, to, &(sk_value){0}) &&
+           !sk_series_may_grow(call->keyspace, from, 2 * sk_minus(to.size, from.size)); // the index has the name too
+}
+
 // IFTOKEN and scripts ask for each of their commands. The parts replace no key, and a series asks before it is made.
 static bool allows(sk_command_call *call)
 {
@@ -124,6 +133,7 @@ static bool allows(sk_command_call *call)
     if (command->run == sk_run_mqtt_link || command->run == sk_run_mqtt_unlink) sk_site_streams_outdate(call->keyspace);
     if (!(command->flags & SK_COMMAND_WRITE) || (part != SK_PART_NONE && part != SK_PART_ledger)) return true;
     if (command->run == sk_run_iftoken || command->run == sk_run_eval) return true;
+    if (renames_beyond_share(call)) return sk_call_fail(call, SK_ERR_KEPT_FOR_SENSORS);
     for (sk_key key = {0}; sk_command_next_key(command, call->argc, call->argv, &key);) {
         enum sk_key_type type;
         if ((key.use & SK_KEY_HOW) == SK_KEY_LOOK || !names_site_data(call->keyspace, call->argv[key.at], &type))

@@ -2,7 +2,9 @@
 #include <math.h>
 
 #include "base/level.h"
+#include "base/numbers.h"
 #include "redis/arguments.h"
+#include "redis/keyspace/admit.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
 #include "site/series/state/chunks.h"
@@ -10,6 +12,7 @@
 #include "site/series/state/deleted.h"
 #include "site/series/state/describe.h"
 #include "site/series/state/downsample.h"
+#include "site/series/state/share.h"
 #include "site/series/state/ending.h"
 #include "site/series/state/events.h"
 #include "site/series/state/opening.h"
@@ -131,6 +134,17 @@ void sk_run_ts_create(sk_command_call *call)
     sk_buffer_deinit(&options.labels);
 }
 
+static uint64_t growth_by(const sk_series_options *options, const sk_series *series)
+{
+    sk_description former = sk_description_of(series->description);
+    sk_slice labels = options->has_labels ? sk_buffer_slice(&options->labels) : series->labels;
+    uint64_t more = sk_minus(labels.size, series->labels.size);
+    more += sk_minus(sk_labels_count(labels), sk_labels_count(series->labels)); // each takes room in the index
+    for (size_t i = 0; i < SK_DESCRIPTION_FIELDS; i++)
+        more += sk_minus(options->description.texts[i].size, former.given[i][SK_AUTHOR_OWNER].size);
+    return more;
+}
+
 void sk_run_ts_alter(sk_command_call *call)
 {
     if (sk_view_take_labels(call)) return;
@@ -138,6 +152,8 @@ void sk_run_ts_alter(sk_command_call *call)
     const char *error = find_to_change(call, call->argv[1], &series);
     sk_series_options options = {.settings = series.settings};
     if (!error) error = sk_series_options_parse(call, 2, &options);
+    if (!error && !sk_series_may_grow(call->keyspace, call->argv[1], growth_by(&options, &series)))
+        error = SK_ERR_KEPT_FOR_SENSORS;
     if (!error) {
         sk_series_writes writes;
         sk_buffer former = {0};

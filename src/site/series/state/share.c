@@ -105,6 +105,19 @@ sk_slice sk_series_payer_over_share(const sk_keyspace *keyspace, const sk_series
     return sk_series_exceed_share(keyspace, payers->maker, coming) ? payers->maker : (sk_slice){0};
 }
 
+bool sk_series_may_grow(const sk_keyspace *keyspace, sk_slice key, uint64_t more)
+{
+    sk_slice programs = sk_series_programs_account(keyspace);
+    uint64_t most = keyspace->limits.memory_max;
+    sk_value value;
+    if (!more || !most || !programs.size || !sk_keyspace_look(keyspace, key, &value) || !sk_is_series(&value))
+        return true;
+    sk_slice maker = sk_series_part(sk_value_branch(&value), SK_PART_MAKER);
+    if (!sk_slice_equal(maker, programs) && sk_site_owns(keyspace, key, &value)) return true;
+    // The share is estimated from a few series, and may miss the large ones. So the last sixteenth is kept in any case.
+    return sk_keyspace_bytes(keyspace) + more <= most - most / 16 && !sk_series_exceed_share(keyspace, programs, more);
+}
+
 // Rules grow with each reading that gives them work, and would use up the reserve. So once they have a bound of their
 // own, three quarters of memory-max are free for them, as far as that bound lets them go. They never count for more than
 // half of it.

@@ -50,6 +50,9 @@ uint64_t sk_series_weight(const sk_keyspace *keyspace, sk_slice key, const sk_se
 bool sk_series_exceed_share(const sk_keyspace *keyspace, sk_slice account, uint64_t coming);
 // The first of the payers that does; or empty.
 sk_slice sk_series_payer_over_share(const sk_keyspace *keyspace, const sk_series_payers *payers, uint64_t coming);
+// Whether a longer name, labels or description may add `more` bytes to this key. Only programs' series in a protected
+// space are ever refused.
+bool sk_series_may_grow(const sk_keyspace *keyspace, sk_slice key, uint64_t more);
 // Whether a sample for this key is taken even if memory is full. The key's series must not be open for writing.
 bool sk_series_reserve_takes(const sk_keyspace *keyspace, sk_slice key, uint64_t coming);
 bool sk_series_reserve_takes_all(const sk_keyspace *keyspace, uint64_t coming); // whoever pays for the series
