@@ -4,11 +4,13 @@
 #include <stdio.h>
 #include "acl/generation_list.h"
 #include "base/alloc.h"
+#include "base/phrases.h"
 #include "base/assert.h"
 #include "node/access/spread.h"
 #include "node/client/credential.h"
 #include "node/client/dialect.h"
 #include "node/client/rights.h"
+#include "node/client/spare.h"
 #include "node/client/wait.h"
 #include "node/engine/log.h"
 #include "node/members/wall.h"
@@ -516,7 +518,10 @@ void sk_node_peer_receive(sk_node *node, sk_node_id id, const sk_frame *frame)
 
 sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address)
 {
-    return sk_node_client_open_as(node, &sk_resp_dialect, handle, address);
+    if (node->clients.count < node->env.config.clients_max)
+        return sk_node_client_open_as(node, &sk_resp_dialect, handle, address);
+    node->clients.rejected++; // only a client port hands out spare places
+    return NULL;
 }
 
 sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void *handle, const char *address)
@@ -550,6 +555,10 @@ void sk_node_client_certified(sk_node *node, sk_client *client, const char *name
     const char *ending = sk_certificate_ending(client, user);
     if (ending) {
         (void)sk_node_note_refusal(node, "login", client->address, ending);
+        return;
+    }
+    if (sk_client_lacks_place(client, user)) {
+        sk_client_push(client, sk_slice_text("-ERR " SK_PHRASE_TOO_MANY_CLIENTS "\r\n"));
         return;
     }
     client->credential.kind = SK_CREDENTIAL_CERTIFICATE;

@@ -1,6 +1,7 @@
 #include "site/series/state/share.h"
 
 #include "base/numbers.h"
+#include "redis/keyspace/admit.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/part.h"
 #include "site/series/format/foreign.h"
@@ -104,6 +105,19 @@ sk_slice sk_series_payer_over_share(const sk_keyspace *keyspace, const sk_series
     return sk_series_exceed_share(keyspace, payers->maker, coming) ? payers->maker : (sk_slice){0};
 }
 
+bool sk_series_may_grow(const sk_keyspace *keyspace, sk_slice key, uint64_t more)
+{
+    sk_slice programs = sk_series_programs_account(keyspace);
+    uint64_t most = keyspace->limits.memory_max;
+    sk_value value;
+    if (!more || !most || !programs.size || !sk_keyspace_look(keyspace, key, &value) || !sk_is_series(&value))
+        return true;
+    sk_slice maker = sk_series_part(sk_value_branch(&value), SK_PART_MAKER);
+    if (!sk_slice_equal(maker, programs) && sk_site_owns(keyspace, key, &value)) return true;
+    // The share is estimated from a few series, and may miss the large ones. So the last sixteenth is kept in any case.
+    return sk_keyspace_bytes(keyspace) + more <= most - most / 16 && !sk_series_exceed_share(keyspace, programs, more);
+}
+
 // Rules grow with each reading that gives them work, and would use up the reserve. So once they have a bound of their
 // own, three quarters of memory-max are free for them, as far as that bound lets them go. They never count for more than
 // half of it.
@@ -116,12 +130,14 @@ static uint64_t excess_of_rules(const sk_keyspace *keyspace)
     return excess && sk_tree_get(rules, sk_slice_make(&key, 1), &(sk_value){0}) ? excess : 0;
 }
 
-// The reserve is one of memory. A history that refuses writes has none.
+// The reserve is one of memory. A history that refuses writes has none. Programs' keys do not count against it, since
+// they can outgrow their share by commands that must not be refused, such as EXPIRE and XREADGROUP.
 static bool is_within(const sk_keyspace *keyspace, uint64_t coming, uint64_t sixteenths)
 {
-    uint64_t most = keyspace->limits.memory_max;
-    return !sk_history_is_full(keyspace) &&
-           sk_minus(sk_keyspace_bytes(keyspace) + coming, most + excess_of_rules(keyspace)) <= most / 16 * sixteenths;
+    if (sk_history_is_full(keyspace)) return false;
+    uint64_t most = keyspace->limits.memory_max, reserve = most / 16 * sixteenths;
+    uint64_t beyond = sk_minus(sk_keyspace_bytes(keyspace) + coming, most + excess_of_rules(keyspace));
+    return beyond <= reserve || beyond - reserve <= sk_keyspace_programs_bytes(keyspace);
 }
 
 bool sk_series_reserve_takes_all(const sk_keyspace *keyspace, uint64_t coming)
