@@ -137,7 +137,8 @@ static void V05_an_ask_that_comes_twice_is_answered_once(void **state)
     assert_int_equal(counts(&c, 0)->asked_before, 1);
     // Nor is the end of a state taken behind parts of a log.
     sk_causal_replica *replica = replica_of(&c, 1);
-    replica->core.ask = (sk_merger_ask){.peer = &replica->peers[0].core, .session = 77, .until = SK_NEVER, .parts = 1};
+    replica->core.ask =
+        (sk_merger_ask){.peer = &replica->peers[0].core, .session = 77, .since = replica->core.now, .parts = 1};
     receive(&c, 1, 1,
             &(sk_merger_message){.kind = SK_CAUSAL_DONE, .session = 77, .number = 2, .seen = *seen_of(&c, 0)});
     assert_int_equal(counts(&c, 1)->forged, 1);
@@ -357,7 +358,7 @@ static void nonsense_changes_nothing(void **state)
     sk_causal_replica *replica = replica_of(&c, 0);
     sk_vector claim = {0};
     sk_vector_raise(&claim, sk_causal_self(replica), 1000000);
-    replica->core.ask = (sk_merger_ask){.peer = &replica->peers[0].core, .session = 77, .until = SK_NEVER};
+    replica->core.ask = (sk_merger_ask){.peer = &replica->peers[0].core, .session = 77, .since = replica->core.now};
     receive(&c, 0, 2, &(sk_merger_message){.kind = SK_CAUSAL_DONE, .session = 77, .number = 1, .seen = claim});
     assert_int_equal(counts(&c, 0)->forged, 1);
     assert_true(sk_vector_get(sk_causal_seen(replica), sk_causal_self(replica)) < 1000);

@@ -562,7 +562,7 @@ static void C11_forged_dots(void **state)
     sk_crdt_replica *replica = sk_crdt_of(c.nodes[0].replica);
     sk_vector claim = {0};
     sk_vector_raise(&claim, sk_actor_make(1, replica->core.life), 1000000);
-    replica->core.ask = (sk_merger_ask){.peer = &replica->peers[0].core, .session = 77, .until = SK_NEVER};
+    replica->core.ask = (sk_merger_ask){.peer = &replica->peers[0].core, .session = 77, .since = replica->core.now};
     receive(&c, 0, 2, &(sk_merger_message){.kind = SK_CRDT_DONE, .session = 77, .number = 1, .seen = claim});
     assert_int_equal(merger_of(&c, 0)->counts.ignored.malformed, 1);
     assert_true(sk_vector_get(sk_crdt_seen(replica), sk_actor_make(1, replica->core.life)) < 1000);

@@ -67,7 +67,8 @@ typedef struct crdt_cluster {
     sk_ring links[CRDT_NODES_MAX][CRDT_NODES_MAX]; // flight: from, to
     bool cut[CRDT_NODES_MAX][CRDT_NODES_MAX];
     sk_ns now;
-    sk_ns latency_max;
+    sk_ns latency_min, latency_max; // a message takes the first, and up to the second more
+    uint64_t bytes_a_second;        // of each link; 0: no limit
     sk_prng prng;
     uint64_t requests;
     uint64_t bytes[CRDT_NODES_MAX][CRDT_NODES_MAX]; // carried
@@ -106,11 +107,12 @@ static inline void crdt_carry(crdt_cluster *c, computer *n, sk_node_id to, sk_sl
     int copies = c->duplicates && !walk && sk_prng_chance(&c->prng, 1, 10) ? 2 : 1;
     while (copies--) {
         sk_ring *link = &c->links[from][peer];
-        sk_ns at = c->now + 1 + sk_prng_below(&c->prng, c->latency_max);
+        sk_ns at = c->now + c->latency_min + 1 + sk_prng_below(&c->prng, c->latency_max);
         if (link->count) {
             const flight *last = sk_ring_at(link, link->count - 1);
             if (last->at > at) at = last->at;
         }
+        if (c->bytes_a_second) at += bytes.size * SK_S / c->bytes_a_second;
         flight *f = sk_ring_push(link);
         *f = (flight){.at = at, .from = n->id, .bytes = sk_alloc(bytes.size), .size = bytes.size};
         memcpy(f->bytes, bytes.data, bytes.size);

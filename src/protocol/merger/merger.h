@@ -58,12 +58,18 @@ typedef struct sk_merger_peer {
     uint64_t version;  // of the membership, by its last report
     uint64_t digest;   // of that report
     bool exact;        // the digest belongs to `told`, and the version is on its disk
+    // Our catch-up requests to it.
+    sk_ns part_wait;  // the longest for a part of its last answer
+    uint64_t late;    // the first session that has timed out since it last sent a part; 0: none
+    sk_ns late_since; // when that wait began
     // Its catch-up request to us.
     bool asking;
     sk_machine_walk *walk; // NULL unless we are sending it state
     uint64_t session;      // the last request answered on this link (0: none); repeated and older ones are ignored
     uint64_t sent, acknowledged; // parts
-    sk_ns until;                 // time out then, because a walk pins an old snapshot
+    sk_ns since;                 // we have waited for a grant since then
+    sk_ns grant_wait;            // how long the last grant took that came too late
+    bool timed_out;              // we stopped answering, because a walk pins an old snapshot
 } sk_merger_peer;
 
 // Our catch-up request.
@@ -73,7 +79,8 @@ typedef struct sk_merger_ask {
     bool repair;    // it asks for everything
     uint64_t parts; // received
     uint64_t held;  // the record that our last grant waits for, which stalls the sender; 0: none
-    sk_ns until;    // time out then
+    sk_ns since;    // we have waited for the next part since then
+    sk_ns longest;  // of the waits for a part of this answer and of the peer's last one
 } sk_merger_ask;
 
 typedef struct sk_merger_answer {
@@ -240,7 +247,7 @@ void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, b
 void sk_merger_abandon_ask(sk_merger *merger); // an unfinished repair may be tried again without the pause
 void sk_merger_got_state(sk_merger *merger);   // all of the answer's chunks have come: a repair is finished
 // Whether this is the next part of the answer that we wait for. Anything else is ignored.
-bool sk_merger_is_asked(sk_merger *merger, const sk_merger_peer *peer, const sk_merger_message *message);
+bool sk_merger_is_asked(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message);
 // Returns true if a postponed catch-up request should be sent now.
 bool sk_merger_on_durable(sk_merger *merger, const sk_event *event);
 void sk_merger_grant(sk_merger *merger, const sk_merger_peer *peer, uint8_t kind, const sk_merger_message *message);

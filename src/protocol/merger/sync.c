@@ -1,11 +1,35 @@
 // Catch-up: requests, and answers in parts.
+//
+// A timeout grows only when what it waited for arrives after all. So a slow link gets the time that it needs, and a peer
+// that hangs delays a request to another by no more than the shortest timeout.
 #include "base/assert.h"
 #include "protocol/merger/merger.h"
 
 static const sk_ns timeout = 10 * SK_S; // for the next part, which may wait for the peer's disk
 // For the next grant. Longer than the requester's timeout, and allows for a slow disk there.
 static const sk_ns answer_timeout = 60 * SK_S;
+static const sk_ns timeout_max = 600 * SK_S; // for either: a full part at about 110 bytes a second
 static const sk_ns repair_pause = 60 * SK_S; // between full walks from one peer
+
+static sk_ns longer(sk_ns a, sk_ns b)
+{
+    return a > b ? a : b;
+}
+
+static sk_ns timeout_after(sk_ns longest_wait, sk_ns at_least)
+{
+    return longer(at_least, 2 * longest_wait < timeout_max ? 2 * longest_wait : timeout_max);
+}
+
+static sk_ns ask_deadline(const sk_merger_ask *ask)
+{
+    return ask->peer && !ask->held ? ask->since + timeout_after(ask->longest, timeout) : SK_NEVER;
+}
+
+static sk_ns answer_deadline(const sk_merger_peer *peer)
+{
+    return peer->asking ? peer->since + timeout_after(peer->grant_wait, answer_timeout) : SK_NEVER;
+}
 
 // ---- Asking ----
 
@@ -30,7 +54,8 @@ void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, b
     SK_ASSERT(!merger->ask.peer);
     if (everything) peer->repaired_at = merger->now;
     peer->needs_repair = false;
-    merger->ask = (sk_merger_ask){.peer = peer, .session = ++merger->session, .until = merger->now + timeout};
+    merger->ask = (sk_merger_ask){.peer = peer, .session = ++merger->session, .since = merger->now};
+    merger->ask.longest = peer->part_wait;
     merger->ask.repair = everything;
     merger->counts.asks++;
     sk_merger_message message = {
@@ -50,12 +75,28 @@ void sk_merger_got_state(sk_merger *merger)
     merger->ask.repair = false;
 }
 
-bool sk_merger_is_asked(sk_merger *merger, const sk_merger_peer *peer, const sk_merger_message *message)
+static void note_wait(sk_merger *merger, sk_merger_peer *peer, sk_ns since)
 {
-    bool asked =
-        merger->ask.peer == peer && merger->ask.session == message->session && merger->ask.parts + 1 == message->number;
-    if (!asked) merger->counts.ignored.other_session++;
-    return asked;
+    peer->late = 0;
+    peer->part_wait = longer(peer->part_wait, merger->now - since);
+    if (merger->ask.peer == peer) merger->ask.longest = longer(merger->ask.longest, peer->part_wait);
+}
+
+bool sk_merger_is_asked(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message)
+{
+    sk_merger_ask *ask = &merger->ask;
+    bool is_current = ask->peer == peer && ask->session == message->session;
+    if (is_current && ask->parts + 1 == message->number) {
+        if (!ask->parts) peer->part_wait = 0;
+        note_wait(merger, peer, ask->since);
+        return true;
+    }
+    merger->counts.ignored.other_session++;
+    if (is_current) peer->late = 0; // a part before it was lost, so the link is lossy rather than slow
+    if (peer->late && message->session >= peer->late) note_wait(merger, peer, peer->late_since);
+    // Our answer is queued behind the parts of those that we abandoned.
+    if (ask->peer == peer && message->session < ask->session) ask->since = merger->now;
+    return false;
 }
 
 void sk_merger_grant(sk_merger *merger, const sk_merger_peer *peer, uint8_t kind, const sk_merger_message *message)
@@ -64,7 +105,7 @@ void sk_merger_grant(sk_merger *merger, const sk_merger_peer *peer, uint8_t kind
     merger->ask.parts++;
     merger->brought = merger->number;
     merger->ask.held = held ? merger->number : 0;
-    merger->ask.until = held ? SK_NEVER : merger->now + timeout;
+    merger->ask.since = merger->now;
     sk_merger_message grant = {.kind = kind, .session = message->session, .number = message->number};
     sk_merger_send(merger, peer->id, &grant, merger->ask.held);
 }
@@ -74,7 +115,7 @@ bool sk_merger_on_durable(sk_merger *merger, const sk_event *event)
     merger->durable = event->durable.number;
     if (merger->ask.held && merger->durable >= merger->ask.held) {
         merger->ask.held = 0;
-        merger->ask.until = merger->now + timeout;
+        merger->ask.since = merger->now;
     }
     return merger->owed && merger->durable >= merger->brought;
 }
@@ -112,7 +153,8 @@ bool sk_merger_begin_answer(sk_merger *merger, sk_merger_peer *peer, const sk_me
     peer->asking = true;
     peer->session = message->session;
     peer->sent = peer->acknowledged = 0;
-    peer->until = merger->now + answer_timeout;
+    peer->since = merger->now;
+    peer->timed_out = false;
     return true;
 }
 
@@ -124,11 +166,15 @@ void sk_merger_open_walk(sk_merger *merger, sk_merger_peer *peer, const sk_merge
 
 bool sk_merger_on_grant(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message)
 {
+    if (peer->timed_out && peer->session == message->session) {
+        peer->grant_wait = merger->now - peer->since;
+        peer->timed_out = false;
+    }
     bool ours = peer->asking && peer->session == message->session && message->number <= peer->sent &&
                 message->number > peer->acknowledged;
     if (!ours) return false;
     peer->acknowledged = message->number;
-    peer->until = merger->now + answer_timeout;
+    peer->since = merger->now;
     return true;
 }
 
@@ -168,19 +214,26 @@ bool sk_merger_sync_tick(sk_merger *merger)
 {
     for (size_t i = 0; i < merger->peer_count; i++) {
         sk_merger_peer *peer = merger->peers[i];
-        if (peer->asking && merger->now >= peer->until) sk_merger_stop_answering(merger, peer);
+        if (merger->now < answer_deadline(peer)) continue;
+        sk_merger_stop_answering(merger, peer);
+        peer->timed_out = true;
     }
-    if (!merger->ask.peer || merger->now < merger->ask.until) return false;
+    const sk_merger_ask *ask = &merger->ask;
+    if (merger->now < ask_deadline(ask)) return false;
+    if (!ask->peer->late) {
+        ask->peer->late = ask->session;
+        ask->peer->late_since = ask->since;
+    }
     merger->counts.given_up++;
     return true;
 }
 
 sk_ns sk_merger_sync_deadline(const sk_merger *merger)
 {
-    sk_ns at = merger->ask.peer ? merger->ask.until : SK_NEVER;
+    sk_ns at = ask_deadline(&merger->ask);
     for (size_t i = 0; i < merger->peer_count; i++) {
-        const sk_merger_peer *peer = merger->peers[i];
-        if (peer->asking && peer->until < at) at = peer->until;
+        sk_ns until = answer_deadline(merger->peers[i]);
+        if (until < at) at = until;
     }
     return at;
 }

@@ -1,0 +1,91 @@
+// Catch-up over links on which an answer takes longer than the first timeout. Each test runs for crdt and for causal.
+#include "test/support/merger_runs.h"
+
+// The last node has missed about six parts.
+static void open_with_a_backlog(crdt_cluster *c, const sk_protocol *protocol, size_t nodes)
+{
+    enum { KEYS = 120, SIZE = 500 };
+    char value[SIZE + 1] = {0};
+    memset(value, 'v', SIZE);
+    crdt_open_with(c, protocol, nodes, 1);
+    for (size_t i = 0; i < nodes; i++) merger_of(c, i)->limits.message_bytes_max = 10000;
+    crdt_run(c, SK_S);
+    cut_off(c, nodes - 1, true);
+    for (int i = 0; i < KEYS; i++) submit(c, 0, "set k%d %s", i, value);
+    for (int i = 0; i < 3; i++) crdt_run(c, SK_S);
+}
+
+static void catch_up(crdt_cluster *c)
+{
+    size_t last = c->count - 1;
+    cut_off(c, last, false);
+    for (int s = 0; s < 3 * 3600 && !sk_vector_covers(seen_of(c, last), seen_of(c, 0)); s++) crdt_run(c, SK_S);
+    show_the_same(c);
+}
+
+static void a_long_round_trip_ends_in_agreement(void **state)
+{
+    for (size_t nodes = 2; nodes <= 3; nodes++) {
+        for (sk_ns delay = 6 * SK_S; delay < 100 * SK_S; delay *= 3) {
+            crdt_cluster c;
+            open_with_a_backlog(&c, *state, nodes);
+            c.latency_min = delay;
+            catch_up(&c);
+            crdt_close(&c);
+        }
+    }
+}
+
+// The parts of abandoned answers are still in the link's queue, ahead of the next answer.
+static void a_narrow_link_ends_in_agreement(void **state)
+{
+    for (size_t nodes = 2; nodes <= 3; nodes++) {
+        for (uint64_t speed = 800; speed >= 100; speed /= 2) {
+            crdt_cluster c;
+            open_with_a_backlog(&c, *state, nodes);
+            c.bytes_a_second = speed;
+            catch_up(&c);
+            crdt_close(&c);
+        }
+    }
+}
+
+static void miss_a_write(crdt_cluster *c)
+{
+    cut_all(c, true);
+    submit(c, 0, "incr n");
+    crdt_run(c, SK_S);
+}
+
+static void a_link_that_is_fast_again_gets_the_short_timeout(void **state)
+{
+    crdt_cluster c;
+    open_with_a_backlog(&c, *state, 2);
+    c.latency_min = 20 * SK_S;
+    catch_up(&c);
+    c.latency_min = 0;
+    miss_a_write(&c);
+    catch_up(&c);
+
+    miss_a_write(&c);
+    cut_all(&c, false);
+    while (!merger_of(&c, 1)->ask.peer) assert_true(crdt_next(&c, c.now + SK_S));
+    drop_link(&c, 1, 0);
+    for (int s = 0; s < 12; s++) crdt_run(&c, SK_S);
+    show_the_same(&c);
+    crdt_close(&c);
+}
+
+#define FOR(protocol, test) \
+    {.name = #test " " #protocol, .test_func = (test), .initial_state = (void *)(uintptr_t)&(protocol)}
+#define BOTH(test) FOR(sk_crdt, test), FOR(sk_causal, test)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        BOTH(a_long_round_trip_ends_in_agreement),
+        BOTH(a_narrow_link_ends_in_agreement),
+        BOTH(a_link_that_is_fast_again_gets_the_short_timeout),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
