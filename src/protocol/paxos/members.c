@@ -135,6 +135,7 @@ void sk_paxos_on_link(sk_paxos_replica *paxos, const sk_event *event)
     if (peer->linked == event->link.up) return;
     peer->linked = peer->ask = event->link.up;
     peer->state = (sk_paxos_state){0};
+    peer->lag = peer->awaited_since = 0;
     peer_changed(paxos, peer);
     paxos->members_at = 0;
 }

@@ -190,6 +190,8 @@ static void on_items(sk_paxos_replica *paxos, sk_paxos_peer *peer, sk_paxos_set 
     sk_reader reader = sk_reader_make(message->body);
     for (sk_paxos_item item; sk_paxos_item_read(&reader, &item);) {
         if (item.ballot.round > paxos->round) paxos->round = item.ballot.round;
+        bool answers = replies && (item.verb == SK_PAXOS_HOLDS || item.verb == SK_PAXOS_ACCEPTED);
+        if (answers) sk_paxos_note_answer(paxos, peer, message->stamp);
         if (replies && item.verb == SK_PAXOS_LACKS) sk_paxos_on_lacks(paxos, peer, message->stamp, &item);
         else if (replies) sk_paxos_on_reply(paxos, from, &item);
         else sk_paxos_serve(paxos, peer, &item);

@@ -7,6 +7,7 @@
 enum { URGENT_SIZE_MAX = 4096, BUFFER_KEPT = 64 * 1024 };
 
 static const sk_ns round_trip_guess = 10 * SK_MS;
+static const sk_ns lag_max = 3600 * SK_S; // a reply may have been lost, so chores never stop for good
 
 sk_paxos_peer *sk_paxos_peer_find(const sk_paxos_replica *paxos, uint64_t id)
 {
@@ -61,6 +62,37 @@ sk_ns sk_paxos_round_trip(const sk_paxos_replica *paxos)
         if (peer->linked && peer->round_trip > slowest) slowest = peer->round_trip;
     }
     return slowest ? slowest : round_trip_guess;
+}
+
+void sk_paxos_note_answer(sk_paxos_replica *paxos, sk_paxos_peer *peer, uint64_t sent_us)
+{
+    if (sent_us > paxos->now / SK_US) return;
+    sk_ns lag = sk_paxos_earlier(paxos->now - sent_us * SK_US, lag_max);
+    if (peer->lag > 2 * lag + paxos->timing.heartbeat_idle) paxos->sweep_at = 0; // tombstones are due much sooner
+    peer->lag = lag;
+    peer->awaited_since = 0;
+}
+
+void sk_paxos_note_silence(sk_paxos_replica *paxos, sk_paxos_set answered, sk_ns since)
+{
+    for (size_t i = 0; i < paxos->peer_count; i++) {
+        sk_paxos_peer *peer = paxos->peers[i];
+        if (!((i ? sk_paxos_peer_bit(paxos, peer) : paxos->own) & ~answered)) continue;
+        if (!peer->awaited_since) peer->awaited_since = since;
+        sk_ns waited = sk_paxos_earlier(paxos->now - peer->awaited_since, lag_max);
+        waited = sk_paxos_earlier(waited, 4 * peer->lag + paxos->now - since); // the space may have rested meanwhile
+        if (waited > peer->lag) peer->lag = waited;
+    }
+}
+
+sk_ns sk_paxos_lag(const sk_paxos_replica *paxos, bool silent_too)
+{
+    sk_ns longest = 0;
+    for (size_t i = 0; i < paxos->peer_count; i++) {
+        const sk_paxos_peer *peer = paxos->peers[i];
+        if (peer->lag > longest && (silent_too || !peer->awaited_since)) longest = peer->lag;
+    }
+    return longest;
 }
 
 static sk_slice encode(sk_paxos_replica *paxos, enum sk_paxos_kind kind, uint64_t stamp, sk_slice body)

@@ -17,6 +17,8 @@
 enum { READ_TRIES = 3, YIELDS_MAX = 3, CHORE_RESENDS_MAX = 3, DOUBLINGS_MAX = 3, LOSSES_COUNTED = 8 };
 enum { TICK_WORK_MAX = 8192 }; // units (machine.h)
 
+static const sk_ns chore_lag_max = 30 * SK_S; // bounds how long a chore keeps its place
+
 // Time enough for another proposer to get from its prepare to its accept.
 static sk_ns patience(const sk_paxos_replica *paxos)
 {
@@ -114,6 +116,8 @@ static void go_on(sk_paxos_replica *paxos, sk_paxos_job *job)
 static void lose(sk_paxos_replica *paxos, sk_paxos_job *job)
 {
     bool read = job->phase == SK_PAXOS_REPAIRING, pauses = job->first && job->losses && !read;
+    if (!job->first)
+        sk_paxos_note_silence(paxos, job->phase == SK_PAXOS_PREPARING ? job->heard : job->votes, job->prepared);
     if (job->losses < LOSSES_COUNTED) job->losses++;
     job->must_prepare = !read || job->losses >= READ_TRIES;
     go_on(paxos, job);
@@ -327,10 +331,19 @@ void sk_paxos_submit(sk_paxos_replica *paxos, const sk_event *event)
 
 // ---- Time ----
 
+// A chore takes two round trips, and they vary. It does not wait for a peer that is known to hang, because other keys
+// need its place.
+static bool gives_up(const sk_paxos_replica *paxos, const sk_paxos_job *job)
+{
+    if (job->first || job->resends <= CHORE_RESENDS_MAX) return false;
+    return paxos->now >= job->prepared + 6 * sk_paxos_earlier(sk_paxos_lag(paxos, false), chore_lag_max);
+}
+
 static void on_wake(sk_paxos_replica *paxos, sk_paxos_job *job)
 {
+    job->resends++;
     if (sk_paxos_batch_expire(paxos, job, paxos->now) || job->phase == SK_PAXOS_WAITING) go_on(paxos, job);
-    else if (job->refusals || (++job->resends > CHORE_RESENDS_MAX && !job->first)) lose(paxos, job);
+    else if (job->refusals || gives_up(paxos, job)) lose(paxos, job);
     else send_request(paxos, job);
 }
 

@@ -44,6 +44,8 @@ typedef struct sk_paxos_peer {
     sk_node_id id;
     bool linked;
     sk_ns heard, round_trip; // the round trip includes its disk
+    sk_ns lag;               // what its last vote or promise took, or how long chores have waited for one in vain
+    sk_ns awaited_since;     // when the first of those chores began; 0: it has answered since
     sk_buffer replies[2];    // to leave at once, and after the next sync
     uint64_t stamp;          // of its last requests
     uint64_t resent;         // our stamp when it was last sent a value in place of an outdated patch
@@ -171,6 +173,10 @@ void sk_paxos_peers_deinit(sk_paxos_replica *paxos);
 sk_paxos_set sk_paxos_peer_bit(const sk_paxos_replica *paxos, const sk_paxos_peer *peer);
 sk_paxos_set sk_paxos_reachable(const sk_paxos_replica *paxos); // the bits of all peers
 sk_ns sk_paxos_round_trip(const sk_paxos_replica *paxos);       // to the slowest linked peer
+// A chore needs every acceptor, so it goes by their lags, which may be far longer than any timeout.
+void sk_paxos_note_answer(sk_paxos_replica *paxos, sk_paxos_peer *peer, uint64_t sent_us);
+void sk_paxos_note_silence(sk_paxos_replica *paxos, sk_paxos_set answered, sk_ns since); // a chore has failed
+sk_ns sk_paxos_lag(const sk_paxos_replica *paxos, bool silent_too);                      // the longest
 // Sends once all records so far are durable.
 void sk_paxos_send(sk_paxos_replica *paxos, sk_node_id to, enum sk_paxos_kind kind, uint64_t stamp, sk_slice body);
 void sk_paxos_send_request(sk_paxos_replica *paxos, sk_node_id to, const sk_paxos_item *item); // at once

@@ -39,7 +39,10 @@ sk_ns sk_paxos_chore_at(const sk_paxos_replica *paxos, const sk_paxos_register *
     size_t turn = reg->promised.node == paxos->self || !paxos->own ? 0 : 2 + sk_paxos_set_size(paxos->own - 1);
     sk_ns pause = sk_paxos_round_trip(paxos);
     if (pause < paxos->timing.heartbeat_idle) pause = paxos->timing.heartbeat_idle;
-    if (!reg->value.bytes.size) return reg->changed + (turn + 1) * pause;
+    if (!reg->value.bytes.size) { // expiry needs only a majority, but forgetting needs everybody
+        sk_ns lag = sk_paxos_lag(paxos, true);
+        return reg->changed + (turn + 1) * (lag > pause ? lag : pause);
+    }
     uint64_t age_ms = sk_paxos_age_ms(paxos, reg), due_ms = reg->value.timer.due_ms + turn * pause / SK_MS;
     if (age_ms < due_ms) {
         sk_ns at = paxos->now + sk_paxos_earlier(due_ms - age_ms, SLEEP_MS_MAX) * SK_MS;
