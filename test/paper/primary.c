@@ -389,6 +389,49 @@ static void K06_writes_wait_for_min_copies(void **state)
     close_cluster(c);
 }
 
+// Each sync of node 3 takes longer than the timeout. Returns how often the view has changed.
+static uint64_t pass_with_a_slow_disk(test_cluster *c, sk_ns time)
+{
+    test_node *slow = &c->nodes[3];
+    uint64_t version = c->catalogue.records->version;
+    for (sk_ns end = c->now + time; c->now < end;) {
+        size_t written = slow->disk.count;
+        pass(c, written == slow->synced ? TIMEOUT / 10 : 2 * TIMEOUT);
+        if (written == slow->synced) continue;
+        slow->synced = written;
+        step(c, 3, (sk_event){.kind = SK_EVENT_DURABLE, .durable.number = written});
+    }
+    return c->catalogue.records->version - version;
+}
+
+static void K06_an_idle_space_with_a_slow_backup_rests(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3");
+    c->nodes[3].disk_hangs = true;
+    assert_int_equal(submit(c, 1, 1), 0);
+    assert_int_equal(pass_with_a_slow_disk(c, 20 * TIMEOUT), 2); // it leaves the set, and returns
+    assert_int_equal(c->nodes[1].answered, 1);
+    assert_int_equal(pass_with_a_slow_disk(c, 20 * TIMEOUT), 0);
+    assert_int_equal(status(c, 1).copies, 3);
+    close_cluster(c);
+}
+
+// V8.
+static void K06_a_backup_joins_only_with_its_options_on_disk(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3");
+    c->nodes[3].disk_hangs = true;
+    isolate(c, 3, true);
+    pass(c, 4 * TIMEOUT);
+    isolate(c, 3, false);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(status(c, 1).copies, 2);
+    c->nodes[3].disk_hangs = false;
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(status(c, 1).copies, 3);
+    close_cluster(c);
+}
+
 static void K07_of_two_claims_one_wins(void **state)
 {
     test_cluster *c = open_cluster("nodes 1,2,3 min-copies 1");
@@ -647,6 +690,8 @@ int main(void)
         cmocka_unit_test(K05_an_applied_tail_is_replaced_by_a_snapshot),
         cmocka_unit_test(K05_nothing_is_acknowledged_while_a_snapshot_arrives),
         cmocka_unit_test(K06_writes_wait_for_min_copies),
+        cmocka_unit_test(K06_an_idle_space_with_a_slow_backup_rests),
+        cmocka_unit_test(K06_a_backup_joins_only_with_its_options_on_disk),
         cmocka_unit_test(K07_of_two_claims_one_wins),
         cmocka_unit_test(K07_manual_failover_waits_for_the_operator),
         cmocka_unit_test(K08_one_snapshot_at_a_time),

@@ -2,16 +2,17 @@
 #include "protocol/primary/primary.h"
 #include "wire/codec.h"
 
-// A report promises to ignore earlier epochs, so the state record must be durable first.
+// A report promises to ignore earlier epochs, so the epoch must be durable first. So must the version that it names (V8).
 static void send_report(sk_primary_replica *replica, uint64_t rejected, uint64_t at)
 {
-    if (!replica->primary || replica->record_durable < replica->barrier) return;
+    bool saving = replica->record_durable < replica->barrier;
+    if (!replica->primary || (saving && !replica->stored_version)) return;
     replica->report_due = false;
     if (rejected >= replica->dropped_round) replica->dropped_round = 0;
     sk_primary_send(replica, replica->primary,
                     (sk_primary_message){.kind = SK_PRIMARY_REPORT,
                                          .round = replica->round,
-                                         .commit = replica->version,
+                                         .commit = saving ? replica->stored_version : replica->version,
                                          .at = sk_primary_position(replica, at),
                                          .id = replica->copy,
                                          .verified = replica->verified,

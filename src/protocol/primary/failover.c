@@ -77,6 +77,7 @@ void sk_primary_take_options(sk_primary_replica *replica, sk_space_options optio
     if (may_have_lost(replica, &view)) replica->lost_at = replica->now;
     replica->settings = settings;
     replica->view = view;
+    uint64_t before = replica->version;
     replica->version = options.version;
     // Whatever we proposed has now been stored, or never will be.
     replica->wanted.count = 0;
@@ -88,7 +89,7 @@ void sk_primary_take_options(sk_primary_replica *replica, sk_space_options optio
         sk_primary_follow(replica, view.epoch);
         if (names_us(replica, &view)) stand(replica);
     } else if (newer) {
-        sk_primary_save_state(replica);
+        sk_primary_save_version(replica, before);
     }
     for (size_t i = 0; replica->role == SK_ROLE_LEADER && i < replica->peer_count; i++) {
         if (!sk_primary_holds(replica, replica->peers[i].id)) sk_primary_progress_reset(replica, &replica->peers[i]);

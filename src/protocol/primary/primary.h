@@ -112,6 +112,8 @@ typedef struct sk_primary_replica {
     uint64_t announced; // in this epoch: by us as the primary, or to us as a backup
     uint64_t record_last, record_durable;
     uint64_t barrier; // we report and release nothing until this record is durable
+    // Unless all that waits for the barrier is new versions of the options: then we report this older one. Else 0.
+    uint64_t stored_version;
     uint64_t state_record, lost_record;
     uint64_t released, snapshot_asked;
     sk_raft_position replayed; // during recovery: where the records have got to
@@ -175,6 +177,7 @@ void sk_primary_refuse(sk_primary_replica *replica, uint64_t request, int why);
 sk_raft_position sk_primary_position(const sk_primary_replica *replica, uint64_t index);
 bool sk_primary_has(const sk_primary_replica *replica, sk_raft_position position);
 void sk_primary_save_state(sk_primary_replica *replica);
+void sk_primary_save_version(sk_primary_replica *replica, uint64_t before); // nothing else in the state has changed
 void sk_primary_append(sk_primary_replica *replica, uint64_t epoch, uint64_t request, sk_slice payload);
 void sk_primary_truncate(sk_primary_replica *replica, uint64_t from);
 void sk_primary_abandon_copy(sk_primary_replica *replica); // drops what is not applied, and takes a new id

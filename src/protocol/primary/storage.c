@@ -22,12 +22,18 @@ bool sk_primary_has(const sk_primary_replica *replica, sk_raft_position position
 
 // ---- Writing ----
 
+static void raise_barrier(sk_primary_replica *replica)
+{
+    replica->barrier = replica->record_last;
+    replica->stored_version = 0;
+}
+
 static void persist(sk_primary_replica *replica, sk_record record)
 {
     if (replica->record_durable == replica->record_last) replica->disk_moved_at = replica->now;
     record.number = ++replica->record_last;
     sk_effects_add(replica->out, SK_EFFECT_PERSIST)->persist.record = record;
-    if (record.kind != SK_RECORD_ENTRY) replica->barrier = record.number;
+    if (record.kind != SK_RECORD_ENTRY) raise_barrier(replica);
 }
 
 void sk_primary_save_state(sk_primary_replica *replica)
@@ -36,6 +42,15 @@ void sk_primary_save_state(sk_primary_replica *replica)
     (void)sk_put_u64(sk_put_u64(sk_put_u64(bytes, replica->copy), replica->mark), replica->version);
     persist(replica,
             (sk_record){.kind = SK_RECORD_STATE, .epoch = replica->epoch, .payload = sk_slice_make(bytes, STATE_SIZE)});
+}
+
+// Reports go on meanwhile. Otherwise: (1) a backup with a slow disk joins the set; (2) it is silent while it stores that
+// view, and is taken out; (3) it answers again, and joins again, for ever.
+void sk_primary_save_version(sk_primary_replica *replica, uint64_t before)
+{
+    uint64_t stored = replica->record_durable < replica->barrier ? replica->stored_version : before;
+    sk_primary_save_state(replica);
+    replica->stored_version = stored;
 }
 
 void sk_primary_append(sk_primary_replica *replica, uint64_t epoch, uint64_t request, sk_slice payload)
@@ -198,7 +213,7 @@ void sk_primary_snapshot_installed(sk_primary_replica *replica, sk_raft_position
     if (sk_primary_has(replica, position)) {
         log->durable = sk_primary_max(log->durable, position.index);
         sk_raft_log_compact(log, position);
-        replica->barrier = replica->record_last;
+        raise_barrier(replica);
         return;
     }
     sk_raft_log_reset(log, position);
