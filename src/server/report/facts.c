@@ -20,6 +20,14 @@ static const char *why_disk(const sk_node *node, const sk_space *space)
     return NULL;
 }
 
+// The failure detector does not measure a round trip that is so long, so the cause cannot be known for certain.
+static bool elections_keep_failing(const sk_node *node, const sk_status *status)
+{
+    if (status->role != SK_ROLE_CANDIDATE || status->recovering || node->gap.stores) return false;
+    return node->env.now >= node->gap.began + 5 * node->env.config.timing.election_max &&
+           sk_members_reach_majority(&node->members);
+}
+
 static const char *why_no_leader(const sk_node *node, const sk_space *space, const sk_status *status)
 {
     for (size_t i = 0; i < node->members.peer_count; i++) {
@@ -29,6 +37,9 @@ static const char *why_no_leader(const sk_node *node, const sk_space *space, con
     }
     if (status->unsure && sk_members_reach_majority(&node->members))
         return "after a power cut, the nodes wait up to 30 s for one that may have more readings";
+    if (status->last && elections_keep_failing(node, status))
+        return "no leader is elected although most nodes are linked: if their round trip is near the setting "
+               "election-max or above, raise that on each";
     if (status->last || space->protocol->refuses.leader) return "no leader is known";
     const sk_seat *seat = sk_catalogue_seat(&node->spaces.cache.known, node->env.identity.node);
     if (seat && (seat->times || seat->mark != node->env.identity.mark))
