@@ -2,6 +2,7 @@
 import argparse
 import itertools
 import os
+import random
 import re
 import secrets
 import subprocess
@@ -9,12 +10,16 @@ import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 # These presets have faults that no run draws by itself.
 PRESETS = "operator", "churn", "byzantine"
+# A protocol's subject "any preset" draws a preset and one of these for each seed.
+NODE_COUNTS = 2, 3, 4, 5, 7
+# These presets choose the number of nodes themselves.
+SIZED_PRESETS = "witness", "tie-break"
 # These runs mix many features, so they have the most to find, and get several turns in each round.
-BROAD = re.compile(r"\w+ drawn|raft (site|site-readings|mqtt)|\w+ merge-mqtt")
+BROAD = re.compile(r"\w+ (drawn|any preset)|raft (site|site-readings|mqtt)|\w+ merge-mqtt")
 BROAD_TURNS = 4
 # CI's seeds lie far below this range, and `skein-sim chain` takes none above a billion.
 FIRST_SEEDS = range(100_000_000, 900_000_000)
@@ -26,9 +31,15 @@ class Subject:
     """A protocol with a workload or a preset, and its results so far."""
     name: str
     command: list[str]
+    # Further options, of which each seed draws one: first the preset, then among its numbers of nodes.
+    choices: list[list[list[str]]] = field(default_factory=list)
     runs: int = 0
     failed: int = 0
     seconds: float = 0
+
+    def command_for(self, seed: int) -> list[str]:
+        draw = random.Random(seed)
+        return [*self.command, *(draw.choice(draw.choice(self.choices)) if self.choices else [])]
 
 
 @dataclass
@@ -43,16 +54,26 @@ def subjects_of(simulator: str, pattern: re.Pattern[str]) -> list[Subject]:
     def listed(option: str) -> list[str]:
         return [line.split()[0] for line in subprocess.check_output([simulator, option, "help"], text=True).splitlines()]
 
-    def is_taken(subject: Subject) -> bool:
-        return subprocess.run([*subject.command, "--seed-file", os.devnull], capture_output=True).returncode != USAGE_ERROR
+    def is_taken(command: list[str]) -> bool:
+        return subprocess.run([*command, "--seed-file", os.devnull], capture_output=True).returncode != USAGE_ERROR
 
-    variants: list[tuple[str, list[str]]] = [("drawn", [])]
+    def choices_of(command: list[str]) -> list[list[list[str]]]:
+        refusal = subprocess.run([simulator, "--preset", "help"], capture_output=True, text=True).stderr
+        presets = [name for name in refusal.splitlines()[0].split("there are")[1].split() if is_taken([*command, "--preset", name])]
+        sizes = [["--nodes", str(count)] for count in NODE_COUNTS if is_taken([*command, "--nodes", str(count)])]
+        return [[["--preset", name, *size] for size in ([[]] if name in SIZED_PRESETS else sizes)] for name in presets]
+
+    variants: list[tuple[str, list[str]]] = [("drawn", []), ("any preset", [])]
     variants += [(f"drawn, {name}", ["--preset", name]) for name in PRESETS]
     variants += [(name, ["--workload", name]) for name in listed("--workload")]
     clusters = [Subject(f"{protocol} {name}", [simulator, "--protocol", protocol, *words])
                 for protocol in listed("--protocol") for name, words in variants]
     chains = [Subject("chain drawn", [simulator, "chain"]), Subject("chain cheat", [simulator, "chain", "--cheat"])]
-    return [one for one in clusters + chains if pattern.search(one.name) and (one in chains or is_taken(one))]
+    subjects = [one for one in clusters + chains if pattern.search(one.name) and (one in chains or is_taken(one.command))]
+    for one in subjects:
+        if one.name.endswith("any preset"):
+            one.choices = choices_of(one.command)
+    return subjects
 
 
 def turns(subjects: list[Subject]) -> Iterator[Subject]:
@@ -63,7 +84,7 @@ def turns(subjects: list[Subject]) -> Iterator[Subject]:
 
 def run(subject: Subject, seed: int) -> Result:
     # Given a range, the simulator also reports a crash or an endless loop. Ctrl-C does not reach its process group.
-    command = [*subject.command, "--seeds", f"{seed}..{seed}"]
+    command = [*subject.command_for(seed), "--seeds", f"{seed}..{seed}"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
                           process_group=0) as child:
         assert child.stdout

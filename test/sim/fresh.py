@@ -34,3 +34,13 @@ with tempfile.TemporaryDirectory() as folder:
     _, _, output = fresh(folder, "^(raft|paxos) register$", "--count", "6")
     runs = re.findall(r"^(\w+) register: \w+ seed (\d+)", output, re.M)
     assert len({(name, int(seed) % 2) for name, seed in runs}) == 4, output
+
+    # This simulator fails every run at once, so each command is printed.
+    planted.write_text(f'#!/bin/sh\ncase "$*" in *--seeds*) exit 5 ;; esac\nexec "{BUILD}/skein-sim" "$@"\n')
+    _, _, output = fresh(folder, "pbft any|crdt any", "--count", "300")
+    drawn = re.findall(r"replay: \S+ --protocol (\w+) --preset (\S+)(?: --nodes (\d))? --seeds", output)
+    assert len(drawn) == 300, output
+    assert {nodes for protocol, _, nodes in drawn if protocol == "crdt"} == {"", "2", "3", "4", "5", "7"}, output
+    assert {nodes for protocol, _, nodes in drawn if protocol == "pbft"} == {"4", "5", "7"}, output
+    presets = {preset for protocol, preset, _ in drawn if protocol == "crdt"}
+    assert {"asynchronous", "relays", "short"} <= presets and not {"witness", "byzantine"} & presets, output
