@@ -76,6 +76,59 @@ static void a_link_that_is_fast_again_gets_the_short_timeout(void **state)
     crdt_close(&c);
 }
 
+// The last node misses a write and asks for it. Returns once that request is on its way.
+static void ask_for_a_write(crdt_cluster *c)
+{
+    miss_a_write(c);
+    crdt_cut(c, 0, c->count - 1, false);
+    while (!merger_of(c, c->count - 1)->ask.peer) assert_true(crdt_next(c, c->now + SK_S));
+}
+
+static void run_for(crdt_cluster *c, int seconds)
+{
+    for (int s = 0; s < seconds; s++) crdt_run(c, SK_S);
+}
+
+// Node 1 stalls for five minutes with a request, and node 2 answers in its place.
+static void open_after_a_stall(crdt_cluster *c, const sk_protocol *protocol)
+{
+    crdt_open_with(c, protocol, 3, 1);
+    crdt_run(c, SK_S);
+    ask_for_a_write(c);
+    ((flight *)sk_ring_at(&c->links[2][0], 0))->at += 300 * SK_S;
+    cut_all(c, false);
+    run_for(c, 310);
+    show_the_same(c);
+}
+
+static void a_stall_long_ago_does_not_delay_asking_another_peer(void **state)
+{
+    crdt_cluster c;
+    open_after_a_stall(&c, *state);
+    run_for(&c, 1800);
+    ask_for_a_write(&c);
+    drop_link(&c, 2, 0);
+    cut_all(&c, false);
+    run_for(&c, 12);
+    show_the_same(&c);
+    crdt_close(&c);
+}
+
+// Meanwhile the sender has given up, so nothing follows the parts that were waiting.
+static void a_node_that_was_suspended_during_an_answer_soon_asks_again(void **state)
+{
+    crdt_cluster c;
+    open_while_much_is_brought(&c, *state);
+    c.nodes[1].up = false;
+    run_for(&c, 300);
+    c.nodes[1].up = true;
+    assert_true(c.links[0][1].count);
+    arrive(&c, 0, 1);
+    run_for(&c, 12);
+    show_the_same(&c);
+    crdt_close(&c);
+}
+
 #define FOR(protocol, test) \
     {.name = #test " " #protocol, .test_func = (test), .initial_state = (void *)(uintptr_t)&(protocol)}
 #define BOTH(test) FOR(sk_crdt, test), FOR(sk_causal, test)
@@ -86,6 +139,8 @@ int main(void)
         BOTH(a_long_round_trip_ends_in_agreement),
         BOTH(a_narrow_link_ends_in_agreement),
         BOTH(a_link_that_is_fast_again_gets_the_short_timeout),
+        BOTH(a_stall_long_ago_does_not_delay_asking_another_peer),
+        BOTH(a_node_that_was_suspended_during_an_answer_soon_asks_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

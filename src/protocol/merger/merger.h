@@ -60,6 +60,7 @@ typedef struct sk_merger_peer {
     bool exact;        // the digest belongs to `told`, and the version is on its disk
     // Our catch-up requests to it.
     sk_ns part_wait;  // the longest for a part of its last answer
+    sk_ns part_at;    // when it last sent one, of any answer
     uint64_t late;    // the first session that has timed out since it last sent a part; 0: none
     sk_ns late_since; // when that wait began
     // Its catch-up request to us.

@@ -1,7 +1,7 @@
 // Catch-up: requests, and answers in parts.
 //
-// A timeout grows only when what it waited for arrives after all. So a slow link gets the time that it needs, and a peer
-// that hangs delays a request to another by no more than the shortest timeout.
+// A timeout grows only when what it waited for arrives after all. So a slow link gets the time that it needs. A single
+// stall looks the same, so it is forgotten again: a peer that hangs later must not delay a request to another for long.
 #include "base/assert.h"
 #include "protocol/merger/merger.h"
 
@@ -9,6 +9,7 @@ static const sk_ns timeout = 10 * SK_S; // for the next part, which may wait for
 // For the next grant. Longer than the requester's timeout, and allows for a slow disk there.
 static const sk_ns answer_timeout = 60 * SK_S;
 static const sk_ns timeout_max = 600 * SK_S; // for either: a full part at about 110 bytes a second
+static const sk_ns wait_kept = 1800 * SK_S;  // after the last part. A narrow link can pass none for several timeouts
 static const sk_ns repair_pause = 60 * SK_S; // between full walks from one peer
 
 static sk_ns longer(sk_ns a, sk_ns b)
@@ -55,6 +56,8 @@ void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, b
     if (everything) peer->repaired_at = merger->now;
     peer->needs_repair = false;
     merger->ask = (sk_merger_ask){.peer = peer, .session = ++merger->session, .since = merger->now};
+    if (merger->now >= peer->part_at + wait_kept) peer->part_wait = 0;
+    if (merger->now >= longer(peer->late_since, peer->part_at) + wait_kept) peer->late = 0;
     merger->ask.longest = peer->part_wait;
     merger->ask.repair = everything;
     merger->counts.asks++;
@@ -85,10 +88,12 @@ static void note_wait(sk_merger *merger, sk_merger_peer *peer, sk_ns since)
 bool sk_merger_is_asked(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message)
 {
     sk_merger_ask *ask = &merger->ask;
+    peer->part_at = merger->now;
     bool is_current = ask->peer == peer && ask->session == message->session;
     if (is_current && ask->parts + 1 == message->number) {
         if (!ask->parts) peer->part_wait = 0;
-        note_wait(merger, peer, ask->since);
+        // Past the deadline it is we who have stalled, and the peer may have given up.
+        note_wait(merger, peer, merger->now > ask_deadline(ask) ? merger->now : ask->since);
         return true;
     }
     merger->counts.ignored.other_session++;
