@@ -101,6 +101,22 @@ static void a_linked_peer_that_hangs_causes_few_writes(void **state)
     }
 }
 
+// Its answers are then as late as the last try is old. A space that is full of tombstones refuses new keys until they go.
+static void tombstones_go_soon_after_a_disk_has_hung_for_long(void **state)
+{
+    (void)state;
+    for (sk_ns hang = 600 * SK_S; hang <= 2400 * SK_S; hang += 300 * SK_S) {
+        paxos_cluster *c = paxos_open(3, 0);
+        paxos_ask(c, PAXOS_ALL, "DEL k");
+        c->nodes[3].disk_stopped = true;
+        paxos_run(c, PAXOS_ALL, hang);
+        c->nodes[3].disk_stopped = false;
+        paxos_run(c, PAXOS_ALL, 100 * SK_S);
+        assert_forgotten(c);
+        paxos_close(c);
+    }
+}
+
 // Node 3 goes by the wall clocks, and the others by their own counts.
 static void a_step_of_the_wall_clocks_does_not_keep_a_restarted_node_writing(void **state)
 {
@@ -140,6 +156,7 @@ int main(void)
         cmocka_unit_test(a_round_trip_longer_than_a_heartbeat_ends_in_rest),
         cmocka_unit_test(a_round_trip_longer_than_any_timeout_ends_in_rest),
         cmocka_unit_test(a_linked_peer_that_hangs_causes_few_writes),
+        cmocka_unit_test(tombstones_go_soon_after_a_disk_has_hung_for_long),
         cmocka_unit_test(a_step_of_the_wall_clocks_does_not_keep_a_restarted_node_writing),
         cmocka_unit_test(what_expired_during_a_power_cut_is_forgotten_soon),
     };

@@ -8,6 +8,8 @@ enum { URGENT_SIZE_MAX = 4096, BUFFER_KEPT = 64 * 1024 };
 
 static const sk_ns round_trip_guess = 10 * SK_MS;
 static const sk_ns lag_max = 3600 * SK_S; // a reply may have been lost, so chores never stop for good
+// No chore outlasts two such round trips. A later answer ends a stall, and an idle space would not measure again.
+static const sk_ns answer_lag_max = 90 * SK_S;
 
 sk_paxos_peer *sk_paxos_peer_find(const sk_paxos_replica *paxos, uint64_t id)
 {
@@ -67,7 +69,7 @@ sk_ns sk_paxos_round_trip(const sk_paxos_replica *paxos)
 void sk_paxos_note_answer(sk_paxos_replica *paxos, sk_paxos_peer *peer, uint64_t sent_us)
 {
     if (sent_us > paxos->now / SK_US) return;
-    sk_ns lag = sk_paxos_earlier(paxos->now - sent_us * SK_US, lag_max);
+    sk_ns lag = sk_paxos_earlier(paxos->now - sent_us * SK_US, answer_lag_max);
     if (peer->lag > 2 * lag + paxos->timing.heartbeat_idle) paxos->sweep_at = 0; // tombstones are due much sooner
     peer->lag = lag;
     peer->awaited_since = 0;
