@@ -54,11 +54,38 @@ static void a_node_that_was_cut_off_does_not_blame_the_setting(void **state)
     group_close(&g);
 }
 
+static void a_disk_that_hangs_is_not_blamed_on_the_setting(void **state)
+{
+    (void)state;
+    group g;
+    open_three(&g);
+    group_stop(&g, 1);
+    g.nodes[2].disk_stopped = true;
+    group_run(&g, 40 * SK_S);
+    assert_string_equal(group_facts(&g, 3).why_not, "no leader is known");
+    g.nodes[2].disk_stopped = false;
+    group_close(&g);
+}
+
+static void a_node_that_lacks_only_the_link_to_the_leader_does_not_blame_the_setting(void **state)
+{
+    (void)state;
+    group g;
+    open_three(&g);
+    group_unlink(&g, 1, 3);
+    group_run(&g, 20 * SK_S);
+    assert_int_equal(group_leader(&g), 1);
+    assert_string_equal(group_facts(&g, 3).why_not, "no leader is known");
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_round_trip_above_election_max_names_that_setting),
         cmocka_unit_test(a_node_that_was_cut_off_does_not_blame_the_setting),
+        cmocka_unit_test(a_disk_that_hangs_is_not_blamed_on_the_setting),
+        cmocka_unit_test(a_node_that_lacks_only_the_link_to_the_leader_does_not_blame_the_setting),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,6 +24,12 @@ static const char *why_disk(const sk_node *node, const sk_space *space)
 static bool elections_keep_failing(const sk_node *node, const sk_status *status)
 {
     if (status->role != SK_ROLE_CANDIDATE || status->recovering || node->gap.stores) return false;
+    // Likelier causes: a disk that cannot store a vote, or a leader that only others reach.
+    const sk_health *health = &node->health;
+    for (const sk_member_health *one = health->list; one < health->list + health->count; one++) {
+        bool is_linked = one == health->list || sk_peer_linked(&node->members, one->id);
+        if (one->on_our_side && (one->vitals.disk_fails || !is_linked)) return false;
+    }
     return node->env.now >= node->gap.began + 5 * node->env.config.timing.election_max &&
            sk_members_reach_majority(&node->members);
 }
