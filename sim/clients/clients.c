@@ -766,18 +766,30 @@ void sim_clients_doubt_churn(sim_clients *clients, sk_node_id id, sk_ns since)
         op->doubtful |= op->kind == SIM_OPERATION_KEEP && op->node == id && op->end >= since;
 }
 
+// Whether a disk that is still in the run has this change.
+static bool survives(const sim_world *world, sk_dot dot)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        if (!world->computers[id].gone && sim_merging_is_synced(world->merging, id, dot)) return true;
+    }
+    return false;
+}
+
 void sim_clients_doubt(sim_clients *clients, sk_node_id id, sk_ns since)
 {
+    const sim_world *world = clients->world;
     sim_clients_doubt_churn(clients, id, since);
     sim_clients_tokens_lost(clients);
     for (size_t i = 0; i < clients->history.count; i++) {
         sim_operation *op = &clients->history.list[i];
         // or the answer is on its way
         bool answered = op->outcome == SIM_OUTCOME_OK || op->outcome == SIM_OUTCOME_PENDING;
-        if (op->node != id || !answered || op->end < since || !sim_request_merges(op->kind) || !op->after) continue;
+        if (!answered || op->end < since || !sim_request_merges(op->kind) || !op->after) continue;
+        if (op->node != id && !(world->computers[id].gone && world->computers[op->node].gone)) continue;
         const sim_view *after = sim_merging_view_at(clients->world->merging, op->after);
         sk_dot last = {.actor = after->self, .counter = sk_vector_get(&after->seen, after->self)};
-        if (!last.counter || !sim_merging_is_elsewhere(clients->world->merging, id, last)) op->doubtful = true;
+        if (op->node != id) op->doubtful |= !survives(world, last);
+        else op->doubtful |= !last.counter || !sim_merging_is_elsewhere(world->merging, id, last);
     }
 }
 

@@ -37,6 +37,7 @@ const sim_judge_counts *sim_clients_judged(const sim_clients *clients);
 void sim_clients_event(sim_clients *clients, const sim_event *event); // CLIENT, REQUEST, REPLY, SLOW_READ
 
 // The node's disk is about to lose everything after `since`. Marks its writes that no other node has as doubtful.
+// If it is gone for good, also those of nodes gone before it, where it had the last copy.
 void sim_clients_doubt(sim_clients *clients, sk_node_id id, sk_ns since);
 // The same for churn keys (sim/history/churn.h), whether or not another node has them.
 void sim_clients_doubt_churn(sim_clients *clients, sk_node_id id, sk_ns since);
