@@ -20,6 +20,7 @@
 #include "site/rules/state/silence.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/revalued.h"
 #include "site/rules/state/review_row.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/stuck_clock.h"
@@ -82,7 +83,7 @@ static bool unsettle(sk_rule_editor *editor, const sk_rule *rule)
 
 // A rule that switches judges its last reading again, so that the next is not taken for the cause. For queries, see
 // node/gaps.h.
-static void correct(sk_keyspace *keyspace, sk_slice key)
+static void correct(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
 {
     sk_rule_editor editor = {.keyspace = keyspace};
     sk_rule_search search;
@@ -90,6 +91,7 @@ static void correct(sk_keyspace *keyspace, sk_slice key)
         if (search.has_track && unsettle(&editor, search.rule))
             sk_rule_review_begin(&editor, search.rule->id, SK_REVIEW_DEFINITION);
     }
+    sk_revalued_by_correction(keyspace, key, series, wall_ms);
 }
 
 // The leader surveys its rules again, since the series may have got another unit.
@@ -431,6 +433,7 @@ static bool is_urgent(const sk_request *request)
 const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
                                                                                  .hear_old = hear_old,
                                                                                  .correct = correct,
+                                                                                 .deleted = sk_revalued_by_deletion,
                                                                                  .edited = sk_left_note_edit,
                                                                                  .redescribe = redescribe,
                                                                                  .settle = sk_rules_settle,

@@ -5,6 +5,7 @@
 
 #include "base/level.h"
 #include "base/words.h"
+#include "site/series/format/calibration.h"
 #include "site/series/format/deleted_periods.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/patterns.h"
@@ -25,17 +26,27 @@ void sk_series_index_deleted(sk_keyspace *keyspace, sk_slice key, sk_slice descr
         sk_series_row_remove(keyspace, SK_SERIES_ROW_DELETED, key);
 }
 
+static bool accepts(sk_slice description, double reading)
+{
+    sk_calibration calibration;
+    return !sk_calibration_read(description, &calibration) || !calibration.has_range ||
+           sk_calibration_accepts(&calibration, reading);
+}
+
 void sk_series_describe(sk_series_writes *writes, sk_slice description)
 {
     if (sk_slice_equal(description, writes->writer.series.description)) return;
     sk_description old = sk_description_of(writes->writer.series.description), now = sk_description_of(description);
     bool keeps_range = keeps(&old, &now, SK_FIELD_VALID);
     bool keeps_values = keeps(&old, &now, SK_FIELD_OFFSET) && keeps(&old, &now, SK_FIELD_SCALE);
+    double newest = writes->writer.series.newest.value;
+    if (!keeps_range && !accepts(writes->writer.series.description, newest) && accepts(description, newest))
+        keeps_values = false;
     if (!keeps(&old, &now, SK_FIELD_DELETED))
         sk_series_index_deleted(writes->keyspace, writes->writer.key, description);
     sk_series_writer_set_description(&writes->writer, description);
     if (!keeps_values && writes->writer.series.filled)
-        sk_series_tell_correction(writes->writer.keyspace, writes->writer.key);
+        sk_series_tell_correction(writes->writer.keyspace, writes->writer.key, &writes->writer.series, writes->wall_ms);
     if (writes->level >= SK_LEVEL_6 && writes->writer.series.filled)
         sk_series_tell_description(writes->keyspace, writes->writer.key, &writes->writer.series, writes->wall_ms);
     // Buckets leave invalid readings out, so those that still have their samples are calculated again.

@@ -28,11 +28,11 @@ void sk_series_settle(sk_keyspace *keyspace)
     }
 }
 
-void sk_series_tell_correction(sk_keyspace *keyspace, sk_slice key)
+void sk_series_tell_correction(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
 {
     SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
-        if (hooks->correct) hooks->correct(keyspace, key);
+        if (hooks->correct) hooks->correct(keyspace, key, series, wall_ms);
     }
 }
 

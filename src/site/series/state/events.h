@@ -45,8 +45,8 @@ typedef struct sk_series_event {
 } sk_series_event;
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event);
-void sk_series_settle(sk_keyspace *keyspace);                        // calls that hook
-void sk_series_tell_correction(sk_keyspace *keyspace, sk_slice key); // likewise
+void sk_series_settle(sk_keyspace *keyspace); // calls that hook
+void sk_series_tell_correction(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
 void sk_series_tell_description(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
 void sk_series_tell_deletion(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
                              uint64_t wall_ms);
@@ -74,7 +74,8 @@ typedef struct sk_series_hooks {
     sk_device_lister *list_devices;
     // Its device has got another kind, name or place. From level 6 on.
     void (*reselect)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
-    void (*correct)(sk_keyspace *keyspace, sk_slice key); // it has got another offset or scale
+    // It has got another offset or scale, or a range in which its newest reading has become valid.
+    void (*correct)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
     void (*redescribe)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms); // in any field
     // TS.DEL has taken readings of this period, which was told as REMOVING before. From level 6 on.
     void (*deleted)(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,

@@ -1,0 +1,57 @@
+#include "site/rules/state/revalued.h"
+
+#include "base/level.h"
+#include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
+#include "site/rules/state/device_clock.h"
+#include "site/rules/state/index.h"
+#include "site/rules/state/search.h"
+#include "site/series/state/value.h"
+
+// The place of a clock that was set back must not move, and an alarm that a late sample has begun is not about the present.
+static bool follows_present(const sk_rule *rule, const sk_rule_track *track)
+{
+    return rule->threshold && !rule->window_ms && !sk_rule_keeps_truth(rule, SK_LEVEL_6) &&
+           !(track->flags & (SK_TRACK_FRESH | SK_TRACK_GONE | SK_TRACK_SET_BACK | SK_TRACK_RAISED_LATE));
+}
+
+// A reading that is deleted for its wrong date may well have been true.
+static bool has_lost_present(const sk_keyspace *keyspace, const sk_rule_track *track, sk_deleted_period period,
+                             uint64_t wall_ms)
+{
+    return period.from <= track->seen && track->seen <= period.to && track->seen <= wall_ms + SK_RULE_NEAR_MS &&
+           !track->ahead && !sk_is_wrong_date(keyspace, track->seen);
+}
+
+// `deleted` is NULL for a correction.
+static void judge_again(sk_keyspace *keyspace, sk_slice key, const sk_series *series, const sk_deleted_period *deleted,
+                        uint64_t wall_ms)
+{
+    sk_rule_editor editor = {.keyspace = keyspace};
+    sk_rule_search search;
+    for (sk_rule_search_begin(&search, keyspace, key, false); sk_rule_search_next(&search);) {
+        sk_rule_track *track = &search.track;
+        if (!search.has_track || !follows_present(search.rule, track)) continue;
+        if (deleted && !(search.rule->severity && has_lost_present(keyspace, track, *deleted, wall_ms))) continue;
+        sk_series_value value = sk_series_value_at(&(sk_value_setup){.own = keyspace, .key = key}, series,
+                                                   sk_rule_later(wall_ms, track->seen));
+        uint64_t end = sk_rule_first_end(search.rule, value.time);
+        if (!sk_series_value_holds(&value) || end >= track->next) continue;
+        track->next = track->pending = end;
+        track->due = 0;
+        sk_rule_track_put(&editor, search.rule->id, key, track);
+        sk_rule_stamp_change(&editor);
+    }
+    keyspace->machine.work += search.work;
+}
+
+void sk_revalued_by_correction(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
+{
+    judge_again(keyspace, key, series, NULL, wall_ms);
+}
+
+void sk_revalued_by_deletion(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
+                             uint64_t wall_ms)
+{
+    if (series->filled) judge_again(keyspace, key, series, &period, wall_ms);
+}
