@@ -234,6 +234,22 @@ def shelly_components(site):
     has(site, "solar", energy="1.6 kWh", energy_export="0.6 kWh")
 
 
+def a_flood_sensor_without_its_cable_is_not_dry(site):
+    forms = (("events/rpc", lambda status: {"params": {"flood:0": status}}), ("status", lambda status: {"flood:0": status}),
+             ("status/flood:0", lambda status: status))
+    for n, (topic, wrap) in enumerate(forms):
+        name, unplugged = f"flood{n}", {"errors": ["cable_unplugged"]}
+        device = add(site, name, "shelly", [])
+        for status, wanted in (({"alarm": False}, [0]), ({"mute": True}, [0]), (unplugged | {"alarm": False}, []),
+                               ({"alarm": False, "errors": []}, [0]), (unplugged, []), (unplugged | {"alarm": True}, [1])):
+            send(device, f"{name}/{topic}", wrap(status))
+            send(device, f"{name}/events/rpc", {"params": {"devicepower:0": {"battery": {"percent": 80}}}})
+            send(device, f"{name}/status", {"devicepower:0": {"battery": {"percent": 80}}})
+            wait_for(f"{status} on {topic} gives {wanted}",
+                     lambda: [float(one[1][0][1]) for one in site.call(1, "TS.QUERY", f'water_leak{{device="{name}"}}')] == wanted)
+    expect(site.call(1, "TS.QUERYINDEX", "device=flood0", "entity=others"), [b"flood_0_mute{device=flood0,entity=others}"])
+
+
 def shelly_add_ons(site):
     well = add(site, "well", "shelly", [])
     send(well, "well/events/rpc", {"params": {"input:100": {"id": 100, "state": False}}})
@@ -341,6 +357,7 @@ def main():
         unlisted_sensors(site)
         replaced_probe(site)
         shelly_components(site)
+        a_flood_sensor_without_its_cable_is_not_dry(site)
         shelly_add_ons(site)
 
 
