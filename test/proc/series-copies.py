@@ -71,6 +71,14 @@ def a_csv_file_comes_with_the_words(site):
     check("words" not in shell(site, "series", "export", "meter"), "a meter has words")
 
 
+def exported_buckets_say_that_they_lack_corrections(site):
+    check("corrected" not in shell(site, "series", "export", "meter@avg:1h"), "it has no corrections")
+    site.call(1, "TS.ALTER", "meter", "SCALE", 40)
+    said = shell(site, "series", "export", "meter@avg:1h")
+    check("the summaries of meter are not corrected" in said and "--scale 40" in said, said[-300:])
+    site.call(1, "TS.ALTER", "meter", "SCALE", "")
+
+
 def no_write_hides_a_view(site):
     view = "meter@avg:1h"
     with site.client(1, 60) as client:
@@ -96,6 +104,7 @@ def main():
         is_the_original(site, site)
         copies_have_the_years_and_the_words(site)
         a_csv_file_comes_with_the_words(site)
+        exported_buckets_say_that_they_lack_corrections(site)
         no_write_hides_a_view(site)
         a_view_takes_labels(site)
         a_mergeable_space_gets_the_views(site)

@@ -202,15 +202,17 @@ static void append_words(sk_buffer *line, sk_slice key, const sk_resp_value *wor
     sk_buffer_append_byte(line, '\n');
 }
 
-static void append_corrections(sk_buffer *line, sk_slice key, const sk_resp_value *description)
+static void append_corrections(sk_buffer *line, sk_slice key, const sk_resp_value *description, bool of_buckets)
 {
     sk_arena arena = {0};
     sk_word_list flags = {.arena = &arena};
     sk_series_corrections_spell(&flags, description);
     if (flags.count) {
-        sk_buffer_append_text(line, "skein series: the samples of ");
+        sk_buffer_append_text(line, of_buckets ? "skein series: the summaries of " : "skein series: the samples of ");
         sk_terminal_append(line, key);
-        sk_buffer_append_text(line, " are as they were sent. Where you import them, also say: skein series set KEY ");
+        sk_buffer_append_text(
+            line, of_buckets ? " are not corrected. Export that key with --by and --aggregate, which apply "
+                             : " are as they were sent. Where you import them, also say: skein series set KEY ");
         sk_terminal_append(line, sk_slice_text(sk_words_quote(&flags)));
         sk_buffer_append_byte(line, '\n');
     }
@@ -221,6 +223,8 @@ static void append_corrections(sk_buffer *line, sk_slice key, const sk_resp_valu
 static void print_description(sk_series_session *session, sk_slice key)
 {
     const sk_resp_value *info;
+    bool of_buckets = is_downsampled(key);
+    if (of_buckets) key.size = (size_t)((const uint8_t *)memrchr(key.data, '@', key.size) - key.data);
     session->is_optional = true;
     int code =
         sk_series_call(session, 3, (sk_slice[]){sk_slice_text("TS.INFO"), key, sk_slice_text("DESCRIPTION")}, &info);
@@ -228,7 +232,7 @@ static void print_description(sk_series_session *session, sk_slice key)
     if (code) return;
     sk_buffer lines = {0};
     append_words(&lines, key, sk_resp_field(info, "words"));
-    if (!sk_cli_value(session->arguments, "--by")) append_corrections(&lines, key, info);
+    if (of_buckets || !sk_cli_value(session->arguments, "--by")) append_corrections(&lines, key, info, of_buckets);
     fflush(stdout);
     if (lines.size) fwrite(lines.data, 1, lines.size, stderr);
     sk_buffer_deinit(&lines);
