@@ -318,6 +318,24 @@ static void an_import_raises_no_alarm(void **state)
     assert_memory_equal(events(), "frfr", 4);
 }
 
+// Rules skip an import, but the deletion before it has ended an alarm that is still true.
+static void an_import_brings_back_a_deleted_alarm(void **state)
+{
+    create("ABOVE 90 SEVERITY critical");
+    MUST("TS.ALTER s HOLD change");
+    int64_t time = true_ms();
+    MUST("TS.ADD s %" PRId64 " 20", time - DAY);
+    MUST("TS.ADD s %" PRId64 " 95", time);
+    wait_ms(MINUTE);
+    MUST("TS.DEL s %" PRId64 " +", time);
+    EVENTS("fr");
+    ingest("s", (sk_batch_head){.is_history = true}, time - 10 * MINUTE, MINUTE, 5, 95, 20);
+    EVENTS("frf");
+    readings(1, 0, 20);
+    ingest("s", (sk_batch_head){.is_history = true}, time - 20 * MINUTE, MINUTE, 5, 95, 20);
+    EVENTS("frfr");
+}
+
 static void a_rule_says_that_it_matches_nothing(void **state)
 {
     MUST("RULE CREATE r SERIES FILTER kind=temp ABOVE 1");
@@ -381,6 +399,7 @@ int main(void)
         TEST(an_empty_window_counts_nothing, ""),
         TEST(an_import_raises_no_alarm, "ABOVE 90"),
         TEST(an_import_raises_no_alarm, WINDOWS),
+        TEST(an_import_brings_back_a_deleted_alarm, ""),
         TEST(a_rule_says_that_it_matches_nothing, ""),
         TEST(an_alarm_is_json_whatever_the_key, ""),
         TEST(an_alarm_copies_the_key_at_level_3, ""),

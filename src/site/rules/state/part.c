@@ -57,6 +57,7 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
     sk_rule_view view = {rule, track, &reader, event->wall_ms, keyspace->clock_ms, event->level, keyspace};
     uint64_t work = 0;
     sk_rule_arrive(editor, &view, event);
+    sk_revalued_by_write(keyspace, rule, event, track);
     (void)sk_rule_look(&view);
     uint64_t passed = sk_rule_plan(&view, !rule->paused && !track->depth, &work);
     if (!event->has_arrival_times) sk_rule_await_settling(editor->keyspace, event->key, &view);
@@ -169,6 +170,7 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
         follow_move(&editor, event);
         return;
     }
+    if (event->kind == SK_SERIES_RETURNED) sk_revalued_by_return(keyspace, event);
     if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_ASKING)
         return;
     if (event->kind == SK_SERIES_UNREADABLE) {

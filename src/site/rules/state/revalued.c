@@ -19,8 +19,23 @@ static bool follows_present(const sk_rule *rule, const sk_rule_track *track)
 static bool has_lost_present(const sk_keyspace *keyspace, const sk_rule_track *track, sk_deleted_period period,
                              uint64_t wall_ms)
 {
+    if (track->flags & SK_TRACK_REWOUND) return true; // `seen` no longer says which reading is the present one
     return period.from <= track->seen && track->seen <= period.to && track->seen <= wall_ms + SK_RULE_NEAR_MS &&
            !track->ahead && !sk_is_wrong_date(keyspace, track->seen);
+}
+
+static void go_to(sk_rule_track *track, uint64_t end)
+{
+    track->next = track->pending = end;
+    track->due = 0;
+}
+
+// The end of the present reading's window, or SK_RULE_NEVER if no value holds.
+static uint64_t present_end(const sk_keyspace *keyspace, sk_slice key, const sk_series *series, const sk_rule *rule,
+                            uint64_t at_ms)
+{
+    sk_series_value value = sk_series_value_at(&(sk_value_setup){.own = keyspace, .key = key}, series, at_ms);
+    return sk_series_value_holds(&value) ? sk_rule_first_end(rule, value.time) : SK_RULE_NEVER;
 }
 
 // `deleted` is NULL for a correction.
@@ -33,12 +48,10 @@ static void judge_again(sk_keyspace *keyspace, sk_slice key, const sk_series *se
         sk_rule_track *track = &search.track;
         if (!search.has_track || !follows_present(search.rule, track)) continue;
         if (deleted && !(search.rule->severity && has_lost_present(keyspace, track, *deleted, wall_ms))) continue;
-        sk_series_value value = sk_series_value_at(&(sk_value_setup){.own = keyspace, .key = key}, series,
-                                                   sk_rule_later(wall_ms, track->seen));
-        uint64_t end = sk_rule_first_end(search.rule, value.time);
-        if (!sk_series_value_holds(&value) || end >= track->next) continue;
-        track->next = track->pending = end;
-        track->due = 0;
+        uint64_t end = present_end(keyspace, key, series, search.rule, sk_rule_later(wall_ms, track->seen));
+        if (end >= track->next) continue;
+        go_to(track, end);
+        if (deleted) track->flags |= SK_TRACK_REWOUND;
         sk_rule_track_put(&editor, search.rule->id, key, track);
         sk_rule_stamp_change(&editor);
     }
@@ -54,4 +67,29 @@ void sk_revalued_by_deletion(sk_keyspace *keyspace, sk_slice key, const sk_serie
                              uint64_t wall_ms)
 {
     if (series->filled) judge_again(keyspace, key, series, &period, wall_ms);
+}
+
+void sk_revalued_by_write(const sk_keyspace *keyspace, const sk_rule *rule, const sk_series_event *event,
+                          sk_rule_track *track)
+{
+    if (!(track->flags & SK_TRACK_REWOUND)) return;
+    if (!event->is_history) {
+        if (event->to >= track->seen) track->flags &= ~(uint64_t)SK_TRACK_REWOUND;
+        return;
+    }
+    uint64_t end = present_end(keyspace, event->key, event->series, rule, sk_rule_later(event->wall_ms, track->seen));
+    if (follows_present(rule, track) && end != SK_RULE_NEVER) go_to(track, end);
+}
+
+void sk_revalued_by_return(sk_keyspace *keyspace, const sk_series_event *event)
+{
+    sk_rule_editor editor = {.keyspace = keyspace};
+    sk_rule_search search;
+    // The search's work is not counted, since entries below level 6 come here too.
+    for (sk_rule_search_begin(&search, keyspace, event->key, false); sk_rule_search_next(&search);) {
+        if (!search.has_track || !(search.track.flags & SK_TRACK_REWOUND) || !event->is_history) continue;
+        sk_revalued_by_write(keyspace, search.rule, event, &search.track);
+        sk_rule_track_put(&editor, search.rule->id, event->key, &search.track);
+        sk_rule_stamp_change(&editor);
+    }
 }

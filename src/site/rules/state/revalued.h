@@ -5,11 +5,18 @@
 #ifndef SK_SITE_RULES_STATE_REVALUED_H
 #define SK_SITE_RULES_STATE_REVALUED_H
 
+#include "site/rules/state/track.h"
 #include "site/series/state/events.h"
 
 // Both are for entries of level 6 and later. `series` is as the change has left it.
 void sk_revalued_by_correction(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
 void sk_revalued_by_deletion(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
                              uint64_t wall_ms);
+
+// Rules make no events of what an undo or an import writes. But that may bring back the reading whose deletion has
+// ended an alarm, so a rule that a deletion has rewound judges the present value that they leave.
+void sk_revalued_by_write(const sk_keyspace *keyspace, const sk_rule *rule, const sk_series_event *event,
+                          sk_rule_track *track);                                 // the caller stores the track
+void sk_revalued_by_return(sk_keyspace *keyspace, const sk_series_event *event); // for SK_SERIES_RETURNED
 
 #endif

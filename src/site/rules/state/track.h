@@ -56,6 +56,7 @@ enum {
     SK_TRACK_OLD = 32768,        // the reading that it goes by is (old_reading.h)
     SK_TRACK_HELD_BACK = 65536,  // it is OLD, and its state would start or release something
     SK_TRACK_EDITED = 131072,    // of a rule that has wished: it is GONE because its labels have changed
+    SK_TRACK_REWOUND = 262144,   // a deletion has taken it back to an earlier reading (revalued.h)
     SK_TRACK_UNTRUSTED = SK_TRACK_STALE | SK_TRACK_HELD_BACK, // with either, it has a STALE row
 };
 
