@@ -77,6 +77,9 @@ def exported_buckets_say_that_they_lack_corrections(site):
     said = shell(site, "series", "export", "meter@avg:1h")
     check("the summaries of meter are not corrected" in said and "--scale 40" in said, said[-300:])
     site.call(1, "TS.ALTER", "meter", "SCALE", "")
+    site.call(1, "TS.ADD", "own@avg:1h", START, 1, "SCALE", 2)  # it only looks like a view
+    check("--scale 2" in shell(site, "series", "export", "own@avg:1h"), "its own scale is not named")
+    site.call(1, "DEL", "own@avg:1h")
 
 
 def no_write_hides_a_view(site):

@@ -220,10 +220,9 @@ static void append_corrections(sk_buffer *line, sk_slice key, const sk_resp_valu
 }
 
 // Says what the file's numbers do not. Older nodes know no descriptions.
-static void print_description(sk_series_session *session, sk_slice key)
+static void print_description(sk_series_session *session, sk_slice key, bool of_buckets)
 {
     const sk_resp_value *info;
-    bool of_buckets = is_downsampled(key);
     if (of_buckets) key.size = (size_t)((const uint8_t *)memrchr(key.data, '@', key.size) - key.data);
     session->is_optional = true;
     int code =
@@ -288,7 +287,11 @@ int sk_series_export_csv(sk_series_session *session)
     if (!code)
         code =
             (sk_cli_value(session->arguments, "--by") ? sk_series_export_totals : export_samples)(session, all, count);
-    while (!code && sk_reader_left(&all)) print_description(session, sk_read_sized(&all));
+    while (!code && sk_reader_left(&all)) {
+        sk_slice key = sk_read_sized(&all);
+        print_description(session, key, false); // a series of its own may have a key like a view's
+        if (is_downsampled(key)) print_description(session, key, true);
+    }
     sk_buffer_deinit(&keys);
     return code;
 }
