@@ -241,7 +241,8 @@ def a_flood_sensor_without_its_cable_is_not_dry(site):
         name, unplugged = f"flood{n}", {"errors": ["cable_unplugged"]}
         device = add(site, name, "shelly", [])
         for status, wanted in (({"alarm": False}, [0]), ({"mute": True}, [0]), (unplugged | {"alarm": False}, []),
-                               ({"alarm": False, "errors": []}, [0]), (unplugged, []), (unplugged | {"alarm": True}, [1])):
+                               ({"alarm": False, "errors": []}, [0]), (unplugged, []), (unplugged | {"alarm": True}, [1]),
+                               ({"id": 0, "errors": None} | ({"alarm": True} if n else {}), [1])):
             send(device, f"{name}/{topic}", wrap(status))
             send(device, f"{name}/events/rpc", {"params": {"devicepower:0": {"battery": {"percent": 80}}}})
             send(device, f"{name}/status", {"devicepower:0": {"battery": {"percent": 80}}})
