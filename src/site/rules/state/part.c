@@ -20,6 +20,7 @@
 #include "site/rules/state/silence.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/revalued.h"
 #include "site/rules/state/review_row.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/stuck_clock.h"
@@ -56,6 +57,7 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
     sk_rule_view view = {rule, track, &reader, event->wall_ms, keyspace->clock_ms, event->level, keyspace};
     uint64_t work = 0;
     sk_rule_arrive(editor, &view, event);
+    sk_revalued_by_write(keyspace, rule, event, track);
     (void)sk_rule_look(&view);
     uint64_t passed = sk_rule_plan(&view, !rule->paused && !track->depth, &work);
     if (!event->has_arrival_times) sk_rule_await_settling(editor->keyspace, event->key, &view);
@@ -82,7 +84,7 @@ static bool unsettle(sk_rule_editor *editor, const sk_rule *rule)
 
 // A rule that switches judges its last reading again, so that the next is not taken for the cause. For queries, see
 // node/gaps.h.
-static void correct(sk_keyspace *keyspace, sk_slice key)
+static void correct(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
 {
     sk_rule_editor editor = {.keyspace = keyspace};
     sk_rule_search search;
@@ -90,6 +92,7 @@ static void correct(sk_keyspace *keyspace, sk_slice key)
         if (search.has_track && unsettle(&editor, search.rule))
             sk_rule_review_begin(&editor, search.rule->id, SK_REVIEW_DEFINITION);
     }
+    sk_revalued_by_correction(keyspace, key, series, wall_ms);
 }
 
 // The leader surveys its rules again, since the series may have got another unit.
@@ -167,6 +170,7 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
         follow_move(&editor, event);
         return;
     }
+    if (event->kind == SK_SERIES_RETURNED) sk_revalued_by_return(keyspace, event);
     if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_ASKING)
         return;
     if (event->kind == SK_SERIES_UNREADABLE) {
@@ -431,6 +435,7 @@ static bool is_urgent(const sk_request *request)
 const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
                                                                                  .hear_old = hear_old,
                                                                                  .correct = correct,
+                                                                                 .deleted = sk_revalued_by_deletion,
                                                                                  .edited = sk_left_note_edit,
                                                                                  .redescribe = redescribe,
                                                                                  .settle = sk_rules_settle,
