@@ -1,5 +1,6 @@
 // Reads the file `places`, in which the node lists the settings of the site's machines, past and present.
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/text.h"
 #include "cli/cluster/stranded.h"
@@ -105,10 +106,11 @@ static void end_agent(sk_setup_job *job, const char *node, bool is_own)
                      node);
 }
 
+// In a container the set-up is not root, so it can neither have saved a login nor read the file.
 static bool has_agent_login(sk_setup_job *job, const char *node)
 {
     const char *line = sk_setup_format(job->arena, "SKEIN_USER=" SK_AGENT_USER "%s\n", node);
-    return strstr(sk_setup_read(job, SK_SETUP_AGENT_ENV), line);
+    return !access(SK_SETUP_AGENT_ENV, R_OK) && strstr(sk_setup_read(job, SK_SETUP_AGENT_ENV), line);
 }
 
 void sk_setup_end_lost_agents(sk_setup_job *job, bool is_restored)
