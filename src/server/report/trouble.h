@@ -22,7 +22,7 @@
     X(history_filling, "its history is 85 % full, so the oldest samples are to go, or writes be refused: "             \
                        "downsample, or see docs/manual/full-disk.md")                                                  \
     X(history_full,                                                                                                    \
-      "its history is full and refuses writes: SPACE ALTER name OPTION history-max size, or history-full drop")        \
+      "its history is full and refuses writes: skein space alter NAME option history-max SIZE, or history-full drop")  \
     X(history_losing,                                                                                                  \
       "its history is so full that it drops unsent, downsampled or recent samples: raise history-max, or keep less")   \
     X(replicas_differ,                                                                                                 \
@@ -50,7 +50,8 @@
     X(log_unread, "nobody reads its log (standard error): lines are lost; read it, or write it to a file")             \
     X(audit_failing,                                                                                                   \
       "it cannot write its audit log, so records are lost: make room, or repair the folder 'audit' in its directory")  \
-    X(space_full, "a space has reached its memory limit: delete keys, or SPACE ALTER name OPTION memory-max size")     \
+    X(space_full,                                                                                                      \
+      "a space has reached its memory limit: delete keys, or skein space alter NAME option memory-max SIZE")           \
     X(mqtt_dropping, "stored MQTT sessions lose messages for want of room: see MQTT CLIENTS, and KICK id FORGET")      \
     X(link_failing, "an MQTT link cannot store its messages: skein link list says which, and skein link show why")     \
     X(link_zoneless,                                                                                                   \

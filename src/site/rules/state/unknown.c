@@ -716,8 +716,8 @@ void sk_device_explain_absence(const sk_hearing *hearing, const sk_reading_route
     if (route->presence.state == SK_PRESENCE_LOST) sk_buffer_append_text(out, " is lost");
     else if (route->presence.state) sk_buffer_append_text(out, " has said goodbye, and has not come back");
     else if (!is_locked_out(hearing, route->device))
-        sk_buffer_append_text(out, " has not been heard since it was added, so its readings may be old. "
-                                   "Check its power and its MQTT settings");
+        sk_buffer_append_text(out, " has sent no new reading since it was added, so its readings may be old. "
+                                   "Check that it works");
     else
         sk_buffer_printf(out,
                          " seems locked out: a client with its id has another login. "
