@@ -63,11 +63,11 @@ sk_listed_user sk_listed_user_read(sk_arena *arena, sk_slice line)
 enum sk_agent_login sk_agent_login_of(const sk_resp_value *user)
 {
     if (!user->count) return SK_AGENT_NONE;
-    const sk_resp_value *flags = sk_resp_field(user, "flags");
+    const sk_resp_value *states = sk_resp_field(user, "flags");
     bool is_on = false, has_password = sk_resp_field(user, "passwords")->count;
-    for (size_t i = 0; i < flags->count; i++) {
-        is_on |= sk_slice_equal_nocase(flags->items[i].text, "on");
-        has_password |= sk_slice_equal_nocase(flags->items[i].text, "nopass");
+    for (size_t i = 0; i < states->count; i++) {
+        is_on |= sk_slice_equal_nocase(states->items[i].text, "on");
+        has_password |= sk_slice_equal_nocase(states->items[i].text, "nopass");
     }
     return !has_password ? SK_AGENT_VACANT : is_on ? SK_AGENT_ON : SK_AGENT_OFF;
 }
