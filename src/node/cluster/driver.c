@@ -19,7 +19,6 @@
 #include "node/catalogue/catalogue_machine.h"
 #include "node/members/level.h"
 #include "node/catalogue/protection.h"
-#include "redis/keyspace/data.h"
 
 // How long to wait before proposing a step again.
 static const sk_ns step_pause = 1 * SK_S;
@@ -61,12 +60,9 @@ static void step(sk_cluster *cluster, const char *name, const sk_space_record *r
 static bool protection_told(sk_cluster *cluster, sk_space *space, const sk_space_record *record)
 {
     const sk_catalogue *known = &cluster->spaces->cache.known;
-    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
-    bool is_wanted = sk_space_is_protected(known, record);
-    if (!keyspace || sk_keyspace_is_protected(keyspace) == is_wanted) return true;
-    if (sk_keyspace_protection_version(keyspace) >= known->version) return true;
+    if (!sk_space_lacks_protection(space, record)) return true;
     sk_buffer what = {0};
-    sk_controls_write_protection(&what, known->version, is_wanted);
+    sk_controls_write_protection(&what, known->version, sk_space_is_protected(known, record));
     order(cluster, space, &what);
     sk_buffer_deinit(&what);
     return false;
@@ -75,12 +71,10 @@ static bool protection_told(sk_cluster *cluster, sk_space *space, const sk_space
 // True: the space's log has that, and the catalogue's memory limit. Else proposes what it lacks.
 static bool limit_told(sk_cluster *cluster, sk_space *space, const sk_space_record *record)
 {
-    const sk_controls *controls = &space->controls;
     if (!sk_protocol_trusts_leader(space->protocol)) return true; // every node goes by the catalogue, or by the genesis
     if (!protection_told(cluster, space, record)) return false;
-    if (controls->limit_version >= record->limit_version) return true;
+    if (!sk_space_lacks_limit(space, record)) return true;
     sk_history_options history = sk_space_options_history(record->options);
-    if (!record->memory_max && !history.max && !controls->limit_version) return true; // a space starts without a limit
     sk_buffer what = {0};
     sk_controls_write_limit(&what, record->limit_version, record->memory_max, sk_space_record_policy(record));
     sk_controls_add_history(&what, sk_space_record_policy(record), history);

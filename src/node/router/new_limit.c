@@ -10,12 +10,12 @@ typedef struct new_limit {
     bool is_made; // the catalogue has taken it
 } new_limit;
 
-static bool lacks_limit(const sk_spaces *spaces, const sk_space_record *record)
+static bool is_behind(const sk_spaces *spaces, const sk_space_record *record)
 {
     const sk_space *space = sk_spaces_find(spaces, record->id);
     if (!space || space->status.remote || !sk_protocol_trusts_leader(space->protocol)) return false;
-    bool has_limit = record->memory_max || sk_space_options_history(record->options).max;
-    return (has_limit || space->controls.limit_version) && space->controls.limit_version < record->limit_version;
+    if (space->env->identity.witness) return false; // it has no log of the space
+    return sk_space_lacks_protection(space, record) || sk_space_lacks_limit(space, record);
 }
 
 // One request can alter all numbered databases, which then have the same limit_version.
@@ -25,7 +25,7 @@ static bool holds(const new_limit *limit)
     const sk_space_record *altered = sk_catalogue_by_id(known, limit->id);
     for (size_t i = 0; altered && i < known->count; i++) {
         const sk_space_record *record = &known->records[i];
-        if (record->limit_version == altered->limit_version && lacks_limit(limit->spaces, record)) return false;
+        if (record->limit_version == altered->limit_version && is_behind(limit->spaces, record)) return false;
     }
     return true;
 }

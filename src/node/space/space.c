@@ -5,8 +5,10 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "protocol/mining.h"
+#include "redis/keyspace/data.h"
 #include "redis/keyspace/keyspace.h"
 #include "node/catalogue/catalogue_machine.h"
+#include "node/catalogue/protection.h"
 #include "node/members/wall.h"
 
 // The spaces from `at` on have moved. They take part in the next turn, which sets their deadlines again.
@@ -172,4 +174,19 @@ uint64_t sk_space_memory_max(const sk_space *space)
     if (!space->protocol->leaderless) return space->controls.memory_max;
     const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
     return record ? record->memory_max : 0;
+}
+
+bool sk_space_lacks_protection(const sk_space *space, const sk_space_record *record)
+{
+    const sk_catalogue *known = &space->all->cache.known;
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    if (!keyspace || sk_keyspace_is_protected(keyspace) == sk_space_is_protected(known, record)) return false;
+    return sk_keyspace_protection_version(keyspace) < known->version; // else it has heard from a newer catalogue
+}
+
+bool sk_space_lacks_limit(const sk_space *space, const sk_space_record *record)
+{
+    uint64_t told = space->controls.limit_version;
+    if (told >= record->limit_version) return false;
+    return told || record->memory_max || sk_space_options_history(record->options).max; // a space starts without one
 }

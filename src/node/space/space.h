@@ -139,6 +139,9 @@ bool sk_space_is_loading(const sk_space *space);
 // An ordered space gets its memory limit and its closing through its log. A leaderless one takes them from `record`.
 void sk_space_follow(sk_space *space, const sk_space_record *record);
 uint64_t sk_space_memory_max(const sk_space *space); // 0: no limit
+// Whether the space's log is still to be given what this node's catalogue says.
+bool sk_space_lacks_protection(const sk_space *space, const sk_space_record *record);
+bool sk_space_lacks_limit(const sk_space *space, const sk_space_record *record);
 
 // ---- apply.c ----
 
