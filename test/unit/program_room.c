@@ -105,6 +105,18 @@ static void series_get_no_longer_names_beyond_their_share(void **state)
     MUST(say("RENAME heat{device=cellar} heat{device=cellar,floor=0}"));
 }
 
+// The longer name is first made as another key, in the other share.
+static void series_take_over_no_longer_names_beyond_their_share(void **state)
+{
+    open_protected_site();
+    int count = fill_share_of_series();
+    for (int i = 1; i < count; i++) {
+        say("SET %0900d x", i);
+        say("RENAME s%d %0900d", i, i);
+    }
+    expect_room_for_sensors();
+}
+
 static void series_get_no_more_labels_beyond_their_share(void **state)
 {
     open_protected_site();
@@ -157,6 +169,7 @@ int main(void)
         TEST(readings_go_on_after_a_large_transaction),
         TEST(series_still_end_at_their_reserve),
         TEST(series_get_no_longer_names_beyond_their_share),
+        TEST(series_take_over_no_longer_names_beyond_their_share),
         TEST(series_get_no_more_labels_beyond_their_share),
         TEST(a_few_large_series_leave_room),
         TEST(scripts_still_load_when_a_program_has_loaded_too_many),

@@ -121,8 +121,11 @@ static bool renames_beyond_share(const sk_command_call *call)
 {
     if (call->command->run != sk_run_rename && call->command->run != sk_run_renamenx) return false;
     sk_slice from = call->argv[1], to = call->argv[2];
-    return !sk_keyspace_look(call->keyspace, to, &(sk_value){0}) &&
-           !sk_series_may_grow(call->keyspace, from, 2 * sk_minus(to.size, from.size)); // the index has the name too
+    sk_value replaced; // only a series has its name in the same share already
+    if (sk_keyspace_look(call->keyspace, to, &replaced) &&
+        (sk_is_series(&replaced) || call->command->run == sk_run_renamenx))
+        return false;
+    return !sk_series_may_grow(call->keyspace, from, 2 * sk_minus(to.size, from.size)); // the index has the name too
 }
 
 // IFTOKEN and scripts ask for each of their commands. The parts replace no key, and a series asks before it is made.
