@@ -16,6 +16,7 @@ enum { SENT = 1, STORED = 2, DOUBTED = 4, DELETING = 8, DELETED = 16 }; // DOUBT
 // Other agents may need most of a minute after the healing, and a lone node with a fast disk answers ten thousand
 // requests a second. So beyond HURRIED_MAX requests there is a pause after each BURST.
 enum { HURRIED_MAX = 4000, BURST = 16 };
+enum { SMALL_MEMORY = 16000 };
 
 typedef struct archivist {
     enum { NOTHING, TURNS_ON, ADDS, DELETES, READS } asked;
@@ -51,6 +52,14 @@ static void choose(const sim_role_call *call, archivist *self, uint32_t first, u
     self->first = first;
     self->count = (uint32_t)sk_prng_between(call->prng, 1, count_max);
     if (self->count > TIMES - first) self->count = TIMES - first;
+}
+
+// The index of the archives can fill a memory of a few kilobytes. By default their oldest samples would then go.
+static void ask_to_turn_on(const sim_role_call *call, sk_buffer *out)
+{
+    uint64_t memory_max = call->world->swarm.space_memory_max;
+    bool may_fill = memory_max && memory_max <= SMALL_MEMORY;
+    sk_buffer_printf(out, "SPACE ALTER default OPTION history-max 1gb%s\r\n", may_fill ? " history-full refuse" : "");
 }
 
 static void ask_to_add(const sim_role_call *call, archivist *self, sk_buffer *out)
@@ -115,7 +124,7 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     bool only_reads = ((archive_state *)call->state)->has_lost_files && call->world->swarm.seed % 8 == 1;
     if (only_reads && sim_flash_awaits_repair(call->world)) lot = 11;
     self->asked = !((archive_state *)call->state)->on ? TURNS_ON : lot < 10 ? ADDS : lot == 10 ? DELETES : READS;
-    if (self->asked == TURNS_ON) sk_buffer_append_text(out, "SPACE ALTER default OPTION history-max 1gb\r\n");
+    if (self->asked == TURNS_ON) ask_to_turn_on(call, out);
     if (self->asked == ADDS) ask_to_add(call, self, out);
     if (self->asked != DELETES && self->asked != READS) return;
     choose(call, self, (uint32_t)sk_prng_below(call->prng, self->front),
