@@ -496,7 +496,9 @@ static void finished(sim_clients *clients, client *one, const sim_operation *op)
     bool fine = op->outcome == SIM_OUTCOME_OK;
     if (clients->stage == SIM_CLIENTS_PROVE && op->key == one->own_key && fine) one->proved = true;
     if (clients->stage == SIM_CLIENTS_FOUND && fine) one->proved = true;
-    if (clients->stage == SIM_CLIENTS_AUDIT && one->id == clients->count && fine) note_audited(one, op->key);
+    // A request from before the audit may be answered during it, and is no reading of the key's final value.
+    if (clients->stage == SIM_CLIENTS_AUDIT && one->id == clients->count && op->quiet && fine)
+        note_audited(one, op->key);
     sim_world *world = clients->world;
     world->findings[SIM_TERMINATION].evidence += fine && world->healed;
     // Exponential backoff. Without it, clients can keep a slow cluster busy with abandoned requests for ever.
