@@ -416,6 +416,8 @@ static void draw_history(sim_swarm *swarm, sk_prng prng)
     swarm->history.unlimited = (sk_node_id)sk_prng_between(&prng, swarm->node_count > 1, swarm->node_count);
     swarm->history.memory_max = PICK(500, 4000, 16000);
     if (swarm->space_memory_max) swarm->space_memory_max += 6000;
+    // Only a site's memory is sized for its work. The archives' index can fill any other, and they expect no drops.
+    swarm->history.refuses = swarm->space_memory_max && !swarm->site.on;
 }
 
 // The devices do the work. Few packet ids make them wrap, and a small memory makes queues overflow.

@@ -204,6 +204,7 @@ typedef struct sim_swarm {
     uint64_t space_memory_max;
     struct {
         bool on, harmed;      // in the default space; its files get damaged
+        bool refuses;         // when it is full, rather than drop its oldest samples
         sk_node_id unlimited; // this node keeps all chunks in memory
         uint64_t memory_max;  // the others so much
         uint64_t disk_size;   // of the smallest disk; 0: disks have no size, and nodes cannot measure them

@@ -16,7 +16,6 @@ enum { SENT = 1, STORED = 2, DOUBTED = 4, DELETING = 8, DELETED = 16 }; // DOUBT
 // Other agents may need most of a minute after the healing, and a lone node with a fast disk answers ten thousand
 // requests a second. So beyond HURRIED_MAX requests there is a pause after each BURST.
 enum { HURRIED_MAX = 4000, BURST = 16 };
-enum { SMALL_MEMORY = 16000 };
 
 typedef struct archivist {
     enum { NOTHING, TURNS_ON, ADDS, DELETES, READS } asked;
@@ -54,12 +53,10 @@ static void choose(const sim_role_call *call, archivist *self, uint32_t first, u
     if (self->count > TIMES - first) self->count = TIMES - first;
 }
 
-// The index of the archives can fill a memory of a few kilobytes. By default their oldest samples would then go.
 static void ask_to_turn_on(const sim_role_call *call, sk_buffer *out)
 {
-    uint64_t memory_max = call->world->swarm.space_memory_max;
-    bool may_fill = memory_max && memory_max <= SMALL_MEMORY;
-    sk_buffer_printf(out, "SPACE ALTER default OPTION history-max 1gb%s\r\n", may_fill ? " history-full refuse" : "");
+    const char *policy = call->world->swarm.history.refuses ? " history-full refuse" : "";
+    sk_buffer_printf(out, "SPACE ALTER default OPTION history-max 1gb%s\r\n", policy);
 }
 
 static void ask_to_add(const sim_role_call *call, archivist *self, sk_buffer *out)
