@@ -78,6 +78,38 @@ static void chatter_does_not_prolong_a_loss(void **state)
     assert_false(tells_of_json());
 }
 
+static bool holds_after(const char *topic, const char *payload)
+{
+    MUST("MQTT PUBLISH %s '%s' QOS 1", topic, payload);
+    wait_ms(2000);
+    return strstr(say("TS.QUERY '(count(door) or vector(0)) + 770'"), "771");
+}
+
+static void an_array_or_an_object_ends_a_held_value(void **state)
+{
+    MUST("SPACE ALTER default OPTION promql sensors");
+    MUST("MQTT LINK in/+/# SERIES '' LEAF DESCRIBE door HOLD change LABELS device topic");
+    const char *fields[] = {"{\"door\":[1]}", "{\"door\":{\"open\":1}}", "{\"door\":[],\"battery\":80}"};
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        assert_true(holds_after("in/a", "{\"door\":1}"));
+        assert_true(holds_after("in/a", "{\"other\":{\"door\":[]}}"));
+        assert_false(holds_after("in/a", fields[i]));
+    }
+    assert_true(holds_after("in/a/door", "1"));
+    assert_true(holds_after("in/a/door", "{\"battery\":80}"));
+    assert_false(holds_after("in/a/door", "{\"error\":\"timeout\"}"));
+    assert_string_equal(say("EXISTS other{device=a} other_door{device=a}"), ":0\r\n");
+}
+
+static void an_object_does_not_end_a_number_of_its_name(void **state)
+{
+    MUST("SPACE ALTER default OPTION promql sensors");
+    MUST("MQTT LINK in/+ SERIES '' FIELD old AS door FIELD new AS door DESCRIBE new HOLD change");
+    assert_true(holds_after("in/a", "{\"new\":1}"));
+    assert_true(holds_after("in/a", "{\"old\":{},\"new\":0}"));
+    assert_null(strstr(say("MQTT LINKINFO"), "two of its fields"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -85,6 +117,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(new_fields_displace_no_old_one, site_open, site_close),
         cmocka_unit_test_setup_teardown(broken_json_is_told_and_words_are_not, site_open, site_close),
         cmocka_unit_test_setup_teardown(chatter_does_not_prolong_a_loss, site_open, site_close),
+        cmocka_unit_test_setup_teardown(an_array_or_an_object_ends_a_held_value, site_open, site_close),
+        cmocka_unit_test_setup_teardown(an_object_does_not_end_a_number_of_its_name, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

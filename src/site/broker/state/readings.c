@@ -40,6 +40,7 @@ typedef struct payload_walk {
     const uint8_t *taken[1 + SK_LINK_TAGS_MAX]; // values in the payload that are its time, or labels
     sk_slice path[SK_FIELD_DEPTH_MAX];          // of the value that is being visited
     sk_buffer path_rooms[SK_FIELD_DEPTH_MAX], tag_rooms[SK_LINK_TAGS_MAX], key, mended, description, batch;
+    sk_buffer containers; // the sized keys of series whose fields are arrays or objects
 
     // What is the same for most samples of a message.
     bool has_choices;   // its link has a FIELD or a SKIP
@@ -301,23 +302,36 @@ static void write_unreadable(payload_walk *all)
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
 }
 
-// Only a series that exists is told, so that the other words of a message cost no write. A sensor's null or
-// error may make it, but not the word by which a device says that it is there.
-static void add_unreadable(payload_walk *all, size_t depth, const field_choice *chosen, sk_slice text)
+// Only a series that exists is told, so that the other words of a message cost no write.
+static void tell_unreadable(payload_walk *all, size_t depth, bool may_make_series)
 {
     const sk_readings_link *link = all->link;
-    size_t count = link->is_blind ? all->unreadable_count : all->count;
-    if (!hears_unreadable(link) || count == sk_readings_max(link) || !spell_key(all, depth, chosen)) return;
+    if ((link->is_blind ? all->unreadable_count : all->count) == sk_readings_max(link)) return;
     sk_slice key = sk_buffer_slice(&all->key);
     bool exists = link->is_blind || has_series(all);
     if (!exists && all->count >= SK_READINGS_MAX) return;
-    bool is_presence = sk_slice_equal_nocase(text, "online") || sk_slice_equal_nocase(text, "offline");
-    if (!(exists || (!is_presence && sk_series_is_expected(all->link->keyspace, key))) || has_key(all)) return;
+    if (!(exists || (may_make_series && sk_series_is_expected(link->keyspace, key))) || has_key(all)) return;
     all->count++;
     all->unreadable_count++;
     sk_write_sized(&all->out->words, key);
     if (exists) write_unreadable(all);
     else write_batch(all, depth, NAN, (sk_slice){0});
+}
+
+// A sensor's null or error may make a series, but not the word by which a device says that it is there.
+static void add_unreadable(payload_walk *all, size_t depth, const field_choice *chosen, sk_slice text)
+{
+    bool is_presence = sk_slice_equal_nocase(text, "online") || sk_slice_equal_nocase(text, "offline");
+    if (hears_unreadable(all->link) && spell_key(all, depth, chosen)) tell_unreadable(all, depth, !is_presence);
+}
+
+// An array or an object is no reading either. Its series is told last, since a later number may have the same key.
+static void note_container(payload_walk *all, size_t depth, const field_choice *chosen)
+{
+    const sk_readings_link *link = all->link;
+    bool hears = link->is_blind || (link->keyspace && link->level >= SK_LEVEL_6);
+    if (!hears || all->containers.size > SK_READINGS_PAYLOAD_MAX || !spell_key(all, depth, chosen)) return;
+    if (link->is_blind || has_series(all)) sk_write_sized(&all->containers, sk_buffer_slice(&all->key));
 }
 
 static bool read_number(sk_slice text, double *out)
@@ -396,6 +410,7 @@ static void visit(payload_walk *all, sk_slice member, sk_slice value, size_t dep
         else take_text(all, depth, &chosen, member, value);
         return;
     }
+    if (depth && match == SK_FIELD_MATCHES) note_container(all, depth, &chosen);
     if (depth == SK_FIELD_DEPTH_MAX) {
         all->loss = "it has more than 8 levels";
         return;
@@ -450,6 +465,23 @@ static bool read_bare_word(payload_walk *all, sk_slice topic, sk_slice word)
     return true;
 }
 
+// The whole payload stands for a bare value only if it has no reading, so that ordinary messages cost nothing more.
+static void tell_containers(payload_walk *all, sk_slice topic)
+{
+    field_choice chosen;
+    if (all->count == all->unreadable_count) {
+        all->label_count = all->labels_size = 0;
+        if (all->link->has_leaf) all->path[0] = take_leaf(all->link->filter, &topic);
+        size_t depth = all->path[0].size > 0;
+        take_topic(all, topic);
+        if (choose(all, depth, &chosen) == SK_FIELD_MATCHES) note_container(all, depth, &chosen);
+    }
+    for (sk_reader keys = sk_reader_make(sk_buffer_slice(&all->containers)); sk_reader_left(&keys);) {
+        sk_buffer_set(&all->key, sk_read_sized(&keys));
+        tell_unreadable(all, 0, false);
+    }
+}
+
 static void read_payload(payload_walk *all, sk_slice topic, sk_slice payload)
 {
     sk_slice json, time = {0};
@@ -468,12 +500,13 @@ static void read_payload(payload_walk *all, sk_slice topic, sk_slice payload)
         all->loss = SK_LINK_BROKEN_JSON;
     if ((all->loss && !hears_unreadable(all->link)) || !take_time(all, json, time)) return;
     enum sk_json_type type = sk_json_type_of(json);
-    if (all->link->has_leaf && type != SK_JSON_OBJECT && type != SK_JSON_ARRAY)
-        all->path[0] = take_leaf(all->link->filter, &topic);
+    bool is_container = type == SK_JSON_OBJECT || type == SK_JSON_ARRAY;
+    if (all->link->has_leaf && !is_container) all->path[0] = take_leaf(all->link->filter, &topic);
     size_t depth = all->path[0].size > 0;
     take_topic(all, topic);
     take_tags(all, json);
     if (json.size) visit(all, (sk_slice){0}, json, depth);
+    if (is_container) tell_containers(all, topic);
     bool is_chosen = !json.size && choose(all, depth, &chosen) == SK_FIELD_MATCHES;
     if (is_chosen && is_read) add(all, depth, &chosen, number, (sk_slice){0});
     else if (is_chosen) add_unreadable(all, depth, &chosen, sk_text_trim(payload));
@@ -522,6 +555,7 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
     sk_buffer_deinit(&all.mended);
     sk_buffer_deinit(&all.description);
     sk_buffer_deinit(&all.batch);
+    sk_buffer_deinit(&all.containers);
     return all.count > 0;
 }
 
