@@ -266,6 +266,26 @@ def shelly_add_ons(site):
         expect(values(site, name), [8.5])
 
 
+def shelly_self_checks(site):
+    porch = add(site, "porch", "shelly-gen1", [])
+    names = "temperature", "humidity", "illuminance", "motion", "vibration"
+
+    def held():
+        return [name for name in names if "porch" in str(site.call(1, "TS.QUERY", f'{name}{{device="porch"}}'))]
+
+    def info(value, **flag):
+        send(porch, "shellies/porch/info", {"tmp": {"value": value, **flag}, "hum": {"value": value, **flag}, "lux": {"value": value, **flag},
+                                            "sensor": {"motion": bool(value), "vibration": bool(value), **flag}})
+
+    info(1, is_valid=True)
+    info(0, is_valid=False)
+    expect([values(site, f"{name}{{device=porch}}") for name in names], [[1]] * len(names))
+    wait_for("the values end", lambda: not held())
+    info(0)
+    send(porch, "shellies/porch/info", {"tmp": {"tC": 40, "is_valid": False}})  # a relay's own temperature is another reading
+    wait_for("the values hold again", lambda: held() == list(names))
+
+
 def own(site):
     boiler = add(site, "b1", save(site, "boiler.profile", OWN), ["boiler/b1/set"])
     send(boiler, "boiler/b1/state", {"water": [615], "mode": "idle"})
@@ -360,6 +380,7 @@ def main():
         shelly_components(site)
         a_flood_sensor_without_its_cable_is_not_dry(site)
         shelly_add_ons(site)
+        shelly_self_checks(site)
 
 
 run(main)

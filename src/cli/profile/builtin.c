@@ -212,6 +212,11 @@ static const char *const shelly[] = {
     NULL,
 };
 
+// A sensor that has failed its self-check still sends a value. A relay has `tmp` too, but without that member.
+#define SHELLY_CHECKED(part, member) \
+    ("    topic shellies/{id}/info template \"{% set m = value_json." part " %}\\"), \
+    ("{{ 'unknown' if m." member " is defined and m.is_valid == false else m." member " }}\"")
+
 static const char *const shelly_gen1[] = {
     "# Shelly's first generation has a topic for each value. A relay counts energy in watt-minutes.",
     "allow shellies/{id}/#",
@@ -241,10 +246,14 @@ static const char *const shelly_gen1[] = {
     "reading input topic shellies/{id}/input/0",
     "reading input_2 name input title 'Input 2' topic shellies/{id}/input/1",
     "# A probe that is not connected reads 999.",
-    "reading temperature hold change topic shellies/{id}/sensor/temperature topic shellies/{id}/ext_temperature/0 \\",
-    "    topic shellies/{id}/info path tmp.value word 999 unknown",
-    "reading humidity hold change topic shellies/{id}/sensor/humidity topic shellies/{id}/ext_humidity/0 word 999 unknown",
-    "reading illuminance hold change topic shellies/{id}/sensor/lux topic shellies/{id}/info path lux.value",
+    "reading temperature hold change word 999 unknown \\",
+    "    topic shellies/{id}/sensor/temperature topic shellies/{id}/ext_temperature/0 \\",
+    SHELLY_CHECKED("tmp", "value"),
+    "reading humidity hold change word 999 unknown \\",
+    "    topic shellies/{id}/sensor/humidity topic shellies/{id}/ext_humidity/0 \\",
+    SHELLY_CHECKED("hum", "value"),
+    "reading illuminance hold change topic shellies/{id}/sensor/lux \\",
+    SHELLY_CHECKED("lux", "value"),
     "reading door topic shellies/{id}/sensor/state word open on word close off",
     "reading water_leak topic shellies/{id}/sensor/flood",
     "reading smoke topic shellies/{id}/sensor/smoke",
@@ -252,9 +261,9 @@ static const char *const shelly_gen1[] = {
     "    word none off word test off word mild on word heavy on",
     "reading concentration title Concentration unit ppm topic shellies/{id}/sensor/concentration",
     "reading motion title Motion type state topic shellies/{id}/status path motion \\",
-    "    topic shellies/{id}/info path sensor.motion",
+    SHELLY_CHECKED("sensor", "motion"),
     "reading vibration title Vibration type state topic shellies/{id}/sensor/vibration \\",
-    "    topic shellies/{id}/info path sensor.vibration",
+    SHELLY_CHECKED("sensor", "vibration"),
     "reading valve title Valve type state topic shellies/{id}/valve/0/state",
     "reading device_overheated title Overheated type state topic shellies/{id}/overtemperature",
     "reading tilt title Tilt unit ° hold change topic shellies/{id}/sensor/tilt",
