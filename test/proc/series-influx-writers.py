@@ -117,6 +117,19 @@ def collapsing(site, port):
     wait_for("the log names the series", lambda: 'series="fast_x"' in site.log(1))
 
 
+def wrong_precision(site, port):
+    """Such lines are stored as InfluxDB would, and the owner is told."""
+    def is_told():
+        return "precision" in str(site.call(1, "NODE", "REFUSALS"))
+
+    expect(post(port, "/write", "right v=1\nright v=2 1700000000000000000")[0], 204)
+    expect(post(port, "/write?precision=s", "right v=3 1700000001")[0], 204)
+    expect(is_told(), False)
+    expect(post(port, "/write", "seconds v=1 1700000000")[0], 204)
+    expect((samples(site, "seconds_v"), is_told()), ([(1700, 1)], True))
+    wait_for("the log tells", lambda: "lie in 1970" in site.log(1))
+
+
 def narrow_user(site, port):
     site.call(1, "ACL", "SETUSER", "agent", "on", ">p", "+ts.ingest", "+select", "~*")
     with site.client(1, 60) as admin:
@@ -130,7 +143,7 @@ def main():
     with Nodes(1, ("--http-port", "0")) as site:
         site.call(1, "DBSIZE")
         port = http_port(site, 1)
-        for part in telegraf, python_client, named_database, large_integers, version_3, collapsing, narrow_user:
+        for part in wrong_precision, telegraf, python_client, named_database, large_integers, version_3, collapsing, narrow_user:
             part(site, port)
 
 

@@ -304,10 +304,20 @@ static void log_collapsed(sk_http_port *port)
         port->losses.collapsed_key, (unsigned long long)port->losses.collapsed);
 }
 
+// Such lines are stored as in InfluxDB. A guess at their unit could misplace those of a clock that is not set.
+static void tell_of_1970(http_connection *one)
+{
+    static const char why[] = "its times lie in 1970: check its clock, or add precision=s, ms or us to the URL";
+    sk_host *host = one->port->host;
+    if (sk_node_note_refusal(host->node, "time", one->address, why))
+        sk_log(host->sink, SK_LOG_WARN, "msg=\"line protocol is stored at a wrong time\" from=%s why=\"%s\"",
+               one->address, why);
+}
+
 static void step_job(http_connection *one)
 {
     sk_http_route *route = &one->route;
-    uint64_t collapsed = one->port->losses.collapsed;
+    uint64_t collapsed = one->port->losses.collapsed, in_1970 = one->port->losses.in_1970;
     sk_job_io io = {sk_buffer_slice(&one->request.body),
                     sk_node_wall_ms(one->port->host->node),
                     &route->command,
@@ -320,6 +330,7 @@ static void step_job(http_connection *one)
     sk_buffer_clear(&route->command);
     enum sk_job_result result = sk_http_job_step(route->job, &io);
     if (one->port->losses.collapsed > collapsed) log_collapsed(one->port);
+    if (one->port->losses.in_1970 > in_1970) tell_of_1970(one);
     if (result == SK_JOB_DONE) {
         respond(one, &route->response);
     } else if (result == SK_JOB_ASKS) {

@@ -22,7 +22,6 @@
 enum { FIRST_PROBLEMS_MAX = 20 }; // before any sample, they show that it is another kind of file
 enum { PROBLEMS_SHOWN = 100, KEYS_SHOWN = 20, KEYS_COUNTED_MAX = 256 * 1024, ATTEMPTS_MAX = 60, RETRY_MS = 1000 };
 
-static const uint64_t year_1971_ms = UINT64_C(365) * 24 * 3600 * 1000;
 static const sk_ns progress_pause = 2 * SK_S;
 
 // What the state file has, as numbers in one line. A second line has the database, if a space could have its name.
@@ -332,7 +331,7 @@ static bool read_line(line_import *job)
     }
     job->lines.rest = *rest;
     job->lines.discards = job->influx.discards;
-    job->lines.least_ms = job->has_unit || job->influx.is_export ? 0 : year_1971_ms;
+    job->lines.refuses_1970 = !job->has_unit && !job->influx.is_export;
     sk_lines_read_one(&job->lines, &job->intake);
     *rest = job->lines.rest;
     if (!job->intake.complaint_count) return true;

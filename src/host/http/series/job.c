@@ -220,6 +220,7 @@ static enum sk_job_result end_write(sk_http_job *job, const sk_job_io *io)
     uint64_t strings = lines->passes_strings ? lines->strings : 0;
     *io->response = (sk_http_response){.status = 204, .type = SK_HTTP_TEXT};
     if (job->intake.complaint_count) report_problems(job, io);
+    io->losses->in_1970 += lines->in_1970;
     if (!strings && !lines->collapsed && !lines->rounded) return SK_JOB_DONE;
     snprintf(job->headers, sizeof job->headers,
              "X-Skein-Strings-Skipped: %llu\r\nX-Skein-Samples-Collapsed: %llu\r\nX-Skein-Integers-Rounded: %llu\r\n",
@@ -269,7 +270,7 @@ static enum sk_job_result check(sk_http_job *job, const sk_job_io *io)
     if (more) return SK_JOB_GOES_ON;
     if (job->intake.complaint_count) return report_problems(job, io);
     job->lines.rest = job->gzipped ? sk_buffer_slice(&job->plain) : io->body;
-    job->lines.strings = job->lines.collapsed = job->lines.rounded = 0;
+    job->lines.strings = job->lines.collapsed = job->lines.rounded = job->lines.in_1970 = 0;
     job->intake.origin = 0;
     job->stage = PARSING;
     return SK_JOB_GOES_ON;

@@ -5,9 +5,9 @@
 #include "host/http/response.h"
 #include "site/series/format/lines.h"
 
-// What was left out of line protocol without an error.
+// What was left out of line protocol, or misplaced, without an error.
 typedef struct sk_http_losses {
-    uint64_t strings, collapsed;
+    uint64_t strings, collapsed, in_1970;
     char collapsed_key[SK_COLLAPSED_KEY_SIZE]; // one of the last request that had any
 } sk_http_losses;
 

@@ -10,6 +10,8 @@
 enum { LINE_SIZE_MAX = 64 * 1024, TAGS_MAX = SK_LABELS_MAX - 1, FIELDS_MAX = 1024 };
 enum { COMMA = 1, EQUALS = 2, SPACE = 4, END = 8, SPECIAL = 16 };
 
+static const uint64_t year_1971_ms = UINT64_C(365) * 24 * 3600 * 1000;
+
 static const uint8_t kinds[256] = {
     [','] = COMMA, ['='] = EQUALS, [' '] = SPACE, ['\n'] = END, ['\\'] = SPECIAL, ['{'] = SPECIAL, ['}'] = SPECIAL};
 
@@ -20,7 +22,7 @@ typedef struct split_line {
     size_t tag_count, field_count;
     uint64_t time_ms;
     uint32_t time_ns; // within that millisecond
-    bool is_untimed;
+    bool is_untimed, is_in_1970;
     sk_label tags[TAGS_MAX], fields[FIELDS_MAX];
 } split_line;
 
@@ -139,7 +141,8 @@ static const char *take_time(split_line *in, const sk_line_reader *lines)
     in->is_untimed = at == first && lines->keeps_untimed;
     set_time(in, lines, time);
     if (at == first) in->time_ms = lines->now_ms;
-    if (in->time_ms < lines->least_ms) return "its time is in 1970: is the unit right?";
+    in->is_in_1970 = at != first && in->time_ms < year_1971_ms;
+    if (in->is_in_1970 && lines->refuses_1970) return "its time is in 1970: is the unit right?";
     // InfluxDB's own limit, in the year 2262. It catches a precision that is too coarse.
     return in->time_ms > INT64_MAX / 1000000 ? "its time is out of range: is the precision right?" : NULL;
 }
@@ -272,6 +275,7 @@ static size_t store(const split_line *in, sk_line_reader *lines, sk_intake *inta
     find_series *find = in->is_untimed                    ? sk_batcher_untimed_series
                         : in->time_ms < lines->history_ms ? sk_batcher_history_series
                                                           : sk_batcher_series;
+    lines->in_1970 += in->is_in_1970;
     sk_buffer *key = &intake->key;
     sk_buffer_clear(key);
     append_name(key, in, in->measurement, false);

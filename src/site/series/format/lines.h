@@ -20,6 +20,7 @@ typedef struct sk_line_reader {
     bool passes_strings; // such fields are only counted, and not complained of
     uint64_t strings;
     uint64_t rounded; // integers beyond 2^53 that no double holds, and that became the nearest
+    uint64_t in_1970; // lines with such a time, which shows a wrong precision or a clock that is not set
     // Samples whose time differs from that of their series' sample before, but only within the millisecond.
     uint64_t collapsed;
     char collapsed_key[SK_COLLAPSED_KEY_SIZE]; // of the first, escaped for a log
@@ -27,7 +28,7 @@ typedef struct sk_line_reader {
     // For imports.
     bool is_import;      // every line needs a time, and \" in a field's name is a quote, as InfluxDB exports it
     bool discards;       // lines are only passed over
-    uint64_t least_ms;   // an earlier time means a wrong precision
+    bool refuses_1970;   // such lines are malformed
     uint64_t history_ms; // samples before it are history (batch.h)
 } sk_line_reader;
 
