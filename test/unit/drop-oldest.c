@@ -254,6 +254,26 @@ static void series_of_one_run_lose_their_oldest_too(void **state)
     assert_false(has_trouble("history_full"));
 }
 
+// Retention frees whole runs only, so each of these series stores about as much as it shows once more.
+static void expired_samples_go_before_visible_ones(void **state)
+{
+    enum { SERIES = 40, KEPT = 2 * BATCH };
+    bound(8 * BOUND, "drop");
+    for (int i = 0; i < SERIES; i++) {
+        const char *key = field("probe", i, 0);
+        MUST("TS.CREATE %s RETENTION %d", key, KEPT * STEP_MS);
+        assert_int_equal(ingest(key, (sk_batch_head){0}, EPOCH - YEAR + i, STEP_MS, 6 * BATCH, 20.123, 977.7)[0], '*');
+    }
+    add("for-ever", 4);
+    int64_t bytes = field_of("SPACE INFO default", "history_bytes");
+    bound((int)(bytes + bytes / 2), "drop"); // a half full history learns the level
+    bound((int)(bytes - bytes / 8), "drop");
+    assert_in_range(field_of("SPACE INFO default", "history_bytes"), 1, bytes - bytes / 8);
+    assert_int_equal(samples("for-ever"), 4 * BATCH);
+    for (int i = 0; i < SERIES; i++) assert_int_equal(samples(field("probe", i, 0)), KEPT + 1);
+    assert_false(has_trouble("history_dropping"));
+}
+
 static void with_nothing_to_drop_it_refuses_and_rests(void **state)
 {
     bound(BOUND / 4, "drop");
@@ -285,6 +305,7 @@ int main(void)
         TEST(nor_do_those_of_twelve),
         TEST(ordinary_devices_keep_as_much_of_each_field),
         TEST(series_of_one_run_lose_their_oldest_too),
+        TEST(expired_samples_go_before_visible_ones),
         TEST(with_nothing_to_drop_it_refuses_and_rests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,10 +1,13 @@
 #include "site/series/state/drop_oldest.h"
 
+#include "base/level.h"
 #include "base/numbers.h"
+#include "redis/keyspace/history.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/history_share.h"
 #include "site/series/state/index.h"
+#include "site/series/state/retention.h"
 #include "site/series/state/table.h"
 #include "site/series/state/tiers.h"
 #include "site/series/state/wide_accounts.h"
@@ -182,6 +185,23 @@ static void drop(sk_keyspace *keyspace, sk_slice key, const sk_series *series, u
     sk_series_writer_close(&writer);
 }
 
+// Retention leaves the expired chunks of a run that still has others. True: some have gone, and more may be left.
+static bool free_expired(sk_keyspace *keyspace, sk_slice key)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    if (!sk_series_get(&store, key, &series) || sk_keyspace_is_locked(keyspace, key) ||
+        sk_chunks_total(series.branch) < 2 ||
+        !sk_chunks_freeable(series.branch, sk_retention_kept(&series), false).count)
+        return false;
+    uint64_t before = keyspace->history.bytes;
+    sk_series_writer writer;
+    sk_series_writer_open(&writer, keyspace, key, 0);
+    writer.splits_runs = true;
+    sk_series_writer_close(&writer);
+    return keyspace->history.bytes < before;
+}
+
 // A bound that follows a disk moves a little all the time, which is no news.
 static void announce(const sk_keyspace *keyspace, drop_state *state)
 {
@@ -277,7 +297,9 @@ static void step(sk_keyspace *keyspace, drop_state *state, sk_buffer *last, sk_b
         return;
     }
     sk_buffer_set(key, search.key);
-    if (visit(keyspace, state, sk_buffer_slice(key))) {
+    bool frees_expired = state->share.phase == SK_SHARE_VOTING && sk_history_level(keyspace) >= SK_LEVEL_6;
+    if ((frees_expired && free_expired(keyspace, sk_buffer_slice(key))) ||
+        visit(keyspace, state, sk_buffer_slice(key))) {
         *work += DROP_WORK;
         return;
     }
