@@ -95,10 +95,16 @@ static void an_array_or_an_object_ends_a_held_value(void **state)
         assert_true(holds_after("in/a", "{\"other\":{\"door\":[]}}"));
         assert_false(holds_after("in/a", fields[i]));
     }
-    assert_true(holds_after("in/a/door", "1"));
-    assert_true(holds_after("in/a/door", "{\"battery\":80}"));
-    assert_false(holds_after("in/a/door", "{\"error\":\"timeout\"}"));
     assert_string_equal(say("EXISTS other{device=a} other_door{device=a}"), ":0\r\n");
+}
+
+static void a_message_about_something_else_ends_nothing(void **state)
+{
+    MUST("SPACE ALTER default OPTION promql sensors");
+    MUST("MQTT LINK in/+/# SERIES '' LEAF SKIP rssi DESCRIBE door HOLD change LABELS device topic");
+    assert_true(holds_after("in/a", "{\"door\":1}"));
+    const char *others[] = {"{\"battery\":80}", "{\"model\":\"reed\"}", "{\"rssi\":-60}", "{\"battery\":null}", "[]"};
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) assert_true(holds_after("in/a/door", others[i]));
 }
 
 static void an_object_does_not_end_a_number_of_its_name(void **state)
@@ -118,6 +124,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(broken_json_is_told_and_words_are_not, site_open, site_close),
         cmocka_unit_test_setup_teardown(chatter_does_not_prolong_a_loss, site_open, site_close),
         cmocka_unit_test_setup_teardown(an_array_or_an_object_ends_a_held_value, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_message_about_something_else_ends_nothing, site_open, site_close),
         cmocka_unit_test_setup_teardown(an_object_does_not_end_a_number_of_its_name, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

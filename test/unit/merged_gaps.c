@@ -253,9 +253,12 @@ static void any_text_ends_a_value_of_which_its_node_has_no_copy(void **state)
     must_hold(s, 3, 0, true);
     sense(s, 1, "E07");
     must_hold(s, 3, 0, false);
+    order(s, 1, "MQTT LINK j/+ SERIES gw/ LABELS id", "");
+    group_run(&s->g, SK_S);
     sense(s, 1, "5");
     must_hold(s, 3, 0, true);
-    sense(s, 1, "[]");
+    order(s, 1, "MQTT PUBLISH j/a '{\"t\":[]}'", "");
+    group_run(&s->g, SK_S);
     must_hold(s, 3, 0, false);
     close_site(s);
 }
@@ -279,7 +282,9 @@ static void a_null_ends_nothing_below_level_6(void **state)
 {
     site *s = open_with_reading(SK_LEVEL_5);
     sense(s, 1, "null");
-    sense(s, 1, "[]");
+    order(s, 1, "MQTT LINK j/+ SERIES edge/ LABELS id", "");
+    group_run(&s->g, SK_S);
+    order(s, 1, "MQTT PUBLISH j/a '{\"t\":[]}'", "");
     order(s, 1, "MQTT PUBLISH r/a null", "");
     group_run(&s->g, SK_S);
     must_hold_everywhere(s, 0, true);

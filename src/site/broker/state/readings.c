@@ -334,6 +334,14 @@ static void note_container(payload_walk *all, size_t depth, const field_choice *
     if (link->is_blind || has_series(all)) sk_write_sized(&all->containers, sk_buffer_slice(&all->key));
 }
 
+static void tell_containers(payload_walk *all)
+{
+    for (sk_reader keys = sk_reader_make(sk_buffer_slice(&all->containers)); sk_reader_left(&keys);) {
+        sk_buffer_set(&all->key, sk_read_sized(&keys));
+        tell_unreadable(all, 0, false);
+    }
+}
+
 static bool read_number(sk_slice text, double *out)
 {
     bool is_word = text.size && text.data[0] > '9';
@@ -465,23 +473,6 @@ static bool read_bare_word(payload_walk *all, sk_slice topic, sk_slice word)
     return true;
 }
 
-// The whole payload stands for a bare value only if it has no reading, so that ordinary messages cost nothing more.
-static void tell_containers(payload_walk *all, sk_slice topic)
-{
-    field_choice chosen;
-    if (all->count == all->unreadable_count) {
-        all->label_count = all->labels_size = 0;
-        if (all->link->has_leaf) all->path[0] = take_leaf(all->link->filter, &topic);
-        size_t depth = all->path[0].size > 0;
-        take_topic(all, topic);
-        if (choose(all, depth, &chosen) == SK_FIELD_MATCHES) note_container(all, depth, &chosen);
-    }
-    for (sk_reader keys = sk_reader_make(sk_buffer_slice(&all->containers)); sk_reader_left(&keys);) {
-        sk_buffer_set(&all->key, sk_read_sized(&keys));
-        tell_unreadable(all, 0, false);
-    }
-}
-
 static void read_payload(payload_walk *all, sk_slice topic, sk_slice payload)
 {
     sk_slice json, time = {0};
@@ -500,13 +491,13 @@ static void read_payload(payload_walk *all, sk_slice topic, sk_slice payload)
         all->loss = SK_LINK_BROKEN_JSON;
     if ((all->loss && !hears_unreadable(all->link)) || !take_time(all, json, time)) return;
     enum sk_json_type type = sk_json_type_of(json);
-    bool is_container = type == SK_JSON_OBJECT || type == SK_JSON_ARRAY;
-    if (all->link->has_leaf && !is_container) all->path[0] = take_leaf(all->link->filter, &topic);
+    if (all->link->has_leaf && type != SK_JSON_OBJECT && type != SK_JSON_ARRAY)
+        all->path[0] = take_leaf(all->link->filter, &topic);
     size_t depth = all->path[0].size > 0;
     take_topic(all, topic);
     take_tags(all, json);
     if (json.size) visit(all, (sk_slice){0}, json, depth);
-    if (is_container) tell_containers(all, topic);
+    tell_containers(all);
     bool is_chosen = !json.size && choose(all, depth, &chosen) == SK_FIELD_MATCHES;
     if (is_chosen && is_read) add(all, depth, &chosen, number, (sk_slice){0});
     else if (is_chosen) add_unreadable(all, depth, &chosen, sk_text_trim(payload));
