@@ -274,6 +274,47 @@ static void expired_samples_go_before_visible_ones(void **state)
     assert_false(has_trouble("history_dropping"));
 }
 
+// Else each round would read and write a run of every series, for one chunk of each.
+static void a_long_run_is_not_written_again_for_one_expired_chunk(void **state)
+{
+    enum { SERIES = 20, CHUNK = 256, STORED = 40 * CHUNK };
+    int64_t sizes[SERIES], untouched = 0;
+    bound(8 * BOUND, "drop");
+    for (int i = 0; i < SERIES; i++) {
+        const char *key = field("probe", i, 0);
+        MUST("TS.CREATE %s RETENTION %d", key, (STORED - CHUNK - 10) * STEP_MS);
+        assert_int_equal(ingest(key, (sk_batch_head){0}, EPOCH - YEAR + i, STEP_MS, STORED, 20.123, 977.7)[0], '*');
+        sizes[i] = info(key, "memoryUsage");
+    }
+    add("for-ever", 60);
+    int64_t bytes = field_of("SPACE INFO default", "history_bytes");
+    bound((int)(bytes + bytes / 2), "drop");
+    bound((int)(bytes - bytes / 8), "drop");
+    assert_true(has_trouble("history_dropping"));
+    for (int i = 0; i < SERIES; i++) untouched += info(field("probe", i, 0), "memoryUsage") == sizes[i];
+    assert_in_range(untouched, SERIES / 2, SERIES); // some begin with a short run
+}
+
+// After a leap of the clock they are hidden, but show again when it is set right.
+static void spared_samples_are_not_expired(void **state)
+{
+    bound(8 * BOUND, "drop");
+    MUST("TS.CREATE probe RETENTION %d", 2 * BATCH * STEP_MS);
+    ingest("probe", (sk_batch_head){0}, true_ms() - 3 * BATCH * STEP_MS, STEP_MS, 3 * BATCH, 20.123, 977.7);
+    add("for-ever", 60);
+    site_step_time(YEAR);
+    MUST("TS.ADD probe %" PRId64 " 1", true_ms() + YEAR);
+    assert_int_equal(samples("probe"), 1);
+    int64_t bytes = field_of("SPACE INFO default", "history_bytes");
+    bound((int)(bytes + bytes / 2), "drop");
+    bound((int)(bytes - bytes / 8), "drop");
+    assert_true(has_trouble("history_dropping"));
+    site_step_time(-YEAR);
+    wait_ms(2000);
+    MUST("TS.ADD probe %" PRId64 " 1", true_ms());
+    assert_in_range(samples("probe"), 2 * BATCH - 100, 2 * BATCH + 2);
+}
+
 static void with_nothing_to_drop_it_refuses_and_rests(void **state)
 {
     bound(BOUND / 4, "drop");
@@ -306,6 +347,8 @@ int main(void)
         TEST(ordinary_devices_keep_as_much_of_each_field),
         TEST(series_of_one_run_lose_their_oldest_too),
         TEST(expired_samples_go_before_visible_ones),
+        TEST(a_long_run_is_not_written_again_for_one_expired_chunk),
+        TEST(spared_samples_are_not_expired),
         TEST(with_nothing_to_drop_it_refuses_and_rests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,7 +15,7 @@
 #include "wire/codec.h"
 
 // These decide which samples go, so all replicas must have the same values.
-enum { VISIT_WORK = 64, DROP_WORK = 256, BLOCKED_REST_MS = 1000, EXHAUSTED_REST_MS = 10000 };
+enum { VISIT_WORK = 64, DROP_WORK = 256, BLOCKED_REST_MS = 1000, EXHAUSTED_REST_MS = 10000, EXPIRED_PART = 4 };
 enum { STAGE_SENT, STAGE_UNSENT, STAGE_ALL, STAGE_LAST, STAGE_BACKLOG };
 
 enum { LOSING_SHOWN_MS = 24 * 3600 * 1000, BEGINNING_SHOWN_MS = 7 * LOSING_SHOWN_MS };
@@ -185,14 +185,25 @@ static void drop(sk_keyspace *keyspace, sk_slice key, const sk_series *series, u
     sk_series_writer_close(&writer);
 }
 
+// The rest of the run is read and written again, which must not cost many times the room that it makes. This goes by
+// times, since all replicas know those without a file.
+static bool is_worth_splitting(const sk_series *series)
+{
+    sk_slice key;
+    if (sk_chunks_total(series->branch) < 2 ||
+        !sk_tree_at(&series->branch->tree[SK_SERIES_CHUNKS], 0, &key, &(sk_value){0}))
+        return false;
+    uint64_t first = sk_time_of_key(key.data), kept = sk_retention_kept(series);
+    return kept > first + (sk_chunks_run_end(series->branch, 0) - first) / EXPIRED_PART &&
+           sk_chunks_freeable(series->branch, kept, false).count;
+}
+
 // Retention leaves the expired chunks of a run that still has others. True: some have gone, and more may be left.
 static bool free_expired(sk_keyspace *keyspace, sk_slice key)
 {
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series series;
-    if (!sk_series_get(&store, key, &series) || sk_keyspace_is_locked(keyspace, key) ||
-        sk_chunks_total(series.branch) < 2 ||
-        !sk_chunks_freeable(series.branch, sk_retention_kept(&series), false).count)
+    if (!sk_series_get(&store, key, &series) || sk_keyspace_is_locked(keyspace, key) || !is_worth_splitting(&series))
         return false;
     uint64_t before = keyspace->history.bytes;
     sk_series_writer writer;

@@ -14,7 +14,8 @@
 // in between, in which only those series lose. And each stage begins with the accounts that are over their share
 // (history_share.h), whose last runs are not spared either unless they are downsampled.
 //
-// The first pass drops nothing that shows. From level 6 on it frees expired chunks, before it measures their series.
+// The first pass drops nothing that shows. From level 6 on it frees the expired chunks of a run, once they cover a
+// quarter of its period, before it measures their series.
 //
 // A series keeps its newest chunk, and the samples of buckets that are not calculated yet. Dropping moves its horizon, as
 // retention does.
