@@ -38,7 +38,7 @@ static losses overflow(unsigned level, uint64_t source, uint64_t bystander, uint
     sk_mqtt_change_begin(&change, keyspace);
     change.totals.level = level;
     for (uint64_t i = 0; i < bystander + flooded; i++)
-        enqueue(&change, i < bystander ? BYSTANDER : FLOODED, 2 + i, READING);
+        enqueue(&change, i < bystander ? BYSTANDER : FLOODED, 3 + 2 * i, READING);
     for (int i = 0; i < 2; i++) enqueue(&change, FLOODED, source, LARGE);
     assert_true(change.totals.queued_bytes > BOUND);
     sk_mqtt_make_room(&change);

@@ -55,7 +55,7 @@ static losses overflow(scene given)
     subscribe(&change, "south", false, "s");
     if (given.shares_queue_with_absent) subscribe(&change, "archive", false, given.filter);
     subscribe(&change, "viewer", given.is_connected, given.filter);
-    for (uint64_t i = 0; i < READINGS; i++) publish(&change, i % 2 ? "n" : "s", CAMERA + 1 + i, READING);
+    for (uint64_t i = 0; i < READINGS; i++) publish(&change, i % 2 ? "n" : "s", CAMERA + 2 + 2 * i, READING);
     assert_true(change.totals.queued_bytes <= BOUND);
     for (uint64_t i = 0; i < given.pictures; i++) publish(&change, "c", CAMERA, LARGE);
     assert_true(change.totals.queued_bytes > BOUND);

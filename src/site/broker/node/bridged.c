@@ -1,6 +1,7 @@
 #include "site/broker/node/bridged.h"
 
 #include "base/level.h"
+#include "base/text.h"
 #include "mqtt/order_mark.h"
 #include "site/broker/state/publish.h"
 
@@ -16,6 +17,19 @@ static bool is_bridge(const sk_mqtt_connection *connection)
         sk_mqtt_retained_get(connection->broker->keyspace, NULL, sk_buffer_slice(&topic), &(sk_mqtt_retained){0});
     sk_buffer_deinit(&topic);
     return connection->bridge || reports;
+}
+
+bool sk_mqtt_may_be_replay(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
+{
+    const sk_broker *broker = connection->broker;
+    sk_mqtt_retained old;
+    if (!message->retain || broker->env->level < SK_LEVEL_6 ||
+        broker->env->now >= connection->since + SK_ORDER_REPLAY_S * SK_S)
+        return false;
+    if (sk_mqtt_retained_get(broker->keyspace, &broker->local, message->topic, &old))
+        return sk_slice_equal(old.message.payload, message->payload);
+    // Skein's own bridges have such a client id. A script may connect anew for each reading.
+    return sk_text_begins(connection->id, sk_slice_text("local.")) || is_bridge(connection);
 }
 
 void sk_mqtt_mark_bridged(const sk_mqtt_connection *connection, sk_mqtt_message *message)

@@ -6,6 +6,7 @@
 
 enum { QOS_BITS = 3, RETAIN_BIT = 4, ARRIVED_BIT = 8, ADMITTED_BIT = 16, GATHERED_BIT = 32, ACCOUNT_BIT = 64 };
 enum { WILL_BIT = 128 };
+enum { NO_REPLAY_BIT = 1 }; // of the publisher, which is odd, since the flags have no bit left
 
 // These two are on every message's way, and most of their numbers are small.
 static inline uint8_t *put_number(uint8_t *at, uint64_t number)
@@ -45,7 +46,8 @@ void sk_mqtt_message_write(sk_buffer *out, const sk_mqtt_message *message)
     size_t size = message->topic.size + message->properties.size + message->payload.size;
     uint8_t *at = sk_buffer_reserve(out, 1 + 8 + 6 * SK_VARINT_SIZE_MAX + size + message->account.size), *flags = at++;
     *flags = (uint8_t)(message->qos | (message->retain ? RETAIN_BIT : 0));
-    at = put_number(sk_put_u64(at, message->publisher), message->expires_ms);
+    uint64_t publisher = message->may_be_replay ? message->publisher & ~(uint64_t)NO_REPLAY_BIT : message->publisher;
+    at = put_number(sk_put_u64(at, publisher), message->expires_ms);
     if (message->arrived_ms) {
         *flags |= ARRIVED_BIT | (message->admitted ? ADMITTED_BIT : 0) | (message->gathered ? GATHERED_BIT : 0);
         at = put_number(put_number(at, message->arrived_ms), message->heard);
@@ -65,6 +67,8 @@ bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out)
     out->qos = bytes.data[0] & QOS_BITS;
     out->retain = bytes.data[0] & RETAIN_BIT;
     out->publisher = sk_get_u64(bytes.data + 1);
+    out->may_be_replay = out->publisher && !(out->publisher & NO_REPLAY_BIT);
+    if (out->may_be_replay) out->publisher |= NO_REPLAY_BIT;
     sk_reader reader = sk_reader_make(sk_slice_make(bytes.data + 9, bytes.size - 9));
     out->expires_ms = read_number(&reader);
     bool arrived = bytes.data[0] & ARRIVED_BIT;

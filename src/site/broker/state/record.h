@@ -14,6 +14,7 @@ typedef struct sk_mqtt_message {
     uint64_t publisher;  // sk_mqtt_publisher of the client's id; 0: no client
     uint8_t qos;
     bool retain;
+    bool may_be_replay; // from level 6 on; see sk_mqtt_may_be_replay
     // From level 4 on, its origin says these if it knows a link for the topic, or if a mergeable space has the topic.
     bool admitted;       // it has found room in the default space
     bool gathered;       // it follows the links to that space itself, as it does those to other spaces
@@ -23,7 +24,7 @@ typedef struct sk_mqtt_message {
     sk_slice account;    // who pays for it (site/series/format/account.h), from level 5 on; may be empty
 } sk_mqtt_message;
 
-uint64_t sk_mqtt_publisher(sk_slice client_id);
+uint64_t sk_mqtt_publisher(sk_slice client_id);                // odd
 uint64_t sk_mqtt_message_hash(const sk_mqtt_message *message); // of its topic and payload; never 0
 void sk_mqtt_message_write(sk_buffer *out, const sk_mqtt_message *message);
 bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out); // borrows from them

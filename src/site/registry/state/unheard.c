@@ -44,14 +44,14 @@ void sk_unheard_note_refusal(sk_keyspace *keyspace, sk_slice id)
 
 // ---- Messages ----
 
-// A bridge repeats what is retained at each connection, and an import brings it without a sender.
+// An import retains messages by a command, as a program does. Only a change tells them apart.
 static bool is_live(const sk_keyspace *keyspace, const sk_mqtt_message *message)
 {
     sk_mqtt_retained old;
-    if (!message->payload.size || !message->retain) return message->payload.size;
-    return sk_mqtt_retained_get(keyspace, NULL, message->topic, &old)
-               ? !sk_slice_equal(old.message.payload, message->payload)
-               : message->publisher != 0;
+    if (!message->payload.size || message->may_be_replay) return false;
+    return message->publisher || !message->retain ||
+           (sk_mqtt_retained_get(keyspace, NULL, message->topic, &old) &&
+            !sk_slice_equal(old.message.payload, message->payload));
 }
 
 // Goes on behind the FEED row `feed` to the next one of an unheard device. Both results are borrowed from the table.
