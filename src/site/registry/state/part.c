@@ -269,7 +269,13 @@ static bool keeps_device(const sk_keyspace *keyspace, sk_slice id)
            (device.fields[SK_DEVICE_KEPT].size || !device.fields[SK_DEVICE_ADOPTED].size);
 }
 
-static const sk_series_hooks series_hooks = {.hear = sk_outputs_hear,
+static void hear_series(sk_keyspace *keyspace, const sk_series_event *event)
+{
+    sk_outputs_hear(keyspace, event);
+    sk_unheard_hear_samples(keyspace, event);
+}
+
+static const sk_series_hooks series_hooks = {.hear = hear_series,
                                              .find_device = find_device,
                                              .list_devices = list_devices,
                                              .keeps_device = keeps_device,

@@ -1,9 +1,12 @@
 #include "site/registry/state/unheard.h"
 
 #include "base/level.h"
+#include "base/numbers.h"
 #include "base/words.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/state/entities.h"
+#include "site/registry/state/unfed_entities.h"
+#include "site/series/format/origin.h"
 
 bool sk_unheard_get(const sk_keyspace *keyspace, sk_slice id, sk_unheard *out)
 {
@@ -82,4 +85,19 @@ void sk_unheard_hear(sk_keyspace *keyspace, const sk_mqtt_message *message)
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, sk_slice_make(feed.data, id.size)));
     }
     sk_buffer_deinit(&kept);
+}
+
+// ---- Samples ----
+
+// A link's sample may come from a replay, so its message decides.
+void sk_unheard_hear_samples(sk_keyspace *keyspace, const sk_series_event *event)
+{
+    if (event->kind != SK_SERIES_ADDED || event->is_linked || event->is_history || event->step_ms || !event->level)
+        return;
+    sk_slice id = sk_labels_own_device(event->series->labels);
+    sk_unheard unheard;
+    if (id.size && id.size <= SK_DEVICE_WORD_MAX && sk_unheard_get(keyspace, id, &unheard) &&
+        sk_minus(event->wall_ms, event->to) <= sk_minus(keyspace->clock_ms, unheard.since_ms) &&
+        sk_entities_feed(keyspace, id, event->key, false, &keyspace->machine.work))
+        sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
 }

@@ -32,7 +32,7 @@ typedef struct appending {
     sk_free_times times;
     sk_outage outage;
     uint64_t movable_ms;
-    bool is_rationed;
+    bool is_rationed, is_linked;
     sk_series_writes writes; // last, and not zeroed
 } appending;
 
@@ -254,6 +254,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
     if (words.size && !batch->count) first = take_words(writes, words);
     if (head->is_history) sk_downsample_hold(writes);
     writes->writer.is_history = head->is_history;
+    writes->writer.is_linked = in->is_linked;
     writes->writer.has_arrival_times |= head->timing.step_ms != 0;
     size_t refused = 0;
     for (sk_sample sample; sk_batch_next(batch, &sample); sk_keyspace_pace(writes->keyspace, 1)) {
@@ -284,12 +285,13 @@ void sk_appends_end(sk_keyspace *keyspace)
 }
 
 // False: the batches are not taken, and the error has been replied.
-static bool append(appending *in, sk_command_call *call)
+static bool append(appending *in, sk_command_call *call, bool is_linked)
 {
     sk_keyspace *keyspace = call->keyspace;
     if (!sk_call_has_batches(call)) return false;
     memset(in, 0, offsetof(appending, writes));
     in->call = call;
+    in->is_linked = is_linked;
     in->is_rationed =
         sk_series_is_rationed(keyspace, call->context, &(sk_request){call->command, call->argc, call->argv});
     in->outage = sk_outage_latest(keyspace);
@@ -315,7 +317,7 @@ static bool append(appending *in, sk_command_call *call)
 void sk_run_ts_ingest(sk_command_call *call)
 {
     appending in;
-    if (append(&in, call)) sk_ingested_reply(&in.all, &call->reply);
+    if (append(&in, call, false)) sk_ingested_reply(&in.all, &call->reply);
 }
 
 typedef struct own_call {
@@ -327,7 +329,7 @@ static void run_own(sk_command_call *call)
 {
     enum sk_appended *result = &SK_CONTAINER(call, own_call, call)->result;
     appending in;
-    if (!append(&in, call) || !in.all.troubles) return;
+    if (!append(&in, call, true) || !in.all.troubles) return;
     *result = in.obstacle && is_for_room(in.obstacle) ? SK_APPENDED_NO_ROOM : SK_APPENDED_NOT_ALL;
     sk_ingested_reply(&in.all, &call->reply);
 }

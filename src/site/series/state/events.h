@@ -33,6 +33,7 @@ typedef struct sk_series_event {
     bool are_first;         // of ADDED: the series had no samples
     bool is_history;        // see batch.h
     bool has_arrival_times; // Skein chose them: the samples are readings, however late
+    bool is_linked;         // a link or the registry has made them, and no client has written them
     const sk_sample *list;  // of LATE: the first of them that replaced no other, as they came
     size_t listed;
 

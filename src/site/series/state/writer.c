@@ -410,6 +410,7 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     event.level = writer->level;
     event.is_history = writer->is_history;
     event.has_arrival_times = writer->has_arrival_times;
+    event.is_linked = writer->is_linked;
     event.handle = writer->handle;
     event.list = (const void *)writer->listed.data;
     if (event.kind != SK_SERIES_REMOVING) event.step_ms = writer->step_ms;

@@ -19,6 +19,7 @@ typedef struct sk_series_writer {
     uint64_t wall_ms;
     unsigned level;                     // of the entry; 0 after opening
     bool is_history, has_arrival_times; // see batch.h
+    bool is_linked;                     // see events.h
     int64_t step_ms;                    // see events.h
     bool splits_runs;                   // it frees single chunks also with history on, which may read a file
     bool spares;                        // see retention.h
