@@ -333,16 +333,15 @@ static bool find_user(sk_mqtt_connection *connection, const sk_mqtt_connect *con
         end_login(connection);
         return verdict == SK_MQTT_DECIDED;
     }
-    if (!connection->login) {
-        if (!sk_admission_checks_password(client, connect->user, sk_mqtt_connector_uses_name(connection, connect))) {
-            *user = sk_admission_user(client, SK_USER_ANONYMOUS);
-            return true;
-        }
+    if (!connection->login &&
+        sk_admission_checks_password(client, connect->user, sk_mqtt_connector_uses_name(connection, connect))) {
         connection->login = sk_alloc_zeroed(sizeof *connection->login);
         sk_login_begin(connection->login, broker->access, client, connect->user, connect->password);
     }
-    if (!connection->login->done) return false;
-    *user = sk_admission_user(client, sk_login_user(connection->login));
+    if (connection->login && !connection->login->done) return false;
+    *user = sk_admission_user(client, connection->login ? sk_login_user(connection->login) : SK_USER_ANONYMOUS);
+    if (broker->hooks.check_id && broker->hooks.check_id(broker->hooks.owner, connection, user) == SK_MQTT_UNDECIDED)
+        return false;
     end_login(connection);
     return true;
 }

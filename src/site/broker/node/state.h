@@ -414,6 +414,8 @@ typedef struct sk_mqtt_hooks {
     // refused.
     enum sk_mqtt_verdict (*log_in)(void *owner, sk_mqtt_connection *connection, const sk_mqtt_connect *connect,
                                    uint32_t *user);
+    // Asked after the users, who have given the client `*user` or 0. It may refuse the client its id in the same way.
+    enum sk_mqtt_verdict (*check_id)(void *owner, sk_mqtt_connection *connection, uint32_t *user);
     void (*presence)(void *owner, const sk_mqtt_connection *connection, bool connected);
     // Before `presence`, if sk_mqtt_close ends an open connection.
     void (*closes)(void *owner, const sk_mqtt_connection *connection, sk_mqtt_reason reason, const char *why);

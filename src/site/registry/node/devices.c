@@ -60,6 +60,13 @@ static enum sk_mqtt_verdict log_in(void *owner, sk_mqtt_connection *connection, 
     return sk_device_log_in(devices, connection, &known, user);
 }
 
+static enum sk_mqtt_verdict check_id(void *owner, sk_mqtt_connection *connection, uint32_t *user)
+{
+    sk_devices *devices = owner;
+    if (!sk_devices_exist(devices) && !devices->kept.rows.count) return SK_MQTT_NOT_MINE;
+    return sk_device_check_id(devices, connection, user);
+}
+
 static void on_presence(void *owner, const sk_mqtt_connection *connection, bool connected)
 {
     if (!connected) sk_gateways_client_leaves(owner, connection->publisher);
@@ -198,6 +205,7 @@ void sk_devices_init(sk_devices *devices, sk_broker *broker)
     broker->local.seen = &devices->notes;
     broker->hooks = (sk_mqtt_hooks){.owner = devices,
                                     .log_in = log_in,
+                                    .check_id = check_id,
                                     .presence = on_presence,
                                     .closes = on_close,
                                     .owns = owns,

@@ -14,6 +14,7 @@
 #include "site/registry/node/invitation.h"
 #include "site/registry/node/kept.h"
 #include "site/registry/state/apply.h"
+#include "site/registry/state/entities.h"
 #include "site/registry/state/gateway.h"
 #include "site/registry/state/unheard.h"
 
@@ -52,16 +53,34 @@ static enum sk_mqtt_verdict refuse(sk_devices *devices, sk_mqtt_connection *conn
     return SK_MQTT_DECIDED;
 }
 
+static bool may_publish_readings(const sk_broker *broker, uint32_t user, sk_slice id)
+{
+    sk_topic_caller caller = {.user = sk_user_by_id(&broker->access->users->table, user), .client_id = id};
+    if (!caller.user) return false;
+    if (user != SK_USER_ANONYMOUS) caller.name = sk_slice_text(caller.user->name);
+    sk_entity entity;
+    for (sk_slice key = {0}; sk_entity_after(broker->keyspace, id, &key, &entity);) {
+        for (sk_slice topic; sk_entity_next(&entity.items, SK_ENTITY_FEED, &topic, &(sk_slice){0});) {
+            if (sk_topics_allow(&caller, SK_TOPIC_WRITE, topic)) return true;
+        }
+    }
+    return false;
+}
+
 // The client may be the device itself, with the login that it had before it was added. That costs one entry a device.
-static enum sk_mqtt_verdict refuse_client_id(sk_devices *devices, sk_mqtt_connection *connection)
+// The alarm then suggests taking the device's secret away, so a stranger must not be able to raise it.
+enum sk_mqtt_verdict sk_device_check_id(sk_devices *devices, sk_mqtt_connection *connection, uint32_t *user)
 {
     sk_broker *broker = devices->broker;
     sk_slice id = connection->id;
+    sk_device device;
     sk_unheard unheard;
+    if (!sk_device_last_known(devices, id, &device) || !sk_device_has_login(&device)) return SK_MQTT_NOT_MINE;
     enum sk_mqtt_verdict verdict = refuse(devices, connection, id, "only the device itself may use this client id");
     if (verdict == SK_MQTT_DECIDED && broker->attachment.id && sk_unheard_get(broker->keyspace, id, &unheard) &&
-        !unheard.was_refused && !sk_mqtt_lane_is_full(broker, &broker->log))
+        !unheard.was_refused && !sk_mqtt_lane_is_full(broker, &broker->log) && may_publish_readings(broker, *user, id))
         sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_REFUSED, .name = id));
+    *user = 0;
     return verdict;
 }
 
@@ -166,8 +185,6 @@ enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *c
     if (!named && enrol(broker, connection, connect)) return SK_MQTT_UNDECIDED;
     if (named && sk_device_has_login(&device) && !sk_user_by_name(&broker->access->users->table, connect->user))
         return refuse(devices, connection, connect->user, "wrong secret");
-    if (sk_device_last_known(devices, connection->id, &device) && sk_device_has_login(&device))
-        return refuse_client_id(devices, connection);
     return SK_MQTT_NOT_MINE;
 }
 

@@ -10,6 +10,7 @@
 
 enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *connection,
                                       const sk_mqtt_connect *connect, uint32_t *user);
+enum sk_mqtt_verdict sk_device_check_id(sk_devices *devices, sk_mqtt_connection *connection, uint32_t *user);
 // Closes the connection with this id if it could not log in now.
 void sk_device_check_login(sk_devices *devices, sk_slice id);
 // Whether the topic is the device's own, or that of one for which it is the gateway. `owner` says whose.
