@@ -783,7 +783,10 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     bool is_own = is_overdue && latest_ms <= look->wall_ms;
     if (!is_own && route.broken.size && count_behind(look, &route, sk_rule_later(from_ms, 1))) return;
     size_t begun = look->findings->begun[SK_FOUND_UNKNOWN];
-    if (!route.presence.state && !sk_rule_has_room_for_unheard(&look->hearing, rule, id, begun)) return;
+    if (!route.presence.state && !sk_rule_has_room_for_unheard(&look->hearing, rule, id, begun)) {
+        look->has_held_back = true;
+        return;
+    }
     sk_buffer_clear(&look->text);
     sk_device_explain_absence(&look->hearing, &route, &look->text);
     add_unknown(look, id, route.presence.since_ms);
@@ -837,6 +840,10 @@ void sk_look_end(sk_look *look, const sk_rule *rule)
     for (size_t i = 0; i < look->links.size / sizeof *links; i++) add_link(look, rule, &links[i]);
     if (look->units.complaint.size && look->space->env->level >= SK_LEVEL_6)
         sk_look_complain(look, rule, SK_SUBJECT_UNITS, "", sk_buffer_slice(&look->units.complaint));
+    if (look->has_held_back)
+        sk_look_complain(look, rule, SK_SUBJECT_UNHEARD,
+                         "has more silent devices than it reports one by one: see skein device list presence unknown",
+                         (sk_slice){0});
     add_whole_links(look, rule);
     sk_findings_end_unknown(look->findings, keyspace_of(look));
     sk_findings_end(look->findings, keyspace_of(look), SK_FOUND_OUTDATED);

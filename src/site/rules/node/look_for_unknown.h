@@ -38,6 +38,7 @@ typedef struct sk_look {
     sk_buffer cursor, text;
     enum { SK_LOOK_AT_LOST, SK_LOOK_AT_OFFLINE, SK_LOOK_AT_UNHEARD } stage; // of a survey of devices
     bool has_matched, has_live_series;
+    bool has_held_back;          // the alarm of an unheard device
     bool has_complained_of_rule; // as (rule) or as (part)
 } sk_look;
 

@@ -260,6 +260,7 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
         if (sk_text_begins(name, sk_slice_text(SK_LEFT_GROUP))) return true;
         return key.size ? visit_key(&walk, key) : visit_device(&walk, name);
     }
+    if (rule->watches == SK_RULE_DEVICES && sk_slice_equal(subject, SK_SUBJECT_UNHEARD)) return true;
     if (rule->watches == SK_RULE_DEVICES && is_of_kind(&walk, subject)) {
         // A gateway's alarm also stands for the devices behind it, which get none.
         walk.gateway = subject;

@@ -706,7 +706,10 @@ uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, co
 bool sk_rule_has_room_for_unheard(const sk_hearing *hearing, const sk_rule *rule, sk_slice id, size_t begun)
 {
     enum { UNHEARD_ALARMS_MAX = 50 }; // they fit into one message
-    return sk_rule_row_count(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id)) + begun < UNHEARD_ALARMS_MAX ||
+    uint64_t count =
+        sk_rule_row_count(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id)) -
+        sk_rule_row_exists(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_UNHEARD));
+    return count + begun < UNHEARD_ALARMS_MAX ||
            sk_rule_row_exists(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = id)) ||
            is_locked_out(hearing, id);
 }

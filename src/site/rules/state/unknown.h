@@ -25,6 +25,7 @@
 #define SK_SUBJECT_LEFT      "(left) "                // and the id of a device; see left.h
 #define SK_SUBJECT_PART      sk_slice_text("(part)")  // see remarks.h for this and the next
 #define SK_SUBJECT_RETENTION sk_slice_text("(retention)")
+#define SK_SUBJECT_UNHEARD   sk_slice_text("(unheard)") // the unheard devices that have no room for an alarm
 
 static inline bool sk_subject_is_remark(sk_slice subject)
 {

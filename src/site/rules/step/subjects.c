@@ -35,6 +35,11 @@ static bool may_see_device(const sk_rule_step *step, sk_slice id)
     return sk_rule_step_may(step, sizeof get / sizeof *get, get);
 }
 
+static bool is_of_held_back(const sk_rule *rule, sk_slice subject)
+{
+    return rule->watches == SK_RULE_DEVICES && sk_slice_equal(subject, SK_SUBJECT_UNHEARD);
+}
+
 // ---- Reading ----
 
 static void read_series(const sk_rule_step *step, sk_slice key, sk_alarm_subject *out)
@@ -113,6 +118,7 @@ void sk_alarm_subject_read(const sk_rule_step *step, sk_slice name, sk_alarm_sub
     *out = (sk_alarm_subject){.value = NAN};
     out->is_unknown = find_unknown(step, name, &(sk_value){0});
     if (step->rule->watches == SK_RULE_SERIES) read_series(step, name, out);
+    else if (is_of_held_back(step->rule, name)) out->holds = out->is_unknown;
     else if (step->rule->watches == SK_RULE_DEVICES) read_device(step, name, out);
     else read_condition(step, name, out);
 }
@@ -374,14 +380,15 @@ static void describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels,
     sk_value unknown = {0};
     bool is_unknown =
         alarm->cause == SK_ALARM_ABSENCE && find_unknown(step, sk_buffer_slice(&alarm->subject), &unknown);
-    if (is_unknown && !unknown.bytes.size && text->size && rule->watches != SK_RULE_DEVICES) return; // see review.c
+    bool is_of_device = rule->watches == SK_RULE_DEVICES && !is_of_held_back(rule, sk_buffer_slice(&alarm->subject));
+    if (is_unknown && !unknown.bytes.size && text->size && !is_of_device) return; // see review.c
     sk_alarm_wording wording = sk_alarm_wording_of(step, sk_buffer_slice(&alarm->subject));
     sk_buffer spelled = {0};
     if (rule->watches == SK_RULE_QUERY && alarm->cause == SK_ALARM_VALUE && !labels.size &&
         step->run->setup->context.level >= SK_LEVEL_6)
         labels = spelled_labels(alarm, &spelled);
     sk_buffer_clear(text);
-    if (is_unknown && rule->watches != SK_RULE_DEVICES) {
+    if (is_unknown && !is_of_device) {
         append_found(text, &wording, unknown.bytes);
         append_age(text, step, "no data for", (uint64_t)sk_double_of(unknown.meta));
     } else if (rule->say.size && (alarm->cause == SK_ALARM_VALUE || !rule->threshold)) {
