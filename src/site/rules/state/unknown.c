@@ -690,6 +690,11 @@ static bool is_locked_out(const sk_hearing *hearing, sk_slice id)
            sk_device_get(hearing->registry, id, &device) && sk_device_has_credential(&device);
 }
 
+static bool holds_alarms_back(const sk_hearing *hearing, const sk_rule *rule)
+{
+    return sk_rule_row_exists(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_UNHEARD));
+}
+
 uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
                               uint64_t clock_ms)
 {
@@ -699,7 +704,10 @@ uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, co
     if (is_locked_out(hearing, route->device) || !sk_unheard_get(hearing->registry, route->device, &unheard)) return 0;
     sk_device_get(hearing->registry, route->device, &device);
     uint64_t periods_ms = (uint64_t)sk_device_every_s(&device) * 2500;
-    return end_of_patience(hearing, route, sk_minus(hearing->now_ms, sk_minus(clock_ms, unheard.since_ms)),
+    // A device whose alarm is held back is overdue already, so an outage must not begin its wait anew.
+    sk_reading_route way = *route;
+    if (holds_alarms_back(hearing, rule)) way.since_ms = 0;
+    return end_of_patience(hearing, &way, sk_minus(hearing->now_ms, sk_minus(clock_ms, unheard.since_ms)),
                            sk_rule_later(periods_ms, rule->idle_ms ? rule->idle_ms : UNHEARD_MS));
 }
 
@@ -707,8 +715,7 @@ bool sk_rule_has_room_for_unheard(const sk_hearing *hearing, const sk_rule *rule
 {
     enum { UNHEARD_ALARMS_MAX = 50 }; // they fit into one message
     uint64_t count =
-        sk_rule_row_count(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id)) -
-        sk_rule_row_exists(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_UNHEARD));
+        sk_rule_row_count(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id)) - holds_alarms_back(hearing, rule);
     return count + begun < UNHEARD_ALARMS_MAX ||
            sk_rule_row_exists(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = id)) ||
            is_locked_out(hearing, id);
