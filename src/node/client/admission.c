@@ -82,8 +82,12 @@ uint32_t sk_admission_user(sk_client *client, uint32_t login)
 
 sk_slice sk_admission_name(const sk_client *client)
 {
-    const sk_user *user = sk_client_user(client);
+    return sk_admission_name_as(client, sk_client_user(client), client->caller.user);
+}
+
+sk_slice sk_admission_name_as(const sk_client *client, const sk_user *user, uint32_t id)
+{
     bool guest = !user || (client->anonymous && strcmp(user->name, client->anonymous) == 0);
     if (guest && client->certified) return sk_slice_text(client->certified);
-    return sk_slice_text(guest || client->caller.user == SK_USER_ANONYMOUS ? "" : user->name);
+    return sk_slice_text(guest || id == SK_USER_ANONYMOUS ? "" : user->name);
 }

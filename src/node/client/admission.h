@@ -32,5 +32,7 @@ bool sk_admission_checks_password(const sk_client *client, sk_slice name, bool i
 uint32_t sk_admission_user(sk_client *client, uint32_t login); // notes the kind of its credential
 // What %u stands for in the rights of the client, which has a user: nothing if it is anonymous.
 sk_slice sk_admission_name(const sk_client *client);
+// The name that it would have after logging in as the user with this id.
+sk_slice sk_admission_name_as(const sk_client *client, const sk_user *user, uint32_t id);
 
 #endif

@@ -53,11 +53,12 @@ static enum sk_mqtt_verdict refuse(sk_devices *devices, sk_mqtt_connection *conn
     return SK_MQTT_DECIDED;
 }
 
-static bool may_publish_readings(const sk_broker *broker, uint32_t user, sk_slice id)
+static bool may_publish_readings(const sk_mqtt_connection *connection, uint32_t user)
 {
+    const sk_broker *broker = connection->broker;
+    sk_slice id = connection->id;
     sk_topic_caller caller = {.user = sk_user_by_id(&broker->access->users->table, user), .client_id = id};
-    if (!caller.user) return false;
-    if (user != SK_USER_ANONYMOUS) caller.name = sk_slice_text(caller.user->name);
+    caller.name = sk_admission_name_as(connection->client, caller.user, user);
     sk_entity entity;
     for (sk_slice key = {0}; sk_entity_after(broker->keyspace, id, &key, &entity);) {
         for (sk_slice topic; sk_entity_next(&entity.items, SK_ENTITY_FEED, &topic, &(sk_slice){0});) {
@@ -78,7 +79,7 @@ enum sk_mqtt_verdict sk_device_check_id(sk_devices *devices, sk_mqtt_connection 
     if (!sk_device_last_known(devices, id, &device) || !sk_device_has_login(&device)) return SK_MQTT_NOT_MINE;
     enum sk_mqtt_verdict verdict = refuse(devices, connection, id, "only the device itself may use this client id");
     if (verdict == SK_MQTT_DECIDED && broker->attachment.id && sk_unheard_get(broker->keyspace, id, &unheard) &&
-        !unheard.was_refused && !sk_mqtt_lane_is_full(broker, &broker->log) && may_publish_readings(broker, *user, id))
+        !unheard.was_refused && !sk_mqtt_lane_is_full(broker, &broker->log) && may_publish_readings(connection, *user))
         sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_REFUSED, .name = id));
     *user = 0;
     return verdict;
