@@ -19,17 +19,17 @@ static bool is_bridge(const sk_mqtt_connection *connection)
     return connection->bridge || reports;
 }
 
-bool sk_mqtt_may_be_replay(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
+bool sk_mqtt_may_be_replay(const sk_mqtt_connection *connection, const sk_mqtt_message *message, bool is_merged)
 {
     const sk_broker *broker = connection->broker;
     sk_mqtt_retained old;
-    if (!message->retain || broker->env->level < SK_LEVEL_6 ||
-        broker->env->now >= connection->since + SK_ORDER_REPLAY_S * SK_S)
-        return false;
+    if (!message->retain || broker->env->level < SK_LEVEL_6) return false;
+    bool is_early = broker->env->now < connection->since + SK_ORDER_REPLAY_S * SK_S;
+    if (!is_early && !is_merged) return false;
     if (sk_mqtt_retained_get(broker->keyspace, &broker->local, message->topic, &old))
-        return sk_slice_equal(old.message.payload, message->payload);
+        return is_merged && sk_slice_equal(old.message.payload, message->payload);
     // Skein's own bridges have such a client id. A script may connect anew for each reading.
-    return sk_text_begins(connection->id, sk_slice_text("local.")) || is_bridge(connection);
+    return is_early && (sk_text_begins(connection->id, sk_slice_text("local.")) || is_bridge(connection));
 }
 
 void sk_mqtt_mark_bridged(const sk_mqtt_connection *connection, sk_mqtt_message *message)

@@ -6,10 +6,10 @@
 
 #include "site/broker/node/state.h"
 
-// Whether the message may be an old one that a bridge brings because it has just subscribed. Bridges keep the flag RETAIN
-// of live messages too, so that does not tell. But a replay comes only at the beginning of a connection. Even then,
-// one that differs from the topic's retained message is news.
-bool sk_mqtt_may_be_replay(const sk_mqtt_connection *connection, const sk_mqtt_message *message);
+// Bridges keep the flag RETAIN of live messages, so it does not tell a replay. The log sees by itself that a message
+// repeats what the default space retains. This finds the replays that only the node can see: a repetition on a topic of a
+// mergeable space, and a topic's first message at the beginning of a bridge's connection.
+bool sk_mqtt_may_be_replay(const sk_mqtt_connection *connection, const sk_mqtt_message *message, bool is_merged);
 // The message's properties may then lie in broker->properties.
 void sk_mqtt_mark_bridged(const sk_mqtt_connection *connection, sk_mqtt_message *message);
 

@@ -417,8 +417,8 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     if (broker->link_count > 1 && !sk_link_copies_fit(broker->keyspace, &message))
         return refuse_copies(connection, publish, COPIES_EXCEED("linked streams"));
     if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
-    message.may_be_replay = sk_mqtt_may_be_replay(connection, &message);
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
+    message.may_be_replay = sk_mqtt_may_be_replay(connection, &message, merged != NULL);
     if (merged) return publish_merged(connection, publish, merged, &message);
     if (connection->cut_off) return refuse_cut_off(connection, publish);
     if (message.topic.data[0] == '$') sk_mqtt_mark_bridged(connection, &message);

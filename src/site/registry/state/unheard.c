@@ -45,22 +45,28 @@ void sk_unheard_note_refusal(sk_keyspace *keyspace, sk_slice id)
         sk_device_row_put(keyspace, SK_DEVICE_KEY(UNHEARD, id), sk_slice_text("refused"), unheard.since_ms);
 }
 
+static bool has_unheard(const sk_keyspace *keyspace)
+{
+    return sk_device_row_from(keyspace, SK_DEVICE_ROWS(UNHEARD), &(sk_slice){0}, NULL);
+}
+
 // ---- Messages ----
 
-// An import retains messages by a command, as a program does. Only a change tells them apart.
+// A bridge or a gateway may bring the same retained message again at any time, and an import brings one without a sender.
 static bool is_live(const sk_keyspace *keyspace, const sk_mqtt_message *message)
 {
     sk_mqtt_retained old;
     if (!message->payload.size || message->may_be_replay) return false;
-    return message->publisher || !message->retain ||
-           (sk_mqtt_retained_get(keyspace, NULL, message->topic, &old) &&
-            !sk_slice_equal(old.message.payload, message->payload));
+    if (!message->retain) return true;
+    return sk_mqtt_retained_get(keyspace, NULL, message->topic, &old)
+               ? !sk_slice_equal(old.message.payload, message->payload)
+               : message->publisher != 0;
 }
 
 // Goes on behind the FEED row `feed` to the next one of an unheard device. Both results are borrowed from the table.
 static bool find_reader(const sk_keyspace *keyspace, sk_slice topic, sk_slice *feed, sk_slice *id)
 {
-    if (!sk_device_row_from(keyspace, SK_DEVICE_ROWS(UNHEARD), &(sk_slice){0}, NULL)) return false;
+    if (!has_unheard(keyspace)) return false;
     for (sk_slice last = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(FEED, topic, *feed), feed, NULL); last = *id) {
         sk_slice path = *feed;
         sk_text_next(&path, '/', id);
@@ -89,15 +95,33 @@ void sk_unheard_hear(sk_keyspace *keyspace, const sk_mqtt_message *message)
 
 // ---- Samples ----
 
+// An import's samples are older than the device's row, unless their times were read in a wrong zone or unit.
+static bool is_since(const sk_keyspace *keyspace, const sk_series_event *event, uint64_t clock_ms)
+{
+    return sk_minus(event->to, event->wall_ms) <= SK_SERIES_OLD_MS &&
+           sk_minus(event->wall_ms, event->to) <= sk_minus(keyspace->clock_ms, clock_ms);
+}
+
+// `skein device clear` writes a 0 behind a 1, and does so above all for a sensor that has died.
+static bool may_be_clearing(const sk_series_event *event)
+{
+    sk_series_reader reader;
+    sk_sample before;
+    sk_series_reader_init(&reader, event->series);
+    return event->count == 1 && event->series->newest.value == 0 &&
+           sk_series_last_until(&reader, sk_minus(event->to, 1), &before) && before.value == 1;
+}
+
 // A link's sample may come from a replay, so its message decides.
 void sk_unheard_hear_samples(sk_keyspace *keyspace, const sk_series_event *event)
 {
     if (event->kind != SK_SERIES_ADDED || event->is_linked || event->is_history || event->step_ms || !event->level)
         return;
+    if (!has_unheard(keyspace)) return;
     sk_slice id = sk_labels_own_device(event->series->labels);
     sk_unheard unheard;
     if (id.size && id.size <= SK_DEVICE_WORD_MAX && sk_unheard_get(keyspace, id, &unheard) &&
-        sk_minus(event->wall_ms, event->to) <= sk_minus(keyspace->clock_ms, unheard.since_ms) &&
-        sk_entities_feed(keyspace, id, event->key, false, &keyspace->machine.work))
+        is_since(keyspace, event, unheard.since_ms) &&
+        sk_entities_feed(keyspace, id, event->key, false, &keyspace->machine.work) && !may_be_clearing(event))
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
 }
