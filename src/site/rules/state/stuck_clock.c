@@ -1,35 +1,41 @@
 #include "site/rules/state/stuck_clock.h"
 
 #include "base/level.h"
+#include "base/numbers.h"
+#include "site/rules/state/late_runs.h"
+#include "site/rules/state/progress.h"
+#include "site/rules/state/readings.h"
+#include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
 #include "wire/codec.h"
 
 // These decide outcomes.
-enum { SUSPECT_MS = 24 * 60 * 60 * 1000 };
+enum {
+    SUSPECT_MS = 24 * 60 * 60 * 1000,
+    AHEAD_MS = 5 * 60 * 1000,         // a reading that is less far ahead has its turn before a warning would help
+    UPLOAD_PAUSE_MS = 10 * 60 * 1000, // the longest between two writes of an upload
+    STAMP_MS = 1000,                  // a device may stamp in whole seconds
+};
 #define RESET_MS ((uint64_t)365 * 24 * 60 * 60 * 1000) // no buffer is so old
 
-typedef struct last_late {
-    uint64_t time; // plus 1; 0: there is none
-    sk_stuck_clock stuck;
-} last_late;
-
 // The time outlasts newer samples, since a clock may fall back to the same one again.
-static last_late last_late_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest)
+static sk_stuck_clock stuck_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest)
 {
     sk_value row;
-    if (!sk_rule_row_get(keyspace, SK_RULE_ROW(STUCK, .name = key), &row)) return (last_late){0};
+    if (!sk_rule_row_get(keyspace, SK_RULE_ROW(STUCK, .name = key), &row)) return (sk_stuck_clock){0};
     sk_reader reader = sk_reader_make(row.bytes);
-    last_late last = {.time = sk_read_u64(&reader)};
-    if (row.meta != newest) return last;
-    last.stuck.since_ms = sk_read_u64(&reader);
-    last.stuck.until_ms = sk_read_u64(&reader);
-    return last;
+    sk_stuck_clock stuck = {.end = sk_read_u64(&reader)};
+    if (row.meta != newest) return stuck;
+    stuck.since_ms = sk_read_u64(&reader);
+    stuck.until_ms = sk_read_u64(&reader);
+    stuck.is_stray = sk_read_u8(&reader); // false if the row is too short
+    return stuck;
 }
 
-static void put(sk_keyspace *keyspace, const sk_series_event *event, last_late last)
+static void put(sk_keyspace *keyspace, const sk_series_event *event, sk_stuck_clock stuck)
 {
-    uint8_t bytes[3 * 8];
-    sk_put_u64(sk_put_u64(sk_put_u64(bytes, last.time), last.stuck.since_ms), last.stuck.until_ms);
+    uint8_t bytes[3 * 8 + 1];
+    *sk_put_u64(sk_put_u64(sk_put_u64(bytes, stuck.end), stuck.since_ms), stuck.until_ms) = stuck.is_stray;
     sk_rule_row_put(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(STUCK, .name = event->key),
                     sk_slice_make(bytes, sizeof bytes), event->series->newest.time);
     keyspace->machine.work++;
@@ -37,7 +43,32 @@ static void put(sk_keyspace *keyspace, const sk_series_event *event, last_late l
 
 sk_stuck_clock sk_stuck_clock_of(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
-    return last_late_of(keyspace, key, series->newest.time).stuck;
+    return stuck_of(keyspace, key, series->newest.time);
+}
+
+const char *sk_stuck_clock_complaint(sk_stuck_clock stuck)
+{
+    return stuck.is_stray
+               ? "may miss readings, since a sensor has sent a change with a time far from the present. Check "
+               : "may miss readings, since a sensor's clock seems to have fallen back and to stand still. Check ";
+}
+
+bool sk_stray_is_missed(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, const sk_series *series,
+                        uint64_t time, double present)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_rule_track track;
+    sk_sample stray, seen;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    if (!sk_series_last_until(&reader, time, &stray) || stray.time != time || !sk_rule_is_valid(rule, stray.value))
+        return false;
+    if (!sk_rule_is_of_series(rule)) return stray.value != present;
+    if (!rule->threshold || !sk_rule_track_get(keyspace, rule->id, key, &track)) return false;
+    if (rule->window_ms && sk_rule_measure(rule) != SK_MEASURE_LEVEL)
+        return sk_series_last_until(&reader, track.seen, &seen) && stray.value != seen.value;
+    sk_rule_view view = {.rule = rule, .track = &track, .reader = &reader};
+    return sk_rule_crosses(&view, track.flags & SK_TRACK_FIRING, stray.value);
 }
 
 // Without a declared hold, only a contact does, or a series of fewer than three reports beside the late one (pace.h).
@@ -51,31 +82,58 @@ static bool may_hold_on(const sk_series *series)
 }
 
 // `is_same`: the last old write had that time too.
-static bool is_sign(const sk_series_event *event, bool is_same)
+static bool stands_still(const sk_series_event *event, bool is_same)
+{
+    return event->from == event->to && event->to + SK_SERIES_OLD_MS < event->wall_ms && (is_same || event->count > 1);
+}
+
+// What replaces a sample is a correction, unless a clock may have been reset to the same time as before.
+static bool is_stray(const sk_series_event *event, bool replaces)
 {
     const sk_series *series = event->series;
-    if (event->from != event->to || event->has_arrival_times || event->to + SK_SERIES_OLD_MS >= event->wall_ms)
-        return false;
-    if (is_same || event->count > 1) return true;
-    return event->to + RESET_MS < series->newest.time && sk_series_count(series, 0, event->to) == 1;
+    if (replaces) return event->to + RESET_MS < series->newest.time && sk_series_count(series, 0, event->to) == 1;
+    return event->to > event->wall_ms + AHEAD_MS || event->to + SK_LATE_MAX_MS < event->wall_ms;
+}
+
+// The times of an upload or a schedule run faster than its writes come, and a schedule has more than one time to come.
+static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
+{
+    uint64_t time = event->to, passed_ms = sk_minus(event->wall_ms, last.since_ms);
+    uint64_t moved_ms = time < last.end ? last.end - 1 - time : time + 1 - last.end;
+    if (time - event->from > STAMP_MS) return true;
+    if (last.is_stray && passed_ms < UPLOAD_PAUSE_MS && moved_ms > 2 * passed_ms + STAMP_MS) return true;
+    if (last.is_stray && !last.until_ms && passed_ms < SK_STALE_SETTLES_MS) return true; // the row goes on
+    return time > event->wall_ms &&
+           (time < event->series->newest.time ||
+            sk_series_count(event->series, event->wall_ms + SK_RULE_NEAR_MS, time - SK_SERIES_OLD_MS));
 }
 
 void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    if (event->level < SK_LEVEL_6 || event->kind != SK_SERIES_LATE || event->is_history || event->step_ms) return;
+    bool is_late = event->kind == SK_SERIES_LATE, is_ahead = event->to > event->wall_ms + AHEAD_MS;
+    if (event->level < SK_LEVEL_6 || !(is_late || is_ahead) || event->is_history || event->step_ms) return;
     // Another space does not know whether a query of the default one reads it.
     if ((keyspace->is_default && !sk_rule_table(keyspace)->count) || !may_hold_on(event->series)) return;
-    uint64_t newest = event->series->newest.time;
-    if (event->to >= newest && !event->listed) return; // the present value, which rules judge
-    last_late last = last_late_of(keyspace, event->key, newest);
-    if (event->has_arrival_times && !last.time) return; // the site's own stamps never repeat, and need no row
-    bool is_same = !event->listed && last.time == event->to + 1;
-    bool is_suspect = last.stuck.since_ms <= event->wall_ms && event->wall_ms < last.stuck.until_ms;
-    if (is_suspect && !event->listed && !is_same) return; // a correction ends no suspicion
-    sk_stuck_clock stuck = {0};
-    if (is_sign(event, is_same))
-        stuck = (sk_stuck_clock){is_suspect ? last.stuck.since_ms : event->wall_ms, event->wall_ms + SUSPECT_MS};
-    put(keyspace, event, (last_late){event->to + 1, stuck});
+    bool replaces = is_late && !event->listed;
+    if (replaces && event->to >= event->series->newest.time) return; // the present value, which rules judge
+    sk_stuck_clock last = stuck_of(keyspace, event->key, sk_series_newest_before(event));
+    if (event->has_arrival_times && !last.end) return; // the site's own stamps never repeat, and need no row
+    sk_stuck_clock stuck = {.end = event->to + 1};
+    bool is_same = replaces && last.end == stuck.end;
+    bool is_stuck = !last.is_stray && last.since_ms <= event->wall_ms && event->wall_ms < last.until_ms;
+    if (is_stuck && replaces && !is_same) return; // a correction does not end that suspicion
+    if (event->has_arrival_times) {
+        // It only ends a suspicion.
+    } else if (stands_still(event, is_same)) {
+        stuck.since_ms = is_stuck ? last.since_ms : event->wall_ms;
+        stuck.until_ms = event->wall_ms + SUSPECT_MS;
+    } else if (is_stray(event, replaces)) {
+        stuck.is_stray = true;
+        stuck.since_ms = event->wall_ms;
+        if (!comes_in_a_row(event, last))
+            stuck.until_ms = sk_min(event->wall_ms + SUSPECT_MS, is_ahead ? event->to : SK_TIME_MAX);
+    }
+    put(keyspace, event, stuck);
 }
 
 void sk_stuck_clock_follow_move(sk_keyspace *keyspace, const sk_series_event *event)
@@ -84,8 +142,8 @@ void sk_stuck_clock_follow_move(sk_keyspace *keyspace, const sk_series_event *ev
     if (!sk_rule_row_get(keyspace, SK_RULE_ROW(STUCK, .name = event->key), &row)) return;
     // A suspicion that has ended is cleared before the samples go. So any that is left afterwards belongs to the newest.
     bool begins = event->kind == SK_SERIES_REMOVING;
-    last_late last = last_late_of(keyspace, event->key, begins ? event->series->newest.time : row.meta);
-    if (begins && last.stuck.since_ms >= event->from) last.stuck.since_ms += (uint64_t)event->step_ms;
-    if (begins && last.stuck.until_ms >= event->from + SUSPECT_MS) last.stuck.until_ms += (uint64_t)event->step_ms;
+    sk_stuck_clock last = stuck_of(keyspace, event->key, begins ? event->series->newest.time : row.meta);
+    if (begins && last.since_ms >= event->from) last.since_ms += (uint64_t)event->step_ms;
+    if (begins && last.until_ms >= event->from + SUSPECT_MS) last.until_ms += (uint64_t)event->step_ms;
     put(keyspace, event, last);
 }

@@ -1,25 +1,33 @@
-// A clock that has fallen back and stands still puts each reading into one old sample, which no rule judges. A regular
-// sensor then falls silent (arrivals.c), but a value that holds until it changes never does. A write of the same value
-// leaves no trace, so the first change may be the only sign. From level 6 on such a series is *suspect* after
+// No rule judges a reading that a wrong clock has put far from the present. A regular sensor then falls silent, or shows
+// its clock (arrivals.h). But a value that holds until it changes does neither, and one change may be the only sign. From
+// level 6 on such a series is *suspect* after
 //
-//     two old writes in a row with one time and different values, or
-//     a write whose time precedes all others, and the newest by more than a year.
+//     two old writes in a row with one time and different values, since its clock may stand still, or
+//     a *stray*: a new sample more than a day behind or five minutes ahead, unless it is part of an upload or a schedule.
 //
-// A person may write the same. So a rule only warns, in its alarm SK_SUBJECT_CLOCK, and judges and switches as before.
-// The suspicion ends with a sample at another time, or a day after its last sign.
+// A person may write the same. So a rule only warns, in its alarm SK_SUBJECT_CLOCK, and judges and switches as before. Of
+// a stray it warns only if that could change its verdict. The suspicion ends with a sample at another time, when the
+// stray's time comes, or a day after its last sign.
 #ifndef SK_SITE_RULES_STATE_STUCK_CLOCK_H
 #define SK_SITE_RULES_STATE_STUCK_CLOCK_H
 
-#include "site/rules/state/table.h"
+#include "site/rules/state/definition.h"
 #include "site/series/state/events.h"
 
-// Wall times. Zeroed: it has not been suspect since its newest sample.
 typedef struct sk_stuck_clock {
-    uint64_t since_ms, until_ms;
+    uint64_t end; // 1 + the time of the last sample that was late or far ahead; 0: there is none
+    // The rest is zeroed by a newer sample.
+    uint64_t since_ms, until_ms; // wall times; the second is 0 if it is not suspect
+    bool is_stray;               // that sample is far from the present, and has come at `since_ms`
 } sk_stuck_clock;
 
 void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event);        // it decides outcomes
 void sk_stuck_clock_follow_move(sk_keyspace *keyspace, const sk_series_event *event); // likewise; of each with a step
 sk_stuck_clock sk_stuck_clock_of(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
+const char *sk_stuck_clock_complaint(sk_stuck_clock stuck); // between the names of the rule and the series
+// Whether the sample at `time` could change the rule's verdict. A query is not evaluated for that, so there it only has to
+// differ from the `present` value that the query reads.
+bool sk_stray_is_missed(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, const sk_series *series,
+                        uint64_t time, double present);
 
 #endif

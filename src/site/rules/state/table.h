@@ -15,7 +15,7 @@
 //   outranked.h    samples that are stamped ahead, and older than the present value
 //   outdated.h     what a rule knows only from before a power cut
 //   late_runs.h    samples that have come late, and how far a query has judged them
-//   stuck_clock.h  a sensor that may put all its readings into one old sample
+//   stuck_clock.h  a sensor whose wrong clock may hide its changes
 //   evidence.h     whether a window can be believed, for a rule that switches
 //   unknown.h      series whose value is not known, and whose fault that is
 //   retired.h      series that rules pass by
