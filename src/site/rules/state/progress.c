@@ -234,7 +234,7 @@ static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t 
         if (!passes) continue;
         track->next = next;
         track->pending = end;
-        track->flags &= ~(uint64_t)SK_TRACK_REDEFINED;
+        track->flags &= ~(uint64_t)(SK_TRACK_REDEFINED | SK_TRACK_UNCOVERED);
         if (ends_late) track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
         ++*passed;
     }

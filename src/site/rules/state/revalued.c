@@ -11,7 +11,7 @@
 // The place of a clock that was set back must not move, and an alarm that a late sample has begun is not about the present.
 static bool follows_present(const sk_rule *rule, const sk_rule_track *track)
 {
-    return rule->threshold && !rule->window_ms && !sk_rule_keeps_truth(rule, SK_LEVEL_6) &&
+    return rule->threshold && !rule->window_ms &&
            !(track->flags & (SK_TRACK_FRESH | SK_TRACK_GONE | SK_TRACK_SET_BACK | SK_TRACK_RAISED_LATE));
 }
 
@@ -47,11 +47,12 @@ static void judge_again(sk_keyspace *keyspace, sk_slice key, const sk_series *se
     for (sk_rule_search_begin(&search, keyspace, key, false); sk_rule_search_next(&search);) {
         sk_rule_track *track = &search.track;
         if (!search.has_track || !follows_present(search.rule, track)) continue;
-        if (deleted && !(search.rule->severity && has_lost_present(keyspace, track, *deleted, wall_ms))) continue;
+        bool switches = sk_rule_keeps_truth(search.rule, SK_LEVEL_6), has_state = switches || search.rule->severity;
+        if (deleted ? !has_state || !has_lost_present(keyspace, track, *deleted, wall_ms) : switches) continue;
         uint64_t end = present_end(keyspace, key, series, search.rule, sk_rule_later(wall_ms, track->seen));
         if (end >= track->next) continue;
         go_to(track, end);
-        if (deleted) track->flags |= SK_TRACK_REWOUND;
+        if (deleted) track->flags |= SK_TRACK_REWOUND | SK_TRACK_UNCOVERED;
         sk_rule_track_put(&editor, search.rule->id, key, track);
         sk_rule_stamp_change(&editor);
     }
@@ -69,16 +70,27 @@ void sk_revalued_by_deletion(sk_keyspace *keyspace, sk_slice key, const sk_serie
     if (series->filled) judge_again(keyspace, key, series, &period, wall_ms);
 }
 
+// A sample that has a successor before the rule's next step, as in a transaction, was never the present one.
+static void pass_uncovered(const sk_rule *rule, const sk_series_event *event, sk_rule_track *track)
+{
+    if (!(track->flags & SK_TRACK_UNCOVERED) || sk_rule_first_end(rule, event->to) <= track->next) return;
+    track->next += sk_rule_every(rule);
+    track->flags &= ~(uint64_t)SK_TRACK_UNCOVERED;
+}
+
 void sk_revalued_by_write(const sk_keyspace *keyspace, const sk_rule *rule, const sk_series_event *event,
                           sk_rule_track *track)
 {
     if (!(track->flags & SK_TRACK_REWOUND)) return;
     if (!event->is_history) {
+        pass_uncovered(rule, event, track);
         if (event->to >= track->seen) track->flags &= ~(uint64_t)SK_TRACK_REWOUND;
         return;
     }
     uint64_t end = present_end(keyspace, event->key, event->series, rule, sk_rule_later(event->wall_ms, track->seen));
-    if (follows_present(rule, track) && end != SK_RULE_NEVER) go_to(track, end);
+    if (!follows_present(rule, track) || end == SK_RULE_NEVER) return;
+    go_to(track, end);
+    track->flags |= SK_TRACK_UNCOVERED;
 }
 
 void sk_revalued_by_return(sk_keyspace *keyspace, const sk_series_event *event)

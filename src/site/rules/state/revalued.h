@@ -1,7 +1,8 @@
 // A series' present value can change without a reading: by a correction, or by the deletion of its last reading. A sensor
 // that reports only changes may send nothing for months, so a plain rule goes back to the present sample, and judges it again.
 //
-// A value that no longer holds is not judged. Neither is one of a rule that switches, which goes by T2 of truth.h.
+// A value that no longer holds is not judged. A rule that switches follows a correction by T2 of truth.h. What a deletion
+// or an undo *uncovers* may stop its device. Otherwise that counts as a late sample, so it starts and releases nothing.
 #ifndef SK_SITE_RULES_STATE_REVALUED_H
 #define SK_SITE_RULES_STATE_REVALUED_H
 

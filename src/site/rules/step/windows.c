@@ -170,11 +170,19 @@ static bool may_go_on(const series_visit *visit)
            (sk_rule_protects(rule) && sk_rule_holds_since(visit->step->run->keyspace, rule->id, visit->key));
 }
 
+// Whether the next change of a rule that switches would stop its device.
+static bool would_stop(const series_visit *visit)
+{
+    bool holds = (visit->track.flags & (SK_TRACK_FIRING | SK_TRACK_RAISED_LATE)) == SK_TRACK_FIRING;
+    return sk_rule_protects(visit->rule) ? !holds : holds && sk_rule_rests_stopped(visit->rule);
+}
+
 // Whether a rule that switches may raise an alarm for what holds at `time`, but must not switch.
 static bool is_of_past(series_visit *visit, uint64_t time)
 {
     if (!sk_rule_keeps_truth(visit->rule, visit->view.level)) return false;
     if (visit->rule->window_ms) return !is_urgent(visit, time) && is_overtaken(visit, time, true);
+    if ((visit->track.flags & SK_TRACK_UNCOVERED) && !would_stop(visit)) return true;
     sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
     return sk_is_outranked(&outranked, time);
 }
@@ -232,8 +240,10 @@ static bool renew_window(series_visit *visit, uint64_t end, double value)
 // Like a late sample, an outranked one raises an alarm, but ends none and switches nothing. False: the step is held.
 static bool announce_sample(series_visit *visit, uint64_t time, double value)
 {
-    if (!is_of_past(visit, time)) return announce(visit, time, value);
-    return (visit->track.flags & SK_TRACK_FIRING) || announce_late(visit, time, value);
+    if (is_of_past(visit, time)) return (visit->track.flags & SK_TRACK_FIRING) || announce_late(visit, time, value);
+    if (visit->track.flags & SK_TRACK_UNCOVERED)
+        (void)sk_rule_unsettle(&visit->step->editor, visit->rule->id, SK_BY_DEFINITION);
+    return announce(visit, time, value);
 }
 
 // Whether the sample with this time must not end a cut-out (last_stamped.h), which is then blind. A window is not judged again
@@ -296,6 +306,7 @@ static bool fire_due(series_visit *visit, uint64_t last)
         if ((visit->track.flags & late) != late ||
             (!is_of_past(visit, time) && sk_rule_outdates_late(&visit->view, time)))
             visit->track.flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
+        visit->track.flags &= ~(uint64_t)SK_TRACK_UNCOVERED;
     }
 }
 
