@@ -66,7 +66,7 @@ typedef struct sk_result_doubts {
     uint64_t renewed_ms;       // when an input last reported a danger that may be new; 0: none has
     uint64_t renewal;          // that input's `renewal`
     uint64_t stranded_ms;      // the latest time of a reading that may be left from a wrong date; 0: none may
-    uint64_t deleted_ms;       // when an input's last reading was deleted; 0: none was
+    uint64_t deleted_ms;       // when an input's last reading was deleted for its wrong date; 0: none was
     uint64_t reported_ms;      // of a rule that switches: when any of the other inputs last reported
     sk_evidence evidence;
     enum {

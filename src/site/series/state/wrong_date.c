@@ -59,14 +59,14 @@ static void note_deletion(sk_keyspace *keyspace, const sk_series_event *removing
 {
     uint64_t newest = removing->series->newest.time;
     bool takes_newest = removing->series->filled && removing->from <= newest && newest <= removing->to;
-    bool is_ahead = newest > removing->wall_ms;
-    if (!takes_newest || removing->step_ms || (is_ahead && !sk_is_wrong_date(keyspace, newest))) return;
+    if (!takes_newest || removing->step_ms || newest <= removing->wall_ms || !sk_is_wrong_date(keyspace, newest))
+        return;
     if (load_row(keyspace, removing->key).first) return; // a later reading has come
     sk_series_reader reader;
     sk_sample left;
     sk_series_reader_init(&reader, removing->series);
     bool has_left = removing->from && sk_series_last_until(&reader, removing->from - 1, &left);
-    if (has_left ? left.value == removing->series->newest.value : !is_ahead) return; // a quiet sensor must hold nothing
+    if (has_left && left.value == removing->series->newest.value) return; // a quiet sensor must hold nothing
     store_row(keyspace, removing->key, (arrivals){.last = newest, .deleted_ms = removing->wall_ms});
 }
 
