@@ -84,15 +84,10 @@ static bool may_hold_on(const sk_series *series)
 // `is_same`: the last old write had that time too.
 static bool stands_still(const sk_series_event *event, bool is_same)
 {
-    return event->from == event->to && event->to + SK_SERIES_OLD_MS < event->wall_ms && (is_same || event->count > 1);
-}
-
-// What replaces a sample is a correction, unless a clock may have been reset to the same time as before.
-static bool is_stray(const sk_series_event *event, bool replaces)
-{
     const sk_series *series = event->series;
-    if (replaces) return event->to + RESET_MS < series->newest.time && sk_series_count(series, 0, event->to) == 1;
-    return event->to > event->wall_ms + AHEAD_MS || event->to + SK_LATE_MAX_MS < event->wall_ms;
+    if (event->from != event->to || event->to + SK_SERIES_OLD_MS >= event->wall_ms) return false;
+    if (is_same || event->count > 1) return true;
+    return event->to + RESET_MS < series->newest.time && sk_series_count(series, 0, event->to) == 1;
 }
 
 // The times of an upload or a schedule run faster than its writes come, and a schedule has more than one time to come.
@@ -101,7 +96,7 @@ static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
     uint64_t time = event->to, passed_ms = sk_minus(event->wall_ms, last.since_ms);
     uint64_t moved_ms = time < last.end ? last.end - 1 - time : time + 1 - last.end;
     if (time - event->from > STAMP_MS) return true;
-    if (last.is_stray && passed_ms < UPLOAD_PAUSE_MS && moved_ms > 2 * passed_ms + STAMP_MS) return true;
+    if (passed_ms < UPLOAD_PAUSE_MS && moved_ms > 2 * passed_ms + STAMP_MS) return true;
     if (last.is_stray && !last.until_ms && passed_ms < SK_STALE_SETTLES_MS) return true; // the row goes on
     return time > event->wall_ms &&
            (time < event->series->newest.time ||
@@ -127,7 +122,7 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
     } else if (stands_still(event, is_same)) {
         stuck.since_ms = is_stuck ? last.since_ms : event->wall_ms;
         stuck.until_ms = event->wall_ms + SUSPECT_MS;
-    } else if (is_stray(event, replaces)) {
+    } else if (!replaces && (is_ahead || event->to + SK_LATE_MAX_MS < event->wall_ms)) {
         stuck.is_stray = true;
         stuck.since_ms = event->wall_ms;
         if (!comes_in_a_row(event, last))

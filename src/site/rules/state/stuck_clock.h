@@ -2,7 +2,8 @@
 // its clock (arrivals.h). But a value that holds until it changes does neither, and one change may be the only sign. From
 // level 6 on such a series is *suspect* after
 //
-//     two old writes in a row with one time and different values, since its clock may stand still, or
+//     two old writes in a row with one time and different values, since its clock may stand still,
+//     a write whose time precedes all others, and the newest by more than a year, since its next ones may be refused, or
 //     a *stray*: a new sample more than a day behind or five minutes ahead, unless it is part of an upload or a schedule.
 //
 // A person may write the same. So a rule only warns, in its alarm SK_SUBJECT_CLOCK, and judges and switches as before. Of
