@@ -5,14 +5,16 @@
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/index.h"
+#include "site/rules/state/progress.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
 #include "site/series/state/value.h"
 
-// The place of a clock that was set back must not move, and an alarm that a late sample has begun is not about the present.
+// The place of a clock that was set back must not move.
 static bool follows_present(const sk_rule *rule, const sk_rule_track *track)
 {
     return rule->threshold && !rule->window_ms &&
-           !(track->flags & (SK_TRACK_FRESH | SK_TRACK_GONE | SK_TRACK_SET_BACK | SK_TRACK_RAISED_LATE));
+           !(track->flags & (SK_TRACK_FRESH | SK_TRACK_GONE | SK_TRACK_SET_BACK));
 }
 
 // A reading that is deleted for its wrong date may well have been true.
@@ -38,6 +40,32 @@ static uint64_t present_end(const sk_keyspace *keyspace, sk_slice key, const sk_
     return sk_series_value_holds(&value) ? sk_rule_first_end(rule, value.time) : SK_RULE_NEVER;
 }
 
+// Whether the present reading leads a rule that switches back to where it stood before the first deletion.
+static bool restores(const sk_series *series, const sk_rule *rule, const sk_rule_track *track, uint64_t end)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample present;
+    if (!(track->flags & SK_TRACK_REWOUND) || !sk_rule_keeps_truth(rule, SK_LEVEL_6)) return false;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    sk_rule_view view = {.rule = rule, .track = &(sk_rule_track){0}, .reader = &reader};
+    return sk_series_last_until(&reader, end - 1, &present) &&
+           sk_rule_crosses(&view, !(track->flags & SK_TRACK_HAS_HELD), present.value);
+}
+
+// Goes to the reading that a deletion or an undo has left. An alarm that a late sample has begun is not about the present.
+static void uncover(const sk_series *series, const sk_rule *rule, sk_rule_track *track, uint64_t end)
+{
+    bool is_restored = restores(series, rule, track, end);
+    if ((track->flags & SK_TRACK_RAISED_LATE) && !is_restored) return;
+    if (!(track->flags & SK_TRACK_REWOUND)) {
+        track->flags &= ~(uint64_t)SK_TRACK_HAS_HELD;
+        track->flags |= SK_TRACK_REWOUND | (track->flags & SK_TRACK_FIRING ? SK_TRACK_HAS_HELD : 0);
+    }
+    track->flags = (track->flags & ~(uint64_t)SK_TRACK_UNCOVERED) | (is_restored ? 0 : SK_TRACK_UNCOVERED);
+    go_to(track, end);
+}
+
 // `deleted` is NULL for a correction.
 static void judge_again(sk_keyspace *keyspace, sk_slice key, const sk_series *series, const sk_deleted_period *deleted,
                         uint64_t wall_ms)
@@ -51,8 +79,8 @@ static void judge_again(sk_keyspace *keyspace, sk_slice key, const sk_series *se
         if (deleted ? !has_state || !has_lost_present(keyspace, track, *deleted, wall_ms) : switches) continue;
         uint64_t end = present_end(keyspace, key, series, search.rule, sk_rule_later(wall_ms, track->seen));
         if (end >= track->next) continue;
-        go_to(track, end);
-        if (deleted) track->flags |= SK_TRACK_REWOUND | SK_TRACK_UNCOVERED;
+        if (deleted) uncover(series, search.rule, track, end);
+        else if (!(track->flags & SK_TRACK_RAISED_LATE)) go_to(track, end);
         sk_rule_track_put(&editor, search.rule->id, key, track);
         sk_rule_stamp_change(&editor);
     }
@@ -88,9 +116,7 @@ void sk_revalued_by_write(const sk_keyspace *keyspace, const sk_rule *rule, cons
         return;
     }
     uint64_t end = present_end(keyspace, event->key, event->series, rule, sk_rule_later(event->wall_ms, track->seen));
-    if (!follows_present(rule, track) || end == SK_RULE_NEVER) return;
-    go_to(track, end);
-    track->flags |= SK_TRACK_UNCOVERED;
+    if (follows_present(rule, track) && end != SK_RULE_NEVER) uncover(event->series, rule, track, end);
 }
 
 void sk_revalued_by_return(sk_keyspace *keyspace, const sk_series_event *event)

@@ -2,7 +2,8 @@
 // that reports only changes may send nothing for months, so a plain rule goes back to the present sample, and judges it again.
 //
 // A value that no longer holds is not judged. A rule that switches follows a correction by T2 of truth.h. What a deletion
-// or an undo *uncovers* may stop its device. Otherwise that counts as a late sample, so it starts and releases nothing.
+// or an undo *uncovers* may stop its device, or put it back as the last reading had left it. Otherwise that counts as a late
+// sample, so it starts and releases nothing.
 #ifndef SK_SITE_RULES_STATE_REVALUED_H
 #define SK_SITE_RULES_STATE_REVALUED_H
 

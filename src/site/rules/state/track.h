@@ -58,6 +58,7 @@ enum {
     SK_TRACK_EDITED = 131072,    // of a rule that has wished: it is GONE because its labels have changed
     SK_TRACK_REWOUND = 262144,   // a deletion has taken it back to an earlier reading (revalued.h)
     SK_TRACK_UNCOVERED = 524288, // the next sample to be judged is that one, or one that an undo has brought back
+    SK_TRACK_HAS_HELD = 1048576, // if it is REWOUND: it was FIRING before that
     SK_TRACK_UNTRUSTED = SK_TRACK_STALE | SK_TRACK_HELD_BACK, // with either, it has a STALE row
 };
 
