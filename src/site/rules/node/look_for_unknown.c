@@ -7,6 +7,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/node/clock_warning.h"
 #include "site/rules/node/stamping.h"
 #include "site/rules/node/zeros.h"
 #include "site/rules/state/evidence.h"
@@ -415,28 +416,6 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
         is_unknown || sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(STALE, .id = rule->id, .name = name));
 }
 
-// Returns when to look again.
-static uint64_t look_at_clock(sk_look *look, const sk_rule *rule, sk_watched_input *input, const sk_series *series,
-                              sk_stuck_clock stuck)
-{
-    // A stray may be the beginning of an upload.
-    uint64_t from_ms = stuck.since_ms + sk_rule_later(rule->unknown_ms, stuck.is_stray ? SK_STALE_SETTLES_MS : 0);
-    uint64_t until_ms = stuck.until_ms + rule->unknown_ms;
-    bool is_suspect = stuck.until_ms && look->wall_ms < until_ms;
-    bool warns = is_suspect && (from_ms <= look->wall_ms || input->warns_of_clock);
-    if (warns && stuck.is_stray)
-        warns = input->verdict.knowledge == SK_KNOWN && sk_stray_is_missed(keyspace_of(look), rule, input->key, series,
-                                                                           stuck.end - 1, input->verdict.reading.value);
-    if (warns && look->is_survey) {
-        sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
-        sk_buffer_append_slice(&look->text, input->key);
-        sk_look_complain(look, rule, sk_buffer_slice(&look->text), sk_stuck_clock_complaint(stuck), input->key);
-    }
-    if (warns != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
-    input->warns_of_clock = warns;
-    return warns ? until_ms : is_suspect && look->wall_ms < from_ms ? from_ms : SK_RULE_NEVER;
-}
-
 void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
                       sk_rule_input how)
 {
@@ -487,7 +466,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     // Any other sensor falls silent.
     bool may_hide = has_alarm && keyspace && verdict.holds_on;
     sk_stuck_clock stuck = may_hide ? sk_stuck_clock_of(keyspace, input->key, how.series) : (sk_stuck_clock){0};
-    next_ms = sk_min(next_ms, look_at_clock(look, rule, input, how.series, stuck));
+    next_ms = sk_min(next_ms, sk_look_at_clock(look, rule, input, how.series, stuck));
     note_judged(look, input, sk_min(next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 
