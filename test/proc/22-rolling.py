@@ -49,7 +49,7 @@ def count(port, at, stop):
 
 class OnePort(Nodes):
     def port(self, number):
-        return self.base
+        return super().port(1)
 
 
 def start(nodes, number):
@@ -70,8 +70,8 @@ def main():
         wait_ready(nodes)
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(3))
         stack.callback(stop.set)
-        threads = [pool.submit(count, nodes.base, at, stop) for at in range(3)]
-        programs = {name: subprocess.Popen(["node", "rolling.mjs", name, str(nodes.base), *HOSTS], cwd=folder,
+        threads = [pool.submit(count, nodes.port(1), at, stop) for at in range(3)]
+        programs = {name: subprocess.Popen(["node", "rolling.mjs", name, str(nodes.port(1)), *HOSTS], cwd=folder,
                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE) for name in ("node-redis", "ioredis")}
         for program in programs.values():
             stack.callback(program.kill)
