@@ -416,6 +416,21 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
         is_unknown || sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(STALE, .id = rule->id, .name = name));
 }
 
+// Returns when to look again.
+static uint64_t look_at_clock(sk_look *look, const sk_rule *rule, sk_watched_input *input, const sk_series *series,
+                              sk_stuck_clock stuck)
+{
+    sk_clock_warning warning = sk_clock_warning_of(keyspace_of(look), rule, input, series, stuck, look->wall_ms);
+    if (warning.stands && look->is_survey) {
+        sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
+        sk_buffer_append_slice(&look->text, input->key);
+        sk_look_complain(look, rule, sk_buffer_slice(&look->text), sk_stuck_clock_complaint(stuck), input->key);
+    }
+    if (warning.stands != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
+    input->warns_of_clock = warning.stands;
+    return warning.next_ms;
+}
+
 void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
                       sk_rule_input how)
 {
@@ -466,7 +481,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     // Any other sensor falls silent.
     bool may_hide = has_alarm && keyspace && verdict.holds_on;
     sk_stuck_clock stuck = may_hide ? sk_stuck_clock_of(keyspace, input->key, how.series) : (sk_stuck_clock){0};
-    next_ms = sk_min(next_ms, sk_look_at_clock(look, rule, input, how.series, stuck));
+    next_ms = sk_min(next_ms, look_at_clock(look, rule, input, how.series, stuck));
     note_judged(look, input, sk_min(next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 
