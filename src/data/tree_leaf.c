@@ -303,13 +303,13 @@ void sk_leaf_check(const sk_leaf *leaf)
         SK_ASSERT((entry.value_blob != NULL) ==
                   (entry.value.bytes.size > SK_VALUE_INLINE_MAX || sk_value_branch(&entry.value)));
         SK_ASSERT(leaf->hint[i] == sk_hint_of(entry.key, leaf->node.prefix));
-        SK_ASSERT(i == 0 ? entry.key.size >= leaf->node.prefix
-                         : sk_common_prefix(last, entry.key) >= leaf->node.prefix);
         SK_ASSERT(i == 0 || sk_key_follows(last, entry.key));
         last = entry.key;
         cells += size;
         blobs += blobs_of(&entry);
     }
+    // The keys ascend, so all have the prefix that the first and the last share.
+    SK_ASSERT(!leaf->node.count || sk_common_prefix(sk_cell_key(sk_leaf_cell(leaf, 0)), last) >= leaf->node.prefix);
     SK_ASSERT(cells + leaf->dead == (size_t)(leaf->capacity - leaf->heap));
     SK_ASSERT(blobs == leaf->blobs);
     SK_ASSERT(sk_leaf_bytes(leaf) <= SK_LEAF_BYTES_MAX);
