@@ -5,6 +5,7 @@
 #include "site/registry/format/wish.h"
 #include "site/registry/state/switches.h"
 #include "site/registry/state/wanted.h"
+#include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 #include "site/series/state/absences.h"
 #include "site/series/state/presence.h"
@@ -161,6 +162,13 @@ static bool end_stops_machine(const sk_look *look, const sk_rule *rule)
             return true;
     }
     return false;
+}
+
+// A siren must sound, and a critical rule may have one on a plug. A safe stop shows that the owner prefers off in doubt.
+bool sk_gaps_heed_vetoes(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule)
+{
+    if (!gaps->tells_vetoes || rule->extras.until_ack) return false;
+    return gaps->only_starts || (sk_rule_has_safe_stop(rule) && end_stops_machine(look, rule));
 }
 
 // Another selector may read the same series with an offset, and is then no input. So all of them count.

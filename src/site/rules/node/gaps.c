@@ -18,7 +18,6 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
     gaps.keeps_stops = gaps.switches && !gaps.protects && !rule->extras.until_ack;
     gaps.tells_vetoes = gaps.switches && !sk_rule_cuts_out(rule) && !gaps.protects && sk_rule_tells_unknown(rule);
-    gaps.heeds_vetoes = gaps.tells_vetoes && gaps.only_starts && !rule->extras.until_ack; // a siren must sound
     // Such a contact must not start the device that it has kept off. From level 6 on, it keeps no siren silent.
     gaps.outlasts_null = rule->texts[SK_RULE_DEVICE].size &&
                          (gaps.switches ? gaps.only_starts && !rule->extras.until_ack : !sk_rule_cuts_out(rule));
@@ -51,7 +50,7 @@ static bool is_short_amount(const sk_condition_selector *selector)
 uint64_t sk_gaps_vetoed_ms(const sk_rule_gaps *gaps, const sk_watched_input *input)
 {
     const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
-    return gaps->heeds_vetoes && input->has_veto && is_short_amount(selector) ? selector->look_back_ms : 0;
+    return input->has_veto && is_short_amount(selector) ? selector->look_back_ms : 0;
 }
 
 uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watched_input *input, uint64_t wall_ms)

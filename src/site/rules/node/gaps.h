@@ -18,8 +18,9 @@
 //       rule's alarm does not wait for that, but its start does (state/outdated.h).
 //   G8  Of what a meter has used in a gap, a look-back gets only its share by time. Across a seam that share is not known.
 //       A stop then gets none while a confirmation may yet tell it, and afterwards all, if it looks back so far.
-//   G9  A rule that only starts something is also tried with each lost input that has a veto (state/vetoes.h) as it last
-//       was. A result begins only if it is given both ways. The rule tells of such an input, so with UNKNOWN OFF none has one.
+//   G9  A rule that only starts something, or whose safe word stops the machine that it starts, is also tried with each
+//       lost input that has a veto (state/vetoes.h) as it last was. A result begins only if it is given both ways. The rule
+//       tells of such an input, so with UNKNOWN OFF none has one.
 #ifndef SK_SITE_RULES_NODE_GAPS_H
 #define SK_SITE_RULES_NODE_GAPS_H
 
@@ -33,7 +34,6 @@ typedef struct sk_rule_gaps {
     bool only_starts;   // likewise
     bool keeps_stops;   // it neither protects nor has UNTILACK (B4 of bridges.h)
     bool tells_vetoes;  // it raises an alarm for a lost input with a veto
-    bool heeds_vetoes;  // and G9 applies
     bool outlasts_null; // behind `unless`, a value goes on though its sensor sends no number
     uint64_t grace_ms;  // the time that the option UNKNOWN gives
     uint64_t looks;

@@ -371,10 +371,11 @@ static void try_stamped(sk_rule_values *self, const sk_look *look, const sk_watc
 }
 
 // G9 of gaps.h. A look-back is moved to where it was last whole, as that of a slow clock is.
-static void try_veto(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
+static void try_veto(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input,
+                     size_t size)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!self->gaps.heeds_vetoes || !input->has_veto || input->is_idle) return;
+    if (!input->has_veto || input->is_idle || !sk_gaps_heed_vetoes(&self->gaps, look, rule)) return;
     uint64_t whole_ms = selector->reads_present ? 0 : sk_gaps_last_whole(selector, input, look->wall_ms);
     if (!whole_ms && (self->known.size > size || !can_fill(self, input))) return;
     self->trials |= SK_TRIAL_VETOES;
@@ -396,7 +397,7 @@ static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_rule
 {
     if (!self->is_level_6 || self->replays || input->is_idle || input->is_missing) return;
     uint64_t vetoed_ms = sk_gaps_vetoed_ms(&self->gaps, input);
-    if (vetoed_ms && sk_longest_absence_ms(look, input, vetoed_ms)) {
+    if (vetoed_ms && sk_gaps_heed_vetoes(&self->gaps, look, rule) && sk_longest_absence_ms(look, input, vetoed_ms)) {
         self->trials |= SK_TRIAL_VETOES;
         bridge_in(self, SK_TRIAL_VETOES, input);
     }
@@ -471,7 +472,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         if (self->gaps.switches) try_value(self, look, input, size);
         try_stamped(self, look, input, size);
         note_resumption(self, input);
-        try_veto(self, look, input, size);
+        try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
         note_absence(self, look, rule, input);
         if (input->is_outdated) try_recent(self, input, size);

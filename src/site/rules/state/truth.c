@@ -1,5 +1,6 @@
 #include "site/rules/state/truth.h"
 
+#include <stdio.h>
 #include "base/json_read.h"
 #include "redis/keyspace/site_time.h"
 #include "site/registry/format/wish.h"
@@ -78,6 +79,13 @@ bool sk_rule_cuts_out(const sk_rule *rule)
 bool sk_rule_rests_stopped(const sk_rule *rule)
 {
     return has_word(rule, rule->texts[SK_RULE_PATCH_RESOLVED], stops);
+}
+
+bool sk_rule_has_safe_stop(const sk_rule *rule)
+{
+    char safe[SK_ORDER_VALUE_SIZE];
+    snprintf(safe, sizeof safe, "%.*s", (int)rule->extras.safe.size, (const char *)rule->extras.safe.data);
+    return sk_word_stops(safe);
 }
 
 bool sk_rule_protects(const sk_rule *rule)

@@ -94,20 +94,13 @@ static bool send_words(sk_rule_step *step, sk_slice device, sk_slice wish, const
     return is_taken;
 }
 
-static bool has_safe_stop(const sk_rule *rule)
-{
-    char safe[SK_ORDER_VALUE_SIZE];
-    snprintf(safe, sizeof safe, "%.*s", (int)rule->extras.safe.size, (const char *)rule->extras.safe.data);
-    return sk_word_stops(safe);
-}
-
 static void write_wish(const sk_rule *rule, uint64_t state, sk_buffer *out)
 {
     const sk_rule_extras *extras = &rule->extras;
     sk_buffer safe = {0};
     bool is_barred = state & IS_BARRED;
     // Any other safe word would take the place of a first word that stops.
-    if (extras->safe.size && (!is_barred || (state & IS_BLIND) || has_safe_stop(rule)))
+    if (extras->safe.size && (!is_barred || (state & IS_BLIND) || sk_rule_has_safe_stop(rule)))
         sk_json_append_string(&safe, extras->safe, SK_JSON_SHORTEST);
     sk_wish_write(out, &(sk_wish){.first = rule->texts[SK_RULE_PATCH_FIRING],
                                   .second = rule->texts[SK_RULE_PATCH_RESOLVED],
