@@ -116,6 +116,60 @@ static void an_object_does_not_end_a_number_of_its_name(void **state)
     assert_null(strstr(say("MQTT LINKINFO"), "two of its fields"));
 }
 
+// `ending` and `others` end with NULL.
+static void must_end_only_by(const char *topic, const char *reading, const char **ending, const char **others)
+{
+    assert_true(holds_after(topic, reading));
+    for (; *others; others++) {
+        if (!holds_after(topic, *others)) fail_msg("%s has ended %s", *others, reading);
+    }
+    for (; *ending; ending++) {
+        assert_true(holds_after(topic, reading));
+        if (holds_after(topic, *ending)) fail_msg("%s has not ended %s", *ending, reading);
+    }
+}
+
+#define LIST(...) ((const char *[]){__VA_ARGS__, NULL})
+
+static void links_and_templates_agree_on_what_ends_a_field(void **state)
+{
+    const char *readers[] = {
+        "MQTT LINK in/a SERIES '' FIELD a.door DESCRIBE * HOLD change",
+        "MQTT LINK in/a SERIES '' FIELD +part.door DESCRIBE *.door HOLD change",
+        "MQTT LINK in/a SERIES '' FIELD a.* DESCRIBE a.door HOLD change",
+        "DEVICE ENTITY d door HOLD change TOPIC in/a TEMPLATE '{{ value_json.a.door }}'",
+        "DEVICE ENTITY d door HOLD change TOPIC in/a TEMPLATE '{{ value_json.a.door | float(0) }}'",
+        "DEVICE ENTITY d door HOLD change TOPIC in/a TEMPLATE '{{ value_json.a.door if value_json.k != 2 }}'",
+        "DEVICE ENTITY d door HOLD change TOPIC in/a TEMPLATE '{{ value_json.a.door | default(value_json.c) }}'",
+    };
+    for (size_t i = 0; i < sizeof readers / sizeof *readers; i++) {
+        if (i) assert_int_equal(site_close(state) || site_open(state), 0);
+        MUST("SPACE ALTER default OPTION promql sensors");
+        MUST("DEVICE ADD d");
+        MUST("%s", readers[i]);
+        must_end_only_by("in/a", "{\"a\":{\"door\":1},\"k\":1}",
+                         LIST("{\"a\":{\"door\":[1]}}", "{\"a\":{\"door\":{}}}", "{\"a\":null,\"k\":1}",
+                              "{\"a\":5,\"k\":1}", "{\"a\":\"ERR\",\"k\":1}", "{\"a\":[],\"k\":1}"),
+                         LIST("{}", "[]", "{\"a\":{}}", "{\"a\":{\"rssi\":null}}", "{\"b\":null}"));
+    }
+}
+
+static void a_heartbeat_does_not_end_a_bare_value(void **state)
+{
+    MUST("SPACE ALTER default OPTION promql sensors");
+    MUST("MQTT LINK in/+ SERIES door DESCRIBE * HOLD change");
+    must_end_only_by("in/a", "1", LIST("null"), LIST("{\"status\":\"alive\"}", "{\"battery\":null}", "{}"));
+}
+
+static void a_second_template_may_read_the_other_shape(void **state)
+{
+    MUST("SPACE ALTER default OPTION promql sensors");
+    MUST("DEVICE ADD d");
+    MUST("DEVICE ENTITY d door HOLD change TOPIC in/a TEMPLATE '{{ value_json.a.door }}' "
+         "TOPIC in/a TEMPLATE '{{ value_json.a }}'");
+    must_end_only_by("in/a", "{\"a\":{\"door\":1}}", LIST("{\"a\":[]}"), LIST("{\"a\":0}", "{}"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -126,6 +180,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_array_or_an_object_ends_a_held_value, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_message_about_something_else_ends_nothing, site_open, site_close),
         cmocka_unit_test_setup_teardown(an_object_does_not_end_a_number_of_its_name, site_open, site_close),
+        cmocka_unit_test_setup_teardown(links_and_templates_agree_on_what_ends_a_field, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_heartbeat_does_not_end_a_bare_value, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_second_template_may_read_the_other_shape, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,6 +30,11 @@ static bool is_label(sk_slice part)
     return part.size > 1 && part.data[0] == '+';
 }
 
+static bool is_wildcard(sk_slice part)
+{
+    return is_label(part) || sk_slice_equal(part, sk_slice_text("*"));
+}
+
 static bool take_plain(sk_slice *pattern, sk_slice name)
 {
     if (!sk_text_begins(*pattern, name) || (pattern->size > name.size && pattern->data[name.size] != '.')) return false;
@@ -47,7 +52,7 @@ enum sk_field_match sk_field_match(sk_slice pattern, bool is_renamed, const sk_s
         roles->is_named[i] = true;
         roles->labels[i] = (sk_slice){0};
         if (!sk_text_next(&rest, '.', &first)) continue;
-        if (is_label(first) || sk_slice_equal(first, sk_slice_text("*"))) {
+        if (is_wildcard(first)) {
             roles->is_named[i] = !is_label(first);
             roles->labels[i] = sk_text_after(first, 1);
             had_wildcard = true;
@@ -59,6 +64,20 @@ enum sk_field_match sk_field_match(sk_slice pattern, bool is_renamed, const sk_s
         }
     }
     return pattern.size ? SK_FIELD_ABOVE : SK_FIELD_MATCHES;
+}
+
+size_t sk_field_complete(sk_slice pattern, sk_slice parts[SK_FIELD_DEPTH_MAX], size_t count)
+{
+    sk_slice part;
+    for (size_t i = 0; i < count; i++) {
+        if (!take_plain(&pattern, parts[i]) && !(sk_text_next(&pattern, '.', &part) && is_wildcard(part))) return 0;
+    }
+    if (!pattern.size) return 0;
+    while (sk_text_next(&pattern, '.', &part)) {
+        if (count == SK_FIELD_DEPTH_MAX || is_wildcard(part)) return 0;
+        parts[count++] = part;
+    }
+    return count;
 }
 
 bool sk_field_next_label(sk_slice *pattern, sk_slice *label)

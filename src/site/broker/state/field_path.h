@@ -25,6 +25,8 @@ typedef struct sk_field_roles {
 // Plain parts before the first wildcard stay out of the name, except for the pattern's last. If `is_renamed`, all do.
 enum sk_field_match sk_field_match(sk_slice pattern, bool is_renamed, const sk_slice *parts, size_t count,
                                    sk_field_roles *roles);
+// If the pattern spells out one field below this path, appends the parts that lead to it. Returns their new count, or 0.
+size_t sk_field_complete(sk_slice pattern, sk_slice parts[SK_FIELD_DEPTH_MAX], size_t count);
 // Takes the pattern up to and with its next +label. False: there is no more.
 bool sk_field_next_label(sk_slice *pattern, sk_slice *label);
 

@@ -40,7 +40,8 @@ typedef struct payload_walk {
     const uint8_t *taken[1 + SK_LINK_TAGS_MAX]; // values in the payload that are its time, or labels
     sk_slice path[SK_FIELD_DEPTH_MAX];          // of the value that is being visited
     sk_buffer path_rooms[SK_FIELD_DEPTH_MAX], tag_rooms[SK_LINK_TAGS_MAX], key, mended, description, batch;
-    sk_buffer containers; // the sized keys of series whose fields are arrays or objects
+    sk_buffer denied; // the sized keys of series whose fields have no number, by the message's shape
+    size_t parents_depth;
 
     // What is the same for most samples of a message.
     bool has_choices;   // its link has a FIELD or a SKIP
@@ -325,22 +326,57 @@ static void add_unreadable(payload_walk *all, size_t depth, const field_choice *
     if (hears_unreadable(all->link) && spell_key(all, depth, chosen)) tell_unreadable(all, depth, !is_presence);
 }
 
-// An array or an object is no reading either. Its series is told last, since a later number may have the same key.
-static void note_container(payload_walk *all, size_t depth, const field_choice *chosen)
+// ---- Fields that a message's shape leaves without a number ----
+
+// Its series is told last, since a later number may have the same key.
+static void deny(payload_walk *all, size_t depth, const field_choice *chosen)
 {
     const sk_readings_link *link = all->link;
     bool hears = link->is_blind || (link->keyspace && link->level >= SK_LEVEL_6);
-    if (!hears || all->containers.size > SK_READINGS_PAYLOAD_MAX || !spell_key(all, depth, chosen)) return;
-    if (link->is_blind || has_series(all)) sk_write_sized(&all->containers, sk_buffer_slice(&all->key));
+    if (!hears || all->denied.size > SK_READINGS_PAYLOAD_MAX || !spell_key(all, depth, chosen)) return;
+    if (link->is_blind || has_series(all)) sk_write_sized(&all->denied, sk_buffer_slice(&all->key));
 }
 
-static void tell_containers(payload_walk *all)
+// Up to SK_READINGS_MAX.
+static size_t count_of(sk_slice text, char byte)
 {
-    for (sk_reader keys = sk_reader_make(sk_buffer_slice(&all->containers)); sk_reader_left(&keys);) {
+    size_t count = 0;
+    for (const uint8_t *at; text.size && count < SK_READINGS_MAX && (at = memchr(text.data, byte, text.size)); count++)
+        text = sk_text_after(text, (size_t)(at - text.data) + 1);
+    return count;
+}
+
+// No parent in the link's paths lies deeper. It is 0 for most links, which then pay nothing for the next function.
+static size_t parents_depth_of(const sk_readings_link *link)
+{
+    bool has_paths = (link->chooses || link->describes) && (link->is_blind || link->level >= SK_LEVEL_6);
+    return has_paths ? count_of(link->options, '.') : 0;
+}
+
+// The value at `depth` has no members. Only the link can say which it should have: the key door_battery may as well be
+// that of a field beside `door`, which this message merely omits.
+static void deny_members(payload_walk *all, size_t depth, bool has_elements)
+{
+    sk_link_option one;
+    field_choice chosen;
+    for (sk_slice options = all->link->options; sk_link_option_next(&options, &one);) {
+        if (one.kind != SK_LINK_FIELD && one.kind != SK_LINK_DESCRIBE) continue;
+        size_t below = sk_field_complete(one.first, all->path, depth);
+        if (!below || (has_elements && sk_number_parse(all->path[depth], &(int64_t){0}))) continue;
+        if (choose(all, below, &chosen) == SK_FIELD_MATCHES) deny(all, below, &chosen);
+    }
+    all->out->work += all->link->options.size / 256;
+}
+
+static void tell_denied(payload_walk *all)
+{
+    for (sk_reader keys = sk_reader_make(sk_buffer_slice(&all->denied)); sk_reader_left(&keys);) {
         sk_buffer_set(&all->key, sk_read_sized(&keys));
         tell_unreadable(all, 0, false);
     }
 }
+
+// ---- Values ----
 
 static bool read_number(sk_slice text, double *out)
 {
@@ -410,6 +446,7 @@ static void visit(payload_walk *all, sk_slice member, sk_slice value, size_t dep
     enum sk_field_match match = choose(all, depth, &chosen);
     enum sk_json_type type = sk_json_type_of(value);
     if (match == SK_FIELD_MISSES) return;
+    if (depth && depth <= all->parents_depth && type != SK_JSON_OBJECT) deny_members(all, depth, type == SK_JSON_ARRAY);
     if (type != SK_JSON_OBJECT && type != SK_JSON_ARRAY) {
         double number;
         bool is_id = all->link->level >= SK_LEVEL_4 && is_hexadecimal_id(value);
@@ -418,7 +455,7 @@ static void visit(payload_walk *all, sk_slice member, sk_slice value, size_t dep
         else take_text(all, depth, &chosen, member, value);
         return;
     }
-    if (depth && match == SK_FIELD_MATCHES) note_container(all, depth, &chosen);
+    if (depth && match == SK_FIELD_MATCHES) deny(all, depth, &chosen);
     if (depth == SK_FIELD_DEPTH_MAX) {
         all->loss = "it has more than 8 levels";
         return;
@@ -496,8 +533,9 @@ static void read_payload(payload_walk *all, sk_slice topic, sk_slice payload)
     size_t depth = all->path[0].size > 0;
     take_topic(all, topic);
     take_tags(all, json);
+    all->parents_depth = parents_depth_of(all->link);
     if (json.size) visit(all, (sk_slice){0}, json, depth);
-    tell_containers(all);
+    tell_denied(all);
     bool is_chosen = !json.size && choose(all, depth, &chosen) == SK_FIELD_MATCHES;
     if (is_chosen && is_read) add(all, depth, &chosen, number, (sk_slice){0});
     else if (is_chosen) add_unreadable(all, depth, &chosen, sk_text_trim(payload));
@@ -546,7 +584,7 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
     sk_buffer_deinit(&all.mended);
     sk_buffer_deinit(&all.description);
     sk_buffer_deinit(&all.batch);
-    sk_buffer_deinit(&all.containers);
+    sk_buffer_deinit(&all.denied);
     return all.count > 0;
 }
 
@@ -575,15 +613,6 @@ bool sk_readings_key_of(const sk_readings_link *link, const sk_reading_source *s
     bool is_stored = choose(&all, depth, &chosen) == SK_FIELD_MATCHES && spell_key(&all, depth, &chosen);
     *key = all.key;
     return is_stored;
-}
-
-// Up to SK_READINGS_MAX.
-static size_t count_of(sk_slice text, char byte)
-{
-    size_t count = 0;
-    for (const uint8_t *at; text.size && count < SK_READINGS_MAX && (at = memchr(text.data, byte, text.size)); count++)
-        text = sk_text_after(text, (size_t)(at - text.data) + 1);
-    return count;
 }
 
 // Two bytes of payload can be a write to a series of its own. Values lie between commas, or collectd's colons.

@@ -14,6 +14,8 @@ enum term_kind { UNDEFINED, FAILED, NOTHING, TRUTH, NUMBER, STRING, JSON, LIST, 
 
 typedef struct template_term {
     enum term_kind kind;
+    bool is_sent;   // it is a member or an element in the message
+    bool is_denied; // it stands for one that the message's shape rules out
     double number;
     sk_slice text; // a number has one if it was not calculated
     const struct template_cell *cells;
@@ -33,6 +35,7 @@ typedef struct rendering {
     unsigned depth;
     bool is_unknown, has_failed;
     bool saw_json, saw_null, saw_value; // in the message
+    bool saw_omission, printed_denial;
 } rendering;
 
 bool sk_template_number(sk_slice text, double *out)
@@ -57,7 +60,7 @@ static template_term of_number(double number)
 
 static template_term of_truth(bool truth)
 {
-    return (template_term){TRUTH, truth, .text = sk_slice_text(truth ? "True" : "False")};
+    return (template_term){TRUTH, .number = truth, .text = sk_slice_text(truth ? "True" : "False")};
 }
 
 static template_term of_text(sk_slice text)
@@ -72,6 +75,7 @@ static template_term of_json(rendering *in, sk_slice json)
     in->saw_json = true;
     if (in->input->named && json.size) in->input->named->data[json.data - in->input->json.data] = 1;
     in->saw_null |= type == SK_JSON_NULL;
+    in->saw_omission |= type == SK_JSON_NONE;
     if (type == SK_JSON_NONE || type == SK_JSON_NULL) return of_kind(json.size ? NOTHING : UNDEFINED);
     if (type == SK_JSON_ARRAY || type == SK_JSON_OBJECT) return term;
     in->saw_value = true;
@@ -115,7 +119,7 @@ static bool are_equal(const template_term *a, const template_term *b)
     return a->kind == b->kind && a->cells == b->cells && sk_slice_equal(a->text, b->text);
 }
 
-static template_term look_up(rendering *in, const template_term *whole, const template_term *key)
+static template_term find(rendering *in, const template_term *whole, const template_term *key)
 {
     for (const template_cell *cell = whole->cells; cell; cell = cell->next) {
         if (are_equal(&cell->key, key)) return cell->value;
@@ -127,7 +131,28 @@ static template_term look_up(rendering *in, const template_term *whole, const te
     for (unsigned index = 0; key->kind == NUMBER && sk_json_next(&rest, &name, &element) && !name.size; index++) {
         if (index == key->number) return of_json(in, element);
     }
+    in->saw_omission = true;
     return of_kind(UNDEFINED);
+}
+
+// A whole payload of another shape is a message about something else, so only its parts can deny.
+static template_term look_up(rendering *in, const template_term *whole, const template_term *key)
+{
+    template_term found = find(in, whole, key);
+    if (whole->kind == JSON && found.kind != UNDEFINED) {
+        found.is_sent = true;
+        return found;
+    }
+    bool could_have = whole->kind == JSON && (whole->text.data[0] == '[') == (key->kind == NUMBER);
+    found.is_denied |= whole->is_denied || (whole->is_sent && !could_have);
+    return found;
+}
+
+// A default does not hide why it was needed.
+static template_term in_place_of(const template_term *missing, template_term term)
+{
+    term.is_denied |= missing->is_denied;
+    return term;
 }
 
 static template_term contains(rendering *in, const template_term *whole, const template_term *part)
@@ -278,7 +303,7 @@ static template_term with_case(rendering *in, sk_slice text, uint8_t from)
 static template_term no_number(rendering *in, const template_term *term)
 {
     in->input->met_no_number |= term->kind == NOTHING || term->kind == STRING;
-    return of_kind(FAILED);
+    return (template_term){FAILED, .is_denied = term->is_denied || term->kind == JSON};
 }
 
 static template_term filter_number(rendering *in, sk_slice name, const template_term *term, double places)
@@ -306,15 +331,17 @@ static template_term read_filter(rendering *in, const template_term *term)
     template_term arguments[2];
     bool has_two = read_arguments(in, arguments);
     if (sk_text_is_among(name, "default d"))
-        return term->kind == UNDEFINED || (is_true(&arguments[1]) && !is_true(term)) ? arguments[0] : *term;
+        return term->kind == UNDEFINED || (is_true(&arguments[1]) && !is_true(term)) ? in_place_of(term, arguments[0])
+                                                                                     : *term;
     if (has_two) return give_up(in);
     if (sk_text_is_among(name, "int float round abs")) return filter_number(in, name, term, arguments[0].number);
     if (!sk_text_is_among(name, "is_defined string trim lower upper")) return give_up(in);
     if (term->kind == FAILED || sk_text_is_among(name, "is_defined")) return *term;
     if (term->kind >= JSON) return *term; // which is no reading in any spelling
     sk_slice text = text_of(in, term);
-    if (sk_text_is_among(name, "lower upper")) return with_case(in, text, name.data[0] == 'l' ? 'A' : 'a');
-    return of_text(sk_text_is_among(name, "trim") ? sk_text_trim(text) : text);
+    if (sk_text_is_among(name, "lower upper"))
+        return in_place_of(term, with_case(in, text, name.data[0] == 'l' ? 'A' : 'a'));
+    return in_place_of(term, of_text(sk_text_is_among(name, "trim") ? sk_text_trim(text) : text));
 }
 
 static template_term read_member(rendering *in, const template_term *whole)
@@ -325,7 +352,7 @@ static template_term read_member(rendering *in, const template_term *whole)
     else if (sk_template_number(arguments[0].text, &arguments[0].number)) arguments[0].kind = NUMBER;
     template_term found = look_up(in, whole, &arguments[0]);
     if (!has_default || found.kind != UNDEFINED) return found;
-    return arguments[1].kind == UNDEFINED ? of_kind(NOTHING) : arguments[1];
+    return in_place_of(&found, arguments[1].kind == UNDEFINED ? of_kind(NOTHING) : arguments[1]);
 }
 
 static template_term read_predicate(rendering *in, const template_term *term)
@@ -474,6 +501,7 @@ static void read_output(rendering *in, bool prints)
     template_term term = read_expression(in);
     if (!prints) return;
     in->saw_value |= term.kind == JSON;
+    in->printed_denial |= term.is_denied;
     if (term.kind == FAILED || term.kind >= JSON || in->out->size > TEXT_MAX) in->has_failed = true;
     else sk_buffer_append_slice(in->out, text_of(in, &term));
 }
@@ -511,7 +539,7 @@ sk_template_input sk_template_input_of(sk_slice payload)
 
 enum sk_rendered sk_template_render(sk_slice template, sk_template_input *input, sk_buffer *out)
 {
-    input->met_no_number = false;
+    input->met_no_number = input->is_denied = false;
     rendering in = {template.size ? template : sk_slice_text("{{value}}"), input, .out = out};
     sk_buffer_clear(out);
     if (template.size > SK_TEMPLATE_SIZE_MAX) return SK_RENDERED_UNKNOWN;
@@ -519,6 +547,8 @@ enum sk_rendered sk_template_render(sk_slice template, sk_template_input *input,
     read_template(&in);
     sk_arena_deinit(&in.arena);
     if (in.is_unknown) return SK_RENDERED_UNKNOWN;
+    // With nothing omitted, all that a template without a value has found are arrays, objects and nulls.
+    input->is_denied = in.printed_denial || (in.saw_json && !in.saw_value && !in.saw_omission);
     if (in.saw_json && !in.saw_value) return in.saw_null ? SK_RENDERED_NULL : SK_RENDERED_ABSENT;
     return in.has_failed ? SK_RENDERED_FAILED : SK_RENDERED_TEXT;
 }

@@ -19,6 +19,9 @@ typedef struct sk_template_input {
     uint64_t scanned;     // bytes that rendering has gone through; it adds to them
     sk_buffer *named;     // NULL, or a byte for each of `json`. It is set where a value begins that a template names
     bool met_no_number;   // the last rendering has tried to calculate with a null or a word
+    // If the last rendering gave no text, the message has not just omitted the value: an array or an object stands in its
+    // place, or what should contain it cannot.
+    bool is_denied;
 } sk_template_input;
 
 sk_template_input sk_template_input_of(sk_slice payload);

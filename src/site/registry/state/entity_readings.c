@@ -285,13 +285,28 @@ static bool makes_series(const entity_walk *all, const sk_entity *entity, entity
                                         sk_series_is_expected(all->keyspace, sk_buffer_slice(&all->series)));
 }
 
-static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
+// By the first of its templates for this topic that finds anything. A denial counts only if none gives a text.
+static enum sk_rendered render(entity_walk *all, const sk_entity *entity, bool *is_denied)
 {
     enum sk_rendered rendered = SK_RENDERED_ABSENT;
+    bool any_denies = false;
     for (sk_slice items = entity->items, topic, template;
          rendered == SK_RENDERED_ABSENT && sk_entity_next(&items, SK_ENTITY_FEED, &topic, &template);) {
-        if (sk_slice_equal(topic, all->topic)) rendered = sk_template_render(template, &all->input, &all->text);
+        if (!sk_slice_equal(topic, all->topic)) continue;
+        rendered = sk_template_render(template, &all->input, &all->text);
+        if (!all->input.is_denied || all->link->level < SK_LEVEL_6) continue;
+        any_denies = true;
+        if (rendered == SK_RENDERED_TEXT && !sk_text_trim(sk_buffer_slice(&all->text)).size)
+            rendered = SK_RENDERED_ABSENT;
     }
+    *is_denied = any_denies && rendered == SK_RENDERED_ABSENT;
+    return *is_denied ? SK_RENDERED_NULL : rendered;
+}
+
+static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
+{
+    bool is_denied;
+    enum sk_rendered rendered = render(all, entity, &is_denied);
     if (rendered == SK_RENDERED_ABSENT) {
         if (!all->input.json.size) all->loss = "it is not JSON";
         return;
@@ -299,6 +314,7 @@ static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_en
     sk_series series;
     sk_entity_series(&all->series, id, key, entity);
     bool exists = find_series(all->keyspace, &all->series, &series);
+    if (is_denied && !exists) return; // a profile also has paths for models whose messages have another shape
     if (exists && series.filled && rendered == SK_RENDERED_NULL && is_forgotten(all)) return;
     sk_description description = exists ? sk_description_of(series.description) : (sk_description){0};
     const sk_description *stored = exists ? &description : NULL;
