@@ -20,6 +20,7 @@ typedef struct wish_news {
     const sk_wish *wish; // NULL: the wish is withdrawn
     bool begins, ends;   // the rule's condition begins or ends, for whatever cause
     bool is_edge;        // U5: a reading has done that, or the rule is new
+    bool is_trip;        // it would be an edge, but the reading may be old, so it only stops things
     bool goes_blind;
     bool is_restated; // the wish has other terms or another subject, though nothing need have happened
     bool ends_doubt;  // a doubt is over, so a word that protects has gone out already
@@ -120,7 +121,7 @@ static bool begins(const sk_device_output *output, const wish_news *news, const 
 {
     bool is_out = news->ends_doubt && sk_word_protects(said) && !*output->person && !output->differs_since_ms;
     if (said->reason != SK_WISH_HOLDS || is_out) return false;
-    if (news->is_borne_out && sk_word_protects(said)) return true;
+    if ((news->is_borne_out || news->is_trip) && sk_word_protects(said)) return true;
     return (news->begins && (news->is_edge || said->is_cut_out)) || (news->is_restated && sk_word_stops(said->word));
 }
 
@@ -171,7 +172,8 @@ static bool is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, co
 static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                                  const wish_news *news, const sk_wished_word *said)
 {
-    bool is_new = said->reason == SK_WISH_HOLDS && !said->is_stale && (news->is_edge || news->is_borne_out);
+    bool is_new =
+        said->reason == SK_WISH_HOLDS && !said->is_stale && (news->is_edge || news->is_trip || news->is_borne_out);
     if (!sk_restored_is_held(change->keyspace) || !is_new || !is_urgent(change->keyspace, id, key, said) ||
         !output->is_owed || !sk_words_agree(said->word, output->ruled) ||
         !sk_motor_word_halts(change->keyspace, id, key, said->word) ||
@@ -452,7 +454,9 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .is_borne_out = manner == SK_WISH_STILL,
                       .is_gentle = manner == SK_WISH_GENTLY,
                       .is_first = json.size && !old.holds && !old.rests};
-    news.is_edge = !news.is_quiet && !news.is_gentle && manner != SK_WISH_AGAIN && (news.begins || news.ends);
+    bool has_cause = !news.is_quiet && !news.is_gentle && manner != SK_WISH_AGAIN && (news.begins || news.ends);
+    news.is_trip = has_cause && news.begins && wish.is_doubted;
+    news.is_edge = has_cause && !news.is_trip;
     news.is_restated = is_redefined || (manner == SK_WISH_AGAIN && (news.begins || !wish.is_blind));
     news.is_unknown =
         json.size && !row.bytes.size && (manner == SK_WISH_AGAIN || (news.is_quiet && !wish.holds && !wish.rests));

@@ -124,7 +124,8 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
                               : has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject);
     if (is_unseen || (track.flags & SK_TRACK_WITHHELD)) return truth | SK_TRUTH_UNKNOWN;
     if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject)) truth |= SK_TRUTH_PENDING;
-    return truth == SK_TRUTH_HELD ? SK_TRUTH_HOLDS : truth;
+    if (truth != SK_TRUTH_HELD) return truth;
+    return cuts_out ? SK_TRUTH_TRIPS : SK_TRUTH_HOLDS;
 }
 
 bool sk_rule_subject_is_dead(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject)

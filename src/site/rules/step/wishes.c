@@ -284,13 +284,21 @@ static bool awaits_for(const sk_rule *rule, uint64_t last, bool is_settled)
     return ((last & HOLDS) && may_hold) || ((last & IS_BLIND) && rule->extras.safe.size);
 }
 
-// W1 and W4.
+// W7. Any other doubt is unsettled.
+static bool is_tripped(uint64_t state)
+{
+    return (state & (IS_DOUBTED | IS_UNSETTLED)) == IS_DOUBTED;
+}
+
+// W1, W4 and W7.
 static uint64_t next_state(const sk_rule *rule, uint64_t last, unsigned truth, bool is_settled)
 {
     bool has_ended = last & HAS_ENDED;
     last &= ~(uint64_t)(IS_UNSETTLED | IS_AWAITED);
     uint64_t blind = truth & SK_TRUTH_UNKNOWN ? IS_BLIND : 0;
     if (truth & SK_TRUTH_HOLDS) return HOLDS | HAS_HELD;
+    if (truth & SK_TRUTH_TRIPS)
+        return HOLDS | HAS_HELD | ((last & (HOLDS | IS_DOUBTED)) == HOLDS ? 0 : IS_DOUBTED | (last & RESTS));
     if (!truth || (truth == SK_TRUTH_WAITS && !awaits_for(rule, last, is_settled))) return RESTS | (last & HAS_HELD);
     if (!(last & HOLDS) || (truth & (SK_TRUTH_HELD | SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED))) return last | blind;
     // No subject holds. Unless a reading has ended the one that did, that may be among those that are not known.
@@ -301,7 +309,8 @@ static uint64_t next_state(const sk_rule *rule, uint64_t last, unsigned truth, b
 // W3. After this, the next change of the truth can only come from a reading.
 static bool is_borne_out(uint64_t state, unsigned truth)
 {
-    if ((truth & (SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED)) || (state & IS_DOUBTED)) return false;
+    if (truth & (SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED)) return false;
+    if (state & IS_DOUBTED) return truth & SK_TRUTH_TRIPS;
     return (state & HOLDS) || !(truth & SK_TRUTH_HELD);
 }
 
@@ -322,6 +331,7 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
     // FOR may have run out while the sensor was away. The stop went out for that doubt, and a live reading has ended it.
     if (comes_to_rest && !wishing.cause && (last & IS_DOUBTED) && (last & HAS_ENDED)) return "gently";
     if (wishing.cause || (last & IS_UNSETTLED)) return "again";
+    if (is_tripped(last) && !(state & IS_DOUBTED)) return state & HOLDS ? "begins" : "gently";
     return state & ~last & HOLDS ? "begins" : ""; // the end before it may never arrive (wish_queue.h)
 }
 
@@ -500,7 +510,7 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     bool is_outdated = (has_wrong_date || !sk_alarm_is_just_read(step, event)) &&
                        sk_subject_is_outdated(keyspace, step->rule, event->key);
     uint64_t holds = HOLDS | HAS_HELD | (is_outdated ? last & IS_OUTDATED : 0);
-    if (is_live && !(last & (IS_AWAITED | IS_DOUBTED))) send_wish(step, device, holds, manner);
+    if (is_live && (is_tripped(last) || !(last & (IS_AWAITED | IS_DOUBTED)))) send_wish(step, device, holds, manner);
     else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, holds | IS_UNSETTLED, "again");
     else
         send_wish(step, device, last | HOLDS | HAS_HELD | IS_UNSETTLED | (last & HOLDS ? 0 : IS_DOUBTED),
@@ -533,7 +543,7 @@ void sk_wishes_latch(sk_rule_step *step, sk_slice subject)
     const sk_rule *rule = step->rule;
     sk_buffer device = {0};
     if (step->trial || !wishes(rule, step->run->setup->context.level) || !sk_rule_cuts_out(rule)) return;
-    if ((sk_rule_truth_for(keyspace, rule, subject) & (SK_TRUTH_HOLDS | SK_TRUTH_HELD)) &&
+    if ((sk_rule_truth_for(keyspace, rule, subject) & (SK_TRUTH_HOLDS | SK_TRUTH_TRIPS | SK_TRUTH_HELD)) &&
         find_device_of(step, subject, &device) && may_work(step, sk_buffer_slice(&device))) {
         uint64_t told = sk_rule_row_number(keyspace, WISH_ROW(rule, sk_buffer_slice(&device)));
         // New terms have to be told in their own manner.
