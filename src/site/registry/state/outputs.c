@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "base/words.h"
+#include "redis/keyspace/site_time.h"
 #include "site/registry/format/entity.h"
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/motors.h"
@@ -153,6 +154,13 @@ static bool is_stopped_by_rules(const sk_keyspace *keyspace, sk_slice id, sk_sli
            sk_words_agree(order.value, output->ruled);
 }
 
+// U5. A plug that has gone off since the power cut has most likely just restarted, and its rules may never make another edge.
+static bool stop_outlasts_trip(const sk_keyspace *keyspace, const sk_device_output *output)
+{
+    return sk_word_stops(output->person) ||
+           (output->differs_since_ms && output->differs_since_ms < sk_outage_last_return(keyspace).back_clock_ms);
+}
+
 // A lesser rule may be a freezer's thermostat, or half of one, whose next start would wait for the owner.
 static bool is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said)
 {
@@ -201,7 +209,8 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
     // While a machine's repair hides the device's state, nothing would show again that it was stopped.
-    if (news->is_edge) output->is_stopped &= is_stopped_by_machine(output);
+    if (news->is_edge || (news->is_trip && !stop_outlasts_trip(change->keyspace, output)))
+        output->is_stopped &= is_stopped_by_machine(output);
     else if (is_unknown) output->is_stopped = true;
     if (output->is_restored && news->is_borne_out && sk_words_agree(said.word, output->ruled)) { // U8
         output->is_owed = !*output->person;
