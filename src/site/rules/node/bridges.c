@@ -164,11 +164,27 @@ static bool end_stops_machine(const sk_look *look, const sk_rule *rule)
     return false;
 }
 
+static bool names_siren(const sk_look *look, const sk_rule *rule)
+{
+    const sk_keyspace *site = sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
+    sk_slice patch;
+    if (!sk_json_read(rule->texts[SK_RULE_PATCH_FIRING], &patch)) return false;
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        if (sk_output_is_siren(site, rule->texts[SK_RULE_DEVICE], sk_switch_key(name))) return true;
+    }
+    return false;
+}
+
 // A siren must sound, and a critical rule may have one on a plug. A safe stop shows that the owner prefers off in doubt.
-bool sk_gaps_heed_vetoes(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule)
+// That goes only for an interlock, since a dead member of a sum would hide the danger that the others show.
+bool sk_gaps_heed_veto(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
+                       const sk_watched_input *input)
 {
     if (!gaps->tells_vetoes || rule->extras.until_ack) return false;
-    return gaps->only_starts || (sk_rule_has_safe_stop(rule) && end_stops_machine(look, rule));
+    if (gaps->only_starts) return true;
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    bool is_interlock = selector->may_be_missing && !selector->is_input;
+    return is_interlock && sk_rule_has_safe_stop(rule) && end_stops_machine(look, rule) && !names_siren(look, rule);
 }
 
 // Another selector may read the same series with an offset, and is then no input. So all of them count.

@@ -42,7 +42,9 @@ void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block);
 uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms); // B3
 
-bool sk_gaps_heed_vetoes(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule); // G9 of gaps.h applies
+// Whether G9 of gaps.h applies to this input. Of a critical rule it applies only to an interlock.
+bool sk_gaps_heed_veto(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
+                       const sk_watched_input *input);
 
 // Sets the `pauses` of an input that has just been judged, and is not idle.
 void sk_bridges_follow_pauses(const sk_rule_gaps *gaps, sk_look *look, const sk_rule *rule, const sk_series *series,

@@ -375,7 +375,7 @@ static void try_veto(sk_rule_values *self, const sk_look *look, const sk_rule *r
                      size_t size)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!input->has_veto || input->is_idle || !sk_gaps_heed_vetoes(&self->gaps, look, rule)) return;
+    if (!input->has_veto || input->is_idle || !sk_gaps_heed_veto(&self->gaps, look, rule, input)) return;
     uint64_t whole_ms = selector->reads_present ? 0 : sk_gaps_last_whole(selector, input, look->wall_ms);
     if (!whole_ms && (self->known.size > size || !can_fill(self, input))) return;
     self->trials |= SK_TRIAL_VETOES;
@@ -397,7 +397,8 @@ static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_rule
 {
     if (!self->is_level_6 || self->replays || input->is_idle || input->is_missing) return;
     uint64_t vetoed_ms = sk_gaps_vetoed_ms(&self->gaps, input);
-    if (vetoed_ms && sk_gaps_heed_vetoes(&self->gaps, look, rule) && sk_longest_absence_ms(look, input, vetoed_ms)) {
+    if (vetoed_ms && sk_gaps_heed_veto(&self->gaps, look, rule, input) &&
+        sk_longest_absence_ms(look, input, vetoed_ms)) {
         self->trials |= SK_TRIAL_VETOES;
         bridge_in(self, SK_TRIAL_VETOES, input);
     }
