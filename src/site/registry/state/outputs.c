@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "base/words.h"
+#include "redis/keyspace/site_time.h"
 #include "site/registry/format/entity.h"
 #include "site/registry/state/actuators.h"
 #include "site/registry/state/motors.h"
@@ -20,6 +21,7 @@ typedef struct wish_news {
     const sk_wish *wish; // NULL: the wish is withdrawn
     bool begins, ends;   // the rule's condition begins or ends, for whatever cause
     bool is_edge;        // U5: a reading has done that, or the rule is new
+    bool is_trip;        // it would be an edge, but the reading may be old, so it only stops things
     bool goes_blind;
     bool is_restated; // the wish has other terms or another subject, though nothing need have happened
     bool ends_doubt;  // a doubt is over, so a word that protects has gone out already
@@ -120,7 +122,7 @@ static bool begins(const sk_device_output *output, const wish_news *news, const 
 {
     bool is_out = news->ends_doubt && sk_word_protects(said) && !*output->person && !output->differs_since_ms;
     if (said->reason != SK_WISH_HOLDS || is_out) return false;
-    if (news->is_borne_out && sk_word_protects(said)) return true;
+    if ((news->is_borne_out || news->is_trip) && sk_word_protects(said)) return true;
     return (news->begins && (news->is_edge || said->is_cut_out)) || (news->is_restated && sk_word_stops(said->word));
 }
 
@@ -152,6 +154,13 @@ static bool is_stopped_by_rules(const sk_keyspace *keyspace, sk_slice id, sk_sli
            sk_words_agree(order.value, output->ruled);
 }
 
+// U5. A plug that has gone off since the power cut has most likely just restarted, and its rules may never make another edge.
+static bool stop_outlasts_trip(const sk_keyspace *keyspace, const sk_device_output *output)
+{
+    return sk_word_stops(output->person) ||
+           (output->differs_since_ms && output->differs_since_ms < sk_outage_last_return(keyspace).back_clock_ms);
+}
+
 // A lesser rule may be a freezer's thermostat, or half of one, whose next start would wait for the owner.
 static bool is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said)
 {
@@ -171,7 +180,8 @@ static bool is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, co
 static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                                  const wish_news *news, const sk_wished_word *said)
 {
-    bool is_new = said->reason == SK_WISH_HOLDS && !said->is_stale && (news->is_edge || news->is_borne_out);
+    bool is_new =
+        said->reason == SK_WISH_HOLDS && !said->is_stale && (news->is_edge || news->is_trip || news->is_borne_out);
     if (!sk_restored_is_held(change->keyspace) || !is_new || !is_urgent(change->keyspace, id, key, said) ||
         !output->is_owed || !sk_words_agree(said->word, output->ruled) ||
         !sk_motor_word_halts(change->keyspace, id, key, said->word) ||
@@ -199,7 +209,8 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
     // While a machine's repair hides the device's state, nothing would show again that it was stopped.
-    if (news->is_edge) output->is_stopped &= is_stopped_by_machine(output);
+    if (news->is_edge || (news->is_trip && !stop_outlasts_trip(change->keyspace, output)))
+        output->is_stopped &= is_stopped_by_machine(output);
     else if (is_unknown) output->is_stopped = true;
     if (output->is_restored && news->is_borne_out && sk_words_agree(said.word, output->ruled)) { // U8
         output->is_owed = !*output->person;
@@ -452,7 +463,9 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .is_borne_out = manner == SK_WISH_STILL,
                       .is_gentle = manner == SK_WISH_GENTLY,
                       .is_first = json.size && !old.holds && !old.rests};
-    news.is_edge = !news.is_quiet && !news.is_gentle && manner != SK_WISH_AGAIN && (news.begins || news.ends);
+    bool has_cause = !news.is_quiet && !news.is_gentle && manner != SK_WISH_AGAIN && (news.begins || news.ends);
+    news.is_trip = has_cause && news.begins && wish.is_doubted;
+    news.is_edge = has_cause && !news.is_trip;
     news.is_restated = is_redefined || (manner == SK_WISH_AGAIN && (news.begins || !wish.is_blind));
     news.is_unknown =
         json.size && !row.bytes.size && (manner == SK_WISH_AGAIN || (news.is_quiet && !wish.holds && !wish.rests));
