@@ -341,6 +341,7 @@ typedef struct sk_status {
     uint64_t last;        // last position in the log
     uint64_t committed;   // last committed position
     uint64_t applied;     // emitted as apply
+    uint64_t present;     // the others have committed this far, maybe beyond our log; UINT64_MAX: not known yet
     uint32_t at_risk;     // so many of the last committed entries are not known to be committed by disks
     bool counted;         // its memory may have counted for a commit, so after a crash it would be unsure
     bool unsure;          // it may have lost readings in a crash, and has not caught up with a leader since

@@ -6,23 +6,6 @@
 #include "cli/setup/admin.h"
 #include "cli/setup/steps.h"
 
-static const sk_resp_value *default_space(sk_setup_job *job)
-{
-    return sk_setup_ask(job, 0, SK_WORDS("SPACE", "INFO", "default"));
-}
-
-// A node passes status --check while it replays its log, although it can neither store readings nor judge rules yet.
-static bool catches_up(sk_setup_job *job, sk_ns deadline)
-{
-    const sk_resp_value *space = default_space(job);
-    int64_t committed = sk_resp_field(space, "committed")->integer;
-    while (sk_resp_field(space, "applied")->integer < committed) {
-        if (!sk_setup_pause(job, deadline)) return false;
-        space = default_space(job);
-    }
-    return true;
-}
-
 void sk_setup_after_restart(sk_setup_job *job)
 {
     if (!sk_setup_has(job, "setup")) {
@@ -38,9 +21,6 @@ void sk_setup_after_restart(sk_setup_job *job)
     while (code && sk_setup_pause(job, deadline));
     if (code)
         sk_setup_fail(job, "the site is not whole yet. Look at sudo skein status before you upgrade the next machine");
-    else if (!catches_up(job, deadline))
-        sk_setup_fail(job, "this node is still behind. Wait until sudo skein status shows little lag for it before you "
-                           "upgrade the next machine");
     sk_setup_say(
         job, "This node serves again. When all machines have the new package, run on one: sudo skein-setup --upgrade");
 }

@@ -142,6 +142,7 @@ typedef struct sk_engine {
     sk_buffer envelope; // scratch
     uint64_t refused;   // the last submit that the replica refused
     sk_ns hold_until;   // hold.h
+    uint64_t goal;      // behind.h
     uint64_t ordered;   // log_room.h: bytes submitted since all entries were last found applied
 
     // confirm.h

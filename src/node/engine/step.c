@@ -457,6 +457,7 @@ void sk_engine_start(sk_engine *engine, bool damaged)
     space->status = space->protocol->status(space->replica);
     space->recovered = space->protocol->mining ? space->status.committed : space->status.last;
     space->recovered_epoch = space->status.epoch;
+    engine->goal = UINT64_MAX;
 }
 
 // ---- The log ----

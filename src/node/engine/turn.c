@@ -2,6 +2,7 @@
 #include "node/engine/engine.h"
 
 #include "node/engine/answers.h"
+#include "node/engine/behind.h"
 #include "node/engine/byzantine.h"
 #include "node/engine/confirm.h"
 #include "node/engine/durability.h"
@@ -100,6 +101,7 @@ static void turn(sk_engine *engine)
     sk_remote_reads_turn(&engine->pending.remote_reads);
     sk_answers_release(engine);
     space->status = space->protocol->status(space->replica);
+    sk_behind_turn(engine);
     sk_meter_turn(&engine->meter, space, &engine->all->commits);
     sk_engine_release_log(engine);
     sk_relog_turn(engine);

@@ -20,6 +20,7 @@ typedef struct sk_space_facts {
     uint64_t fetches;             // runs of entries read back from the log
     uint64_t snapshots_installed; // from a peer
     bool serving;                 // it should be able to take writes, and reads in every mode
+    bool only_behind;             // it does not serve, but only because it has yet to catch up
     bool readable;                // in its default read mode
     bool outsider;                // its genesis does not list this node, so it will never run here
     const char *why_not;          // static text when not serving

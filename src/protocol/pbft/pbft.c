@@ -74,6 +74,23 @@ static bool counts_as_recovering(const sk_pbft_replica *r)
     return r->recovering || r->durable < r->rejoin_record;
 }
 
+// The highest position that more than f members have reported, so that liars cannot make us wait for ever.
+static uint64_t present(const sk_pbft_replica *r)
+{
+    if (!r->running) return UINT64_MAX;
+    uint64_t highest = 0;
+    unsigned heard = 1;
+    for (unsigned i = 0; i < r->trust->count; i++) {
+        if (i == r->self || !r->members[i].reported) continue;
+        heard++;
+        unsigned as_far = 0;
+        for (unsigned k = 0; k < r->trust->count; k++)
+            as_far += k != r->self && r->members[k].committed >= r->members[i].committed;
+        if (as_far > sk_trust_faults(r->trust) && r->members[i].committed > highest) highest = r->members[i].committed;
+    }
+    return heard >= sk_trust_quorum(r->trust) ? highest : UINT64_MAX;
+}
+
 static sk_status status(const sk_replica *replica)
 {
     const sk_pbft_replica *r = pbft_of(replica);
@@ -83,6 +100,7 @@ static sk_status status(const sk_replica *replica)
                      .last = sk_pbft_log_tip(&r->log)->position,
                      .committed = sk_pbft_committed(r),
                      .applied = sk_pbft_committed(r),
+                     .present = present(r),
                      .recovering = counts_as_recovering(r) && role_of(r) != SK_ROLE_HALTED,
                      .seated = true};
     if (r->running) out.leader = r->trust->nodes[sk_pbft_primary_of(r, r->view)];

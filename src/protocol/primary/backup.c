@@ -77,6 +77,7 @@ void sk_primary_on_primary(sk_primary_replica *replica, sk_node_id from, const s
     }
     if (message->kind == SK_PRIMARY_TAKE_OVER) replica->invited = true;
     if (message->kind == SK_PRIMARY_APPEND) on_append(replica, message);
+    replica->told = message->commit;
     replica->commit = sk_primary_max(replica->commit, sk_primary_min(message->commit, replica->verified));
     if (sk_raft_log_term(&replica->log, replica->commit) == replica->epoch && replica->commit == message->commit)
         replica->proven = true;

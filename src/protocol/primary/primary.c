@@ -96,6 +96,14 @@ static const char *why_not_writable(const sk_primary_replica *replica, const sk_
                : "it is changing its primary";
 }
 
+// A primary knows what was committed before its epoch only once an entry of that epoch is committed.
+static uint64_t present(const sk_primary_replica *replica)
+{
+    if (replica->role == SK_ROLE_LEADER) return sk_primary_max(replica->commit, replica->start);
+    bool is_told = replica->told && sk_primary_has(replica, (sk_raft_position){replica->commit, replica->epoch});
+    return is_told ? replica->told : UINT64_MAX;
+}
+
 static sk_status status_of(const sk_replica *base)
 {
     const sk_primary_replica *replica = (const sk_primary_replica *)base;
@@ -107,6 +115,7 @@ static sk_status status_of(const sk_replica *base)
                         .last = replica->log.last,
                         .committed = replica->applied, // what is not applied yet may still be truncated
                         .applied = replica->applied,
+                        .present = present(replica),
                         .recovering = replica->record_durable < replica->lost_record,
                         .seated = replica->seat == replica->mark,
                         .transferring = replica->successor != 0,

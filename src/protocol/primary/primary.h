@@ -109,6 +109,7 @@ typedef struct sk_primary_replica {
 
     sk_raft_log log;
     uint64_t commit, applied;
+    uint64_t told;      // the commit position that a primary last told us; 0: none has in this life
     uint64_t announced; // in this epoch: by us as the primary, or to us as a backup
     uint64_t record_last, record_durable;
     uint64_t barrier; // we report and release nothing until this record is durable

@@ -67,6 +67,7 @@ void sk_raft_commit_learn(sk_raft_replica *raft, uint64_t commit, uint64_t at_ri
 {
     SK_ASSERT(raft->role == SK_RAFT_FOLLOWER && raft->verified <= raft->log.last);
     if (raft->stable < raft->commit) sk_raft_reads_settle(raft); // they may have waited for `verified`
+    raft->told = commit;
     raft->stable = sk_raft_later(raft->stable, sk_raft_earlier(commit - at_risk, raft->verified));
     if (commit > raft->verified) commit = raft->verified;
     if (commit <= raft->commit) return;

@@ -409,6 +409,13 @@ static void on_event_halted(sk_raft_replica *raft, const sk_event *event)
     }
 }
 
+// A leader knows what was committed before its term only once an entry of that term is committed.
+static uint64_t present(const sk_raft_replica *raft)
+{
+    if (raft->role == SK_RAFT_LEADER) return sk_raft_later(raft->commit, raft->term_start);
+    return raft->told && sk_raft_log_term(&raft->log, raft->commit) == raft->term ? raft->told : UINT64_MAX;
+}
+
 static sk_status status(const sk_replica *replica)
 {
     static const enum sk_role roles[SK_RAFT_ROLE_COUNT] = {
@@ -429,6 +436,7 @@ static sk_status status(const sk_replica *replica)
                        .last = raft->log.last,
                        .committed = raft->commit,
                        .applied = raft->applied,
+                       .present = present(raft),
                        .at_risk = (uint32_t)(raft->commit - raft->stable),
                        .counted = raft->memory.counted,
                        .unsure = raft->memory.unsure,

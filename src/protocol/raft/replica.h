@@ -211,6 +211,7 @@ typedef struct sk_raft_replica {
     bool contradicted; // see sk_status
     uint64_t applied;
     uint64_t verified;
+    uint64_t told;        // the commit index that a leader last told us; 0: none has in this life
     uint64_t announced;   // leader: to any follower; follower: to us
     uint64_t recovered;   // last index this life began with
     uint64_t base_shown;  // status.first - 1: entries up to here may leave the disk

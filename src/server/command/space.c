@@ -551,7 +551,8 @@ static bool lacks_primary(sk_node_call *call)
     const sk_space_record *record = sk_catalogue_by_name(&call->node->spaces.cache.known, call->argv[2]);
     const sk_space *space = record ? sk_spaces_find(&call->node->spaces, record->id) : NULL;
     if (!space || !space->protocol->primary_backup) return false;
-    const char *why = sk_facts_of_space(call->node, space->index, false).why_not;
+    sk_space_facts facts = sk_facts_of_space(call->node, space->index, false);
+    const char *why = facts.only_behind ? NULL : facts.why_not;
     if (!why && misses_copy(space)) why = "a copy that is in sync is out of reach";
     if (why) sk_reply_errorf(&call->reply, "ERR the space must be writable to be dropped: %s", why);
     return why != NULL;

@@ -4,7 +4,10 @@
 #include "base/assert.h"
 #include "node/cluster/voters.h"
 #include "server/report/trouble.h"
+#include "node/engine/behind.h"
 #include "node/engine/byzantine.h"
+
+static const char behind[] = "this node is still catching up with the log";
 
 // Our disk only matters in a space that is leaderless or that we lead.
 static const char *why_disk(const sk_node *node, const sk_space *space)
@@ -73,7 +76,7 @@ static const char *why_not_serving(const sk_node *node, const sk_space *space, c
         return "the leader is out of reach";
     if (sk_voters_disks_prevent_commit(&node->health, space))
         return "cannot be written: too few voters have a disk that works";
-    return NULL;
+    return sk_engine_is_behind(sk_engine_of(space), status) ? behind : NULL;
 }
 
 sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_digest)
@@ -102,6 +105,7 @@ sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_di
     facts.why_not = why_not_serving(node, space, &facts.status);
     facts.outsider = sk_byzantine_is_outsider(engine);
     facts.serving = !facts.why_not;
+    facts.only_behind = facts.why_not == behind;
     bool local = space->read_mode == SK_READS_SESSION || space->read_mode == SK_READS_LOCAL;
     if (space->read_mode == SK_READS_SESSION) local = sk_pending_session_ready(&engine->pending);
     facts.readable = facts.serving || (local && !facts.status.remote && facts.status.role != SK_ROLE_WITNESS &&

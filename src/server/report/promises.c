@@ -78,13 +78,17 @@ static const char *why_no_writes(const judgement *self, size_t index)
     return text;
 }
 
+static bool leaders_disk_fails(const judgement *self, const sk_space *space)
+{
+    const sk_vitals *leader = sk_health_vitals(&self->node->health, space->status.leader);
+    return leader && leader->disk_fails;
+}
+
 // An idle space keeps a leader whose disk has failed. Its next write commits on the other disks, and ends that office.
 static bool outlasts_leaders_disk(const judgement *self, const sk_space *space)
 {
-    const sk_health *health = &self->node->health;
-    const sk_vitals *leader = sk_health_vitals(health, space->status.leader);
-    return leader && leader->disk_fails && !self->list->no_writes && space->protocol->configuration &&
-           !sk_voters_disks_prevent_commit(health, space);
+    return leaders_disk_fails(self, space) && !self->list->no_writes && space->protocol->configuration &&
+           !sk_voters_disks_prevent_commit(&self->node->health, space);
 }
 
 // A space without a leader takes writes on every node that runs.
@@ -93,8 +97,14 @@ static void judge_other_spaces(const judgement *self)
     for (size_t i = 0; i < self->node->spaces.count; i++) {
         const sk_space *space = self->node->spaces.list[i];
         if (i == SK_SPACE_DEFAULT || space->closing || space->protocol->refuses.leader) continue;
-        const char *why = sk_facts_of_space(self->node, i, false).outsider ? NULL : why_no_writes(self, i);
-        if (why && !outlasts_leaders_disk(self, space))
+        sk_space_facts facts = sk_facts_of_space(self->node, i, false);
+        const char *why = facts.outsider ? NULL : why_no_writes(self, i);
+        // Every restart has this, so it wakes nobody.
+        if (facts.only_behind && !leaders_disk_fails(self, space))
+            add(self, SK_PROMISE_NOTED, PRINT(SK_ALARM_STORE "/%s", space->name),
+                PRINT("Node %u is catching up", self->node->env.identity.node),
+                PRINT("The space %s takes no writes here yet: %s", space->name, facts.why_not));
+        else if (why && !outlasts_leaders_disk(self, space))
             add(self, broken_if_new(self), PRINT(SK_ALARM_STORE "/%s", space->name),
                 PRINT("The space %s takes no writes", space->name),
                 PRINT("The space %s takes no writes: %s. See skein status", space->name, why));
