@@ -15,6 +15,10 @@ enum { PAUSE_MIN_MS = 10, PAUSE_MAX_MS = 5000, SLEEP_MAX_MS = 24 * 60 * 60 * 100
 enum { JOB_OUTAGE, JOB_SWEEP, JOB_SENT, JOB_GONE, JOB_FIRST_RULE };
 
 enum { ROOM_POLL_MS = 10 * 1000 }; // room that comes free changes no stamp
+enum { HEALTH_POLL_MS = 100 };     // nor does a look that finds nothing new
+
+// So long a new leader's rules on HEALTH wait for their first look. One that cannot look must not silence them for ever.
+static const sk_ns health_patience = 10 * SK_S;
 
 typedef struct order_pause {
     sk_ns until;
@@ -44,6 +48,7 @@ typedef struct rule_runner {
     sk_buffer pauses;  // of order_pause, by job; only as far as the last one that has failed
     order_pause delivery_pause;
     uint64_t outage_ms; // of which it is telling
+    sk_ns took_over_at; // when it had replayed the log and told of the outage
 
     // From the last look at all rules. While these are the same, only the rules on streams can have got work.
     uint64_t stamp; // 0: nothing is known
@@ -185,6 +190,15 @@ static void order_forgetting(rule_runner *runner, sk_space *space)
          sk_slice_make(digits, sk_number_format(digits, find_gone_space(space))));
 }
 
+// The findings from before a power cut may be long over, and an alarm that was waiting then would fire on them.
+static bool awaits_health(const rule_runner *runner, const sk_space *space, const sk_rule *rule)
+{
+    return rule->watches == SK_RULE_HEALTH && !rule->paused &&
+           space->env->now < runner->took_over_at + health_patience &&
+           !sk_rule_watcher_has_told_health(&runner->watcher, rule->id) &&
+           !sk_rule_row_exists(sk_keyspace_of(space->machine), SK_RULE_ROW(REVIEW, .id = rule->id)); // the look waits
+}
+
 // Fills `rule` for a step.
 static sk_ns job_due(const rule_runner *runner, const sk_space *space, size_t job, sk_rule *rule)
 {
@@ -194,7 +208,10 @@ static sk_ns job_due(const rule_runner *runner, const sk_space *space, size_t jo
     if (job == JOB_SWEEP && sk_rule_row_count(keyspace, SK_RULE_ROW(GARBAGE, .id = 0))) at = 0;
     if (job == JOB_SENT && runner->receipt.size) at = 0;
     if (job == JOB_GONE && find_gone_space(space)) at = 0;
-    if (job >= JOB_FIRST_RULE && sk_rule_at(keyspace, job - JOB_FIRST_RULE, rule)) at = step_due(space, keyspace, rule);
+    if (job >= JOB_FIRST_RULE && sk_rule_at(keyspace, job - JOB_FIRST_RULE, rule)) {
+        at = step_due(space, keyspace, rule);
+        if (at <= space->env->now && awaits_health(runner, space, rule)) at = space->env->now + HEALTH_POLL_MS * SK_MS;
+    }
     return at < paused_until(runner, job) ? paused_until(runner, job) : at;
 }
 
@@ -292,6 +309,7 @@ static void run(const sk_rules *rules, rule_runner *runner, sk_space *space, con
     runner->users_version = users_version;
     runner->catalogue_version = catalogue_version;
     runner->level = space->env->level;
+    if (outage_ms || space->applied_epoch != space->status.epoch) runner->took_over_at = space->env->now;
     if (runner->applied == space->applied && runner->due > space->env->now && !outage_ms) return;
     runner->applied = space->applied;
     runner->due = SK_NEVER;
@@ -387,6 +405,7 @@ void sk_rules_turn(sk_rules *rules)
     for (const sk_space *space; (space = find_unserved(rules));) {
         rule_runner *runner = sk_alloc_zeroed(sizeof *runner);
         runner->space = space->id;
+        runner->took_over_at = space->env->now;
         runner->watcher.budget = budget_of(rules, space);
         runner->work = (sk_future){.resolved = &rules->resolved, .expires = true};
         runner->delivery = (sk_future){.resolved = &rules->resolved, .expires = true, .remote = true};

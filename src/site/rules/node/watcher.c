@@ -34,6 +34,8 @@ struct sk_watched_rule {
     sk_ns due;       // as it is on the agenda
     bool has_inputs; // a survey has found them, so they can be judged singly
 
+    bool has_found_health, has_told_health; // this leader has; the second: the state has those findings
+
     // See budget.h.
     sk_rule_watcher *watcher;
     sk_rule_share shares[SK_RULE_POOLS];
@@ -305,6 +307,12 @@ static void plan_plain_rules(sk_rule_watcher *self, sk_ns now)
     if (self->plain_due < now) self->plain_due = sk_rule_later(self->plain_due + look_pause, now);
 }
 
+bool sk_rule_watcher_has_told_health(const sk_rule_watcher *self, uint64_t id)
+{
+    const sk_watched_rule *rule = find_rule(self, id);
+    return rule && rule->has_told_health;
+}
+
 void sk_rule_watcher_follow_step(sk_rule_watcher *self, uint64_t id, sk_ns now)
 {
     sk_watched_rule *rule = find_rule(self, id);
@@ -549,8 +557,8 @@ static bool look_further(sk_rule_watcher *self, const sk_space *space, const sk_
     const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
     sk_watched_rule *turn = self->turn;
     if (rule->watches == SK_RULE_HEALTH) {
-        if (health->find(health, keyspace, &self->findings))
-            sk_findings_end(&self->findings, keyspace, SK_FOUND_CONDITION);
+        turn->has_found_health = health->find(health, keyspace, &self->findings);
+        if (turn->has_found_health) sk_findings_end(&self->findings, keyspace, SK_FOUND_CONDITION);
         else sk_findings_clear(&self->findings);
         sk_look_needs(&self->look, SK_SURVEY_SOON);
         return true;
@@ -588,6 +596,7 @@ static bool take_turn(sk_rule_watcher *self, sk_space *space, const sk_rule *rul
     if (sk_findings_write(&self->findings, sk_keyspace_of(space->machine), rule->name, sk_buffer_slice(&turn->error),
                           argument))
         return true;
+    turn->has_told_health |= turn->has_found_health;
     // Only a survey takes these back, and an output may be waiting for that.
     if (turn->query && sk_rule_keeps_truth(rule, space->env->level) &&
         (has_rows(space, rule, SK_RULE_ROW_STALE) || has_rows(space, rule, SK_RULE_ROW_UNSEEN)))

@@ -55,6 +55,8 @@ void sk_rule_watcher_listen(sk_rule_watcher *watcher,
 // Does a slice of what is due. True: `argument` is to be ordered for `user`, and answered before the next call.
 bool sk_rule_watcher_work(sk_rule_watcher *watcher, sk_space *space, sk_health_finder *health, sk_buffer *argument,
                           uint32_t *user);
+// Whether the state has findings of this watcher for that rule on HEALTH, and not only those of an earlier leader.
+bool sk_rule_watcher_has_told_health(const sk_rule_watcher *watcher, uint64_t rule);
 void sk_rule_watcher_follow_step(sk_rule_watcher *watcher, uint64_t rule,
                                  sk_ns now);                     // which may have changed its tracks
 void sk_rule_watcher_retry(sk_rule_watcher *watcher, sk_ns now); // that order has failed

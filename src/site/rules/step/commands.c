@@ -157,6 +157,9 @@ static bool take_step(sk_eval_run *run, sk_slice name)
         sk_wishes_check_rights(&step);
         return sk_rule_step_end(&step);
     }
+    // Every outage brings a review, and no findings are taken before its end. The leader must look before alarms fire.
+    bool awaits_look = rule.watches == SK_RULE_HEALTH && run->setup->context.level >= SK_LEVEL_6 &&
+                       sk_rule_row_exists(run->keyspace, SK_RULE_ROW(REVIEW, .id = rule.id));
     sk_wishes_inherit(&step);
     const sk_slice create[] = {sk_slice_text("rule"), sk_slice_text("create"), name, sk_slice_text("series"), {0}};
     if (!sk_rule_step_may(&step, sizeof create / sizeof *create, create) || !sk_rule_may_call(&step, &rule))
@@ -165,7 +168,7 @@ static bool take_step(sk_eval_run *run, sk_slice name)
     else if (rule.of_stream) sk_rule_entries_step(&step);
     else if (sk_rule_review(&step) && !rule.watches) sk_rule_windows_step(&step);
     if (!step.held) sk_rule_note_user(&step, &rule);
-    if (rule.severity) sk_alarms_step(&step);
+    if (rule.severity && !awaits_look) sk_alarms_step(&step);
     sk_wishes_update(&step);
     return sk_rule_step_end(&step);
 }
