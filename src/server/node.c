@@ -524,6 +524,11 @@ sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address)
     return NULL;
 }
 
+sk_client *sk_node_scraper_open(sk_node *node, void *handle, const char *address)
+{
+    return sk_client_open_extra(&node->clients, &sk_resp_dialect, handle, address);
+}
+
 sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void *handle, const char *address)
 {
     return sk_client_open(&node->clients, dialect, handle, address);

@@ -9,6 +9,7 @@ import tempfile
 import threading
 import time
 
+import web
 from harness import SKEIND, ConnectionLost, Resp, RespError, check, figure, run, wait_for
 
 CONFIG, BUSY, USAGE, UNAVAILABLE, PERMISSION = 78, 75, 2, 69, 77
@@ -240,7 +241,7 @@ def too_many(folder):
 
 def leaked_by_a_program(folder):
     """The places on top of clients-max are for administrators and connectors."""
-    with Daemon("--dir", os.path.join(folder, "leak"), "--clients-max", "80", "--password-rounds", "1000",
+    with Daemon("--dir", os.path.join(folder, "leak"), "--clients-max", "80", "--password-rounds", "1000", "--http-port", "0",
                 "--first-byte-timeout", "60s", "--login-timeout", "60s", "--request-timeout", "30s") as daemon:
         def log_in(user):
             link = Resp(daemon.port, 30)
@@ -254,7 +255,7 @@ def leaked_by_a_program(folder):
 
         wait_for("it serves", lambda: served(daemon.port))
         with Resp(daemon.port, 30) as first:
-            for user, *rights in ("admin", "+@all"), ("connector:phone", "+ping"), ("app", "+ping"):
+            for user, *rights in ("admin", "+@all"), ("connector:phone", "+ping"), ("app", "+ping"), ("scraper", "+node|metrics"):
                 first.call("ACL", "SETUSER", user, "on", ">secret", *rights)
             first.call("AUTH", "admin", "secret")
             first.call("ACL", "SETUSER", "default", "off")
@@ -273,6 +274,10 @@ def leaked_by_a_program(folder):
             check(links[0].call("AUTH", "app", "secret") == "OK", "one that has a place may log in again")
             check(all(link.call("PING") == "PONG" for link in links), "all are served")
             check(not log_in("admin"), "the rest of the spare places stays for devices")
+            port = int(re.search(rb"http_port:(\d+)", first.call("INFO", "skein"))[1])
+            answers = [web.status(port, "/metrics", login=login) for login in ("scraper:secret", "scraper:wrong", "app:secret", None)]
+            check(answers == [200, 401, 403, 401], f"the metrics need their right, but no place: {answers}")
+            check(web.status(port, "/report", login="admin:secret") == 503, "other paths need one")
         for link in links:
             link.close()
 

@@ -220,6 +220,7 @@ struct sk_client {
     bool paced;          // its dialect has more to send once `out` has gone
     bool flushed_later;  // `dirty` is in all->later
     bool resume;         // tell the host in this turn
+    bool needs_no_place; // clients-max does not apply to it
     bool login_required; // with the next four: see admission.h
     bool foreign_authority;
     const char *anonymous, *admitted;
@@ -325,6 +326,8 @@ void sk_clients_deinit(sk_clients *clients); // frees every client
 
 // NULL: too many, or stopping.
 sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address);
+// The same, however many there are. The caller has a bound of its own.
+sk_client *sk_client_open_extra(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address);
 // NULL: none that has slots, is connected and is not being closed.
 sk_client *sk_clients_find(sk_clients *clients, uint64_t id);
 void sk_client_free(sk_client *client);

@@ -65,15 +65,8 @@ static void init_slots(sk_client *client)
     sk_ring_init(&client->queued_reads, sizeof(sk_task));
 }
 
-sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address)
+static sk_client *open_client(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address)
 {
-    uint32_t most = clients->env->config.clients_max;
-    bool must_log_in = clients->users->known && !sk_user_by_id(&clients->users->table, SK_USER_ANONYMOUS);
-    if (dialect->slotless || must_log_in) most += most / SK_CLIENTS_SPARE_PART; // the host says who may use these
-    if (clients->count >= most || clients->env->stopping) {
-        clients->rejected++;
-        return NULL;
-    }
     size_t address_size = strnlen(address, SK_ADDRESS_SIZE_MAX - 1);
     sk_client *client = sk_alloc_zeroed(dialect->slotless ? offsetof(sk_client, address) + address_size + 1
                                                           : sizeof *client + dialect->state_size);
@@ -93,6 +86,26 @@ sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *
     clients->connections++;
     dialect->open(client, room_of(clients, dialect));
     sk_client_memory_count(client);
+    return client;
+}
+
+sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address)
+{
+    uint32_t most = clients->env->config.clients_max;
+    bool must_log_in = clients->users->known && !sk_user_by_id(&clients->users->table, SK_USER_ANONYMOUS);
+    if (dialect->slotless || must_log_in) most += most / SK_CLIENTS_SPARE_PART; // the host says who may use these
+    if (clients->count >= most || clients->env->stopping) {
+        clients->rejected++;
+        return NULL;
+    }
+    return open_client(clients, dialect, handle, address);
+}
+
+sk_client *sk_client_open_extra(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address)
+{
+    if (clients->env->stopping) return NULL;
+    sk_client *client = open_client(clients, dialect, handle, address);
+    client->needs_no_place = true;
     return client;
 }
 

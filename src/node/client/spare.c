@@ -17,7 +17,7 @@ static bool is_beyond_max(const sk_client *client)
 
 bool sk_client_lacks_place(sk_client *client, const sk_user *user)
 {
-    if (sk_client_user(client) || !is_beyond_max(client)) return false;
+    if (sk_client_user(client) || client->needs_no_place || !is_beyond_max(client)) return false;
     if (sk_acl_is_administrator(user) || sk_text_begins(sk_slice_text(user->name), sk_slice_text(SK_CONNECTOR_USER)))
         return false;
     sk_refused refused = {
