@@ -7,7 +7,7 @@ import threading
 
 import web
 from harness import check, expect, run, wait_for
-from nodes import Nodes
+from nodes import Nodes, skein
 from owners import Owners
 
 SETTINGS = ("--http-port", 0, "--request-timeout", "30s")
@@ -58,6 +58,25 @@ def one_node():
         check_return(nodes, 1, before)
 
 
+def first_line():
+    """The verdict is the leader's, for which all is well."""
+    def is_served():
+        before = nodes.spaces(number)["default"]
+        said = skein("status", "--addr", nodes.address(number))
+        if all(b"catching up" in space["why"] for space in (before, nodes.spaces(number)["default"])):
+            check(not said.startswith("All is well"), said)
+        return before["serving"]
+    with Nodes(3, SETTINGS) as nodes:
+        nodes.call(1, "RULE", "CREATE", "health", "HEALTH")
+        for name in "backup", "delivery":
+            skein("promise", "waive", name, "--addr", nodes.address(1))
+        work(nodes, "")
+        number = nodes.leader() % 3 + 1
+        nodes.end(number)
+        nodes.start(number)
+        wait_for("it serves", is_served, 90, 0.002)
+
+
 def each_protocol():
     with Owners(4, SETTINGS) as nodes:
         nodes.create()
@@ -75,6 +94,7 @@ def each_protocol():
 
 def main():
     one_node()
+    first_line()
     each_protocol()
 
 

@@ -42,13 +42,32 @@ static void print_broken(const json_t *promises)
     if (count > BROKEN_SHOWN) printf("! and %zu more: see skein promise\n", count - BROKEN_SHOWN);
 }
 
-void sk_health_print(const json_t *health)
+static bool is_catching_up(const json_t *node)
+{
+    const json_t *spaces = json_object_get(json_object_get(node, "report"), "spaces");
+    for (size_t i = 0; i < json_array_size(spaces); i++) {
+        if (json_is_true(json_object_get(json_array_get(spaces, i), "catching_up"))) return true;
+    }
+    return false;
+}
+
+// The verdict is the leader's, which does not know how far the others have replayed their logs.
+static void append_well(sk_buffer *verdict, const json_t *nodes)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        if (is_catching_up(node)) sk_buffer_printf(verdict, "Node %lld is catching up. ", sk_ask_number(node, "id"));
+    }
+    sk_buffer_append_text(verdict, verdict->size ? "All else is well. " : "All is well. ");
+}
+
+void sk_health_print(const json_t *health, const json_t *report)
 {
     const json_t *news = json_object_get(health, "news");
     long long shelved = sk_ask_number(health, "shelved");
     sk_buffer verdict = {0};
     if (!health) sk_buffer_append_text(&verdict, "No node in reach can say whether all is well. ");
-    if (sk_health_is_well(health)) sk_buffer_append_text(&verdict, "All is well. ");
+    if (sk_health_is_well(health)) append_well(&verdict, json_object_get(report, "nodes"));
     for (size_t i = 0; json_is_string(json_array_get(news, i)); i++)
         sk_buffer_printf(&verdict, "%s. ", json_string_value(json_array_get(news, i)));
     if (shelved) sk_buffer_printf(&verdict, "%lld alarm%s shelved.", shelved, shelved > 1 ? "s are" : " is");

@@ -9,6 +9,6 @@
 
 // These take what sk_health_in returns, NULL too.
 bool sk_health_is_well(const json_t *health);
-void sk_health_print(const json_t *health); // the verdict, and the promises that are broken
+void sk_health_print(const json_t *health, const json_t *report); // the verdict, and the promises that are broken
 
 #endif

@@ -64,6 +64,7 @@ static void write_space(sk_node *node, size_t index, sk_buffer *out)
     sk_json_flag(out, "writable", facts.serving);
     sk_json_flag(out, "readable", facts.readable);
     if (facts.why_not && facts.status.role != SK_ROLE_WITNESS) sk_json_text(out, "why_not", facts.why_not);
+    if (facts.only_behind) sk_json_flag(out, "catching_up", true);
     sk_json_number(out, "keys", facts.keys);
     sk_json_number(out, "bytes", facts.bytes);
     sk_json_number(out, "bytes_max", sk_space_memory_max(space));
