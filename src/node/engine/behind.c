@@ -17,7 +17,7 @@ void sk_behind_turn(sk_engine *engine)
 bool sk_engine_is_behind(const sk_engine *engine, const sk_status *status)
 {
     const sk_space *space = &engine->space;
-    if (space->protocol->leaderless || status->remote) return false; // its writes wait for no earlier entries here
+    if (!status->present || status->remote) return false; // its writes wait for no earlier entries here
     bool awaits_snapshot = !sk_list_empty(&engine->transfers.incoming) && space->applied < engine->transfers.arriving;
     return awaits_snapshot || space->applied < goal_of(engine, status);
 }

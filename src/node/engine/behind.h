@@ -2,6 +2,7 @@
 //
 // Its goal is the position that the space had reached when the node found its leader, after a start or a time without
 // one. The goal does not move on with later writes, so a busy node that always trails a little is not behind.
+// A protocol without a common log leaves sk_status.present at 0, and its nodes are never behind.
 #ifndef SK_NODE_ENGINE_BEHIND_H
 #define SK_NODE_ENGINE_BEHIND_H
 

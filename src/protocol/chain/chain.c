@@ -114,6 +114,7 @@ static sk_status status(const sk_replica *replica)
                        .first = r->snapshot + 1,
                        .last = sk_chain_tip(r)->point.height,
                        .committed = r->applied,
+                       .present = r->applied,
                        .applied = r->applied,
                        .recovering = r->recovering && role_of(r) != SK_ROLE_HALTED,
                        .seated = true,

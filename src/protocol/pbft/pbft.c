@@ -74,11 +74,11 @@ static bool counts_as_recovering(const sk_pbft_replica *r)
     return r->recovering || r->durable < r->rejoin_record;
 }
 
-// The highest position that more than f members have reported, so that liars cannot make us wait for ever.
+// Our own position, or the highest that more than f members have reported, so that liars cannot make us wait for ever.
 static uint64_t present(const sk_pbft_replica *r)
 {
     if (!r->running) return UINT64_MAX;
-    uint64_t highest = 0;
+    uint64_t highest = sk_pbft_committed(r);
     unsigned heard = 1;
     for (unsigned i = 0; i < r->trust->count; i++) {
         if (i == r->self || !r->members[i].reported) continue;
