@@ -699,6 +699,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     if (event->has_arrival_times) note_delay(keyspace, view, event, &before, now_ms);
     else note_staleness(view, event, &before, now_ms);
     note_old_reading(view, event, &before, now_ms);
+    sk_old_window_note(view, event->from, event->to, now_ms);
     stay_stale(view, event, &before);
     sk_rule_note_late_fill(view, event);
     queue_renewal(editor, view, event, after);

@@ -1,13 +1,15 @@
 #include "site/rules/state/old_reading.h"
 
 #include "base/numbers.h"
+#include "site/rules/state/device_clock.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/track.h"
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 
-enum { CONTACT_SAMPLES = 64 }; // so many of nothing but 0 and 1 show a contact
+enum { CONTACT_SAMPLES = 64 };       // so many of nothing but 0 and 1 show a contact
+enum { EDGES = 8, USUAL_EDGES = 3 }; // see is_usual_pause
 
 bool sk_reading_falls_behind(uint64_t age_ms, uint64_t moved_ms, uint64_t passed_ms)
 {
@@ -56,4 +58,49 @@ uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, u
     if (last.time + SK_STALE_FOR_GOOD_MS <= now_ms && !is_state(rule, reader, last)) return next_ms;
     if (rule->severity == SK_SEVERITY_CRITICAL && !sk_rule_protects(rule)) return 0; // it may sound a siren
     return is_replaced ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
+}
+
+// ---- Windows ----
+
+void sk_old_window_note(const sk_rule_view *view, uint64_t from, uint64_t to, uint64_t now_ms)
+{
+    const sk_rule *rule = view->rule;
+    if (from + SK_STALE_AGE_MS < now_ms && rule->window_ms && rule->threshold && sk_rule_keeps_truth(rule, view->level))
+        view->track->backlog_to = sk_rule_later(view->track->backlog_to, sk_min(to, now_ms));
+}
+
+// Whether the series has often paused for half as long between its windows, up to the reading `at`. Such a sensor is slow,
+// and if it always sends batches, no verdict is ever fresher. Pauses within a window would hide those between bursts.
+static bool is_usual_pause(const sk_rule_view *view, sk_sample at, uint64_t pause_ms)
+{
+    int count = 0;
+    for (int i = 0; i < EDGES && count < USUAL_EDGES; i++) {
+        uint64_t edge = at.time - at.time % sk_rule_every(view->rule);
+        sk_sample first;
+        if (!edge || !sk_rule_first_valid(view->reader, view->rule, edge, &first) ||
+            !sk_rule_last_valid(view->reader, view->rule, edge - 1, &at))
+            break;
+        count += first.time - at.time >= pause_ms / 2;
+    }
+    return count == USUAL_EDGES;
+}
+
+bool sk_old_window_waits(const sk_rule_view *view)
+{
+    const sk_rule *rule = view->rule;
+    sk_rule_track *track = view->track;
+    if (!track->backlog_to) return false;
+    // A reading that is a moment ahead has already closed the backlog's last window.
+    uint64_t until = track->flags & SK_TRACK_SET_BACK ? track->seen : sk_rule_series_now(view) + SK_RULE_NEAR_MS;
+    uint64_t judged_to = sk_minus(track->next, sk_rule_every(rule) + 1);
+    sk_sample judged, last;
+    bool has_verdict = sk_rule_last_valid(view->reader, rule, judged_to, &judged);
+    if (!rule->window_ms || (has_verdict && judged.time > track->backlog_to) || track->backlog_to > until) {
+        track->backlog_to = 0;
+        return false;
+    }
+    if (!has_verdict || !sk_rule_last_valid(view->reader, rule, until, &last)) return false;
+    // Any verdict lags by the window that is still open, which may be a day.
+    uint64_t excess_ms = sk_minus(last.time, judged.time + sk_rule_every(rule) + rule->late_ms);
+    return excess_ms && !is_usual_pause(view, judged, excess_ms);
 }

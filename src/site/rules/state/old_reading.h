@@ -1,5 +1,6 @@
 // Whether a rule may start a device, or release a cut-out, by the last valid reading whose time has come. That reading
 // is *old* if it came in a backlog, whatever has arrived behind it. Plain rules and queries both ask here.
+// A rule with windows goes by the last one that it has judged, which may still be the backlog's when the present has come.
 //
 // Staleness (stale.h) holds back stops too, so it must end early in doubt. This holds back none, and can be strict.
 // All of it decides outcomes, from level 6 on.
@@ -7,6 +8,7 @@
 #define SK_SITE_RULES_STATE_OLD_READING_H
 
 #include "site/rules/state/definition.h"
+#include "site/rules/state/view.h"
 #include "site/series/state/series.h"
 
 // Whether the series has lost more time since the reading before than a slow clock does. See sk_reading_is_stale.
@@ -18,5 +20,11 @@ bool sk_rule_starts_when(const sk_rule *rule, bool holds);
 // For a series that has had an old reading, and no write for `quiet_ms`. `reader` is of its readings (readings.h).
 // 0: the rule may go by it again. Otherwise, time alone changes nothing for so long, which may be SK_RULE_NEVER.
 uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, uint64_t now_ms, uint64_t quiet_ms);
+
+// A write has brought readings with times from `from` to `to`.
+void sk_old_window_note(const sk_rule_view *view, uint64_t from, uint64_t to, uint64_t now_ms);
+// Whether the verdict rests on a backlog, and lags further behind the readings than is usual for this rule and series.
+// It forgets the backlog once a later reading has been judged, so the next window that closes ends the wait.
+bool sk_old_window_waits(const sk_rule_view *view);
 
 #endif

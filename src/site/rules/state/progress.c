@@ -256,18 +256,19 @@ static bool has_caught_up(const sk_rule_view *view, uint64_t due)
     return view->track->next + SK_RULE_NEAR_MS > sk_rule_series_now(view) || due > view->wall_ms + SK_RULE_NEAR_MS;
 }
 
-static void plan_old_reading(const sk_rule_view *view)
+// Returns whether the rule still waits.
+static bool plan_old_reading(const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
     uint64_t wait_ms =
         sk_old_reading_wait_ms(view->rule, view->reader, sk_rule_series_now(view), view->clock_ms - track->written_at);
     if (!wait_ms) {
         track->flags &= ~(uint64_t)SK_TRACK_OLD;
-        return;
+        return false;
     }
-    if (sk_rule_starts_when(view->rule, has(view, SK_TRACK_FIRING))) track->flags |= SK_TRACK_HELD_BACK;
     if (wait_ms != SK_RULE_NEVER && (!track->timer || view->clock_ms + wait_ms < track->timer))
         track->timer = view->clock_ms + wait_ms;
+    return true;
 }
 
 uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
@@ -287,6 +288,8 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
         track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_CATCHES_UP);
     if (has(view, SK_TRACK_STALE)) plan_settling(view);
     track->flags &= ~(uint64_t)SK_TRACK_HELD_BACK;
-    if (has(view, SK_TRACK_OLD)) plan_old_reading(view);
+    bool waits = has(view, SK_TRACK_OLD) && plan_old_reading(view);
+    waits |= sk_old_window_waits(view);
+    if (waits && sk_rule_starts_when(view->rule, has(view, SK_TRACK_FIRING))) track->flags |= SK_TRACK_HELD_BACK;
     return passed;
 }
