@@ -23,6 +23,11 @@ bool sk_rule_starts_when(const sk_rule *rule, bool holds)
     return holds && !sk_rule_cuts_out(rule) && !rule->extras.until_ack;
 }
 
+static bool may_sound_siren(const sk_rule *rule)
+{
+    return rule->severity == SK_SEVERITY_CRITICAL && !sk_rule_protects(rule);
+}
+
 // A contact or a set-point, whose last value counts at any age.
 static bool is_state(const sk_rule *rule, sk_series_reader *reader, sk_sample at)
 {
@@ -56,7 +61,7 @@ uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, u
     bool is_replaced = has_failed || next_ms <= SK_STALE_AGE_MS;
     if (has_next && !is_replaced && is_forecast(reader->series, last, next)) return 0;
     if (last.time + SK_STALE_FOR_GOOD_MS <= now_ms && !is_state(rule, reader, last)) return next_ms;
-    if (rule->severity == SK_SEVERITY_CRITICAL && !sk_rule_protects(rule)) return 0; // it may sound a siren
+    if (may_sound_siren(rule)) return 0;
     return is_replaced ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
 }
 
@@ -85,7 +90,13 @@ static bool is_usual_pause(const sk_rule_view *view, sk_sample at, uint64_t paus
     return count == USUAL_EDGES;
 }
 
-bool sk_old_window_waits(const sk_rule_view *view)
+// A sensor may show zero while it starts, so a release needs more than one reading, unless no more need come.
+static bool is_reading_enough(const sk_rule_view *view, sk_sample reading)
+{
+    return (view->track->flags & SK_TRACK_FIRING) || is_state(view->rule, view->reader, reading);
+}
+
+bool sk_old_window_waits(const sk_rule_view *view, bool (*bears_out)(const sk_rule_view *view, double value))
 {
     const sk_rule *rule = view->rule;
     sk_rule_track *track = view->track;
@@ -100,6 +111,9 @@ bool sk_old_window_waits(const sk_rule_view *view)
         return false;
     }
     if (!has_verdict || !sk_rule_last_valid(view->reader, rule, until, &last)) return false;
+    // No further reading may come to close a window: the sensor reports only changes, or the fire has reached it.
+    if (bears_out(view, last.value) && is_reading_enough(view, last)) return false;
+    if (may_sound_siren(rule) && judged.time + SK_STALE_FOR_GOOD_MS > last.time) return false;
     // Any verdict lags by the window that is still open, which may be a day.
     uint64_t excess_ms = sk_minus(last.time, judged.time + sk_rule_every(rule) + rule->late_ms);
     return excess_ms && !is_usual_pause(view, judged, excess_ms);

@@ -23,8 +23,9 @@ uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, u
 
 // A write has brought readings with times from `from` to `to`.
 void sk_old_window_note(const sk_rule_view *view, uint64_t from, uint64_t to, uint64_t now_ms);
-// Whether the verdict rests on a backlog, and lags further behind the readings than is usual for this rule and series.
-// It forgets the backlog once a later reading has been judged, so the next window that closes ends the wait.
-bool sk_old_window_waits(const sk_rule_view *view);
+// Whether the verdict rests on a backlog, lags further behind the readings than is usual for this rule and series, and
+// is not borne out by the last of them. It forgets the backlog once a later reading has been judged, so the next window
+// that closes ends the wait.
+bool sk_old_window_waits(const sk_rule_view *view, bool (*bears_out)(const sk_rule_view *view, double value));
 
 #endif

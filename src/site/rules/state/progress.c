@@ -271,6 +271,12 @@ static bool plan_old_reading(const sk_rule_view *view)
     return true;
 }
 
+// Whether this reading alone would bring the rule to its state. One reading says nothing of a change or a total.
+static bool bears_out(const sk_rule_view *view, double value)
+{
+    return sk_rule_measure(view->rule) == SK_MEASURE_LEVEL && sk_rule_crosses(view, !has(view, SK_TRACK_FIRING), value);
+}
+
 uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
 {
     sk_rule_track *track = view->track;
@@ -289,7 +295,7 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     if (has(view, SK_TRACK_STALE)) plan_settling(view);
     track->flags &= ~(uint64_t)SK_TRACK_HELD_BACK;
     bool waits = has(view, SK_TRACK_OLD) && plan_old_reading(view);
-    waits |= sk_old_window_waits(view);
+    waits |= sk_old_window_waits(view, bears_out);
     if (waits && sk_rule_starts_when(view->rule, has(view, SK_TRACK_FIRING))) track->flags |= SK_TRACK_HELD_BACK;
     return passed;
 }
