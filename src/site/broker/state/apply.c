@@ -104,6 +104,7 @@ static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqt
     case SK_MQTT_TASK_ORDER:
     case SK_MQTT_TASK_OUTPUT:
     case SK_MQTT_TASK_RETIRE:
+    case SK_MQTT_TASK_UNHEARD:
     case SK_MQTT_TASK_ADOPT: return sk_mqtt_extension_in(NULL)->run_task(change, task, name, budget);
     case SK_MQTT_TASK_UNFED: sk_unfed_run_task(change, name, budget); return true;
     case SK_MQTT_TASK_RETAINED: sk_mqtt_retained_remove(change, name); return true;

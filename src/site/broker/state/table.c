@@ -166,9 +166,10 @@ void sk_mqtt_change_begin_in(sk_mqtt_change *change, sk_keyspace *keyspace, cons
     change->totals.wall_offset_ms = context->wall_offset_ms;
     bool has_risen = change->totals.level < SK_LEVEL_6 && context->level >= SK_LEVEL_6;
     if (context->level >= SK_LEVEL_4) change->totals.level = context->level;
+    if (!has_risen || !keyspace->metadata.tables[SK_TABLE_DEVICES].count) return;
     // Level 6 reads more from an announcement. No prefix has this name, which stands for all that are known.
-    if (has_risen && keyspace->metadata.tables[SK_TABLE_DEVICES].count)
-        sk_mqtt_plan(change, SK_MQTT_TASK_ADOPT, sk_slice_text("#"), 0, 1);
+    sk_mqtt_plan(change, SK_MQTT_TASK_ADOPT, sk_slice_text("#"), 0, 1);
+    sk_mqtt_plan(change, SK_MQTT_TASK_UNHEARD, (sk_slice){0}, 0, 1);
 }
 
 void sk_mqtt_change_end(sk_mqtt_change *change)

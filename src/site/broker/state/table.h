@@ -78,6 +78,7 @@ enum sk_mqtt_task {
     SK_MQTT_TASK_OUTPUT,       // extension.h; level 6
     SK_MQTT_TASK_AVAILABILITY, // likewise
     SK_MQTT_TASK_UNFED,        // unfed.h; level 6
+    SK_MQTT_TASK_UNHEARD,      // extension.h; level 6
 };
 
 typedef struct sk_mqtt_totals {

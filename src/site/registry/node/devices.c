@@ -231,9 +231,28 @@ void sk_devices_deinit(sk_devices *devices)
     sk_buffer_deinit(&devices->cursor);
 }
 
+// The registry learns of level 6 from the broker's next entry, and a site whose devices are silent may write none.
+static sk_ns raise_deadline(const sk_devices *devices)
+{
+    const sk_broker *broker = devices->broker;
+    bool is_behind = broker->env->level >= SK_LEVEL_6 && broker->totals.level < SK_LEVEL_6 && devices->attachment &&
+                     sk_devices_exist(devices) && !sk_mqtt_lane_is_full(broker, &broker->log);
+    return is_behind ? devices->tells_level_at : SK_NEVER;
+}
+
+// The step names no device, so it is void. It is repeated, since the leader may hear of the level later.
+static void tell_level(sk_devices *devices)
+{
+    sk_broker *broker = devices->broker;
+    if (broker->env->now < raise_deadline(devices)) return;
+    devices->tells_level_at = broker->env->now + 60 * SK_S;
+    sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_HEARD));
+}
+
 void sk_devices_turn(sk_devices *devices)
 {
     sk_presence_follow_attachment(devices);
+    tell_level(devices);
     sk_kept_logins_turn(devices);
     sk_presence_turn(devices);
     sk_roll_calls_turn(devices);
@@ -242,7 +261,7 @@ void sk_devices_turn(sk_devices *devices)
 sk_ns sk_devices_deadline(const sk_devices *devices)
 {
     sk_ns due = sk_earlier(sk_presence_deadline(devices), sk_roll_calls_deadline(devices));
-    return sk_earlier(due, sk_kept_logins_deadline(devices));
+    return sk_earlier(sk_earlier(due, raise_deadline(devices)), sk_kept_logins_deadline(devices));
 }
 
 bool sk_devices_are_idle(const sk_devices *devices)

@@ -45,6 +45,8 @@ typedef struct sk_devices {
 
     uint64_t logins, refusals, revocations, notices; // since the start
     uint64_t changes;                                // of devices, that it was told of while attached
+
+    sk_ns tells_level_at; // not again before then
 } sk_devices;
 
 static inline bool sk_devices_exist(const sk_devices *devices)

@@ -20,6 +20,7 @@
 #include "site/registry/state/twin_patch.h"
 #include "site/registry/state/unfed_entities.h"
 #include "site/registry/state/unheard.h"
+#include "site/registry/state/unheard_upgrade.h"
 #include "redis/keyspace/collection.h"
 #include "redis/table.h"
 #include "site/broker/state/extension.h"
@@ -181,6 +182,7 @@ static bool run_task(sk_mqtt_change *change, uint64_t task, sk_slice name, int64
         return true;
     }
     if (task == SK_MQTT_TASK_AVAILABILITY) return sk_availability_run_task(change, name, budget);
+    if (task == SK_MQTT_TASK_UNHEARD) return sk_unheard_run_task(change, name, budget);
     if (task == SK_MQTT_TASK_ROLLOUT) return sk_rollout_run_task(change, name, budget);
     return (task == SK_MQTT_TASK_ADOPT ? sk_adoption_walk : mark_absent)(change, name, budget);
 }

@@ -3,13 +3,13 @@
 #include "site/broker/state/unfed.h"
 #include "site/registry/state/order_rows.h"
 
-static bool is_read(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity)
+bool sk_entity_is_read(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity)
 {
     return sk_entity_item(entity, SK_ENTITY_FEED).size && !entity->fields[SK_ENTITY_PROBLEM].size &&
            sk_entity_is_enabled(keyspace, id, key, entity);
 }
 
-static bool is_for_unnamed(const sk_entity *entity)
+bool sk_entity_is_for_unnamed(const sk_entity *entity)
 {
     return sk_slice_equal_nocase(entity->fields[SK_ENTITY_COMPONENT], "others");
 }
@@ -19,8 +19,8 @@ void sk_entity_plan_unfed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     sk_entity old;
     sk_buffer series = {0};
     if (sk_entity_get(change->keyspace, id, key, &old) && !sk_slice_equal(old.items, items) &&
-        is_read(change->keyspace, id, key, &old)) {
-        if (!is_for_unnamed(&old)) sk_entity_series(&series, id, key, &old);
+        sk_entity_is_read(change->keyspace, id, key, &old)) {
+        if (!sk_entity_is_for_unnamed(&old)) sk_entity_series(&series, id, key, &old);
         sk_unfed_plan_reading(change, id, sk_entity_item(&old, SK_ENTITY_FEED), sk_buffer_slice(&series));
     }
     for (sk_slice topic; sk_entity_next(&items, SK_ENTITY_FEED, &topic, &(sk_slice){0});)
@@ -36,8 +36,8 @@ bool sk_entities_feed(const sk_keyspace *keyspace, sk_slice id, sk_slice series,
     bool feeds = id.size && sk_device_get(keyspace, id, &device) && sk_orders_apply_to(&device); // Modbus polls it
     for (sk_slice key = {0}; id.size && !feeds && sk_entity_after(keyspace, id, &key, &entity); ++*work) {
         sk_entity_series(&own, id, key, &entity);
-        feeds = (is_for_unnamed(&entity) ? counts_unnamed : sk_slice_equal(sk_buffer_slice(&own), series)) &&
-                is_read(keyspace, id, key, &entity);
+        feeds = (sk_entity_is_for_unnamed(&entity) ? counts_unnamed : sk_slice_equal(sk_buffer_slice(&own), series)) &&
+                sk_entity_is_read(keyspace, id, key, &entity);
     }
     sk_buffer_deinit(&own);
     return feeds;

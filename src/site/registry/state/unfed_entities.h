@@ -9,4 +9,8 @@ void sk_entity_plan_unfed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
 // See `feeds` in site/broker/state/extension.h.
 bool sk_entities_feed(const sk_keyspace *keyspace, sk_slice id, sk_slice series, bool counts_unnamed, uint64_t *work);
 
+// It has a topic and no problem, and is enabled.
+bool sk_entity_is_read(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity);
+bool sk_entity_is_for_unnamed(const sk_entity *entity); // it stands for all values that no other entity names
+
 #endif

@@ -27,15 +27,20 @@ bool sk_device_has_feed(const sk_keyspace *keyspace, sk_slice id)
     return false;
 }
 
+void sk_unheard_begin(sk_keyspace *keyspace, sk_slice id)
+{
+    sk_device device;
+    if (sk_device_get(keyspace, id, &device) && !device.fields[SK_DEVICE_ADOPTED].size &&
+        sk_presence_of(keyspace, id).state == SK_PRESENCE_UNKNOWN)
+        sk_device_row_put(keyspace, SK_DEVICE_KEY(UNHEARD, id), (sk_slice){0}, keyspace->clock_ms);
+}
+
 void sk_unheard_follow_entities(sk_mqtt_change *change, sk_slice id, bool had_feed)
 {
     sk_keyspace *keyspace = change->keyspace;
-    sk_device device;
-    if (change->totals.level < SK_LEVEL_6 || !sk_device_get(keyspace, id, &device)) return;
+    if (change->totals.level < SK_LEVEL_6) return;
     if (!sk_device_has_feed(keyspace, id)) sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
-    else if (!had_feed && !device.fields[SK_DEVICE_ADOPTED].size &&
-             sk_presence_of(keyspace, id).state == SK_PRESENCE_UNKNOWN)
-        sk_device_row_put(keyspace, SK_DEVICE_KEY(UNHEARD, id), (sk_slice){0}, keyspace->clock_ms);
+    else if (!had_feed) sk_unheard_begin(keyspace, id);
 }
 
 void sk_unheard_note_refusal(sk_keyspace *keyspace, sk_slice id)

@@ -4,9 +4,9 @@
 // behind a bridge, and never connects. So its presence stays unknown, and its commands are not held back. The UNHEARD row
 // only makes the rules for lost devices raise an alarm, once the device should have spoken.
 //
-// The row begins with the device's first declared reading. It ends with any presence, with a *live* message on the
-// topic of a reading, or with a newer sample that a client writes to a reading's series. A retained message is not live
-// if it may be a bridge's replay or an import's copy.
+// The row begins with the device's first declared reading, or when the level is raised (unheard_upgrade.h). It ends with
+// any presence, with a *live* message on the topic of a reading, or with a newer sample that a client writes to a
+// reading's series. A retained message is not live if it may be a bridge's replay or an import's copy.
 #ifndef SK_SITE_REGISTRY_STATE_UNHEARD_H
 #define SK_SITE_REGISTRY_STATE_UNHEARD_H
 
@@ -22,6 +22,7 @@ bool sk_unheard_get(const sk_keyspace *keyspace, sk_slice id, sk_unheard *out); 
 bool sk_unheard_would_end(const sk_keyspace *keyspace, const sk_mqtt_message *message);
 
 bool sk_device_has_feed(const sk_keyspace *keyspace, sk_slice id); // an entity of it reads a topic
+void sk_unheard_begin(sk_keyspace *keyspace, sk_slice id);         // unless it has a presence, or announces itself
 // Call it after the device's entities have changed, with what sk_device_has_feed said before.
 void sk_unheard_follow_entities(sk_mqtt_change *change, sk_slice id, bool had_feed);
 void sk_unheard_hear(sk_keyspace *keyspace, const sk_mqtt_message *message); // before the message is retained
