@@ -12,6 +12,7 @@
 #include "site/rules/node/presses.h"
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
+#include "site/rules/node/trust.h"
 #include "site/rules/node/unjudged.h"
 #include "site/rules/state/delay.h"
 #include "site/rules/state/late_runs.h"
@@ -194,25 +195,6 @@ sk_ns sk_rule_query_hear_polled(sk_rule_query *self, sk_watched_input *input, co
 
 // ---- Inputs ----
 
-static void follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input,
-                             const sk_watched_input *before)
-{
-    sk_sample reading = input->verdict.reading;
-    uint64_t heard_ms = input->memory.heard_ms;
-    if (!sk_rule_keeps_truth(rule, look->space->env->level)) return;
-    if (before->wall_ms && input->memory.newest != before->memory.newest)
-        input->is_stale =
-            sk_reading_is_stale(sk_minus(heard_ms, reading.time), sk_minus(input->memory.newest, before->memory.newest),
-                                before->memory.newest ? sk_minus(heard_ms, before->memory.heard_ms) : 0);
-    if (heard_ms + SK_STALE_SETTLES_MS <= look->wall_ms && sk_stale_reading_settles(reading, look->wall_ms))
-        input->is_stale = false;
-    input->is_stale |= input->guess.is_stale;
-    bool is_trusted_again = (before->is_stale && !input->is_stale) ||
-                            (before->guess.is_unordered && !input->guess.is_unordered) ||
-                            (before->guess.has_stamped && !input->guess.has_stamped);
-    if (is_trusted_again && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
-}
-
 // For a reading that was there at the first look. It cannot have come while the site was dark.
 static uint64_t greatest_age(const sk_look *look, uint64_t time)
 {
@@ -257,19 +239,6 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
             sk_inputs_plan(self->inputs, input, sk_earlier(input->due, look->space->env->now + wait_ms * SK_MS));
     }
     if (before->is_old && !input->is_old && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
-}
-
-static void follow_stamped(const sk_keyspace *keyspace, const sk_rule *rule, sk_watched_input *input,
-                           const sk_series *series)
-{
-    sk_rule_readings room;
-    sk_series_reader reader;
-    sk_sample live;
-    uint64_t time = sk_last_stamped_of(keyspace, input->key, series->newest.time);
-    if (!time) return;
-    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
-    input->guess.has_stamped = sk_rule_last_valid(&reader, rule, time, &live);
-    if (input->guess.has_stamped) input->guess.stamped_value = live.value;
 }
 
 // A result may have the name of its input. While that holds, a mark would keep the cut-out from tripping.
@@ -418,8 +387,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
             sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
         else if (sk_input_lacks_news(self->inputs, &before)) find_lost_readings(self, look, input, series, before);
         if (keyspace) sk_backlog_follow_guess(&self->replay, input, &before, keyspace, series, look);
-        if (keyspace && self->values.gaps.protects) follow_stamped(keyspace, rule, input, series);
-        follow_staleness(look, rule, input, &before);
+        if (keyspace && self->values.gaps.protects) sk_trust_follow_stamped(keyspace, rule, input, series);
+        sk_trust_follow_staleness(look, rule, input, &before);
         follow_old_reading(self, look, rule, input, &before, series);
         sk_ns settles = look->space->env->now + input->guess.settles_in_ms * SK_MS;
         if (input->guess.settles_in_ms) sk_inputs_plan(self->inputs, input, sk_earlier(input->due, settles));
