@@ -355,7 +355,7 @@ void sk_backlog_before_change(sk_rule_backlog *self, const sk_condition *conditi
         if (!input->owes_place || (!self->moments && !is_behind_result(condition, input, set))) continue;
         uint64_t time = moment.time == SK_MOMENT_PRESENT ? moment.time : sk_input_own_time(input, moment.time);
         if (self->moments) pass_moments(input, time);
-        store_place(look, input, moment.is_late && input->is_replayed ? time : 0);
+        store_place(look, input, moment.is_late && input->is_replayed && input->backlog_ms ? time : 0);
     }
 }
 

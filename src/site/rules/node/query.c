@@ -53,11 +53,12 @@ struct sk_rule_query {
     bool has_skipped;    // readings, and has yet to say so
 
     // Of the look under way.
-    enum { RESTS, SEARCHES, EVALUATES } phase;
+    enum { RESTS, SEARCHES, EVALUATES, LOOKS_BACK } phase;
     sk_ns began;
     uint64_t began_ms; // by the space's clock
     sk_input_survey *survey;
     uint64_t group, taken; // the one that it has come to, and how many of its moments
+    sk_last_step last_step;
     bool is_cut, is_behind;
     sk_buffer name, labels;
 
@@ -516,7 +517,7 @@ static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rul
         sk_moments_add_present(&self->moments, input->group);
     bool has_result =
         self->unjudged.to && (!self->knows_results || sk_ordered_count(&self->results.held, input->group));
-    if (self->is_woken) sk_unjudged_follow(self->unjudged, look, input, has_result, &self->moments);
+    sk_unjudged_follow(self->unjudged, look, input, has_result, &self->moments);
     return true;
 }
 
@@ -708,6 +709,25 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
     return open_evaluation(self, look, rule, self->time, why);
 }
 
+// One step cannot show that anything has lasted for FOR.
+static bool find_last_step(sk_rule_query *self, const sk_look *look)
+{
+    if (self->phase != LOOKS_BACK) self->last_step = (sk_last_step){0};
+    self->phase = LOOKS_BACK;
+    return self->replay.takes_over && self->replay.step_ms && !self->replay.for_ms &&
+           sk_unjudged_next_step(look, &self->condition, self->period_ms, &self->last_step);
+}
+
+static bool begin_last_step(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
+{
+    sk_moment step = {self->last_step.group, .time = self->last_step.time, .is_late = true};
+    self->comparison =
+        (sk_result_diff){&self->results, &self->values, look, step, .is_past = true, .is_last_step = true};
+    self->values.replays = self->looks_before = true;
+    self->tried = SK_TRIALS_ALL;
+    return open_evaluation(self, look, rule, self->last_step.judged_ms, why);
+}
+
 // ---- A look ----
 
 // Of a query that is not momentary. It has one group for each site.
@@ -775,6 +795,7 @@ static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_
 {
     self->results.has_gained_input = self->results.has_lost_input = false;
     if (!self->is_behind) sk_ordered_clear(&self->results.departures);
+    sk_ordered_clear(&self->results.ended);
     self->values.gaps.looks++;
     if (!self->is_behind) self->backlog = 0;
     if (self->backlog > BACKLOG_MAX) skip_backlog(self);
@@ -811,8 +832,10 @@ enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, sk_look *look,
     while (state == SK_QUERY_GOES_ON && look->work < SK_LOOK_SLICE_WORK) {
         if (self->phase == SEARCHES) state = update_inputs(self, look, rule) ? state : end_update(self, look);
         else if (self->promql) state = evaluate(self, look, rule, why);
-        else if (!find_group(self)) state = end_look(self, look, why);
-        else if (!begin_evaluation(self, look, rule, why)) state = SK_QUERY_FAILED;
+        else if (self->phase == EVALUATES && find_group(self))
+            state = begin_evaluation(self, look, rule, why) ? state : SK_QUERY_FAILED;
+        else if (!find_last_step(self, look)) state = end_look(self, look, why);
+        else if (!begin_last_step(self, look, rule, why)) state = SK_QUERY_FAILED;
     }
     return state;
 }

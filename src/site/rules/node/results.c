@@ -29,6 +29,7 @@ typedef struct held_result {
     bool is_fresh;                // an input was stale at `evaluation`, but the others gave the result too
     bool is_old;                  // it is marked as stale
     bool is_late;                 // a late reading has begun it, and no other has come since
+    bool is_of_last_step;         // that step has begun it (unjudged.h)
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
     bool awaits_upload;           // it began during an upload, and starts nothing yet (G6)
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
@@ -87,6 +88,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
+    sk_ordered_clear(&results->ended);
 }
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
@@ -412,7 +414,11 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     sk_ordered_key key = key_of(self->moment.group, finding.name);
     bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(held_result *));
     bool is_tried = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED);
-    if (begins && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
+    if (self->is_last_step && (!begins || sk_ordered_get(&results->ended, key, NULL, 0))) return;
+    // The present takes over from the last step only if it would switch the device by itself.
+    bool is_new = begins || (result->is_of_last_step && result->is_late);
+    if (is_new && !may_begin && self->values->gaps.switches) return;
+    if (is_new && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
     bool is_vetoed = (self->trials & SK_TRIAL_VETOES) && !sk_ordered_get(&results->unvetoed, key, NULL, 0);
     if (is_vetoed && (begins || result->is_old)) return; // G9
     if (!begins) extend_late_row(self, result, value, may_begin);
@@ -425,6 +431,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (begins) release(results, key_of(LAST_GROUP, finding.name));
     if (begins) {
         result = hold(results, self->moment.group, finding.name, set);
+        result->is_of_last_step = self->is_last_step;
         result->began_ms = sk_min(self->moment.time, self->look->wall_ms);
         extend_late_row(self, result, value, true);
     }
@@ -544,8 +551,10 @@ void sk_result_diff_end(sk_result_diff *self)
 {
     sk_rule_results *results = self->results;
     held_result *result;
+    bool has_ended = false;
     for (sk_ordered_key at = SK_ORDERED_KEY(self->moment.group, 0, 0);
-         (result = first_from(results, &at)) && at.first == self->moment.group; at = sk_ordered_after(at)) {
+         !self->is_last_step && (result = first_from(results, &at)) && at.first == self->moment.group;
+         at = sk_ordered_after(at)) {
         if (result->evaluation == results->evaluations || result->replayed == results->evaluations) continue;
         if (is_beside_replay(self, sk_buffer_slice(&result->set))) continue;
         if (self->moment.is_late) break_late_row(self, result);
@@ -574,7 +583,10 @@ void sk_result_diff_end(sk_result_diff *self)
                           .is_edited = result->departure == SK_DEPARTURE_BY_EDIT,
                           .cause = cause_of_end(self, result, doubts),
                           .time = time_of(self)};
-        if (results->backlog->moments) sk_unjudged_note_end(self->look, self->moment);
+        if (results->backlog->moments || (results->backlog->step_ms && !has_ended))
+            sk_unjudged_note_end(self->look, self->moment);
+        has_ended = true;
+        if (results->backlog->takes_over) sk_ordered_put(&results->ended, at, NULL, 0);
         add_change(self, sk_buffer_slice(&result->set), &end);
         release(results, at);
     }

@@ -18,6 +18,7 @@ typedef struct sk_rule_results {
     uint64_t evaluations;
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches
     sk_ordered departures;                 // likewise, for any rule
+    sk_ordered ended;                      // by the first look, with the keys of `held` (unjudged.h)
     // What the trials give (values.h), with the keys of `held`.
     sk_ordered filled, fresh, resumed, recent, unvetoed, present, bridged; // in the evaluation under way
     sk_ordered filled_before;                                              // `filled` of each group's last evaluation
@@ -34,8 +35,9 @@ typedef struct sk_result_diff {
     const sk_rule_values *values;
     sk_look *look;
     sk_moment moment;
-    bool is_past;    // the moment says nothing of the present
-    unsigned trials; // a bit for each trial that has run without clashes
+    bool is_past;      // the moment says nothing of the present
+    bool is_last_step; // see unjudged.h
+    unsigned trials;   // a bit for each trial that has run without clashes
 
     sk_buffer clashes; // see promql/clashes.h
     bool is_cut;       // a result has found no room

@@ -82,3 +82,46 @@ void sk_unjudged_follow(sk_unjudged unjudged, sk_look *look, sk_watched_input *i
     sk_moments_add(moments, input, own.from, own.to, true);
     sk_look_needs(look, SK_SURVEY_NOW); // only a survey takes back the doubt that they may leave
 }
+
+// The last time at which the input's readings are known to have been stored. 0: it takes no part in the last step.
+static uint64_t last_heard_ms(const sk_look *look, const sk_condition *condition, const sk_watched_input *input,
+                              sk_time_period dark)
+{
+    sk_series_store room;
+    sk_series series;
+    sk_series_reader reader;
+    sk_sample last;
+    if (input->is_idle || input->lag_ms || input->backlog_ms) return 0; // a backlog has its own steps
+    uint64_t heard_ms = sk_minus(dark.from_ms, 1);
+    // Another space may have gone on after the last entry of this one. But the outage ends all values at that entry, so
+    // a second selector would seem to be missing later.
+    if (input->space == look->space->id || condition->count > 1 || !sk_look_series(look, input, &room, &series))
+        return heard_ms;
+    sk_series_reader_init(&reader, &series);
+    return sk_series_last_until(&reader, sk_minus(dark.to_ms, 1), &last) ? sk_rule_later(heard_ms, last.time)
+                                                                         : heard_ms;
+}
+
+bool sk_unjudged_next_step(const sk_look *look, const sk_condition *condition, uint64_t period_ms, sk_last_step *step)
+{
+    const sk_ordered *inputs = &look->inputs->by_group;
+    sk_outage outage = sk_outage_latest(sk_keyspace_of(look->space->machine));
+    uint64_t span_ms = 2 * period_ms; // the findings of the last evaluation may be lost too
+    uint8_t room[NAME_SIZE];
+    if (outage.now_ms + REACH_MS <= look->wall_ms) return false;
+    for (sk_watched_input *input;;) {
+        sk_ordered_key first = step->next;
+        if (!(input = sk_inputs_next(inputs, &step->next))) return false;
+        step->group = input->group;
+        step->time = 0;
+        for (sk_ordered_key at = first; (input = sk_inputs_next(inputs, &at)) && input->group == step->group;) {
+            step->time = sk_rule_later(step->time, last_heard_ms(look, condition, input, outage.dark));
+            step->next = at;
+        }
+        step->judged_ms = sk_rule_later(sk_minus(step->time, span_ms), judged_ms(look, name_of(step->group, room)));
+        if (step->time <= step->judged_ms || step->time >= look->wall_ms) continue;
+        for (sk_ordered_key at = first; (input = sk_inputs_next(inputs, &at)) && input->group == step->group;)
+            input->is_replayed = last_heard_ms(look, condition, input, outage.dark) + span_ms > step->time;
+        return true;
+    }
+}
