@@ -715,7 +715,7 @@ static bool find_last_step(sk_rule_query *self, const sk_look *look)
     if (self->phase != LOOKS_BACK) self->last_step = (sk_last_step){0};
     self->phase = LOOKS_BACK;
     return self->replay.takes_over && self->replay.step_ms && !self->replay.for_ms &&
-           sk_unjudged_next_step(look, &self->condition, self->period_ms, &self->last_step);
+           sk_unjudged_next_step(look, &self->values.gaps, self->period_ms, &self->last_step);
 }
 
 static bool begin_last_step(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)

@@ -403,6 +403,14 @@ static void join_late_row(const sk_result_diff *self, held_result *result)
     if (result->joined.time && lasted_ms > self->results->for_ms) add_note(self, result, result->joined);
 }
 
+// A new leader cannot tell that step from a backlog's. It then rather trips a cut-out, and rather starts nothing.
+static bool may_be_of_last_step(const sk_result_diff *self, const held_result *result)
+{
+    const sk_rule_backlog *backlog = self->results->backlog;
+    if (result->began_ms) return result->is_of_last_step;
+    return backlog->step_ms && !backlog->moments && !self->values->replays && !self->values->gaps.protects;
+}
+
 void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
 {
     if (is_beside_replay(self, set)) return;
@@ -416,7 +424,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool is_tried = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED);
     if (self->is_last_step && (!begins || sk_ordered_get(&results->ended, key, NULL, 0))) return;
     // The present takes over from the last step only if it would switch the device by itself.
-    bool is_new = begins || (result->is_of_last_step && result->is_late);
+    bool is_new = begins || (result->is_late && may_be_of_last_step(self, result));
     if (is_new && !may_begin && self->values->gaps.switches) return;
     if (is_new && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
     bool is_vetoed = (self->trials & SK_TRIAL_VETOES) && !sk_ordered_get(&results->unvetoed, key, NULL, 0);

@@ -102,8 +102,9 @@ static uint64_t last_heard_ms(const sk_look *look, const sk_condition *condition
                                                                          : heard_ms;
 }
 
-bool sk_unjudged_next_step(const sk_look *look, const sk_condition *condition, uint64_t period_ms, sk_last_step *step)
+bool sk_unjudged_next_step(const sk_look *look, const sk_rule_gaps *gaps, uint64_t period_ms, sk_last_step *step)
 {
+    const sk_condition *condition = gaps->condition;
     const sk_ordered *inputs = &look->inputs->by_group;
     sk_outage outage = sk_outage_latest(sk_keyspace_of(look->space->machine));
     uint64_t span_ms = 2 * period_ms; // the findings of the last evaluation may be lost too
@@ -114,10 +115,13 @@ bool sk_unjudged_next_step(const sk_look *look, const sk_condition *condition, u
         if (!(input = sk_inputs_next(inputs, &step->next))) return false;
         step->group = input->group;
         step->time = 0;
+        bool has_veto = false;
         for (sk_ordered_key at = first; (input = sk_inputs_next(inputs, &at)) && input->group == step->group;) {
             step->time = sk_rule_later(step->time, last_heard_ms(look, condition, input, outage.dark));
             step->next = at;
+            has_veto |= input->has_veto && !input->is_idle;
         }
+        if (has_veto && gaps->heeds_vetoes) continue;
         step->judged_ms = sk_rule_later(sk_minus(step->time, span_ms), judged_ms(look, name_of(step->group, room)));
         if (step->time <= step->judged_ms || step->time >= look->wall_ms) continue;
         for (sk_ordered_key at = first; (input = sk_inputs_next(inputs, &at)) && input->group == step->group;)

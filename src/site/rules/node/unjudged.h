@@ -6,12 +6,13 @@
 //
 // A query with windows gets one *last step* (backlog.h) instead, for the last moment before an outage. A later one would
 // take the outage for a lack of readings. The step follows the present in the first look, and so delays no switching
-// either. It begins only what did not hold a little earlier, and what that look has not ended.
+// either. It begins only what did not hold a little earlier, and what that look has not ended. It cannot try a
+// lost input as it last was, so a group in which one could hold the rule back (G9 of gaps.h) has no such step.
 #ifndef SK_SITE_RULES_NODE_UNJUDGED_H
 #define SK_SITE_RULES_NODE_UNJUDGED_H
 
+#include "site/rules/node/gaps.h"
 #include "site/rules/node/moments.h"
-#include "site/rules/state/condition.h"
 
 // The times of the readings that may be unjudged. There are none if `to` is 0.
 typedef struct sk_unjudged {
@@ -33,6 +34,6 @@ typedef struct sk_last_step {
 
 // In the first look, with `step` zeroed at first. It moves on to the next group that has a last step, and sets
 // `is_replayed` in the inputs that the step is for. False: there is none.
-bool sk_unjudged_next_step(const sk_look *look, const sk_condition *condition, uint64_t period_ms, sk_last_step *step);
+bool sk_unjudged_next_step(const sk_look *look, const sk_rule_gaps *gaps, uint64_t period_ms, sk_last_step *step);
 
 #endif
