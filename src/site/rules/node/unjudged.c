@@ -93,13 +93,13 @@ static uint64_t last_heard_ms(const sk_look *look, const sk_condition *condition
     sk_sample last;
     if (input->is_idle || input->lag_ms || input->backlog_ms) return 0; // a backlog has its own steps
     uint64_t heard_ms = sk_minus(dark.from_ms, 1);
+    if (input->space == look->space->id || !sk_look_series(look, input, &room, &series)) return heard_ms;
+    sk_series_reader_init(&reader, &series);
+    if (!sk_series_last_until(&reader, sk_minus(dark.to_ms, 1), &last) || last.time <= heard_ms) return heard_ms;
+    if (input->holes) return 0; // a mergeable space's readings since then are a backlog
     // Another space may have gone on after the last entry of this one. But the outage ends all values at that entry, so
     // a second selector would seem to be missing later.
-    if (input->space == look->space->id || condition->count > 1 || !sk_look_series(look, input, &room, &series))
-        return heard_ms;
-    sk_series_reader_init(&reader, &series);
-    return sk_series_last_until(&reader, sk_minus(dark.to_ms, 1), &last) ? sk_rule_later(heard_ms, last.time)
-                                                                         : heard_ms;
+    return condition->count > 1 ? heard_ms : last.time;
 }
 
 bool sk_unjudged_next_step(const sk_look *look, const sk_rule_gaps *gaps, uint64_t period_ms, sk_last_step *step)
