@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "site/rules/state/evidence.h"
+#include "site/rules/state/last_window.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/rests.h"
@@ -14,6 +15,8 @@
 
 // In samples; these decide outcomes. What lies beyond them is left to the leader.
 enum { QUIET_WORK_MAX = 32 * 1024, WINDOW_WORK = 4 };
+// Likewise, for open windows. Each write looks at a few samples, so that a slow sensor with nothing to say costs no step.
+enum { WRITE_WORK_MAX = 64, SILENCE_WORK_MAX = 128 * 1024 };
 
 static bool has(const sk_rule_view *view, uint64_t flag)
 {
@@ -143,6 +146,30 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
     return end > next ? end : next;
 }
 
+// Whether the first event of the open windows from `end` on is proven (last_window.h). With LATE, quiet ones may come
+// before it.
+static enum sk_rule_verdict judge_open(const sk_rule_view *view, uint64_t end, uint64_t work_max, uint64_t *work)
+{
+    uint64_t last = sk_last_window_end(view);
+    for (uint64_t work_end = *work + work_max; end <= last; ++*work) {
+        double value = NAN;
+        if (*work >= work_end) return SK_RULE_TOO_LARGE;
+        enum sk_rule_verdict verdict = sk_rule_judge(view, end, work_max, &value, work);
+        if (verdict == SK_RULE_TOO_LARGE || sk_last_window_proves(view->rule, value)) return verdict;
+        if (verdict == SK_RULE_EVENT || end == last) break;
+        end = sk_rule_pending(view, end + sk_rule_every(view->rule));
+    }
+    return SK_RULE_QUIET;
+}
+
+static uint64_t closes_for_alarm(const sk_rule_view *view, uint64_t end)
+{
+    if (!sk_last_window_may_close(view, end) || sk_last_window_silent_at(view) > view->clock_ms ||
+        judge_open(view, end, SILENCE_WORK_MAX, &(uint64_t){0}) != SK_RULE_EVENT)
+        return SK_RULE_NEVER;
+    return sk_minus(sk_rule_window_closes(view->rule, sk_last_window_end(view)), view->track->ahead);
+}
+
 uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule *rule = view->rule;
@@ -156,9 +183,10 @@ uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
     if (view->level >= SK_LEVEL_4 && closes <= newest && closes <= track->seen) return 0;
     if (closes <= newest) return sk_minus(closes, track->ahead);
     if (sk_rule_counts_rests(view)) return sk_rest_closes(view, end);
-    if (!sk_rule_patience(view) || track->silent_at > view->clock_ms) return SK_RULE_NEVER;
+    uint64_t for_alarm = closes_for_alarm(view, end);
+    if (!sk_rule_patience(view) || track->silent_at > view->clock_ms) return for_alarm;
     if (set_back && sk_minus(sk_rule_window(rule, end).from, sk_rule_every(rule)) > newest) return SK_RULE_NEVER;
-    return sk_minus(end + (rule->idle_ms ? rule->idle_ms : rule->late_ms), track->ahead);
+    return sk_min(for_alarm, sk_minus(end + (rule->idle_ms ? rule->idle_ms : rule->late_ms), track->ahead));
 }
 
 // CHANGE and STILL begin at the sample before the window, since a window may hold only one.
@@ -241,6 +269,15 @@ static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t 
     return due;
 }
 
+static void plan_last_window(const sk_rule_view *view, uint64_t *work)
+{
+    sk_rule_track *track = view->track;
+    if (!sk_last_window_may_close(view, track->pending)) return;
+    uint64_t at = sk_last_window_silent_at(view);
+    if (at <= view->clock_ms || (track->timer && track->timer <= at)) return;
+    if (judge_open(view, track->pending, WRITE_WORK_MAX, work) != SK_RULE_QUIET) track->timer = at;
+}
+
 static void plan_settling(const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
@@ -283,6 +320,7 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     uint64_t of_presence = presence_due(view);
     track->due = of_window < of_presence ? of_window : of_presence;
     track->timer = track->silent_at > view->clock_ms ? track->silent_at : 0;
+    plan_last_window(view, work);
     if (has(view, SK_TRACK_CATCHES_UP) && has_caught_up(view, of_window))
         track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_CATCHES_UP);
     if (has(view, SK_TRACK_STALE)) plan_settling(view);

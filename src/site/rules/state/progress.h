@@ -19,7 +19,7 @@ enum sk_measure sk_rule_measure(const sk_rule *rule); // of its windows
 bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value);
 // Whether the live reading at this time ends SK_TRACK_RAISED_LATE. One that is not valid must start no device that way.
 bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time);
-// How long a series must be silent for its windows to close. 0: they wait for its next sample.
+// How long a series must be silent for its windows to close. 0: they wait for its next sample, or see last_window.h.
 uint64_t sk_rule_patience(const sk_rule_view *view);
 bool sk_rule_is_silent(const sk_rule_view *view); // for a rule with IDLE
 

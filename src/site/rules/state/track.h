@@ -1,7 +1,8 @@
 // How far a rule has come in each series, or in its stream, and when it has work. Times are wall times in milliseconds.
 //
 // A window is known by its end, a multiple of EVERY. It is *due* LATE after that if the series has a sample so new, and
-// else IDLE after it. So a sample from the future closes no window before its time.
+// else IDLE after it. So a sample from the future closes no window before its time. One that proves an alarm needs no IDLE
+// (last_window.h).
 #ifndef SK_SITE_RULES_STATE_TRACK_H
 #define SK_SITE_RULES_STATE_TRACK_H
 

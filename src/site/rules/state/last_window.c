@@ -1,0 +1,74 @@
+#include "site/rules/state/last_window.h"
+
+#include "base/level.h"
+#include "base/numbers.h"
+#include "site/rules/state/device_clock.h"
+#include "site/rules/state/evidence.h"
+#include "site/rules/state/rests.h"
+#include "site/rules/state/stale.h"
+#include "site/series/format/description.h"
+
+// As a window fills, its value never falls.
+static bool only_rises(const sk_rule *rule)
+{
+    enum sk_aggregator how = rule->aggregator;
+    return how == SK_AGGREGATE_MAX || how == SK_AGGREGATE_RANGE || how == SK_AGGREGATE_COUNT ||
+           how == SK_AGGREGATE_COUNT_NAN || how == SK_AGGREGATE_COUNT_ALL;
+}
+
+// L2, for the upper and the lower limit. A window of CHANGE that slides as usual lacks a tenth at most, and what has
+// changed in the rest has changed.
+static bool proves_high(const sk_rule *rule)
+{
+    if (rule->threshold != SK_RULE_ABOVE && rule->threshold != SK_RULE_OUTSIDE) return false;
+    return rule->of_change ? rule->limit >= 0 : only_rises(rule);
+}
+
+static double floor_of(const sk_rule *rule)
+{
+    return rule->threshold == SK_RULE_OUTSIDE ? rule->low : rule->limit;
+}
+
+static bool proves_low(const sk_rule *rule)
+{
+    if (rule->threshold != SK_RULE_BELOW && rule->threshold != SK_RULE_OUTSIDE) return false;
+    return rule->of_change ? floor_of(rule) <= 0 : rule->aggregator == SK_AGGREGATE_MIN;
+}
+
+bool sk_last_window_proves(const sk_rule *rule, double value)
+{
+    return (proves_high(rule) && value > rule->limit) || (proves_low(rule) && value < floor_of(rule));
+}
+
+bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
+{
+    const sk_rule *rule = view->rule;
+    if (view->level < SK_LEVEL_6 || !rule->window_ms || end == SK_RULE_NEVER || rule->word.size) return false;
+    if (view->track->flags & (SK_TRACK_FIRING | SK_TRACK_SET_BACK)) return false;
+    if (!proves_high(rule) && !proves_low(rule)) return false;
+    if (rule->of_change && (rule->every_ms > sk_rule_span_step(rule->window_ms) || sk_rule_counts_rests(view)))
+        return false;
+    if (sk_rule_keeps_truth(rule, view->level) && sk_rule_only_starts(rule)) return false;
+    if (!rule->for_ms) return true;
+    // Only a value that holds until it changes shows by silence that it has lasted.
+    sk_description description = sk_description_of(view->reader->series->description);
+    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+}
+
+uint64_t sk_last_window_end(const sk_rule_view *view)
+{
+    return sk_rule_first_end(view->rule, view->reader->series->newest.time);
+}
+
+// It counts from the arrival, so that a clock which is behind gets its whole window. The rest of a backlog may still
+// overtake it (overtaken.h).
+uint64_t sk_last_window_silent_at(const sk_rule_view *view)
+{
+    const sk_rule_track *track = view->track;
+    if (!track->written_at) return 0;
+    uint64_t newest = view->reader->series->newest.time;
+    uint64_t arrival = sk_minus(sk_rule_series_now(view), sk_minus(view->clock_ms, track->written_at));
+    uint64_t grace_ms = newest + SK_STALE_AGE_MS < arrival ? SK_STALE_SETTLES_MS : SK_RULE_NEAR_MS;
+    uint64_t rest_ms = sk_rule_window_closes(view->rule, sk_last_window_end(view)) - newest;
+    return track->written_at + rest_ms + view->rule->for_ms + grace_ms;
+}

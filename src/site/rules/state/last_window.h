@@ -1,0 +1,21 @@
+// The windows that a series leaves open when it falls silent. All of this decides outcomes, from level 6 on.
+//
+// The sensor may be dead, or may report only changes, so its last reading must raise its alarm without another. But it
+// may also be a logger that will send the rest of the window later.
+//
+// Invariants
+//   L1  Silence closes a window only to begin an alarm. Any other stays open, and is judged once, when it is whole.
+//   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing.
+//   L3  A rule that only starts a device goes on waiting, since silence would not stop that device again.
+#ifndef SK_SITE_RULES_STATE_LAST_WINDOW_H
+#define SK_SITE_RULES_STATE_LAST_WINDOW_H
+
+#include "site/rules/state/view.h"
+
+// Whether the open windows from `end` on are of a kind that silence can close.
+bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end);
+bool sk_last_window_proves(const sk_rule *rule, double value); // L2, by an open window's value so far
+uint64_t sk_last_window_end(const sk_rule_view *view);         // of the first window that holds the newest sample
+uint64_t sk_last_window_silent_at(const sk_rule_view *view);   // by the space's clock: from then on it may close
+
+#endif
