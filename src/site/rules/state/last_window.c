@@ -4,6 +4,9 @@
 #include "base/numbers.h"
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/evidence.h"
+#include "site/rules/state/old_reading.h"
+#include "site/rules/state/progress.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/rests.h"
 #include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
@@ -40,6 +43,16 @@ bool sk_last_window_proves(const sk_rule *rule, double value)
     return (proves_high(rule) && value > rule->limit) || (proves_low(rule) && value < floor_of(rule));
 }
 
+// L4. One reading says nothing of a change, a range or a count.
+static bool still_holds(const sk_rule_view *view)
+{
+    const sk_rule *rule = view->rule;
+    sk_sample last;
+    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL) return false;
+    return sk_rule_last_valid(view->reader, rule, view->reader->series->newest.time, &last) &&
+           sk_last_window_proves(rule, last.value) && (!rule->for_ms || last.time == view->reader->series->newest.time);
+}
+
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule *rule = view->rule;
@@ -48,11 +61,12 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
     if (!proves_high(rule) && !proves_low(rule)) return false;
     if (rule->of_change && (rule->every_ms > sk_rule_span_step(rule->window_ms) || sk_rule_counts_rests(view)))
         return false;
-    if (sk_rule_keeps_truth(rule, view->level) && sk_rule_only_starts(rule)) return false;
-    if (!rule->for_ms) return true;
+    bool switches = sk_rule_keeps_truth(rule, view->level);
+    if (switches ? sk_rule_only_starts(rule) || sk_rule_starts_when(rule, true) : !rule->severity) return false;
+    if (!rule->for_ms) return !switches || still_holds(view);
     // Only a value that holds until it changes shows by silence that it has lasted.
     sk_description description = sk_description_of(view->reader->series->description);
-    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE && still_holds(view);
 }
 
 uint64_t sk_last_window_end(const sk_rule_view *view)

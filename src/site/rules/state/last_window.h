@@ -6,7 +6,10 @@
 // Invariants
 //   L1  Silence closes a window only to begin an alarm. Any other stays open, and is judged once, when it is whole.
 //   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing.
-//   L3  A rule that only starts a device goes on waiting, since silence would not stop that device again.
+//   L3  A rule that starts a device goes on waiting, since silence would not stop that device again.
+//   L4  A rule that switches or has FOR needs the last reading to be beyond the limit too. Silence would never end what a
+//       peak that is over has begun.
+//   L5  A rule that neither switches nor has a severity goes on waiting, since programs read the values of its events.
 #ifndef SK_SITE_RULES_STATE_LAST_WINDOW_H
 #define SK_SITE_RULES_STATE_LAST_WINDOW_H
 

@@ -275,7 +275,12 @@ static void plan_last_window(const sk_rule_view *view, uint64_t *work)
     if (!sk_last_window_may_close(view, track->pending)) return;
     uint64_t at = sk_last_window_silent_at(view);
     if (at <= view->clock_ms || (track->timer && track->timer <= at)) return;
-    if (judge_open(view, track->pending, WRITE_WORK_MAX, work) != SK_RULE_QUIET) track->timer = at;
+    enum sk_rule_verdict verdict = judge_open(view, track->pending, WRITE_WORK_MAX, work);
+    if (verdict == SK_RULE_QUIET) return;
+    // A window with so many samples shows the pace. Twice that lets a healthy sensor's next write come before the step.
+    uint64_t pause_ms = verdict == SK_RULE_TOO_LARGE ? view->rule->window_ms / (WRITE_WORK_MAX / 2) : 0;
+    at = sk_rule_later(at, track->written_at + pause_ms + SK_RULE_NEAR_MS);
+    if (!track->timer || at < track->timer) track->timer = at;
 }
 
 static void plan_settling(const sk_rule_view *view)
