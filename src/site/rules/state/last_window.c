@@ -5,7 +5,6 @@
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/old_reading.h"
-#include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/rests.h"
 #include "site/rules/state/stale.h"
@@ -48,7 +47,7 @@ static bool still_holds(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;
     sk_sample last;
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL) return false;
+    if (rule->of_change || (rule->aggregator != SK_AGGREGATE_MAX && rule->aggregator != SK_AGGREGATE_MIN)) return false;
     return sk_rule_last_valid(view->reader, rule, view->reader->series->newest.time, &last) &&
            sk_last_window_proves(rule, last.value) && (!rule->for_ms || last.time == view->reader->series->newest.time);
 }

@@ -269,13 +269,14 @@ static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t 
     return due;
 }
 
-static void plan_last_window(const sk_rule_view *view, uint64_t *work)
+// If the timer `was_set` already, a write only moves it, so that a fast sensor's window is not read again each time.
+static void plan_last_window(const sk_rule_view *view, bool was_set, uint64_t *work)
 {
     sk_rule_track *track = view->track;
     if (!sk_last_window_may_close(view, track->pending)) return;
     uint64_t at = sk_last_window_silent_at(view);
     if (at <= view->clock_ms || (track->timer && track->timer <= at)) return;
-    enum sk_rule_verdict verdict = judge_open(view, track->pending, WRITE_WORK_MAX, work);
+    enum sk_rule_verdict verdict = was_set ? SK_RULE_TOO_LARGE : judge_open(view, track->pending, WRITE_WORK_MAX, work);
     if (verdict == SK_RULE_QUIET) return;
     // A window with so many samples shows the pace. Twice that lets a healthy sensor's next write come before the step.
     uint64_t pause_ms = verdict == SK_RULE_TOO_LARGE ? view->rule->window_ms / (WRITE_WORK_MAX / 2) : 0;
@@ -331,8 +332,9 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     if (of_window > view->wall_ms) track->flags &= ~(uint64_t)SK_TRACK_FILLED_LATE;
     uint64_t of_presence = presence_due(view);
     track->due = of_window < of_presence ? of_window : of_presence;
+    bool had_timer = track->timer > view->clock_ms && !track->silent_at;
     track->timer = track->silent_at > view->clock_ms ? track->silent_at : 0;
-    plan_last_window(view, work);
+    plan_last_window(view, had_timer, work);
     if (has(view, SK_TRACK_CATCHES_UP) && has_caught_up(view, of_window))
         track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_CATCHES_UP);
     if (has(view, SK_TRACK_STALE)) plan_settling(view);
