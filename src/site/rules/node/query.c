@@ -12,6 +12,7 @@
 #include "site/rules/node/presses.h"
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
+#include "site/rules/node/trust.h"
 #include "site/rules/node/unjudged.h"
 #include "site/rules/state/delay.h"
 #include "site/rules/state/late_runs.h"
@@ -52,11 +53,12 @@ struct sk_rule_query {
     bool has_skipped;    // readings, and has yet to say so
 
     // Of the look under way.
-    enum { RESTS, SEARCHES, EVALUATES } phase;
+    enum { RESTS, SEARCHES, EVALUATES, LOOKS_BACK } phase;
     sk_ns began;
     uint64_t began_ms; // by the space's clock
     sk_input_survey *survey;
     uint64_t group, taken; // the one that it has come to, and how many of its moments
+    sk_last_step last_step;
     bool is_cut, is_behind;
     sk_buffer name, labels;
 
@@ -194,25 +196,6 @@ sk_ns sk_rule_query_hear_polled(sk_rule_query *self, sk_watched_input *input, co
 
 // ---- Inputs ----
 
-static void follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input,
-                             const sk_watched_input *before)
-{
-    sk_sample reading = input->verdict.reading;
-    uint64_t heard_ms = input->memory.heard_ms;
-    if (!sk_rule_keeps_truth(rule, look->space->env->level)) return;
-    if (before->wall_ms && input->memory.newest != before->memory.newest)
-        input->is_stale =
-            sk_reading_is_stale(sk_minus(heard_ms, reading.time), sk_minus(input->memory.newest, before->memory.newest),
-                                before->memory.newest ? sk_minus(heard_ms, before->memory.heard_ms) : 0);
-    if (heard_ms + SK_STALE_SETTLES_MS <= look->wall_ms && sk_stale_reading_settles(reading, look->wall_ms))
-        input->is_stale = false;
-    input->is_stale |= input->guess.is_stale;
-    bool is_trusted_again = (before->is_stale && !input->is_stale) ||
-                            (before->guess.is_unordered && !input->guess.is_unordered) ||
-                            (before->guess.has_stamped && !input->guess.has_stamped);
-    if (is_trusted_again && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
-}
-
 // For a reading that was there at the first look. It cannot have come while the site was dark.
 static uint64_t greatest_age(const sk_look *look, uint64_t time)
 {
@@ -257,19 +240,6 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
             sk_inputs_plan(self->inputs, input, sk_earlier(input->due, look->space->env->now + wait_ms * SK_MS));
     }
     if (before->is_old && !input->is_old && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
-}
-
-static void follow_stamped(const sk_keyspace *keyspace, const sk_rule *rule, sk_watched_input *input,
-                           const sk_series *series)
-{
-    sk_rule_readings room;
-    sk_series_reader reader;
-    sk_sample live;
-    uint64_t time = sk_last_stamped_of(keyspace, input->key, series->newest.time);
-    if (!time) return;
-    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
-    input->guess.has_stamped = sk_rule_last_valid(&reader, rule, time, &live);
-    if (input->guess.has_stamped) input->guess.stamped_value = live.value;
 }
 
 // A result may have the name of its input. While that holds, a mark would keep the cut-out from tripping.
@@ -418,8 +388,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
             sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
         else if (sk_input_lacks_news(self->inputs, &before)) find_lost_readings(self, look, input, series, before);
         if (keyspace) sk_backlog_follow_guess(&self->replay, input, &before, keyspace, series, look);
-        if (keyspace && self->values.gaps.protects) follow_stamped(keyspace, rule, input, series);
-        follow_staleness(look, rule, input, &before);
+        if (keyspace && self->values.gaps.protects) sk_trust_follow_stamped(keyspace, rule, input, series);
+        sk_trust_follow_staleness(look, rule, input, &before);
         follow_old_reading(self, look, rule, input, &before, series);
         sk_ns settles = look->space->env->now + input->guess.settles_in_ms * SK_MS;
         if (input->guess.settles_in_ms) sk_inputs_plan(self->inputs, input, sk_earlier(input->due, settles));
@@ -547,7 +517,7 @@ static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rul
         sk_moments_add_present(&self->moments, input->group);
     bool has_result =
         self->unjudged.to && (!self->knows_results || sk_ordered_count(&self->results.held, input->group));
-    if (self->is_woken) sk_unjudged_follow(self->unjudged, look, input, has_result, &self->moments);
+    sk_unjudged_follow(self->unjudged, look, input, has_result, &self->moments);
     return true;
 }
 
@@ -739,6 +709,25 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
     return open_evaluation(self, look, rule, self->time, why);
 }
 
+// One step cannot show that anything has lasted for FOR.
+static bool find_last_step(sk_rule_query *self, const sk_look *look, const sk_rule *rule)
+{
+    if (self->phase != LOOKS_BACK) self->last_step = (sk_last_step){0};
+    self->phase = LOOKS_BACK;
+    return self->replay.takes_over && self->replay.step_ms && !self->replay.for_ms &&
+           sk_unjudged_next_step(look, rule, &self->values.gaps, self->period_ms, &self->last_step);
+}
+
+static bool begin_last_step(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
+{
+    sk_moment step = {self->last_step.group, .time = self->last_step.time, .is_late = true};
+    self->comparison =
+        (sk_result_diff){&self->results, &self->values, look, step, .is_past = true, .is_last_step = true};
+    self->values.replays = self->looks_before = true;
+    self->tried = SK_TRIALS_ALL;
+    return open_evaluation(self, look, rule, self->last_step.judged_ms, why);
+}
+
 // ---- A look ----
 
 // Of a query that is not momentary. It has one group for each site.
@@ -806,6 +795,7 @@ static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_
 {
     self->results.has_gained_input = self->results.has_lost_input = false;
     if (!self->is_behind) sk_ordered_clear(&self->results.departures);
+    sk_ordered_clear(&self->results.ended);
     self->values.gaps.looks++;
     if (!self->is_behind) self->backlog = 0;
     if (self->backlog > BACKLOG_MAX) skip_backlog(self);
@@ -842,8 +832,10 @@ enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, sk_look *look,
     while (state == SK_QUERY_GOES_ON && look->work < SK_LOOK_SLICE_WORK) {
         if (self->phase == SEARCHES) state = update_inputs(self, look, rule) ? state : end_update(self, look);
         else if (self->promql) state = evaluate(self, look, rule, why);
-        else if (!find_group(self)) state = end_look(self, look, why);
-        else if (!begin_evaluation(self, look, rule, why)) state = SK_QUERY_FAILED;
+        else if (self->phase == EVALUATES && find_group(self))
+            state = begin_evaluation(self, look, rule, why) ? state : SK_QUERY_FAILED;
+        else if (!find_last_step(self, look, rule)) state = end_look(self, look, why);
+        else if (!begin_last_step(self, look, rule, why)) state = SK_QUERY_FAILED;
     }
     return state;
 }
