@@ -40,6 +40,7 @@ static const char *why_not(const sk_node *node, size_t index)
 {
     const sk_space *space = node->spaces.list[index];
     sk_space_facts facts = sk_facts_of_space(node, index, false);
+    if (facts.only_behind) facts.why_not = NULL; // the leader stores readings meanwhile
     const sk_vitals *leader = sk_health_vitals(&node->health, facts.status.leader);
     if (leader && leader->disk_fails) return "its leader's disk takes no writes";
     if (facts.status.role != SK_ROLE_WITNESS) return facts.why_not;
