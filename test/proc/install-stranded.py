@@ -36,7 +36,9 @@ def main():
         said = patiently(site, 1, "sudo skein member replace 2 --new-number 2>&1")
         check(SILENCE in said, said)
         site.type(2, AS_AGENT)  # until its replacement has come
-        check("NO MACHINE" not in join(site, 3, said), "the replacement does not count")
+        said = join(site, 3, said)
+        check("NO MACHINE" not in said, "the replacement does not count")
+        check("The agent runs" in said, said)
         wait_for("the pin moves", lambda: re.search(r"^node +3$", patiently(site, 3, "sudo skein connector show phone"), re.M), 90, 0.3)
         site.type(3, AS_AGENT)
         site.type(3, "grep 'leader-priority = 7' /etc/skein/skein.conf")

@@ -81,9 +81,8 @@ static enum sk_agent_login login_of(sk_setup_job *job, const char *user)
     return sk_agent_login_of(sk_setup_send(job, SK_WORDS("ACL", "GETUSER", user)));
 }
 
-static bool is_in_state(sk_setup_job *job, const char *node, const char *state)
+static bool is_in_state(const sk_resp_value *member, const char *state)
 {
-    const sk_resp_value *member = find_member(job, node);
     return member && sk_slice_equal(sk_resp_field(member, "state")->text, sk_slice_text(state));
 }
 
@@ -91,9 +90,10 @@ static bool is_in_state(sk_setup_job *job, const char *node, const char *state)
 static bool await_leaving(sk_setup_job *job, const char *old)
 {
     sk_ns deadline = sk_setup_deadline(SK_SETUP_PATIENCE_S);
-    while (is_in_state(job, NULL, "joining") && sk_setup_pause(job, deadline)) {
+    while (is_in_state(find_member(job, NULL), "joining") && sk_setup_pause(job, deadline)) {
     }
-    return !find_member(job, old) || is_in_state(job, old, "leaving");
+    const sk_resp_value *member = find_member(job, old); // asked once, since it may be gone at any moment
+    return !member || is_in_state(member, "leaving");
 }
 
 // The new user has no password yet, like one that `skein member replace` has kept for the same number.

@@ -31,6 +31,7 @@ typedef struct sk_setup_job {
     const char *dir, *tls_dir, *port, *address;    // these describe the node
     const char *in_effect, *config, *saved_config; // see settings.h
     const char *aside;                             // where --anew has put the old node; NULL: nowhere
+    bool has_login;                                // the saved login has worked in this run
     bool has_failed;
     int exit_code; // may be set although the run goes on; a failure that sets none exits with 1
 } sk_setup_job;

@@ -175,11 +175,6 @@ static bool open_site_plain_port(sk_setup_job *job)
     return true;
 }
 
-static bool has_login(sk_setup_job *job)
-{
-    return sk_setup_ask(job, 0, SK_WORDS("ACL", "USERS"))->type != SK_RESP_FAILURE;
-}
-
 // False: something is missing, which a later run with --finish can get.
 static bool take_login_and_port(sk_setup_job *job, bool wants_port)
 {
@@ -190,7 +185,8 @@ static bool take_login_and_port(sk_setup_job *job, bool wants_port)
         (void)await_key(job, isatty(STDIN_FILENO) ? KEY_TERMINAL_S : KEY_SCRIPT_S);
     }
     const char *why = sk_setup_issue_login(job);
-    if (!why || has_login(job)) {
+    job->has_login = !why || sk_setup_ask(job, 0, SK_WORDS("ACL", "USERS"))->type != SK_RESP_FAILURE;
+    if (job->has_login) {
         sk_setup_say(job, "On this machine, sudo skein needs no password.");
         return !wants_port || open_site_plain_port(job);
     }
@@ -283,7 +279,7 @@ static void show_site(sk_setup_job *job, const char *task)
 static bool may_have_stranded(sk_setup_job *job, const char *task)
 {
     if (job->asked.rehearse || sk_setup_has_role(job, "self", "witness")) return false;
-    if (!strcmp(task, "join")) return has_login(job);
+    if (!strcmp(task, "join")) return job->has_login && !job->has_failed;
     return *task || job->asked.labels;
 }
 
@@ -298,7 +294,7 @@ void sk_setup_finish(sk_setup_job *job)
         sk_setup_save_settings(job);
         bool is_restored = !strcmp(task, "restore");
         if (is_restored || !strcmp(task, "recover")) sk_setup_end_lost_agents(job, is_restored);
-        if (!strcmp(task, "join") && !sk_setup_has_role(job, "self", "witness") && has_login(job))
+        if (!strcmp(task, "join") && !sk_setup_has_role(job, "self", "witness") && job->has_login)
             sk_setup_inherit_agent(job);
         sk_setup_note(job, "unfinished", NULL);
         sk_setup_units_must(job, "reload"); // at once, since a lost terminal ends this at its next line of output
