@@ -98,6 +98,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     int error = sk_cluster_recover(&node->cluster, problem, problem_size);
     if (!error) find_level(node);
     if (!error) sk_outage_start(node);
+    if (!error) sk_verdict_note_progress(node);
     if (!error) sk_broker_start(&node->broker);
     if (!error) sk_devices_start(&node->devices);
     if (!error) sk_login_snapshots_start(&node->login_snapshots);
@@ -318,6 +319,7 @@ sk_ns sk_node_turn(sk_node *node)
     bool more = sk_router_work(&node->router);
     more |= sk_engines_work(&node->engines);
     sk_commit_recovery_turn(&node->commit_recovery, &node->engines);
+    sk_verdict_note_progress(node);
     if (sk_outage_turn(node)) sk_verdict_tell_peers(node);
     sk_rules_turn(&node->rules);
     sk_policy_makers_turn(&node->policy_makers, node->env.now);

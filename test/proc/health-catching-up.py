@@ -58,13 +58,13 @@ def one_node():
         check_return(nodes, 1, before)
 
 
-def first_line():
-    """The verdict is the leader's, for which all is well."""
+def verdict():
+    """The verdict is the leader's, which has replayed nothing."""
     def is_served():
         before = nodes.spaces(number)["default"]
-        said = skein("status", "--addr", nodes.address(number))
+        said = json.loads(skein("status", "--json", "--addr", nodes.address(number)))["health"]
         if all(b"catching up" in space["why"] for space in (before, nodes.spaces(number)["default"])):
-            check(not said.startswith("All is well"), said)
+            check(not said["well"], said)
         return before["serving"]
     with Nodes(3, SETTINGS) as nodes:
         nodes.call(1, "RULE", "CREATE", "health", "HEALTH")
@@ -94,7 +94,7 @@ def each_protocol():
 
 def main():
     one_node()
-    first_line()
+    verdict()
     each_protocol()
 
 

@@ -483,10 +483,10 @@ static int run(const sk_arguments *arguments)
         json_t *partitions; // NULL from an older node
         sk_ask_node(NULL, &entry.endpoint, (const char *const[]){"NODE", "PARTITIONS", NULL}, &partitions);
         json_t *whole = sk_connector_ask_report(&entry);
-        json_t *connectors = sk_connector_states(whole), *health = sk_health_in(whole);
+        json_t *connectors = sk_connector_states(whole), *health = sk_health_of_site(whole);
         json_t *wear = sk_cli_wear_ask(cluster, &entry.endpoint, whole);
         json_t *alarms = sk_alarm_summary_ask(&entry.endpoint);
-        if (!sk_cli_value(arguments, "--json")) sk_health_print(health, whole);
+        if (!sk_cli_value(arguments, "--json")) sk_health_print(health);
         if (!sk_cli_value(arguments, "--json")) sk_alarm_summary_print(alarms);
         if (sk_cli_value(arguments, "--json"))
             code = print_json(cluster, report, partitions, connectors, alarms, health, wear);

@@ -13,6 +13,22 @@ bool sk_health_is_well(const json_t *health)
     return json_is_true(json_object_get(health, "well"));
 }
 
+// During an upgrade the leader may be of a release that does not hear who is catching up.
+json_t *sk_health_of_site(json_t *report)
+{
+    json_t *health = sk_health_in(report), *node;
+    size_t index;
+    if (!sk_health_is_well(health)) return health;
+    json_array_foreach(json_object_get(report, "nodes"), index, node)
+    {
+        if (!json_is_true(json_object_get(json_object_get(node, "report"), "catching_up"))) continue;
+        json_object_set_new(health, "well", json_false());
+        json_array_append_new(json_object_get(health, "news"),
+                              json_sprintf("Node %lld is catching up", sk_ask_number(node, "id")));
+    }
+    return health;
+}
+
 // In lines that fit a terminal. `indent` begins all but the first.
 static void print_paragraph(const char *start, const char *indent, sk_slice text)
 {
@@ -42,32 +58,13 @@ static void print_broken(const json_t *promises)
     if (count > BROKEN_SHOWN) printf("! and %zu more: see skein promise\n", count - BROKEN_SHOWN);
 }
 
-static bool is_catching_up(const json_t *node)
-{
-    const json_t *spaces = json_object_get(json_object_get(node, "report"), "spaces");
-    for (size_t i = 0; i < json_array_size(spaces); i++) {
-        if (json_is_true(json_object_get(json_array_get(spaces, i), "catching_up"))) return true;
-    }
-    return false;
-}
-
-// The verdict is the leader's, which does not know how far the others have replayed their logs.
-static void append_well(sk_buffer *verdict, const json_t *nodes)
-{
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const json_t *node = json_array_get(nodes, i);
-        if (is_catching_up(node)) sk_buffer_printf(verdict, "Node %lld is catching up. ", sk_ask_number(node, "id"));
-    }
-    sk_buffer_append_text(verdict, verdict->size ? "All else is well. " : "All is well. ");
-}
-
-void sk_health_print(const json_t *health, const json_t *report)
+void sk_health_print(const json_t *health)
 {
     const json_t *news = json_object_get(health, "news");
     long long shelved = sk_ask_number(health, "shelved");
     sk_buffer verdict = {0};
     if (!health) sk_buffer_append_text(&verdict, "No node in reach can say whether all is well. ");
-    if (sk_health_is_well(health)) append_well(&verdict, json_object_get(report, "nodes"));
+    if (sk_health_is_well(health)) sk_buffer_append_text(&verdict, "All is well. ");
     for (size_t i = 0; json_is_string(json_array_get(news, i)); i++)
         sk_buffer_printf(&verdict, "%s. ", json_string_value(json_array_get(news, i)));
     if (shelved) sk_buffer_printf(&verdict, "%lld alarm%s shelved.", shelved, shelved > 1 ? "s are" : " is");

@@ -72,6 +72,7 @@ typedef struct sk_vitals {
     sk_risk risk;
     uint32_t priority;
     bool stopping;
+    bool catching_up;                 // it has yet to find its leader, its seat or the present in some space
     bool disk_fails;                  // it is full, refuses writes, or hangs
     uint64_t troubles;                // a bit for each (server/report/trouble.h)
     uint32_t disk_us;                 // of a sync of the log

@@ -42,6 +42,7 @@ typedef struct judgement {
     bool is_new;      // the level is 5 or more
     uint64_t present; // the troubles of all members that are in reach
     bool has_absent;
+    bool has_stopped_space; // one takes no writes
 } judgement;
 
 #define PRINT(...) sk_promises_print(self->list, __VA_ARGS__)
@@ -92,26 +93,21 @@ static bool outlasts_leaders_disk(const judgement *self, const sk_space *space)
 }
 
 // A space without a leader takes writes on every node that runs.
-static void judge_other_spaces(const judgement *self)
+static void judge_other_spaces(judgement *self)
 {
     for (size_t i = 0; i < self->node->spaces.count; i++) {
         const sk_space *space = self->node->spaces.list[i];
         if (i == SK_SPACE_DEFAULT || space->closing || space->protocol->refuses.leader) continue;
-        sk_space_facts facts = sk_facts_of_space(self->node, i, false);
-        const char *why = facts.outsider ? NULL : why_no_writes(self, i);
-        // Every restart has this, so it wakes nobody.
-        if (facts.only_behind && !leaders_disk_fails(self, space))
-            add(self, SK_PROMISE_NOTED, PRINT(SK_ALARM_STORE "/%s", space->name),
-                PRINT("Node %u is catching up", self->node->env.identity.node),
-                PRINT("The space %s takes no writes here yet: %s", space->name, facts.why_not));
-        else if (why && !outlasts_leaders_disk(self, space))
-            add(self, broken_if_new(self), PRINT(SK_ALARM_STORE "/%s", space->name),
-                PRINT("The space %s takes no writes", space->name),
-                PRINT("The space %s takes no writes: %s. See skein status", space->name, why));
+        const char *why = sk_facts_of_space(self->node, i, false).outsider ? NULL : why_no_writes(self, i);
+        if (!why || outlasts_leaders_disk(self, space)) continue;
+        self->has_stopped_space = true;
+        add(self, broken_if_new(self), PRINT(SK_ALARM_STORE "/%s", space->name),
+            PRINT("The space %s takes no writes", space->name),
+            PRINT("The space %s takes no writes: %s. See skein status", space->name, why));
     }
 }
 
-static void judge_store(const judgement *self)
+static void judge_store(judgement *self)
 {
     sk_promises *list = self->list;
     list->no_writes = why_no_writes(self, SK_SPACE_DEFAULT);
@@ -125,7 +121,8 @@ static void judge_store(const judgement *self)
         add(self, broken_if_new(self), SK_ALARM_STORE, "There is no room for readings",
             PRINT("The site has no room for readings: %s", list->no_room));
     else add(self, SK_PROMISE_KEPT, SK_ALARM_STORE, "", "Readings can be stored, and there is room for them");
-    if (!list->no_writes) judge_other_spaces(self);
+    if (list->no_writes) self->has_stopped_space = true;
+    else judge_other_spaces(self);
 }
 
 // Nothing can mend a loss, so its alarm ends after an hour.
@@ -264,7 +261,13 @@ static void judge_member(const judgement *self, const sk_member_health *member, 
     if (member != self->node->health.list && self->node->env.level < SK_LEVEL_4 && !is_absent(self, member))
         add(self, SK_PROMISE_NOTED, PRINT("node/%u", member->id), PRINT("Node %u cannot be judged", member->id),
             PRINT("Node %u tells the others of no trouble below level 4: see NODE LEVEL RAISE", member->id));
-    if (self->list->rows.count == before)
+    if (self->list->rows.count != before) return;
+    // Every restart has this, so it wakes nobody. Without vitals since its link came up, it may have just started.
+    // While a space has no leader, all wait for one, and the row of that space says so.
+    if ((member->vitals.catching_up || !member->known) && !self->has_stopped_space)
+        add(self, SK_PROMISE_NOTED, PRINT("node/%u", member->id), PRINT("Node %u is catching up", member->id),
+            PRINT("Node %u is catching up with the site: wait for that before you stop another node", member->id));
+    else
         add(self, SK_PROMISE_KEPT, PRINT("node/%u", member->id), "",
             PRINT("Node %u is present and without trouble", member->id));
 }

@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 #include "base/level.h"
+#include "node/engine/behind.h"
+#include "node/engine/byzantine.h"
 #include "node/observe/json.h"
 #include "server/command/runner.h"
 #include "server/report/promise_gateways.h"
@@ -48,6 +50,24 @@ void sk_verdict_tell_peers(sk_node *node)
     site->alarmed = holding(&counts) != 0;
     sk_runner_tell(node, sk_health_own(&node->health));
     node->health.news |= site->version != before.version || site->working != before.working;
+}
+
+static bool is_catching_up(const sk_space *space)
+{
+    const sk_engine *engine = sk_engine_of(space);
+    if (space->closing || (sk_space_is_seated(space) && !sk_engine_is_behind(engine, &space->status))) return false;
+    return !sk_byzantine_is_outsider(engine);
+}
+
+// Only the end is announced. The beginning goes with the vitals that a new link causes, and an election need not be told.
+void sk_verdict_note_progress(sk_node *node)
+{
+    sk_vitals *own = sk_health_own(&node->health);
+    bool catching_up = false;
+    for (size_t i = 0; !node->env.identity.witness && i < node->spaces.count; i++)
+        catching_up |= is_catching_up(node->spaces.list[i]);
+    node->health.news |= own->catching_up && !catching_up;
+    own->catching_up = catching_up;
 }
 
 // ---- The report ----

@@ -6,6 +6,8 @@
 #include "server/command/command.h"
 
 void sk_verdict_tell_peers(sk_node *node); // brings what only this machine knows into its vitals
+// Notes there whether it is catching up. Call it before its first vitals leave, and after each turn of the spaces.
+void sk_verdict_note_progress(sk_node *node);
 // The member `health` of its part of NODE REPORT. A witness has too little of the state to give one.
 void sk_verdict_write_report(sk_node *node, sk_buffer *json);
 
