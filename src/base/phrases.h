@@ -16,4 +16,9 @@
 // In the reply of DEVICE CHECK, between a member's name and those of the set-points, which ", " separates.
 #define SK_PHRASE_NO_SET_POINT ": the device has no such set-point; it has "
 
+// Why a node does not serve a space, where that is as it should be.
+#define SK_PHRASE_WITNESS         "this node is a witness"
+#define SK_PHRASE_WITNESS_NO_PART "a witness takes no part in this space"
+#define SK_PHRASE_NOT_IN_GENESIS  "this node is not a member in the space's genesis"
+
 #endif

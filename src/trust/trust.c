@@ -1,6 +1,7 @@
 #include "trust/trust.h"
 
 #include "base/assert.h"
+#include "base/phrases.h"
 #include "base/words.h"
 #include "wire/codec.h"
 
@@ -163,7 +164,7 @@ const char *sk_genesis_sign(const sk_genesis *genesis, const sk_signer *signer, 
 static const char *check_genesis(const sk_trust *trust, uint32_t node, sk_slice signatures)
 {
     unsigned self = sk_trust_index(trust, node);
-    if (self == trust->count) return "this node is not a member in the space's genesis";
+    if (self == trust->count) return SK_PHRASE_NOT_IN_GENESIS;
     if (!trust->signer->scheme) return "this node has no signing-key";
     if (index_of_key(trust, &trust->signer->pair.public_key) != self)
         return "this node's signing-key is not the one in the space's genesis";

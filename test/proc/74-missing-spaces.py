@@ -4,7 +4,7 @@ import re
 import shutil
 
 from harness import check, expect, run, wait_for
-from nodes import fields, skein
+from nodes import fields, passes_check, skein
 from owners import Owners
 from web import status
 
@@ -27,6 +27,7 @@ def backup(nodes, number, *flags, code=0):
 def ready_outside_the_genesis(nodes):
     wait_for("node 5 is ready", lambda: status(nodes.port(5) + 100, "/ready") == 200, 60)
     expect(status(nodes.port(5) + 100, "/ready/ledger"), 503)
+    wait_for("status --check passes", lambda: passes_check(nodes.address(5)), 60, 0.1)
 
 
 def no_node_has_all_spaces(nodes):

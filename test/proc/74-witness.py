@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 
 from harness import check, ConnectionLost, expect, figure, free_base, Resp, RespError, run, SKEIN, SKEIND, wait_for
+from nodes import passes_check
 
 SEGMENT_HEADER, BATCH_HEADER = 64, 56  # src/store/wal_format.h
 FILLER = b"\xff\xff\xff\xff\x0f"
@@ -118,6 +119,10 @@ def as_founder(site):
     for words in ("GET", "k1"), ("SET", "crdt:k", "v"), ("SUBSCRIBE", "c"), ("MULTI",):
         check("is a witness" in str(site.ask(3, *words)), f"the witness takes {words}")
     check(" witness " in site.skein(1, "status"), "status does not show the witness")
+    for name in "paxos", "cache":
+        site.until(1, ("SPACE", "CREATE", name, "PREFIX", f"{name}:", "PROTOCOL", name), "OK")
+    wait_for("the witness has the spaces", lambda: site.skein(1, "status").count("a witness takes no part") == 2, 60, 0.1)
+    wait_for("status --check passes", lambda: passes_check(f"127.0.0.1:{site.base + 1}"), 60, 0.1)
     measure(site)
 
 

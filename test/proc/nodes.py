@@ -34,6 +34,10 @@ def skein(*words, code=0):
     return done.stdout + done.stderr
 
 
+def passes_check(address):
+    return subprocess.run([SKEIN, "status", "--check", "--addr", address], capture_output=True, timeout=120).returncode == 0
+
+
 class Nodes:
     """Numbers go from 1 to 9; the first `founders` of them are started."""
 

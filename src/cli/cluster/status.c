@@ -8,6 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/calendar.h"
+#include "base/phrases.h"
 #include "base/words.h"
 #include "kit/ask.h"
 #include "kit/poller.h"
@@ -151,7 +152,7 @@ static space_access access_at(const sk_cluster_view *cluster, const sk_node_view
         const char *why = json_string_value(json_object_get(one, "why_not"));
         if (strcmp(sk_ask_text(one, "name"), space->name) != 0) continue;
         return (space_access){true, json_is_true(json_object_get(one, "writable")),
-                              json_is_true(json_object_get(one, "readable")), why ? why : "this node is a witness"};
+                              json_is_true(json_object_get(one, "readable")), why ? why : SK_PHRASE_WITNESS};
     }
     return (space_access){.known = node->answered || spaces, .why = "it is not open there yet"};
 }
@@ -179,6 +180,13 @@ static const sk_node_view *knows_most_spaces(const sk_cluster_view *cluster)
     return most;
 }
 
+// Not by its role: a witness that waits for its vote has another reason, and a member may be halted by a fault.
+static bool never_serves(const char *why)
+{
+    return !strcmp(why, SK_PHRASE_WITNESS) || !strcmp(why, SK_PHRASE_WITNESS_NO_PART) ||
+           !strcmp(why, SK_PHRASE_NOT_IN_GENESIS);
+}
+
 static int verdict(const sk_cluster_view *cluster, const json_t *report)
 {
     const sk_node_view *most = knows_most_spaces(cluster);
@@ -192,8 +200,7 @@ static int verdict(const sk_cluster_view *cluster, const json_t *report)
         if (!node->answered || node->trouble_count || node->changing) return SK_EXIT_FAILED;
         for (size_t i = 0; most && i < most->space_count; i++) {
             space_access there = access_at(cluster, node, report, &most->spaces[i]);
-            if (there.known && !there.writable && strcmp(there.why, "this node is a witness") != 0)
-                return SK_EXIT_FAILED;
+            if (there.known && !there.writable && !never_serves(there.why)) return SK_EXIT_FAILED;
         }
     }
     return SK_EXIT_OK;

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/labels.h"
+#include "base/phrases.h"
 #include "base/words.h"
 
 enum { REPLICAS_DEFAULT = 2, LEASE_MS_DEFAULT = 1000, LEASE_MS_MIN = 100, LEASE_MS_MAX = 60000, SCRATCH_KEPT = 16384 };
@@ -79,8 +80,7 @@ static void take_options(sk_cache_replica *cache, sk_space_options options)
 static sk_status status(const sk_replica *replica)
 {
     const sk_cache_replica *cache = cache_of(replica);
-    if (cache->witness)
-        return (sk_status){.role = SK_ROLE_WITNESS, .first = 1, .why = "a witness takes no part in this space"};
+    if (cache->witness) return (sk_status){.role = SK_ROLE_WITNESS, .first = 1, .why = SK_PHRASE_WITNESS_NO_PART};
     bool cut_off = cache->unleased_since != SK_NEVER && cache->now >= cache->unleased_since + cache->lease;
     return (sk_status){.role = SK_ROLE_LEADER,
                        .leader = cache->self,

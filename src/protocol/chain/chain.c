@@ -1,6 +1,7 @@
 // The row of chain: opening, starting, and passing events to the rules (replica.h).
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/phrases.h"
 #include "protocol/chain/replica.h"
 
 static sk_chain_replica *chain_of(const sk_replica *replica)
@@ -29,7 +30,7 @@ static sk_replica *open_replica(const sk_setup *setup)
     if (r->snapshot && !sk_chain_state_read(setup->recovery.snapshot_seats, &r->base, &trails))
         r->halted = "it was restored without its other members: copy its keys with READMODE local";
     sk_buffer_append_slice(&r->trails, trails);
-    if (setup->witness) r->halted = "this node is a witness";
+    if (setup->witness) r->halted = SK_PHRASE_WITNESS;
     r->base.point.height = r->snapshot;
     return (sk_replica *)r;
 }

@@ -4,6 +4,7 @@
 // peers report ours: a peer with another list may be taking changes from a node that we do not wait for.
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/phrases.h"
 #include "protocol/merger/merger.h"
 
 static const sk_ns fill_wait = 10 * SK_S; // a joiner that reaches no peer serves after this long
@@ -118,7 +119,7 @@ bool sk_merger_removed_lives(const sk_merger *merger, sk_vector *marks)
 
 const char *sk_merger_why_idle(const sk_merger *merger)
 {
-    if (merger->witness || merger->role == SK_MEMBER_WITNESS) return "this node is a witness";
+    if (merger->witness || merger->role == SK_MEMBER_WITNESS) return SK_PHRASE_WITNESS;
     if (merger->role == SK_MEMBER_LEAVING) return "this node is leaving the cluster";
     if (merger->unseated) return "another directory has this node's number";
     return merger->filling_until ? "it is new, and fetches the data from a peer" : NULL;

@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/phrases.h"
 
 enum { HELD_BYTES_MAX = 16 * 1024 * 1024 };
 
@@ -16,7 +17,7 @@ static sk_paxos_replica *paxos_of(const sk_replica *replica)
 // NULL: it can serve clients.
 static const char *why_unavailable(const sk_paxos_replica *paxos)
 {
-    if (paxos->witness) return "a witness takes no part in this space";
+    if (paxos->witness) return SK_PHRASE_WITNESS_NO_PART;
     if (!paxos->own) return "it waits for a majority to admit it; if most disks were lost, see skein recover";
     return sk_paxos_is_quorum(&paxos->state.config, sk_paxos_reachable(paxos)) ? NULL : "it reaches no majority";
 }

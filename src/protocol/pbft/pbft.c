@@ -1,6 +1,7 @@
 // The row of pbft: opening, starting, and passing events to the rules (replica.h).
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/phrases.h"
 #include "protocol/pbft/replica.h"
 
 static sk_pbft_replica *pbft_of(const sk_replica *replica)
@@ -34,7 +35,7 @@ static sk_replica *open_replica(const sk_setup *setup)
     sk_ring_init(&r->outbox.reads, sizeof(uint64_t));
     if (r->snapshot && !sk_pbft_ordered_read(setup->recovery.snapshot_seats, &r->ordered))
         r->halted = "it was restored without its other members: copy its keys with READMODE local";
-    if (setup->witness) r->halted = "this node is a witness";
+    if (setup->witness) r->halted = SK_PHRASE_WITNESS;
     r->ordered.point.position = r->snapshot;
     r->log.base = r->ordered.point;
     return (sk_replica *)r;

@@ -2,6 +2,7 @@
 #include "server/command/command.h"
 
 #include "base/assert.h"
+#include "base/phrases.h"
 #include "node/cluster/voters.h"
 #include "server/report/trouble.h"
 #include "node/engine/behind.h"
@@ -63,7 +64,7 @@ static const char *why_not_serving(const sk_node *node, const sk_space *space, c
     if (status->role == SK_ROLE_WITNESS)
         return sk_voter_awaits_seat(&node->health, &node->spaces, node->env.identity.node)
                    ? "this witness replaces an earlier one, and votes once that one has been silent for 10 s"
-                   : "this node is a witness";
+                   : SK_PHRASE_WITNESS;
     const char *disk = why_disk(node, space);
     if (disk) return disk;
     if (status->why) return status->why;
