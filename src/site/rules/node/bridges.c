@@ -149,30 +149,30 @@ static bool has_pause(const sk_look *look, const sk_watched_input *input, uint64
            (pauses->ended_ms > sk_minus(now_ms, span_ms) || now_ms > pauses->last_ms + pauses->least_ms);
 }
 
-// UNTILACK tells of a siren on a plug. A device that a label names is taken for no siren.
-static bool end_stops_machine(const sk_look *look, const sk_rule *rule)
+typedef struct patch_effects {
+    bool names_siren, stops_machine;
+} patch_effects;
+
+// A device that a label names is taken for no siren.
+static patch_effects effects_of(const sk_look *look, const sk_rule *rule, sk_slice text)
 {
     const sk_keyspace *site = sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
+    patch_effects effects = {0};
     sk_slice patch;
     char word[SK_ORDER_VALUE_SIZE];
-    if (rule->extras.until_ack || !sk_json_read(rule->texts[SK_RULE_PATCH_RESOLVED], &patch)) return false;
+    if (!sk_json_read(text, &patch)) return effects;
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
         sk_switch_word(value, word);
-        if (sk_word_stops(word) && !sk_output_is_siren(site, rule->texts[SK_RULE_DEVICE], sk_switch_key(name)))
-            return true;
+        if (sk_output_is_siren(site, rule->texts[SK_RULE_DEVICE], sk_switch_key(name))) effects.names_siren = true;
+        else if (sk_word_stops(word)) effects.stops_machine = true;
     }
-    return false;
+    return effects;
 }
 
-static bool names_siren(const sk_look *look, const sk_rule *rule)
+// UNTILACK tells of a siren on a plug.
+static bool end_stops_machine(const sk_look *look, const sk_rule *rule)
 {
-    const sk_keyspace *site = sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
-    sk_slice patch;
-    if (!sk_json_read(rule->texts[SK_RULE_PATCH_FIRING], &patch)) return false;
-    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        if (sk_output_is_siren(site, rule->texts[SK_RULE_DEVICE], sk_switch_key(name))) return true;
-    }
-    return false;
+    return !rule->extras.until_ack && effects_of(look, rule, rule->texts[SK_RULE_PATCH_RESOLVED]).stops_machine;
 }
 
 // A siren must sound, and a critical rule may have one on a plug. A safe stop shows that the owner prefers off in doubt.
@@ -184,7 +184,8 @@ bool sk_gaps_heed_veto(const sk_rule_gaps *gaps, const sk_look *look, const sk_r
     if (gaps->only_starts) return true;
     const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
     bool is_interlock = selector->may_be_missing && !selector->is_input;
-    return is_interlock && sk_rule_has_safe_stop(rule) && end_stops_machine(look, rule) && !names_siren(look, rule);
+    return is_interlock && sk_rule_has_safe_stop(rule) && end_stops_machine(look, rule) &&
+           !effects_of(look, rule, rule->texts[SK_RULE_PATCH_FIRING]).names_siren;
 }
 
 // Another selector may read the same series with an offset, and is then no input. So all of them count.
