@@ -2,6 +2,7 @@
 
 #include "base/words.h"
 #include "mqtt/topic.h"
+#include "site/broker/state/entity_link.h"
 #include "site/series/format/labels.h"
 
 enum { CUTS_MAX = 5 }; // a name is cut only at its first so many separators; it decides outcomes
@@ -14,6 +15,25 @@ typedef struct guess {
     size_t field;
     sk_buffer topic, with_leaf;
 } guess;
+
+bool sk_source_link_get(const sk_keyspace *keyspace, uint64_t number, sk_slice *row, sk_readings_link *out)
+{
+    sk_value value;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, number), &value)) return false;
+    sk_mqtt_route_name name = sk_mqtt_route_parse(*row = value.bytes);
+    if (name.kind != SK_MQTT_ROUTE_SERIES || sk_link_is_of_entities(name)) return false;
+    *out = sk_readings_link_of(name, 0);
+    return true;
+}
+
+bool sk_source_is_declared(const sk_keyspace *keyspace, sk_mqtt_routes routes)
+{
+    uint64_t number = sk_entity_link_get(keyspace, &(sk_value){0});
+    for (size_t i = 0; i < routes.count; i++) {
+        if (routes.list[i].kind == SK_MQTT_ROUTE_SERIES && routes.list[i].number == number) return true;
+    }
+    return false;
+}
 
 bool sk_source_feeds(sk_source_search *search, const sk_readings_link *link, const sk_reading_source *source)
 {

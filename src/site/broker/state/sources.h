@@ -19,6 +19,10 @@ struct sk_source_search {
     uint64_t work;
 };
 
+// False: it is no link of the owner's to series of this space.
+bool sk_source_link_get(const sk_keyspace *keyspace, uint64_t number, sk_slice *row, sk_readings_link *out);
+bool sk_source_is_declared(const sk_keyspace *keyspace, sk_mqtt_routes routes); // Their topic has a declared reading.
+
 void sk_sources_visit(sk_source_search *search, const sk_readings_link *link);
 // Whether the link stores a value from this source under the search's key, if it gets the message.
 bool sk_source_feeds(sk_source_search *search, const sk_readings_link *link, const sk_reading_source *source);

@@ -10,10 +10,14 @@
 // them, it is unfed if no link stores any retained message of its sources in it, and one of those is a *witness*: it has
 // brought the newest sample, or has come since the edit and would have, and no other sample is near it. Any other doubt
 // spares the value: a false null can bring a safe word, and lasts until the sensor's next change.
+//
+// A doubt leaves a *watch*, a task that ends the value once an heir (heirs.h) has had a reading that the series has not.
+// It sleeps until any series is made, and polls while an heir exists. A series that gets a sample needs it no more.
 #ifndef SK_SITE_BROKER_STATE_UNFED_H
 #define SK_SITE_BROKER_STATE_UNFED_H
 
 #include "site/broker/state/table.h"
+#include "site/series/state/events.h"
 
 // Call these before the edit. No argument may be borrowed from the broker's table.
 
@@ -25,6 +29,7 @@ void sk_unfed_plan_reading(sk_mqtt_change *change, sk_slice device, sk_slice top
 
 // Tells the series of a reading that is no number, even in a full space. False: a transaction has locked its key.
 bool sk_unfed_end_value(sk_mqtt_change *change, sk_slice key);
+void sk_unfed_hear(sk_keyspace *keyspace, const sk_series_event *event); // for sk_series_hooks
 // It plans a new task for what is left.
 void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget);
 
