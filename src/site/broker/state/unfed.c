@@ -18,10 +18,8 @@ enum { GRACE_MS = 30 * 1000, ENDING_COST = 64 };
 enum { TWIN_MS = 5 * 1000 }; // A sample so near may be the same reading, in a form that is not retained.
 enum { SETTLE_MS = TWIN_MS + SK_LINK_GATHER_MS_MAX }; // By then that other form has been stored.
 enum { SLEEPERS_MAX = 256 };
-enum {
-    EAGER_MS = 24 * 60 * 60 * 1000,
-    SLOW_POLL_MS = 5 * 60 * 1000
-}; // Each poll is a write, and a dead sensor ends none.
+// Each poll is a write, and those for a dead sensor never end.
+enum { EAGER_MS = 24 * 60 * 60 * 1000, SLOW_POLL_MS = 5 * 60 * 1000 };
 
 #define ASLEEP_MS UINT64_MAX // as a task's time
 #define SLEEPERS  SK_MQTT_KEY2(AGENDA, ASLEEP_MS, SK_MQTT_TASK_UNFED)
@@ -317,11 +315,12 @@ static bool has_lost_reading(inquiry *in, sk_slice labels)
 }
 
 // Then something else feeds it, such as a program. The former link's last readings may have been gathered, or may have
-// brought a time that is ahead.
+// brought a time that is ahead. A watch takes that risk, or it would never let go of a series.
 static bool was_read_since(const sk_mqtt_change *change, const inquiry *in, const sk_series *series)
 {
     int64_t offset_ms = change->totals.wall_offset_ms, time = (int64_t)series->newest.time;
-    return !in->former.time.size && time > (int64_t)in->task->edited_ms + offset_ms + SK_LINK_GATHER_MS_MAX &&
+    return (in->task->is_watch || !in->former.time.size) &&
+           time > (int64_t)in->task->edited_ms + offset_ms + SK_LINK_GATHER_MS_MAX &&
            time <= (int64_t)change->keyspace->clock_ms + offset_ms;
 }
 
