@@ -80,7 +80,7 @@ static void try_tagged_heirs(heir_search *in, const sk_readings_link *link, sk_r
     note(in, SK_HEIRS_POSSIBLE);
     sk_series_search others;
     sk_series_search_begin(&others, &in->store, &filter, NULL);
-    while (sk_series_search_next(&others)) {
+    while (in->result != SK_HEIRS_FED && sk_series_search_next(&others)) {
         if (!others.matches) continue;
         source.tags = others.series.labels;
         if (sk_source_feeds(&in->search, in->question->former, &source)) try_heir(in, link, &source);
