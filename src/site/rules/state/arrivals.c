@@ -29,7 +29,6 @@ enum {
     FIRST_SILENCE_MS = 10000, // see note_presence
     QUEUE_MAX = 10000,
     OWN_PLACES = 4,        // of each series in a full queue, from level 6 on: enough for an alarm's beginning and end
-    LOOK_BACK_MAX = 64,    // samples between CLEAR and the threshold
     LOOK_AHEAD_MAX = 1024, // samples within FOR
     RELEASE_SPAN_MS = 10 * 60 * 1000, // see believes_old
     OPEN_SAMPLES_MAX = 128 * 1024,    // see queue_open_window
@@ -73,40 +72,6 @@ void sk_rule_arrival_remove_first(sk_rule_editor *editor, uint64_t id)
     sk_slice rest;
     if (sk_rule_row_at(editor->keyspace, SK_RULE_ROW(QUEUE, .id = id), 0, &rest, &(sk_value){0}))
         sk_rule_row_remove(editor, SK_RULE_ROW(QUEUE, .id = id, .name = rest));
-}
-
-bool sk_rule_arrival_makes_event(const sk_rule_view *view, const sk_rule_arrival *arrival)
-{
-    const sk_rule_track *track = view->track;
-    bool firing = track->flags & SK_TRACK_FIRING;
-    if (!view->rule->threshold) return !arrival->is_late;
-    if (firing && arrival->is_late && !(track->flags & SK_TRACK_RAISED_LATE)) return false;
-    return sk_rule_crosses(view, firing, arrival->sample.value);
-}
-
-bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival *arrival)
-{
-    const sk_rule *rule = view->rule;
-    sk_sample at = arrival->sample;
-    if (view->level < SK_LEVEL_5 || rule->severity || rule->window_ms || !arrival->is_late) return false;
-    if (!(view->track->flags & SK_TRACK_FIRING) || !sk_rule_crosses(view, false, at.value)) return false;
-    for (int i = 0; i < LOOK_BACK_MAX && at.time && sk_series_last_until(view->reader, at.time - 1, &at); i++) {
-        if (sk_rule_crosses(view, false, at.value)) return false;
-        if (sk_rule_crosses(view, true, at.value)) break;
-    }
-    return true;
-}
-
-bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arrival *arrival)
-{
-    return view->level >= SK_LEVEL_6 && !arrival->is_late && (view->track->flags & SK_TRACK_RAISED_LATE) &&
-           sk_rule_outdates_late(view, arrival->sample.time);
-}
-
-bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival *arrival)
-{
-    return view->level >= SK_LEVEL_6 && view->rule->for_ms && !view->rule->window_ms && arrival->is_late &&
-           sk_rule_crosses(view, false, arrival->sample.value);
 }
 
 // False: the queue is full.

@@ -15,7 +15,7 @@
 #ifndef SK_SITE_RULES_STATE_ARRIVALS_H
 #define SK_SITE_RULES_STATE_ARRIVALS_H
 
-#include "site/rules/state/progress.h"
+#include "site/rules/state/arrival_effects.h"
 #include "site/series/state/events.h"
 
 // For SK_SERIES_ADDED and SK_SERIES_LATE. The caller plans and stores the track afterwards.
@@ -33,24 +33,8 @@ void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event);
 // Cut-outs that the last stamped reading has held (last_stamped.h) judge the series' newest sample again, if that still has this time.
 void sk_rules_judge_again(sk_rule_editor *editor, sk_slice key, uint64_t newest);
 
-typedef struct sk_rule_arrival {
-    sk_sample sample;
-    uint64_t after; // the samples up to this time came before it
-    bool is_late;   // else it is the series' present value
-    bool renews;    // it may be of a new danger, though the series has had no end (site/series/state/stamps.h)
-} sk_rule_arrival;
-
 // The oldest in the rule's queue. `key` is borrowed from the table.
 bool sk_rule_arrival_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key, sk_rule_arrival *out);
 void sk_rule_arrival_remove_first(sk_rule_editor *editor, uint64_t id);
-// A late sample may begin an alarm, but it ends none that a newer one has begun.
-bool sk_rule_arrival_makes_event(const sk_rule_view *view, const sk_rule_arrival *arrival);
-// From level 5 on, a late sample that begins an excursion has its event even while the series fires for another.
-// With SEVERITY a series has one alarm, which stands already.
-bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival *arrival);
-// From level 6 on, a present value takes over an alarm that a late sample has begun, even if it makes no event.
-bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arrival *arrival);
-// From level 6 on, a late sample may show that an alarm which only waits for FOR is owed (site/rules/step/past.h).
-bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival *arrival);
 
 #endif

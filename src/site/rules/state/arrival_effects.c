@@ -1,0 +1,39 @@
+#include "site/rules/state/arrival_effects.h"
+
+#include "base/level.h"
+
+enum { LOOK_BACK_MAX = 64 }; // samples between CLEAR and the threshold; it decides outcomes
+
+bool sk_rule_arrival_makes_event(const sk_rule_view *view, const sk_rule_arrival *arrival)
+{
+    const sk_rule_track *track = view->track;
+    bool firing = track->flags & SK_TRACK_FIRING;
+    if (!view->rule->threshold) return !arrival->is_late;
+    if (firing && arrival->is_late && !(track->flags & SK_TRACK_RAISED_LATE)) return false;
+    return sk_rule_crosses(view, firing, arrival->sample.value);
+}
+
+bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival *arrival)
+{
+    const sk_rule *rule = view->rule;
+    sk_sample at = arrival->sample;
+    if (view->level < SK_LEVEL_5 || rule->severity || rule->window_ms || !arrival->is_late) return false;
+    if (!(view->track->flags & SK_TRACK_FIRING) || !sk_rule_crosses(view, false, at.value)) return false;
+    for (int i = 0; i < LOOK_BACK_MAX && at.time && sk_series_last_until(view->reader, at.time - 1, &at); i++) {
+        if (sk_rule_crosses(view, false, at.value)) return false;
+        if (sk_rule_crosses(view, true, at.value)) break;
+    }
+    return true;
+}
+
+bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arrival *arrival)
+{
+    return view->level >= SK_LEVEL_6 && !arrival->is_late && (view->track->flags & SK_TRACK_RAISED_LATE) &&
+           sk_rule_outdates_late(view, arrival->sample.time);
+}
+
+bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival *arrival)
+{
+    return view->level >= SK_LEVEL_6 && view->rule->for_ms && !view->rule->window_ms && arrival->is_late &&
+           sk_rule_crosses(view, false, arrival->sample.value);
+}
