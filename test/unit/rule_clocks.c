@@ -142,6 +142,66 @@ static void the_clock_is_corrected_before_the_step(void **state)
     EVENTS(*(const char *)*state ? "fr" : "f");
 }
 
+static void stamp(int64_t time_ms, double value)
+{
+    ingest("s", (sk_batch_head){.timing.step_ms = 1}, time_ms, 1, 1, value, value);
+}
+
+// A node that was cut off passes on what it has stamped under a wrong date, and then what it has stamped since. In one
+// entry, so that the leader has no step between them.
+static void pass_on(double first, double second, double since, int64_t delay_ms)
+{
+    readings(2, 0, 20);
+    wait_ms(delay_ms + 10000);
+    MUST("MULTI");
+    stamp(true_ms() + YEAR, first);
+    stamp(true_ms() + YEAR + 1, second);
+    stamp(true_ms() - delay_ms, since);
+    MUST("EXEC");
+    wait_ms(1000);
+}
+
+static void a_peak_with_a_wrong_date_is_judged_before_later_readings(void **state)
+{
+    create(*state);
+    pass_on(95, 20, 96, 10000);
+    EVENTS("frf");
+    stamp(true_ms(), 20);
+    EVENTS("frfr");
+}
+
+static void a_wrong_date_ends_no_alarm_of_a_later_reading(void **state)
+{
+    create(*state);
+    pass_on(20, 21, 96, 10000);
+    EVENTS("f");
+    stamp(true_ms(), 97);
+    EVENTS("f");
+    stamp(true_ms(), 20);
+    EVENTS("fr");
+}
+
+// A reading that has waited for long is too old to trip it.
+static void a_wrong_date_ends_no_alarm_of_a_cut_out(void **state)
+{
+    bool is_recent = *(const char *)*state;
+    MUST("DEVICE ADD heater");
+    create("ABOVE 90 SEVERITY critical DESIRE heater '{\"switch\":\"off\"}' '{\"switch\":\"on\"}'");
+    pass_on(20, 21, 96, is_recent ? 10000 : 2 * MINUTE);
+    EVENTS("f");
+    if (is_recent) assert_non_null(strstr(say("DEVICE GET heater"), "\"switch\":\"off\""));
+}
+
+// The delayed reading may also be from before the wrong date.
+static void a_delayed_reading_ends_no_alarm_of_a_wrong_date(void **state)
+{
+    create(*state);
+    pass_on(20, 95, 20, 10000);
+    EVENTS("f");
+    stamp(true_ms(), 20);
+    EVENTS("fr");
+}
+
 static void a_late_peak_is_told_while_another_fires(void **state)
 {
     create("ABOVE 90 CLEAR 80");
@@ -385,6 +445,13 @@ int main(void)
         TEST(seconds_of_next_year, WINDOWS " IDLE 30000"),
         TEST(the_clock_is_corrected_before_the_step, ""),
         TEST(the_clock_is_corrected_before_the_step, "and more samples come"),
+        TEST(a_peak_with_a_wrong_date_is_judged_before_later_readings, "ABOVE 90"),
+        TEST(a_peak_with_a_wrong_date_is_judged_before_later_readings, "ABOVE 90 SEVERITY critical"),
+        TEST(a_wrong_date_ends_no_alarm_of_a_later_reading, "ABOVE 90"),
+        TEST(a_wrong_date_ends_no_alarm_of_a_later_reading, "ABOVE 90 SEVERITY critical"),
+        TEST(a_wrong_date_ends_no_alarm_of_a_cut_out, ""),
+        TEST(a_wrong_date_ends_no_alarm_of_a_cut_out, "by a recent reading"),
+        TEST(a_delayed_reading_ends_no_alarm_of_a_wrong_date, "ABOVE 90"),
         TEST(a_late_peak_is_told_while_another_fires, ""),
         TEST(a_late_sample_has_its_alarm, ""),
         TEST(a_new_value_for_the_present_is_judged, ""),

@@ -379,6 +379,17 @@ static bool follows_wrong_date(const sk_rule_view *view, const sk_series_event *
     return sk_is_wrong_date(view->keyspace, event->to);
 }
 
+// The site has stamped the write by its right date, and the rule has seen samples that lie far ahead. Those have come first,
+// so they must have their turn first, as they do if the leader's step falls between. In the order of their times they
+// would end the write's alarm. A rule that switches takes outranked ones for the past anyway, and lets the write trip it.
+static bool comes_after_wrong_date(const sk_rule_view *view, const sk_series_event *event, uint64_t wall_ms)
+{
+    uint64_t near_ms = wall_ms + SK_RULE_NEAR_MS, seen = view->track->seen;
+    if (view->level < SK_LEVEL_6 || !event->has_arrival_times || event->to > near_ms || seen <= near_ms) return false;
+    sk_outranked outranked = sk_outranked_of(view->keyspace, event->key);
+    return !sk_rule_keeps_truth(view->rule, view->level) || !sk_is_outranked(&outranked, seen);
+}
+
 // `device` is NULL unless the site's time is a guess, and the write brings its own times. False: the write is old, and
 // is not believed.
 static bool follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
@@ -400,7 +411,7 @@ static bool follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     if (time < track->seen && (time < reached(view) || track->seen > wall_ms + SK_RULE_NEAR_MS)) {
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
         follows = is_present ? track->seen > wall_ms : in_1970 || (is_believed && time + SK_RULE_NEAR_MS < track->seen);
-        if (follows) queue_unjudged(editor, view, event);
+        if (follows || comes_after_wrong_date(view, event, wall_ms)) queue_unjudged(editor, view, event);
         if (follows) queue_open_window(editor, view, event->key);
         if (follows) queue_missed_end(editor, view, event);
         if (follows) set_back(view, event->from);
