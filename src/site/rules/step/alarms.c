@@ -162,13 +162,15 @@ static bool is_due(const sk_rule_step *step, uint64_t clock_ms)
 }
 
 // A node that stops publishes its clients' wills, and they cannot come back while the site is dark. So a lost device
-// has its whole time again after an outage, and further ones pause it. So has a rule that waits for its first series.
+// has its whole time again after an outage, and further ones pause it. So has a rule that waits for its first series,
+// or a part of one.
 static uint64_t heard_enough_at(const sk_rule_step *step, const sk_alarm *alarm, uint64_t began_ms)
 {
     enum { RECONNECT_MS = 60 * 1000 }; // a device gets so long even if FOR is shorter
     uint64_t resumed_ms = sk_rule_row_number(step->run->keyspace, SK_RULE_ROW(HEARD, .id = 0));
-    bool is_unmatched =
-        alarm->cause == SK_ALARM_ABSENCE && sk_slice_equal(sk_buffer_slice(&alarm->subject), SK_SUBJECT_RULE);
+    sk_slice subject = sk_buffer_slice(&alarm->subject);
+    bool is_unmatched = alarm->cause == SK_ALARM_ABSENCE &&
+                        (sk_slice_equal(subject, SK_SUBJECT_RULE) || sk_slice_equal(subject, SK_SUBJECT_PART));
     bool waits = (step->rule->watches == SK_RULE_DEVICES || is_unmatched) && is_level_6(step) && resumed_ms;
     if (!waits) return 1;
     sk_hearing hearing = {0};
