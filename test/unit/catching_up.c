@@ -1,6 +1,7 @@
 // A follower that has fallen behind, while clients write large values as fast as the other two nodes allow.
 // Sizes are a 32nd of the defaults. A read of the disk takes as long as a sync, as it does behind one.
 #include "node/engine/transfer.h"
+#include "server/report/outage.h"
 #include "test/support/group.h"
 
 enum { VALUE = 32 * 1024, INFLIGHT = 4 * VALUE, WINDOW = 16 * VALUE, KEYS = 100, WRITERS_MAX = 8 };
@@ -305,6 +306,30 @@ static void O27_nor_does_a_large_window_for_snapshots(void **state)
     site_close(&s);
 }
 
+static enum post keep_pieces(group *g, const letter *l)
+{
+    return l->frame.kind == SK_FRAME_SNAPSHOT_PIECE ? POST_KEEP : POST_DELIVER;
+}
+
+// The leader stores readings meanwhile, so that time must not become a part of a later outage.
+static void a_follower_that_is_behind_knows_that_the_site_stores(void **state)
+{
+    site s;
+    site_open(&s, 4);
+    group *g = &s.g;
+    for (sk_node_id id = 1; id <= 2; id++) group_unlink(g, id, 3);
+    load(&s, 500 * SK_MS);
+    assert_false(sk_space_stores(g->nodes[3].w.node, SK_SPACE_DEFAULT, NULL));
+    g->post = keep_pieces;
+    for (sk_node_id id = 1; id <= 2; id++) group_link(g, id, 3);
+    GROUP_UNTIL(g, group_facts(g, 3).only_behind);
+    assert_true(sk_space_stores(g->nodes[3].w.node, SK_SPACE_DEFAULT, NULL));
+    g->post = NULL;
+    group_release(g);
+    GROUP_UNTIL(g, is_near(&s));
+    site_close(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +342,7 @@ int main(void)
         cmocka_unit_test(O27_a_snapshot_travels_faster_than_the_log_grows),
         cmocka_unit_test(O27_many_spaces_do_not_overflow_a_link),
         cmocka_unit_test(O27_nor_does_a_large_window_for_snapshots),
+        cmocka_unit_test(a_follower_that_is_behind_knows_that_the_site_stores),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
