@@ -370,6 +370,7 @@ void sk_rule_watcher_listen(sk_rule_watcher *self, const sk_space *space)
 {
     sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
     if (self->applied != space->applied || self->level != space->env->level) follow_state(self, space, keyspace);
+    if (sk_space_is_loading(space)) self->replays_to = space->status.committed;
     if (!self->rules.tree.count) return;
     sk_rule_journal journal = sk_rule_journal_take(keyspace);
     sk_ordered_key at = {0};
@@ -483,10 +484,12 @@ static enum sk_rule_query_state look_at_query(sk_rule_watcher *self, const sk_ru
 
 // ---- One rule's turn ----
 
-// A new leader's state may lack what the last one has written.
-static bool can_look(const sk_space *space)
+// A new leader's state may lack what the last one has written. One that a peer's snapshot has mended lacks the readings that
+// were committed meanwhile, so their sensors would seem silent.
+static bool can_look(const sk_rule_watcher *self, const sk_space *space)
 {
-    return space->applied_epoch == space->status.epoch && space->all->users->known && !sk_space_is_loading(space);
+    return space->applied_epoch == space->status.epoch && space->applied >= self->replays_to &&
+           space->all->users->known && !sk_space_is_loading(space);
 }
 
 static bool has_rows(const sk_space *space, const sk_rule *rule, enum sk_rule_row_kind kind)
@@ -615,9 +618,9 @@ bool sk_rule_watcher_work(sk_rule_watcher *self, sk_space *space, sk_health_find
     const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
     sk_ns now = space->env->now;
     sk_rule rule;
-    if (!can_look(space) || (self->turn && self->turn->query && sk_rule_query_loses_space(self->turn->query)))
+    if (!can_look(self, space) || (self->turn && self->turn->query && sk_rule_query_loses_space(self->turn->query)))
         give_up_turn(self, now);
-    if (!can_look(space) || self->resumes > now || !self->rules.tree.count) return false;
+    if (!can_look(self, space) || self->resumes > now || !self->rules.tree.count) return false;
     for (size_t i = 0; i < TURNS_OF_CALL && (self->turn || self->due <= now); i++) {
         if (!self->turn) self->turn = find_earliest(self);
         bool was_packed = self->turn->inputs.packed.size;
@@ -639,5 +642,5 @@ bool sk_rule_watcher_work(sk_rule_watcher *self, sk_space *space, sk_health_find
 sk_ns sk_rule_watcher_deadline(const sk_rule_watcher *self, const sk_space *space)
 {
     if (self->turn) return self->resumes;
-    return can_look(space) && self->rules.tree.count ? self->wakes : SK_NEVER;
+    return can_look(self, space) && self->rules.tree.count ? self->wakes : SK_NEVER;
 }

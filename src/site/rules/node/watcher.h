@@ -31,6 +31,7 @@ typedef struct sk_rule_watcher {
     sk_ordered readers; // see inputs.h
 
     uint64_t applied, of_state; // the space's position, and the hash of the circumstances that follow from it
+    uint64_t replays_to;        // what was committed when the state was last of no use
     uint64_t circumstances, outage_ms;
     uint64_t stamp, of_marks; // the table's, and the hash of its rows that concern all rules
     unsigned level;
