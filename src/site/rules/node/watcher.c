@@ -369,8 +369,9 @@ static uint64_t circumstances_of(const sk_rule_watcher *self, const sk_space *sp
 void sk_rule_watcher_listen(sk_rule_watcher *self, const sk_space *space)
 {
     sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
+    uint64_t replays_to = sk_space_is_loading(space) ? space->status.committed : self->replays_to;
     if (self->applied != space->applied || self->level != space->env->level) follow_state(self, space, keyspace);
-    if (sk_space_is_loading(space)) self->replays_to = space->status.committed;
+    self->replays_to = replays_to; // an outage or a new level in the replay makes it forget all else
     if (!self->rules.tree.count) return;
     sk_rule_journal journal = sk_rule_journal_take(keyspace);
     sk_ordered_key at = {0};
