@@ -181,15 +181,19 @@ static void a_wrong_date_ends_no_alarm_of_a_later_reading(void **state)
     EVENTS("fr");
 }
 
-// A reading that has waited for long is too old to trip it.
+// The delayed reading raises the alarm, and the next live one works the switch.
 static void a_wrong_date_ends_no_alarm_of_a_cut_out(void **state)
 {
     bool is_recent = *(const char *)*state;
     MUST("DEVICE ADD heater");
+    MUST("DEVICE ENTITY heater switch COMMAND cmnd/heater SEND on ON SEND off OFF");
+    MUST("MQTT LINK cmnd/heater STREAM sent MAXLEN 10");
     create("ABOVE 90 SEVERITY critical DESIRE heater '{\"switch\":\"off\"}' '{\"switch\":\"on\"}'");
     pass_on(20, 21, 96, is_recent ? 10000 : 2 * MINUTE);
     EVENTS("f");
-    if (is_recent) assert_non_null(strstr(say("DEVICE GET heater"), "\"switch\":\"off\""));
+    stamp(true_ms(), 96);
+    wait_ms(1000);
+    assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "OFF"));
 }
 
 // The delayed reading may also be from before the wrong date.

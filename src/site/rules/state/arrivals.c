@@ -381,7 +381,7 @@ static bool follows_wrong_date(const sk_rule_view *view, const sk_series_event *
 
 // The site has stamped the write by its right date, and the rule has seen samples that lie far ahead. Those have come first,
 // so they must have their turn first, as they do if the leader's step falls between. In the order of their times they
-// would end the write's alarm. A rule that switches takes outranked ones for the past anyway, and lets the write trip it.
+// would end the write's alarm. A rule that switches takes outranked ones for the past anyway.
 static bool comes_after_wrong_date(const sk_rule_view *view, const sk_series_event *event, uint64_t wall_ms)
 {
     uint64_t near_ms = wall_ms + SK_RULE_NEAR_MS, seen = view->track->seen;
