@@ -30,6 +30,7 @@ enum {
     EVALUATION_WORK = 64,
     FEW_INPUTS = 16,
     RETIRED_LATELY_MS = 60 * 1000,
+    TRIED_BY_STEP = SK_TRIALS_ALL & ~SK_TRIAL_DARK, // the other trials are of the present
 };
 static const sk_ns time_max = 60 * SK_S;
 static const sk_ns replay_max = 5 * SK_S; // of one look, since the present waits meanwhile
@@ -543,7 +544,7 @@ static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *r
                                  .clashes = &self->comparison.clashes,
                                  .memory_max = look->space->env->config.reply_size_max};
     look->work += EVALUATION_WORK;
-    self->promql = sk_promql_open_parsed(&request, self->condition.expr, &self->values.base, why);
+    self->promql = sk_promql_open_parsed(&request, self->values.expr, &self->values.base, why);
     return self->promql != NULL;
 }
 
@@ -587,6 +588,7 @@ static bool end_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *ru
     sk_result_diff *comparison = &self->comparison;
     if (self->looks_before) {
         self->looks_before = false;
+        if (self->values.replays) self->tried = TRIED_BY_STEP;
         close_evaluation(self);
         return open_evaluation(self, look, rule, comparison->moment.time, why);
     }
@@ -694,7 +696,7 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
         sk_moment step = {self->group, .time = self->time, .is_late = true};
         self->comparison = (sk_result_diff){&self->results, &self->values, look, step, .is_past = true};
         self->looks_before = false;
-        self->tried = SK_TRIALS_ALL;
+        self->tried = TRIED_BY_STEP;
         return open_evaluation(self, look, rule, self->time, why);
     }
     sk_moment moment = take_moment(self, look, rule), next;
@@ -724,6 +726,7 @@ static bool begin_last_step(sk_rule_query *self, sk_look *look, const sk_rule *r
     self->comparison =
         (sk_result_diff){&self->results, &self->values, look, step, .is_past = true, .is_last_step = true};
     self->values.replays = self->looks_before = true;
+    self->time = step.time;
     self->tried = SK_TRIALS_ALL;
     return open_evaluation(self, look, rule, self->last_step.judged_ms, why);
 }

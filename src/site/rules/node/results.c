@@ -86,6 +86,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->unvetoed);
     sk_ordered_clear(&results->present);
     sk_ordered_clear(&results->bridged);
+    sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
     sk_ordered_clear(&results->ended);
@@ -252,7 +253,9 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
         bool is_refuted = (self->trials & SK_TRIAL_PRESENT) && !sk_ordered_get(&results->present, key, NULL, 0); // B2
         if (is_refuted || awaits_for(self, sk_buffer_slice(&self->name))) return;
     }
-    if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
+    if (self->values->trial == SK_TRIAL_DARK && !may_begin) return;
+    if (self->values->trial == SK_TRIAL_DARK) sk_ordered_put(&results->heard, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_PRESENT) sk_ordered_put(&results->present, key, NULL, 0);
@@ -429,6 +432,10 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (is_new && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
     bool is_vetoed = (self->trials & SK_TRIAL_VETOES) && !sk_ordered_get(&results->unvetoed, key, NULL, 0);
     if (is_vetoed && (begins || result->is_old)) return; // G9
+    if (is_new && may_begin && (self->trials & SK_TRIAL_DARK) && !sk_ordered_get(&results->heard, key, NULL, 0)) {
+        sk_darkness_vouch(self->look); // H1 of darkness.h
+        return;
+    }
     if (!begins) extend_late_row(self, result, value, may_begin);
     if (!begins && self->values->replays) result->replayed = results->evaluations;
     if (begins ? !may_begin : self->values->replays && !result->is_late) return;
@@ -601,6 +608,7 @@ void sk_result_diff_end(sk_result_diff *self)
     if (self->values->gaps.switches && !self->moment.is_late) end_trials(results, self->moment.group);
     sk_ordered_clear(&results->present);
     sk_ordered_clear(&results->bridged);
+    sk_ordered_clear(&results->heard);
     results->evaluations++;
 }
 

@@ -20,8 +20,8 @@ typedef struct sk_rule_results {
     sk_ordered departures;                 // likewise, for any rule
     sk_ordered ended;                      // by the first look, with the keys of `held` (unjudged.h)
     // What the trials give (values.h), with the keys of `held`.
-    sk_ordered filled, fresh, resumed, recent, unvetoed, present, bridged; // in the evaluation under way
-    sk_ordered filled_before;                                              // `filled` of each group's last evaluation
+    sk_ordered filled, fresh, resumed, recent, unvetoed, present, bridged, heard; // in the evaluation under way
+    sk_ordered filled_before; // `filled` of each group's last evaluation
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,

@@ -42,7 +42,9 @@ static void choose(sk_promql_source *base, const void *expr)
 {
     sk_rule_values *self = (sk_rule_values *)base;
     self->selector = self->at = 0;
-    while (self->selector < self->condition->count && self->condition->selectors[self->selector].expr != expr)
+    const sk_label_matcher *matchers = ((const sk_expr *)expr)->matchers; // it may be a stretched copy
+    while (self->selector < self->condition->count &&
+           self->condition->selectors[self->selector].expr->matchers != matchers)
         self->selector++;
     SK_ASSERT(self->selector < self->condition->count);
     while (known_at(self, self->at) && known_at(self, self->at)->input->selector < self->selector) self->at++;
@@ -81,6 +83,11 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
         if (out->labels.size && is_bridged(self, out->stored.key, &pauses) && pauses.least_ms) {
             out->stored.hold_ms = SK_HOLD_CHANGE;
             out->stored.every_ms = (uint32_t)pauses.every_ms;
+        }
+        if (self->trial == SK_TRIAL_DARK && out->labels.size) {
+            const sk_dark_span *span = (const sk_dark_span *)(void *)self->dark.data + self->selector;
+            int64_t newest = out->newest + out->stored.lag_ms;
+            out->stored.lag_ms += (int64_t)sk_dark_span_lag_ms(span, selector, newest > 0 ? (uint64_t)newest : 0);
         }
         out->newest += out->stored.lag_ms;
         if (self->trial == SK_TRIAL_RECENT) out->stored.read_from = self->back_ms;
@@ -426,6 +433,7 @@ static void note_absence(sk_rule_values *self, const sk_look *look, const sk_rul
 // G7 and G8 of gaps.h. They are of the present, and a replay switches nothing.
 static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
 {
+    if (self->trial == SK_TRIAL_DARK && self->condition->selectors[input->selector].lack) return; // it is moved
     if (!(input->gap.resumed_ms || input->gap.counts_from) || input->is_idle || self->replays) return;
     sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &input->gap, sizeof input->gap);
     if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;
@@ -436,6 +444,22 @@ static void try_recent(sk_rule_values *self, const sk_watched_input *input, size
     add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_OUTDATED});
     self->trials |= SK_TRIAL_RECENT;
     if (self->trial == SK_TRIAL_RECENT) self->known.size = size;
+}
+
+// It goes by selectors, since the series in absent() are no inputs.
+static void try_darkness(sk_rule_values *self, const sk_look *look, uint64_t time)
+{
+    sk_buffer_clear(&self->dark);
+    for (size_t i = 0; i < self->condition->count && !self->condition->is_momentary; i++) {
+        sk_dark_span span = sk_dark_span_of(look, &self->condition->selectors[i], time);
+        sk_buffer_append(&self->dark, &span, sizeof span);
+        if (span.back_ms) self->trials |= SK_TRIAL_DARK;
+    }
+    sk_arena_deinit(&self->stretched);
+    self->expr = self->condition->expr;
+    if (self->trial == SK_TRIAL_DARK)
+        self->expr =
+            sk_darkness_stretch(&self->stretched, self->condition, (const sk_dark_span *)(void *)self->dark.data);
 }
 
 void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,
@@ -462,6 +486,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
+    try_darkness(self, look, self->replays ? moment.time : look->wall_ms);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
@@ -476,6 +501,9 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
         note_absence(self, look, rule, input);
+        if ((self->trials & SK_TRIAL_DARK) && self->replays && input->is_replayed &&
+            sk_darkness_is_filled(look, &self->condition->selectors[input->selector], input, moment.time))
+            self->trials &= ~(unsigned)SK_TRIAL_DARK;
         if (input->is_outdated) try_recent(self, input, size);
     }
 }
@@ -483,6 +511,8 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
 void sk_rule_values_clear(sk_rule_values *self)
 {
     sk_buffer_deinit(&self->known);
+    sk_buffer_deinit(&self->dark);
+    sk_arena_deinit(&self->stretched);
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);

@@ -241,6 +241,18 @@ static void mark_veto(void *context, const sk_expr *expr, enum sk_veto veto)
     }
 }
 
+static void mark_lack(void *context, const sk_expr *expr, enum sk_lack lack)
+{
+    sk_condition *self = context;
+    for (size_t i = 0; i < self->count; i++) {
+        sk_condition_selector *selector = &self->selectors[i];
+        if (selector->expr != expr || selector->reads_present) continue;
+        // A window that ends earlier can only be moved as a whole.
+        if (selector->look_back_ms > (uint64_t)expr->range_ms) lack = SK_LACK_IN_AMOUNT;
+        if (lack > selector->lack) selector->lack = lack;
+    }
+}
+
 bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
 {
     *self = (sk_condition){.is_momentary = true};
@@ -251,6 +263,7 @@ bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
             (sk_condition_selector){.reads_present = true, .is_input = true, .is_required = true, .is_evidence = true});
     find_differences(self);
     if (self->expr) sk_vetoes_visit(self->expr, mark_veto, self);
+    if (self->expr) sk_lacks_visit(self->expr, mark_lack, self);
     return self->expr != NULL;
 }
 

@@ -8,6 +8,7 @@
 #define SK_SITE_RULES_STATE_CONDITION_H
 
 #include "promql/syntax.h"
+#include "site/rules/state/lacks.h"
 #include "site/rules/state/measure.h"
 
 // The labels in a list (`keeps`), or all others. A metric's name and metadata are never among them, and the
@@ -38,6 +39,7 @@ typedef struct sk_condition_selector {
     uint64_t extra_reach_ms; // how far the subqueries around it reach back
     uint64_t look_back_ms;   // that reach, plus its own window and all offsets
     enum sk_measure measure; // what the query takes from the look-back
+    enum sk_lack lack;       // which lack of its samples may make the query give a result
 } sk_condition_selector;
 
 typedef struct sk_condition {

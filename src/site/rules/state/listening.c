@@ -105,3 +105,32 @@ sk_listening sk_listening_of(const sk_keyspace *keyspace, const sk_listening_que
     if (runs == RUNS_ENOUGH) sum.total_ms = sum.between_ms = UINT64_MAX;
     return sum;
 }
+
+sk_time_period sk_listening_spoiled(const sk_keyspace *keyspace, uint64_t now_ms, uint64_t span_ms)
+{
+    enum { PARTS = 100 };
+    sk_slice returns = heard_row(keyspace).bytes;
+    uint64_t whole_ms = now_ms, back_ms = 0, until_ms = now_ms + SLACK_MS;
+    for (size_t i = 0; i < OUTAGES_MAX; i++) {
+        sk_time_period dark = last_outage(keyspace, &returns, until_ms);
+        if (dark.to_ms <= sk_minus(whole_ms, span_ms)) break;
+        if (!i) back_ms = dark.to_ms;
+        if (dark.to_ms - dark.from_ms >= span_ms / PARTS) whole_ms = sk_min(whole_ms, dark.from_ms);
+        until_ms = dark.from_ms;
+    }
+    return whole_ms < now_ms ? (sk_time_period){whole_ms, back_ms} : (sk_time_period){0};
+}
+
+uint64_t sk_listening_dark_ms(const sk_keyspace *keyspace, uint64_t now_ms, uint64_t span_ms)
+{
+    sk_slice returns = heard_row(keyspace).bytes;
+    uint64_t to_ms = now_ms, heard_ms = 0, dark_ms = 0;
+    for (size_t i = 0; i <= RUNS_ENOUGH; i++) {
+        sk_time_period dark = last_outage(keyspace, &returns, to_ms + (i ? 0 : SLACK_MS));
+        heard_ms += sk_rule_later(sk_minus(to_ms, dark.to_ms), i ? RUN_MIN_MS : 0);
+        if (!dark.to_ms || heard_ms >= span_ms) break;
+        dark_ms += dark.to_ms - dark.from_ms;
+        to_ms = dark.from_ms;
+    }
+    return dark_ms;
+}
