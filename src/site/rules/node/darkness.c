@@ -61,6 +61,13 @@ sk_dark_span sk_dark_span_of(const sk_look *look, const sk_condition_selector *s
     return is_over ? (sk_dark_span){0} : span;
 }
 
+bool sk_darkness_is_unmeasured(const sk_look *look)
+{
+    // Like any wait, it lapses if restarts keep coming.
+    return look->hearing.is_level_6 && sk_listening_awaits_record(look->hearing.own, look->wall_ms) &&
+           sk_hearing_wait_left_ms(&look->hearing, NULL, 0, 1);
+}
+
 uint64_t sk_dark_span_lag_ms(const sk_dark_span *span, const sk_condition_selector *selector, uint64_t newest_ms)
 {
     if (!span->back_ms || span->stretch_ms) return 0;

@@ -12,6 +12,7 @@
 //   H2  The trial ends no result, and so releases no cut-out.
 //   H3  The wait is that of a plain rule for a silent series (sk_hearing_wait_left_ms), or ends when a stretched
 //       window has left the darkness. So further outages only pause it.
+//   H4  For the few seconds in which the outage's beginning is not on record, no trial is possible and nothing begins.
 #ifndef SK_SITE_RULES_NODE_DARKNESS_H
 #define SK_SITE_RULES_NODE_DARKNESS_H
 
@@ -29,6 +30,7 @@ typedef struct sk_dark_span {
 } sk_dark_span;
 
 sk_dark_span sk_dark_span_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time);
+bool sk_darkness_is_unmeasured(const sk_look *look); // H4
 // How much earlier the trial ends the look-back of a series whose newest sample has that time. 0: it is not moved.
 uint64_t sk_dark_span_lag_ms(const sk_dark_span *span, const sk_condition_selector *selector, uint64_t newest_ms);
 // Returns a copy of the query with stretched windows. `spans` has one for each selector. Its selectors share their

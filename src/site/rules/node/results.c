@@ -432,8 +432,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (is_new && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
     bool is_vetoed = (self->trials & SK_TRIAL_VETOES) && !sk_ordered_get(&results->unvetoed, key, NULL, 0);
     if (is_vetoed && (begins || result->is_old)) return; // G9
-    if (is_new && may_begin && (self->trials & SK_TRIAL_DARK) && !sk_ordered_get(&results->heard, key, NULL, 0)) {
-        sk_darkness_vouch(self->look); // H1 of darkness.h
+    bool needs_darkness = (self->trials & SK_TRIAL_DARK) && !sk_ordered_get(&results->heard, key, NULL, 0);
+    if (is_new && may_begin && (needs_darkness || self->values->awaits_record)) {
+        sk_darkness_vouch(self->look); // H1 and H4 of darkness.h
         return;
     }
     if (!begins) extend_late_row(self, result, value, may_begin);

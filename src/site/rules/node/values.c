@@ -450,10 +450,12 @@ static void try_recent(sk_rule_values *self, const sk_watched_input *input, size
 static void try_darkness(sk_rule_values *self, const sk_look *look, uint64_t time)
 {
     sk_buffer_clear(&self->dark);
+    self->awaits_record = false;
     for (size_t i = 0; i < self->condition->count && !self->condition->is_momentary; i++) {
         sk_dark_span span = sk_dark_span_of(look, &self->condition->selectors[i], time);
         sk_buffer_append(&self->dark, &span, sizeof span);
         if (span.back_ms) self->trials |= SK_TRIAL_DARK;
+        self->awaits_record |= self->condition->selectors[i].lack && !self->replays && sk_darkness_is_unmeasured(look);
     }
     sk_arena_deinit(&self->stretched);
     self->expr = self->condition->expr;

@@ -32,9 +32,10 @@ typedef struct sk_rule_values {
     const sk_condition *condition;
     const sk_rule_inputs *inputs;
     sk_rule_gaps gaps;
-    bool is_lasting;  // a value that has run out still counts
-    bool has_results; // the group has some that may end
-    bool replays;     // the moment is a step of a backlog (backlog.h)
+    bool is_lasting;    // a value that has run out still counts
+    bool has_results;   // the group has some that may end
+    bool replays;       // the moment is a step of a backlog (backlog.h)
+    bool awaits_record; // H4 of darkness.h
     enum sk_values_trial trial;
     unsigned trials; // a bit for each trial that would change the values
 

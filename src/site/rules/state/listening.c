@@ -121,6 +121,15 @@ sk_time_period sk_listening_spoiled(const sk_keyspace *keyspace, uint64_t now_ms
     return whole_ms < now_ms ? (sk_time_period){whole_ms, back_ms} : (sk_time_period){0};
 }
 
+bool sk_listening_awaits_record(const sk_keyspace *keyspace, uint64_t now_ms)
+{
+    enum { RECORD_MS = 5000 };
+    uint64_t back_ms = return_at(heard_row(keyspace).bytes, 0);
+    sk_time_period dark;
+    return now_ms < back_ms + RECORD_MS && back_ms <= now_ms + SLACK_MS &&
+           !sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_DARK, sk_minus(back_ms, RESTART_MS), &dark);
+}
+
 uint64_t sk_listening_dark_ms(const sk_keyspace *keyspace, uint64_t now_ms, uint64_t span_ms)
 {
     sk_slice returns = heard_row(keyspace).bytes;

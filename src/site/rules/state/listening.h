@@ -39,6 +39,8 @@ sk_listening sk_listening_of(const sk_keyspace *keyspace, const sk_listening_que
 // From the last time at which a look-back of `span_ms` was without an outage, to the last return. Zeros: it is so now.
 // An outage of less than a hundredth of the look-back spoils none.
 sk_time_period sk_listening_spoiled(const sk_keyspace *keyspace, uint64_t now_ms, uint64_t span_ms);
+// Whether the space has just returned, and the record does not say from what. If a node has stayed on, that comes later.
+bool sk_listening_awaits_record(const sk_keyspace *keyspace, uint64_t now_ms);
 // How much darkness lies among the last `span_ms` for which the site has listened.
 uint64_t sk_listening_dark_ms(const sk_keyspace *keyspace, uint64_t now_ms, uint64_t span_ms);
 

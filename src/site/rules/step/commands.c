@@ -234,11 +234,12 @@ static void sweep(sk_eval_run *run)
     sk_buffer_deinit(&step.scratch);
 }
 
-static bool minds_silence(const sk_keyspace *keyspace)
+static bool minds_silence(const sk_keyspace *keyspace, unsigned level)
 {
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         if (sk_rule_tells_unknown(&rule) || (rule.severity && rule.idle_ms)) return true;
+        if (level >= SK_LEVEL_6 && rule.watches == SK_RULE_QUERY) return true;
     }
     return false;
 }
@@ -248,7 +249,8 @@ static void note_outage(sk_eval_run *run, sk_slice end)
     sk_rule_step step;
     int64_t end_ms;
     sk_rule_step_init(&step, run);
-    if (run->setup->context.level < SK_LEVEL_5 || !sk_number_parse(end, &end_ms) || !minds_silence(run->keyspace))
+    if (run->setup->context.level < SK_LEVEL_5 || !sk_number_parse(end, &end_ms) ||
+        !minds_silence(run->keyspace, run->setup->context.level))
         return;
     sk_hearing_resumes(&step.editor, sk_min((uint64_t)end_ms, run->setup->context.clock_ms));
     if (run->setup->context.level >= SK_LEVEL_6)
