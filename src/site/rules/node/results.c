@@ -435,6 +435,8 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool needs_darkness = (self->trials & SK_TRIAL_DARK) && !sk_ordered_get(&results->heard, key, NULL, 0);
     if (is_new && may_begin && (needs_darkness || self->values->awaits_record)) {
         sk_darkness_vouch(self->look); // H1 and H4 of darkness.h
+        // With a long EVERY, the next restart could come before the next look.
+        if (self->values->awaits_record) sk_look_needs(self->look, SK_SURVEY_NOW);
         return;
     }
     if (!begins) extend_late_row(self, result, value, may_begin);
