@@ -180,8 +180,9 @@ static bool is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, co
 static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                                  const wish_news *news, const sk_wished_word *said)
 {
-    bool is_new =
-        said->reason == SK_WISH_HOLDS && !said->is_stale && (news->is_edge || news->is_trip || news->is_borne_out);
+    // What begins beside a gap in the readings, as a low count always does, is first told as a doubt.
+    bool has_cause = news->is_edge || news->is_trip || news->is_borne_out || news->ends_doubt;
+    bool is_new = said->reason == SK_WISH_HOLDS && !said->is_stale && has_cause;
     if (!sk_restored_is_held(change->keyspace) || !is_new || !is_urgent(change->keyspace, id, key, said) ||
         !output->is_owed || !sk_words_agree(said->word, output->ruled) ||
         !sk_motor_word_halts(change->keyspace, id, key, said->word) ||
@@ -236,6 +237,8 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
             sk_switch_report report = sk_actuator_report_of(change, id, key, output->ruled);
             output->is_owed &= report.mark && !report.shows;
         }
+        stop_despite_restore(change, id, key, output, news, &said);
+    } else if (news->ends_doubt) {
         stop_despite_restore(change, id, key, output, news, &said);
     }
 }
