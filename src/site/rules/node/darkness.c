@@ -5,9 +5,9 @@
 #include "site/rules/state/listening.h"
 
 enum {
-    MOVED_MS_MAX = 15 * 60 * 1000, // a longer total is stretched
-    EDGE_MS = 10 * 1000,           // by so much the ends of a recorded outage may be off
-    VOUCH_MS = 30 * 1000,          // the next cut takes at most this much from a wait
+    MOVED_MS_MAX = 2 * 60 * 1000, // a longer total is stretched
+    EDGE_MS = 10 * 1000,          // by so much the ends of a recorded outage may be off
+    VOUCH_MS = 30 * 1000,         // the next cut takes at most this much from a wait
 };
 
 // A step in the past need not end a wait, since the present does.
@@ -78,6 +78,18 @@ uint64_t sk_dark_span_lag_ms(const sk_dark_span *span, const sk_condition_select
     return sk_minus(span->time, newest_ms);
 }
 
+static const sk_expr *multiplied(sk_arena *arena, const sk_expr *expr, double factor)
+{
+    sk_expr *made = sk_arena_take(arena, 2 * sizeof *made);
+    const sk_expr **sides = sk_arena_take(arena, 2 * sizeof(const sk_expr *));
+    made[0] =
+        (sk_expr){SK_EXPR_BINARY, expr->type, .arguments = sides, .argument_count = 2, .binary = SK_BINARY_MULTIPLY};
+    made[1] = (sk_expr){SK_EXPR_NUMBER, SK_PROMQL_SCALAR, .number = factor};
+    sides[0] = expr;
+    sides[1] = &made[1];
+    return made;
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
 static const sk_expr *stretch(sk_arena *arena, const sk_condition *condition, const sk_dark_span *spans,
                               const sk_expr *expr)
@@ -91,7 +103,10 @@ static const sk_expr *stretch(sk_arena *arena, const sk_condition *condition, co
     for (size_t i = 0; i < condition->count; i++) {
         if (condition->selectors[i].expr == expr) copy->range_ms += (int64_t)spans[i].stretch_ms;
     }
-    return copy;
+    if (expr->kind != SK_EXPR_CALL || expr->function->code != SK_FN_RATE) return copy;
+    // A rate is spread over the time in which the site has listened.
+    int64_t range_ms = expr->arguments[0]->range_ms, stretched_ms = arguments[0]->range_ms;
+    return stretched_ms == range_ms ? copy : multiplied(arena, copy, (double)stretched_ms / (double)range_ms);
 }
 
 const sk_expr *sk_darkness_stretch(sk_arena *arena, const sk_condition *condition, const sk_dark_span *spans)

@@ -4,7 +4,8 @@
 //     x  x  x  x  x  x ....dark.... x  x  x
 //        |-- trial --|      |-- look-back --|
 //
-// A long total must not stand still for so long. Its window is *stretched* instead, by the darkness in it.
+// A long total or rate must not stand still for so long, or a brief restart would hold back a cut-out. Its window is
+// *stretched* instead, by the darkness in it.
 //
 // Invariants
 //   H1  A result begins only if it is given both ways. The other selectors are the same in both, so a value that meets

@@ -77,8 +77,7 @@ static void mark_amounts(const lack_search *search, const sk_expr *expr)
     if (!shrinks_by(expr) && !is_comparison(expr)) return;
     if (is_call(expr, SK_FN_PRESENT_OVER_TIME) || (is_call(expr, SK_FN_COUNT) && sole_selector(series_of(expr))))
         mark(search, expr, SK_LACK_OF_ANY);
-    else if (expr->kind == SK_EXPR_CALL && gives_amount(expr->function->code))
-        mark(search, expr, is_call(expr, SK_FN_RATE) ? SK_LACK_IN_AMOUNT : SK_LACK_IN_TOTAL);
+    else if (expr->kind == SK_EXPR_CALL && gives_amount(expr->function->code)) mark(search, expr, SK_LACK_IN_TOTAL);
     else
         for (size_t i = 0; i < expr->argument_count; i++) mark_amounts(search, expr->arguments[i]);
 }

@@ -2,7 +2,7 @@
 //
 //     absent_over_time(t[1m])             a lack of any sample
 //     count_over_time(t[1m]) < 6          a lack in a total, which is then nearer to zero
-//     y unless rate(water[5m]) > 0        likewise, in another amount
+//     y unless rate(water[5m]) > 0        likewise
 //
 // There is none in increase(water[5m]) > 900 or delta(t[5m]) < -3, which zero does not meet, nor in a level or in the ratio
 // of two amounts.
@@ -11,7 +11,7 @@
 
 #include "promql/syntax.h"
 
-// A total is an amount that a dark time in its window does not lower, as it does a rate.
+// A total is an amount over a window that ends at the present, so not behind an offset or in a subquery.
 enum sk_lack { SK_NO_LACK, SK_LACK_OF_ANY, SK_LACK_IN_TOTAL, SK_LACK_IN_AMOUNT };
 
 typedef void sk_lack_visitor(void *context, const sk_expr *selector, enum sk_lack lack);
