@@ -3,7 +3,6 @@
 #include "site/broker/state/apply.h"
 #include "site/broker/state/cause.h"
 #include "site/broker/state/outage.h"
-#include "site/broker/state/unfed.h"
 #include "site/broker/state/weight.h"
 
 // Of MQTT GET: only + makes it pass topics that it does not return.
@@ -36,8 +35,7 @@ static const sk_sibling *winner_of(sk_slice key, const sk_register *reg)
 
 static const char *const deleting[] = {"mqtt|kick", NULL};
 
-const sk_part sk_part_broker = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = sk_unfed_hear},
-                                .unfenced = true,
+const sk_part sk_part_broker = {.unfenced = true,
                                 .deleting = deleting,
                                 .needs = "the broker's state",
                                 .is_long = is_long,

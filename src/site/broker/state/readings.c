@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/json_read.h"
 #include "base/level.h"
 #include "base/text.h"
@@ -42,11 +43,13 @@ typedef struct payload_walk {
     sk_buffer path_rooms[SK_FIELD_DEPTH_MAX], tag_rooms[SK_LINK_TAGS_MAX], key, mended, description, batch;
     sk_buffer denied; // the sized keys of series whose fields have no number, by the message's shape
     size_t parents_depth;
+    bool has_members; // the payload is an object or an array
 
     // What is the same for most samples of a message.
     bool has_choices;   // its link has a FIELD or a SKIP
     size_t labels_size; // `key` ends with so many bytes that spell `labels`; 0: it does not
     size_t head_size;   // `batch` begins with a head of this size that describes nothing; 0: it does not
+    uint8_t nesting;    // of that head
 } payload_walk;
 
 static sk_slice without_quotes(sk_slice value)
@@ -236,6 +239,7 @@ static double begin_batch(payload_walk *all, size_t depth, double value, sk_slic
     sk_buffer_clear(&all->batch);
     sk_batch_begin(&all->batch, &(sk_batch_head){.timing = all->out->has_own_time ? (sk_batch_timing){0} : link->timing,
                                                  .twin = all->twin,
+                                                 .nesting = all->nesting,
                                                  .retention_ms = link->retention_ms,
                                                  .labels_in_key = true,
                                                  .changed_ms = link->changed_ms,
@@ -245,9 +249,24 @@ static double begin_batch(payload_walk *all, size_t depth, double value, sk_slic
     return value;
 }
 
+uint8_t sk_reading_nesting(const sk_slice *path, size_t depth)
+{
+    enum { BARE = 1, MEMBER, DEEPER };
+    if (depth < 2) return depth ? MEMBER : BARE;
+    uint64_t hash = 0;
+    for (size_t i = 0; i + 1 < depth; i++) hash = sk_hash64(hash, path[i].data, path[i].size);
+    return (uint8_t)(DEEPER + (uint32_t)hash % (UINT8_MAX + 1 - DEEPER));
+}
+
 // A value that is NaN gives a batch without a sample.
 static void write_batch(payload_walk *all, size_t depth, double value, sk_slice word)
 {
+    const sk_readings_link *link = all->link;
+    if (link->level >= SK_LEVEL_6 && link->keyspace && link->keyspace->is_default) { // only there can unfed.h use it
+        uint8_t nesting = sk_reading_nesting(all->path, all->has_members ? depth : 0);
+        if (nesting != all->nesting) all->head_size = 0;
+        all->nesting = nesting;
+    }
     if (all->head_size) all->batch.size = all->head_size;
     else value = begin_batch(all, depth, value, word);
     if (!isnan(value)) sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value});
@@ -528,8 +547,8 @@ static void read_payload(payload_walk *all, sk_slice topic, sk_slice payload)
         all->loss = SK_LINK_BROKEN_JSON;
     if ((all->loss && !hears_unreadable(all->link)) || !take_time(all, json, time)) return;
     enum sk_json_type type = sk_json_type_of(json);
-    if (all->link->has_leaf && type != SK_JSON_OBJECT && type != SK_JSON_ARRAY)
-        all->path[0] = take_leaf(all->link->filter, &topic);
+    all->has_members = type == SK_JSON_OBJECT || type == SK_JSON_ARRAY;
+    if (all->link->has_leaf && !all->has_members) all->path[0] = take_leaf(all->link->filter, &topic);
     size_t depth = all->path[0].size > 0;
     take_topic(all, topic);
     take_tags(all, json);

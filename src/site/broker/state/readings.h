@@ -51,6 +51,9 @@ typedef struct sk_reading_source {
     sk_slice tags; // labels (site/series/format/labels.h), among which are those that the link's TAGs find
 } sk_reading_source;
 
+// A byte that tells apart the sources that give one key: whether the value is the whole payload, a member of it, or lies
+// deeper, and then a hash of its parents' names. It is stored, and never 0.
+uint8_t sk_reading_nesting(const sk_slice *path, size_t depth);
 // Replaces `key` with that of the value's series. False: the link leaves the value out. The topic matches its filter.
 bool sk_readings_key_of(const sk_readings_link *link, const sk_reading_source *source, sk_buffer *key);
 

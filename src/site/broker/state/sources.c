@@ -12,7 +12,6 @@ typedef struct guess {
     const sk_readings_link *link;
     sk_slice labels, separator, pattern;
     bool is_renamed;
-    size_t field;
     sk_buffer topic, with_leaf;
 } guess;
 
@@ -89,7 +88,7 @@ static void try_source(guess *in, const sk_reading_source *source)
 {
     if (sk_mqtt_topic_valid(source->topic) && sk_mqtt_matches(in->link->filter, source->topic) &&
         sk_source_feeds(in->search, in->link, source))
-        in->search->visit(in->search, source, in->field);
+        in->search->visit(in->search, source);
 }
 
 // The pattern gives the parts of the path that are not in the name (field_path.h), and `pieces` the others.
@@ -160,7 +159,6 @@ static void try_fields(guess *in, sk_slice name)
     for (sk_slice options = in->link->options; sk_link_option_next(&options, &one);) {
         sk_slice rest = name;
         if (one.kind != SK_LINK_FIELD || !take_part(in, &rest, one.second)) continue;
-        in->field++;
         in->pattern = one.first;
         in->is_renamed = one.second.size > 0;
         try_name(in, rest);

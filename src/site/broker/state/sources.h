@@ -1,10 +1,11 @@
-// A series does not record which messages have fed it, but its key tells which could have: each is a *source*.
+// A *source* is a topic and a path in its payload. A series' key tells which sources a link could have stored in it.
 //
 //     link      MQTT LINK devices/+/# SERIES "" LEAF LABELS device topic
 //     key       water_leak{device=a}
 //     sources   {"water_leak":0} and {"water":{"leak":0}} on devices/a, and 0 on devices/a/water_leak
 //
-// Sources are guessed from the key, and only those count for which readings.h spells that very key. This decides outcomes.
+// Only those count for which readings.h spells that very key. The series' nesting tells which of them is real.
+// This decides outcomes.
 #ifndef SK_SITE_BROKER_STATE_SOURCES_H
 #define SK_SITE_BROKER_STATE_SOURCES_H
 
@@ -14,8 +15,7 @@ typedef struct sk_source_search sk_source_search;
 struct sk_source_search {
     const sk_keyspace *keyspace;
     sk_slice key;
-    // The source is valid during the call. Those of one `field` come together: they differ in how the name is cut.
-    void (*visit)(sk_source_search *search, const sk_reading_source *source, size_t field);
+    void (*visit)(sk_source_search *search, const sk_reading_source *source); // which is valid during the call
     uint64_t work;
 };
 

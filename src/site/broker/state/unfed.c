@@ -1,11 +1,9 @@
 #include "site/broker/state/unfed.h"
 
 #include "base/level.h"
-#include "base/numbers.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "site/broker/state/extension.h"
-#include "site/broker/state/heirs.h"
 #include "site/broker/state/publish.h"
 #include "site/broker/state/sources.h"
 #include "site/broker/state/waiting.h"
@@ -15,21 +13,12 @@
 
 // These decide outcomes. The cost is of a budget that counts rows.
 enum { GRACE_MS = 30 * 1000, ENDING_COST = 64 };
-enum { TWIN_MS = 5 * 1000 }; // A sample so near may be the same reading, in a form that is not retained.
-enum { SETTLE_MS = TWIN_MS + SK_LINK_GATHER_MS_MAX }; // By then that other form has been stored.
-enum { SLEEPERS_MAX = 256 };
-// Each poll is a write, and those for a dead sensor never end.
-enum { EAGER_MS = 24 * 60 * 60 * 1000, SLOW_POLL_MS = 5 * 60 * 1000 };
+enum { NEAR_MS = 5 * 1000 }; // A message so near a sample has brought it, or the same reading in another form.
 
-#define ASLEEP_MS UINT64_MAX // as a task's time
-#define SLEEPERS  SK_MQTT_KEY2(AGENDA, ASLEEP_MS, SK_MQTT_TASK_UNFED)
-
-// A task's name is this, as five varints and the sized texts.
+// A task's name is this, as three varints and the sized texts.
 typedef struct task {
     uint64_t edited_ms;    // by the space's clock
-    uint64_t wall_ms;      // at the edit
-    uint64_t sequence;     // likewise
-    uint64_t is_watch;     // not 0: only heirs count
+    uint64_t sequence;     // at the edit
     uint64_t repeats;      // not 0: a later pass must follow this one
     sk_slice link;         // the former link's row; empty: the path was a declared reading
     sk_slice topic;        // not empty: only this topic has lost its path
@@ -45,9 +34,7 @@ static void plan(sk_mqtt_change *change, const task *one, uint64_t due_ms)
     const sk_slice texts[] = {one->link, one->topic, one->label, one->value, one->key, one->after};
     sk_buffer name = {0};
     sk_write_varint(&name, one->edited_ms);
-    sk_write_varint(&name, one->wall_ms);
     sk_write_varint(&name, one->sequence);
-    sk_write_varint(&name, one->is_watch);
     sk_write_varint(&name, one->repeats);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) sk_write_sized(&name, texts[i]);
     sk_mqtt_plan(change, SK_MQTT_TASK_UNFED, sk_buffer_slice(&name), 0, due_ms);
@@ -60,52 +47,10 @@ static task read_task(sk_slice name)
     task one = {0};
     sk_slice *texts[] = {&one.link, &one.topic, &one.label, &one.value, &one.key, &one.after};
     one.edited_ms = sk_read_varint(&in);
-    one.wall_ms = sk_read_varint(&in);
     one.sequence = sk_read_varint(&in);
-    one.is_watch = sk_read_varint(&in);
     one.repeats = sk_read_varint(&in);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) *texts[i] = sk_read_sized(&in);
     return one;
-}
-
-static uint64_t wall_ms_at(const sk_mqtt_change *change, uint64_t clock_ms)
-{
-    int64_t wall_ms = (int64_t)clock_ms + change->totals.wall_offset_ms;
-    return wall_ms > 0 ? (uint64_t)wall_ms : 0;
-}
-
-// Such times are few, so the passes of one watch fall together, however often it is woken.
-static uint64_t next_watch_ms(const sk_keyspace *keyspace, uint64_t period_ms)
-{
-    return ((keyspace->clock_ms + SETTLE_MS) / period_ms + 1) * period_ms;
-}
-
-static uint64_t next_pass_ms(const sk_keyspace *keyspace, const task *one)
-{
-    if (!one->is_watch) return keyspace->clock_ms + GRACE_MS;
-    return next_watch_ms(keyspace, keyspace->clock_ms < one->edited_ms + EAGER_MS ? GRACE_MS : SLOW_POLL_MS);
-}
-
-static void plan_watch(sk_mqtt_change *change, task one, uint64_t due_ms)
-{
-    if (due_ms == ASLEEP_MS && sk_mqtt_count(change->keyspace, SLEEPERS) >= SLEEPERS_MAX) return;
-    one.is_watch = 1;
-    one.repeats = 0;
-    one.after = (sk_slice){0};
-    plan(change, &one, due_ms);
-}
-
-// The series may be part of a change that is under way. Planning a task touches none of its totals.
-void sk_unfed_hear(sk_keyspace *keyspace, const sk_series_event *event)
-{
-    if (event->kind != SK_SERIES_APPEARED) return;
-    sk_buffer name = {0};
-    for (sk_mqtt_scan first; sk_mqtt_first(&first, keyspace, SLEEPERS, 2);) {
-        sk_buffer_set(&name, first.name);
-        sk_mqtt_plan(&(sk_mqtt_change){.keyspace = keyspace}, SK_MQTT_TASK_UNFED, sk_buffer_slice(&name), ASLEEP_MS,
-                     next_watch_ms(keyspace, GRACE_MS));
-    }
-    sk_buffer_deinit(&name);
 }
 
 static void plan_edit(sk_mqtt_change *change, task one)
@@ -115,7 +60,6 @@ static void plan_edit(sk_mqtt_change *change, task one)
         !(one.label.size ? sk_series_with_label(&store, one.label, one.value, NULL, 0) : sk_series_total(&store)))
         return;
     one.edited_ms = change->keyspace->clock_ms;
-    one.wall_ms = wall_ms_at(change, one.edited_ms);
     one.sequence = change->totals.sequence;
     plan(change, &one, one.edited_ms + GRACE_MS);
 }
@@ -166,122 +110,94 @@ typedef struct inquiry {
     const task *task;
     const sk_series *series;
     sk_readings_link former;
-    sk_buffer found, scratch, replayed; // the last is the topic of the source before
-    bool is_lost, is_in_doubt, is_taken_over;
-    bool has_witness, keeps_retained;
-    // Of the sources of one field so far.
-    size_t field;
-    bool misses_one, keeps_one;
+    sk_buffer found, scratch, replayed;             // the last is the topic of the source before
+    bool is_declared;                               // the topic of the last routes_of has a declared reading
+    bool misses_any, misses_recorded, has_recorded; // of the former link's sources, and those with the series' nesting
+    bool keeps_retained, is_taken_over;
 } inquiry;
 
-static bool covers(sk_slice pattern, const sk_reading_source *source, size_t depth)
-{
-    return sk_field_match(pattern, false, source->path, depth, &(sk_field_roles){0}) == SK_FIELD_MATCHES;
-}
-
-// Whether a SKIP names this very value. One that names what it lies in may mean another: `battery`, for `battery_low`.
-static bool skips(const sk_readings_link *link, const sk_reading_source *source)
+static bool has_tag(const sk_readings_link *link, sk_link_option tag)
 {
     sk_link_option one;
     for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
-        if (one.kind == SK_LINK_SKIP && source->depth && covers(one.first, source, source->depth) &&
-            !covers(one.first, source, source->depth - 1))
+        if (one.kind == SK_LINK_TAG && sk_slice_equal(one.first, tag.first) && sk_slice_equal(one.second, tag.second))
             return true;
     }
     return false;
 }
 
-// Whether a TAG would give the series another key, if its messages have that field.
-static bool may_tag(const sk_readings_link *link, sk_slice labels)
+static bool has_new_tag(const sk_readings_link *link, const sk_readings_link *former)
 {
     sk_link_option one;
     for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
-        if (one.kind == SK_LINK_TAG && !sk_labels_get(labels, one.first, &(sk_slice){0})) return true;
+        if (one.kind == SK_LINK_TAG && !has_tag(former, one)) return true;
     }
     return false;
 }
 
-static void end_field(inquiry *in)
+static sk_mqtt_routes routes_of(inquiry *in, sk_slice topic)
 {
-    in->is_lost |= in->misses_one && !in->keeps_one;
-    in->misses_one = in->keeps_one = false;
+    sk_mqtt_routes routes = sk_mqtt_routes_of(in->search.keyspace, topic, &in->found, &in->scratch);
+    in->is_declared = sk_source_is_declared(in->search.keyspace, routes);
+    in->search.work += 2 + routes.count;
+    return routes;
 }
 
-static void visit_former(sk_source_search *search, const sk_reading_source *source, size_t field)
+// False: that route is no link that stores the topic of the last routes_of.
+static bool get_link(const inquiry *in, const sk_mqtt_route *route, sk_readings_link *link)
+{
+    return sk_source_link_get(in->search.keyspace, route->number, &(sk_slice){0}, link) &&
+           !(in->is_declared && link->is_own);
+}
+
+static void visit_former(sk_source_search *search, const sk_reading_source *source)
 {
     inquiry *in = (inquiry *)search;
-    if (field != in->field) end_field(in);
-    in->field = field;
-    if (in->task->topic.size && !sk_slice_equal(in->task->topic, source->topic)) return;
-    sk_mqtt_routes routes = sk_mqtt_routes_of(in->search.keyspace, source->topic, &in->found, &in->scratch);
-    bool is_declared = sk_source_is_declared(in->search.keyspace, routes), is_fed = false, is_skipped = false;
-    search->work += 2 + routes.count;
-    if (is_declared && in->former.is_own && !in->task->topic.size) return; // the former link left it out too
-    for (size_t i = 0; i < routes.count; i++) {
-        sk_readings_link link;
-        if (!sk_source_link_get(in->search.keyspace, routes.list[i].number, &(sk_slice){0}, &link) ||
-            (is_declared && link.is_own))
-            continue;
-        is_fed |= sk_source_feeds(search, &link, source);
-        is_skipped |= sk_slice_equal(link.name, in->former.name) && skips(&link, source);
-        in->is_in_doubt |= may_tag(&link, in->series->labels);
+    sk_mqtt_routes routes = routes_of(in, source->topic);
+    if (in->is_declared && in->former.is_own && !in->task->topic.size) return; // the former link left it out too
+    bool is_recorded = in->series->nesting == sk_reading_nesting(source->path, source->depth);
+    bool is_kept = in->task->topic.size && !sk_slice_equal(in->task->topic, source->topic);
+    sk_readings_link link;
+    for (size_t i = 0; !is_kept && i < routes.count; i++) {
+        is_kept = get_link(in, &routes.list[i], &link) && sk_source_feeds(search, &link, source) &&
+                  !(source->depth && has_new_tag(&link, &in->former));
     }
-    in->is_in_doubt |= !is_fed;
-    in->misses_one |= !is_fed;
-    in->keeps_one |= is_fed;
-    in->is_lost |= !is_fed && is_skipped;
+    in->has_recorded |= is_recorded;
+    in->misses_recorded |= is_recorded && !is_kept;
+    in->misses_any |= !is_kept;
 }
 
-static bool is_witness(inquiry *in, const sk_mqtt_retained *retained)
+static void visit_retained(sk_source_search *search, const sk_reading_source *source)
 {
-    const sk_mqtt_message *message = &retained->message;
-    uint64_t time_ms;
-    if (in->former.is_own &&
-        !sk_mqtt_extension_in(NULL)->is_report(in->search.keyspace, message->topic, message->publisher))
-        return false;
-    if (!sk_source_replay(&in->search, in->former, message, &time_ms) || !time_ms) return false;
-    bool is_newest = time_ms == in->series->newest.time;
-    if (!is_newest && (time_ms < in->series->newest.time || retained->stamp.sequence <= in->task->sequence))
-        return false;
-    in->search.work += ENDING_COST;
-    return sk_series_count(in->series, sk_minus(time_ms, TWIN_MS), SK_TIME_MAX) == is_newest;
-}
-
-static void visit_retained(sk_source_search *search, const sk_reading_source *source, size_t field)
-{
-    (void)field;
     inquiry *in = (inquiry *)search;
     sk_mqtt_retained retained;
     if (in->keeps_retained || sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
     sk_buffer_set(&in->replayed, source->topic);
     if (!sk_mqtt_retained_get(search->keyspace, NULL, source->topic, &retained)) return;
-    sk_mqtt_routes routes = sk_mqtt_routes_of(search->keyspace, source->topic, &in->found, &in->scratch);
-    bool is_declared = sk_source_is_declared(search->keyspace, routes);
+    sk_mqtt_routes routes = routes_of(in, source->topic);
+    sk_readings_link link;
+    uint64_t time_ms, newest_ms = in->series->newest.time;
     for (size_t i = 0; !in->keeps_retained && i < routes.count; i++) {
-        sk_readings_link link;
-        in->keeps_retained = sk_source_link_get(search->keyspace, routes.list[i].number, &(sk_slice){0}, &link) &&
-                             !(is_declared && link.is_own) &&
-                             sk_source_replay(search, link, &retained.message, &(uint64_t){0});
+        in->keeps_retained = get_link(in, &routes.list[i], &link) &&
+                             sk_source_replay(search, link, &retained.message, &time_ms) &&
+                             time_ms + NEAR_MS >= newest_ms && time_ms <= newest_ms + NEAR_MS;
     }
-    in->has_witness |= !in->keeps_retained && is_witness(in, &retained);
 }
 
 static bool has_lost_link(inquiry *in)
 {
     in->search.visit = visit_former;
-    in->is_lost = in->is_in_doubt = in->has_witness = in->keeps_retained = false;
+    in->misses_any = in->misses_recorded = in->has_recorded = in->keeps_retained = false;
     sk_sources_visit(&in->search, &in->former);
-    end_field(in);
-    if (in->is_lost || !in->is_in_doubt) return in->is_lost;
+    if (!(in->has_recorded ? in->misses_recorded : in->misses_any)) return false;
     in->search.visit = visit_retained;
     sk_buffer_clear(&in->replayed);
     sk_sources_visit(&in->search, &in->former);
-    return in->has_witness && !in->keeps_retained;
+    return !in->keeps_retained;
 }
 
-static void visit_heir(sk_source_search *search, const sk_reading_source *source, size_t field)
+static void visit_present(sk_source_search *search, const sk_reading_source *source)
 {
-    (void)field;
     inquiry *in = (inquiry *)search;
     in->is_taken_over |= sk_slice_equal(source->topic, in->task->topic);
 }
@@ -301,41 +217,23 @@ static bool has_lost_reading(inquiry *in, sk_slice labels)
 {
     const task *one = in->task;
     if (one->key.size ? !sk_slice_equal(one->key, in->search.key) : !may_be_unnamed(labels)) return false;
-    sk_mqtt_routes routes = sk_mqtt_routes_of(in->search.keyspace, one->topic, &in->found, &in->scratch);
-    bool is_declared = sk_source_is_declared(in->search.keyspace, routes);
-    in->search.visit = visit_heir;
+    sk_mqtt_routes routes = routes_of(in, one->topic);
+    sk_readings_link link;
+    in->search.visit = visit_present;
     in->is_taken_over = false;
     for (size_t i = 0; i < routes.count; i++) {
-        sk_readings_link link;
-        if (sk_source_link_get(in->search.keyspace, routes.list[i].number, &(sk_slice){0}, &link) &&
-            !(is_declared && link.is_own))
-            sk_sources_visit(&in->search, &link);
+        if (get_link(in, &routes.list[i], &link)) sk_sources_visit(&in->search, &link);
     }
     return !in->is_taken_over;
 }
 
 // Then something else feeds it, such as a program. The former link's last readings may have been gathered, or may have
-// brought a time that is ahead. A watch takes that risk, or it would never let go of a series.
+// brought a time that is ahead.
 static bool was_read_since(const sk_mqtt_change *change, const inquiry *in, const sk_series *series)
 {
     int64_t offset_ms = change->totals.wall_offset_ms, time = (int64_t)series->newest.time;
-    return (in->task->is_watch || !in->former.time.size) &&
-           time > (int64_t)in->task->edited_ms + offset_ms + SK_LINK_GATHER_MS_MAX &&
+    return !in->former.time.size && time > (int64_t)in->task->edited_ms + offset_ms + SK_LINK_GATHER_MS_MAX &&
            time <= (int64_t)change->keyspace->clock_ms + offset_ms;
-}
-
-// An outage or a step of the clock changes the offset, so the edit has two times by the wall.
-static enum sk_heirs find_heirs(const sk_mqtt_change *change, inquiry *in)
-{
-    const task *one = in->task;
-    if (!one->link.size || one->topic.size || !(one->is_watch || in->is_in_doubt)) return SK_HEIRS_NONE;
-    sk_heirs_question question = {.keyspace = change->keyspace,
-                                  .key = in->search.key,
-                                  .former = &in->former,
-                                  .edited_ms = sk_min(one->wall_ms, wall_ms_at(change, one->edited_ms)),
-                                  .alone_ms = in->series->newest.time + TWIN_MS + 1,
-                                  .settled_ms = sk_minus(wall_ms_at(change, change->keyspace->clock_ms), SETTLE_MS)};
-    return sk_heirs_find(&question, &in->search.work);
 }
 
 static bool holds_without_links(inquiry *in)
@@ -348,21 +246,14 @@ static bool holds_without_links(inquiry *in)
            sk_series_holds_on(series); // any other value runs out
 }
 
-// If it is not yet, `heirs` says whether one may show that later.
-static bool is_unfed(const sk_mqtt_change *change, inquiry *in, sk_slice key, const sk_series *series,
-                     enum sk_heirs *heirs)
+static bool is_unfed(const sk_mqtt_change *change, inquiry *in, sk_slice key, const sk_series *series)
 {
     if (!series->filled || series->source.size || series->view.bucket_ms || sk_labels_are_of_copy(series->labels) ||
         sk_text_begins(key, sk_slice_text(SK_PRESENCE_METRIC "{")) || was_read_since(change, in, series))
         return false;
     in->search.key = key;
     in->series = series;
-    if (!in->task->is_watch && (in->task->link.size ? has_lost_link(in) : has_lost_reading(in, series->labels)))
-        return holds_without_links(in);
-    enum sk_heirs found = find_heirs(change, in);
-    if (found == SK_HEIRS_NONE || !holds_without_links(in)) return false;
-    *heirs = found;
-    return found == SK_HEIRS_FED;
+    return (in->task->link.size ? has_lost_link(in) : has_lost_reading(in, series->labels)) && holds_without_links(in);
 }
 
 bool sk_unfed_end_value(sk_mqtt_change *change, sk_slice key)
@@ -388,15 +279,6 @@ static bool has_waiting_readings(const sk_keyspace *keyspace, const task *one)
     return false;
 }
 
-static void judge(sk_mqtt_change *change, inquiry *in, task *one, const sk_series *series)
-{
-    enum sk_heirs heirs = SK_HEIRS_NONE;
-    if (is_unfed(change, in, one->after, series, &heirs)) one->repeats |= !sk_unfed_end_value(change, one->after);
-    else if (heirs == SK_HEIRS_POSSIBLE) plan_watch(change, *one, ASLEEP_MS);
-    else if (heirs == SK_HEIRS_EXIST && one->is_watch) one->repeats = 1;
-    else if (heirs == SK_HEIRS_EXIST) plan_watch(change, *one, next_watch_ms(change->keyspace, GRACE_MS));
-}
-
 void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
 {
     task one = read_task(name);
@@ -414,7 +296,8 @@ void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
         sk_buffer_set(&key, search.key);
         one.after = sk_buffer_slice(&key);
         in.search.work = 1 + search.work;
-        if (search.matches) judge(change, &in, &one, &search.series);
+        if (search.matches && is_unfed(change, &in, one.after, &search.series))
+            one.repeats |= !sk_unfed_end_value(change, one.after);
         change->keyspace->machine.work += in.search.work;
         *budget -= (int64_t)in.search.work;
     } while (*budget > 0);
@@ -423,7 +306,7 @@ void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
     } else if (one.repeats) {
         one.repeats = 0;
         one.after = (sk_slice){0};
-        plan(change, &one, next_pass_ms(change->keyspace, &one));
+        plan(change, &one, change->keyspace->clock_ms + GRACE_MS);
     }
     sk_buffer_deinit(&key);
     sk_buffer_deinit(&in.found);

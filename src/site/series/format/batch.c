@@ -13,8 +13,9 @@ enum {
     FLAG_UNREADABLE = 0x20,
     FLAG_HISTORY = 0x40,
     FLAG_COPY = 0x80,
-    FLAG_RENAME = FLAG_LABELS_IN_KEY, // in a copy, whose labels are never in its key
-    FLAG_PROGRESS = FLAG_HISTORY      // in a copy, which has no samples
+    FLAGS_NESTING = FLAG_COPY | FLAG_UNREADABLE, // no batch is both
+    FLAG_RENAME = FLAG_LABELS_IN_KEY,            // in a copy, whose labels are never in its key
+    FLAG_PROGRESS = FLAG_HISTORY                 // in a copy, which has no samples
 };
 enum { TIMING_STAMPED = 0, TIMING_TWIN = 0x80, TIMING_REPEATABLE = 0x80 }; // the first two have no step
 #define STAMP_DANGER ((uint64_t)1 << 63)
@@ -68,6 +69,7 @@ static void write_flags(sk_buffer *out, uint8_t flags, const sk_batch_head *head
     sk_batch_stamp stamp = head->stamp;
     sk_batch_twin twin = head->twin;
     sk_write_u8(out, flags | (timing.step_ms || twin.other_ms ? FLAG_TIMING : 0));
+    if (head->nesting) sk_write_u8(out, head->nesting);
     if (timing.step_ms && timing.basis) {
         sk_write_u8(out, TIMING_TWIN);
         sk_write_u8(out, timing.basis);
@@ -122,6 +124,7 @@ void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
     if (head->is_copy) flags |= FLAG_COPY | (head->is_rename ? FLAG_RENAME : 0);
     if (head->progress.size) flags |= FLAG_PROGRESS;
     if (head->is_unreadable) flags |= FLAG_UNREADABLE;
+    if (head->nesting) flags |= FLAGS_NESTING;
     if (head->description.size) flags |= FLAG_DESCRIBED;
     if (head->writer.size) flags |= FLAG_WRITER;
     write_flags(out, flags | (head->changed_ms ? FLAG_CHANGED : 0), head);
@@ -148,6 +151,10 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
 {
     *batch = (sk_batch){.rest = sk_reader_make(bytes)};
     uint8_t flags = sk_read_u8(&batch->rest);
+    if ((flags & FLAGS_NESTING) == FLAGS_NESTING) {
+        if (!(batch->head.nesting = sk_read_u8(&batch->rest))) return false;
+        flags ^= FLAGS_NESTING;
+    }
     batch->head.labels_in_key = flags & FLAG_LABELS_IN_KEY;
     batch->head.is_history = flags & FLAG_HISTORY;
     batch->head.is_unreadable = flags & FLAG_UNREADABLE;

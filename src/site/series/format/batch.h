@@ -2,7 +2,7 @@
 // series in one entry and parses no text. Absent series are created. A sample overwrites one with the same time,
 // unless Skein has chosen its time (free_time.h).
 //
-//     flags; its timing in a byte, if it has one; retention in a varint; the labels with their size; a change of
+//     flags; its nesting and its timing, each in a byte if it has one; retention in a varint; the sized labels; a change of
 //     retention in two varints, a description, a writer and a progress with their sizes, if it has them;
 //     then for each sample: its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
 //     A value that is no such decimal has 7 there, and then its eight bytes. A stamp comes before the timing: a zero
@@ -51,6 +51,7 @@ typedef struct sk_batch_head {
     sk_batch_timing timing;
     sk_batch_stamp stamp;
     sk_batch_twin twin;
+    uint8_t nesting; // from level 6 on, and not in a copy or if it is unreadable: see sk_series
     // What a series gets if it is new.
     uint64_t retention_ms;
     sk_slice labels;    // see labels.h

@@ -261,6 +261,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         const char *refusal = append_sample(in, head, words, sample);
         if (refusal && !refused++) first = refusal;
     }
+    if (in->is_linked && refused < batch->count) writes->writer.series.nesting = head->nesting;
     if (head->is_history && writes->writer.downsampled.resolutions.count) {
         const char *reason = NULL;
         refused += sk_series_writer_backfill(&writes->writer, &reason);

@@ -111,7 +111,7 @@ static bool is_known_at(const sk_batch_head *head, unsigned level)
 {
     if ((head->is_copy || head->stamp.time_ms || head->twin.other_ms || head->timing.basis) && level < SK_LEVEL_6)
         return false;
-    if (head->unread_ms && level < SK_LEVEL_6) return false;
+    if ((head->unread_ms || head->nesting) && level < SK_LEVEL_6) return false;
     if ((head->is_unreadable || head->writer.size) && level < SK_LEVEL_5) return false;
     if ((head->is_history || head->timing.step_ms || head->changed_ms) && level < SK_LEVEL_4) return false;
     return sk_description_level(head->description) <= level;

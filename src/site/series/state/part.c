@@ -63,7 +63,8 @@ static sk_branch *restore(sk_keyspace *keyspace, sk_slice body, unsigned level, 
     is_of_level_5 |= branch && sk_series_part(branch, SK_PART_MAKER).size;
     unsigned needed = is_of_level_5 ? SK_LEVEL_5 : series.spared_ms || series.settings.is_tier ? SK_LEVEL_4 : 0;
     if (gaps->size) needed = SK_LEVEL_6;
-    if (level >= needed && level >= sk_description_level(series.description) && !series.written_ms) return branch;
+    bool is_dumped = !series.written_ms && !series.nesting; // DUMP leaves these out
+    if (level >= needed && level >= sk_description_level(series.description) && is_dumped) return branch;
     sk_branch_release(branch);
     return NULL;
 }

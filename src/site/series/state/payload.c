@@ -34,14 +34,14 @@ static void dump_entry(sk_slice key, const sk_value *value, sk_buffer *out)
     sk_write_sized(out, value->bytes);
 }
 
-// Without the time of the last write, which means nothing to another space's clock.
+// Without the time of the last write and the nesting, which mean nothing to another space's clock and links.
 static void dump_head(sk_slice key, sk_slice stored, sk_buffer *out)
 {
     sk_series series;
     sk_sample tail[SK_TAIL_MAX];
     uint8_t head[SK_SERIES_HEAD_SIZE_MAX];
-    if (sk_series_head_read(stored, &series) && series.written_ms) {
-        series.written_ms = 0;
+    if (sk_series_head_read(stored, &series) && (series.written_ms || series.nesting)) {
+        series.written_ms = series.nesting = 0;
         stored = sk_slice_make(head, sk_series_head_put(head, &series, tail, sk_series_tail(&series, tail)));
     }
     dump_entry(key, &(sk_value){.bytes = stored}, out);

@@ -10,7 +10,14 @@
 #include "redis/keyspace/collection.h"
 #include "site/series/state/resolutions.h"
 
-enum { FLAG_ENDS = 64, FLAG_TIER = 32, FLAG_SPARES = 16, FLAG_UNCOMPRESSED = 8, FLAG_DUPLICATES = 7 };
+enum {
+    FLAG_NESTING = 128,
+    FLAG_ENDS = 64,
+    FLAG_TIER = 32,
+    FLAG_SPARES = 16,
+    FLAG_UNCOMPRESSED = 8,
+    FLAG_DUPLICATES = 7
+};
 
 // ---- The head ----
 
@@ -36,6 +43,10 @@ size_t sk_series_head_put(uint8_t out[SK_SERIES_HEAD_SIZE_MAX], const sk_series 
     if (series->written_ms) { // only from level 5 on
         out[0] |= FLAG_ENDS;
         at = sk_put_varint(at, series->written_ms);
+    }
+    if (series->nesting) { // only from level 6 on
+        out[0] |= FLAG_NESTING;
+        *at++ = series->nesting;
     }
     sk_samples_put(at, tail, count);
     return (size_t)(at - out) + count * SK_SAMPLE_SIZE;
@@ -66,11 +77,13 @@ bool sk_series_head_read(sk_slice head, sk_series *out)
     out->spared_ms = head.data[0] & FLAG_SPARES ? read_number(&in) : 0;
     out->spared_until = head.data[0] & FLAG_SPARES ? read_number(&in) : 0;
     out->written_ms = head.data[0] & FLAG_ENDS ? read_number(&in) : 0;
+    out->nesting = head.data[0] & FLAG_NESTING ? sk_read_u8(&in) : 0;
     out->tail = sk_slice_make(in.at, sk_reader_left(&in));
     out->filled = out->stored && out->newest.time >= out->horizon;
     if ((head.data[0] & FLAG_SPARES) && !out->spared_ms) return false;
     if ((head.data[0] & FLAG_ENDS) && (!out->written_ms || out->written_ms > SK_TIME_MAX / 2)) return false;
-    return !in.bad && head.data[0] < 2 * FLAG_ENDS && settings->duplicates < SK_DUPLICATES_KINDS;
+    if ((head.data[0] & FLAG_NESTING) && !out->nesting) return false;
+    return !in.bad && settings->duplicates < SK_DUPLICATES_KINDS;
 }
 
 size_t sk_series_tail(const sk_series *series, sk_sample *out)

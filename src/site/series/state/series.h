@@ -45,6 +45,8 @@ struct sk_series {
     sk_slice description; // for sk_description_of (description.h)
     uint64_t horizon;
     bool filled; // it has a sample at or after the horizon
+    // Where a link last found its value in a message (sk_reading_nesting). 0: unknown, as always below level 6.
+    uint8_t nesting;
     sk_sample newest;
 
     // The rest is for this folder.

@@ -20,7 +20,7 @@ static bool read_card(sk_slice value, sk_series_card *out)
     *out = (sk_series_card){.version = sk_read_u64(&in)};
     if (!sk_is_marked(value) || !sk_series_head_read(sk_read_sized(&in), &out->series)) return false;
     sk_slice description = out->series.tail;
-    if (!sk_description_is_valid(description)) return false;
+    if (out->series.nesting || !sk_description_is_valid(description)) return false;
     out->series = (sk_series){.settings = out->series.settings,
                               .description = description,
                               .horizon = out->series.horizon,

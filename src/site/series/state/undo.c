@@ -142,6 +142,7 @@ static void merge(undoing *self, sk_branch *copy)
     if (self->note.has_left && sk_retention_is_shorter(old.settings.retention_ms, present.settings.retention_ms))
         writer.series.settings.retention_ms = present.settings.retention_ms;
     writer.series.written_ms = old.written_ms ? present.written_ms : 0;
+    writer.series.nesting = present.nesting;
     replay(self, &writer, present);
     keep_quiet(&writer);
     if (!sk_window_is_empty(self->period))
