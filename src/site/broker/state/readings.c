@@ -11,6 +11,7 @@
 #include "site/broker/state/field_path.h"
 #include "site/broker/state/link_describe.h"
 #include "site/broker/state/link_loss.h"
+#include "site/broker/state/member_series.h"
 #include "site/broker/state/payload.h"
 #include "site/series/format/batcher.h"
 #include "site/series/format/labels.h"
@@ -42,7 +43,7 @@ typedef struct payload_walk {
     sk_slice path[SK_FIELD_DEPTH_MAX];          // of the value that is being visited
     sk_buffer path_rooms[SK_FIELD_DEPTH_MAX], tag_rooms[SK_LINK_TAGS_MAX], key, mended, description, batch;
     sk_buffer denied; // the sized keys of series whose fields have no number, by the message's shape
-    size_t parents_depth;
+    size_t parents_depth, member_steps;
     bool has_members; // the payload is an object or an array
 
     // What is the same for most samples of a message.
@@ -165,10 +166,14 @@ static enum sk_field_match choose(payload_walk *all, size_t depth, field_choice 
     return best;
 }
 
+static sk_slice separator_of(const sk_readings_link *link)
+{
+    return link->separator.size ? link->separator : sk_slice_text("_");
+}
+
 static void append_part(payload_walk *all, sk_slice part)
 {
-    sk_slice separator = all->link->separator;
-    if (all->key.size) sk_buffer_append_slice(&all->key, separator.size ? separator : sk_slice_text("_"));
+    if (all->key.size) sk_buffer_append_slice(&all->key, separator_of(all->link));
     sk_key_append_word(&all->key, part);
 }
 
@@ -258,11 +263,16 @@ uint8_t sk_reading_nesting(const sk_slice *path, size_t depth)
     return (uint8_t)(DEEPER + (uint32_t)hash % (UINT8_MAX + 1 - DEEPER));
 }
 
+// Only the default space has the links, whose edits need it.
+static bool records_nesting(const sk_readings_link *link)
+{
+    return link->level >= SK_LEVEL_6 && link->keyspace && link->keyspace->is_default;
+}
+
 // A value that is NaN gives a batch without a sample.
 static void write_batch(payload_walk *all, size_t depth, double value, sk_slice word)
 {
-    const sk_readings_link *link = all->link;
-    if (link->level >= SK_LEVEL_6 && link->keyspace && link->keyspace->is_default) { // only there can unfed.h use it
+    if (records_nesting(all->link)) {
         uint8_t nesting = sk_reading_nesting(all->path, all->has_members ? depth : 0);
         if (nesting != all->nesting) all->head_size = 0;
         all->nesting = nesting;
@@ -372,7 +382,7 @@ static size_t parents_depth_of(const sk_readings_link *link)
     return has_paths ? count_of(link->options, '.') : 0;
 }
 
-// The value at `depth` has no members. Only the link can say which it should have: the key door_battery may as well be
+// The value at `depth` has no members. The link's paths say which it should have: the key door_battery may as well be
 // that of a field beside `door`, which this message merely omits.
 static void deny_members(payload_walk *all, size_t depth, bool has_elements)
 {
@@ -385,6 +395,17 @@ static void deny_members(payload_walk *all, size_t depth, bool has_elements)
         if (choose(all, below, &chosen) == SK_FIELD_MATCHES) deny(all, below, &chosen);
     }
     all->out->work += all->link->options.size / 256;
+}
+
+// The value at `depth` is null. The series tell which members it has had.
+static void deny_former_members(payload_walk *all, size_t depth, const field_choice *chosen)
+{
+    if (!records_nesting(all->link) || depth == SK_FIELD_DEPTH_MAX || !spell_key(all, depth, chosen)) return;
+    sk_member_search search = {sk_buffer_slice(&all->key), separator_of(all->link),
+                               sk_reading_nesting(all->path, depth + 1), SK_READINGS_KNOWN_MAX - all->member_steps};
+    size_t steps = sk_member_series_find(all->link->keyspace, search, &all->denied);
+    all->member_steps += steps;
+    all->out->work += steps;
 }
 
 static void tell_denied(payload_walk *all)
@@ -470,6 +491,7 @@ static void visit(payload_walk *all, sk_slice member, sk_slice value, size_t dep
         double number;
         bool is_id = all->link->level >= SK_LEVEL_4 && is_hexadecimal_id(value);
         if (match != SK_FIELD_MATCHES || is_id) return;
+        if (type == SK_JSON_NULL && all->has_members) deny_former_members(all, depth, &chosen);
         if (read_number(without_quotes(value), &number)) add(all, depth, &chosen, number, (sk_slice){0});
         else take_text(all, depth, &chosen, member, value);
         return;
