@@ -177,8 +177,9 @@ static void visit_retained(sk_source_search *search, const sk_reading_source *so
     sk_mqtt_routes routes = routes_of(in, source->topic);
     sk_readings_link link;
     uint64_t time_ms, newest_ms = in->series->newest.time;
+    bool is_report = sk_mqtt_extension_in(NULL)->is_report(search->keyspace, source->topic, retained.message.publisher);
     for (size_t i = 0; !in->keeps_retained && i < routes.count; i++) {
-        in->keeps_retained = get_link(in, &routes.list[i], &link) &&
+        in->keeps_retained = get_link(in, &routes.list[i], &link) && (is_report || !link.is_own) &&
                              sk_source_replay(search, link, &retained.message, &time_ms) &&
                              time_ms + NEAR_MS >= newest_ms && time_ms <= newest_ms + NEAR_MS;
     }
