@@ -286,6 +286,24 @@ def shelly_self_checks(site):
     wait_for("the values hold again", lambda: held() == list(names))
 
 
+def shelly_in_fahrenheit(site):
+    def wake(value, unit):
+        tmp = {"value": value, "units": unit, "tC": -1, "tF": 30.2, "is_valid": True}
+        send(shed, "shellies/shed/info", {"tmp": tmp})
+        send(shed, "shellies/shed/sensor/temperature", value)
+
+    def is_told():
+        return "fahrenheit/shed" in str(site.call(1, "NODE", "REPORT"))
+
+    shed = add(site, "shed", "shelly-gen1", [])
+    wake(-1, "C")
+    expect(site.call(1, "TS.QUERYINDEX", "device=shed", "__name__=device_fahrenheit"), [])
+    wake(30.2, "F")
+    wait_for("the promise is broken", is_told)
+    wake(-1, "C")
+    wait_for("the promise is kept", lambda: not is_told())
+
+
 def own(site):
     boiler = add(site, "b1", save(site, "boiler.profile", OWN), ["boiler/b1/set"])
     send(boiler, "boiler/b1/state", {"water": [615], "mode": "idle"})
@@ -381,6 +399,7 @@ def main():
         a_flood_sensor_without_its_cable_is_not_dry(site)
         shelly_add_ons(site)
         shelly_self_checks(site)
+        shelly_in_fahrenheit(site)
 
 
 run(main)
