@@ -31,11 +31,13 @@ export function deviceCountsOf(cluster) {
 /** @param {Cluster} cluster */
 export const clusterVerdictOf = (cluster) => verdictOf(cluster, spacesOf(cluster), linksOf(cluster));
 
-// The leader's, as in src/kit/report.h.
+// The leader's, as in src/cli/promise/health.h. One of an older release does not hear who is catching up.
 /** @param {Cluster} cluster */
 export function healthOf(cluster) {
   const all = reportsOf(cluster).map(({ health }) => health).filter(Boolean);
-  return all.find(({ leads }) => leads) ?? all[0];
+  const health = all.find(({ leads }) => leads) ?? all[0];
+  const news = cluster.nodes.filter(({ report }) => report?.catching_up).map(({ id }) => `Node ${id} is catching up`);
+  return health?.well && news.length ? { ...health, well: false, news } : health;
 }
 
 /** @param {Cluster} cluster */

@@ -181,7 +181,6 @@ static const sk_node_view *knows_most_spaces(const sk_cluster_view *cluster)
 }
 
 // Not by its role: a witness that waits for its vote has another reason, and a member may be halted by a fault.
-// An upgrade waits on this while other nodes are of an older release, and those give only the text.
 static bool never_serves(const char *why)
 {
     return !strcmp(why, SK_PHRASE_WITNESS) || !strcmp(why, SK_PHRASE_WITNESS_NO_PART) ||
@@ -491,7 +490,7 @@ static int run(const sk_arguments *arguments)
         json_t *partitions; // NULL from an older node
         sk_ask_node(NULL, &entry.endpoint, (const char *const[]){"NODE", "PARTITIONS", NULL}, &partitions);
         json_t *whole = sk_connector_ask_report(&entry);
-        json_t *connectors = sk_connector_states(whole), *health = sk_health_in(whole);
+        json_t *connectors = sk_connector_states(whole), *health = sk_health_of_site(whole);
         json_t *wear = sk_cli_wear_ask(cluster, &entry.endpoint, whole);
         json_t *alarms = sk_alarm_summary_ask(&entry.endpoint);
         if (!sk_cli_value(arguments, "--json")) sk_health_print(health);

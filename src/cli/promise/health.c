@@ -13,6 +13,22 @@ bool sk_health_is_well(const json_t *health)
     return json_is_true(json_object_get(health, "well"));
 }
 
+// During an upgrade the leader may be of a release that does not hear who is catching up.
+json_t *sk_health_of_site(json_t *report)
+{
+    json_t *health = sk_health_in(report), *node;
+    size_t index;
+    if (!sk_health_is_well(health)) return health;
+    json_array_foreach(json_object_get(report, "nodes"), index, node)
+    {
+        if (!json_is_true(json_object_get(json_object_get(node, "report"), "catching_up"))) continue;
+        json_object_set_new(health, "well", json_false());
+        json_array_append_new(json_object_get(health, "news"),
+                              json_sprintf("Node %lld is catching up", sk_ask_number(node, "id")));
+    }
+    return health;
+}
+
 // In lines that fit a terminal. `indent` begins all but the first.
 static void print_paragraph(const char *start, const char *indent, sk_slice text)
 {

@@ -7,7 +7,9 @@
 
 #include "kit/report.h"
 
-// These take what sk_health_in returns, NULL too.
+json_t *sk_health_of_site(json_t *report); // as sk_health_in, but it may correct the verdict in `report`
+
+// These take what that returns, NULL too.
 bool sk_health_is_well(const json_t *health);
 void sk_health_print(const json_t *health); // the verdict, and the promises that are broken
 

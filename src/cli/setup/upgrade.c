@@ -20,8 +20,7 @@ void sk_setup_after_restart(sk_setup_job *job)
     do json_decref(sk_setup_skein_json(job, SK_WORDS("status", "--check"), &code));
     while (code && sk_setup_pause(job, deadline));
     if (code)
-        sk_setup_fail(job,
-                      "the site is not whole yet. Upgrade the next machine once sudo skein status --check succeeds");
+        sk_setup_fail(job, "the site is not whole yet. Look at sudo skein status before you upgrade the next machine");
     sk_setup_say(
         job, "This node serves again. When all machines have the new package, run on one: sudo skein-setup --upgrade");
 }

@@ -14,7 +14,7 @@ interface NodeReport {
   version: string; uptime_ms: number; commands: number; cpu_us: number; clients: number; troubles: string[];
   resident_bytes: number; data_bytes: number; buffer_bytes: number; fsync_us: number; written_bytes: number; daily_bytes?: number;
   flash_life_ms?: number; flash_advised_delay_ms?: number; flash_advised_life_ms?: number;
-  battery?: number; charging?: boolean; energy?: string;
+  battery?: number; charging?: boolean; energy?: string; catching_up?: boolean;
   spaces: SpaceReport[]; alarms?: AlarmCounts[]; devices?: DeviceCounts; health?: Health;
   mqtt?: { clients: number; received: number };
   connectors?: { version: number; defined: ConnectorName[]; here: ConnectorReport[] };

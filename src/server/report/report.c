@@ -187,6 +187,7 @@ static void write_own_report(sk_node *node, sk_buffer *out)
     write_age(node, out, "uptime_ms", node->env.started);
     sk_json_number(out, "clients", node->clients.count);
     sk_json_number(out, "commands", count_commands(node));
+    if (sk_health_own(&node->health)->catching_up) sk_json_flag(out, "catching_up", true);
     write_resources(node, out);
     sk_json_open(out, "troubles", '[');
     for (enum sk_trouble trouble = 0; trouble < SK_TROUBLE_COUNT; trouble++) {

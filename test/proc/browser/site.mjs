@@ -37,6 +37,16 @@ async function forecasts() {
   assert.match(found, /A disk is full in 3 days.\|1 GiBof 8 GiB\|\|.*full in 2 years\|It fills the disk of node 2 first, in 3 days/);
 }
 
+// During an upgrade the leader may be of a release that does not hear who is catching up.
+async function olderLeader() {
+  const found = await page.evaluate(async (path) => {
+    const { healthOf } = await import(path);
+    const leader = { id: 1, report: { health: { leads: true, well: true, news: [] } } };
+    return [{}, { catching_up: true }].map((report) => healthOf({ self: 1, nodes: [leader, { id: 2, report }] }));
+  }, "./verdict.js");
+  assert.deepEqual(found.map(({ well, news }) => [well, news]), [[true, []], [false, ["Node 2 is catching up"]]]);
+}
+
 // Of alarms that are over, at most one is shown at first.
 async function resolvedAlarms() {
   const found = await page.evaluate(async (path) => {
@@ -214,5 +224,5 @@ async function onDuty() {
   await shows(".refusals .note", /no permissions/i);
 }
 
-const scenes = [firstPage, forecasts, resolvedAlarms, deadSensor, plots, downsampled, ruleFromQuery, rollout, clients, wholePayload, storm, nodeDies, narrowUser, onDuty];
+const scenes = [firstPage, forecasts, olderLeader, resolvedAlarms, deadSensor, plots, downsampled, ruleFromQuery, rollout, clients, wholePayload, storm, nodeDies, narrowUser, onDuty];
 await finish(atTheDesk(desk), onThePhone(phone), play(scenes));
