@@ -293,7 +293,10 @@ def shelly_in_fahrenheit(site):
         send(shed, "shellies/shed/sensor/temperature", value)
 
     def is_told():
-        return "fahrenheit/shed" in str(site.call(1, "NODE", "REPORT"))
+        promises = json.loads(shell(site, "promise", "--json"))
+        rows = [one for one in promises if one["name"].startswith("fahrenheit")]
+        check("shed" not in str(rows), "those who may only see the status learn of a device")
+        return bool(rows)
 
     shed = add(site, "shed", "shelly-gen1", [])
     wake(-1, "C")

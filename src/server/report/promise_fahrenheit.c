@@ -10,6 +10,7 @@
 #include "site/series/state/index.h"
 
 #define STATE "device_fahrenheit"
+#define TITLE "A device is set to °F"
 
 enum { ROWS_MAX = 100 }; // further devices get theirs as these are dealt with
 
@@ -44,7 +45,7 @@ static bool is_misread(const sk_series_store *store, sk_slice id)
     return exists && !expects_fahrenheit(&series);
 }
 
-static void add_row(const sk_keyspace *keyspace, sk_slice id, sk_promises *out)
+static void add_alarm(const sk_keyspace *keyspace, sk_slice id, sk_promises *out)
 {
     sk_slice name = sk_device_called_in(keyspace, id);
     const char *text = sk_promises_print(out,
@@ -52,13 +53,14 @@ static void add_row(const sk_keyspace *keyspace, sk_slice id, sk_promises *out)
                                          "miss frost. Set the device to °C on its web page, and check their limits",
                                          (int)name.size, (const char *)name.data);
     const char *row = sk_promises_print(out, "fahrenheit/%.*s", (int)id.size, (const char *)id.data);
-    sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, row, "A device is set to °F", text});
+    sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, row, TITLE, text});
 }
 
-void sk_promises_judge_fahrenheit(const sk_node *node, sk_promises *out)
+// Returns how many devices are misread. `alarms` may be NULL.
+static size_t find_devices(const sk_node *node, sk_promises *alarms)
 {
     const sk_keyspace *keyspace = node->broker.keyspace;
-    if (!keyspace || node->env.level < SK_LEVEL_6) return;
+    if (!keyspace || node->env.level < SK_LEVEL_6) return 0;
     sk_series_store store = sk_series_store_of(keyspace);
     sk_filter filter = {1, {{.name = sk_slice_text("__name__"), .values = sk_slice_text(STATE)}}};
     sk_series_search search;
@@ -69,7 +71,21 @@ void sk_promises_judge_fahrenheit(const sk_node *node, sk_promises *out)
         if (!is_on(keyspace, &search) || !sk_labels_get(search.series.labels, sk_slice_text("device"), &id) ||
             !sk_device_get(keyspace, id, &device) || device.fields[SK_DEVICE_DISABLED].size || !is_misread(&store, id))
             continue;
-        add_row(keyspace, id, out);
+        if (alarms) add_alarm(keyspace, id, alarms);
         count++;
     }
+    return count;
+}
+
+void sk_promises_judge_fahrenheit(const sk_node *node, sk_promises *out)
+{
+    if (!find_devices(node, NULL)) return;
+    sk_promises_add(out, (sk_promise){SK_PROMISE_NOTED, "fahrenheit", TITLE,
+                                      "A device sends its temperature in °F, which is taken for °C. To see which, "
+                                      "run sudo skein series query " STATE});
+}
+
+void sk_promises_add_fahrenheit_alarms(const sk_node *node, sk_promises *out)
+{
+    (void)find_devices(node, out);
 }
