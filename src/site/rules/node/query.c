@@ -711,12 +711,12 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
     return open_evaluation(self, look, rule, self->time, why);
 }
 
-// One step cannot show that anything has lasted for FOR.
+// One evaluation meets a FOR below the period. What has lasted for a longer one has been seen, and its alarm waits.
 static bool find_last_step(sk_rule_query *self, const sk_look *look, const sk_rule *rule)
 {
     if (self->phase != LOOKS_BACK) self->last_step = (sk_last_step){0};
     self->phase = LOOKS_BACK;
-    return self->replay.takes_over && self->replay.step_ms && !self->replay.for_ms &&
+    return self->replay.takes_over && self->replay.step_ms && self->replay.for_ms < self->period_ms &&
            sk_unjudged_next_step(look, rule, &self->values.gaps, self->period_ms, &self->last_step);
 }
 
