@@ -8,6 +8,7 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/inherited.h"
 #include "site/rules/state/index.h"
+#include "site/rules/state/last_window.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
@@ -507,6 +508,7 @@ static void skip_history(const sk_rule_view *view, const sk_series_event *event)
     sk_sample waiting;
     uint64_t from = sk_rule_window(view->rule, view->track->next).from;
     uint64_t last = event->to + (view->rule->window_ms ? view->rule->window_ms : 1); // of the windows that hold it
+    if (sk_last_window_held_end(view)) last += sk_rule_every(view->rule);
     uint64_t next = sk_rule_first_end(view->rule, last < view->wall_ms ? last : view->wall_ms);
     bool waits = view->track->due <= view->wall_ms && sk_series_first_from(view->reader, from, &waiting) &&
                  waiting.time < event->from;

@@ -10,6 +10,12 @@
 #include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
 
+static bool holds_until_changed(const sk_rule_view *view)
+{
+    sk_description description = sk_description_of(view->reader->series->description);
+    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+}
+
 // As a window fills, its value never falls.
 static bool only_rises(const sk_rule *rule)
 {
@@ -20,10 +26,11 @@ static bool only_rises(const sk_rule *rule)
 
 // L2, for the upper and the lower limit. A window of CHANGE that slides as usual lacks a tenth at most, and what has
 // changed in the rest has changed.
-static bool proves_high(const sk_rule *rule)
+static bool proves_high(const sk_rule_view *view)
 {
+    const sk_rule *rule = view->rule;
     if (rule->threshold != SK_RULE_ABOVE && rule->threshold != SK_RULE_OUTSIDE) return false;
-    return rule->of_change ? rule->limit >= 0 : only_rises(rule);
+    return rule->of_change ? rule->limit >= 0 : only_rises(rule) || holds_until_changed(view);
 }
 
 static double floor_of(const sk_rule *rule)
@@ -31,25 +38,27 @@ static double floor_of(const sk_rule *rule)
     return rule->threshold == SK_RULE_OUTSIDE ? rule->low : rule->limit;
 }
 
-static bool proves_low(const sk_rule *rule)
+static bool proves_low(const sk_rule_view *view)
 {
+    const sk_rule *rule = view->rule;
     if (rule->threshold != SK_RULE_BELOW && rule->threshold != SK_RULE_OUTSIDE) return false;
-    return rule->of_change ? floor_of(rule) <= 0 : rule->aggregator == SK_AGGREGATE_MIN;
+    return rule->of_change ? floor_of(rule) <= 0 : rule->aggregator == SK_AGGREGATE_MIN || holds_until_changed(view);
 }
 
-bool sk_last_window_proves(const sk_rule *rule, double value)
+bool sk_last_window_proves(const sk_rule_view *view, double value)
 {
-    return (proves_high(rule) && value > rule->limit) || (proves_low(rule) && value < floor_of(rule));
+    return (value > view->rule->limit && proves_high(view)) || (value < floor_of(view->rule) && proves_low(view));
 }
 
-// L4. One reading says nothing of a change, a range or a count.
+// L4. A change is measured up to the last reading. One reading says nothing of a range or a total.
 static bool still_holds(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;
     sk_sample last;
-    if (rule->of_change || (rule->aggregator != SK_AGGREGATE_MAX && rule->aggregator != SK_AGGREGATE_MIN)) return false;
-    return sk_rule_last_valid(view->reader, rule, view->reader->series->newest.time, &last) &&
-           sk_last_window_proves(rule, last.value) && (!rule->for_ms || last.time == view->reader->series->newest.time);
+    if (rule->of_change) return view->track->written_at; // a step from before the rule may be long ago
+    return sk_rule_measure(rule) == SK_MEASURE_LEVEL &&
+           sk_rule_last_valid(view->reader, rule, view->reader->series->newest.time, &last) &&
+           sk_last_window_proves(view, last.value) && (!rule->for_ms || last.time == view->reader->series->newest.time);
 }
 
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
@@ -57,31 +66,40 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
     const sk_rule *rule = view->rule;
     if (view->level < SK_LEVEL_6 || !rule->window_ms || end == SK_RULE_NEVER || rule->word.size) return false;
     if (view->track->flags & (SK_TRACK_FIRING | SK_TRACK_SET_BACK)) return false;
-    if (!proves_high(rule) && !proves_low(rule)) return false;
+    bool switches = sk_rule_keeps_truth(rule, view->level);
+    if ((!switches && !rule->severity) || (!proves_high(view) && !proves_low(view))) return false;
     if (rule->of_change && (rule->every_ms > sk_rule_span_step(rule->window_ms) || sk_rule_counts_rests(view)))
         return false;
-    bool switches = sk_rule_keeps_truth(rule, view->level);
-    if (switches ? sk_rule_only_starts(rule) || sk_rule_starts_when(rule, true) : !rule->severity) return false;
-    if (!rule->for_ms) return !switches || still_holds(view);
+    if (switches && (sk_rule_only_starts(rule) || sk_rule_starts_when(rule, true))) return false;
     // Only a value that holds until it changes shows by silence that it has lasted.
-    sk_description description = sk_description_of(view->reader->series->description);
-    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE && still_holds(view);
+    return rule->for_ms ? holds_until_changed(view) && still_holds(view) : !switches || still_holds(view);
 }
 
-uint64_t sk_last_window_end(const sk_rule_view *view)
+uint64_t sk_last_window_held_end(const sk_rule_view *view)
 {
-    return sk_rule_first_end(view->rule, view->reader->series->newest.time);
+    const sk_rule *rule = view->rule;
+    const sk_series *series = view->reader->series;
+    if (!rule->window_ms || !series->filled || sk_rule_measure(rule) != SK_MEASURE_LEVEL) return 0;
+    uint64_t end = sk_rule_first_end(rule, series->newest.time + rule->window_ms);
+    bool is_beyond = sk_last_window_proves(view, series->newest.value);
+    return is_beyond && holds_until_changed(view) && sk_last_window_may_close(view, end) ? end : 0;
+}
+
+uint64_t sk_last_window_end(const sk_rule_view *view, uint64_t end)
+{
+    uint64_t first = sk_rule_first_end(view->rule, view->reader->series->newest.time);
+    return end > first && end <= sk_last_window_held_end(view) ? end : first;
 }
 
 // It counts from the arrival, so that a clock which is behind gets its whole window. The rest of a backlog may still
 // overtake it (overtaken.h).
-uint64_t sk_last_window_silent_at(const sk_rule_view *view)
+uint64_t sk_last_window_silent_at(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule_track *track = view->track;
     if (!track->written_at) return 0;
     uint64_t newest = view->reader->series->newest.time;
     uint64_t arrival = sk_minus(sk_rule_series_now(view), sk_minus(view->clock_ms, track->written_at));
     uint64_t grace_ms = newest + SK_STALE_AGE_MS < arrival ? SK_STALE_SETTLES_MS : SK_RULE_NEAR_MS;
-    uint64_t rest_ms = sk_rule_window_closes(view->rule, sk_last_window_end(view)) - newest;
+    uint64_t rest_ms = sk_rule_window_closes(view->rule, sk_last_window_end(view, end)) - newest;
     return track->written_at + rest_ms + view->rule->for_ms + grace_ms;
 }

@@ -4,8 +4,9 @@
 // may also be a logger that will send the rest of the window later.
 //
 // Invariants
-//   L1  Silence closes a window only to begin an alarm. Any other stays open, and is judged once, when it is whole.
-//   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing.
+//   L1  Silence closes windows only to begin an alarm. Any other stays open, and is judged once, when it is whole.
+//   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing. None are
+//       if the series holds until it changes. Its last reading is then also the level of the first window without samples.
 //   L3  A rule that starts a device goes on waiting, since silence would not stop that device again.
 //   L4  A rule that switches or has FOR needs the last reading to be beyond the limit too. Silence would never end what a
 //       peak that is over has begun.
@@ -17,8 +18,12 @@
 
 // Whether the open windows from `end` on are of a kind that silence can close.
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end);
-bool sk_last_window_proves(const sk_rule *rule, double value); // L2, by an open window's value so far
-uint64_t sk_last_window_end(const sk_rule_view *view);         // of the first window that holds the newest sample
-uint64_t sk_last_window_silent_at(const sk_rule_view *view);   // by the space's clock: from then on it may close
+bool sk_last_window_proves(const sk_rule_view *view, double value); // L2, by an open window's value so far
+// The end of the first window after the newest sample, if the value that holds would begin an alarm there. Else 0. The
+// windows up to it close one by one.
+uint64_t sk_last_window_held_end(const sk_rule_view *view);
+// The window with which the one at `end` closes. Unless a value holds, it is the first with the newest sample.
+uint64_t sk_last_window_end(const sk_rule_view *view, uint64_t end);
+uint64_t sk_last_window_silent_at(const sk_rule_view *view, uint64_t end); // by the space's clock: then it may close
 
 #endif

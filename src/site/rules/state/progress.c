@@ -58,15 +58,6 @@ static bool counts_empty(const sk_rule_view *view)
     return view->level >= SK_LEVEL_4 && view->rule->threshold && sk_rule_counts_samples(view->rule);
 }
 
-enum sk_measure sk_rule_measure(const sk_rule *rule)
-{
-    enum sk_aggregator how = rule->aggregator;
-    if (rule->of_change || how == SK_AGGREGATE_RANGE) return SK_MEASURE_DIFFERENCE;
-    bool is_level = how == SK_AGGREGATE_AVG || how == SK_AGGREGATE_TWA || how == SK_AGGREGATE_MIN ||
-                    how == SK_AGGREGATE_MAX || how == SK_AGGREGATE_LAST;
-    return is_level ? SK_MEASURE_LEVEL : SK_MEASURE_TOTAL;
-}
-
 // ---- Silence ----
 
 uint64_t sk_rule_patience(const sk_rule_view *view)
@@ -140,8 +131,9 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
     bool has_begun = next > sk_rule_every(rule);
     bool rests = sk_rule_counts_rests(view) && sk_rest_has_value(view, sk_rule_window(rule, next));
     if ((counts_empty(view) || rests) && has_begun && sk_rule_crosses(view, has(view, SK_TRACK_FIRING), 0)) return next;
-    if (!sk_rule_has_windows(rule) || !sk_series_first_from(view->reader, sk_rule_window(rule, next).from, &sample))
-        return SK_RULE_NEVER;
+    if (!sk_rule_has_windows(rule)) return SK_RULE_NEVER;
+    if (!sk_series_first_from(view->reader, sk_rule_window(rule, next).from, &sample))
+        return next == sk_last_window_held_end(view) ? next : SK_RULE_NEVER;
     uint64_t end = sk_rule_first_end(rule, sample.time);
     return end > next ? end : next;
 }
@@ -150,12 +142,13 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
 // before it.
 static enum sk_rule_verdict judge_open(const sk_rule_view *view, uint64_t end, uint64_t work_max, uint64_t *work)
 {
-    uint64_t last = sk_last_window_end(view);
+    if (end <= sk_last_window_held_end(view)) return SK_RULE_EVENT;
+    uint64_t last = sk_last_window_end(view, end);
     for (uint64_t work_end = *work + work_max; end <= last; ++*work) {
         double value = NAN;
         if (*work >= work_end) return SK_RULE_TOO_LARGE;
         enum sk_rule_verdict verdict = sk_rule_judge(view, end, work_max, &value, work);
-        if (verdict == SK_RULE_TOO_LARGE || sk_last_window_proves(view->rule, value)) return verdict;
+        if (verdict == SK_RULE_TOO_LARGE || sk_last_window_proves(view, value)) return verdict;
         if (verdict == SK_RULE_EVENT || end == last) break;
         end = sk_rule_pending(view, end + sk_rule_every(view->rule));
     }
@@ -164,10 +157,10 @@ static enum sk_rule_verdict judge_open(const sk_rule_view *view, uint64_t end, u
 
 static uint64_t closes_for_alarm(const sk_rule_view *view, uint64_t end)
 {
-    if (!sk_last_window_may_close(view, end) || sk_last_window_silent_at(view) > view->clock_ms ||
+    if (!sk_last_window_may_close(view, end) || sk_last_window_silent_at(view, end) > view->clock_ms ||
         judge_open(view, end, SILENCE_WORK_MAX, &(uint64_t){0}) != SK_RULE_EVENT)
         return SK_RULE_NEVER;
-    return sk_minus(sk_rule_window_closes(view->rule, sk_last_window_end(view)), view->track->ahead);
+    return sk_minus(sk_rule_window_closes(view->rule, sk_last_window_end(view, end)), view->track->ahead);
 }
 
 uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
@@ -235,6 +228,10 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     if (!whole || aggregate.count > samples_max) return SK_RULE_TOO_LARGE;
     bool is_empty = !sk_aggregate_is_filled(&aggregate, rule->aggregator) && !counts_empty(view);
     bool rests = sk_rule_counts_rests(view);
+    if (is_empty && end == sk_last_window_held_end(view)) {
+        *value = view->reader->series->newest.value;
+        return SK_RULE_EVENT;
+    }
     if (is_empty && (!rests || aggregate.nans || !sk_rest_has_value(view, window))) return SK_RULE_QUIET;
     if (rests && !sk_rest_is_heard(view, window)) return SK_RULE_QUIET;
     *value = value_beside_seam(view, window, is_empty ? 0 : value_of(view, window, &aggregate, 0), samples_max);
@@ -252,6 +249,7 @@ static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t 
     uint64_t end = track->pending, due, work_end = *work + QUIET_WORK_MAX;
     for (; (due = sk_rule_closes(view, end)) != SK_RULE_NEVER && *work < work_end; *work += WINDOW_WORK) {
         if (due > view->wall_ms && sk_rule_counts_rests(view) && !sk_rest_has_begun(view)) break;
+        if (due > view->wall_ms && sk_last_window_held_end(view)) break; // the next window's timer is not set yet
         if (sk_rule_judge(view, end, QUIET_WORK_MAX, &(double){0}, work) != SK_RULE_QUIET) break;
         // A device waits for this one, and the next write may be hours away.
         bool ends_late = has(view, SK_TRACK_RAISED_LATE) && sk_rule_outdates_late(view, end - 1);
@@ -274,7 +272,7 @@ static void plan_last_window(const sk_rule_view *view, bool was_set, uint64_t *w
 {
     sk_rule_track *track = view->track;
     if (!sk_last_window_may_close(view, track->pending)) return;
-    uint64_t at = sk_last_window_silent_at(view);
+    uint64_t at = sk_last_window_silent_at(view, track->pending);
     if (at <= view->clock_ms || (track->timer && track->timer <= at)) return;
     enum sk_rule_verdict verdict = was_set ? SK_RULE_TOO_LARGE : judge_open(view, track->pending, WRITE_WORK_MAX, work);
     if (verdict == SK_RULE_QUIET) return;

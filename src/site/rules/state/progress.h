@@ -14,7 +14,6 @@ static inline bool sk_rule_counts_samples(const sk_rule *rule)
     return how == SK_AGGREGATE_COUNT || how == SK_AGGREGATE_COUNT_NAN || how == SK_AGGREGATE_COUNT_ALL;
 }
 
-enum sk_measure sk_rule_measure(const sk_rule *rule); // of its windows
 // Does this value begin or end an alarm? One that is not valid does neither.
 bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value);
 // Whether the live reading at this time ends SK_TRACK_RAISED_LATE. One that is not valid must start no device that way.
