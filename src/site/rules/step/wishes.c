@@ -14,6 +14,7 @@
 #include "site/registry/state/switches.h"
 #include "site/rules/state/delay.h"
 #include "site/rules/state/device_clock.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/other_sites.h"
@@ -335,6 +336,13 @@ static bool stays_outdated(const sk_rule *rule, uint64_t told, uint64_t state, u
            (truth & (SOME_OUTDATED | SK_TRUTH_UNJUDGED));
 }
 
+// W8. `told` is the number of the device's row.
+static bool latch_awaits_reading(const sk_rule *rule, uint64_t told)
+{
+    return (told & (IS_OUTDATED | HOLDS)) == IS_OUTDATED && rule->for_ms && sk_rule_latches(rule) &&
+           sk_rule_only_starts(rule) && !rule->extras.until_ack;
+}
+
 static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice device, unsigned truth, uint64_t terms)
 {
     const sk_rule *rule = step->rule;
@@ -344,6 +352,8 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     bool is_settled = !wishing.cause && !(last & IS_UNSETTLED);
     if (!wishing.has_begun && (truth & SK_TRUTH_HELD)) last = HOLDS | HAS_HELD;
     if ((truth & SK_TRUTH_ACKED) && (last & HOLDS)) last |= HAS_ENDED;
+    if ((truth & (SK_TRUTH_HOLDS | HOLDS_ANEW)) == SK_TRUTH_HOLDS && latch_awaits_reading(rule, told))
+        truth = (truth & ~(unsigned)SK_TRUTH_HOLDS) | SK_TRUTH_WAITS;
     truth &= ~(unsigned)(SK_TRUTH_ACKED | SOME_OUTDATED | HOLDS_ANEW);
     uint64_t state = next_state(rule, last, truth, is_settled);
     if (wishing.cause && (state & IS_DOUBTED)) state &= ~(uint64_t)HAS_ENDED; // that end was not of this doubt
@@ -502,6 +512,7 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     bool has_wrong_date = event->time > step->now_ms + SK_RULE_NEAR_MS && sk_is_wrong_date(keyspace, event->time);
     bool is_outdated = (has_wrong_date || !sk_alarm_is_just_read(step, event)) &&
                        sk_subject_is_outdated(keyspace, step->rule, event->key);
+    if (is_outdated && latch_awaits_reading(step->rule, last)) return;
     uint64_t holds = HOLDS | HAS_HELD | (is_outdated ? last & IS_OUTDATED : 0);
     if (is_live && (is_tripped(last) || !(last & (IS_AWAITED | IS_DOUBTED)))) send_wish(step, device, holds, manner);
     else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, holds | IS_UNSETTLED, "again");

@@ -18,6 +18,8 @@
 //       still there, and may be in danger, but the rule will never learn when that ends.
 //   W7  A reading that may be live or old *trips* a cut-out: it BEGINS in doubt, which is no edge. It BEGINS once more if
 //       a live reading bears it out. Otherwise its end is told GENTLY.
+//   W8  FOR may run out on outdated readings (state/outdated.h). The registry holds back no latch, so a rule that would
+//       latch a start goes on waiting until a new reading bears it out. One that may have to sound a siren does not.
 #ifndef SK_SITE_RULES_STEP_WISHES_H
 #define SK_SITE_RULES_STEP_WISHES_H
 
