@@ -182,6 +182,19 @@ static void a_maximum_before_such_a_backlog_alarms_once(void **state)
     expect_events_after_a_cut("max ABOVE 0", ":2\r\n");
 }
 
+static void the_last_value_of_an_import_raises_no_alarm(void **state)
+{
+    MUST("TS.ADD s * 20 HOLD change LABELS __name__ t");
+    MUST("RULE CREATE r WHEN 't > 60' WINDOW 60000 AGGREGATION avg TO events");
+    wait_ms(60 * MINUTE);
+    ingest("s", (sk_batch_head){.is_history = true}, true_ms() + site.error_ms - 30 * MINUTE, MINUTE, 5, 95, 95);
+    wait_ms(10 * MINUTE);
+    assert_string_equal(say("XLEN events"), ":0\r\n");
+    MUST("TS.ADD s * 96");
+    wait_ms(3 * MINUTE);
+    assert_string_equal(say("XLEN events"), ":1\r\n");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
@@ -195,6 +208,7 @@ int main(void)
         TEST(a_backlog_cuts_no_window_short),
         TEST(nor_does_one_from_a_power_cut),
         TEST(a_maximum_before_such_a_backlog_alarms_once),
+        TEST(the_last_value_of_an_import_raises_no_alarm),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
