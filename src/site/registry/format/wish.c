@@ -24,6 +24,7 @@ static const struct wish_field {
     {"\"has-held\"", offsetof(sk_wish, has_held), WISH_NUMBER},
     {"\"blind\"", offsetof(sk_wish, is_blind), WISH_NUMBER},
     {"\"doubted\"", offsetof(sk_wish, is_doubted), WISH_NUMBER},
+    {"\"may-be-live\"", offsetof(sk_wish, may_be_live), WISH_NUMBER},
     {"\"barred\"", offsetof(sk_wish, is_barred), WISH_NUMBER},
     {"\"has-inputs\"", offsetof(sk_wish, has_inputs), WISH_NUMBER},
     {"\"outdated\"", offsetof(sk_wish, is_outdated), WISH_NUMBER},

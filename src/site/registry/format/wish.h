@@ -17,6 +17,7 @@ typedef struct sk_wish {
     uint64_t has_held, is_blind;
     uint64_t
         is_doubted; // no live input bears out that it holds. Only a first word that protects counts, and else it `rests`
+    uint64_t may_be_live;    // the doubt is only about the reading's age, so every first word counts after all
     uint64_t is_barred;      // its user has lost the right to the device, so only a word that restrains counts
     uint64_t has_inputs;     // a power cut makes it outdated, until its rule says otherwise
     uint64_t is_outdated;    // the wish rests on readings from before a power cut

@@ -13,7 +13,11 @@
 #include "site/registry/state/output_steering.h"
 #include "site/registry/state/siblings.h"
 
-enum { WISH_WORK = 8 }; // it decides outcomes
+// These decide outcomes.
+enum {
+    WISH_WORK = 8,
+    RECONNECT_MS = 10 * 60 * 1000, // after a power cut, a plug has reported within this time
+};
 
 // Why a device's outputs are looked at. Zeroed: no wish has changed.
 typedef struct wish_news {
@@ -21,7 +25,8 @@ typedef struct wish_news {
     const sk_wish *wish; // NULL: the wish is withdrawn
     bool begins, ends;   // the rule's condition begins or ends, for whatever cause
     bool is_edge;        // U5: a reading has done that, or the rule is new
-    bool is_trip;        // it would be an edge, but the reading may be old, so it only stops things
+    bool is_trip;        // it would be an edge, but the reading may be old, so it ends nobody's stop
+    uint64_t tripped_ms; // when the trip began that a live reading now bears out; 0: this is no such news
     bool goes_blind;
     bool is_restated; // the wish has other terms or another subject, though nothing need have happened
     bool ends_doubt;  // a doubt is over, so a word that protects has gone out already
@@ -154,11 +159,25 @@ static bool is_stopped_by_rules(const sk_keyspace *keyspace, sk_slice id, sk_sli
            sk_words_agree(order.value, output->ruled);
 }
 
-// U5. A plug that has gone off since the power cut has most likely just restarted, and its rules may never make another edge.
-static bool stop_outlasts_trip(const sk_keyspace *keyspace, const sk_device_output *output)
+// U5. A plug that has come up off after the power cut was stopped by nobody, and its rules may never make another edge.
+static bool has_only_restarted(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
 {
-    return sk_word_stops(output->person) ||
-           (output->differs_since_ms && output->differs_since_ms < sk_outage_last_return(keyspace).back_clock_ms);
+    sk_device_order order;
+    uint64_t back_ms = sk_outage_last_return(keyspace).back_clock_ms;
+    sk_order_get(keyspace, id, key, &order);
+    return !sk_site_time_is_sure(keyspace) && !sk_word_stops(output->person) && !sk_word_stops(order.value) &&
+           output->differs_since_ms >= back_ms && output->differs_since_ms < back_ms + RECONNECT_MS;
+}
+
+// U5, for an output that a trip starts. Silence protects nobody, so for a siren the trip is an edge. The reading that
+// bears a trip out is none for what somebody has stopped since.
+static wish_news news_for_start(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output,
+                                wish_news news)
+{
+    uint64_t stopped_ms = *output->person ? output->person_began_ms : output->is_passive ? 0 : output->differs_since_ms;
+    if (news.is_trip && (news.wish->until_ack || sk_output_is_siren(keyspace, id, key))) news.is_edge = true;
+    if (news.tripped_ms && output->is_stopped && stopped_ms > news.tripped_ms) news.is_edge = false;
+    return news;
 }
 
 // A lesser rule may be a freezer's thermostat, or half of one, whose next start would wait for the owner.
@@ -197,10 +216,12 @@ static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice k
 }
 
 static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
-                         const wish_news *news)
+                         const wish_news *told)
 {
     sk_wished_word said = {0};
-    if (news->wish) (void)sk_wish_word(news->wish, key, &said);
+    if (told->wish) (void)sk_wish_word(told->wish, key, &said);
+    bool starts = said.reason == SK_WISH_HOLDS && !sk_word_protects(&said);
+    const wish_news own = starts ? news_for_start(change->keyspace, id, key, output, *told) : *told, *news = &own;
     review_latch(output, key, news);
     bool may_relatch = news->is_restated && said.latches && (!*output->latch || owns_latch(output, news->rule));
     if (may_relatch || begins(output, news, &said)) follow_latch(output, news->rule, &said);
@@ -210,7 +231,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
     // While a machine's repair hides the device's state, nothing would show again that it was stopped.
-    if (news->is_edge || (news->is_trip && !stop_outlasts_trip(change->keyspace, output)))
+    if (news->is_edge || (news->is_trip && has_only_restarted(change->keyspace, id, key, output)))
         output->is_stopped &= is_stopped_by_machine(output);
     else if (is_unknown) output->is_stopped = true;
     if (output->is_restored && news->is_borne_out && sk_words_agree(said.word, output->ruled)) { // U8
@@ -469,6 +490,7 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
     bool has_cause = !news.is_quiet && !news.is_gentle && manner != SK_WISH_AGAIN && (news.begins || news.ends);
     news.is_trip = has_cause && news.begins && wish.is_doubted;
     news.is_edge = has_cause && !news.is_trip;
+    if (news.ends_doubt && old.may_be_live) news.tripped_ms = row.meta;
     news.is_restated = is_redefined || (manner == SK_WISH_AGAIN && (news.begins || !wish.is_blind));
     news.is_unknown =
         json.size && !row.bytes.size && (manner == SK_WISH_AGAIN || (news.is_quiet && !wish.holds && !wish.rests));

@@ -76,11 +76,6 @@ bool sk_rule_cuts_out(const sk_rule *rule)
     return has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], is_cut_out);
 }
 
-static bool starts(const sk_rule *rule, const char *word)
-{
-    return *word && !sk_word_stops(word) && !is_cut_out(rule, word);
-}
-
 bool sk_rule_rests_stopped(const sk_rule *rule)
 {
     return has_word(rule, rule->texts[SK_RULE_PATCH_RESOLVED], stops);
@@ -138,8 +133,7 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     if (is_unseen || (track.flags & SK_TRACK_WITHHELD)) return truth | SK_TRUTH_UNKNOWN;
     if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject)) truth |= SK_TRUTH_PENDING;
     if (truth != SK_TRUTH_HELD) return truth;
-    // A rule in doubt starts nothing, and the siren beside a cut-out must not wait for a reading that may never come.
-    return cuts_out && !has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], starts) ? SK_TRUTH_TRIPS : SK_TRUTH_HOLDS;
+    return cuts_out ? SK_TRUTH_TRIPS : SK_TRUTH_HOLDS;
 }
 
 bool sk_rule_subject_is_dead(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject)

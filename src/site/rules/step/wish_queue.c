@@ -110,6 +110,7 @@ static void add_entry(sk_wish_queue *queue, const queued_wish *queued, sk_slice 
 // Q1. Of a rule that is in doubt, only the first words that protect count.
 static void add_stop(sk_wish_queue *queue, const queued_wish *queued, sk_wish wish)
 {
+    wish.may_be_live = false;
     if (wish.holds && effects_of(&wish).starts) wish.is_doubted = true;
     if (effects_of(&wish).starts) return;
     sk_buffer json = {0};

@@ -37,7 +37,8 @@ enum {
     UNTOLD_BITS = IS_UNSETTLED | IS_AWAITED | HAS_ENDED, // the registry does not get these
     IS_BARRED = 256,                                     // W5
     IS_OUTDATED = SK_WISH_ROW_OUTDATED,
-    STATE_BITS = 1023
+    MAY_BE_LIVE = 1024, // W7; see sk_wish
+    STATE_BITS = 2047
 };
 
 // Extra bits in a device's truth: some subject is outdated, or some subject holds and is not outdated.
@@ -112,6 +113,7 @@ static void write_wish(const sk_rule *rule, uint64_t state, sk_buffer *out)
                                   .is_blind = (state & IS_BLIND) || is_barred,
                                   .is_barred = is_barred,
                                   .is_doubted = (state & IS_DOUBTED) != 0,
+                                  .may_be_live = (state & MAY_BE_LIVE) != 0,
                                   .has_inputs = sk_rule_can_be_outdated(rule),
                                   .is_outdated = (state & IS_OUTDATED) != 0,
                                   .needs_device = has_one_device(rule),
@@ -291,11 +293,11 @@ static uint64_t next_state(const sk_rule *rule, uint64_t last, unsigned truth, b
     uint64_t blind = truth & SK_TRUTH_UNKNOWN ? IS_BLIND : 0;
     if (truth & SK_TRUTH_HOLDS) return HOLDS | HAS_HELD;
     if (truth & SK_TRUTH_TRIPS)
-        return HOLDS | HAS_HELD | ((last & (HOLDS | IS_DOUBTED)) == HOLDS ? 0 : IS_DOUBTED | (last & RESTS));
+        return HOLDS | HAS_HELD | ((last & (HOLDS | IS_DOUBTED)) == HOLDS ? 0 : IS_DOUBTED | MAY_BE_LIVE | (last & RESTS));
     if (!truth || (truth == SK_TRUTH_WAITS && !awaits_for(rule, last, is_settled))) return RESTS | (last & HAS_HELD);
     if (!(last & HOLDS) || (truth & (SK_TRUTH_HELD | SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED))) return last | blind;
     // No subject holds. Unless a reading has ended the one that did, that may be among those that are not known.
-    if (!is_settled) return last | RESTS | IS_DOUBTED | IS_BLIND;
+    if (!is_settled) return (last & ~(uint64_t)MAY_BE_LIVE) | RESTS | IS_DOUBTED | IS_BLIND;
     return has_ended || !(truth & SK_TRUTH_PENDING) ? RESTS | HAS_HELD | blind : last | blind;
 }
 

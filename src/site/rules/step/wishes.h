@@ -16,8 +16,8 @@
 //       and it counts as blind. It causes no command, but stops what it was stopping, or what its safe word stops.
 //   W6  If an edit of labels takes away a subject that holds, the wish is told once more, with LATCHES. The sensor is
 //       still there, and may be in danger, but the rule will never learn when that ends.
-//   W7  A reading that may be live or old *trips* a cut-out: it BEGINS in doubt, which is no edge. It BEGINS once more if
-//       a live reading bears it out. Otherwise its end is told GENTLY.
+//   W7  A reading that may be live or old *trips* a cut-out: it BEGINS in doubt, which is no edge. All its first words
+//       count, but end nobody's stop. It BEGINS once more if a live reading bears it out. Otherwise its end is told GENTLY.
 #ifndef SK_SITE_RULES_STEP_WISHES_H
 #define SK_SITE_RULES_STEP_WISHES_H
 
