@@ -181,7 +181,6 @@ static void a_wrong_date_ends_no_alarm_of_a_later_reading(void **state)
     EVENTS("fr");
 }
 
-// The delayed reading raises the alarm, and the next live one works the switch.
 static void a_wrong_date_ends_no_alarm_of_a_cut_out(void **state)
 {
     bool is_recent = *(const char *)*state;
@@ -191,8 +190,6 @@ static void a_wrong_date_ends_no_alarm_of_a_cut_out(void **state)
     create("ABOVE 90 SEVERITY critical DESIRE heater '{\"switch\":\"off\"}' '{\"switch\":\"on\"}'");
     pass_on(20, 21, 96, is_recent ? 10000 : 2 * MINUTE);
     EVENTS("f");
-    stamp(true_ms(), 96);
-    wait_ms(1000);
     assert_non_null(strstr(say("XREVRANGE sent + - COUNT 1"), "OFF"));
 }
 

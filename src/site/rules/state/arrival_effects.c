@@ -1,6 +1,7 @@
 #include "site/rules/state/arrival_effects.h"
 
 #include "base/level.h"
+#include "site/rules/state/truth.h"
 
 enum { LOOK_BACK_MAX = 64 }; // samples between CLEAR and the threshold; it decides outcomes
 
@@ -10,6 +11,7 @@ bool sk_rule_arrival_makes_event(const sk_rule_view *view, const sk_rule_arrival
     bool firing = track->flags & SK_TRACK_FIRING;
     if (!view->rule->threshold) return !arrival->is_late;
     if (firing && arrival->is_late && !(track->flags & SK_TRACK_RAISED_LATE)) return false;
+    if (firing && arrival->is_late && (track->flags & SK_TRACK_TRIPPED) && !arrival->may_be_present) return false;
     return sk_rule_crosses(view, firing, arrival->sample.value);
 }
 
@@ -30,6 +32,11 @@ bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arriv
 {
     return view->level >= SK_LEVEL_6 && !arrival->is_late && (view->track->flags & SK_TRACK_RAISED_LATE) &&
            sk_rule_outdates_late(view, arrival->sample.time);
+}
+
+bool sk_rule_arrival_decides_trip(const sk_rule_view *view, const sk_rule_arrival *arrival)
+{
+    return arrival->may_be_present && sk_rule_protects(view->rule);
 }
 
 bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival *arrival)

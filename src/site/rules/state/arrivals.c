@@ -51,7 +51,7 @@ static uint64_t late_count(const sk_rule_view *view, const sk_series_event *even
 
 // ---- The queue ----
 
-enum { IS_LATE = 1, RENEWS = 2 }; // the number of a row
+enum { IS_LATE = 1, RENEWS = 2, MAY_BE_PRESENT = 4 }; // the number of a row
 
 bool sk_rule_arrival_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key, sk_rule_arrival *out)
 {
@@ -64,6 +64,7 @@ bool sk_rule_arrival_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *k
     out->after = sk_read_u64(&reader);
     out->is_late = row.meta & IS_LATE;
     out->renews = row.meta & RENEWS;
+    out->may_be_present = row.meta & MAY_BE_PRESENT;
     return true;
 }
 
@@ -82,7 +83,7 @@ static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice k
     bool is_blind = !view->rule->window_ms && (view->track->flags & SK_TRACK_WITHHELD); // a quiet reading ends that too
     if (!is_behind && !is_blind && !arrival.renews && !sk_rule_arrival_makes_event(view, &arrival) &&
         !sk_rule_arrival_fires_again(view, &arrival) && !sk_rule_arrival_outdates_late(view, &arrival) &&
-        !sk_rule_arrival_needs_note(view, &arrival))
+        !sk_rule_arrival_needs_note(view, &arrival) && !sk_rule_arrival_decides_trip(view, &arrival))
         return true;
     bool has_place = view->level >= SK_LEVEL_6 && view->track->queued < OWN_PLACES;
     if (!has_place && sk_rule_row_count(editor->keyspace, SK_RULE_ROW(QUEUE, .id = id)) >= QUEUE_MAX) return false;
@@ -91,7 +92,8 @@ static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice k
     uint64_t number = sk_rule_next_serial(editor, 0);
     sk_rule_row_put(editor, SK_RULE_ROW(QUEUE, .id = id, .name = key, .count = 1, .numbers = {number}),
                     sk_slice_make(bytes, sizeof bytes),
-                    (arrival.is_late ? IS_LATE : 0) | (arrival.renews ? RENEWS : 0));
+                    (arrival.is_late ? IS_LATE : 0) | (arrival.renews ? RENEWS : 0) |
+                        (arrival.may_be_present ? MAY_BE_PRESENT : 0));
     view->track->queued++;
     editor->keyspace->machine.work += 2;
     return true;
@@ -99,9 +101,25 @@ static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice k
 
 // ---- Single samples that are behind the rule ----
 
+// The rule's place lies in the future, and this time does not. Under a guess, device_clock.h decides instead.
+static bool is_behind_future(const sk_rule_view *view, uint64_t time)
+{
+    return view->level >= SK_LEVEL_6 && view->track->seen > view->wall_ms + SK_STALE_AGE_MS &&
+           time <= view->wall_ms + SK_RULE_NEAR_MS && sk_site_time_is_sure(view->keyspace);
+}
+
 static bool is_too_old(const sk_rule_view *view, const sk_series_event *event, uint64_t time)
 {
-    return !event->has_arrival_times && time + DAY_MS < view->track->seen;
+    return !event->has_arrival_times &&
+           time + DAY_MS < (is_behind_future(view, time) ? view->wall_ms : view->track->seen);
+}
+
+// Only samples in the future come after it.
+static bool may_be_present(const sk_rule_view *view, const sk_series_event *event, uint64_t time)
+{
+    sk_sample last;
+    return view->rule->threshold && is_behind_future(view, time) && !is_too_old(view, event, time) &&
+           sk_series_last_until(view->reader, view->wall_ms + SK_RULE_NEAR_MS, &last) && last.time == time;
 }
 
 // The end of an excursion may have come before its beginning.
@@ -163,9 +181,11 @@ static void take_sample(sk_rule_editor *editor, const sk_rule_view *view, sample
     if (sample.time >= reached(view)) return;
     bool is_late = !(track->flags & SK_TRACK_SET_BACK) || sample.time <= track->seen;
     if (!is_late) track->seen = sample.time;
-    if (is_late && (!late_one_counts(view, intake->event, sample) || changes_nothing(view, intake, sample.value)))
+    sk_rule_arrival arrival = {sample, intake->after, .is_late = is_late,
+                               .may_be_present = is_late && may_be_present(view, intake->event, sample.time)};
+    if (is_late && !sk_rule_arrival_decides_trip(view, &arrival) &&
+        (!late_one_counts(view, intake->event, sample) || changes_nothing(view, intake, sample.value)))
         return;
-    sk_rule_arrival arrival = {sample, intake->after, .is_late = is_late};
     intake->taken += enqueue(editor, view, intake->event->key, arrival) && !is_late;
 }
 

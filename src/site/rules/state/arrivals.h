@@ -12,6 +12,9 @@
 // WINDOW keeps its place instead, since old and new samples now lie among each other and none may count twice. Samples
 // behind that place wait for the leader in the rule's *queue*, if they can make an event. So do merely late ones,
 // and one that replaces the present value.
+//
+// A delayed reading that is late only because the rule has followed a clock into the future may be older or newer than
+// those samples. It raises an alarm as any late one does, and also trips a cut-out in doubt (W7 of step/wishes.h).
 #ifndef SK_SITE_RULES_STATE_ARRIVALS_H
 #define SK_SITE_RULES_STATE_ARRIVALS_H
 

@@ -121,16 +121,22 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
         return is_silenced(keyspace, rule, SK_ALARM_ABSENCE, subject) ? SK_TRUTH_ACKED : SK_TRUTH_HOLDS;
     sk_value stale;
     bool is_stale = sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = subject), &stale);
-    bool is_late = (track.flags & SK_TRACK_RAISED_LATE) || stale.bytes.size; // a later reading has said otherwise
+    bool is_tripped =
+        (track.flags & SK_TRACK_RAISED_LATE) && (track.flags & SK_TRACK_TRIPPED) && sk_rule_protects(rule);
+    // A later reading has said otherwise.
+    bool is_late = ((track.flags & SK_TRACK_RAISED_LATE) && !is_tripped) || stale.bytes.size;
     unsigned truth = is_late ? 0 : truth_of_value(keyspace, rule, subject);
+    unsigned tripped = is_tripped && truth == SK_TRUTH_HELD ? SK_TRUTH_TRIPPED : 0;
     // Old readings release no cut-out, and a blind one least of all.
-    if (is_absent) return truth | SK_TRUTH_UNKNOWN | (is_stale && sk_rule_protects(rule) ? SK_TRUTH_PENDING : 0);
+    if (is_absent)
+        return truth | tripped | SK_TRUTH_UNKNOWN | (is_stale && sk_rule_protects(rule) ? SK_TRUTH_PENDING : 0);
     // Under a guess a live reading may be stale too (device_clock.h), and a cut-out does not wait to learn which it is.
-    bool cuts_out = is_stale && truth == SK_TRUTH_HELD && sk_rule_protects(rule) && !sk_site_time_is_sure(keyspace);
+    bool may_be_live = is_tripped || (is_stale && !sk_site_time_is_sure(keyspace));
+    bool cuts_out = may_be_live && truth == SK_TRUTH_HELD && sk_rule_protects(rule);
     if (is_stale && !stale.bytes.size && !cuts_out) truth |= SK_TRUTH_PENDING;
     bool is_unseen = cuts_out ? sk_rule_subject_is_dead(keyspace, rule, subject)
                               : has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject);
-    if (is_unseen || (track.flags & SK_TRACK_WITHHELD)) return truth | SK_TRUTH_UNKNOWN;
+    if (is_unseen || (track.flags & SK_TRACK_WITHHELD)) return truth | tripped | SK_TRUTH_UNKNOWN;
     if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject)) truth |= SK_TRUTH_PENDING;
     if (truth != SK_TRUTH_HELD) return truth;
     return cuts_out ? SK_TRUTH_TRIPS : SK_TRUTH_HOLDS;

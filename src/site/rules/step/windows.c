@@ -106,6 +106,7 @@ static bool announce(series_visit *visit, uint64_t time, double value)
     event.patch = firing ? SK_RULE_PATCH_RESOLVED : SK_RULE_PATCH_FIRING;
     if (!emit_change(visit, event, SK_ALARM_VALUE, !firing)) return false;
     visit->track.flags = (visit->track.flags ^ SK_TRACK_FIRING) & ~(uint64_t)(SK_TRACK_LAPSED | SK_TRACK_WITHHELD);
+    visit->track.flags &= ~(uint64_t)SK_TRACK_TRIPPED;
     return true;
 }
 
@@ -351,10 +352,15 @@ static bool take_arrival(series_visit *visit, const sk_rule_arrival *arrival)
     }
     if (sk_rule_arrival_outdates_late(&visit->view, arrival)) track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
     if (!arrival->is_late && !visit->rule->window_ms) track->flags &= ~(uint64_t)SK_TRACK_WITHHELD;
+    bool was_tripped = track->flags & SK_TRACK_TRIPPED;
     if (sk_rule_arrival_makes_event(&visit->view, arrival) && !holds_by_stamped(visit, arrival->sample.time)) {
         if (!announce(visit, arrival->sample.time, arrival->sample.value)) return false;
         track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
         if (arrival->is_late && (track->flags & SK_TRACK_FIRING)) track->flags |= SK_TRACK_RAISED_LATE;
+    }
+    if (sk_rule_arrival_decides_trip(&visit->view, arrival)) {
+        if (track->flags & SK_TRACK_RAISED_LATE) track->flags |= SK_TRACK_TRIPPED;
+        else if (was_tripped && !(track->flags & SK_TRACK_FIRING)) track->flags |= SK_TRACK_STALE; // more may follow
     }
     if (sk_rule_arrival_needs_note(&visit->view, arrival)) sk_past_note(visit->step, visit->key, arrival->sample);
     return true;

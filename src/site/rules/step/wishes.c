@@ -292,8 +292,9 @@ static uint64_t next_state(const sk_rule *rule, uint64_t last, unsigned truth, b
     last &= ~(uint64_t)(IS_UNSETTLED | IS_AWAITED);
     uint64_t blind = truth & SK_TRUTH_UNKNOWN ? IS_BLIND : 0;
     if (truth & SK_TRUTH_HOLDS) return HOLDS | HAS_HELD;
-    if (truth & SK_TRUTH_TRIPS)
-        return HOLDS | HAS_HELD | ((last & (HOLDS | IS_DOUBTED)) == HOLDS ? 0 : IS_DOUBTED | MAY_BE_LIVE | (last & RESTS));
+    uint64_t trip = HOLDS | HAS_HELD | IS_DOUBTED | MAY_BE_LIVE | (last & RESTS);
+    if (truth & SK_TRUTH_TRIPS) return (last & (HOLDS | IS_DOUBTED)) == HOLDS ? HOLDS | HAS_HELD : trip;
+    if ((truth & SK_TRUTH_TRIPPED) && !(last & HOLDS)) return trip | blind;
     if (!truth || (truth == SK_TRUTH_WAITS && !awaits_for(rule, last, is_settled))) return RESTS | (last & HAS_HELD);
     if (!(last & HOLDS) || (truth & (SK_TRUTH_HELD | SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED))) return last | blind;
     // No subject holds. Unless a reading has ended the one that did, that may be among those that are not known.
