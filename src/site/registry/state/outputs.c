@@ -175,7 +175,7 @@ static wish_news news_for_start(const sk_keyspace *keyspace, sk_slice id, sk_sli
                                 wish_news news)
 {
     uint64_t stopped_ms = *output->person ? output->person_began_ms : output->is_passive ? 0 : output->differs_since_ms;
-    if (news.is_trip && (news.wish->until_ack || sk_output_is_siren(keyspace, id, key))) news.is_edge = true;
+    if (news.is_trip && sk_output_is_siren(keyspace, id, key)) news.is_edge = true;
     if (news.tripped_ms && output->is_stopped && stopped_ms > news.tripped_ms) news.is_edge = false;
     return news;
 }

@@ -59,7 +59,8 @@ bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
 {
     bool names_it = choose_word(wish, key, out);
     if (wish->is_barred && !restrains(out)) *out = (sk_wished_word){.severity = wish->severity};
-    if (!wish->is_doubted || wish->may_be_live || out->reason != SK_WISH_HOLDS || sk_word_protects(out)) return names_it;
+    if (!wish->is_doubted || wish->may_be_live || out->reason != SK_WISH_HOLDS || sk_word_protects(out))
+        return names_it;
     sk_wish resting = *wish;
     resting.holds = false;
     return choose_word(&resting, key, out);
