@@ -60,7 +60,7 @@ enum {
     SK_TRACK_REWOUND = 262144,   // a deletion has taken it back to an earlier reading (revalued.h)
     SK_TRACK_UNCOVERED = 524288, // the next sample to be judged is that one, or one that an undo has brought back
     SK_TRACK_HAS_HELD = 1048576, // if it is REWOUND: it was FIRING before that
-    SK_TRACK_TRIPPED = 2097152, // if it is RAISED_LATE: it holds by a sample that may be the present value (arrivals.h)
+    SK_TRACK_TRIPPED = 4194304, // if it is RAISED_LATE: it holds by a sample that may be the present value (arrivals.h)
     SK_TRACK_UNTRUSTED = SK_TRACK_STALE | SK_TRACK_HELD_BACK, // with either, it has a STALE row
 };
 
