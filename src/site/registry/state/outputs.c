@@ -169,13 +169,13 @@ static bool has_only_restarted(const sk_keyspace *keyspace, sk_slice id, sk_slic
            output->differs_since_ms >= back_ms && output->differs_since_ms < back_ms + RECONNECT_MS;
 }
 
-// U5, for an output that a trip starts. Silence protects nobody, so for a siren the trip is an edge. The reading that
-// bears a trip out is none for what somebody has stopped since.
+// U5, for an output that a trip starts. Silence protects nobody, so for a siren the trip is an edge. On a plug, only
+// UNTILACK tells of one. The reading that bears a trip out is no edge for what somebody has stopped since.
 static wish_news news_for_start(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output,
                                 wish_news news)
 {
     uint64_t stopped_ms = *output->person ? output->person_began_ms : output->is_passive ? 0 : output->differs_since_ms;
-    if (news.is_trip && sk_output_is_siren(keyspace, id, key)) news.is_edge = true;
+    if (news.is_trip && (news.wish->until_ack || sk_output_is_siren(keyspace, id, key))) news.is_edge = true;
     if (news.tripped_ms && output->is_stopped && stopped_ms > news.tripped_ms) news.is_edge = false;
     return news;
 }
