@@ -44,3 +44,12 @@ bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival 
     return view->level >= SK_LEVEL_6 && view->rule->for_ms && !view->rule->window_ms && arrival->is_late &&
            sk_rule_crosses(view, false, arrival->sample.value);
 }
+
+bool sk_rule_stray_would_release(const sk_rule_view *view, uint64_t time, uint64_t stray)
+{
+    sk_sample ahead, delayed;
+    if (!stray || time != stray || !(view->track->flags & SK_TRACK_FIRING) || !sk_rule_protects(view->rule))
+        return false;
+    return sk_series_last_until(view->reader, stray, &ahead) && sk_rule_crosses(view, true, ahead.value) &&
+           sk_series_last_until(view->reader, stray - 1, &delayed) && !sk_rule_crosses(view, true, delayed.value);
+}

@@ -23,5 +23,7 @@ bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arriv
 bool sk_rule_arrival_decides_trip(const sk_rule_view *view, const sk_rule_arrival *arrival);
 // From level 6 on, a late sample may show that an alarm which only waits for FOR is owed (site/rules/step/past.h).
 bool sk_rule_arrival_needs_note(const sk_rule_view *view, const sk_rule_arrival *arrival);
+// Whether the sample with this time would release a cut-out that a delayed reading holds, which came later (outranked.h).
+bool sk_rule_stray_would_release(const sk_rule_view *view, uint64_t time, uint64_t stray);
 
 #endif

@@ -2,23 +2,26 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/state/stale.h"
 #include "site/series/state/stamps.h"
 #include "wire/codec.h"
+
+enum { DELAY_MS_MAX = 24 * 60 * 60 * 1000 }; // what is older is no reading of the present; it decides outcomes
 
 sk_outranked sk_outranked_of(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_value row;
     if (!sk_rule_row_get(keyspace, SK_RULE_ROW(OUTRANKED, .name = key), &row)) return (sk_outranked){0};
     sk_reader reader = sk_reader_make(row.bytes);
-    uint64_t present = sk_read_u64(&reader);
-    return (sk_outranked){present, row.meta, sk_read_u64(&reader)};
+    uint64_t present = sk_read_u64(&reader), passed = sk_read_u64(&reader);
+    return (sk_outranked){present, row.meta, passed, sk_read_u64(&reader)};
 }
 
 void sk_outranked_put(sk_rule_editor *editor, sk_slice key, sk_outranked marks)
 {
-    uint8_t bytes[16];
-    sk_put_u64(sk_put_u64(bytes, marks.present), marks.passed);
+    uint8_t bytes[24];
+    sk_put_u64(sk_put_u64(sk_put_u64(bytes, marks.present), marks.passed), marks.stray);
     sk_rule_row_put(editor, SK_RULE_ROW(OUTRANKED, .name = key), sk_slice_make(bytes, sizeof bytes), marks.newest);
 }
 
@@ -29,6 +32,15 @@ static uint64_t time_before(const sk_series_event *event)
     sk_sample before;
     sk_series_reader_init(&reader, event->series);
     return event->from && sk_series_last_until(&reader, event->from - 1, &before) ? before.time : 0;
+}
+
+// The write may be a delayed reading, and only one sample lies beyond it, in the future. Several may be a schedule.
+static bool comes_after_stray(const sk_keyspace *keyspace, const sk_series_event *late, uint64_t now_ms)
+{
+    uint64_t newest = late->series->newest.time;
+    return late->listed && late->to <= now_ms + SK_STAMP_AHEAD_MS && late->to + DELAY_MS_MAX >= now_ms &&
+           newest > now_ms + SK_STALE_AGE_MS && sk_site_time_is_sure(keyspace) &&
+           sk_series_count(late->series, late->to + 1, newest) == 1;
 }
 
 // A forecast that is renewed replaces its samples, or adds some in the future. Neither is a present reading.
@@ -43,9 +55,16 @@ void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, cons
     bool is_reading = late->listed || (clock->newest && clock->present == time);
     bool outranks = is_reading && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= now_ms &&
                     !sk_device_clock_awaits_later(clock, time);
-    if (!outranks && !sk_is_outranked(&marks, time)) return;
-    uint64_t before = time_before(late), passed = sk_is_outranked(&marks, before) ? before : marks.passed;
-    sk_outranked_put(editor, late->key, (sk_outranked){time, outranks ? newest : marks.newest, passed});
+    uint64_t stray = marks.stray;
+    if (outranks || time == stray) marks.stray = 0;
+    else if (comes_after_stray(keyspace, late, now_ms)) marks.stray = newest;
+    if (outranks || sk_is_outranked(&marks, time)) {
+        uint64_t before = time_before(late), passed = sk_is_outranked(&marks, before) ? before : marks.passed;
+        marks = (sk_outranked){time, outranks ? newest : marks.newest, passed, marks.stray};
+    } else if (marks.stray == stray) {
+        return;
+    }
+    sk_outranked_put(editor, late->key, marks);
 }
 
 // Without this, the readings that take the place of the removed samples would seem to be outranked.
@@ -53,9 +72,10 @@ void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *
 {
     if (removing->to < removing->series->newest.time) return;
     sk_outranked marks = sk_outranked_of(editor->keyspace, removing->key);
-    if (!marks.newest) return;
+    if (!marks.newest && !marks.stray) return;
+    if (marks.stray >= removing->from) marks.stray = 0;
     marks.newest = sk_min(marks.newest, time_before(removing));
-    if (marks.newest > marks.present) sk_outranked_put(editor, removing->key, marks);
+    if (marks.newest > marks.present || marks.stray) sk_outranked_put(editor, removing->key, marks);
     else sk_rule_row_remove(editor, SK_RULE_ROW(OUTRANKED, .name = removing->key));
 }
 

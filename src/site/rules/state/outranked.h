@@ -14,6 +14,7 @@ typedef struct sk_outranked {
     uint64_t present; // the last reading that arrived after `newest`
     uint64_t newest;
     uint64_t passed; // the last outranked one before `present`; 0: none
+    uint64_t stray;  // a lone sample ahead that a delayed reading has come after, so either may be the newer; 0: none
 } sk_outranked;
 
 // These four decide outcomes.

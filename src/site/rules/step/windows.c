@@ -185,7 +185,7 @@ static bool is_of_past(series_visit *visit, uint64_t time)
     if (visit->rule->window_ms) return !is_urgent(visit, time) && is_overtaken(visit, time, true);
     if ((visit->track.flags & SK_TRACK_UNCOVERED) && !would_stop(visit)) return true;
     sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
-    return sk_is_outranked(&outranked, time);
+    return sk_is_outranked(&outranked, time) || sk_rule_stray_would_release(&visit->view, time, outranked.stray);
 }
 
 // As for a late sample. False: the step is held.
