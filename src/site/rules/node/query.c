@@ -30,7 +30,7 @@ enum {
     EVALUATION_WORK = 64,
     FEW_INPUTS = 16,
     RETIRED_LATELY_MS = 60 * 1000,
-    TRIED_BY_STEP = SK_TRIALS_ALL & ~SK_TRIAL_DARK, // the other trials are of the present
+    TRIED_BY_STEP = SK_TRIALS_ALL & ~SK_TRIAL_OUTAGE, // the other trials are of the present
 };
 static const sk_ns time_max = 60 * SK_S;
 static const sk_ns replay_max = 5 * SK_S; // of one look, since the present waits meanwhile

@@ -253,8 +253,8 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
         bool is_refuted = (self->trials & SK_TRIAL_PRESENT) && !sk_ordered_get(&results->present, key, NULL, 0); // B2
         if (is_refuted || awaits_for(self, sk_buffer_slice(&self->name))) return;
     }
-    if (self->values->trial == SK_TRIAL_DARK && !may_begin) return;
-    if (self->values->trial == SK_TRIAL_DARK) sk_ordered_put(&results->heard, key, NULL, 0);
+    if (self->values->trial == SK_TRIAL_OUTAGE && !may_begin) return;
+    if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
@@ -432,9 +432,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (is_new && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
     bool is_vetoed = (self->trials & SK_TRIAL_VETOES) && !sk_ordered_get(&results->unvetoed, key, NULL, 0);
     if (is_vetoed && (begins || result->is_old)) return; // G9
-    bool needs_darkness = (self->trials & SK_TRIAL_DARK) && !sk_ordered_get(&results->heard, key, NULL, 0);
-    if (is_new && may_begin && (needs_darkness || self->values->awaits_record)) {
-        sk_darkness_vouch(self->look); // H1 and H4 of darkness.h
+    bool needs_downtime = (self->trials & SK_TRIAL_OUTAGE) && !sk_ordered_get(&results->heard, key, NULL, 0);
+    if (is_new && may_begin && (needs_downtime || self->values->awaits_record)) {
+        sk_downtime_heartbeat(self->look); // H1 and H4 of downtime.h
         // With a long EVERY, the next restart could come before the next look.
         if (self->values->awaits_record) sk_look_needs(self->look, SK_SURVEY_NOW);
         return;

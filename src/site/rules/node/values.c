@@ -21,6 +21,11 @@ static const known_value *known_at(const sk_rule_values *self, size_t index)
                                                           : NULL;
 }
 
+static sk_downtime *downtime_at(const sk_rule_values *self, size_t selector)
+{
+    return (sk_downtime *)(void *)self->downtimes.data + selector;
+}
+
 static sk_ordered_key series_key(sk_slice series)
 {
     return SK_ORDERED_KEY(sk_hash64(0, series.data, series.size), 0, 0);
@@ -42,7 +47,7 @@ static void choose(sk_promql_source *base, const void *expr)
 {
     sk_rule_values *self = (sk_rule_values *)base;
     self->selector = self->at = 0;
-    const sk_label_matcher *matchers = ((const sk_expr *)expr)->matchers; // it may be a stretched copy
+    const sk_label_matcher *matchers = ((const sk_expr *)expr)->matchers; // it may be an extended copy
     while (self->selector < self->condition->count &&
            self->condition->selectors[self->selector].expr->matchers != matchers)
         self->selector++;
@@ -84,11 +89,8 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             out->stored.hold_ms = SK_HOLD_CHANGE;
             out->stored.every_ms = (uint32_t)pauses.every_ms;
         }
-        if (self->trial == SK_TRIAL_DARK && out->labels.size) {
-            const sk_dark_span *span = (const sk_dark_span *)(void *)self->dark.data + self->selector;
-            int64_t newest = out->newest + out->stored.lag_ms;
-            out->stored.lag_ms += (int64_t)sk_dark_span_lag_ms(span, selector, newest > 0 ? (uint64_t)newest : 0);
-        }
+        if (self->trial == SK_TRIAL_OUTAGE && out->labels.size)
+            sk_downtime_adjust(downtime_at(self, self->selector), out->newest, &out->stored);
         out->newest += out->stored.lag_ms;
         if (self->trial == SK_TRIAL_RECENT) out->stored.read_from = self->back_ms;
         return true;
@@ -433,7 +435,7 @@ static void note_absence(sk_rule_values *self, const sk_look *look, const sk_rul
 // G7 and G8 of gaps.h. They are of the present, and a replay switches nothing.
 static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
 {
-    if (self->trial == SK_TRIAL_DARK && self->condition->selectors[input->selector].lack) return; // it is moved
+    if (self->trial == SK_TRIAL_OUTAGE && self->condition->selectors[input->selector].lack) return; // it is extended
     if (!(input->gap.resumed_ms || input->gap.counts_from) || input->is_idle || self->replays) return;
     sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &input->gap, sizeof input->gap);
     if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;
@@ -447,21 +449,16 @@ static void try_recent(sk_rule_values *self, const sk_watched_input *input, size
 }
 
 // It goes by selectors, since the series in absent() are no inputs.
-static void try_darkness(sk_rule_values *self, const sk_look *look, uint64_t time)
+static void try_downtime(sk_rule_values *self, const sk_look *look, uint64_t time)
 {
-    sk_buffer_clear(&self->dark);
+    sk_buffer_clear(&self->downtimes);
     self->awaits_record = false;
     for (size_t i = 0; i < self->condition->count && !self->condition->is_momentary; i++) {
-        sk_dark_span span = sk_dark_span_of(look, &self->condition->selectors[i], time);
-        sk_buffer_append(&self->dark, &span, sizeof span);
-        if (span.back_ms) self->trials |= SK_TRIAL_DARK;
-        self->awaits_record |= self->condition->selectors[i].lack && !self->replays && sk_darkness_is_unmeasured(look);
+        sk_downtime downtime = sk_downtime_of(look, &self->condition->selectors[i], time);
+        sk_buffer_append(&self->downtimes, &downtime, sizeof downtime);
+        if (downtime.back_ms) self->trials |= SK_TRIAL_OUTAGE;
+        self->awaits_record |= self->condition->selectors[i].lack && !self->replays && sk_downtime_is_unmeasured(look);
     }
-    sk_arena_deinit(&self->stretched);
-    self->expr = self->condition->expr;
-    if (self->trial == SK_TRIAL_DARK)
-        self->expr =
-            sk_darkness_stretch(&self->stretched, self->condition, (const sk_dark_span *)(void *)self->dark.data);
 }
 
 void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,
@@ -488,7 +485,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
-    try_darkness(self, look, self->replays ? moment.time : look->wall_ms);
+    try_downtime(self, look, self->replays ? moment.time : look->wall_ms);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
@@ -503,18 +500,23 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
         note_absence(self, look, rule, input);
-        if ((self->trials & SK_TRIAL_DARK) && self->replays && input->is_replayed &&
-            sk_darkness_is_filled(look, &self->condition->selectors[input->selector], input, moment.time))
-            self->trials &= ~(unsigned)SK_TRIAL_DARK;
+        if ((self->trials & SK_TRIAL_OUTAGE) && self->replays && input->is_replayed &&
+            sk_downtime_has_samples(look, &self->condition->selectors[input->selector], input, moment.time))
+            self->trials &= ~(unsigned)SK_TRIAL_OUTAGE;
+        if (self->trial == SK_TRIAL_OUTAGE) sk_downtime_add_input(downtime_at(self, input->selector), input);
         if (input->is_outdated) try_recent(self, input, size);
     }
+    sk_arena_deinit(&self->extended);
+    self->expr = self->condition->expr;
+    if (self->trial == SK_TRIAL_OUTAGE)
+        self->expr = sk_downtime_extend(&self->extended, self->condition, downtime_at(self, 0));
 }
 
 void sk_rule_values_clear(sk_rule_values *self)
 {
     sk_buffer_deinit(&self->known);
-    sk_buffer_deinit(&self->dark);
-    sk_arena_deinit(&self->stretched);
+    sk_buffer_deinit(&self->downtimes);
+    sk_arena_deinit(&self->extended);
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);

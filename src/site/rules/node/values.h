@@ -4,14 +4,14 @@
 #define SK_SITE_RULES_NODE_VALUES_H
 
 #include "site/rules/node/bridges.h"
-#include "site/rules/node/darkness.h"
+#include "site/rules/node/downtime.h"
 #include "site/rules/node/gaps.h"
 #include "site/rules/node/moments.h"
 #include "site/rules/node/look_for_unknown.h"
 #include "site/rules/state/condition.h"
 
-// A query is also evaluated with other values than it has (gaps.h), in all cases but BRIDGED and DARK only if it switches.
-// These are bits.
+// A query is also evaluated with other values than it has (gaps.h), in all cases but BRIDGED and OUTAGE only if it
+// switches. These are bits.
 enum sk_values_trial {
     SK_TRIAL_NONE,
     SK_TRIAL_FILLED,        // each missing input has its last valid value
@@ -22,7 +22,7 @@ enum sk_values_trial {
     SK_TRIAL_PRESENT = 32,  // as BRIDGED, but an input of B2 of bridges.h has had its present value all along
     SK_TRIAL_BRIDGED = 64,  // the values of inputs that are back have held while they were away (bridges.h)
     SK_TRIAL_STAMPED = 128, // each input has its value of state/last_stamped.h, and each missing one its last
-    SK_TRIAL_DARK = 256,    // what lacks samples for an outage is as it was before that (darkness.h)
+    SK_TRIAL_OUTAGE = 256,  // where a lack of samples counts, the site's outages are left out (downtime.h)
     SK_TRIALS_ALL = 511
 };
 
@@ -35,7 +35,7 @@ typedef struct sk_rule_values {
     bool is_lasting;    // a value that has run out still counts
     bool has_results;   // the group has some that may end
     bool replays;       // the moment is a step of a backlog (backlog.h)
-    bool awaits_record; // H4 of darkness.h
+    bool awaits_record; // H4 of downtime.h
     enum sk_values_trial trial;
     unsigned trials; // a bit for each trial that would change the values
 
@@ -45,8 +45,8 @@ typedef struct sk_rule_values {
     sk_ordered gapped;   // hash of a key, selector: the sk_input_gap of its input, if that has one
     sk_ordered bridged;  // hash of a key: the trial bridges all gaps of that series, and these are its sk_pauses
     sk_ordered flat;     // hash of a key: the sample that is all of that series in the trial
-    sk_buffer dark;      // the sk_dark_span of each selector
-    sk_arena stretched;  // holds `expr` in SK_TRIAL_DARK
+    sk_buffer downtimes; // the sk_downtime of each selector
+    sk_arena extended;   // holds `expr` in SK_TRIAL_OUTAGE
     const sk_expr *expr; // the query to evaluate
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series

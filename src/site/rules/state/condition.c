@@ -246,10 +246,7 @@ static void mark_lack(void *context, const sk_expr *expr, enum sk_lack lack)
     sk_condition *self = context;
     for (size_t i = 0; i < self->count; i++) {
         sk_condition_selector *selector = &self->selectors[i];
-        if (selector->expr != expr || selector->reads_present) continue;
-        // A window that ends earlier can only be moved as a whole.
-        if (selector->look_back_ms > (uint64_t)expr->range_ms) lack = SK_LACK_IN_AMOUNT;
-        if (lack > selector->lack) selector->lack = lack;
+        if (selector->expr == expr && !selector->reads_present && lack > selector->lack) selector->lack = lack;
     }
 }
 

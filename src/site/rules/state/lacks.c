@@ -1,14 +1,14 @@
 #include "site/rules/state/lacks.h"
 
+#include <math.h>
+#include "promql/operator.h"
+
 // NOLINTBEGIN(misc-no-recursion): the parser bounds the depth
 
 typedef struct lack_search {
     sk_lack_visitor *visit;
     void *context;
 } lack_search;
-
-// The windows by whose lack a value comes nearer to zero. These are bits.
-enum { RECENT = 1, EARLIER = 2 };
 
 static bool is_call(const sk_expr *expr, enum sk_function_code code)
 {
@@ -18,12 +18,6 @@ static bool is_call(const sk_expr *expr, enum sk_function_code code)
 static bool is_comparison(const sk_expr *expr)
 {
     return expr->kind == SK_EXPR_BINARY && sk_binary_compares(expr->binary);
-}
-
-static bool gives_amount(enum sk_function_code code)
-{
-    return code == SK_FN_SUM_OVER_TIME || code == SK_FN_COUNT_OVER_TIME ||
-           (code >= SK_FN_INTEGRATE && code <= SK_FN_RESETS);
 }
 
 static const sk_expr *series_of(const sk_expr *call)
@@ -41,27 +35,71 @@ static const sk_expr *sole_selector(const sk_expr *expr)
     return expr->kind == SK_EXPR_SELECTOR ? expr : NULL;
 }
 
-static unsigned shrinks_by(const sk_expr *expr)
+// Which lack makes this expression zero.
+static enum sk_lack lack_of(const sk_expr *expr)
 {
-    if (expr->kind == SK_EXPR_SUBQUERY) return shrinks_by(expr->arguments[0]);
-    if (expr->kind == SK_EXPR_CALL) {
-        const sk_expr *series = series_of(expr);
-        enum sk_function_code code = expr->function->code;
-        if (!series) return 0;
-        bool counts = code == SK_FN_PRESENT_OVER_TIME || (code == SK_FN_COUNT && sole_selector(series));
-        if (counts || gives_amount(code)) return series->offset_ms > 0 ? EARLIER : RECENT;
-        return code == SK_FN_COUNT && is_comparison(series) ? shrinks_by(series->arguments[0]) : shrinks_by(series);
+    if (expr->kind != SK_EXPR_CALL) return SK_NO_LACK;
+    enum sk_function_code code = expr->function->code;
+    if (code == SK_FN_TIMESTAMP) return SK_LACK_OF_RECENT;
+    if (code == SK_FN_SUM_OVER_TIME || code == SK_FN_COUNT_OVER_TIME ||
+        (code >= SK_FN_INTEGRATE && code <= SK_FN_RESETS))
+        return SK_LACK_IN_AMOUNT;
+    bool counts = code == SK_FN_PRESENT_OVER_TIME || (code == SK_FN_COUNT && sole_selector(series_of(expr)));
+    return counts ? SK_LACK_OF_ANY : SK_NO_LACK;
+}
+
+// An outage empties either the windows that end at the present, or those with an offset.
+static bool is_emptied(const sk_expr *expr, bool by_offset)
+{
+    return lack_of(expr) && (series_of(expr)->offset_ms > 0) == by_offset;
+}
+
+static bool has_emptied(const sk_expr *expr, bool by_offset)
+{
+    bool has = is_emptied(expr, by_offset);
+    for (size_t i = 0; !has && i < expr->argument_count; i++) has = has_emptied(expr->arguments[i], by_offset);
+    return has;
+}
+
+static double value_without_samples(const sk_expr *expr, bool by_offset);
+
+// Gives 1 or 0, or NaN. A limit that is not known is taken to be positive.
+static double compare_without_samples(const sk_expr *expr, bool by_offset, double sides[2])
+{
+    sk_expr as_bool = {.binary = expr->binary, .gives_bool = true};
+    double holds;
+    for (size_t i = 0; i < 2; i++) sides[i] = value_without_samples(expr->arguments[i], by_offset);
+    for (size_t i = 0; i < 2; i++) {
+        bool sign_decides = sides[!i] == 0 || isinf(sides[!i]);
+        if (sign_decides && isnan(sides[i]) && !has_emptied(expr->arguments[i], by_offset)) sides[i] = 1;
     }
-    if (expr->kind != SK_EXPR_BINARY) return 0;
-    unsigned left = shrinks_by(expr->arguments[0]), right = shrinks_by(expr->arguments[1]);
-    switch (expr->binary) {
-    case SK_BINARY_ADD:
-    case SK_BINARY_SUBTRACT: return left && right ? left | right : 0;
-    case SK_BINARY_MULTIPLY:
-    case SK_BINARY_OR: return left | right;
-    case SK_BINARY_DIVIDE: return left & ~right;
-    default: return 0;
+    sk_binary_apply(&as_bool, &sides[0], &sides[1], NULL, &holds, 1);
+    return isnan(sides[0]) || isnan(sides[1]) ? NAN : holds;
+}
+
+// NaN: it is not known, or there is none.
+static double value_without_samples(const sk_expr *expr, bool by_offset)
+{
+    if (expr->kind == SK_EXPR_NUMBER) return expr->number;
+    if (is_call(expr, SK_FN_TIME)) return INFINITY;
+    if (is_emptied(expr, by_offset) || (is_call(expr, SK_FN_COUNT) && has_emptied(expr, by_offset))) return 0;
+    if (lack_of(expr) || !expr->argument_count) return NAN;
+    if (expr->kind != SK_EXPR_BINARY) {
+        double value = value_without_samples(series_of(expr) ? series_of(expr) : expr->arguments[0], by_offset);
+        return is_call(expr, SK_FN_MATH) && isfinite(value) ? expr->function->math(value) : value;
     }
+    double sides[2], value;
+    if (is_comparison(expr)) {
+        value = compare_without_samples(expr, by_offset, sides);
+        return expr->gives_bool ? value : value == 1 ? sides[expr->arguments[0]->type != SK_PROMQL_VECTOR] : NAN;
+    }
+    for (size_t i = 0; i < 2; i++) sides[i] = value_without_samples(expr->arguments[i], by_offset);
+    if (expr->binary >= SK_BINARY_AND) return sides[expr->binary == SK_BINARY_OR && isnan(sides[0])];
+    bool is_product = expr->binary == SK_BINARY_MULTIPLY;
+    if (is_product && sides[1] == 0) return 0;
+    if ((is_product || expr->binary == SK_BINARY_DIVIDE) && sides[0] == 0 && sides[1] != 0) return 0;
+    sk_binary_apply(expr, &sides[0], &sides[1], NULL, &value, 1);
+    return value;
 }
 
 static void mark(const lack_search *search, const sk_expr *expr, enum sk_lack lack)
@@ -71,31 +109,11 @@ static void mark(const lack_search *search, const sk_expr *expr, enum sk_lack la
     for (size_t i = 0; i < expr->argument_count; i++) mark(search, expr->arguments[i], lack);
 }
 
-// In an expression that shrinks. Its levels stay as they are.
-static void mark_amounts(const lack_search *search, const sk_expr *expr)
+static void mark_emptied(const lack_search *search, const sk_expr *expr, bool by_offset)
 {
-    if (!shrinks_by(expr) && !is_comparison(expr)) return;
-    if (is_call(expr, SK_FN_PRESENT_OVER_TIME) || (is_call(expr, SK_FN_COUNT) && sole_selector(series_of(expr))))
-        mark(search, expr, SK_LACK_OF_ANY);
-    else if (expr->kind == SK_EXPR_CALL && gives_amount(expr->function->code)) mark(search, expr, SK_LACK_IN_TOTAL);
+    if (is_emptied(expr, by_offset)) mark(search, expr, lack_of(expr));
     else
-        for (size_t i = 0; i < expr->argument_count; i++) mark_amounts(search, expr->arguments[i]);
-}
-
-// Whether the comparison holds if that side is zero. A limit that is no plain number is taken to be positive.
-static bool holds_at_zero(const sk_expr *comparison, size_t side)
-{
-    const sk_expr *other = comparison->arguments[!side];
-    double limit = other->kind == SK_EXPR_NUMBER ? other->number : 1;
-    double left = side ? limit : 0, right = side ? 0 : limit;
-    switch (comparison->binary) {
-    case SK_BINARY_EQUAL: return left == right;
-    case SK_BINARY_UNEQUAL: return left != right;
-    case SK_BINARY_LESS: return left < right;
-    case SK_BINARY_AT_MOST: return left <= right;
-    case SK_BINARY_GREATER: return left > right;
-    default: return left >= right;
-    }
+        for (size_t i = 0; i < expr->argument_count; i++) mark_emptied(search, expr->arguments[i], by_offset);
 }
 
 // `is_negated`: the query comes nearer to a result if `expr` gives none.
@@ -103,19 +121,14 @@ static void walk(const lack_search *search, const sk_expr *expr, bool is_negated
 {
     if (expr->at) return;
     if (is_negated && sole_selector(expr)) mark(search, expr, SK_LACK_OF_ANY);
+    bool by_offset = is_comparison(expr) && !has_emptied(expr, false);
+    if (is_comparison(expr) && compare_without_samples(expr, by_offset, (double[2]){0}) == !is_negated)
+        mark_emptied(search, expr, by_offset);
     bool is_absence = is_call(expr, SK_FN_ABSENT) || is_call(expr, SK_FN_ABSENT_OVER_TIME);
     for (size_t i = 0; i < expr->argument_count; i++) {
-        const sk_expr *argument = expr->arguments[i];
-        if (is_comparison(expr)) {
-            unsigned own = shrinks_by(argument), others = shrinks_by(expr->arguments[!i]);
-            bool shrinks_alone = others ? own == RECENT && others == EARLIER : own != 0;
-            if (shrinks_alone && holds_at_zero(expr, i) != is_negated) mark_amounts(search, argument);
-            // The value of a level decides here, and so does the outer limit of a band.
-            if (sole_selector(argument) || (is_comparison(argument) && !holds_at_zero(expr, i))) continue;
-        }
+        if (is_comparison(expr) && sole_selector(expr->arguments[i])) continue; // its value decides
         bool excludes = expr->kind == SK_EXPR_BINARY && expr->binary == SK_BINARY_UNLESS && i == 1;
-        if (excludes && argument->kind == SK_EXPR_SELECTOR) continue; // a flag may be meant to run out
-        walk(search, argument, is_negated != (is_absence || excludes));
+        walk(search, expr->arguments[i], is_negated != (is_absence || excludes));
     }
 }
 

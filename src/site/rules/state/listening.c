@@ -12,7 +12,8 @@ enum {
     RESTART_MS = 10 * 1000,
     RUN_MIN_MS = 60 * 1000,
     RUNS_ENOUGH = 64,
-    SLACK_MS = 5000, // by so much the last return may seem to lie ahead
+    CREDIT_MS_MAX = 30 * RUN_MIN_MS, // what brief runs count for beyond this is taken for uptime
+    SLACK_MS = 5000,                 // by so much the last return may seem to lie ahead
 };
 
 // ---- The row HEARD ----
@@ -85,12 +86,14 @@ sk_listening sk_listening_of(const sk_keyspace *keyspace, const sk_listening_que
 {
     sk_listening sum = {0};
     sk_slice returns = heard_row(keyspace).bytes;
-    uint64_t from_ms = question->period.from_ms, to_ms = question->period.to_ms;
+    uint64_t from_ms = question->period.from_ms, to_ms = question->period.to_ms, uptime_ms = 0;
     size_t runs = 0;
     bool are_brief = true;
     for (size_t i = 0; i < OUTAGES_MAX && runs < RUNS_ENOUGH && to_ms > from_ms; i++) {
         sk_time_period dark = last_outage(keyspace, &returns, to_ms + (i ? 0 : SLACK_MS));
         sk_time_period run = {sk_min(sk_rule_later(dark.to_ms, from_ms), to_ms), to_ms};
+        sum.first_ms = dark.to_ms > from_ms ? 0 : run.to_ms - run.from_ms;
+        uptime_ms += run.to_ms - run.from_ms;
         bool is_between = i && dark.to_ms > from_ms;
         if (is_between) run.to_ms = sk_rule_later(to_ms, run.from_ms + RUN_MIN_MS);
         uint64_t ms = listened_ms(question, run), length_ms = run.to_ms - run.from_ms;
@@ -100,25 +103,13 @@ sk_listening sk_listening_of(const sk_keyspace *keyspace, const sk_listening_que
         sum.between_ms += is_between ? ms : 0;
         sum.brief_ms += are_brief ? length_ms : 0;
         runs += is_between && ms;
+        uptime_ms = sk_rule_later(uptime_ms, sk_minus(sum.total_ms, CREDIT_MS_MAX));
+        if (question->uptime_ms_max && uptime_ms >= question->uptime_ms_max) break;
+        sum.down_ms += sk_minus(run.from_ms, sk_rule_later(dark.from_ms, from_ms));
         to_ms = dark.from_ms;
     }
     if (runs == RUNS_ENOUGH) sum.total_ms = sum.between_ms = UINT64_MAX;
     return sum;
-}
-
-sk_time_period sk_listening_spoiled(const sk_keyspace *keyspace, uint64_t now_ms, uint64_t span_ms)
-{
-    enum { PARTS = 100 };
-    sk_slice returns = heard_row(keyspace).bytes;
-    uint64_t whole_ms = now_ms, back_ms = 0, until_ms = now_ms + SLACK_MS;
-    for (size_t i = 0; i < OUTAGES_MAX; i++) {
-        sk_time_period dark = last_outage(keyspace, &returns, until_ms);
-        if (dark.to_ms <= sk_minus(whole_ms, span_ms)) break;
-        if (!i) back_ms = dark.to_ms;
-        if (dark.to_ms - dark.from_ms >= span_ms / PARTS) whole_ms = sk_min(whole_ms, dark.from_ms);
-        until_ms = dark.from_ms;
-    }
-    return whole_ms < now_ms ? (sk_time_period){whole_ms, back_ms} : (sk_time_period){0};
 }
 
 bool sk_listening_awaits_record(const sk_keyspace *keyspace, uint64_t now_ms)
@@ -128,18 +119,4 @@ bool sk_listening_awaits_record(const sk_keyspace *keyspace, uint64_t now_ms)
     sk_time_period dark;
     return now_ms < back_ms + RECORD_MS && back_ms <= now_ms + SLACK_MS &&
            !sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_DARK, sk_minus(back_ms, RESTART_MS), &dark);
-}
-
-uint64_t sk_listening_dark_ms(const sk_keyspace *keyspace, uint64_t now_ms, uint64_t span_ms)
-{
-    sk_slice returns = heard_row(keyspace).bytes;
-    uint64_t to_ms = now_ms, heard_ms = 0, dark_ms = 0;
-    for (size_t i = 0; i <= RUNS_ENOUGH; i++) {
-        sk_time_period dark = last_outage(keyspace, &returns, to_ms + (i ? 0 : SLACK_MS));
-        heard_ms += sk_rule_later(sk_minus(to_ms, dark.to_ms), i ? RUN_MIN_MS : 0);
-        if (!dark.to_ms || heard_ms >= span_ms) break;
-        dark_ms += dark.to_ms - dark.from_ms;
-        to_ms = dark.from_ms;
-    }
-    return dark_ms;
 }

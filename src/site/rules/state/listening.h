@@ -25,7 +25,8 @@ typedef struct sk_listening_question {
     const sk_keyspace *registry; // of the links
     const sk_slice *links;       // the site did not listen while one of these devices was away
     size_t link_count;
-    uint64_t brief_max_ms; // the longest run that is brief
+    uint64_t brief_max_ms;  // the longest run that is brief
+    uint64_t uptime_ms_max; // unless it is 0, the period is followed back only through so much uptime
 } sk_listening_question;
 
 typedef struct sk_listening {
@@ -33,15 +34,12 @@ typedef struct sk_listening {
     uint64_t total_ms;   // in the whole period
     uint64_t between_ms; // in the runs that lie between two outages of the period
     uint64_t brief_ms;   // the length of the brief runs with which the period ends, whoever was away
+    uint64_t down_ms;    // the length of its outages
+    uint64_t first_ms;   // from its beginning to its first outage, or to its end
 } sk_listening;
 
 sk_listening sk_listening_of(const sk_keyspace *keyspace, const sk_listening_question *question);
-// From the last time at which a look-back of `span_ms` was without an outage, to the last return. Zeros: it is so now.
-// An outage of less than a hundredth of the look-back spoils none.
-sk_time_period sk_listening_spoiled(const sk_keyspace *keyspace, uint64_t now_ms, uint64_t span_ms);
 // Whether the space has just returned, and the record does not say from what. If a node has stayed on, that comes later.
 bool sk_listening_awaits_record(const sk_keyspace *keyspace, uint64_t now_ms);
-// How much darkness lies among the last `span_ms` for which the site has listened.
-uint64_t sk_listening_dark_ms(const sk_keyspace *keyspace, uint64_t now_ms, uint64_t span_ms);
 
 #endif

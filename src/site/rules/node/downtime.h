@@ -1,0 +1,48 @@
+// An outage of the site leaves a lack of samples (state/lacks.h) that is no sensor's fault. So from level 6 on a query is
+// also tried with the downtime left out: each such window is made longer by the downtime in it.
+//
+//     x  x  x  x  x  x ....outage....     x  x  x
+//                       |------- window -------|
+//              |---------------- trial --------|
+//
+// A sensor's downtime is its whole gap around the outage. While it has sent nothing since, it may still be connecting, and
+// the trial reads it as it was at its last reading.
+//
+// Invariants
+//   H1  A result begins only if it is given both ways. The other selectors are the same in both, so a value that meets
+//       the condition by itself does not wait. Nor does a series that was absent before the outage.
+//   H2  The trial ends no result, and so releases no cut-out.
+//   H3  Further outages only pause a wait. Restarts that leave no time to connect hide a dead sensor for half an hour.
+//   H4  For the few seconds in which the outage's beginning is not on record, no trial is possible and nothing begins.
+#ifndef SK_SITE_RULES_NODE_DOWNTIME_H
+#define SK_SITE_RULES_NODE_DOWNTIME_H
+
+#include "promql/source.h"
+#include "site/rules/node/look_for_unknown.h"
+#include "site/rules/state/condition.h"
+
+// One selector in one evaluation. Zeroed: the trial leaves it as it is.
+typedef struct sk_downtime {
+    const sk_look *look;
+    const sk_condition_selector *selector;
+    uint64_t end_ms, span_ms; // of its window, with the subqueries around it
+    uint64_t back_ms;         // when the last outage in that has ended
+    uint64_t resumed_ms;      // the latest of its series' first readings after that
+    uint64_t gap_ms;          // the most uptime that lies between such a reading and the one before
+} sk_downtime;
+
+sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time);
+void sk_downtime_add_input(sk_downtime *downtime, const sk_watched_input *input); // measures its gap
+bool sk_downtime_is_unmeasured(const sk_look *look);                              // H4
+// Sets how the trial reads a series that has been silent since the outage. `newest` is its last sample's own time.
+void sk_downtime_adjust(const sk_downtime *downtime, int64_t newest, sk_promql_stored *series);
+// Returns a copy of the query with the longer windows. `downtimes` has one for each selector. The copy's selectors share
+// their `matchers` with the original's.
+const sk_expr *sk_downtime_extend(sk_arena *arena, const sk_condition *condition, const sk_downtime *downtimes);
+// For a step of a backlog: whether the input has gone on recording through the outage, so that a lack is its own.
+bool sk_downtime_has_samples(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
+                             uint64_t time);
+// Call this while a result waits. An outage counts from the last entry, so on an idle site the next would undo the wait.
+void sk_downtime_heartbeat(const sk_look *look);
+
+#endif
