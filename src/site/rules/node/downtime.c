@@ -128,7 +128,8 @@ void sk_downtime_adjust(const sk_downtime *self, int64_t newest, sk_promql_store
         uint64_t start_ms = sk_minus(self->end_ms, self->span_ms + listening_since(self, 0, self->span_ms).down_ms);
         series->read_from = (int64_t)start_ms - series->lag_ms;
     } else if (self->end_ms < self->back_ms + wait_ms(self, silence)) {
-        series->lag_ms += (int64_t)(self->end_ms - newest_ms);
+        uint64_t age_ms = selector->lack == SK_LACK_OF_RECENT ? silence.first_ms : 0; // it was so old before the outage
+        series->lag_ms += (int64_t)sk_minus(self->end_ms - newest_ms, age_ms);
     } else if (selector->lack == SK_LACK_OF_RECENT) {
         series->lag_ms += (int64_t)silence.down_ms;
     }
