@@ -114,6 +114,7 @@ typedef struct inquiry {
     bool is_declared;                               // the topic of the last routes_of has a declared reading
     bool misses_any, misses_recorded, has_recorded; // of the former link's sources, and those with the series' nesting
     bool keeps_retained, is_taken_over;
+    size_t forms; // how many retained messages came with the newest sample
 } inquiry;
 
 static bool has_tag(const sk_readings_link *link, sk_link_option tag)
@@ -167,21 +168,27 @@ static void visit_former(sk_source_search *search, const sk_reading_source *sour
     in->misses_any |= !is_kept;
 }
 
+static bool brings_newest(inquiry *in, sk_readings_link link, const sk_mqtt_message *message)
+{
+    uint64_t time_ms, newest_ms = in->series->newest.time;
+    return sk_source_replay(&in->search, link, message, &time_ms) && time_ms + NEAR_MS >= newest_ms &&
+           time_ms <= newest_ms + NEAR_MS;
+}
+
 static void visit_retained(sk_source_search *search, const sk_reading_source *source)
 {
     inquiry *in = (inquiry *)search;
     sk_mqtt_retained retained;
-    if (in->keeps_retained || sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
+    if (sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
     sk_buffer_set(&in->replayed, source->topic);
     if (!sk_mqtt_retained_get(search->keyspace, NULL, source->topic, &retained)) return;
     sk_mqtt_routes routes = routes_of(in, source->topic);
     sk_readings_link link;
-    uint64_t time_ms, newest_ms = in->series->newest.time;
     bool is_report = sk_mqtt_extension_in(NULL)->is_report(search->keyspace, source->topic, retained.message.publisher);
+    in->forms += (is_report || !in->former.is_own) && brings_newest(in, in->former, &retained.message);
     for (size_t i = 0; !in->keeps_retained && i < routes.count; i++) {
         in->keeps_retained = get_link(in, &routes.list[i], &link) && (is_report || !link.is_own) &&
-                             sk_source_replay(search, link, &retained.message, &time_ms) &&
-                             time_ms + NEAR_MS >= newest_ms && time_ms <= newest_ms + NEAR_MS;
+                             brings_newest(in, link, &retained.message);
     }
 }
 
@@ -190,11 +197,13 @@ static bool has_lost_link(inquiry *in)
     in->search.visit = visit_former;
     in->misses_any = in->misses_recorded = in->has_recorded = in->keeps_retained = false;
     sk_sources_visit(&in->search, &in->former);
-    if (!(in->has_recorded ? in->misses_recorded : in->misses_any)) return false;
+    bool has_two_forms = in->series->had_other_nesting;
+    if (!(in->has_recorded && !has_two_forms ? in->misses_recorded : in->misses_any)) return false;
     in->search.visit = visit_retained;
+    in->forms = 0;
     sk_buffer_clear(&in->replayed);
     sk_sources_visit(&in->search, &in->former);
-    return !in->keeps_retained;
+    return !in->keeps_retained || (has_two_forms && in->forms < 2);
 }
 
 static void visit_present(sk_source_search *search, const sk_reading_source *source)
