@@ -1,5 +1,5 @@
-// Readings that a wrong date has left ahead are deleted. The older one that remains releases no cut-out, and
-// starts no device.
+// The last readings of a series are deleted, mostly because a wrong date has left them ahead. The older one that remains
+// releases no cut-out, and starts no device.
 #include "test/support/cut_node.h"
 
 #define STARTER "SEVERITY warning TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'"
@@ -345,14 +345,13 @@ static void an_older_limit_counts_from_the_next_reading(void **state)
     assert_true(has("sent", "ON"));
 }
 
-static void deleting_a_false_reading_ends_its_cut_out(void **state)
+static void deleting_a_false_reading_releases_no_cut_out(void **state)
 {
     watch(CUT_OUT);
     long long from_ms = report(1, 1);
     assert_true(has("sent", "OFF"));
     delete_from(from_ms, "off");
-    wait_ms(MINUTE);
-    assert_true(has("sent", "ON"));
+    expect_on_only_by_reading(0);
 }
 
 #define PLAIN        "SERIES FILTER __name__=leak ABOVE 0"
@@ -396,7 +395,7 @@ int main(void)
         TEST(another_sensor_starts_and_stops_it, "s", EACH),
         TEST(a_running_device_goes_on, "s", PRESENT),
         TEST(an_older_limit_counts_from_the_next_reading, "s", LIMIT),
-        TEST(deleting_a_false_reading_ends_its_cut_out, "s", PRESENT),
+        ALL_RULES(deleting_a_false_reading_releases_no_cut_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

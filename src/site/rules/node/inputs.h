@@ -45,6 +45,15 @@ typedef struct sk_input_zeros {
     bool warns;
 } sk_input_zeros;
 
+// The input's last reading has been deleted, and no new one has come (deletions.h). Zeroed: that is not so.
+typedef struct sk_input_deletion {
+    uint64_t at_ms;
+    double value;       // that reading's, calibrated; NaN if it is not valid
+    double final_value; // likewise, of its last before it was emptied; NaN if it is not empty
+    bool is_changed;    // the series now ends with another value, or is empty
+    bool is_misdated;   // see site/series/state/last_deleted.h
+} sk_input_deletion;
+
 typedef struct sk_watched_input {
     uint64_t identity; // tells it from the rule's others
     sk_slice key;
@@ -73,7 +82,6 @@ typedef struct sk_watched_input {
     uint64_t age_ms;       // of its last reading, when that came
     uint64_t renewed_ms;   // see site/series/state/stamps.h
     uint64_t renewal;      // the space's clock when that last changed; unlike the wall clock, it is never set back
-    uint64_t deleted_ms;   // see sk_wrong_date_deleted_ms
     unsigned word;         // as in sk_promql_stored
     size_t selector;
     sk_slice labels; // a set
@@ -114,6 +122,7 @@ typedef struct sk_watched_input {
     uint64_t stray_ms;     // when a sample of a wrong date last came into its window; 0: none has
     sk_input_edge edge;    // likewise
     sk_input_gap gap;      // likewise
+    sk_input_deletion deletion;
 } sk_watched_input;
 
 static inline uint64_t sk_input_own_time(const sk_watched_input *input, uint64_t site_ms)

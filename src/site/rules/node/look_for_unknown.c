@@ -457,8 +457,6 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
             how.present_time = newest;
     }
     how.has_wrong_date = has_wrong_date(look, keyspace, input->key, how.series, newest);
-    if (keyspace && rule->watches == SK_RULE_QUERY)
-        input->deleted_ms = sk_wrong_date_deleted_ms(keyspace, input->key, how.series);
     if (input->guess.present_time) how.present_time = input->guess.present_time;
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;

@@ -404,6 +404,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 follow_strays(keyspace, input, &before), sk_series_online_since(&look->hearing, series),
                                 input);
     }
+    sk_deletions_follow(&self->values.gaps, rule, retired_ms ? NULL : keyspace, series, input);
     remember_input(self, look, rule, input, &before);
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
@@ -419,7 +420,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         // A window that is filled for the first time may have held all the while, for this definition of the rule.
         self->results.has_gained_input |=
             !before.wall_ms || (!selector->reads_present && input->was_present && !before.was_present);
-        self->results.has_lost_input |= before.wall_ms && input->is_idle && !before.is_idle;
+        self->results.has_lost_input |= before.wall_ms && sk_deletions_has_lost(&before, input);
     }
     if (input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
     // What a missing or old value keeps from holding is not known to be false.

@@ -31,7 +31,7 @@ typedef struct held_result {
     bool is_late;                 // a late reading has begun it, and no other has come since
     bool is_of_last_step;         // that step has begun it (unjudged.h)
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
-    bool awaits_upload;           // it began during an upload, and starts nothing yet (G6)
+    bool awaits_upload;           // it began during an upload (G6) or by a deletion, and starts nothing yet
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
     bool keeps_stop;              // its return from that lapse makes no edge (B4 of bridges.h)
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
@@ -87,6 +87,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->present);
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->heard);
+    sk_ordered_clear(&results->undeleted);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
     sk_ordered_clear(&results->ended);
@@ -252,6 +253,10 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
     if (self->values->trial == SK_TRIAL_BRIDGED) {
         bool is_refuted = (self->trials & SK_TRIAL_PRESENT) && !sk_ordered_get(&results->present, key, NULL, 0); // B2
         if (is_refuted || awaits_for(self, sk_buffer_slice(&self->name))) return;
+    }
+    if (self->values->trial == SK_TRIAL_DELETED) {
+        if (may_begin || self->values->gaps.protects) sk_ordered_put(&results->undeleted, key, NULL, 0);
+        return;
     }
     if (self->values->trial == SK_TRIAL_DARK && !may_begin) return;
     if (self->values->trial == SK_TRIAL_DARK) sk_ordered_put(&results->heard, key, NULL, 0);
@@ -465,8 +470,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
     result->is_fresh = is_among(self, &results->fresh, result);
     bool was_awaiting = result->awaits_upload;
-    result->awaits_upload =
-        (begins || was_late || was_awaiting) && (doubts.flags & SK_DOUBT_UPLOAD) && !self->values->gaps.protects;
+    bool must_wait = (doubts.flags & SK_DOUBT_UPLOAD) ||
+                     sk_deletions_hold_start(&doubts.deletions, is_among(self, &results->undeleted, result));
+    result->awaits_upload = (begins || was_late || was_awaiting) && must_wait && !self->values->gaps.protects;
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
@@ -522,13 +528,17 @@ static uint64_t begin_of(const sk_result_diff *self, const held_result *result)
     return sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
 }
 
-// A later cut-out has begun by the readings that are left, so they may end it. A set-point may not be written for months.
-static bool precedes_deletion(const sk_result_diff *self, const held_result *result, uint64_t deleted_ms)
+// D1 of deletions.h. A later cut-out has begun by the readings that are left, so they may end it.
+static bool is_held_by_deletion(const sk_result_diff *self, const held_result *result, sk_deletion_doubts doubts)
 {
+    if (!doubts.deleted_ms || !self->values->gaps.protects || result->is_late) return false;
+    // A false reading must not complete FOR.
+    if (!doubts.is_misdated && awaits_for(self, sk_buffer_slice(&result->name))) return false;
     uint64_t began_ms = begin_of(self, result);
     // One that has begun under the wrong date was loaded anew at the step back.
-    return began_ms <= deleted_ms ||
-           (!result->began_ms && sk_hearing_is_wrong_date(&self->look->hearing, NULL, began_ms));
+    bool precedes = began_ms <= doubts.deleted_ms ||
+                    (!result->began_ms && sk_hearing_is_wrong_date(&self->look->hearing, NULL, began_ms));
+    return precedes && sk_deletions_hold_release(&doubts, is_among(self, &self->results->undeleted, result));
 }
 
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
@@ -537,8 +547,7 @@ static bool may_end(const sk_result_diff *self, const held_result *result, sk_re
     if ((doubts.flags & SK_DOUBT_CLOCK) && !result->is_late) return false;
     // A reading from before the result began is not what ends it, so a quiet second sensor holds nothing.
     if (doubts.stranded_ms && !result->is_late && doubts.stranded_ms > begin_of(self, result)) return false;
-    bool awaits_report = doubts.deleted_ms && self->values->gaps.protects && !result->is_late;
-    if (awaits_report && precedes_deletion(self, result, doubts.deleted_ms)) return false;
+    if (is_held_by_deletion(self, result, doubts.deletions)) return false;
     if (is_hidden(self, result, doubts) || has_clash(self, sk_buffer_slice(&result->set))) return false;
     bool awaits_reading = self->results->backlog->moments && self->values->known.size;
     return !result->is_late || time_of(self) || self->moment.is_early || (doubts.flags & SK_DOUBT_RETIRED) ||
@@ -563,6 +572,7 @@ static void end_trials(sk_rule_results *results, uint64_t group)
     sk_ordered_clear(&results->resumed);
     sk_ordered_clear(&results->recent);
     sk_ordered_clear(&results->unvetoed);
+    sk_ordered_clear(&results->undeleted);
 }
 
 void sk_result_diff_end(sk_result_diff *self)

@@ -187,8 +187,7 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     all->flags |= more.flags;
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
     all->stranded_ms = sk_rule_later(all->stranded_ms, more.stranded_ms);
-    all->deleted_ms = sk_rule_later(all->deleted_ms, more.deleted_ms);
-    all->reported_ms = sk_rule_later(all->reported_ms, more.reported_ms);
+    sk_deletion_doubts_merge(&all->deletions, &more.deletions);
     if (more.renewal > all->renewal || (more.renewal == all->renewal && more.renewed_ms > all->renewed_ms)) {
         all->renewal = more.renewal;
         all->renewed_ms = more.renewed_ms;
@@ -272,9 +271,9 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     // Evidence is of the present. A replay needs none, since it switches nothing.
     if (!input->is_idle && !self->replays)
         doubts.evidence = sk_evidence_shifted(input->evidence, (uint64_t)input->lag_ms);
-    if (!input->is_idle) doubts.deleted_ms = input->deleted_ms;
-    if (!input->is_idle && !input->deleted_ms) doubts.reported_ms = input->verdict.since_ms;
-    if (doubts.flags || doubts.renewed_ms || doubts.deleted_ms || doubts.evidence.heard_ms || doubts.evidence.whole_ms)
+    doubts.deletions = sk_deletion_doubts_of(&self->gaps, input, wall_ms);
+    if (doubts.flags || doubts.renewed_ms || doubts.evidence.heard_ms || doubts.evidence.whole_ms ||
+        doubts.deletions.deleted_ms || doubts.deletions.reported_ms)
         add_doubts(self, input, doubts);
 }
 
@@ -285,9 +284,6 @@ sk_result_doubts sk_rule_values_doubts(const sk_rule_values *self, sk_slice set)
         if (sk_condition_may_give(&self->condition->selectors[i], set))
             merge_doubts(self, doubts_key(self, i, set), &all);
     }
-    // Only the deletion can have begun such a result. Any input ends the wait, since a set-point may never be written.
-    if (self->gaps.only_starts && self->condition->is_momentary && all.deleted_ms > all.reported_ms)
-        all.flags |= SK_DOUBT_UPLOAD;
     return all;
 }
 
@@ -375,6 +371,18 @@ static void try_stamped(sk_rule_values *self, const sk_look *look, const sk_watc
         return;
     self->known.size = size;
     add_last_value(self, look, input, has_stamped ? input->guess.stamped_value : input->last_value);
+}
+
+static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
+{
+    bool can_try = sk_deletions_can_try(&self->gaps, input);
+    if (can_try) self->trials |= SK_TRIAL_DELETED;
+    if (!self->trial) sk_group_reports_add(&self->reports, input);
+    if (self->trial != SK_TRIAL_DELETED) return;
+    double value = can_try ? sk_deletions_tried_value(&self->gaps, &self->reports, input, look->wall_ms) : NAN;
+    if (isnan(value) && (self->known.size > size || !can_fill(self, input))) return;
+    self->known.size = size;
+    add_last_value(self, look, input, isnan(value) ? input->last_value : value);
 }
 
 // G9 of gaps.h. A look-back is moved to where it was last whole, as that of a slow clock is.
@@ -482,6 +490,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     self->back_ms = (int64_t)look->back_ms;
     self->site = (sk_slice){0};
     self->is_abandoned = moment.group != 0;
+    if (!self->trial) self->reports = (sk_group_reports){0};
     sk_buffer_clear(&self->known);
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
@@ -499,6 +508,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         take_value(self, look, rule, input, moment.time);
         if (self->gaps.switches) try_value(self, look, input, size);
         try_stamped(self, look, input, size);
+        try_deleted(self, look, input, size);
         note_resumption(self, input);
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);

@@ -5,6 +5,7 @@
 
 #include "site/rules/node/bridges.h"
 #include "site/rules/node/darkness.h"
+#include "site/rules/node/deletions.h"
 #include "site/rules/node/gaps.h"
 #include "site/rules/node/moments.h"
 #include "site/rules/node/look_for_unknown.h"
@@ -23,7 +24,8 @@ enum sk_values_trial {
     SK_TRIAL_BRIDGED = 64,  // the values of inputs that are back have held while they were away (bridges.h)
     SK_TRIAL_STAMPED = 128, // each input has its value of state/last_stamped.h, and each missing one its last
     SK_TRIAL_DARK = 256,    // what lacks samples for an outage is as it was before that (darkness.h)
-    SK_TRIALS_ALL = 511
+    SK_TRIAL_DELETED = 512, // deleted last readings are in place (deletions.h), and each missing input has its last
+    SK_TRIALS_ALL = 1023
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -60,6 +62,7 @@ typedef struct sk_rule_values {
     int64_t lasts_from;             // unless it is 0, so are its absences, and its samples after this time
     bool is_level_6;
     sk_bridges bridges;
+    sk_group_reports reports; // a trial has those of the gathering before it
 } sk_rule_values;
 
 // Takes the group's values at the moment. `history` may be NULL for a momentary condition.
@@ -73,8 +76,7 @@ typedef struct sk_result_doubts {
     uint64_t renewed_ms;       // when an input last reported a danger that may be new; 0: none has
     uint64_t renewal;          // that input's `renewal`
     uint64_t stranded_ms;      // the latest time of a reading that may be left from a wrong date; 0: none may
-    uint64_t deleted_ms;       // when an input's last reading was deleted for its wrong date; 0: none was
-    uint64_t reported_ms;      // of a rule that switches: when any of the other inputs last reported
+    sk_deletion_doubts deletions;
     sk_evidence evidence;
     enum {
         SK_DOUBT_MISSING = 1,
@@ -90,7 +92,7 @@ typedef struct sk_result_doubts {
         SK_DOUBT_REPLAYED = 1024,   // for any rule: the step of a backlog is for some input
         SK_DOUBT_BACKLOG = 2048,    // for any rule: an input's backlog goes on
         SK_DOUBT_CLOCK = 4096,      // for any rule: an input's reading may be a stray (state/device_clock.h)
-        SK_DOUBT_UPLOAD = 8192,     // if it switches: G6 of gaps.h, last_stamped.h, or a start waits after a deletion
+        SK_DOUBT_UPLOAD = 8192,     // if it switches: G6 of gaps.h, or last_stamped.h
         SK_DOUBT_OUTDATED = 16384,  // for a rule that switches: an input is outdated
         SK_DOUBT_UNORDERED = 32768, // as STALE, but its end may stop a device (site/series/state/restamp.h)
         SK_DOUBT_OLD = 65536,       // as STALE, but only for what starts or releases (state/old_reading.h)

@@ -8,6 +8,7 @@
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
+#include "site/series/state/last_deleted.h"
 #include "site/series/state/value.h"
 
 // The place of a clock that was set back must not move.
@@ -62,7 +63,8 @@ static void uncover(const sk_series *series, const sk_rule *rule, sk_rule_track 
         track->flags &= ~(uint64_t)SK_TRACK_HAS_HELD;
         track->flags |= SK_TRACK_REWOUND | (track->flags & SK_TRACK_FIRING ? SK_TRACK_HAS_HELD : 0);
     }
-    track->flags = (track->flags & ~(uint64_t)SK_TRACK_UNCOVERED) | (is_restored ? 0 : SK_TRACK_UNCOVERED);
+    track->flags =
+        (track->flags & ~(uint64_t)(SK_TRACK_UNCOVERED | SK_TRACK_REFILLED)) | (is_restored ? 0 : SK_TRACK_UNCOVERED);
     go_to(track, end);
 }
 
@@ -112,7 +114,9 @@ void sk_revalued_by_write(const sk_keyspace *keyspace, const sk_rule *rule, cons
     if (!(track->flags & SK_TRACK_REWOUND)) return;
     if (!event->is_history) {
         pass_uncovered(rule, event, track);
-        if (event->to >= track->seen) track->flags &= ~(uint64_t)SK_TRACK_REWOUND;
+        track->flags &= ~(uint64_t)SK_TRACK_REFILLED;
+        if (sk_last_deleted_of(keyspace, event->key).at_ms) track->flags |= SK_TRACK_REFILLED;
+        else if (event->to >= track->seen) track->flags &= ~(uint64_t)SK_TRACK_REWOUND;
         return;
     }
     uint64_t end = present_end(keyspace, event->key, event->series, rule, sk_rule_later(event->wall_ms, track->seen));

@@ -3,7 +3,7 @@
 //
 // A value that no longer holds is not judged. A rule that switches follows a correction by T2 of truth.h. What a deletion
 // or an undo *uncovers* may stop its device, or put it back as the last reading had left it. Otherwise that counts as a late
-// sample, so it starts and releases nothing.
+// sample, so it starts and releases nothing. Nor do older readings that are written then (site/series/state/last_deleted.h).
 #ifndef SK_SITE_RULES_STATE_REVALUED_H
 #define SK_SITE_RULES_STATE_REVALUED_H
 

@@ -60,6 +60,7 @@ enum {
     SK_TRACK_REWOUND = 262144,   // a deletion has taken it back to an earlier reading (revalued.h)
     SK_TRACK_UNCOVERED = 524288, // the next sample to be judged is that one, or one that an undo has brought back
     SK_TRACK_HAS_HELD = 1048576, // if it is REWOUND: it was FIRING before that
+    SK_TRACK_REFILLED = 2097152, // likewise: readings have been written since, but no new one
     SK_TRACK_UNTRUSTED = SK_TRACK_STALE | SK_TRACK_HELD_BACK, // with either, it has a STALE row
 };
 

@@ -177,12 +177,21 @@ static bool would_stop(const series_visit *visit)
     return sk_rule_protects(visit->rule) ? !holds : holds && sk_rule_rests_stopped(visit->rule);
 }
 
+// It has switched nothing yet, and a reading that is deleted must not complete the wait.
+static bool awaits_for(const series_visit *visit)
+{
+    const sk_rule *rule = visit->rule;
+    return rule->for_ms && (visit->track.flags & (SK_TRACK_FIRING | SK_TRACK_RAISED_LATE)) == SK_TRACK_FIRING &&
+           !sk_rule_holds_since(visit->step->run->keyspace, rule->id, visit->key);
+}
+
 // Whether a rule that switches may raise an alarm for what holds at `time`, but must not switch.
 static bool is_of_past(series_visit *visit, uint64_t time)
 {
     if (!sk_rule_keeps_truth(visit->rule, visit->view.level)) return false;
     if (visit->rule->window_ms) return !is_urgent(visit, time) && is_overtaken(visit, time, true);
-    if ((visit->track.flags & SK_TRACK_UNCOVERED) && !would_stop(visit)) return true;
+    if ((visit->track.flags & (SK_TRACK_UNCOVERED | SK_TRACK_REFILLED)) && !would_stop(visit) && !awaits_for(visit))
+        return true;
     sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
     return sk_is_outranked(&outranked, time);
 }

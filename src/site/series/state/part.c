@@ -23,6 +23,7 @@
 #include "site/series/state/table.h"
 #include "site/series/state/write.h"
 #include "site/series/state/views.h"
+#include "site/series/state/last_deleted.h"
 #include "site/series/state/wrong_date.h"
 
 enum { SAMPLES_PER_EXPIRED = 64 };
@@ -101,6 +102,7 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
 static void copy_rows(sk_keyspace *keyspace, sk_slice from, sk_slice to)
 {
     sk_wrong_date_copy(keyspace, from, to);
+    sk_last_deleted_copy(keyspace, from, to);
     sk_absence_put_unread_row(keyspace, to, sk_absence_unread_row(keyspace, from));
 }
 

@@ -16,6 +16,7 @@
 //     GUESSED   a series' key                    -> see restamp.c; from level 6 on
 //     UNORDERED a series' key                    -> a first time; the end             see restamp.h (level 6)
 //     BEHIND    a series' key                    -> a first time; the last            see wrong_date.h (level 6)
+//     LAST_DELETED  a series' key                -> a reading; the time of its deletion  see last_deleted.h (level 6)
 //     UNREAD    a series' key                    -> see absences.h; from level 6 on
 //     HOLD      a series' key                    -> nothing; that clock               an import suspends RAW
 //     DESCRIPTION  a pattern                     -> the owner's fields for new series (patterns.h); from level 5 on
@@ -28,7 +29,7 @@
 //     DROPPING  nothing                          -> see drop_oldest.c and redis/keyspace/data.h
 //
 // Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
-// twelve rows for each series.
+// thirteen rows for each series.
 #ifndef SK_SITE_SERIES_STATE_TABLE_H
 #define SK_SITE_SERIES_STATE_TABLE_H
 
@@ -44,6 +45,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_ABSENCES = 'A',
     SK_SERIES_ROW_BEHIND = 'B',
     SK_SERIES_ROW_DOUBTED = 'D',
+    SK_SERIES_ROW_LAST_DELETED = 'L',
     SK_SERIES_ROW_REMOVED = 'R',
     SK_SERIES_ROW_RECEIPT = 'U',
     SK_SERIES_ROW_DELETED = 'X',

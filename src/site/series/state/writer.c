@@ -16,6 +16,7 @@
 #include "base/numbers.h"
 #include "site/series/format/description.h"
 #include "site/series/state/backfill.h"
+#include "site/series/state/last_deleted.h"
 #include "site/series/state/wrong_date.h"
 
 static sk_tree *chunks_of(const sk_series_writer *writer)
@@ -415,6 +416,7 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     event.list = (const void *)writer->listed.data;
     if (event.kind != SK_SERIES_REMOVING) event.step_ms = writer->step_ms;
     if (!sk_series_is_hidden(event.series)) sk_wrong_date_hear(writer->keyspace, &event);
+    sk_last_deleted_hear(writer->keyspace, &event);
     if (event.kind != SK_SERIES_REMOVING) sk_absence_end_unread(writer->keyspace, &event);
     sk_series_tell(writer->keyspace, &event);
 }
@@ -483,13 +485,26 @@ static uint64_t remove_samples(sk_series_writer *writer, uint64_t from, uint64_t
     return count;
 }
 
+static uint64_t remove_readings(sk_series_writer *writer, uint64_t from, uint64_t to)
+{
+    const sk_series *series = &writer->series;
+    if (writer->level < SK_LEVEL_6 || writer->step_ms || !series->filled || sk_series_is_hidden(series))
+        return remove_samples(writer, from, to);
+    sk_sample last;
+    (void)sk_wrong_date_last(writer->keyspace, writer->key, series, writer->wall_ms, &last);
+    uint64_t count = remove_samples(writer, from, to);
+    if (from <= last.time && last.time <= to)
+        sk_last_deleted_note(writer->keyspace, writer->key, series, last, writer->wall_ms);
+    return count;
+}
+
 uint64_t sk_series_writer_delete(sk_series_writer *writer, uint64_t from, uint64_t to)
 {
     flush(writer);
     if (from < writer->series.horizon) from = writer->series.horizon;
     if (from > to) return 0;
     tell(writer, (sk_series_event){.kind = SK_SERIES_REMOVING, .from = from, .to = to, .step_ms = writer->step_ms});
-    uint64_t count = remove_samples(writer, from, to);
+    uint64_t count = remove_readings(writer, from, to);
     if (count) note_change(writer, from, to);
     return count;
 }
@@ -512,7 +527,7 @@ uint64_t sk_series_writer_give_up(sk_series_writer *writer, uint64_t from, uint6
     flush(writer);
     if (resolutions_of(writer)->count) sk_downsampled_give_up_samples(&writer->downsampled, (sk_window){from, to + 1});
     if (visible <= to) tell(writer, (sk_series_event){.kind = SK_SERIES_REMOVING, .from = visible, .to = to});
-    return remove_samples(writer, from, to);
+    return remove_readings(writer, from, to);
 }
 
 void sk_series_writer_note_return(sk_series_writer *writer, uint64_t from, uint64_t to)

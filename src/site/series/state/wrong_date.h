@@ -1,6 +1,6 @@
 // A step back of the site's date may leave readings ahead. Their times then no longer show which one has come last, so
-// such a series has a row from its next reading on, until it is in order again. It also gets one if its last reading is
-// deleted before then. The row decides outcomes, from level 6 on.
+// such a series has a row from its next reading on, until it is in order again. The row decides outcomes,
+// from level 6 on.
 //
 //     ----1----4-----5--------2----3----->    readings, numbered by arrival
 //            first  last          newest
@@ -16,8 +16,5 @@ bool sk_wrong_date_last(const sk_keyspace *keyspace, sk_slice key, const sk_seri
                         sk_sample *out);
 // The time of the first reading that has arrived after the newest sample. 0: none has.
 uint64_t sk_wrong_date_first(const sk_keyspace *keyspace, sk_slice key);
-// When the last reading was deleted for its wrong date. Its value was true, so an older one is no news. 0: it was not, or
-// another has come since. An upload of readings from before the deletion does not count.
-uint64_t sk_wrong_date_deleted_ms(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 
 #endif

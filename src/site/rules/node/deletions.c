@@ -1,0 +1,113 @@
+#include "site/rules/node/deletions.h"
+
+#include <math.h>
+#include "base/numbers.h"
+#include "site/rules/state/readings.h"
+#include "site/rules/state/stale.h"
+#include "site/series/state/last_deleted.h"
+
+static double value_of(const sk_rule *rule, const sk_series *series, sk_sample stored)
+{
+    sk_rule_readings room;
+    double value = sk_rule_reading(sk_rule_readings_of(&room, rule, series), stored).value;
+    return sk_rule_is_valid(rule, value) ? value : NAN;
+}
+
+void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_keyspace *keyspace,
+                         const sk_series *series, sk_watched_input *input)
+{
+    input->deletion = (sk_input_deletion){0};
+    if (!keyspace || !gaps->switches) return;
+    // A program may end a flag by emptying it. No older reading is left then by which a device could start.
+    if (!gaps->protects && !(gaps->only_starts && series->filled)) return;
+    sk_last_deleted deleted = sk_last_deleted_of(keyspace, input->key);
+    if (!deleted.at_ms) return;
+    // After an undo, the query may read the older samples of the wrong date by their times.
+    bool is_changed = !series->filled || series->newest.time >= deleted.reading.time ||
+                      sk_bits_of(series->newest.value) != sk_bits_of(deleted.reading.value);
+    double final_value = series->filled ? NAN : value_of(rule, series, deleted.final);
+    input->deletion = (sk_input_deletion){deleted.at_ms, value_of(rule, series, deleted.reading), final_value,
+                                          is_changed, deleted.is_misdated};
+}
+
+static bool has_left(const sk_watched_input *input)
+{
+    return input->is_idle && !input->deletion.at_ms;
+}
+
+bool sk_deletions_has_lost(const sk_watched_input *before, const sk_watched_input *input)
+{
+    return has_left(input) && !has_left(before);
+}
+
+static uint64_t report_of(const sk_watched_input *input)
+{
+    return input->is_idle || input->deletion.at_ms ? 0 : input->verdict.since_ms;
+}
+
+// If the site's clock has been set back since the deletion, no report would seem to follow that.
+static uint64_t deletion_of(const sk_watched_input *input, uint64_t wall_ms)
+{
+    return input->deletion.at_ms > wall_ms + SK_STALE_AGE_MS ? 1 : input->deletion.at_ms;
+}
+
+void sk_group_reports_add(sk_group_reports *reports, const sk_watched_input *input)
+{
+    uint64_t time = report_of(input);
+    if (input->selector == reports->selector) reports->latest_ms = sk_rule_later(reports->latest_ms, time);
+    else if (time > reports->latest_ms) *reports = (sk_group_reports){input->selector, time, reports->latest_ms};
+    else reports->other_ms = sk_rule_later(reports->other_ms, time);
+}
+
+bool sk_deletions_can_try(const sk_rule_gaps *gaps, const sk_watched_input *input)
+{
+    return input->deletion.is_changed && !isnan(input->deletion.value) &&
+           gaps->condition->selectors[input->selector].reads_present;
+}
+
+double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports *reports,
+                                const sk_watched_input *input, uint64_t wall_ms)
+{
+    uint64_t other_ms = input->selector == reports->selector ? reports->other_ms : reports->latest_ms;
+    bool is_outlived = gaps->protects && !input->deletion.is_misdated && other_ms > deletion_of(input, wall_ms);
+    return is_outlived ? input->deletion.final_value : input->deletion.value;
+}
+
+sk_deletion_doubts sk_deletion_doubts_of(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t wall_ms)
+{
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    sk_deletion_doubts doubts = {.reported_ms = gaps->switches ? report_of(input) : 0};
+    // For any other selector, as in absent(x), the lack of readings is the answer.
+    bool has_values = selector->reads_present || selector->is_input || selector->has_veto;
+    if (!input->deletion.is_changed || !has_values) return doubts;
+    doubts.deleted_ms = deletion_of(input, wall_ms);
+    doubts.is_misdated = input->deletion.is_misdated;
+    if (sk_deletions_can_try(gaps, input)) return doubts;
+    doubts.untried_ms = doubts.deleted_ms;
+    doubts.is_untried_misdated = doubts.is_misdated;
+    return doubts;
+}
+
+void sk_deletion_doubts_merge(sk_deletion_doubts *all, const sk_deletion_doubts *more)
+{
+    all->deleted_ms = sk_rule_later(all->deleted_ms, more->deleted_ms);
+    all->untried_ms = sk_rule_later(all->untried_ms, more->untried_ms);
+    all->reported_ms = sk_rule_later(all->reported_ms, more->reported_ms);
+    all->is_misdated |= more->is_misdated;
+    all->is_untried_misdated |= more->is_untried_misdated;
+}
+
+static bool is_unanswered(const sk_deletion_doubts *doubts, uint64_t deleted_ms)
+{
+    return deleted_ms && doubts->reported_ms <= deleted_ms;
+}
+
+bool sk_deletions_hold_release(const sk_deletion_doubts *doubts, bool is_tried)
+{
+    return is_tried || doubts->is_untried_misdated || is_unanswered(doubts, doubts->untried_ms);
+}
+
+bool sk_deletions_hold_start(const sk_deletion_doubts *doubts, bool is_tried)
+{
+    return is_unanswered(doubts, is_tried ? doubts->untried_ms : doubts->deleted_ms);
+}

@@ -1,0 +1,50 @@
+// What a query that switches makes of an input whose last reading has been deleted (site/series/state/last_deleted.h).
+// As in a plain rule (state/revalued.h), a deletion may stop a device at once, but starts none and releases no cut-out.
+// So the query is also tried with the deleted values in place.
+//
+// Invariants
+//   D1  A cut-out that had tripped before the deletion does not end while that trial gives it.
+//   D2  The deleted value leaves the trial when an input of another selector reports, since a set-point may never be
+//       written again. It stays if only its date was wrong, and an emptied series keeps the value that it ended with.
+//   D3  A result that the trial does not give starts nothing until any of its inputs reports.
+//   D4  A window, or a value that was not valid, cannot be tried. The release and the start then wait for any input's
+//       report. After a wrong date, the release waits for the series' own.
+#ifndef SK_SITE_RULES_NODE_DELETIONS_H
+#define SK_SITE_RULES_NODE_DELETIONS_H
+
+#include "site/rules/node/gaps.h"
+
+// When the inputs of a group have last reported. Zero it first.
+typedef struct sk_group_reports {
+    size_t selector; // of the latest report
+    uint64_t latest_ms;
+    uint64_t other_ms; // the latest of any other selector
+} sk_group_reports;
+
+// What the deletions behind a result ask of it. Zeroed: nothing.
+typedef struct sk_deletion_doubts {
+    uint64_t deleted_ms;  // the latest that has changed a value
+    uint64_t untried_ms;  // the latest of D4
+    uint64_t reported_ms; // the latest report of an input without a deletion
+    bool is_misdated, is_untried_misdated;
+} sk_deletion_doubts;
+
+// At each judgement of an input. `keyspace` has the series, and is NULL if that is gone, retired or of a mergeable space.
+void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_keyspace *keyspace,
+                         const sk_series *series, sk_watched_input *input);
+// Whether the rule goes on without the input since that judgement. An emptied series still counts for a cut-out.
+bool sk_deletions_has_lost(const sk_watched_input *before, const sk_watched_input *input);
+
+void sk_group_reports_add(sk_group_reports *reports, const sk_watched_input *input);
+bool sk_deletions_can_try(const sk_rule_gaps *gaps, const sk_watched_input *input);
+// D2, for an input that can be tried. NaN: it has its own value in the trial.
+double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports *reports,
+                                const sk_watched_input *input, uint64_t wall_ms);
+
+sk_deletion_doubts sk_deletion_doubts_of(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t wall_ms);
+void sk_deletion_doubts_merge(sk_deletion_doubts *all, const sk_deletion_doubts *more);
+// `is_tried`: the trial gives the result.
+bool sk_deletions_hold_release(const sk_deletion_doubts *doubts, bool is_tried);
+bool sk_deletions_hold_start(const sk_deletion_doubts *doubts, bool is_tried);
+
+#endif
