@@ -3,6 +3,7 @@
 #include <math.h>
 #include "base/numbers.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/series/state/last_deleted.h"
 
@@ -13,6 +14,19 @@ static double value_of(const sk_rule *rule, const sk_series *series, sk_sample s
     return sk_rule_is_valid(rule, value) ? value : NAN;
 }
 
+// For any other selector, as in absent(x), the lack of readings is the answer.
+static bool has_values(const sk_rule_gaps *gaps, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    return selector->reads_present || selector->is_input || selector->has_veto;
+}
+
+// Deleting the reading with which a series was retired revives it. No cut-out has rested on that reading.
+static bool was_retired(const sk_keyspace *keyspace, sk_slice key, sk_sample newest)
+{
+    return sk_series_retired_since(keyspace, key, &(sk_series){.filled = true, .newest = newest});
+}
+
 void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_keyspace *keyspace,
                          const sk_series *series, sk_watched_input *input)
 {
@@ -21,7 +35,10 @@ void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_rule *rule, const sk
     // A program may end a flag by emptying it. No older reading is left then by which a device could start.
     if (!gaps->protects && !(gaps->only_starts && series->filled)) return;
     sk_last_deleted deleted = sk_last_deleted_of(keyspace, input->key);
-    if (!deleted.at_ms) return;
+    if (!deleted.at_ms || (!series->filled && !has_values(gaps, input))) return;
+    if (gaps->protects &&
+        (was_retired(keyspace, input->key, deleted.reading) || was_retired(keyspace, input->key, deleted.final)))
+        return;
     // After an undo, the query may read the older samples of the wrong date by their times.
     bool is_changed = !series->filled || series->newest.time >= deleted.reading.time ||
                       sk_bits_of(series->newest.value) != sk_bits_of(deleted.reading.value);
@@ -75,16 +92,14 @@ double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports
 
 sk_deletion_doubts sk_deletion_doubts_of(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t wall_ms)
 {
-    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
     sk_deletion_doubts doubts = {.reported_ms = gaps->switches ? report_of(input) : 0};
-    // For any other selector, as in absent(x), the lack of readings is the answer.
-    bool has_values = selector->reads_present || selector->is_input || selector->has_veto;
-    if (!input->deletion.is_changed || !has_values) return doubts;
+    if (!input->deletion.is_changed || !has_values(gaps, input)) return doubts;
     doubts.deleted_ms = deletion_of(input, wall_ms);
     doubts.is_misdated = input->deletion.is_misdated;
     if (sk_deletions_can_try(gaps, input)) return doubts;
     doubts.untried_ms = doubts.deleted_ms;
     doubts.is_untried_misdated = doubts.is_misdated;
+    if (input->is_idle) doubts.emptied_ms = input->deletion.at_ms;
     return doubts;
 }
 
@@ -92,6 +107,7 @@ void sk_deletion_doubts_merge(sk_deletion_doubts *all, const sk_deletion_doubts 
 {
     all->deleted_ms = sk_rule_later(all->deleted_ms, more->deleted_ms);
     all->untried_ms = sk_rule_later(all->untried_ms, more->untried_ms);
+    all->emptied_ms = sk_rule_later(all->emptied_ms, more->emptied_ms);
     all->reported_ms = sk_rule_later(all->reported_ms, more->reported_ms);
     all->is_misdated |= more->is_misdated;
     all->is_untried_misdated |= more->is_untried_misdated;
@@ -102,8 +118,9 @@ static bool is_unanswered(const sk_deletion_doubts *doubts, uint64_t deleted_ms)
     return deleted_ms && doubts->reported_ms <= deleted_ms;
 }
 
-bool sk_deletions_hold_release(const sk_deletion_doubts *doubts, bool is_tried)
+bool sk_deletions_hold_release(const sk_deletion_doubts *doubts, bool is_tried, uint64_t outlasted_ms)
 {
+    if (doubts->emptied_ms > outlasted_ms) return true;
     return is_tried || doubts->is_untried_misdated || is_unanswered(doubts, doubts->untried_ms);
 }
 

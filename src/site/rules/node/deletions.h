@@ -9,6 +9,7 @@
 //   D3  A result that the trial does not give starts nothing until any of its inputs reports.
 //   D4  A window, or a value that was not valid, cannot be tried. The release and the start then wait for any input's
 //       report. After a wrong date, the release waits for the series' own.
+//   D5  So it does if such a series was emptied, unless the other inputs have since given the result by themselves.
 #ifndef SK_SITE_RULES_NODE_DELETIONS_H
 #define SK_SITE_RULES_NODE_DELETIONS_H
 
@@ -25,6 +26,7 @@ typedef struct sk_group_reports {
 typedef struct sk_deletion_doubts {
     uint64_t deleted_ms;  // the latest that has changed a value
     uint64_t untried_ms;  // the latest of D4
+    uint64_t emptied_ms;  // the latest of D5
     uint64_t reported_ms; // the latest report of an input without a deletion
     bool is_misdated, is_untried_misdated;
 } sk_deletion_doubts;
@@ -43,8 +45,8 @@ double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports
 
 sk_deletion_doubts sk_deletion_doubts_of(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t wall_ms);
 void sk_deletion_doubts_merge(sk_deletion_doubts *all, const sk_deletion_doubts *more);
-// `is_tried`: the trial gives the result.
-bool sk_deletions_hold_release(const sk_deletion_doubts *doubts, bool is_tried);
+// `is_tried`: the trial gives the result. `outlasted_ms` was its `emptied_ms` when it was last given.
+bool sk_deletions_hold_release(const sk_deletion_doubts *doubts, bool is_tried, uint64_t outlasted_ms);
 bool sk_deletions_hold_start(const sk_deletion_doubts *doubts, bool is_tried);
 
 #endif

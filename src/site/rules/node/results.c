@@ -19,6 +19,7 @@ typedef struct held_result {
     uint64_t given_ms;            // the wall time of `evaluation`
     uint64_t backlog_ms;          // since when its end has waited for a backlog; 0: it is not waiting
     uint64_t began_ms;            // the time of the moment that has begun it; 0: it was loaded
+    uint64_t emptied_ms;          // that of its sk_deletion_doubts at `evaluation`
     sk_sample late_first;         // the earliest of a row of late moments that have all given it
     uint64_t late_last;           // the time of that row's latest moment; 0: there is no such row
     uint64_t late_next;           // the time of the stored reading that follows the row; 0: none is known
@@ -464,6 +465,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
     result->given_ms = self->look->wall_ms;
     result->backlog_ms = 0;
+    result->emptied_ms = doubts.deletions.emptied_ms;
     if (!self->is_past) result->departure = SK_DEPARTURE_NONE;
     result->on_paper = SK_BY_READING;
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
@@ -538,7 +540,8 @@ static bool is_held_by_deletion(const sk_result_diff *self, const held_result *r
     // One that has begun under the wrong date was loaded anew at the step back.
     bool precedes = began_ms <= doubts.deleted_ms ||
                     (!result->began_ms && sk_hearing_is_wrong_date(&self->look->hearing, NULL, began_ms));
-    return precedes && sk_deletions_hold_release(&doubts, is_among(self, &self->results->undeleted, result));
+    bool is_tried = is_among(self, &self->results->undeleted, result);
+    return precedes && sk_deletions_hold_release(&doubts, is_tried, result->emptied_ms);
 }
 
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
