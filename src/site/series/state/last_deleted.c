@@ -20,8 +20,7 @@ static uint8_t *put_sample(uint8_t *at, sk_sample sample)
 sk_last_deleted sk_last_deleted_of(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_value row;
-    bool has_any = sk_series_row_at(keyspace, SK_SERIES_ROW_LAST_DELETED, 0, &(sk_slice){0}, &row); // allocates nothing
-    if (!has_any || !sk_series_row_get(keyspace, SK_SERIES_ROW_LAST_DELETED, key, &row)) return (sk_last_deleted){0};
+    if (!sk_series_row_get(keyspace, SK_SERIES_ROW_LAST_DELETED, key, &row)) return (sk_last_deleted){0};
     sk_reader reader = sk_reader_make(row.bytes);
     sk_last_deleted deleted = {.at_ms = row.meta};
     deleted.reading = read_sample(&reader);
@@ -70,7 +69,7 @@ static bool brings_new_reading(const sk_keyspace *keyspace, const sk_series_even
 void sk_last_deleted_hear(sk_keyspace *keyspace, const sk_series_event *event)
 {
     bool writes = event->kind == SK_SERIES_ADDED || event->kind == SK_SERIES_LATE;
-    if (event->level < SK_LEVEL_6 || !writes || event->step_ms) return;
+    if (event->level < SK_LEVEL_6 || !writes || event->step_ms || !sk_series_table(keyspace)->count) return;
     sk_last_deleted deleted = sk_last_deleted_of(keyspace, event->key);
     if (!deleted.at_ms) return;
     if (brings_new_reading(keyspace, event, deleted)) {

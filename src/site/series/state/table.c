@@ -1,6 +1,9 @@
 #include "site/series/state/table.h"
 
+#include <string.h>
 #include "base/words.h"
+
+enum { SHORT_NAME_SIZE = 256 };
 
 static sk_slice whole_name(sk_buffer *out, enum sk_series_row_kind kind, sk_slice name)
 {
@@ -11,6 +14,13 @@ static sk_slice whole_name(sk_buffer *out, enum sk_series_row_kind kind, sk_slic
 
 bool sk_series_row_get(const sk_keyspace *keyspace, enum sk_series_row_kind kind, sk_slice name, sk_value *out)
 {
+    // Each write asks, so a usual name takes no allocation.
+    uint8_t room[SHORT_NAME_SIZE];
+    if (name.size && name.size < sizeof room) {
+        room[0] = (uint8_t)kind;
+        memcpy(room + 1, name.data, name.size);
+        return sk_tree_get(sk_series_table(keyspace), sk_slice_make(room, 1 + name.size), out);
+    }
     sk_buffer whole = {0};
     bool found = sk_tree_get(sk_series_table(keyspace), whole_name(&whole, kind, name), out);
     sk_buffer_deinit(&whole);
