@@ -86,3 +86,9 @@ void sk_last_deleted_copy(sk_keyspace *keyspace, sk_slice from, sk_slice to)
     sk_last_deleted deleted = sk_last_deleted_of(keyspace, from);
     if (deleted.at_ms) store_row(keyspace, to, deleted);
 }
+
+void sk_last_deleted_forget_all(sk_keyspace *keyspace)
+{
+    for (sk_slice key; sk_series_row_at(keyspace, SK_SERIES_ROW_LAST_DELETED, 0, &key, &(sk_value){0});)
+        sk_series_row_remove(keyspace, SK_SERIES_ROW_LAST_DELETED, key);
+}

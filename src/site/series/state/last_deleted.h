@@ -23,5 +23,6 @@ void sk_last_deleted_note(sk_keyspace *keyspace, sk_slice key, const sk_series *
                           uint64_t wall_ms);
 void sk_last_deleted_hear(sk_keyspace *keyspace, const sk_series_event *event);
 void sk_last_deleted_copy(sk_keyspace *keyspace, sk_slice from, sk_slice to); // the row, for a series that is renamed
+void sk_last_deleted_forget_all(sk_keyspace *keyspace); // for a flush, which lets no series leave by itself
 
 #endif

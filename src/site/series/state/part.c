@@ -152,6 +152,12 @@ static void outage(sk_keyspace *keyspace, const sk_outage *latest)
     sk_absence_mark_last_samples(keyspace, latest);
 }
 
+static void flush(sk_keyspace *keyspace)
+{
+    sk_trash_empty(keyspace);
+    sk_last_deleted_forget_all(keyspace);
+}
+
 static const char *const deleting[] = {
     "ts.del", "ts.alter", "ts.remove", "ts.downsample|set", "ts.downsample|drop", "trash|empty", NULL};
 
@@ -171,7 +177,7 @@ const sk_part sk_part_series = {.type = &type,
                                 .deadline = deadline,
                                 .outage = outage,
                                 .has_prefix = has_prefix,
-                                .flush = sk_trash_empty,
+                                .flush = flush,
                                 .merge_allows = sk_merge_guard_series,
                                 .merge_del = sk_merge_clear_slices,
                                 .merge_bytes = sk_merge_slices_bytes,
