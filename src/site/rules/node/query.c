@@ -30,7 +30,7 @@ enum {
     EVALUATION_WORK = 64,
     FEW_INPUTS = 16,
     RETIRED_LATELY_MS = 60 * 1000,
-    TRIED_BY_STEP = SK_TRIALS_ALL & ~SK_TRIAL_DARK, // the other trials are of the present
+    TRIED_BY_STEP = SK_TRIALS_ALL & ~SK_TRIAL_OUTAGE, // the other trials are of the present
 };
 static const sk_ns time_max = 60 * SK_S;
 static const sk_ns replay_max = 5 * SK_S; // of one look, since the present waits meanwhile
@@ -712,12 +712,12 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
     return open_evaluation(self, look, rule, self->time, why);
 }
 
-// One step cannot show that anything has lasted for FOR.
+// One evaluation meets a FOR below the period. What has lasted for a longer one has been seen, and its alarm waits.
 static bool find_last_step(sk_rule_query *self, const sk_look *look, const sk_rule *rule)
 {
     if (self->phase != LOOKS_BACK) self->last_step = (sk_last_step){0};
     self->phase = LOOKS_BACK;
-    return self->replay.takes_over && self->replay.step_ms && !self->replay.for_ms &&
+    return self->replay.takes_over && self->replay.step_ms && self->replay.for_ms < self->period_ms &&
            sk_unjudged_next_step(look, rule, &self->values.gaps, self->period_ms, &self->last_step);
 }
 

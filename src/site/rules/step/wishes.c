@@ -14,6 +14,7 @@
 #include "site/registry/state/switches.h"
 #include "site/rules/state/delay.h"
 #include "site/rules/state/device_clock.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/other_sites.h"
@@ -37,7 +38,8 @@ enum {
     UNTOLD_BITS = IS_UNSETTLED | IS_AWAITED | HAS_ENDED, // the registry does not get these
     IS_BARRED = 256,                                     // W5
     IS_OUTDATED = SK_WISH_ROW_OUTDATED,
-    STATE_BITS = 1023
+    MAY_BE_LIVE = 1024, // W7; see sk_wish
+    STATE_BITS = 2047
 };
 
 // Extra bits in a device's truth: some subject is outdated, or some subject holds and is not outdated.
@@ -112,6 +114,7 @@ static void write_wish(const sk_rule *rule, uint64_t state, sk_buffer *out)
                                   .is_blind = (state & IS_BLIND) || is_barred,
                                   .is_barred = is_barred,
                                   .is_doubted = (state & IS_DOUBTED) != 0,
+                                  .may_be_live = (state & MAY_BE_LIVE) != 0,
                                   .has_inputs = sk_rule_can_be_outdated(rule),
                                   .is_outdated = (state & IS_OUTDATED) != 0,
                                   .needs_device = has_one_device(rule),
@@ -290,12 +293,13 @@ static uint64_t next_state(const sk_rule *rule, uint64_t last, unsigned truth, b
     last &= ~(uint64_t)(IS_UNSETTLED | IS_AWAITED);
     uint64_t blind = truth & SK_TRUTH_UNKNOWN ? IS_BLIND : 0;
     if (truth & SK_TRUTH_HOLDS) return HOLDS | HAS_HELD;
-    if (truth & SK_TRUTH_TRIPS)
-        return HOLDS | HAS_HELD | ((last & (HOLDS | IS_DOUBTED)) == HOLDS ? 0 : IS_DOUBTED | (last & RESTS));
+    uint64_t trip = HOLDS | HAS_HELD | IS_DOUBTED | MAY_BE_LIVE | (last & RESTS);
+    if (truth & SK_TRUTH_TRIPS) return (last & (HOLDS | IS_DOUBTED)) == HOLDS ? HOLDS | HAS_HELD : trip;
+    if ((truth & SK_TRUTH_TRIPPED) && !(last & HOLDS)) return trip | blind;
     if (!truth || (truth == SK_TRUTH_WAITS && !awaits_for(rule, last, is_settled))) return RESTS | (last & HAS_HELD);
     if (!(last & HOLDS) || (truth & (SK_TRUTH_HELD | SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED))) return last | blind;
     // No subject holds. Unless a reading has ended the one that did, that may be among those that are not known.
-    if (!is_settled) return last | RESTS | IS_DOUBTED | IS_BLIND;
+    if (!is_settled) return (last & ~(uint64_t)MAY_BE_LIVE) | RESTS | IS_DOUBTED | IS_BLIND;
     return has_ended || !(truth & SK_TRUTH_PENDING) ? RESTS | HAS_HELD | blind : last | blind;
 }
 
@@ -335,6 +339,13 @@ static bool stays_outdated(const sk_rule *rule, uint64_t told, uint64_t state, u
            (truth & (SOME_OUTDATED | SK_TRUTH_UNJUDGED));
 }
 
+// W8. `told` is the number of the device's row.
+static bool latch_awaits_reading(const sk_rule *rule, uint64_t told)
+{
+    return (told & (IS_OUTDATED | HOLDS)) == IS_OUTDATED && rule->for_ms && sk_rule_latches(rule) &&
+           sk_rule_only_starts(rule) && !rule->extras.until_ack;
+}
+
 static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice device, unsigned truth, uint64_t terms)
 {
     const sk_rule *rule = step->rule;
@@ -344,6 +355,8 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     bool is_settled = !wishing.cause && !(last & IS_UNSETTLED);
     if (!wishing.has_begun && (truth & SK_TRUTH_HELD)) last = HOLDS | HAS_HELD;
     if ((truth & SK_TRUTH_ACKED) && (last & HOLDS)) last |= HAS_ENDED;
+    if ((truth & (SK_TRUTH_HOLDS | HOLDS_ANEW)) == SK_TRUTH_HOLDS && latch_awaits_reading(rule, told))
+        truth = (truth & ~(unsigned)SK_TRUTH_HOLDS) | SK_TRUTH_WAITS;
     truth &= ~(unsigned)(SK_TRUTH_ACKED | SOME_OUTDATED | HOLDS_ANEW);
     uint64_t state = next_state(rule, last, truth, is_settled);
     if (wishing.cause && (state & IS_DOUBTED)) state &= ~(uint64_t)HAS_ENDED; // that end was not of this doubt
@@ -502,6 +515,7 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     bool has_wrong_date = event->time > step->now_ms + SK_RULE_NEAR_MS && sk_is_wrong_date(keyspace, event->time);
     bool is_outdated = (has_wrong_date || !sk_alarm_is_just_read(step, event)) &&
                        sk_subject_is_outdated(keyspace, step->rule, event->key);
+    if (is_outdated && latch_awaits_reading(step->rule, last)) return;
     uint64_t holds = HOLDS | HAS_HELD | (is_outdated ? last & IS_OUTDATED : 0);
     if (is_live && (is_tripped(last) || !(last & (IS_AWAITED | IS_DOUBTED)))) send_wish(step, device, holds, manner);
     else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, holds | IS_UNSETTLED, "again");
