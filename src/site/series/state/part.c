@@ -23,6 +23,7 @@
 #include "site/series/state/table.h"
 #include "site/series/state/write.h"
 #include "site/series/state/views.h"
+#include "site/series/state/last_deleted.h"
 #include "site/series/state/wrong_date.h"
 
 enum { SAMPLES_PER_EXPIRED = 64 };
@@ -102,6 +103,7 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
 static void copy_rows(sk_keyspace *keyspace, sk_slice from, sk_slice to)
 {
     sk_wrong_date_copy(keyspace, from, to);
+    sk_last_deleted_copy(keyspace, from, to);
     sk_absence_put_unread_row(keyspace, to, sk_absence_unread_row(keyspace, from));
 }
 
@@ -151,6 +153,12 @@ static void outage(sk_keyspace *keyspace, const sk_outage *latest)
     sk_absence_mark_last_samples(keyspace, latest);
 }
 
+static void flush(sk_keyspace *keyspace)
+{
+    sk_trash_empty(keyspace);
+    sk_last_deleted_forget_all(keyspace);
+}
+
 static const char *const deleting[] = {
     "ts.del", "ts.alter", "ts.remove", "ts.downsample|set", "ts.downsample|drop", "trash|empty", NULL};
 
@@ -170,7 +178,7 @@ const sk_part sk_part_series = {.type = &type,
                                 .deadline = deadline,
                                 .outage = outage,
                                 .has_prefix = has_prefix,
-                                .flush = sk_trash_empty,
+                                .flush = flush,
                                 .merge_allows = sk_merge_guard_series,
                                 .merge_del = sk_merge_clear_slices,
                                 .merge_bytes = sk_merge_slices_bytes,
