@@ -8,12 +8,14 @@
 #include "site/registry/node/wills.h"
 #include "site/registry/state/apply.h"
 #include "site/registry/state/silence.h"
+#include "site/registry/state/unheard.h"
 
 enum { LOOKS_A_TURN = 256, GARBAGE_A_TURN = 1024 };
 
 static const sk_ns grace = SK_PRESENCE_GRACE_MS * SK_MS;
+static const sk_ns lasting = SK_LASTING_MS * SK_MS;
 static const sk_ns awake_max = 10 * SK_S;    // a sleeper that talks for longer is online
-static const sk_ns ask_again = 10 * SK_S;    // whether a will counts by now
+static const sk_ns ask_again = 10 * SK_S;    // whether a will counts by now, or a notice was applied
 static const sk_ns start_max = 60 * SK_S;    // a node learns of the sleepers so soon after its start
 static const sk_ns missed_min = 3600 * SK_S; // a shorter silence after a sign of life is not worth a write
 // After a start the network gets time to come back, though not for ever if cuts keep coming.
@@ -112,11 +114,23 @@ static void log_login(sk_devices *devices, sk_slice id, const sk_mqtt_connection
     log_notice(devices, id, by_will ? SK_DEVICE_BY_WILL : SK_DEVICE_BY_LOGIN);
 }
 
+// A connection that replaces a dead one changes no presence, so only the node sees such a boot loop.
+static void log_end(sk_devices *devices, sk_slice id, const sk_mqtt_connection *connection)
+{
+    sk_broker *broker = devices->broker;
+    if (broker->env->level < SK_LEVEL_6 || sk_mqtt_lane_is_full(broker, &broker->log)) return;
+    bool is_early = !connection->clean_disconnect && broker->env->now < connection->since + lasting;
+    if (is_early == sk_device_may_be_looping(broker->keyspace, id)) return;
+    if (!is_early) log_notice(devices, id, SK_DEVICE_STEADY);
+    else if (sk_device_can_loop(broker->keyspace, id)) log_notice(devices, id, SK_DEVICE_FALTERS);
+}
+
 static void note_connection(sk_devices *devices, sk_slice id, const sk_mqtt_connection *connection, bool connected)
 {
     sk_broker *broker = devices->broker;
     if (!sk_device_get(broker->keyspace, id, &(sk_device){0})) return;
     log_login(devices, id, connection);
+    if (!connected) log_end(devices, id, connection);
     // A keep-alive that runs out is no sign of life.
     if (connected || connection->clean_disconnect) sk_presence_heard(devices, id, true);
     note kept = note_of(devices, id);
@@ -174,6 +188,17 @@ static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence pr
     if (here || under_way) log_notice(devices, id, kept->clean_disconnect ? SK_DEVICE_LEFT : SK_DEVICE_BROKEN);
     kept->left = 0;
     return SK_NEVER;
+}
+
+static sk_ns look_at_loop(sk_devices *devices, sk_slice id, const sk_mqtt_connection *by_will)
+{
+    const sk_broker *broker = devices->broker;
+    if (!sk_device_may_be_looping(broker->keyspace, id)) return SK_NEVER;
+    const sk_mqtt_connection *own = sk_mqtt_find(broker, id), *connection = own ? own : by_will;
+    sk_ns lasts_at = connection && connection->phase == SK_MQTT_OPEN ? connection->since + lasting : SK_NEVER;
+    if (broker->env->now < lasts_at && sk_device_can_loop(broker->keyspace, id)) return lasts_at;
+    log_notice(devices, id, SK_DEVICE_STEADY);
+    return broker->env->now + ask_again;
 }
 
 static bool is_oldest(const sk_devices *devices)
@@ -259,6 +284,7 @@ static void look(sk_devices *devices, sk_slice id)
     const sk_mqtt_connection *by_will = exists && !told ? sk_wills_find(devices, id, &is_named) : NULL;
     if (exists && !told) due = look_at_connection(devices, id, presence, every, &kept, by_will);
     else due = sk_deadlines_look(devices, id);
+    due = sk_earlier(due, look_at_loop(devices, id, by_will));
     if (is_named && !by_will) due = sk_earlier(due, devices->broker->env->now + ask_again);
     bool lately = kept.heard && devices->broker->env->now < kept.heard + 2 * every;
     if (lately && !told && !presence.attachment && presence.state != SK_PRESENCE_SLEEPING)

@@ -4,6 +4,7 @@
 //
 //     a connection opens                      online, at this node's attachment
 //     it ends, and none follows for 3 s       offline after a clean disconnect, else lost
+//     it breaks within 2 min                  it may be in a boot loop (state/unheard.h), until one lasts
 //
 // A device with EVERY *sleeps* between short connections. Those are signs of life, which go to the other nodes on the
 // direct lane and are never logged. The oldest attached node logs that it is lost after 2.5 periods without one. A

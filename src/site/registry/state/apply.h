@@ -23,6 +23,8 @@ enum sk_device_notice {
     SK_DEVICE_BY_LOGIN = 14,    // it has its own again; level 6
     SK_DEVICE_LACKS = 15,       // it no longer feeds the step's series, unless it has since the step's number; level 6
     SK_DEVICE_REFUSED = 16,     // it is unheard, and a client with its id has another login (unheard.h); level 6
+    SK_DEVICE_FALTERS = 17,     // a connection of it has broken early (unheard.h); level 6
+    SK_DEVICE_STEADY = 18,      // a later one has lasted, or has ended with a goodbye; level 6
 };
 
 enum { SK_DEVICE_HASH_SIZE = 64 }; // SK_MQTT_STEP_ENROL has two: of the invitation's token, and of the device's secret

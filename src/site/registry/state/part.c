@@ -100,6 +100,8 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
     else if (step->notice == SK_DEVICE_LACKS && change->totals.level >= SK_LEVEL_6)
         (void)sk_lapse_take(change, step->bytes, step->number); // the next roll call tries a locked one again
     else if (step->notice == SK_DEVICE_REFUSED) sk_unheard_note_refusal(change->keyspace, step->name);
+    else if (step->notice == SK_DEVICE_FALTERS) sk_unheard_begin_loop(change, step->name);
+    else if (step->notice == SK_DEVICE_STEADY) sk_unheard_end_loop(change->keyspace, step->name);
     else notice(change, attachment, step->name, step->notice);
 }
 

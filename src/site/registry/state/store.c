@@ -15,6 +15,7 @@
 #include "site/registry/state/hooks.h"
 #include "site/registry/state/output_rows.h"
 #include "site/registry/state/presence_series.h"
+#include "site/registry/state/unheard.h"
 #include "site/registry/state/withdrawn.h"
 #include "site/series/format/account.h"
 #include "site/series/state/removed_devices.h"
@@ -210,7 +211,7 @@ void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state
     sk_presence old = sk_presence_of(change->keyspace, id);
     if (old.state == state && old.attachment == attachment) return;
     visit_presence(&(listing){remove_row, change->keyspace, id}, old);
-    if (old.state == SK_PRESENCE_UNKNOWN) sk_device_row_remove(change->keyspace, SK_DEVICE_KEY(UNHEARD, id));
+    sk_unheard_follow_presence(change, id, old, state);
     if (old.state != state) sk_absence_presence_ends(change, id, old);
     put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, attachment, old.by_will});
     if ((old.state == SK_PRESENCE_LOST) != (state == SK_PRESENCE_LOST)) tell_parts(change->keyspace, id);

@@ -6,7 +6,7 @@
 //   store.h         adding, changing and removing devices; the index; presence; invitations
 //   presence_series.h  the history of losses, as a series; absence.h tells the readers of series
 //   silence.h       how long a sleeping device has been waited for
-//   unheard.h       devices that have readings, and have not been heard yet
+//   unheard.h       devices that have readings, and have not been heard yet or are in a boot loop
 //   twin.h          desired and reported state
 //   orders.h        what becomes of desired set-points; order_rows.h stores that
 //   switches.h      orders that go to a command topic; late_commands.h keeps older ones from undoing a stop

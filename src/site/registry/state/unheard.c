@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "base/words.h"
+#include "redis/keyspace/site_time.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/unfed_entities.h"
@@ -55,27 +56,78 @@ static bool has_unheard(const sk_keyspace *keyspace)
     return sk_device_row_from(keyspace, SK_DEVICE_ROWS(UNHEARD), &(sk_slice){0}, NULL);
 }
 
+// ---- Boot loops ----
+
+bool sk_presence_fits_loop(const sk_keyspace *keyspace, sk_presence presence, uint64_t now_ms)
+{
+    if (presence.state != SK_PRESENCE_LOST) return presence.state == SK_PRESENCE_ONLINE;
+    uint64_t back_ms = sk_outage_latest(keyspace).now_ms;
+    return sk_minus(now_ms, presence.since_ms > back_ms ? presence.since_ms : back_ms) < SK_LASTING_MS;
+}
+
+void sk_unheard_follow_presence(sk_mqtt_change *change, sk_slice id, sk_presence old, enum sk_presence_state state)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    if (!sk_unheard_get(keyspace, id, &(sk_unheard){0})) return;
+    bool goes_on = (state == SK_PRESENCE_ONLINE || state == SK_PRESENCE_LOST) &&
+                   sk_presence_fits_loop(keyspace, old, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
+    if (!goes_on) sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
+}
+
+bool sk_device_can_loop(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_device device;
+    return sk_device_get(keyspace, id, &device) && !sk_device_every_s(&device) && !device.fields[SK_DEVICE_TOLD].size &&
+           !device.fields[SK_DEVICE_ADOPTED].size && sk_device_has_feed(keyspace, id);
+}
+
+bool sk_device_may_be_looping(const sk_keyspace *keyspace, sk_slice id)
+{
+    return sk_unheard_get(keyspace, id, &(sk_unheard){0}) && sk_presence_of(keyspace, id).state != SK_PRESENCE_UNKNOWN;
+}
+
+void sk_unheard_begin_loop(sk_mqtt_change *change, sk_slice id)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    if (change->totals.level < SK_LEVEL_6 || sk_unheard_get(keyspace, id, &(sk_unheard){0}) ||
+        !sk_device_can_loop(keyspace, id) || sk_presence_of(keyspace, id).state != SK_PRESENCE_ONLINE)
+        return;
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(UNHEARD, id), (sk_slice){0}, keyspace->clock_ms);
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_DEVICE, .name = id)); // the node with its next connection must time that
+}
+
+void sk_unheard_end_loop(sk_keyspace *keyspace, sk_slice id)
+{
+    if (sk_device_may_be_looping(keyspace, id)) sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
+}
+
 // ---- Messages ----
 
 // A bridge or a gateway may bring the same retained message again at any time, and an import brings one without a sender.
-static bool is_live(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+// A device that connects itself may well repeat its own.
+static bool is_live(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_slice id)
 {
     sk_mqtt_retained old;
-    if (!message->payload.size || message->may_be_replay) return false;
+    if (!message->payload.size) return false;
+    if (sk_device_may_be_looping(keyspace, id)) return true;
+    if (message->may_be_replay) return false;
     if (!message->retain) return true;
     return sk_mqtt_retained_get(keyspace, NULL, message->topic, &old)
                ? !sk_slice_equal(old.message.payload, message->payload)
                : message->publisher != 0;
 }
 
-// Goes on behind the FEED row `feed` to the next one of an unheard device. Both results are borrowed from the table.
-static bool find_reader(const sk_keyspace *keyspace, sk_slice topic, sk_slice *feed, sk_slice *id)
+// Goes on behind the FEED row `feed` to the next one of an unheard device that the message speaks for. Both results are
+// borrowed from the table.
+static bool find_reader(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_slice *feed, sk_slice *id)
 {
+    sk_slice topic = message->topic;
     if (!has_unheard(keyspace)) return false;
     for (sk_slice last = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(FEED, topic, *feed), feed, NULL); last = *id) {
         sk_slice path = *feed;
         sk_text_next(&path, '/', id);
-        if (!sk_slice_equal(*id, last) && sk_device_row_get(keyspace, SK_DEVICE_KEY(UNHEARD, *id), &(sk_value){0}))
+        if (!sk_slice_equal(*id, last) && sk_unheard_get(keyspace, *id, &(sk_unheard){0}) &&
+            is_live(keyspace, message, *id))
             return true;
     }
     return false;
@@ -83,14 +135,13 @@ static bool find_reader(const sk_keyspace *keyspace, sk_slice topic, sk_slice *f
 
 bool sk_unheard_would_end(const sk_keyspace *keyspace, const sk_mqtt_message *message)
 {
-    return find_reader(keyspace, message->topic, &(sk_slice){0}, &(sk_slice){0}) && is_live(keyspace, message);
+    return find_reader(keyspace, message, &(sk_slice){0}, &(sk_slice){0});
 }
 
 void sk_unheard_hear(sk_keyspace *keyspace, const sk_mqtt_message *message)
 {
-    if (!sk_unheard_would_end(keyspace, message)) return;
     sk_buffer kept = {0};
-    for (sk_slice feed = {0}, id; find_reader(keyspace, message->topic, &feed, &id); keyspace->machine.work++) {
+    for (sk_slice feed = {0}, id; find_reader(keyspace, message, &feed, &id); keyspace->machine.work++) {
         sk_buffer_set(&kept, feed);
         feed = sk_buffer_slice(&kept);
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, sk_slice_make(feed.data, id.size)));

@@ -39,30 +39,10 @@ static const sk_keyspace *keyspace_of(const sk_look *look)
 
 // ---- Rights ----
 
-static const sk_user *user_of(const sk_space *space, uint32_t id)
-{
-    return sk_user_by_id(&space->all->users->table, id == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : id);
-}
-
-bool sk_rule_user_may_read(const sk_space *space, uint32_t user, uint32_t of_space, sk_slice series)
-{
-    if (user == SK_USER_NODE) return true;
-    sk_key_scope scope = sk_users_scope(space->all->users, of_space);
-    return user_of(space, user) &&
-           sk_acl_allows_found(user_of(space, user), &scope, sk_command_find(sk_slice_text("ts.range")), series, NULL);
-}
-
 static bool may_see(const sk_hearing *hearing, sk_slice device)
 {
     const sk_look *look = (const sk_look *)hearing;
-    const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("get"), device};
-    if (look->user == SK_USER_NODE) return true;
-    const sk_user *user = user_of(look->space, look->user);
-    sk_key_scope scope = sk_users_scope(look->space->all->users, SK_SPACE_DEFAULT);
-    sk_buffer refusal = {0};
-    const sk_command *row = sk_command_select(3, argv, &(sk_reply){.out = &refusal, .resp = 2});
-    sk_buffer_deinit(&refusal);
-    return user && row && !sk_acl_check(user, &scope, &(sk_request){row, 3, argv}).what;
+    return sk_rule_user_may_see(look->space, look->user, device);
 }
 
 // ---- Beginning ----
@@ -750,6 +730,12 @@ static bool look_at_tracks(sk_look *look, const sk_rule *rule)
 
 // ---- Devices ----
 
+static void miss_device(sk_look *look, const sk_reading_route *route, bool loops)
+{
+    sk_device_explain_absence(&look->hearing, route, loops, &look->text);
+    add_unknown(look, route->device, route->presence.since_ms);
+}
+
 // A step sees by itself that a device is lost, unless a gateway may be the cause.
 static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
 {
@@ -759,6 +745,13 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     if (!route.device.size || route.is_disabled || !sk_device_get(keyspace_of(look), id, &device) ||
         (kind.size && !sk_slice_equal(kind, device.fields[SK_DEVICE_KIND])))
         return;
+    uint64_t loop_ms = sk_device_loops_at(&look->hearing, rule, &route, look->clock_ms);
+    if (loop_ms <= look->wall_ms) {
+        miss_device(look, &route, true);
+        return;
+    }
+    look->next_ms = sk_min(look->next_ms, loop_ms);
+    if (look->stage == SK_LOOK_AT_UNHEARD && route.presence.state) return; // it is online, or an earlier stage had it
     bool is_lost = route.presence.state == SK_PRESENCE_LOST, has_alarm = is_alarmed(look, rule, id, SK_ALARM_ACTIVE);
     if (is_lost && !sk_gateway_of(keyspace_of(look), id, &device).size) return;
     uint64_t from_ms = route.presence.since_ms, wait_ms = (uint64_t)sk_device_every_s(&device) * 2500;
@@ -781,13 +774,9 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     bool is_own = is_overdue && latest_ms <= look->wall_ms;
     if (!is_own && route.broken.size && count_behind(look, &route, sk_rule_later(from_ms, 1))) return;
     size_t begun = look->findings->begun[SK_FOUND_UNKNOWN];
-    if (!route.presence.state && !sk_rule_has_room_for_unheard(&look->hearing, rule, id, begun)) {
-        look->has_held_back = true;
-        return;
-    }
-    sk_buffer_clear(&look->text);
-    sk_device_explain_absence(&look->hearing, &route, &look->text);
-    add_unknown(look, id, route.presence.since_ms);
+    bool has_room = route.presence.state || sk_rule_has_room_for_unheard(&look->hearing, rule, id, begun);
+    look->has_held_back |= !has_room;
+    if (has_room) miss_device(look, &route, false);
 }
 
 static bool look_at_devices(sk_look *look, const sk_rule *rule)

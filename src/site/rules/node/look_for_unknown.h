@@ -9,6 +9,7 @@
 #include "node/engine/engine.h"
 #include "site/rules/node/inputs.h"
 #include "site/rules/node/remark_check.h"
+#include "site/rules/node/rights.h"
 #include "site/rules/node/units.h"
 #include "site/rules/state/findings.h"
 
@@ -86,7 +87,6 @@ void sk_look_remark(sk_look *look, const sk_rule *rule, sk_slice remark, sk_slic
 void sk_look_end_remarks(sk_look *look, const sk_rule *rule, bool has_told_part);
 // All series that the rule needs are retired. That makes no alarm, but the rule is neither running nor false.
 void sk_look_note_all_retired(sk_look *look);
-bool sk_rule_user_may_read(const sk_space *space, uint32_t user, uint32_t of_space, sk_slice series);
 bool sk_look_is_barred(const sk_look *look, const sk_watched_input *input); // the rule's user may no longer read it
 // In a survey, these raise and end the alarm that says so.
 void sk_look_note_barred(sk_look *look, const sk_rule *rule, sk_slice key);

@@ -626,6 +626,8 @@ void sk_input_verdict_explain(const sk_input_verdict *verdict, const sk_reading_
 
 // ---- Devices ----
 
+enum { UNHEARD_MS = 15 * 60 * 1000 }; // to set the device up, and for Tasmota's usual period of five minutes
+
 // For how long the site has run with all of the device's gateways there.
 static uint64_t reachable_ms_since(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms)
 {
@@ -698,7 +700,6 @@ static bool holds_alarms_back(const sk_hearing *hearing, const sk_rule *rule)
 uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
                               uint64_t clock_ms)
 {
-    enum { UNHEARD_MS = 15 * 60 * 1000 }; // to set the device up, and for Tasmota's usual period of five minutes
     sk_unheard unheard;
     sk_device device;
     if (is_locked_out(hearing, route->device) || !sk_unheard_get(hearing->registry, route->device, &unheard)) return 0;
@@ -711,6 +712,21 @@ uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, co
                            sk_rule_later(periods_ms, rule->idle_ms ? rule->idle_ms : UNHEARD_MS));
 }
 
+uint64_t sk_device_loops_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
+                            uint64_t clock_ms)
+{
+    sk_unheard unheard;
+    if (!sk_unheard_get(hearing->registry, route->device, &unheard) ||
+        !sk_presence_fits_loop(hearing->registry, route->presence, hearing->now_ms))
+        return SK_RULE_NEVER;
+    // The device's own returns give it no time anew. The site's do, but they end no alarm.
+    bool is_found = sk_rule_row_exists(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = route->device));
+    sk_reading_route way = {.since_ms = is_found ? 0 : hearing->since_ms};
+    // A short IDLE must leave a connection the time to last.
+    return end_of_patience(hearing, &way, sk_minus(hearing->now_ms, sk_minus(clock_ms, unheard.since_ms)),
+                           sk_rule_later(rule->idle_ms, UNHEARD_MS));
+}
+
 bool sk_rule_has_room_for_unheard(const sk_hearing *hearing, const sk_rule *rule, sk_slice id, size_t begun)
 {
     enum { UNHEARD_ALARMS_MAX = 50 }; // they fit into one message
@@ -721,9 +737,11 @@ bool sk_rule_has_room_for_unheard(const sk_hearing *hearing, const sk_rule *rule
            is_locked_out(hearing, id);
 }
 
-void sk_device_explain_absence(const sk_hearing *hearing, const sk_reading_route *route, sk_buffer *out)
+void sk_device_explain_absence(const sk_hearing *hearing, const sk_reading_route *route, bool loops, sk_buffer *out)
 {
-    if (route->presence.state == SK_PRESENCE_LOST) sk_buffer_append_text(out, " is lost");
+    sk_buffer_clear(out);
+    if (loops) sk_buffer_append_text(out, " keeps reconnecting, and sends no reading. It may be in a boot loop");
+    else if (route->presence.state == SK_PRESENCE_LOST) sk_buffer_append_text(out, " is lost");
     else if (route->presence.state) sk_buffer_append_text(out, " has said goodbye, and has not come back");
     else if (!is_locked_out(hearing, route->device))
         sk_buffer_append_text(out, " has sent no new reading since it was added, so its readings may be old. "

@@ -174,11 +174,14 @@ uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const
 // When an unheard device (site/registry/state/unheard.h) should have spoken. `clock_ms` is the space's clock now.
 uint64_t sk_device_unheard_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
                               uint64_t clock_ms);
+// The same for a device that may be in a boot loop. SK_RULE_NEVER for any other.
+uint64_t sk_device_loops_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
+                            uint64_t clock_ms);
 // A fleet may be added long before it is installed, and must not keep the alarms of lost devices waiting. `begun` counts
 // the rule's UNKNOWN rows that are on their way.
 bool sk_rule_has_room_for_unheard(const sk_hearing *hearing, const sk_rule *rule, sk_slice id, size_t begun);
-// Why a device that is not online is missed, as a sentence without its subject.
-void sk_device_explain_absence(const sk_hearing *hearing, const sk_reading_route *route, sk_buffer *out);
+// Replaces `out` with why a device is missed, as a sentence without its subject.
+void sk_device_explain_absence(const sk_hearing *hearing, const sk_reading_route *route, bool loops, sk_buffer *out);
 
 // The rule's subjects that are unknown and not shelved. It stops counting at a thousand.
 uint64_t sk_rule_unknown_count(const sk_keyspace *keyspace, const sk_rule *rule);
