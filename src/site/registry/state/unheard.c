@@ -61,8 +61,11 @@ static bool has_unheard(const sk_keyspace *keyspace)
 bool sk_presence_fits_loop(const sk_keyspace *keyspace, sk_presence presence, uint64_t now_ms)
 {
     if (presence.state != SK_PRESENCE_LOST) return presence.state == SK_PRESENCE_ONLINE;
-    uint64_t back_ms = sk_outage_latest(keyspace).now_ms;
-    return sk_minus(now_ms, presence.since_ms > back_ms ? presence.since_ms : back_ms) < SK_LASTING_MS;
+    if (sk_minus(now_ms, presence.since_ms) < SK_LASTING_MS) return true;
+    // An outage gives the device its time anew, unless the loss had lasted before.
+    sk_outage outage = sk_outage_latest(keyspace);
+    return sk_minus(outage.dark.from_ms, presence.since_ms) < SK_LASTING_MS &&
+           sk_minus(now_ms, outage.now_ms) < SK_LASTING_MS;
 }
 
 void sk_unheard_follow_presence(sk_mqtt_change *change, sk_slice id, sk_presence old, enum sk_presence_state state)
