@@ -113,9 +113,7 @@ typedef struct inquiry {
     sk_buffer found, scratch, replayed;             // the last is the topic of the source before
     bool is_declared;                               // the topic of the last routes_of has a declared reading
     bool misses_any, misses_recorded, has_recorded; // of the former link's sources, and those with the series' nesting
-    bool keeps_retained, is_taken_over;
-    sk_buffer first_form; // the topic of a retained message that came with the newest sample
-    bool has_second_form; // one on another topic did too
+    bool misses_leaf, keeps_retained, is_taken_over;
 } inquiry;
 
 static bool has_tag(const sk_readings_link *link, sk_link_option tag)
@@ -159,57 +157,48 @@ static void visit_former(sk_source_search *search, const sk_reading_source *sour
     if (in->is_declared && in->former.is_own && !in->task->topic.size) return; // the former link left it out too
     bool is_recorded = in->series->nesting == sk_reading_nesting(source->path, source->depth);
     bool is_kept = in->task->topic.size && !sk_slice_equal(in->task->topic, source->topic);
+    bool needs_leaf = !source->depth && in->former.has_leaf && !in->task->topic.size;
     sk_readings_link link;
     for (size_t i = 0; !is_kept && i < routes.count; i++) {
-        is_kept = get_link(in, &routes.list[i], &link) && sk_source_feeds(search, &link, source) &&
-                  !(source->depth && has_new_tag(&link, &in->former));
+        if (!get_link(in, &routes.list[i], &link)) continue;
+        is_kept = sk_source_feeds(search, &link, source) && !(source->depth && has_new_tag(&link, &in->former));
+        needs_leaf &= !link.has_leaf;
     }
+    in->misses_leaf |= needs_leaf && !is_kept;
     in->has_recorded |= is_recorded;
     in->misses_recorded |= is_recorded && !is_kept;
     in->misses_any |= !is_kept;
-}
-
-static bool brings_newest(inquiry *in, sk_readings_link link, const sk_mqtt_message *message)
-{
-    uint64_t time_ms, newest_ms = in->series->newest.time;
-    return sk_source_replay(&in->search, link, message, &time_ms) && time_ms + NEAR_MS >= newest_ms &&
-           time_ms <= newest_ms + NEAR_MS;
 }
 
 static void visit_retained(sk_source_search *search, const sk_reading_source *source)
 {
     inquiry *in = (inquiry *)search;
     sk_mqtt_retained retained;
-    if (sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
+    if (in->keeps_retained || sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
     sk_buffer_set(&in->replayed, source->topic);
     if (!sk_mqtt_retained_get(search->keyspace, NULL, source->topic, &retained)) return;
     sk_mqtt_routes routes = routes_of(in, source->topic);
     sk_readings_link link;
+    uint64_t time_ms, newest_ms = in->series->newest.time;
     bool is_report = sk_mqtt_extension_in(NULL)->is_report(search->keyspace, source->topic, retained.message.publisher);
-    if ((is_report || !in->former.is_own) && brings_newest(in, in->former, &retained.message)) {
-        // A topic may come again after another one.
-        if (!in->first_form.size) sk_buffer_set(&in->first_form, source->topic);
-        in->has_second_form |= !sk_slice_equal(sk_buffer_slice(&in->first_form), source->topic);
-    }
     for (size_t i = 0; !in->keeps_retained && i < routes.count; i++) {
         in->keeps_retained = get_link(in, &routes.list[i], &link) && (is_report || !link.is_own) &&
-                             brings_newest(in, link, &retained.message);
+                             sk_source_replay(search, link, &retained.message, &time_ms) &&
+                             time_ms + NEAR_MS >= newest_ms && time_ms <= newest_ms + NEAR_MS;
     }
 }
 
 static bool has_lost_link(inquiry *in)
 {
     in->search.visit = visit_former;
-    in->misses_any = in->misses_recorded = in->has_recorded = in->keeps_retained = false;
+    in->misses_any = in->misses_recorded = in->has_recorded = in->misses_leaf = in->keeps_retained = false;
     sk_sources_visit(&in->search, &in->former);
-    bool has_two_forms = in->series->had_other_nesting;
-    if (!(in->has_recorded && !has_two_forms ? in->misses_recorded : in->misses_any)) return false;
+    if (in->misses_leaf) return true;
+    if (!(in->has_recorded ? in->misses_recorded : in->misses_any)) return false;
     in->search.visit = visit_retained;
-    in->has_second_form = false;
-    sk_buffer_clear(&in->first_form);
     sk_buffer_clear(&in->replayed);
     sk_sources_visit(&in->search, &in->former);
-    return !in->keeps_retained || (has_two_forms && !in->has_second_form);
+    return !in->keeps_retained;
 }
 
 static void visit_present(sk_source_search *search, const sk_reading_source *source)
@@ -328,5 +317,4 @@ void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
     sk_buffer_deinit(&in.found);
     sk_buffer_deinit(&in.scratch);
     sk_buffer_deinit(&in.replayed);
-    sk_buffer_deinit(&in.first_form);
 }
