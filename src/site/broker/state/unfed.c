@@ -135,6 +135,11 @@ static bool has_new_tag(const sk_readings_link *link, const sk_readings_link *fo
     return false;
 }
 
+static bool is_same_link(const sk_readings_link *link, const sk_readings_link *former)
+{
+    return sk_slice_equal(link->filter, former->filter) && sk_slice_equal(link->name, former->name);
+}
+
 static sk_mqtt_routes routes_of(inquiry *in, sk_slice topic)
 {
     sk_mqtt_routes routes = sk_mqtt_routes_of(in->search.keyspace, topic, &in->found, &in->scratch);
@@ -157,12 +162,12 @@ static void visit_former(sk_source_search *search, const sk_reading_source *sour
     if (in->is_declared && in->former.is_own && !in->task->topic.size) return; // the former link left it out too
     bool is_recorded = in->series->nesting == sk_reading_nesting(source->path, source->depth);
     bool is_kept = in->task->topic.size && !sk_slice_equal(in->task->topic, source->topic);
-    bool needs_leaf = !source->depth && in->former.has_leaf && !in->task->topic.size;
+    bool needs_leaf = !source->depth && in->former.has_leaf;
     sk_readings_link link;
     for (size_t i = 0; !is_kept && i < routes.count; i++) {
         if (!get_link(in, &routes.list[i], &link)) continue;
         is_kept = sk_source_feeds(search, &link, source) && !(source->depth && has_new_tag(&link, &in->former));
-        needs_leaf &= !link.has_leaf;
+        needs_leaf &= !(link.has_leaf && is_same_link(&link, &in->former));
     }
     in->misses_leaf |= needs_leaf && !is_kept;
     in->has_recorded |= is_recorded;

@@ -11,8 +11,8 @@
 // raises an alarm and a false one does not. A retained message spares it, if it came with the newest sample and a
 // present link would store it in the series.
 //
-// Nothing spares a value whose link has lost LEAF. A sensor may send its state in JSON and each change bare, on a topic
-// that it has not used yet.
+// Neither its nesting nor a retained message spares a value whose link has lost LEAF, or the topic on which it could come
+// bare. A sensor may send its state in JSON and each change bare, on a topic that it has not used yet.
 #ifndef SK_SITE_BROKER_STATE_UNFED_H
 #define SK_SITE_BROKER_STATE_UNFED_H
 
