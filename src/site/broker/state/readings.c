@@ -260,7 +260,7 @@ uint8_t sk_reading_nesting(const sk_slice *path, size_t depth)
     if (depth < 2) return depth ? MEMBER : BARE;
     uint64_t hash = 0;
     for (size_t i = 0; i + 1 < depth; i++) hash = sk_hash64(hash, path[i].data, path[i].size);
-    return (uint8_t)(DEEPER + (uint32_t)hash % (UINT8_MAX + 1 - DEEPER));
+    return (uint8_t)(DEEPER + (uint32_t)hash % (SK_BATCH_NESTING_MAX + 1 - DEEPER));
 }
 
 // Only the default space has the links, whose edits need it.

@@ -6,10 +6,10 @@
 // the alarms are then those of a null, and the next sample ends them.
 //
 // A series is unfed if its source (sources.h) may no longer reach it, and the registry knows of nothing else that feeds
-// it. The answer is sure but in two cases: a series has not recorded its nesting, so that any of its sources may be the
-// real one, or a new TAG changes the key if the messages have that field. Then the value ends, since an unknown value
-// raises an alarm and a false one does not. A retained message spares it, if it came with the newest sample and a
-// present link would store it in the series.
+// it. The answer is sure but in two cases: a series has recorded no nesting or several, so that any of its sources may
+// bring the next change, or a new TAG changes the key if the messages have that field. Then the value ends, since an
+// unknown value raises an alarm and a false one does not. A retained message spares it, if it came with the newest sample
+// and a present link would store it in the series. A sensor with two forms must have retained both with that sample.
 //
 // Neither its nesting nor a retained message spares a value whose link has lost LEAF, or the topic on which it could come
 // bare. A sensor may send its state in JSON and each change bare, on a topic that it has not used yet.

@@ -152,7 +152,8 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
     *batch = (sk_batch){.rest = sk_reader_make(bytes)};
     uint8_t flags = sk_read_u8(&batch->rest);
     if ((flags & FLAGS_NESTING) == FLAGS_NESTING) {
-        if (!(batch->head.nesting = sk_read_u8(&batch->rest))) return false;
+        batch->head.nesting = sk_read_u8(&batch->rest);
+        if (!batch->head.nesting || batch->head.nesting > SK_BATCH_NESTING_MAX) return false;
         flags ^= FLAGS_NESTING;
     }
     batch->head.labels_in_key = flags & FLAG_LABELS_IN_KEY;

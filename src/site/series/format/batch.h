@@ -47,6 +47,8 @@ typedef struct sk_batch_twin {
     bool is_live;     // the samples have arrived at about the later of the two
 } sk_batch_twin;
 
+enum { SK_BATCH_NESTING_MAX = 127 };
+
 typedef struct sk_batch_head {
     sk_batch_timing timing;
     sk_batch_stamp stamp;

@@ -223,6 +223,12 @@ static bool was_passed(sk_series_writes *writes, sk_slice key, const sk_batch_he
            series.newest.time <= writes->wall_ms;
 }
 
+static void note_nesting(sk_series *series, uint8_t nesting)
+{
+    series->had_other_nesting = nesting && series->nesting && (series->had_other_nesting || series->nesting != nesting);
+    series->nesting = nesting;
+}
+
 static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *batch)
 {
     sk_series_writes *writes = &in->writes;
@@ -261,7 +267,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         const char *refusal = append_sample(in, head, words, sample);
         if (refusal && !refused++) first = refusal;
     }
-    if (in->is_linked && refused < batch->count) writes->writer.series.nesting = head->nesting;
+    if (in->is_linked && refused < batch->count) note_nesting(&writes->writer.series, head->nesting);
     if (head->is_history && writes->writer.downsampled.resolutions.count) {
         const char *reason = NULL;
         refused += sk_series_writer_backfill(&writes->writer, &reason);

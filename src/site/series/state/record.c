@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "data/tree_spread.h"
 #include "site/series/format/account.h"
+#include "site/series/format/batch.h"
 #include "site/series/format/description.h"
 #include "site/series/format/labels.h"
 #include "wire/codec.h"
@@ -12,6 +13,7 @@
 
 enum {
     FLAG_NESTING = 128,
+    HAD_OTHER_NESTING = SK_BATCH_NESTING_MAX + 1, // in the nesting's byte
     FLAG_ENDS = 64,
     FLAG_TIER = 32,
     FLAG_SPARES = 16,
@@ -46,7 +48,7 @@ size_t sk_series_head_put(uint8_t out[SK_SERIES_HEAD_SIZE_MAX], const sk_series 
     }
     if (series->nesting) { // only from level 6 on
         out[0] |= FLAG_NESTING;
-        *at++ = series->nesting;
+        *at++ = series->nesting | (series->had_other_nesting ? HAD_OTHER_NESTING : 0);
     }
     sk_samples_put(at, tail, count);
     return (size_t)(at - out) + count * SK_SAMPLE_SIZE;
@@ -77,7 +79,9 @@ bool sk_series_head_read(sk_slice head, sk_series *out)
     out->spared_ms = head.data[0] & FLAG_SPARES ? read_number(&in) : 0;
     out->spared_until = head.data[0] & FLAG_SPARES ? read_number(&in) : 0;
     out->written_ms = head.data[0] & FLAG_ENDS ? read_number(&in) : 0;
-    out->nesting = head.data[0] & FLAG_NESTING ? sk_read_u8(&in) : 0;
+    uint8_t nesting = head.data[0] & FLAG_NESTING ? sk_read_u8(&in) : 0;
+    out->nesting = nesting & SK_BATCH_NESTING_MAX;
+    out->had_other_nesting = nesting & HAD_OTHER_NESTING;
     out->tail = sk_slice_make(in.at, sk_reader_left(&in));
     out->filled = out->stored && out->newest.time >= out->horizon;
     if ((head.data[0] & FLAG_SPARES) && !out->spared_ms) return false;

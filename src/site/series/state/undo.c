@@ -143,6 +143,7 @@ static void merge(undoing *self, sk_branch *copy)
         writer.series.settings.retention_ms = present.settings.retention_ms;
     writer.series.written_ms = old.written_ms ? present.written_ms : 0;
     writer.series.nesting = present.nesting;
+    writer.series.had_other_nesting = present.had_other_nesting;
     replay(self, &writer, present);
     keep_quiet(&writer);
     if (!sk_window_is_empty(self->period))
