@@ -1,7 +1,6 @@
 #include "site/rules/node/downtime.h"
 
 #include "base/numbers.h"
-#include "site/rules/node/survey.h"
 #include "site/rules/state/listening.h"
 
 enum {
@@ -12,6 +11,7 @@ enum {
     SPAN_PARTS = 100,                  // less downtime than one such part of a window does not count
     EDGE_MS = 10 * 1000,               // by so much the ends of a recorded outage may be off
     HEARTBEAT_MS = 30 * 1000,          // the next outage takes at most this much from a wait
+    SENSOR_HOLD_MS = 50 * 60 * 1000,   // that of a reading every 20 minutes; what comes less often may be a flag
 };
 
 static bool find_outage(const sk_keyspace *keyspace, uint64_t from_ms, uint64_t to_ms, sk_time_period *out)
@@ -117,7 +117,19 @@ static uint64_t wait_ms(const sk_downtime *self, sk_listening silence)
     return !left_ms && silence.between_ms >= SILENT_MS_MAX ? 0 : sk_rule_later(left_ms, CONNECT_MS);
 }
 
-void sk_downtime_adjust(const sk_downtime *self, int64_t newest, sk_promql_stored *series)
+// A bare series behind `unless` that is not reported regularly. It will not connect, and may be meant to run out.
+static bool is_flag(const sk_condition_selector *selector, const sk_input_survey *survey,
+                    const sk_promql_stored *stored)
+{
+    const sk_expr *join = selector->join;
+    sk_series series;
+    return join && join->binary == SK_BINARY_UNLESS && join->arguments[1] == selector->expr &&
+           sk_input_survey_series(survey, stored, &series) &&
+           sk_series_usual_pace_ms(&series, series.newest.time) > SENSOR_HOLD_MS;
+}
+
+void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
+                        sk_promql_stored *series)
 {
     uint64_t newest_ms = newest + series->lag_ms > 0 ? (uint64_t)(newest + series->lag_ms) : 0;
     if (newest_ms >= sk_min(self->back_ms, self->end_ms)) return;
@@ -127,7 +139,7 @@ void sk_downtime_adjust(const sk_downtime *self, int64_t newest, sk_promql_store
         // A low count gives no result once its window is empty. So it has no time to wait, nor for the others' gaps.
         uint64_t start_ms = sk_minus(self->end_ms, self->span_ms + listening_since(self, 0, self->span_ms).down_ms);
         series->read_from = (int64_t)start_ms - series->lag_ms;
-    } else if (self->end_ms < self->back_ms + wait_ms(self, silence)) {
+    } else if (self->end_ms < self->back_ms + wait_ms(self, silence) && !is_flag(selector, survey, series)) {
         uint64_t age_ms = selector->lack == SK_LACK_OF_RECENT ? silence.first_ms : 0; // it was so old before the outage
         series->lag_ms += (int64_t)sk_minus(self->end_ms - newest_ms, age_ms);
     } else if (selector->lack == SK_LACK_OF_RECENT) {

@@ -18,8 +18,7 @@
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 
 #include "promql/source.h"
-#include "site/rules/node/look_for_unknown.h"
-#include "site/rules/state/condition.h"
+#include "site/rules/node/survey.h"
 
 // One selector in one evaluation. Zeroed: the trial leaves it as it is.
 typedef struct sk_downtime {
@@ -35,7 +34,8 @@ sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *sel
 void sk_downtime_add_input(sk_downtime *downtime, const sk_watched_input *input); // measures its gap
 bool sk_downtime_is_unmeasured(const sk_look *look);                              // H4
 // Sets how the trial reads a series that has been silent since the outage. `newest` is its last sample's own time.
-void sk_downtime_adjust(const sk_downtime *downtime, int64_t newest, sk_promql_stored *series);
+void sk_downtime_adjust(const sk_downtime *downtime, const sk_input_survey *survey, int64_t newest,
+                        sk_promql_stored *series);
 // Returns a copy of the query with the longer windows. `downtimes` has one for each selector. The copy's selectors share
 // their `matchers` with the original's.
 const sk_expr *sk_downtime_extend(sk_arena *arena, const sk_condition *condition, const sk_downtime *downtimes);

@@ -529,13 +529,12 @@ static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rul
 static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, uint64_t time, sk_buffer *why)
 {
     sk_moment moment = {self->comparison.moment.group, .time = time};
-    sk_promql_source *history = self->survey ? sk_input_survey_history(self->survey) : NULL;
     self->values.trial = SK_TRIAL_NONE;
     self->values.has_results = sk_ordered_count(&self->results.held, moment.group) > 0;
-    sk_rule_values_gather(&self->values, look, rule, moment, history);
+    sk_rule_values_gather(&self->values, look, rule, moment, self->survey);
     unsigned left = self->values.trials & ~self->tried;
     self->values.trial = (enum sk_values_trial)(left & -left);
-    if (left) sk_rule_values_gather(&self->values, look, rule, moment, history);
+    if (left) sk_rule_values_gather(&self->values, look, rule, moment, self->survey);
     int64_t at = (int64_t)(self->values.replays ? time : look->wall_ms);
     sk_promql_request request = {.texts = &rule->when,
                                  .text_count = 1,

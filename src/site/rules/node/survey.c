@@ -138,6 +138,11 @@ sk_promql_source *sk_input_survey_history(sk_input_survey *self)
     return sk_series_source_for(self->source, &self->rights);
 }
 
+bool sk_input_survey_series(const sk_input_survey *self, const sk_promql_stored *stored, sk_series *out)
+{
+    return sk_series_get(&self->held[stored->store].store, stored->key, out);
+}
+
 static void name_label(void *context, sk_slice label)
 {
     sk_promql_source *source = context;

@@ -27,5 +27,7 @@ enum sk_input_survey_step { SK_SURVEY_PASSES, SK_SURVEY_FINDS, SK_SURVEY_ENDS };
 enum sk_input_survey_step sk_input_survey_step(sk_input_survey *survey, const sk_rule *rule, sk_surveyed *out);
 void sk_input_survey_end(sk_input_survey *survey, const sk_rule *rule); // ends early, if only the history is needed
 sk_promql_source *sk_input_survey_history(sk_input_survey *survey); // after its end: the series that are not retired
+bool sk_input_survey_series(const sk_input_survey *survey, const sk_promql_stored *stored,
+                            sk_series *out); // of one that the history has found
 
 #endif

@@ -90,7 +90,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             out->stored.every_ms = (uint32_t)pauses.every_ms;
         }
         if (self->trial == SK_TRIAL_OUTAGE && out->labels.size)
-            sk_downtime_adjust(downtime_at(self, self->selector), out->newest, &out->stored);
+            sk_downtime_adjust(downtime_at(self, self->selector), self->survey, out->newest, &out->stored);
         out->newest += out->stored.lag_ms;
         if (self->trial == SK_TRIAL_RECENT) out->stored.read_from = self->back_ms;
         return true;
@@ -470,9 +470,10 @@ static void try_downtime(sk_rule_values *self, const sk_look *look, uint64_t tim
 }
 
 void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,
-                           sk_promql_source *history)
+                           sk_input_survey *survey)
 {
-    SK_ASSERT(history || self->condition->is_momentary);
+    SK_ASSERT(survey || self->condition->is_momentary);
+    sk_promql_source *history = survey ? sk_input_survey_history(survey) : NULL;
     self->base = (sk_promql_source){.choose = choose,
                                     .search = search,
                                     .next = next,
@@ -481,6 +482,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
                                     .reception = find_reception,
                                     .is_time_guessed = is_time_guessed,
                                     .for_sensors = history && history->for_sensors};
+    self->survey = survey;
     self->history = history;
     self->is_level_6 = look->space->env->level >= SK_LEVEL_6;
     self->trials = 0;

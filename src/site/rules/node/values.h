@@ -50,6 +50,7 @@ typedef struct sk_rule_values {
     sk_buffer downtimes; // the sk_downtime of each selector
     sk_arena extended;   // holds `expr` in SK_TRIAL_OUTAGE
     const sk_expr *expr; // the query to evaluate
+    const sk_input_survey *survey;
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series
     int64_t back_ms;   // in SK_TRIAL_RECENT, `history` begins then
@@ -65,9 +66,9 @@ typedef struct sk_rule_values {
     sk_group_reports reports; // a trial has those of the gathering before it
 } sk_rule_values;
 
-// Takes the group's values at the moment. `history` may be NULL for a momentary condition.
+// Takes the group's values at the moment. `survey` may be NULL for a momentary condition.
 void sk_rule_values_gather(sk_rule_values *values, sk_look *look, const sk_rule *rule, sk_moment moment,
-                           sk_promql_source *history);
+                           sk_input_survey *survey);
 void sk_rule_values_clear(sk_rule_values *values);
 
 // What is wrong with the inputs behind a result.

@@ -128,8 +128,6 @@ static void walk(const lack_search *search, const sk_expr *expr, bool is_negated
     for (size_t i = 0; i < expr->argument_count; i++) {
         if (is_comparison(expr) && sole_selector(expr->arguments[i])) continue; // its value decides
         bool excludes = expr->kind == SK_EXPR_BINARY && expr->binary == SK_BINARY_UNLESS && i == 1;
-        // Only `y unless x` asks for a missing series. Behind a condition it is a flag, which may be meant to run out.
-        if (excludes && expr->arguments[1]->kind == SK_EXPR_SELECTOR && !sole_selector(expr->arguments[0])) continue;
         walk(search, expr->arguments[i], is_negated != (is_absence || excludes));
     }
 }
