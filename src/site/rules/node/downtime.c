@@ -117,6 +117,43 @@ static uint64_t wait_ms(const sk_downtime *self, sk_listening silence)
     return !left_ms && silence.between_ms >= SILENT_MS_MAX ? 0 : sk_rule_later(left_ms, CONNECT_MS);
 }
 
+// H5. The upper bound keeps later outages from telling the same death for ever, and outlasts the wait of H3.
+static bool has_died(const sk_downtime *self, uint64_t newest_ms, sk_listening silence)
+{
+    const sk_condition_selector *selector = self->selector;
+    if (selector->lack != SK_LACK_IN_AMOUNT || !selector->is_input || selector->may_be_missing) return false;
+    if (newest_ms + self->span_ms > self->end_ms || silence.first_ms >= self->span_ms) return false;
+    uint64_t left_ms = sk_rule_later(wait_ms(self, silence), sk_minus(CONNECT_MS_MAX, silence.between_ms));
+    return self->end_ms >= self->back_ms + left_ms && silence.between_ms < self->span_ms + 2 * (uint64_t)SILENT_MS_MAX;
+}
+
+bool sk_downtime_has_died(const sk_downtime *self, const sk_watched_input *input)
+{
+    uint64_t newest_ms = sk_input_site_time(input, sk_minus(input->memory.newest, 1));
+    return !input->is_idle && newest_ms < self->back_ms &&
+           has_died(self, newest_ms, listening_since(self, newest_ms, 0));
+}
+
+// H5. With sensors' arithmetic a meter's value holds on. Any other window stays as it was just before it ceased to give a
+// value: a count with one reading, and a difference with two.
+static void keep_last_readings(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
+                               sk_promql_stored *stored)
+{
+    if (stored->for_sensors && !self->selector->counts) {
+        stored->lasts_from = newest;
+        stored->hold_ms = SK_HOLD_CHANGE;
+        return;
+    }
+    sk_series series;
+    sk_series_reader reader;
+    sk_sample first;
+    if (newest <= 0 || !sk_input_survey_series(survey, stored, &series)) return;
+    sk_series_reader_init(&reader, &series);
+    if (!sk_series_last_until(&reader, (uint64_t)newest - !self->selector->counts, &first)) return;
+    stored->read_from = (int64_t)first.time;
+    stored->lag_ms = (int64_t)self->end_ms - (int64_t)(first.time + self->span_ms - 1);
+}
+
 // A bare series behind `unless` that is not reported regularly. It will not connect, and may be meant to run out.
 static bool is_flag(const sk_condition_selector *selector, const sk_input_survey *survey,
                     const sk_promql_stored *stored)
@@ -144,6 +181,10 @@ void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, 
         series->lag_ms += (int64_t)sk_minus(self->end_ms - newest_ms, age_ms);
     } else if (selector->lack == SK_LACK_OF_RECENT) {
         series->lag_ms += (int64_t)silence.down_ms;
+    } else if (has_died(self, newest_ms, silence)) {
+        // After a shorter silence, the longer window still has readings.
+        uint64_t silent_ms = silence.first_ms + silence.between_ms + (self->end_ms - self->back_ms);
+        if (silent_ms >= self->span_ms) keep_last_readings(self, survey, newest, series);
     }
 }
 

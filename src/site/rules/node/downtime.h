@@ -14,6 +14,8 @@
 //   H2  The trial ends no result, and so releases no cut-out.
 //   H3  Further outages only pause a wait. Restarts that leave no time to connect hide a dead sensor for half an hour.
 //   H4  For the few seconds in which the outage's beginning is not on record, no trial is possible and nothing begins.
+//   H5  An empty window has no amount, so the query itself cannot tell of a series that has *died*: one that has sent
+//       nothing in five minutes of uptime since an outage. In spite of H1, the trial alone gives its results.
 #ifndef SK_SITE_RULES_NODE_DOWNTIME_H
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 
@@ -31,8 +33,9 @@ typedef struct sk_downtime {
 } sk_downtime;
 
 sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time);
-void sk_downtime_add_input(sk_downtime *downtime, const sk_watched_input *input); // measures its gap
-bool sk_downtime_is_unmeasured(const sk_look *look);                              // H4
+void sk_downtime_add_input(sk_downtime *downtime, const sk_watched_input *input);      // measures its gap
+bool sk_downtime_is_unmeasured(const sk_look *look);                                   // H4
+bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *input); // H5
 // Sets how the trial reads a series that has been silent since the outage. `newest` is its last sample's own time.
 void sk_downtime_adjust(const sk_downtime *downtime, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *series);

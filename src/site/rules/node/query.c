@@ -563,7 +563,7 @@ static void take_result(sk_rule_query *self, const sk_rule *rule, sk_slice set, 
     set = with_site(self, set);
     sk_ordered_key key = SK_ORDERED_KEY(sk_hash64(0, set.data, set.size), 0, 0);
     bool is_beyond = !rule->clears_query || sk_when_holds(&self->limits, value);
-    if (self->values.trial) sk_result_diff_add_tried(&self->comparison, set, is_beyond);
+    if (self->values.trial) sk_result_diff_add_tried(&self->comparison, set, value, is_beyond);
     else if (!self->looks_before)
         sk_result_diff_add(&self->comparison, set, value,
                            is_beyond && !sk_ordered_get(&self->held_before, key, NULL, 0));

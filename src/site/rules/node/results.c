@@ -245,7 +245,15 @@ static bool awaits_for(const sk_result_diff *self, sk_slice name)
     return self->results->for_ms && !sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, name);
 }
 
-void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin)
+// H5 of downtime.h. A result whose end is withheld has told of it already, and must not be renewed.
+static bool tells_death(const sk_result_diff *self, sk_ordered_key key, sk_slice set)
+{
+    held_result *result;
+    if (sk_ordered_get(&self->results->held, key, &result, sizeof(held_result *)) && result->has_lapsed) return false;
+    return sk_rule_values_doubts(self->values, set).flags & SK_DOUBT_DIED;
+}
+
+void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, bool may_begin)
 {
     sk_rule_results *results = self->results;
     sk_finding_name_of(set, &self->name);
@@ -259,6 +267,8 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, bool may_begin
         if (may_begin || self->values->gaps.protects) sk_ordered_put(&results->undeleted, key, NULL, 0);
         return;
     }
+    if (self->values->trial == SK_TRIAL_OUTAGE && tells_death(self, key, set))
+        sk_result_diff_add(self, set, value, may_begin);
     if (self->values->trial == SK_TRIAL_OUTAGE && !may_begin) return;
     if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);

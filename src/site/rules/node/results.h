@@ -47,7 +47,7 @@ typedef struct sk_result_diff {
 
 // The query gives this label set. Without `may_begin` that only keeps a result which holds already.
 void sk_result_diff_add(sk_result_diff *comparison, sk_slice set, double value, bool may_begin);
-void sk_result_diff_add_tried(sk_result_diff *comparison, sk_slice set,
+void sk_result_diff_add_tried(sk_result_diff *comparison, sk_slice set, double value,
                               bool may_begin); // a trial gives it; these come first
 void sk_result_diff_end(sk_result_diff *comparison);
 void sk_result_diff_deinit(sk_result_diff *comparison);

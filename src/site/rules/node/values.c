@@ -469,6 +469,14 @@ static void try_downtime(sk_rule_values *self, const sk_look *look, uint64_t tim
     }
 }
 
+static void note_downtime(sk_rule_values *self, const sk_watched_input *input)
+{
+    sk_downtime *downtime = downtime_at(self, input->selector);
+    sk_downtime_add_input(downtime, input);
+    if (!self->replays && sk_downtime_has_died(downtime, input))
+        add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_DIED});
+}
+
 void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,
                            sk_input_survey *survey)
 {
@@ -515,7 +523,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         if ((self->trials & SK_TRIAL_OUTAGE) && self->replays && input->is_replayed &&
             sk_downtime_has_samples(look, &self->condition->selectors[input->selector], input, moment.time))
             self->trials &= ~(unsigned)SK_TRIAL_OUTAGE;
-        if (self->trial == SK_TRIAL_OUTAGE) sk_downtime_add_input(downtime_at(self, input->selector), input);
+        if (self->trial == SK_TRIAL_OUTAGE) note_downtime(self, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
     sk_arena_deinit(&self->extended);

@@ -99,6 +99,7 @@ typedef struct sk_result_doubts {
         SK_DOUBT_OLD = 65536,       // as STALE, but only for what starts or releases (state/old_reading.h)
         SK_DOUBT_WAS_OLD = 131072,  // such an input gives no value now, so it taints only what is held for it
         SK_DOUBT_WAS_AWAY = 262144, // an amount lacks what came while an input was away (B3 of bridges.h)
+        SK_DOUBT_DIED = 524288,     // only in SK_TRIAL_OUTAGE: H5 of downtime.h
     } flags;
 } sk_result_doubts;
 
