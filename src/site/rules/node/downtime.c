@@ -127,16 +127,27 @@ static bool has_died(const sk_downtime *self, uint64_t newest_ms, sk_listening s
     return self->end_ms >= self->back_ms + left_ms && silence.between_ms < self->span_ms + 2 * (uint64_t)SILENT_MS_MAX;
 }
 
+// H5. A slow sensor may be within its usual pause, which a restart can have begun anew.
+static bool is_overdue(const sk_downtime *self, const sk_series *series, sk_listening silence)
+{
+    uint64_t uptime_ms = silence.between_ms + (self->end_ms - self->back_ms);
+    return uptime_ms >= self->span_ms || uptime_ms >= sk_series_usual_pace_ms(series, series->newest.time);
+}
+
 bool sk_downtime_has_died(const sk_downtime *self, const sk_watched_input *input)
 {
     uint64_t newest_ms = sk_input_site_time(input, sk_minus(input->memory.newest, 1));
-    return !input->is_idle && newest_ms < self->back_ms &&
-           has_died(self, newest_ms, listening_since(self, newest_ms, 0));
+    if (input->is_idle || newest_ms >= self->back_ms) return false;
+    sk_listening silence = listening_since(self, newest_ms, 0);
+    sk_series_store room;
+    sk_series series;
+    return has_died(self, newest_ms, silence) && sk_look_series(self->look, input, &room, &series) &&
+           is_overdue(self, &series, silence);
 }
 
 // H5. With sensors' arithmetic a meter's value holds on. Any other window stays as it was just before it ceased to give a
 // value: a count with one reading, and a difference with two.
-static void keep_last_readings(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
+static void keep_last_readings(const sk_downtime *self, const sk_series *series, int64_t newest,
                                sk_promql_stored *stored)
 {
     if (stored->for_sensors && !self->selector->counts) {
@@ -144,25 +155,25 @@ static void keep_last_readings(const sk_downtime *self, const sk_input_survey *s
         stored->hold_ms = SK_HOLD_CHANGE;
         return;
     }
-    sk_series series;
     sk_series_reader reader;
     sk_sample first;
-    if (newest <= 0 || !sk_input_survey_series(survey, stored, &series)) return;
-    sk_series_reader_init(&reader, &series);
+    if (newest <= 0) return;
+    sk_series_reader_init(&reader, series);
     if (!sk_series_last_until(&reader, (uint64_t)newest - !self->selector->counts, &first)) return;
     stored->read_from = (int64_t)first.time;
     stored->lag_ms = (int64_t)self->end_ms - (int64_t)(first.time + self->span_ms - 1);
 }
 
-// A bare series behind `unless` that is not reported regularly. It will not connect, and may be meant to run out.
+// Whether the series was not being reported regularly when the site went dark. It will not connect, and may be meant to
+// run out.
 static bool is_flag(const sk_condition_selector *selector, const sk_input_survey *survey,
-                    const sk_promql_stored *stored)
+                    const sk_promql_stored *stored, sk_listening silence)
 {
-    const sk_expr *join = selector->join;
     sk_series series;
-    return join && join->binary == SK_BINARY_UNLESS && join->arguments[1] == selector->expr &&
-           sk_input_survey_series(survey, stored, &series) &&
-           sk_series_usual_pace_ms(&series, series.newest.time) > SENSOR_HOLD_MS;
+    if (!sk_lacks_may_be_flag(selector->join, selector->expr) || !sk_input_survey_series(survey, stored, &series))
+        return false;
+    uint64_t hold_ms = sk_series_usual_pace_ms(&series, series.newest.time);
+    return hold_ms > SENSOR_HOLD_MS || silence.first_ms > hold_ms;
 }
 
 void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
@@ -176,7 +187,7 @@ void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, 
         // A low count gives no result once its window is empty. So it has no time to wait, nor for the others' gaps.
         uint64_t start_ms = sk_minus(self->end_ms, self->span_ms + listening_since(self, 0, self->span_ms).down_ms);
         series->read_from = (int64_t)start_ms - series->lag_ms;
-    } else if (self->end_ms < self->back_ms + wait_ms(self, silence) && !is_flag(selector, survey, series)) {
+    } else if (self->end_ms < self->back_ms + wait_ms(self, silence) && !is_flag(selector, survey, series, silence)) {
         uint64_t age_ms = selector->lack == SK_LACK_OF_RECENT ? silence.first_ms : 0; // it was so old before the outage
         series->lag_ms += (int64_t)sk_minus(self->end_ms - newest_ms, age_ms);
     } else if (selector->lack == SK_LACK_OF_RECENT) {
@@ -184,7 +195,10 @@ void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, 
     } else if (has_died(self, newest_ms, silence)) {
         // After a shorter silence, the longer window still has readings.
         uint64_t silent_ms = silence.first_ms + silence.between_ms + (self->end_ms - self->back_ms);
-        if (silent_ms >= self->span_ms) keep_last_readings(self, survey, newest, series);
+        sk_series dead;
+        if (silent_ms >= self->span_ms && sk_input_survey_series(survey, series, &dead) &&
+            is_overdue(self, &dead, silence))
+            keep_last_readings(self, &dead, newest, series);
     }
 }
 

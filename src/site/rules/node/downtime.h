@@ -15,7 +15,8 @@
 //   H3  Further outages only pause a wait. Restarts that leave no time to connect hide a dead sensor for half an hour.
 //   H4  For the few seconds in which the outage's beginning is not on record, no trial is possible and nothing begins.
 //   H5  An empty window has no amount, so the query itself cannot tell of a series that has *died*: one that has sent
-//       nothing in five minutes of uptime since an outage. In spite of H1, the trial alone gives its results.
+//       nothing in five minutes of uptime since an outage, nor within its usual hold or else its window. In spite of H1,
+//       the trial alone gives its results.
 #ifndef SK_SITE_RULES_NODE_DOWNTIME_H
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 

@@ -138,3 +138,9 @@ void sk_lacks_visit(const sk_expr *query, sk_lack_visitor *visit, void *context)
 {
     walk(&(lack_search){visit, context}, query, false);
 }
+
+bool sk_lacks_may_be_flag(const sk_expr *join, const sk_expr *selector)
+{
+    return join && join->binary == SK_BINARY_UNLESS && join->arguments[1] == selector &&
+           !sole_selector(join->arguments[0]);
+}

@@ -16,5 +16,7 @@ enum sk_lack { SK_NO_LACK, SK_LACK_OF_ANY, SK_LACK_OF_RECENT, SK_LACK_IN_AMOUNT 
 
 typedef void sk_lack_visitor(void *context, const sk_expr *selector, enum sk_lack lack);
 void sk_lacks_visit(const sk_expr *query, sk_lack_visitor *visit, void *context);
+// Whether `selector` stands bare behind the `unless` of a condition, unlike the x of `y unless x`. `join` may be NULL.
+bool sk_lacks_may_be_flag(const sk_expr *join, const sk_expr *selector);
 
 #endif
