@@ -7,13 +7,18 @@
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/rests.h"
+#include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
+#include "site/series/state/last_deleted.h"
 
 static bool holds_until_changed(const sk_rule_view *view)
 {
-    sk_description description = sk_description_of(view->reader->series->description);
-    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+    const sk_series *series = view->reader->series;
+    sk_description description = sk_description_of(series->description);
+    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE &&
+           !sk_series_unread_since(view->keyspace, view->key, series);
 }
 
 // As a window fills, its value never falls.
@@ -61,6 +66,15 @@ static bool still_holds(const sk_rule_view *view)
            sk_last_window_proves(view, last.value) && (!rule->for_ms || last.time == view->reader->series->newest.time);
 }
 
+// L6. A deletion that only takes away a second reading beyond the limit must not silence a siren.
+static bool awaits_new_reading(const sk_rule_view *view)
+{
+    sk_last_deleted deleted = sk_last_deleted_of(view->keyspace, view->key);
+    if (!deleted.at_ms || sk_rule_cuts_out(view->rule)) return false;
+    double value = sk_rule_reading(view->reader->series, deleted.reading).value;
+    return deleted.older_came_ms || (!view->rule->of_change && !sk_last_window_proves(view, value));
+}
+
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule *rule = view->rule;
@@ -72,7 +86,8 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
         return false;
     if (switches && (sk_rule_only_starts(rule) || sk_rule_starts_when(rule, true))) return false;
     // Only a value that holds until it changes shows by silence that it has lasted.
-    return rule->for_ms ? holds_until_changed(view) && still_holds(view) : !switches || still_holds(view);
+    if (rule->for_ms && !holds_until_changed(view)) return false;
+    return switches ? still_holds(view) && !awaits_new_reading(view) : !rule->for_ms || still_holds(view);
 }
 
 uint64_t sk_last_window_held_end(const sk_rule_view *view)

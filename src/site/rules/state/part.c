@@ -54,7 +54,7 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
     sk_rule_readings room;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, event->series));
     const sk_keyspace *keyspace = editor->keyspace;
-    sk_rule_view view = {rule, track, &reader, event->wall_ms, keyspace->clock_ms, event->level, keyspace};
+    sk_rule_view view = {rule, track, &reader, event->wall_ms, keyspace->clock_ms, event->level, keyspace, event->key};
     uint64_t work = 0;
     sk_rule_arrive(editor, &view, event);
     sk_revalued_by_write(keyspace, rule, event, track);

@@ -11,6 +11,7 @@ typedef struct sk_rule_view {
     uint64_t wall_ms, clock_ms; // the time of day, and the space's clock, which is never set
     unsigned level;
     const sk_keyspace *keyspace; // for closing and judging windows
+    sk_slice key;                // of the series; likewise
 } sk_rule_view;
 
 // The time of day by the clock that gives the series its times.

@@ -49,8 +49,8 @@ static bool visit_begin(series_visit *visit, sk_rule_step *step, sk_slice key)
     visit->store = sk_series_store_of(step->run->keyspace);
     sk_series_store_hold(&visit->store);
     const sk_command_context *context = &step->run->setup->context;
-    visit->view = (sk_rule_view){step->rule,        &visit->track,  &visit->reader,     step->now_ms,
-                                 context->clock_ms, context->level, step->run->keyspace};
+    visit->view = (sk_rule_view){step->rule,        &visit->track,  &visit->reader,      step->now_ms,
+                                 context->clock_ms, context->level, step->run->keyspace, key};
     step->run->keyspace->machine.work += VISIT_WORK;
     bool exists = sk_series_get(&visit->store, key, &visit->series);
     if (!exists) visit->series = (sk_series){0};
