@@ -19,6 +19,7 @@
 #include "site/rules/state/stale.h"
 #include "site/rules/state/stuck_clock.h"
 #include "site/rules/step/reach.h"
+#include "site/series/state/last_deleted.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/stamps.h"
 #include "site/series/state/wrong_date.h"
@@ -115,7 +116,9 @@ static uint64_t carried_over(const sk_look *look, const sk_watched_input *input,
     return wall_ms ? sk_rule_later(sk_minus(look->wall_ms, age_ms), 1) : 0;
 }
 
-static sk_series_memory recall(const sk_look *look, const sk_watched_input *input, const sk_series *series)
+// After a deletion of the last reading, an older one shows no clock that is behind, and revives no dead sensor.
+static sk_series_memory recall(const sk_look *look, const sk_keyspace *keyspace, const sk_watched_input *input,
+                               const sk_series *series)
 {
     uint64_t time = series->newest.time, now_ms = look->wall_ms;
     sk_series_memory memory = {.newest = series->filled ? time + 1 : 0};
@@ -124,15 +127,18 @@ static sk_series_memory recall(const sk_look *look, const sk_watched_input *inpu
         memory.heard_ms = series->filled ? sk_min(time, now_ms) : now_ms;
         return memory;
     }
-    if (input->memory.newest == memory.newest || !series->filled) {
+    bool is_same = input->memory.newest == memory.newest || !series->filled;
+    bool is_left = !is_same && keyspace && sk_last_deleted_of(keyspace, input->key).at_ms;
+    if (is_same || (is_left && input->verdict.knowledge != SK_KNOWN)) {
         memory = input->memory;
+        if (is_left) memory.newest = time + 1;
         memory.heard_ms = carried_over(look, input, memory.heard_ms);
     } else {
         uint64_t earliest_ms = input->unjudged_to ? now_ms : carried_over(look, input, input->wall_ms);
         if (look->inputs->polled_ms > input->clock_ms)
             earliest_ms = sk_minus(now_ms, sk_minus(look->clock_ms, look->inputs->polled_ms));
         memory.heard_ms = time >= earliest_ms && time <= now_ms ? time : now_ms;
-        memory.lag_ms = sk_minus(earliest_ms, time);
+        memory.lag_ms = is_left ? input->memory.lag_ms : sk_minus(earliest_ms, time);
         memory.saw_newest = true;
     }
     memory.astray_ms = carried_over(look, input, input->memory.astray_ms);
@@ -420,7 +426,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     bool was_wrong = sk_hearing_is_wrong_date(&look->hearing, keyspace, newest);
     how.keyspace = keyspace;
     how.had_run_out = was_wrong && had_run_out(look, keyspace, input, newest);
-    input->memory = recall(look, input, how.series);
+    input->memory = recall(look, keyspace, input, how.series);
     if (was_wrong && how.reach_ms && !input->wall_ms) inherit_stranding(look, rule, name, how.series, &input->memory);
     if (heard_ms) input->memory.heard_ms = heard_ms;
     count_wait(look, &route, input);

@@ -169,7 +169,9 @@ static bool is_withheld(const sk_result_diff *self, const held_result *result, c
 static void mark_withheld(sk_result_diff *self, const held_result *result, const sk_evidence *evidence)
 {
     sk_findings *findings = self->look->findings;
-    uint64_t silent_since_ms = evidence->heard_ms <= result->given_ms ? evidence->heard_ms : 0;
+    // For a series with a single reading it is 1, which is no time.
+    uint64_t silent_since_ms =
+        evidence->heard_ms > 1 && evidence->heard_ms <= result->given_ms ? evidence->heard_ms : 0;
     sk_finding mark = {true, sk_buffer_slice(&result->name), .value = (double)silent_since_ms, .kind = SK_FOUND_UNSEEN};
     if (result->given_ms + sk_evidence_patience(evidence, self->values->gaps.grace_ms) <= self->look->wall_ms)
         (void)sk_findings_add(findings, keyspace_of(self), &mark);
