@@ -15,6 +15,7 @@
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/revalued.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/truth.h"
@@ -199,7 +200,7 @@ static void take_replacement(sk_rule_editor *editor, const sk_rule_view *view, s
     if (!sk_series_last_until(view->reader, intake->after, &present) || present.time >= reached(view)) return;
     // If it was deleted for its wrong date, an older sample only seems to be in its place.
     if (present.time < intake->after && sk_is_wrong_date(view->keyspace, intake->after)) return;
-    if (present.time >= event->from && present.time <= event->to)
+    if (present.time >= event->from && present.time <= event->to && !sk_revalued_would_start(view, present.value))
         intake->taken +=
             enqueue(editor, view, event->key, (sk_rule_arrival){.sample = present, .after = intake->after});
 }

@@ -7,13 +7,16 @@
 #ifndef SK_SITE_RULES_STATE_REVALUED_H
 #define SK_SITE_RULES_STATE_REVALUED_H
 
-#include "site/rules/state/track.h"
+#include "site/rules/state/view.h"
 #include "site/series/state/events.h"
 
 // Both are for entries of level 6 and later. `series` is as the change has left it.
 void sk_revalued_by_correction(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms);
 void sk_revalued_by_deletion(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
                              uint64_t wall_ms);
+
+// Whether the series still lacks a new reading, and this value of an older one would start a device or release a cut-out.
+bool sk_revalued_would_start(const sk_rule_view *view, double value);
 
 // Rules make no events of what an undo or an import writes. But that may bring back the reading whose deletion has
 // ended an alarm, so a rule that a deletion has rewound judges the present value that they leave.
