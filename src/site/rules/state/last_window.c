@@ -9,16 +9,18 @@
 #include "site/rules/state/rests.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
-#include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
-#include "site/series/state/last_deleted.h"
 
 static bool holds_until_changed(const sk_rule_view *view)
 {
-    const sk_series *series = view->reader->series;
-    sk_description description = sk_description_of(series->description);
-    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE &&
-           !sk_series_unread_since(view->keyspace, view->key, series);
+    sk_description description = sk_description_of(view->reader->series->description);
+    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+}
+
+// Whether the last reading's value goes on through the silence.
+static bool holds_on(const sk_rule_view *view)
+{
+    return holds_until_changed(view) && !sk_series_unread_since(view->keyspace, view->key, view->reader->series);
 }
 
 // As a window fills, its value never falls.
@@ -66,15 +68,6 @@ static bool still_holds(const sk_rule_view *view)
            sk_last_window_proves(view, last.value) && (!rule->for_ms || last.time == view->reader->series->newest.time);
 }
 
-// L6. A deletion that only takes away a second reading beyond the limit must not silence a siren.
-static bool awaits_new_reading(const sk_rule_view *view)
-{
-    sk_last_deleted deleted = sk_last_deleted_of(view->keyspace, view->key);
-    if (!deleted.at_ms || sk_rule_cuts_out(view->rule)) return false;
-    double value = sk_rule_reading(view->reader->series, deleted.reading).value;
-    return deleted.older_came_ms || (!view->rule->of_change && !sk_last_window_proves(view, value));
-}
-
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule *rule = view->rule;
@@ -86,8 +79,7 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
         return false;
     if (switches && (sk_rule_only_starts(rule) || sk_rule_starts_when(rule, true))) return false;
     // Only a value that holds until it changes shows by silence that it has lasted.
-    if (rule->for_ms && !holds_until_changed(view)) return false;
-    return switches ? still_holds(view) && !awaits_new_reading(view) : !rule->for_ms || still_holds(view);
+    return rule->for_ms ? holds_on(view) && still_holds(view) : !switches || still_holds(view);
 }
 
 uint64_t sk_last_window_held_end(const sk_rule_view *view)
@@ -97,7 +89,7 @@ uint64_t sk_last_window_held_end(const sk_rule_view *view)
     if (!rule->window_ms || !series->filled || sk_rule_measure(rule) != SK_MEASURE_LEVEL) return 0;
     uint64_t end = sk_rule_first_end(rule, series->newest.time + rule->window_ms);
     bool is_beyond = sk_last_window_proves(view, series->newest.value);
-    return is_beyond && holds_until_changed(view) && sk_last_window_may_close(view, end) ? end : 0;
+    return is_beyond && holds_on(view) && sk_last_window_may_close(view, end) ? end : 0;
 }
 
 uint64_t sk_last_window_end(const sk_rule_view *view, uint64_t end)

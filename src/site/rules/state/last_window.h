@@ -7,12 +7,11 @@
 //   L1  Silence closes windows only to begin an alarm. Any other stays open, and is judged once, when it is whole.
 //   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing. None are
 //       if the series holds until it changes. Its last reading is then also the level of the first window without samples.
-//       Neither is so once that value has ended, as by a null.
+//       That second part ends with the value, as by a null.
 //   L3  A rule that starts a device goes on waiting, since silence would not stop that device again.
 //   L4  A rule that switches or has FOR needs the last reading to be beyond the limit too. Silence would never end what a
 //       peak that is over has begun.
 //   L5  A rule that neither switches nor has a severity goes on waiting, since programs read the values of its events.
-//   L6  Silence starts no latch by what a deletion of the last reading has uncovered, or by an upload that has followed it.
 #ifndef SK_SITE_RULES_STATE_LAST_WINDOW_H
 #define SK_SITE_RULES_STATE_LAST_WINDOW_H
 
