@@ -116,7 +116,7 @@ static uint64_t carried_over(const sk_look *look, const sk_watched_input *input,
     return wall_ms ? sk_rule_later(sk_minus(look->wall_ms, age_ms), 1) : 0;
 }
 
-// After a deletion of the last reading, an older one shows no clock that is behind, and revives no dead sensor.
+// After a deletion of the last reading, an older one revives no dead sensor.
 static sk_series_memory recall(const sk_look *look, const sk_keyspace *keyspace, const sk_watched_input *input,
                                const sk_series *series)
 {
@@ -128,8 +128,9 @@ static sk_series_memory recall(const sk_look *look, const sk_keyspace *keyspace,
         return memory;
     }
     bool is_same = input->memory.newest == memory.newest || !series->filled;
-    bool is_left = !is_same && keyspace && sk_last_deleted_of(keyspace, input->key).at_ms;
-    if (is_same || (is_left && input->verdict.knowledge != SK_KNOWN)) {
+    bool is_left =
+        !is_same && input->verdict.knowledge != SK_KNOWN && keyspace && sk_last_deleted_of(keyspace, input->key).at_ms;
+    if (is_same || is_left) {
         memory = input->memory;
         if (is_left) memory.newest = time + 1;
         memory.heard_ms = carried_over(look, input, memory.heard_ms);
@@ -138,7 +139,7 @@ static sk_series_memory recall(const sk_look *look, const sk_keyspace *keyspace,
         if (look->inputs->polled_ms > input->clock_ms)
             earliest_ms = sk_minus(now_ms, sk_minus(look->clock_ms, look->inputs->polled_ms));
         memory.heard_ms = time >= earliest_ms && time <= now_ms ? time : now_ms;
-        memory.lag_ms = is_left ? input->memory.lag_ms : sk_minus(earliest_ms, time);
+        memory.lag_ms = sk_minus(earliest_ms, time);
         memory.saw_newest = true;
     }
     memory.astray_ms = carried_over(look, input, input->memory.astray_ms);
