@@ -200,9 +200,10 @@ static void take_replacement(sk_rule_editor *editor, const sk_rule_view *view, s
     if (!sk_series_last_until(view->reader, intake->after, &present) || present.time >= reached(view)) return;
     // If it was deleted for its wrong date, an older sample only seems to be in its place.
     if (present.time < intake->after && sk_is_wrong_date(view->keyspace, intake->after)) return;
-    if (present.time >= event->from && present.time <= event->to && !sk_revalued_would_start(view, present.value))
-        intake->taken +=
-            enqueue(editor, view, event->key, (sk_rule_arrival){.sample = present, .after = intake->after});
+    if (present.time < event->from || present.time > event->to) return;
+    sk_rule_arrival arrival = {present, intake->after, .is_late = sk_revalued_would_start(view, present.value)};
+    if (arrival.is_late && !view->rule->severity) return; // it has no alarm, and would make the event twice
+    intake->taken += enqueue(editor, view, event->key, arrival) && !arrival.is_late;
 }
 
 // A clock that was set back may stamp on the same grid as before. Its readings then replace old samples, and are not listed.

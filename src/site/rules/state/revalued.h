@@ -16,6 +16,7 @@ void sk_revalued_by_deletion(sk_keyspace *keyspace, sk_slice key, const sk_serie
                              uint64_t wall_ms);
 
 // Whether the series still lacks a new reading, and this value of an older one would start a device or release a cut-out.
+// It then counts as a late sample.
 bool sk_revalued_would_start(const sk_rule_view *view, double value);
 
 // Rules make no events of what an undo or an import writes. But that may bring back the reading whose deletion has
