@@ -7,6 +7,7 @@
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/rests.h"
+#include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
 
@@ -14,6 +15,12 @@ static bool holds_until_changed(const sk_rule_view *view)
 {
     sk_description description = sk_description_of(view->reader->series->description);
     return sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+}
+
+// Whether the last reading's value goes on through the silence.
+static bool holds_on(const sk_rule_view *view)
+{
+    return holds_until_changed(view) && !sk_series_unread_since(view->keyspace, view->key, view->reader->series);
 }
 
 // As a window fills, its value never falls.
@@ -72,7 +79,7 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
         return false;
     if (switches && (sk_rule_only_starts(rule) || sk_rule_starts_when(rule, true))) return false;
     // Only a value that holds until it changes shows by silence that it has lasted.
-    return rule->for_ms ? holds_until_changed(view) && still_holds(view) : !switches || still_holds(view);
+    return rule->for_ms ? holds_on(view) && still_holds(view) : !switches || still_holds(view);
 }
 
 uint64_t sk_last_window_held_end(const sk_rule_view *view)
@@ -82,7 +89,7 @@ uint64_t sk_last_window_held_end(const sk_rule_view *view)
     if (!rule->window_ms || !series->filled || sk_rule_measure(rule) != SK_MEASURE_LEVEL) return 0;
     uint64_t end = sk_rule_first_end(rule, series->newest.time + rule->window_ms);
     bool is_beyond = sk_last_window_proves(view, series->newest.value);
-    return is_beyond && holds_until_changed(view) && sk_last_window_may_close(view, end) ? end : 0;
+    return is_beyond && holds_on(view) && sk_last_window_may_close(view, end) ? end : 0;
 }
 
 uint64_t sk_last_window_end(const sk_rule_view *view, uint64_t end)

@@ -7,6 +7,7 @@
 //   L1  Silence closes windows only to begin an alarm. Any other stays open, and is judged once, when it is whole.
 //   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing. None are
 //       if the series holds until it changes. Its last reading is then also the level of the first window without samples.
+//       That second part ends with the value, as by a null.
 //   L3  A rule that starts a device goes on waiting, since silence would not stop that device again.
 //   L4  A rule that switches or has FOR needs the last reading to be beyond the limit too. Silence would never end what a
 //       peak that is over has begun.
