@@ -43,6 +43,7 @@ typedef struct sk_eval_setup {
     sk_maker maker;             // that user, for what ends with its login
     sk_command_context context; // of the entry that it will be
     sk_eval_limits limits;      // zeros: those above
+    uint64_t turn_work_max;     // the node's quota, for work that can be split over entries. 0: none
     const bool *abandoned;      // stops it, and from then on `owner` is not used. May be NULL
     bool *too_large;            // set if the size of its data stopped it: see long_script.h. May be NULL
     sk_log_sink *sink;

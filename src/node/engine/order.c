@@ -138,6 +138,7 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
     setup.users = space->all->users->table.version ? space->all->eval_users : NULL;
     setup.prefix = sk_slice_make(space->prefix.data, space->prefix.size);
     setup.may_lose = space->status.may_lose;
+    setup.turn_work_max = space->env->config.turn_work_max;
     setup.user = envelope->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : envelope->caller.user;
     setup.maker = sk_user_as_maker(sk_user_by_id(&space->all->users->table, setup.user));
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;

@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "base/list.h"
+#include "base/numbers.h"
 #include "base/phrases.h"
 #include "base/words.h"
 #include "redis/commit/step.h"
@@ -151,6 +152,12 @@ void sk_rule_step_begin(sk_rule_step *step, sk_eval_run *run, const sk_rule *rul
     save(step);
 }
 
+// A step's entry is applied in one turn, so it must fit well into the four quotas that a turn has for entries.
+static uint64_t step_work_max(const sk_eval_setup *setup)
+{
+    return setup->turn_work_max ? sk_min(STEP_WORK, setup->turn_work_max * 5 / 2) : STEP_WORK;
+}
+
 bool sk_rule_step_goes_on(const sk_rule_step *step)
 {
     const sk_eval_run *run = step->run;
@@ -158,7 +165,7 @@ bool sk_rule_step_goes_on(const sk_rule_step *step)
     if (step->held || step->stopped) return false;
     if (step->trial) return work < TRIAL_WORK && step->shown < TRIAL_RESULTS_MAX;
     // A function that deletes the source gives the rule another id.
-    return work < STEP_WORK && run->entry->size < STEP_BYTES &&
+    return work < step_work_max(run->setup) && run->entry->size < STEP_BYTES &&
            sk_rule_row_number(run->keyspace, SK_RULE_ROW(RULE, .name = step->rule->name)) == step->rule->id;
 }
 
