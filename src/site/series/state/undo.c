@@ -117,6 +117,14 @@ static void join_gaps(const undoing *self, const sk_branch *copy, const sk_serie
     sk_absence_join_unread_row(self->keyspace, self->key, self->note.unread, next.time);
 }
 
+// A series that was made anew knows only of the forms that its sensor has sent since.
+static void merge_nestings(sk_series *out, const sk_series *old, const sk_series *present)
+{
+    bool differ = old->nesting && present->nesting && old->nesting != present->nesting;
+    out->had_other_nesting = differ || old->had_other_nesting || present->had_other_nesting;
+    out->nesting = out->had_other_nesting && !present->nesting ? old->nesting : present->nesting;
+}
+
 // The key is never without its series, so its alarms go on.
 static void merge(undoing *self, sk_branch *copy)
 {
@@ -142,8 +150,7 @@ static void merge(undoing *self, sk_branch *copy)
     if (self->note.has_left && sk_retention_is_shorter(old.settings.retention_ms, present.settings.retention_ms))
         writer.series.settings.retention_ms = present.settings.retention_ms;
     writer.series.written_ms = old.written_ms ? present.written_ms : 0;
-    writer.series.nesting = present.nesting;
-    writer.series.had_other_nesting = present.had_other_nesting;
+    merge_nestings(&writer.series, &old, &present);
     replay(self, &writer, present);
     keep_quiet(&writer);
     if (!sk_window_is_empty(self->period))
