@@ -114,8 +114,6 @@ typedef struct inquiry {
     bool is_declared;                               // the topic of the last routes_of has a declared reading
     bool misses_any, misses_recorded, has_recorded; // of the former link's sources, and those with the series' nesting
     bool misses_leaf, keeps_retained, is_taken_over;
-    sk_buffer first_form; // the topic of a retained message that came with the newest sample
-    bool has_second_form; // one on another topic did too
 } inquiry;
 
 static bool has_tag(const sk_readings_link *link, sk_link_option tag)
@@ -188,17 +186,12 @@ static void visit_retained(sk_source_search *search, const sk_reading_source *so
 {
     inquiry *in = (inquiry *)search;
     sk_mqtt_retained retained;
-    if (sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
+    if (in->keeps_retained || sk_slice_equal(sk_buffer_slice(&in->replayed), source->topic)) return;
     sk_buffer_set(&in->replayed, source->topic);
     if (!sk_mqtt_retained_get(search->keyspace, NULL, source->topic, &retained)) return;
     sk_mqtt_routes routes = routes_of(in, source->topic);
     sk_readings_link link;
     bool is_report = sk_mqtt_extension_in(NULL)->is_report(search->keyspace, source->topic, retained.message.publisher);
-    if ((is_report || !in->former.is_own) && brings_newest(in, in->former, &retained.message)) {
-        // A topic may come again after another one.
-        if (!in->first_form.size) sk_buffer_set(&in->first_form, source->topic);
-        in->has_second_form |= !sk_slice_equal(sk_buffer_slice(&in->first_form), source->topic);
-    }
     for (size_t i = 0; !in->keeps_retained && i < routes.count; i++) {
         in->keeps_retained = get_link(in, &routes.list[i], &link) && (is_report || !link.is_own) &&
                              brings_newest(in, link, &retained.message);
@@ -211,14 +204,12 @@ static bool has_lost_link(inquiry *in)
     in->misses_any = in->misses_recorded = in->has_recorded = in->misses_leaf = in->keeps_retained = false;
     sk_sources_visit(&in->search, &in->former);
     if (in->misses_leaf) return true;
-    bool has_two_forms = in->series->had_other_nesting;
-    if (!(in->has_recorded && !has_two_forms ? in->misses_recorded : in->misses_any)) return false;
+    if (in->series->had_other_nesting) return in->misses_any;
+    if (!(in->has_recorded ? in->misses_recorded : in->misses_any)) return false;
     in->search.visit = visit_retained;
-    in->has_second_form = false;
-    sk_buffer_clear(&in->first_form);
     sk_buffer_clear(&in->replayed);
     sk_sources_visit(&in->search, &in->former);
-    return !in->keeps_retained || (has_two_forms && !in->has_second_form);
+    return !in->keeps_retained;
 }
 
 static void visit_present(sk_source_search *search, const sk_reading_source *source)
@@ -337,5 +328,4 @@ void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
     sk_buffer_deinit(&in.found);
     sk_buffer_deinit(&in.scratch);
     sk_buffer_deinit(&in.replayed);
-    sk_buffer_deinit(&in.first_form);
 }

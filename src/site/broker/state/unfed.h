@@ -9,7 +9,7 @@
 // it. The answer is sure but in two cases: a series has recorded no nesting or several, so that any of its sources may
 // bring the next change, or a new TAG changes the key if the messages have that field. Then the value ends, since an
 // unknown value raises an alarm and a false one does not. A retained message spares it, if it came with the newest sample
-// and a present link would store it in the series. A sensor with two forms must have retained both with that sample.
+// and a present link would store it in the series. That does not hold for a sensor with two forms.
 //
 // Neither its nesting nor a retained message spares a value whose link has lost LEAF, or the topic on which it could come
 // bare. A sensor may send its state in JSON and each change bare, on a topic that it has not used yet.
