@@ -122,7 +122,7 @@ static void merge_nestings(sk_series *out, const sk_series *old, const sk_series
 {
     bool differ = old->nesting && present->nesting && old->nesting != present->nesting;
     out->had_other_nesting = differ || old->had_other_nesting || present->had_other_nesting;
-    out->nesting = out->had_other_nesting && !present->nesting ? old->nesting : present->nesting;
+    out->nesting = present->nesting ? present->nesting : old->nesting;
 }
 
 // The key is never without its series, so its alarms go on.
