@@ -155,7 +155,9 @@ void sk_rule_step_begin(sk_rule_step *step, sk_eval_run *run, const sk_rule *rul
 // A step's entry is applied in one turn, so it must fit well into the four quotas that a turn has for entries.
 static uint64_t step_work_max(const sk_eval_setup *setup)
 {
-    return setup->turn_work_max ? sk_min(STEP_WORK, setup->turn_work_max * 5 / 2) : STEP_WORK;
+    enum { STEP_WORK_MIN = 100 }; // A visit to a series must leave enough to judge a window.
+    uint64_t work = setup->turn_work_max ? setup->turn_work_max * 5 / 2 : STEP_WORK;
+    return work < STEP_WORK_MIN ? STEP_WORK_MIN : sk_min(STEP_WORK, work);
 }
 
 bool sk_rule_step_goes_on(const sk_rule_step *step)
