@@ -227,7 +227,8 @@ bool sk_merger_sync_tick(sk_merger *merger)
     if (merger->now < ask_deadline(ask)) return false;
     if (!ask->peer->late) {
         ask->peer->late = ask->session;
-        ask->peer->late_since = ask->since;
+        // The time past the deadline is our own stall, and says nothing of the link.
+        ask->peer->late_since = ask->since + (merger->now - ask_deadline(ask));
     }
     merger->counts.given_up++;
     return true;
