@@ -488,9 +488,47 @@ static void late_packets_of_an_earlier_connection_do_not_undo_it(void **state)
     close_site(s);
 }
 
+static enum post keep_what_one_sends(group *g, const letter *l)
+{
+    return g->seen[l->from] ? POST_KEEP : POST_DELIVER;
+}
+
+// The gateway has not heard of the earlier connection, so only a request that was under way can be known to be late.
+static void a_request_that_was_under_way_does_not_undo_it(void **state)
+{
+    for (int unsubscribes = 0; unsubscribes < 2; unsubscribes++) {
+        site *s = open_with_edge();
+        device *earlier = pager_with_session(s), *later = &s->devices[2];
+        memcpy(later->id, earlier->id, sizeof later->id);
+        cut(s);
+        UNTIL(s, group_leader(&s->g) && group_leader(&s->g) != GATEWAY);
+        sk_node_id follower = group_leader(&s->g) == 1 ? 2 : 1;
+        join(s, earlier, follower, true, 0);
+        subscribe_cut_off(s, later, "edge/new");
+        s->g.seen[follower] = true;
+        s->g.post = keep_what_one_sends;
+        uint32_t answers = earlier->subacks + earlier->unsubacks;
+        change(earlier, unsubscribes ? SK_MQTT_UNSUBSCRIBE : SK_MQTT_SUBSCRIBE, sk_slice_text("edge/new"), 0, 0);
+        step(s);
+        heal(s);
+        assert_int_equal(earlier->subacks + earlier->unsubacks, answers);
+        s->g.post = NULL;
+        group_release(&s->g);
+        UNTIL(s, earlier->subacks + earlier->unsubacks > answers);
+        assert_int_equal(qos_of(s, earlier, "edge/new"), 1);
+        publish_at(s, 1, "edge/new");
+        run_site(s, SK_S);
+        assert_int_equal(earlier->messages, 1);
+        unsubscribe(s, earlier, "edge/new");
+        assert_int_equal(qos_of(s, earlier, "edge/new"), -1);
+        close_site(s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_request_that_was_under_way_does_not_undo_it),
         cmocka_unit_test(late_packets_of_an_earlier_connection_do_not_undo_it),
         cmocka_unit_test(it_is_in_effect_on_another_node),
         cmocka_unit_test(it_is_on_disk_before_its_suback),

@@ -12,6 +12,7 @@
 #include "site/broker/node/sender.h"
 #include "site/broker/node/status.h"
 #include "site/broker/node/subscriptions.h"
+#include "site/broker/state/addition.h"
 #include "site/broker/state/extension.h"
 
 // A byte for each filter lies behind the kept request: a refusal's reason, or these bits.
@@ -118,20 +119,28 @@ static bool judge_all(sk_mqtt_connection *connection, const sk_mqtt_packet *pack
     return logged;
 }
 
+static sk_mqtt_record step_of(const sk_mqtt_connection *connection, const sk_mqtt_packet *packet,
+                              const sk_mqtt_subscription *one)
+{
+    if (packet->type == SK_MQTT_UNSUBSCRIBE)
+        return *SK_MQTT_RECORD(STEP_UNSUBSCRIBE, .flags = sk_mqtt_added_dating(connection), .name = one->text);
+    return *SK_MQTT_RECORD(STEP_SUBSCRIBE, .options = options_of(connection, packet, one), .name = one->text);
+}
+
 void sk_mqtt_subscribe_log(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
     sk_mqtt_packet packet;
     const uint8_t *verdict = sk_mqtt_request(connection, &packet).data;
-    bool adds = packet.type == SK_MQTT_SUBSCRIBE;
+    uint8_t heard[SK_VARINT_SIZE_MAX], *end = heard;
+    if (sk_mqtt_added_dating(connection)) end = sk_put_varint(heard, broker->totals.sequence);
     if (connection->sender.inflight.count) sk_mqtt_log_progress(connection, SK_MQTT_PROGRESS_TRIM);
     // Subscriptions that seem unchanged are logged too, because a packet may have a filter twice, and the last counts.
     for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
         if (sk_mqtt_failed(*verdict) || !(connection->stored || one.group.size)) continue;
-        sk_mqtt_log_as(broker, connection,
-                       &(sk_mqtt_record){adds ? SK_MQTT_STEP_SUBSCRIBE : SK_MQTT_STEP_UNSUBSCRIBE,
-                                         .options = adds ? options_of(connection, &packet, &one) : 0,
-                                         .flags = adds ? 0 : sk_mqtt_added_dating(connection), .name = one.text});
+        sk_mqtt_record step = step_of(connection, &packet, &one);
+        step.bytes = sk_slice_make(heard, (size_t)(end - heard));
+        sk_mqtt_log_as(broker, connection, &step);
     }
     sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){.kind = SK_MQTT_STEP_CHANGED});
 }
@@ -266,6 +275,15 @@ static void greet(sk_mqtt_connection *connection, sk_slice filters, const uint8_
     sk_buffer_deinit(&topic);
 }
 
+// The session still has what the step was to take away, so an addition has overtaken it. The connection keeps that too.
+static bool was_void(const sk_mqtt_connection *connection, sk_mqtt_record step)
+{
+    const sk_keyspace *keyspace = connection->broker->keyspace;
+    sk_mqtt_session session;
+    return sk_mqtt_added_dating(connection) && sk_mqtt_session_get(keyspace, connection->id, &session) &&
+           sk_mqtt_step_takes_away(keyspace, &session, &step);
+}
+
 void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
 {
     if (!connection->client || !connection->changing) return;
@@ -279,13 +297,14 @@ void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
     if (packet.type == SK_MQTT_SUBSCRIBE) greet(connection, packet.filters.rest, verdict);
     for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
         if (sk_mqtt_failed(*verdict) || one.group.size) continue;
+        bool counts = !was_void(connection, step_of(connection, &packet, &one));
         if (packet.type == SK_MQTT_UNSUBSCRIBE) {
-            sk_mqtt_subscriber_remove(connection, one.filter);
+            if (counts) sk_mqtt_subscriber_remove(connection, one.filter);
             connection->sender.removals++; // so each walk looks for its subscription before it goes on
             continue;
         }
         sk_mqtt_options options = options_of(connection, &packet, &one);
-        sk_mqtt_subscriber_put(connection, one.filter, options);
+        if (counts) sk_mqtt_subscriber_put(connection, one.filter, options);
         if (one.retain_handling == 2 || (one.retain_handling == 1 && (*verdict & EXISTED))) continue;
         if (sk_mqtt_is_status(one.filter)) sk_mqtt_status_offer(connection, one.filter, options);
         sk_mqtt_offer_retained(connection, one.filter, options, sequence);

@@ -95,26 +95,43 @@ static bool is_withdrawn(const sk_keyspace *keyspace, const sk_mqtt_addition *ad
            (addition->session && came_later(keyspace, addition, session, BEGUN));
 }
 
-// ---- The connection that the client has left ----
+// ---- Steps that an addition overtakes ----
 
-// Its node may still bring steps that the client has sent before it went to the cut-off one.
+// A step of this connection is overtaken if its node had heard less than the result. 0: none is.
+static uint64_t overtaken_below(const sk_keyspace *keyspace, const sk_mqtt_session *session, sk_slice filter)
+{
+    sk_value row;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY2(WITHDRAWN, session->number, hash_of(filter)), &row) || row.meta) return 0;
+    sk_reader reader = sk_reader_make(row.bytes);
+    if (sk_read_varint(&reader) != session->generation) return 0;
+    return sk_reader_left(&reader) ? sk_read_varint(&reader) : UINT64_MAX;
+}
+
+// If the addition's node had heard of the connection, the client has left it, and all its steps came first. Otherwise
+// those may have come first that its node has taken before it heard of the addition.
 static void note_overtaken(sk_mqtt_change *change, const sk_mqtt_session *session, const sk_mqtt_addition *addition)
 {
-    if (!session->attachment || session->generation > addition->heard) return;
-    const sk_mqtt_key *key = SK_MQTT_KEY2(WITHDRAWN, session->number, hash_of(addition->filter));
-    sk_mqtt_put_number(change, key, session->generation, 0);
+    if (!session->attachment || overtaken_below(change->keyspace, session, addition->filter) == UINT64_MAX) return;
+    uint8_t bytes[2 * SK_VARINT_SIZE_MAX], *end = sk_put_varint(bytes, session->generation);
+    if (session->generation > addition->heard) end = sk_put_varint(end, ++change->totals.sequence);
+    sk_mqtt_put(change, SK_MQTT_KEY2(WITHDRAWN, session->number, hash_of(addition->filter)),
+                sk_slice_make(bytes, (size_t)(end - bytes)), 0);
+}
+
+bool sk_mqtt_step_takes_away(const sk_keyspace *keyspace, const sk_mqtt_session *session, const sk_mqtt_record *step)
+{
+    sk_value row;
+    return sk_mqtt_get(keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session->number, step->name), &row) &&
+           (step->kind == SK_MQTT_STEP_UNSUBSCRIBE ||
+            (step->options & SK_MQTT_OPTION_QOS) < (sk_mqtt_value_number(&row) & SK_MQTT_OPTION_QOS));
 }
 
 bool sk_mqtt_addition_has_overtaken(const sk_keyspace *keyspace, const sk_mqtt_session *session,
                                     const sk_mqtt_record *step)
 {
-    sk_value row;
-    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY2(WITHDRAWN, session->number, hash_of(step->name)), &row) || row.meta ||
-        sk_mqtt_value_number(&row) != session->generation)
-        return false;
-    if (step->kind == SK_MQTT_STEP_UNSUBSCRIBE) return true;
-    return sk_mqtt_get(keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session->number, step->name), &row) &&
-           (step->options & SK_MQTT_OPTION_QOS) < (sk_mqtt_value_number(&row) & SK_MQTT_OPTION_QOS);
+    sk_reader reader = sk_reader_make(step->bytes);
+    uint64_t heard = step->bytes.size ? sk_read_varint(&reader) : UINT64_MAX - 1; // an undated step has heard all
+    return heard < overtaken_below(keyspace, session, step->name) && sk_mqtt_step_takes_away(keyspace, session, step);
 }
 
 // ---- Taking an addition ----

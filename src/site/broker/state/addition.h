@@ -5,7 +5,7 @@
 // filter too many costs messages, while a missing one can cost an alarm. So an addition never removes a subscription or
 // lowers its QoS, and it counts unless the client has surely *withdrawn* it since: by unsubscribing from the filter, or
 // by beginning another session. A session's WITHDRAWN rows have the times of those, and only the last few are kept.
-// An addition may leave a row without a time. That names an earlier connection, whose late steps must not undo it.
+// An addition leaves a row without a time if the session has a connection, whose late steps must not undo it.
 #ifndef SK_SITE_BROKER_STATE_ADDITION_H
 #define SK_SITE_BROKER_STATE_ADDITION_H
 
@@ -31,7 +31,9 @@ bool sk_mqtt_addition_is_news(const sk_keyspace *keyspace, const sk_mqtt_additio
                               uint64_t generation);
 
 void sk_mqtt_addition_take(sk_mqtt_change *change, sk_slice bytes);
-// Whether a SUBSCRIBE or UNSUBSCRIBE is void, since it would take away what the client has asked for later.
+// Whether a SUBSCRIBE or UNSUBSCRIBE removes a subscription that the session has now, or lowers its QoS.
+bool sk_mqtt_step_takes_away(const sk_keyspace *keyspace, const sk_mqtt_session *session, const sk_mqtt_record *step);
+// Whether such a step is void, since the client may have asked for that subscription later.
 bool sk_mqtt_addition_has_overtaken(const sk_keyspace *keyspace, const sk_mqtt_session *session,
                                     const sk_mqtt_record *step);
 // These follow a CONNECT or an UNSUBSCRIBE that has the flag SK_MQTT_DATED.

@@ -53,8 +53,8 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_END = 5,         // clean_disconnect  expiry_s
     SK_MQTT_STEP_PUBLISH = 6,     // packet_id                             message    an id at QoS 2 of a stored session
     SK_MQTT_STEP_RELEASE = 7,     // packet_id
-    SK_MQTT_STEP_SUBSCRIBE = 8,   // options                      filter
-    SK_MQTT_STEP_UNSUBSCRIBE = 9, //                   flags      filter
+    SK_MQTT_STEP_SUBSCRIBE = 8,   // options                      filter   heard      a varint, or nothing: addition.h
+    SK_MQTT_STEP_UNSUBSCRIBE = 9, //                   flags      filter   heard
     SK_MQTT_STEP_CHANGED = 10,    //                                                  ends a run of those two
     SK_MQTT_STEP_PROGRESS = 11,   // trim                                  progress
     SK_MQTT_STEP_FALLBACK = 12,   // batch                                 its records
