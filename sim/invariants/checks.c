@@ -305,10 +305,10 @@ void sim_checks_turn(sim_checks *checks, const sim_computer *computer)
     for (size_t i = 0; i < count; i++) look_at(checks, computer, i);
     if (checks->world->risk) sim_risk_look(checks->world->risk, computer);
     if (checks->world->conservation) sim_conservation_look(checks->world->conservation, computer->id);
-    sim_scrub_check(computer);
     sim_flash_check(computer);
     if (checks->world->swarm.protocol->kind == SK_KIND_CACHE) sim_cache_check(checks->world, computer);
     if (checks->world->merging) sim_merging_look(checks->world->merging, computer);
+    sim_scrub_check(computer);
 #ifdef SK_VERIFY
     sk_node_check(computer->node);
 #endif

@@ -86,6 +86,7 @@ typedef struct sk_mergeable {
     uint64_t settling;   // actor whose settled operations are being forgotten; 0: none left
     uint64_t effort;     // of all changes so far, in bytes copied or their equivalent; not replicated
     uint64_t parts_max;  // that a key has had; not replicated
+    uint64_t split_keys; // whose first piece was merged, but not their last; not replicated
     struct {             // the stored form of the head loaded last
         sk_buffer entry;
         sk_tree_place place;

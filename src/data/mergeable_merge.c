@@ -150,6 +150,8 @@ void sk_piece_merge(sk_mergeable *state, const sk_vector *base, sk_dot dot, uint
     sk_piece *piece = &state->piece;
     sk_head *head = &state->head;
     sk_head_load(state, piece->key, head);
+    if (piece->flags == (SK_PIECE_FULL | SK_PIECE_FIRST)) state->split_keys++;
+    if (piece->flags == (SK_PIECE_FULL | SK_PIECE_LAST) && state->split_keys) state->split_keys--;
     merge m = {.state = state,
                .piece = piece,
                .head = head,

@@ -385,5 +385,6 @@ sk_mergespace_facts sk_mergespace_facts_of(const sk_machine *machine)
                                  .tombstones = state->keys.count - state->live,
                                  .bytes = sk_mergeable_bytes(state),
                                  .bytes_max = mergespace_of_const(machine)->options.memory_max,
-                                 .index = state->index.count};
+                                 .index = state->index.count,
+                                 .split = state->split_keys};
 }
