@@ -129,6 +129,29 @@ static void a_node_that_was_suspended_during_an_answer_soon_asks_again(void **st
     crdt_close(&c);
 }
 
+// It sleeps from before or after its timeout, and sees first the time or the old answer. Its next request is lost.
+static void a_sleep_is_not_taken_for_a_slow_link(void **state)
+{
+    for (int way = 0; way < 4; way++) {
+        crdt_cluster c;
+        crdt_open_with(&c, *state, 2, 1);
+        crdt_run(&c, SK_S);
+        ask_for_a_write(&c);
+        arrive(&c, 1, 0);
+        crdt_sync_disk(&c, &c.nodes[0]);
+        assert_true(c.links[0][1].count);
+        c.now += (way & 1 ? 11 : 1) * SK_S;
+        crdt_tick(&c, &c.nodes[1]);
+        c.now += 300 * SK_S;
+        if (way & 2) crdt_tick(&c, &c.nodes[1]);
+        arrive(&c, 0, 1);
+        drop_link(&c, 1, 0);
+        run_for(&c, 45);
+        show_the_same(&c);
+        crdt_close(&c);
+    }
+}
+
 #define FOR(protocol, test) \
     {.name = #test " " #protocol, .test_func = (test), .initial_state = (void *)(uintptr_t)&(protocol)}
 #define BOTH(test) FOR(sk_crdt, test), FOR(sk_causal, test)
@@ -141,6 +164,7 @@ int main(void)
         BOTH(a_link_that_is_fast_again_gets_the_short_timeout),
         BOTH(a_stall_long_ago_does_not_delay_asking_another_peer),
         BOTH(a_node_that_was_suspended_during_an_answer_soon_asks_again),
+        BOTH(a_sleep_is_not_taken_for_a_slow_link),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,6 +27,13 @@ static sk_ns ask_deadline(const sk_merger_ask *ask)
     return ask->peer && !ask->held ? ask->since + timeout_after(ask->longest, timeout) : SK_NEVER;
 }
 
+// The time past a request's deadline is our own stall, and says nothing of any link.
+static sk_ns own_stall(const sk_merger *merger)
+{
+    sk_ns deadline = ask_deadline(&merger->ask);
+    return merger->now > deadline ? merger->now - deadline : 0;
+}
+
 static sk_ns answer_deadline(const sk_merger_peer *peer)
 {
     return peer->asking ? peer->since + timeout_after(peer->grant_wait, answer_timeout) : SK_NEVER;
@@ -93,12 +100,12 @@ bool sk_merger_is_asked(sk_merger *merger, sk_merger_peer *peer, const sk_merger
     if (is_current && ask->parts + 1 == message->number) {
         if (!ask->parts) peer->part_wait = 0;
         // Past the deadline it is we who have stalled, and the peer may have given up.
-        note_wait(merger, peer, merger->now > ask_deadline(ask) ? merger->now : ask->since);
+        note_wait(merger, peer, own_stall(merger) ? merger->now : ask->since);
         return true;
     }
     merger->counts.ignored.other_session++;
     if (is_current) peer->late = 0; // a part before it was lost, so the link is lossy rather than slow
-    if (peer->late && message->session >= peer->late) note_wait(merger, peer, peer->late_since);
+    if (peer->late && message->session >= peer->late) note_wait(merger, peer, peer->late_since + own_stall(merger));
     // Our answer is queued behind the parts of those that we abandoned.
     if (ask->peer == peer && message->session < ask->session) ask->since = merger->now;
     return false;
@@ -227,8 +234,10 @@ bool sk_merger_sync_tick(sk_merger *merger)
     if (merger->now < ask_deadline(ask)) return false;
     if (!ask->peer->late) {
         ask->peer->late = ask->session;
-        // The time past the deadline is our own stall, and says nothing of the link.
-        ask->peer->late_since = ask->since + (merger->now - ask_deadline(ask));
+        ask->peer->late_since = ask->since;
+    }
+    for (size_t i = 0; i < merger->peer_count; i++) {
+        if (merger->peers[i]->late) merger->peers[i]->late_since += own_stall(merger);
     }
     merger->counts.given_up++;
     return true;
