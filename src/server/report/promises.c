@@ -16,6 +16,7 @@
 #include "server/report/promise_programs.h"
 #include "server/report/promise_refused.h"
 #include "server/report/promise_spaces.h"
+#include "server/report/promise_standing.h"
 #include "server/report/shares.h"
 #include "server/report/trouble.h"
 #include "server/report/user_certificates.h"
@@ -406,6 +407,7 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
     sk_promises_judge_orders(node->broker.keyspace, broken_if_new(&self), out);
     sk_promises_judge_programs(node, out);
     sk_promises_judge_spaces(node, out);
+    sk_promises_judge_standing(node, out);
     sk_promises_judge_copies(node, out);
     sk_promises_judge_overwritten(node, out);
     sk_promises_judge_probes(node, out);
