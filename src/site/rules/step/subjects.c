@@ -248,7 +248,16 @@ static void append_number(sk_buffer *out, double number)
 }
 
 // A label that is missing leaves a gap, so that the alarm is not lost.
-static void append_said(sk_buffer *out, const sk_alarm_wording *wording, const sk_alarm *alarm, sk_slice labels)
+// A device without a name goes by its id, or the text would not say which one it is.
+static bool said_label(const sk_rule_step *step, sk_slice labels, sk_slice name, sk_slice *out)
+{
+    if (sk_labels_get(labels, name, out)) return true;
+    return sk_slice_equal(name, sk_slice_text("name")) && step->run->setup->context.level >= SK_LEVEL_6 &&
+           sk_labels_get(labels, sk_slice_text("device"), out);
+}
+
+static void append_said(sk_buffer *out, const sk_rule_step *step, const sk_alarm_wording *wording,
+                        const sk_alarm *alarm, sk_slice labels)
 {
     for (sk_slice rest = wording->rule->say; rest.size && out->size <= SK_ALARM_TEXT_MAX;) {
         const uint8_t *end = rest.data[0] == '{' ? memchr(rest.data, '}', rest.size) : NULL;
@@ -260,7 +269,7 @@ static void append_said(sk_buffer *out, const sk_alarm_wording *wording, const s
         else if (is_value) append_number(out, alarm->value);
         else if (sk_slice_equal(name, sk_slice_text("series")))
             sk_buffer_append_slice(out, sk_buffer_slice(&alarm->subject));
-        else if (sk_labels_get(labels, name, &value)) sk_buffer_append_slice(out, value);
+        else if (said_label(step, labels, name, &value)) sk_buffer_append_slice(out, value);
         rest = sk_text_after(rest, size);
     }
 }
@@ -394,7 +403,7 @@ static void describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels,
     } else if (rule->say.size && (alarm->cause == SK_ALARM_VALUE || !rule->threshold)) {
         // With a threshold, SAY is about that.
         sk_buffer room = {0};
-        append_said(text, &wording, alarm, sk_rule_said_labels(step, labels, &room));
+        append_said(text, step, &wording, alarm, sk_rule_said_labels(step, labels, &room));
         sk_buffer_deinit(&room);
     } else if (rule->watches == SK_RULE_QUERY) {
         sk_buffer_append_slice(text, sk_alarm_device_name(step, labels));
