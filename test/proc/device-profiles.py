@@ -287,24 +287,23 @@ def shelly_self_checks(site):
 
 
 def shelly_in_fahrenheit(site):
-    def wake(value, unit):
-        tmp = {"value": value, "units": unit, "tC": -1, "tF": 30.2, "is_valid": True}
-        send(shed, "shellies/shed/info", {"tmp": tmp})
-        send(shed, "shellies/shed/sensor/temperature", value)
+    def wake(device, name, value, unit, **options):
+        """The second message does not wait until the first is stored."""
+        device.publish(f"shellies/{name}/info", json.dumps({"tmp": {"value": value, "units": unit, "is_valid": True}}), **options)
+        device.publish(f"shellies/{name}/sensor/temperature", str(value), **options)
 
-    def is_told():
-        promises = json.loads(shell(site, "promise", "--json"))
-        rows = [one for one in promises if one["name"].startswith("fahrenheit")]
-        check("shed" not in str(rows), "those who may only see the status learn of a device")
-        return bool(rows)
-
-    shed = add(site, "shed", "shelly-gen1", [])
-    wake(-1, "C")
-    expect(site.call(1, "TS.QUERYINDEX", "device=shed", "__name__=device_fahrenheit"), [])
-    wake(30.2, "F")
-    wait_for("the promise is broken", is_told)
-    wake(-1, "C")
-    wait_for("the promise is kept", lambda: not is_told())
+    for qos in 0, 1:
+        name, wanted = f"shed{qos}", []
+        shed = add(site, name, "shelly-gen1", [])
+        for value, unit, celsius in (30.2, "F", -1), (46.85, "F", 8.25), (4, "C", 4), (50, "F", 10):
+            wake(shed, name, value, unit, qos=qos)
+            wanted += [celsius] * 2
+            wait_for("both are stored", lambda: site.call(1, "EXISTS", f"temperature{{device={name}}}") and
+                     len(values(site, f"temperature{{device={name}}}")) == len(wanted))
+            expect(values(site, f"temperature{{device={name}}}"), wanted)
+    wake(site.connect(1, "before-its-profile"), "loft", 41, "F", retain=True)
+    add(site, "loft", "shelly-gen1", [])
+    expect(values(site, "temperature{device=loft}"), [5])
 
 
 def own(site):

@@ -8,7 +8,6 @@
 #include "node/members/wall.h"
 #include "redis/keyspace/site_time.h"
 #include "server/report/outage.h"
-#include "server/report/promise_fahrenheit.h"
 #include "server/report/promise_gateways.h"
 #include "server/report/promise_orders.h"
 #include "server/report/promises.h"
@@ -98,7 +97,6 @@ bool sk_health_alarms_find(sk_health_finder *finder, const sk_keyspace *keyspace
         sk_promises_add(&list, sk_shares_alarm(node, &walk, &list));
     sk_promises_add_order_alarms(node->broker.keyspace, &list);
     sk_promises_add_gateway_alarms(node->broker.keyspace, &list);
-    sk_promises_add_fahrenheit_alarms(node, &list);
     // An order would wait for the log, and then raise an alarm for what is over.
     bool can_tell = !list.no_writes;
     for (size_t i = 0; can_tell && i < list.rows.count; i++) {

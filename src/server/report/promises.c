@@ -9,7 +9,6 @@
 #include "server/report/outage.h"
 #include "server/report/promise_connectors.h"
 #include "server/report/promise_copies.h"
-#include "server/report/promise_fahrenheit.h"
 #include "server/report/promise_orders.h"
 #include "server/report/promise_overwritten.h"
 #include "server/report/promise_probes.h"
@@ -409,7 +408,6 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
     sk_promises_judge_copies(node, out);
     sk_promises_judge_overwritten(node, out);
     sk_promises_judge_probes(node, out);
-    sk_promises_judge_fahrenheit(node, out);
     sk_promises_judge_refused(node, out);
     judge_certificates(&self);
 }

@@ -4,7 +4,6 @@
 //   promises.c            store, node/N, certificates, and the troubles that all members share
 //   promise_connectors.h  connector/NAME, address/NAME, backup, delivery, delivery/RULE
 //   promise_copies.h      copies/SPACE, deleted/SPACE, restored/SITE/UPLINK
-//   promise_fahrenheit.h  fahrenheit
 //   promise_gateways.h    gateways/SETTING, in reports only
 //   promise_orders.h      orders
 //   promise_overwritten.h overwritten/SPACE

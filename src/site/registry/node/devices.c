@@ -19,6 +19,7 @@
 #include "node/observe/metric.h"
 #include "site/registry/state/apply.h"
 #include "site/registry/state/availability.h"
+#include "site/registry/state/fahrenheit.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
 #include "site/registry/state/unheard.h"
@@ -188,8 +189,9 @@ static bool is_news(sk_devices *devices, const sk_mqtt_message *message)
 static bool wants(void *owner, const sk_mqtt_message *message)
 {
     sk_devices *devices = owner;
-    return is_news(devices, message) ||
-           (devices->has_unheard && sk_unheard_would_end(devices->broker->keyspace, message));
+    const sk_broker *broker = devices->broker;
+    return is_news(devices, message) || (devices->has_unheard && sk_unheard_would_end(broker->keyspace, message)) ||
+           (broker->env->level >= SK_LEVEL_6 && sk_fahrenheit_needs_log(broker->keyspace, message->topic));
 }
 
 void sk_devices_init(sk_devices *devices, sk_broker *broker)

@@ -17,6 +17,7 @@
 #include "site/registry/format/tasmota.h"
 #include "site/registry/format/template.h"
 #include "site/registry/state/availability.h"
+#include "site/registry/state/fahrenheit.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/description.h"
 #include "site/series/state/expected_series.h"
@@ -303,6 +304,18 @@ static enum sk_rendered render(entity_walk *all, const sk_entity *entity, bool *
     return *is_denied ? SK_RENDERED_NULL : rendered;
 }
 
+// By this message if it names the unit, and else by the last one that has.
+static bool is_in_fahrenheit(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
+{
+    sk_entity state;
+    if (all->link->level < SK_LEVEL_6 || !is(entity->fields[SK_ENTITY_UNIT], "°C") ||
+        !sk_fahrenheit_entity(all->keyspace, id, key, &state))
+        return false;
+    if (render(all, &state, &(bool){false}) == SK_RENDERED_TEXT && all->text.size)
+        return is(sk_buffer_slice(&all->text), "on");
+    return sk_fahrenheit_was_named(all->keyspace, id, &state);
+}
+
 static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
 {
     bool is_denied;
@@ -330,6 +343,9 @@ static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_en
         all->loss = SK_LINK_OVERFLOW;
         return;
     }
+    if (value.kind == VALUE_READ && !value.word.size && is_in_fahrenheit(all, id, key, entity) &&
+        !(exists && sk_fahrenheit_is_expected(&series, all->time_ms)))
+        value.number = sk_fahrenheit_to_celsius(value.number);
     sk_buffer_clear(&all->batch);
     if (value.kind == VALUE_READ || !exists) write_sample(all, id, entity, stored, value);
     else sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
@@ -592,7 +608,8 @@ void sk_entity_take_retained(sk_mqtt_change *change, sk_slice id, sk_slice key)
         return;
     // A reading that is on its way has the time of its arrival, and must come after this one.
     uint64_t time_ms = sk_minus((uint64_t)now_ms, SK_LINK_GATHER_MS_MAX);
-    entity_walk all = {keyspace, &(sk_readings_link){.retention_ms = row.meta}, topic, .time_ms = time_ms};
+    sk_readings_link link = {.retention_ms = row.meta, .level = (uint8_t)change->totals.level};
+    entity_walk all = {keyspace, &link, topic, .time_ms = time_ms};
     take_payload(&all, retained.message.payload);
     sk_entity_series(&all.series, id, key, &entity);
     if (!find_series(keyspace, &all.series, &(sk_series){0})) read_entity(&all, id, key, &entity);
