@@ -36,8 +36,9 @@ static void judge_renames(const sk_space *space, const sk_series_store *store, s
                           "it with skein series remove. Compare the other copy with that site first, since "
                           "it may lack some of the past, or keep readings that the rename has replaced",
                           sk_log_escape(shown, sizeof shown, key));
-    sk_promises_add(out, (sk_promise){SK_PROMISE_NOTED, sk_promises_print(out, "copies/%s", space->name),
-                                      "A renamed series may count twice", text});
+    sk_promise row = {SK_PROMISE_NOTED, sk_promises_print(out, "copies/%s", space->name),
+                      "A renamed series may count twice", text};
+    sk_promises_add_private(out, row, row.name, "Another site has renamed a series, so totals may count it twice");
 }
 
 // It gives no command to paste, since that site may have written the period anew.
@@ -63,8 +64,9 @@ static void judge_deletions(const sk_space *space, const sk_keyspace *keyspace, 
                           "to keep the readings, use skein series set --deleted 0",
                           sk_log_escape(shown, sizeof shown, key), (unsigned long long)deleted.list[0].from,
                           (unsigned long long)deleted.list[0].to, date_of(out, deleted.list[0].from));
-    sk_promises_add(out, (sk_promise){SK_PROMISE_NOTED, sk_promises_print(out, "deleted/%s", space->name),
-                                      "Deleted readings still count", text});
+    sk_promise row = {SK_PROMISE_NOTED, sk_promises_print(out, "deleted/%s", space->name),
+                      "Deleted readings still count", text};
+    sk_promises_add_private(out, row, row.name, "Another site has deleted readings, which may still count here");
 }
 
 static void judge_shortfall(const sk_shortfall *shortfall, sk_promises *out)

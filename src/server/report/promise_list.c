@@ -9,7 +9,7 @@ enum { TEXT_SIZE = 512 };
 void sk_promises_init(sk_promises *list)
 {
     *list = (sk_promises){0};
-    sk_ring_init(&list->rows, sizeof(sk_promise));
+    sk_ring_init(&list->rows, sizeof(sk_listed_promise));
 }
 
 void sk_promises_deinit(sk_promises *list)
@@ -30,6 +30,12 @@ const char *sk_promises_print(sk_promises *list, const char *format, ...)
 
 void sk_promises_add(sk_promises *list, sk_promise row)
 {
+    sk_promises_add_private(list, row, NULL, NULL);
+}
+
+void sk_promises_add_private(sk_promises *list, sk_promise row, const char *public_name, const char *public_text)
+{
+    SK_ASSERT(!public_name == !public_text);
     SK_ASSERT(*row.name && *row.text && (row.state >= SK_PROMISE_NOTED) == (*row.title != 0));
-    *(sk_promise *)sk_ring_push(&list->rows) = row;
+    *(sk_listed_promise *)sk_ring_push(&list->rows) = (sk_listed_promise){row, public_name, public_text};
 }

@@ -13,7 +13,8 @@ enum sk_promise_state {
     SK_PROMISE_BROKEN, // an alarm of the rule `health`
 };
 
-// No text has words of a far side or the name of a device, since all who may see the site's status can read it.
+// No text has words of a far side or the name of a device or series, since all who may see the site's status can read
+// it. A row that needs such a name is added with a public form (verdict.h), or only for the rule `health`.
 typedef struct sk_promise {
     enum sk_promise_state state;
     const char *name;  // also that of its alarm
@@ -21,8 +22,13 @@ typedef struct sk_promise {
     const char *text;  // what is so, and what to do
 } sk_promise;
 
+typedef struct sk_listed_promise {
+    sk_promise row;
+    const char *public_name, *public_text; // NULL: the row is for all
+} sk_listed_promise;
+
 typedef struct sk_promises {
-    sk_ring rows; // of sk_promise
+    sk_ring rows; // of sk_listed_promise
     sk_arena texts;
     // What the heartbeat vouches for. NULL: it is so. Else the reason why it is not.
     const char *no_writes, *no_room, *no_health;
@@ -36,10 +42,17 @@ void sk_promises_deinit(sk_promises *list);
 // The text lasts as long as the list.
 const char *sk_promises_print(sk_promises *list, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void sk_promises_add(sk_promises *list, sk_promise row); // its texts must last as long
+// Of the rows with the same public name, only the first is public.
+void sk_promises_add_private(sk_promises *list, sk_promise row, const char *public_name, const char *public_text);
+
+static inline const sk_listed_promise *sk_promises_listed_at(const sk_promises *list, size_t index)
+{
+    return sk_ring_at(&list->rows, index);
+}
 
 static inline const sk_promise *sk_promises_at(const sk_promises *list, size_t index)
 {
-    return sk_ring_at(&list->rows, index);
+    return &sk_promises_listed_at(list, index)->row;
 }
 
 #endif

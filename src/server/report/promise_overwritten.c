@@ -19,8 +19,9 @@ static void judge_space(const sk_space *space, const sk_keyspace *keyspace, sk_p
         "Readings from before the power cut were overwritten, probably by a writer with an old date. Unless those "
         "were corrections, run sudo skein undo %s%" PRIu64 " within a day. One of the series is %s",
         prefix, id, sk_log_escape(shown, sizeof shown, key));
-    sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, sk_promises_print(out, "overwritten/%s", space->name),
-                                      "Readings were overwritten", text});
+    sk_promise row = {SK_PROMISE_BROKEN, sk_promises_print(out, "overwritten/%s", space->name),
+                      "Readings were overwritten", text};
+    sk_promises_add_private(out, row, row.name, "Readings from before the power cut were overwritten");
 }
 
 void sk_promises_judge_overwritten(const sk_node *node, sk_promises *out)

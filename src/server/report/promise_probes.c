@@ -26,8 +26,9 @@ static void add_row(const sk_keyspace *keyspace, sk_slice id, sk_promises *out)
         "A probe of %.*s has another id, so its series and their rules may now have another probe's readings. Check "
         "which is which, and then run sudo skein series remove '" PROBE "{device=\"%s\"}'",
         (int)name.size, (const char *)name.data, which);
-    sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, sk_promises_print(out, "probes/%s", which),
-                                      "A device's probes have changed", text});
+    sk_promise row = {SK_PROMISE_BROKEN, sk_promises_print(out, "probes/%s", which), "A device's probes have changed",
+                      text};
+    sk_promises_add_private(out, row, "probes", "A probe has another id, so rules may have another probe's readings");
 }
 
 void sk_promises_judge_probes(const sk_node *node, sk_promises *out)

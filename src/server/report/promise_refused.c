@@ -19,8 +19,9 @@ static void add_row(sk_slice holder, sk_promises *out)
                                          "values: skein refusals names the topics. Give the right back, or see skein "
                                          "series retire",
                                          kind, who);
-    sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, sk_promises_print(out, "link_failing/%s/%s", kind, who),
-                                      "Readings are refused", text});
+    const char *group = sk_promises_print(out, "link_failing/%s", kind);
+    sk_promise row = {SK_PROMISE_BROKEN, sk_promises_print(out, "%s/%s", group, who), "Readings are refused", text};
+    sk_promises_add_private(out, row, group, "Readings are refused since a change of rights, so rules see old values");
 }
 
 void sk_promises_judge_refused(sk_node *node, sk_promises *out)

@@ -1,8 +1,10 @@
 #include "server/report/report.h"
 
+#include "acl/check.h"
 #include "base/alloc.h"
 #include "base/log_history.h"
 #include "base/version.h"
+#include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "redis/keyspace/gap.h"
 #include "server/command/runner.h"
@@ -251,7 +253,7 @@ static void write_peer(const sk_node *node, const sk_peer *peer, sk_buffer *out)
     sk_buffer_append_slice(out, sk_buffer_slice(&report->json));
 }
 
-static void write_cluster(sk_node *node, sk_buffer *out)
+static void write_cluster(sk_node *node, bool shows_names, sk_buffer *out)
 {
     sk_json_open(out, NULL, '{');
     sk_json_number(out, "self", node->env.identity.node);
@@ -268,6 +270,7 @@ static void write_cluster(sk_node *node, sk_buffer *out)
         sk_relay_facts place = sk_relay_facts_of(&node->relay, id);
         if (place.relays) sk_json_flag(out, "relay", true);
         if (place.hub) sk_json_flag(out, "hub", true);
+        size_t start = out->size;
         if (peer) {
             write_peer(node, peer, out);
         } else {
@@ -276,6 +279,7 @@ static void write_cluster(sk_node *node, sk_buffer *out)
             sk_json_name(out, "report");
             write_own_report(node, out);
         }
+        if (!shows_names) sk_verdict_hide_names(out, start);
         sk_json_close(out, '}');
     }
     sk_json_close(out, ']');
@@ -285,14 +289,16 @@ static void write_cluster(sk_node *node, sk_buffer *out)
 typedef struct report_wait {
     sk_wait wait;
     sk_node *node;
+    bool shows_names;
 } report_wait;
 
 static enum sk_wait_result poll_report(sk_wait *wait, sk_reply *reply, bool late)
 {
-    sk_node *node = SK_CONTAINER(wait, report_wait, wait)->node;
+    const report_wait *waiting = SK_CONTAINER(wait, report_wait, wait);
+    sk_node *node = waiting->node;
     if (!late && sk_reports_awaited(&node->reports)) return SK_WAIT_ON;
     sk_buffer json = {0};
-    write_cluster(node, &json);
+    write_cluster(node, waiting->shows_names, &json);
     sk_reply_bulk(reply, sk_buffer_slice(&json));
     sk_buffer_deinit(&json);
     return SK_WAIT_DONE;
@@ -303,11 +309,22 @@ static void close_report(sk_wait *wait)
     sk_free(SK_CONTAINER(wait, report_wait, wait));
 }
 
+// A promise may name a series of any space.
+static bool reads_all_keys(const sk_node *node, const sk_user *user)
+{
+    for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) {
+        sk_key_scope scope = sk_users_scope(&node->users, node->spaces.list[i]->id);
+        if (!sk_acl_reads_all_keys(user, &scope)) return false;
+    }
+    return true;
+}
+
 void sk_node_run_node_report(sk_node_call *call)
 {
     static const sk_wait_ops ops = {.poll = poll_report, .close = close_report};
     report_wait *waiting = sk_alloc_zeroed(sizeof *waiting);
     waiting->node = call->node;
+    waiting->shows_names = reads_all_keys(call->node, sk_client_user(call->client));
     sk_reports_ask(&call->node->reports);
     sk_wait_init(&waiting->wait, &ops, SK_WAIT_TURNS, call->node->env.now + patience);
     sk_wait_begin(&waiting->wait, call->client, call->slot);

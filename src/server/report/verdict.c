@@ -12,6 +12,9 @@
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/unknown.h"
 
+#define ALL_ROWS    "promises"
+#define PUBLIC_ROWS "public_promises"
+
 enum { ROWS_MAX = 256, NEWS_MAX = 8 };
 
 typedef struct alarm_counts {
@@ -136,20 +139,60 @@ static news gather_news(const sk_node *node, sk_promises *list, const alarm_coun
     return all;
 }
 
-static void write_rows(const sk_promises *list, sk_buffer *json)
+static bool repeats_public_name(const sk_promises *list, size_t index)
+{
+    for (size_t i = 0; i < index; i++) {
+        const char *earlier = sk_promises_listed_at(list, i)->public_name;
+        if (earlier && !strcmp(earlier, sk_promises_listed_at(list, index)->public_name)) return true;
+    }
+    return false;
+}
+
+static void write_rows(const sk_promises *list, bool is_public, sk_buffer *json)
 {
     static const char *const states[] = {"kept", "waived", "broken", "broken"};
-    sk_json_open(json, "promises", '[');
+    sk_json_open(json, is_public ? PUBLIC_ROWS : ALL_ROWS, '[');
     for (size_t i = 0; i < list->rows.count && i < ROWS_MAX; i++) {
-        const sk_promise *row = sk_promises_at(list, i);
+        const sk_listed_promise *listed = sk_promises_listed_at(list, i);
+        sk_promise row = listed->row;
+        if (is_public && listed->public_name) {
+            if (repeats_public_name(list, i)) continue;
+            row.name = listed->public_name;
+            row.text = listed->public_text;
+        }
         sk_json_open(json, NULL, '{');
-        sk_json_text(json, "name", row->name);
-        sk_json_text(json, "state", states[row->state]);
-        sk_json_flag(json, "alarm", row->state == SK_PROMISE_BROKEN);
-        sk_json_text(json, "text", row->text);
+        sk_json_text(json, "name", row.name);
+        sk_json_text(json, "state", states[row.state]);
+        sk_json_flag(json, "alarm", row.state == SK_PROMISE_BROKEN);
+        sk_json_text(json, "text", row.text);
         sk_json_close(json, '}');
     }
     sk_json_close(json, ']');
+}
+
+static bool has_names(const sk_promises *list)
+{
+    for (size_t i = 0; i < list->rows.count; i++) {
+        if (sk_promises_listed_at(list, i)->public_name) return true;
+    }
+    return false;
+}
+
+// Returns where the value of this member begins, or 0. No text can pass for a member, since its quotes are escaped.
+static size_t find_value(const sk_buffer *json, size_t start, const char *member)
+{
+    const uint8_t *at = memmem(json->data + start, json->size - start, member, strlen(member));
+    return at ? (size_t)(at - json->data) + strlen(member) : 0;
+}
+
+// The public rows follow the others, and so take their place if all between the two values goes.
+void sk_verdict_hide_names(sk_buffer *json, size_t start)
+{
+    size_t from = find_value(json, start, "\"" ALL_ROWS "\":");
+    size_t to = from ? find_value(json, from, "\"" PUBLIC_ROWS "\":") : 0;
+    if (!to) return;
+    memmove(json->data + from, json->data + to, json->size - to);
+    json->size -= to - from;
 }
 
 void sk_verdict_write_report(sk_node *node, sk_buffer *json)
@@ -174,7 +217,8 @@ void sk_verdict_write_report(sk_node *node, sk_buffer *json)
     sk_json_close(json, ']');
     sk_json_number(json, "shelved", counts.of[SK_ALARM_SHELVED]);
     sk_json_number(json, "resolved", counts.of[SK_ALARM_RESOLVED]);
-    write_rows(&list, json);
+    write_rows(&list, false, json);
+    if (has_names(&list)) write_rows(&list, true, json);
     sk_json_close(json, '}');
     sk_promises_deinit(&list);
 }

@@ -10,5 +10,8 @@ void sk_verdict_tell_peers(sk_node *node); // brings what only this machine know
 void sk_verdict_note_progress(sk_node *node);
 // The member `health` of its part of NODE REPORT. A witness has too little of the state to give one.
 void sk_verdict_write_report(sk_node *node, sk_buffer *json);
+// A node's part is made once for all who ask. This leaves only the public form of its promises (promise_list.h) in the
+// part that ends `json`, and that begins at `start`.
+void sk_verdict_hide_names(sk_buffer *json, size_t start);
 
 #endif

@@ -1,0 +1,49 @@
+"""Promises name devices, users and series only to those who may read all keys, whichever node has judged them."""
+import json
+
+from harness import check, expect, run, wait_for
+from mqtt import Brokers
+
+NAMES = "cellar", "boiler", "sensors"
+
+
+def break_promises(site):
+    site.call(1, "DEVICE", "ADD", "cellar")
+    site.call(1, "DEVICE", "ADD", "boiler")
+    for name in "cellar", "boiler":
+        site.call(1, "DEVICE", "ENTITY", name, "device_probe", "TYPE", "state", "TOPIC", "probe")
+    site.call(1, "MQTT", "LINK", "home/+/state", "SERIES", "", "LABELS", "device")
+    site.call(1, "ACL", "SETUSER", "sensors", "on", ">word", "topic=home/#", "topic=probe")
+    sensor = site.connect(1, "pit", login=("sensors", "word"))
+    for topic, payload in ("probe", "first"), ("probe", "second"), ("home/pit/state", '{"leak":0}'):
+        check(sensor.publish(topic, payload) < 0x80, f"{topic} is refused")
+    site.call(1, "ACL", "SETUSER", "sensors", "notopics", "topic=probe")
+    wait_for("a reading is refused", lambda: sensor.publish("home/pit/state", '{"leak":1}') >= 0x80)
+
+
+def broken(site, user):
+    """Returns the two kinds of rows that each node shows this user, and all that they say of health."""
+    with site.client(2) as client:
+        client.call("AUTH", user, "word")
+        nodes = json.loads(client.call("NODE", "REPORT"))["nodes"]
+    parts = [one.get("report", {}).get("health", {"promises": []}) for one in nodes]
+    rows = [sorted(row["name"] for row in part["promises"] if row["name"].startswith(("probes", "link_failing")) and row["alarm"])
+            for part in parts]
+    return rows, json.dumps(parts)
+
+
+def main():
+    with Brokers(3) as site:
+        site.wait_all_serve()
+        for user, keys in ("viewer", ["%R~*"]), ("monitor", []), ("tenant", ["~*device=flat*"]):
+            site.call(1, "ACL", "SETUSER", user, "on", ">word", "+@status", *keys)
+        break_promises(site)
+        named = ["link_failing/user/sensors", "probes/boiler", "probes/cellar"]
+        wait_for("the viewer is told who", lambda: broken(site, "viewer")[0] == [named] * 3, 60)
+        for user in "monitor", "tenant":
+            rows, text = broken(site, user)
+            expect([name for name in NAMES if name in text], [])
+            expect(rows, [["link_failing/user", "probes"]] * 3)
+
+
+run(main)
