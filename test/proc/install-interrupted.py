@@ -28,6 +28,16 @@ def keeps_exit_codes(site):
     site.type(1, "skein call ACL SETUSER admin +@all")
 
 
+def upgrade_names_users_who_can_pause(site):
+    """The first has the rights that release 0.5.0 gave to a viewer."""
+    site.type(1, "skein call ACL SETUSER old on '>a long password' '%R~*' +@read +@connection +@status")
+    site.type(1, "skein user add new --viewer")
+    said = site.type(1, "skein-setup --upgrade")
+    expect(re.findall(r"The user (\S+) is no administrator", said), ["old"])
+    site.type(1, re.search(r"skein call ACL SETUSER .*", said)[0].replace("NAME", "old"))
+    check("ACL SETUSER" not in site.type(1, "skein-setup --upgrade"), "the advice has not helped")
+
+
 def joins_before_it_says_so(site, flags):
     """A lost terminal ends the run at its next line. The node must have its last settings, such as the plain port, by then."""
     site.type(2, """printf '#!/bin/sh\\nskein-setup "$@" && echo did $2\\n' >units; chmod +x units""")
@@ -45,6 +55,7 @@ def main():
         said = site.type(1, "skein setup 10.0.0.1 --nodes 2 --virtual-ip 10.0.0.5 && skein status")
         check("nowhere" not in said, f"the virtual IP is not up when the set-up ends: {said}")
         keeps_exit_codes(site)
+        upgrade_names_users_who_can_pause(site)
         joins_before_it_says_so(site, re.search("skein-setup ITS-ADDRESS (.*)", said)[1])
         wait_for("both vote", lambda: site.attempt(1, "skein member list").stdout.count("voter") == 2, 60, 0.2)
         site.type(1, "skein put valve open; echo node = 1 >>/etc/skein/skein.conf")

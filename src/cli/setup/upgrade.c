@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/level.h"
+#include "base/log.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/steps.h"
 
@@ -30,6 +31,31 @@ static int64_t level_of(sk_setup_job *job)
     return sk_resp_field(sk_setup_send(job, SK_WORDS("NODE", "LEVEL")), "level")->integer;
 }
 
+static bool is_allowed(sk_setup_job *job, const char *const *dry_run)
+{
+    return sk_slice_equal(sk_setup_ask(job, 0, dry_run)->text, sk_slice_text("OK"));
+}
+
+// Earlier releases gave viewers and tenants all of @connection. Their rights stay, since a program may need them.
+static void name_users_who_can_pause(sk_setup_job *job)
+{
+    const sk_resp_value *users = sk_setup_ask(job, 0, SK_WORDS("ACL", "USERS"));
+    bool has_named = false;
+    for (size_t i = 0; i < users->count; i++) {
+        const char *name = sk_setup_keep(job->arena, users->items[i].text);
+        if (!is_allowed(job, SK_WORDS("ACL", "DRYRUN", name, "CLIENT", "PAUSE", "1")) ||
+            is_allowed(job, SK_WORDS("ACL", "DRYRUN", name, "ACL", "SETUSER", name)))
+            continue;
+        char shown[160];
+        sk_setup_say(job, "The user %s is no administrator, but can stop the site's programs.",
+                     sk_log_escape(shown, sizeof shown, users->items[i].text));
+        has_named = true;
+    }
+    if (has_named)
+        sk_setup_say(job, "To prevent that, run for each: sudo skein call ACL SETUSER NAME '-client|pause' "
+                          "'-client|unpause' '-client|kill' '-client|unblock'");
+}
+
 void sk_setup_upgrade(sk_setup_job *job)
 {
     // This only decides the advice at the end, so its failure stops no upgrade.
@@ -54,5 +80,6 @@ void sk_setup_upgrade(sk_setup_job *job)
     if (space->type != SK_RESP_FAILURE && !sk_resp_field(options, "protect-site")->text.size)
         sk_setup_say(job, "A program's flush can still erase readings. To prevent that: sudo skein space alter default "
                           "option protect-site yes");
+    name_users_who_can_pause(job);
     sk_setup_say(job, "sudo skein status says whether anything else needs you.");
 }
