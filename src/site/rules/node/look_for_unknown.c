@@ -116,7 +116,7 @@ static uint64_t carried_over(const sk_look *look, const sk_watched_input *input,
     return wall_ms ? sk_rule_later(sk_minus(look->wall_ms, age_ms), 1) : 0;
 }
 
-// After a deletion of the last reading, an older one revives no dead sensor.
+// What a deletion of the last reading leaves has not just arrived, so it revives no dead sensor and shows no slow clock.
 static sk_series_memory recall(const sk_look *look, const sk_keyspace *keyspace, const sk_watched_input *input,
                                const sk_series *series)
 {
@@ -128,8 +128,7 @@ static sk_series_memory recall(const sk_look *look, const sk_keyspace *keyspace,
         return memory;
     }
     bool is_same = input->memory.newest == memory.newest || !series->filled;
-    bool is_left =
-        !is_same && input->verdict.knowledge != SK_KNOWN && keyspace && sk_last_deleted_of(keyspace, input->key).at_ms;
+    bool is_left = !is_same && keyspace && sk_last_deleted_of(keyspace, input->key).at_ms;
     if (is_same || is_left) {
         memory = input->memory;
         if (is_left) memory.newest = time + 1;
@@ -426,6 +425,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     uint64_t newest = how.series->newest.time;
     bool was_wrong = sk_hearing_is_wrong_date(&look->hearing, keyspace, newest);
     how.keyspace = keyspace;
+    how.key = input->key;
     how.had_run_out = was_wrong && had_run_out(look, keyspace, input, newest);
     input->memory = recall(look, keyspace, input, how.series);
     if (was_wrong && how.reach_ms && !input->wall_ms) inherit_stranding(look, rule, name, how.series, &input->memory);

@@ -12,6 +12,7 @@
 #include "site/series/format/origin.h"
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
+#include "site/series/state/last_deleted.h"
 #include "site/series/state/removed_devices.h"
 #include "site/series/state/share.h"
 #include "site/series/state/table.h"
@@ -438,6 +439,16 @@ static void gather_facts(const sk_hearing *hearing, const sk_rule *rule, const s
         facts->invalid_ms = facts->heard_ms = sk_min(facts->heard_ms, sk_minus(hearing->now_ms, rule->unknown_ms));
 }
 
+// A deletion may leave too few readings to show a pace. Unless the sensor is a contact, a query's window then runs empty,
+// and no silence would tell of that.
+static bool has_lost_pace(const sk_rule_input *input)
+{
+    double value = input->series->newest.value;
+    bool has_window = input->reach_ms && input->reach_ms < SK_TIME_MAX && !input->holds_values;
+    return input->memory->pace_ms == FOR_EVER && has_window && value != 0 && value != 1 && input->keyspace &&
+           sk_last_deleted_of(input->keyspace, input->key).at_ms;
+}
+
 // The floor allows for a sensor whose rhythm is not known well. One that says "no value" needs no such allowance.
 static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input, input_facts *facts)
 {
@@ -453,6 +464,7 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
         input->memory->pace_ms = sk_min(sk_series_usual_pace_ms(input->series, facts->valid_time), FOR_EVER);
     else if (!input->memory->pace_ms || facts->invalid_ms)
         input->memory->pace_ms = pace_of_input(hearing, rule, input->series, facts->valid_time, least_ms);
+    if (has_lost_pace(input)) return sk_rule_later(input->reach_ms, least_ms);
     // For so long IGNORE may drop every reading.
     const sk_series_settings *settings = &input->series->settings;
     uint64_t ignored_ms = settings->duplicates == SK_DUPLICATES_LAST ? settings->ignore_ms : 0;

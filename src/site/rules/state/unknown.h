@@ -127,6 +127,7 @@ typedef struct sk_series_memory {
 typedef struct sk_rule_input {
     const sk_series *series;
     const sk_keyspace *keyspace; // of the series; NULL: it is in a mergeable space
+    sk_slice key;                // of the series there
     uint64_t unread_ms;          // see retired.h
     uint64_t present_time;       // of the reading that outranks the newest sample (outranked.h); 0: none is known to
     uint64_t lookback_ms;        // the least hold that is observed
