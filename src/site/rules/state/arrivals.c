@@ -10,6 +10,7 @@
 #include "site/rules/state/index.h"
 #include "site/rules/state/last_window.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/missed_window.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/overtaken.h"
@@ -23,7 +24,6 @@
 #include "site/series/format/description.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/stamps.h"
-#include "site/series/state/wrong_date.h"
 #include "wire/codec.h"
 
 // All of these decide outcomes.
@@ -33,7 +33,6 @@ enum {
     OWN_PLACES = 4,        // of each series in a full queue, from level 6 on: enough for an alarm's beginning and end
     LOOK_AHEAD_MAX = 1024, // samples within FOR
     RELEASE_SPAN_MS = 10 * 60 * 1000, // see believes_old
-    OPEN_SAMPLES_MAX = 128 * 1024,    // see queue_open_window
 };
 #define DAY_MS ((uint64_t)24 * 60 * 60 * 1000)
 
@@ -319,20 +318,6 @@ static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, con
     track->next = sk_rule_first_end(view->rule, last.time + 1);
 }
 
-// The time of the series' last reading before the site has stepped back. 0: the site has not.
-static uint64_t last_at_wrong_date(const sk_rule_view *view, sk_slice key)
-{
-    const sk_rule_track *track = view->track;
-    // If only the node that stamps is back, its readings look like a backlog, after which the window would fill further.
-    bool may_be_back = sk_rule_crosses_for_good(view->rule, false) && sk_wrong_date_first(view->keyspace, key);
-    // A space may follow the clocks back before it learns of the step. Without a lead, the rule has gone by those.
-    bool is_back = !track->ahead && (track->seen > view->wall_ms + SK_STALE_AGE_MS || may_be_back);
-    if (!is_back && (track->seen <= view->wall_ms || !sk_is_wrong_date(view->keyspace, track->seen))) return 0;
-    // A reading that was under way during the step has not been seen.
-    return track->written > track->seen && sk_is_wrong_date(view->keyspace, track->written) ? track->written
-                                                                                            : track->seen;
-}
-
 // No reading will close the windows that were open under the site's wrong date. As after a power cut, the series' next one
 // has them judged by what they hold. Their age is unknown, so they end no alarm, and switch only a cut-out.
 static void queue_open_window(sk_rule_editor *editor, const sk_rule_view *view, sk_slice key)
@@ -340,19 +325,9 @@ static void queue_open_window(sk_rule_editor *editor, const sk_rule_view *view, 
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
     if (view->level < SK_LEVEL_6 || !rule->window_ms || !rule->threshold || (track->flags & SK_TRACK_FIRING)) return;
-    uint64_t stranded = last_at_wrong_date(view, key);
-    if (!stranded) return;
-    // A total or a difference may be small only because its window was cut short.
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL && sk_rule_crosses(view, false, 0)) return;
-    uint64_t last = sk_rule_first_end(rule, stranded + SK_RULE_NEAR_MS), work = 0;
-    for (uint64_t end = sk_rule_pending(view, track->next); end <= last && work < OPEN_SAMPLES_MAX; work++) {
-        sk_rule_arrival window = {.sample.time = end, .is_late = !sk_rule_cuts_out(rule)};
-        if (sk_rule_judge(view, end, OPEN_SAMPLES_MAX, &window.sample.value, &work) == SK_RULE_EVENT) {
-            (void)enqueue(editor, view, key, window);
-            break;
-        }
-        end = sk_rule_pending(view, end + sk_rule_every(rule));
-    }
+    sk_rule_arrival window = {.is_late = !sk_rule_cuts_out(rule)};
+    uint64_t work = 0;
+    if (sk_missed_window_at_wrong_date(view, &window.sample, &work)) (void)enqueue(editor, view, key, window);
     editor->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
 }
 
@@ -375,6 +350,18 @@ static void set_back(const sk_rule_view *view, uint64_t time)
     track->flags |= SK_TRACK_SET_BACK;
     track->seen = time ? time - 1 : 0;
     if (view->rule->window_ms && end < track->next) track->next = end;
+}
+
+// A delayed reading may be the present one, though the rule has followed a clock into the future. Its windows begin again
+// there only for an alarm, since they give up those that are open. The lead stays, as the clock may still be wrong.
+static bool goes_back_for_delayed(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+{
+    uint64_t work = 0;
+    if (!view->rule->window_ms || (view->track->flags & SK_TRACK_FIRING) || starts(view)) return false;
+    bool goes =
+        may_be_present(view, event, event->to) && sk_missed_window_may_alarm(view, event->from, event->to, &work);
+    editor->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
+    return goes;
 }
 
 // The windows that a clock jumps over on its way forward again have had their turn.
@@ -435,9 +422,11 @@ static bool follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
         follows = is_present ? track->seen > wall_ms : in_1970 || (is_believed && time + SK_RULE_NEAR_MS < track->seen);
         if (follows || comes_after_wrong_date(view, event, wall_ms)) queue_unjudged(editor, view, event);
-        if (follows) queue_open_window(editor, view, event->key);
+        bool goes_back = follows || goes_back_for_delayed(editor, view, event);
+        if (goes_back) queue_open_window(editor, view, event->key);
         if (follows) queue_missed_end(editor, view, event);
-        if (follows) set_back(view, event->from);
+        if (goes_back) set_back(view, event->from);
+        is_believed |= goes_back;
         if (follows && !holds_alarm(track) && starts(view)) track->flags |= SK_TRACK_DOUBTED;
     } else if (track->flags & SK_TRACK_SET_BACK) {
         if (!single) skip_old_windows(view, event->from);

@@ -1,5 +1,6 @@
 #include "site/rules/state/last_window.h"
 
+#include <math.h>
 #include "base/level.h"
 #include "base/numbers.h"
 #include "site/rules/state/device_clock.h"
@@ -10,6 +11,24 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
+
+sk_sample sk_last_window_reading(const sk_rule_view *view)
+{
+    sk_sample last;
+    if (!(view->track->flags & SK_TRACK_SET_BACK)) return view->reader->series->newest;
+    return sk_series_last_until(view->reader, view->track->seen, &last) ? last : (sk_sample){0, NAN};
+}
+
+// After a step back, the last reading may have been deleted, or its windows may hold later samples of the wrong clock.
+static bool is_last_unsure(const sk_rule_view *view)
+{
+    sk_sample later;
+    uint64_t seen = view->track->seen;
+    if (!(view->track->flags & SK_TRACK_SET_BACK)) return false;
+    return sk_last_window_reading(view).time != seen ||
+           (sk_series_first_from(view->reader, seen + 1, &later) &&
+            later.time < sk_rule_first_end(view->rule, seen + view->rule->window_ms));
+}
 
 static bool holds_until_changed(const sk_rule_view *view)
 {
@@ -63,16 +82,16 @@ static bool still_holds(const sk_rule_view *view)
     const sk_rule *rule = view->rule;
     sk_sample last;
     if (rule->of_change) return view->track->written_at; // a step from before the rule may be long ago
-    return sk_rule_measure(rule) == SK_MEASURE_LEVEL &&
-           sk_rule_last_valid(view->reader, rule, view->reader->series->newest.time, &last) &&
-           sk_last_window_proves(view, last.value) && (!rule->for_ms || last.time == view->reader->series->newest.time);
+    uint64_t time = sk_last_window_reading(view).time;
+    return sk_rule_measure(rule) == SK_MEASURE_LEVEL && sk_rule_last_valid(view->reader, rule, time, &last) &&
+           sk_last_window_proves(view, last.value) && (!rule->for_ms || last.time == time);
 }
 
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule *rule = view->rule;
     if (view->level < SK_LEVEL_6 || !rule->window_ms || end == SK_RULE_NEVER || rule->word.size) return false;
-    if (view->track->flags & (SK_TRACK_FIRING | SK_TRACK_SET_BACK)) return false;
+    if ((view->track->flags & SK_TRACK_FIRING) || is_last_unsure(view)) return false;
     bool switches = sk_rule_keeps_truth(rule, view->level);
     if ((!switches && !rule->severity) || (!proves_high(view) && !proves_low(view))) return false;
     if (rule->of_change && (rule->every_ms > sk_rule_span_step(rule->window_ms) || sk_rule_counts_rests(view)))
@@ -85,16 +104,15 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
 uint64_t sk_last_window_held_end(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;
-    const sk_series *series = view->reader->series;
-    if (!rule->window_ms || !series->filled || sk_rule_measure(rule) != SK_MEASURE_LEVEL) return 0;
-    uint64_t end = sk_rule_first_end(rule, series->newest.time + rule->window_ms);
-    bool is_beyond = sk_last_window_proves(view, series->newest.value);
-    return is_beyond && holds_on(view) && sk_last_window_may_close(view, end) ? end : 0;
+    if (!rule->window_ms || !view->reader->series->filled || sk_rule_measure(rule) != SK_MEASURE_LEVEL) return 0;
+    sk_sample last = sk_last_window_reading(view);
+    uint64_t end = sk_rule_first_end(rule, last.time + rule->window_ms);
+    return sk_last_window_proves(view, last.value) && holds_on(view) && sk_last_window_may_close(view, end) ? end : 0;
 }
 
 uint64_t sk_last_window_end(const sk_rule_view *view, uint64_t end)
 {
-    uint64_t first = sk_rule_first_end(view->rule, view->reader->series->newest.time);
+    uint64_t first = sk_rule_first_end(view->rule, sk_last_window_reading(view).time);
     return end > first && end <= sk_last_window_held_end(view) ? end : first;
 }
 
@@ -104,7 +122,7 @@ uint64_t sk_last_window_silent_at(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule_track *track = view->track;
     if (!track->written_at) return 0;
-    uint64_t newest = view->reader->series->newest.time;
+    uint64_t newest = sk_last_window_reading(view).time;
     uint64_t arrival = sk_minus(sk_rule_series_now(view), sk_minus(view->clock_ms, track->written_at));
     uint64_t grace_ms = newest + SK_STALE_AGE_MS < arrival ? SK_STALE_SETTLES_MS : SK_RULE_NEAR_MS;
     uint64_t rest_ms = sk_rule_window_closes(view->rule, sk_last_window_end(view, end)) - newest;

@@ -17,13 +17,15 @@
 
 #include "site/rules/state/view.h"
 
+// The reading after which the series is silent. It is the newest sample, unless the series' clock was set back.
+sk_sample sk_last_window_reading(const sk_rule_view *view);
 // Whether the open windows from `end` on are of a kind that silence can close.
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end);
 bool sk_last_window_proves(const sk_rule_view *view, double value); // L2, by an open window's value so far
-// The end of the first window after the newest sample, if the value that holds would begin an alarm there. Else 0. The
+// The end of the first window after the last reading, if the value that holds would begin an alarm there. Else 0. The
 // windows up to it close one by one.
 uint64_t sk_last_window_held_end(const sk_rule_view *view);
-// The window with which the one at `end` closes. Unless a value holds, it is the first with the newest sample.
+// The window with which the one at `end` closes. Unless a value holds, it is the first with the last reading.
 uint64_t sk_last_window_end(const sk_rule_view *view, uint64_t end);
 uint64_t sk_last_window_silent_at(const sk_rule_view *view, uint64_t end); // by the space's clock: then it may close
 

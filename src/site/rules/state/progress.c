@@ -134,8 +134,9 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
     bool rests = sk_rule_counts_rests(view) && sk_rest_has_value(view, sk_rule_window(rule, next));
     if ((counts_empty(view) || rests) && has_begun && sk_rule_crosses(view, has(view, SK_TRACK_FIRING), 0)) return next;
     if (!sk_rule_has_windows(rule)) return SK_RULE_NEVER;
-    if (!sk_series_first_from(view->reader, sk_rule_window(rule, next).from, &sample))
-        return next == sk_last_window_held_end(view) ? next : SK_RULE_NEVER;
+    bool has_more = sk_series_first_from(view->reader, sk_rule_window(rule, next).from, &sample);
+    if ((!has_more || has(view, SK_TRACK_SET_BACK)) && next == sk_last_window_held_end(view)) return next;
+    if (!has_more) return SK_RULE_NEVER;
     uint64_t end = sk_rule_first_end(rule, sample.time);
     return end > next ? end : next;
 }
@@ -231,7 +232,7 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     bool is_empty = !sk_aggregate_is_filled(&aggregate, rule->aggregator) && !counts_empty(view);
     bool rests = sk_rule_counts_rests(view);
     if (is_empty && end == sk_last_window_held_end(view)) {
-        *value = view->reader->series->newest.value;
+        *value = sk_last_window_reading(view).value;
         return SK_RULE_EVENT;
     }
     if (is_empty && (!rests || aggregate.nans || !sk_rest_has_value(view, window))) return SK_RULE_QUIET;
