@@ -48,7 +48,8 @@ bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time)
 {
     const sk_rule *rule = view->rule;
     sk_sample sample;
-    if (rule->window_ms || !sk_rule_keeps_truth(rule, view->level)) return true;
+    if (!sk_rule_keeps_truth(rule, view->level)) return true;
+    if (rule->window_ms) return !has(view, SK_TRACK_REWOUND) || sk_rule_cuts_out(rule);
     if (has(view, SK_TRACK_REFILLED)) return !sk_rule_only_starts(rule) && !sk_rule_starts_when(rule, true);
     if (!sk_rule_only_starts(rule)) return true;
     return sk_series_last_until(view->reader, time, &sample) && sk_rule_is_valid(rule, sample.value);

@@ -5,18 +5,19 @@
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/index.h"
+#include "site/rules/state/last_window.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
+#include "site/rules/state/truth.h"
 #include "site/series/state/last_deleted.h"
 #include "site/series/state/value.h"
 
 // The place of a clock that was set back must not move.
 static bool follows_present(const sk_rule *rule, const sk_rule_track *track)
 {
-    return rule->threshold && !rule->window_ms &&
-           !(track->flags & (SK_TRACK_FRESH | SK_TRACK_GONE | SK_TRACK_SET_BACK));
+    return rule->threshold && !(track->flags & (SK_TRACK_FRESH | SK_TRACK_GONE | SK_TRACK_SET_BACK));
 }
 
 // A reading that is deleted for its wrong date may well have been true.
@@ -40,6 +41,15 @@ static uint64_t present_end(const sk_keyspace *keyspace, sk_slice key, const sk_
 {
     sk_series_value value = sk_series_value_at(&(sk_value_setup){.own = keyspace, .key = key}, series, at_ms);
     return sk_series_value_holds(&value) ? sk_rule_first_end(rule, value.time) : SK_RULE_NEVER;
+}
+
+static bool crosses(const sk_series *series, const sk_rule *rule, sk_sample stored)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    sk_rule_view view = {.rule = rule, .reader = &reader};
+    return sk_rule_crosses(&view, false, sk_rule_reading(reader.series, stored).value);
 }
 
 // Whether the present reading leads a rule that switches back to where it stood before the first deletion.
@@ -69,6 +79,41 @@ static void uncover(const sk_series *series, const sk_rule *rule, sk_rule_track 
     go_to(track, end);
 }
 
+// Opens the windows of the reading that is left again, if silence will close them for an alarm. `seen` stays where the rule
+// has been. False: the track is unchanged.
+static bool uncover_windows(const sk_keyspace *keyspace, sk_slice key, const sk_series *series, const sk_rule *rule,
+                            sk_rule_track *track, sk_deleted_period period, uint64_t wall_ms)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    sk_rule_view view = {rule, track, &reader, wall_ms, keyspace->clock_ms, SK_LEVEL_6, keyspace, key};
+    sk_last_deleted deleted = sk_last_deleted_of(keyspace, key);
+    if (!deleted.at_ms || period.to < series->newest.time ||
+        !has_lost_present(keyspace, track, (sk_deleted_period){series->newest.time + 1, SK_TIME_MAX}, wall_ms))
+        return false;
+    uint64_t end = present_end(keyspace, key, series, rule, sk_rule_later(wall_ms, track->seen));
+    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL || !sk_last_window_may_close(&view, end) ||
+        !sk_last_window_proves(&view, reader.series->newest.value))
+        return false;
+    // Otherwise the alarm was coming anyway.
+    if (!crosses(series, rule, deleted.reading))
+        track->flags = (track->flags & ~(uint64_t)SK_TRACK_HAS_HELD) | SK_TRACK_REWOUND;
+    go_to(track, sk_min(end, track->next));
+    return true;
+}
+
+// After a new reading or an undo, the rule leaves those windows behind. A reading that bears its alarm out may switch.
+static void cover_windows(const sk_rule *rule, const sk_series_event *event, sk_rule_track *track)
+{
+    uint64_t time = event->is_history ? event->to : event->from;
+    if (!(track->flags & SK_TRACK_FIRING)) time = sk_min(time, track->seen); // later windows have not been judged
+    track->next = sk_rule_later(track->next, sk_rule_first_end(rule, sk_minus(time, rule->late_ms)));
+    track->flags &= ~(uint64_t)SK_TRACK_REWOUND;
+    if (!event->is_history && crosses(event->series, rule, event->series->newest))
+        track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
+}
+
 // `deleted` is NULL for a correction.
 static void judge_again(sk_keyspace *keyspace, sk_slice key, const sk_series *series, const sk_deleted_period *deleted,
                         uint64_t wall_ms)
@@ -79,11 +124,15 @@ static void judge_again(sk_keyspace *keyspace, sk_slice key, const sk_series *se
         sk_rule_track *track = &search.track;
         if (!search.has_track || !follows_present(search.rule, track)) continue;
         bool switches = sk_rule_keeps_truth(search.rule, SK_LEVEL_6), has_state = switches || search.rule->severity;
-        if (deleted ? !has_state || !has_lost_present(keyspace, track, *deleted, wall_ms) : switches) continue;
-        uint64_t end = present_end(keyspace, key, series, search.rule, sk_rule_later(wall_ms, track->seen));
-        if (end >= track->next) continue;
-        if (deleted) uncover(series, search.rule, track, end);
-        else if (!(track->flags & SK_TRACK_RAISED_LATE)) go_to(track, end);
+        if (search.rule->window_ms) {
+            if (!deleted || !uncover_windows(keyspace, key, series, search.rule, track, *deleted, wall_ms)) continue;
+        } else {
+            if (deleted ? !has_state || !has_lost_present(keyspace, track, *deleted, wall_ms) : switches) continue;
+            uint64_t end = present_end(keyspace, key, series, search.rule, sk_rule_later(wall_ms, track->seen));
+            if (end >= track->next) continue;
+            if (deleted) uncover(series, search.rule, track, end);
+            else if (!(track->flags & SK_TRACK_RAISED_LATE)) go_to(track, end);
+        }
         sk_rule_track_put(&editor, search.rule->id, key, track);
         sk_rule_stamp_change(&editor);
     }
@@ -109,6 +158,18 @@ bool sk_revalued_would_start(const sk_rule_view *view, double value)
     return sk_rule_starts_when(view->rule, firing != sk_rule_crosses(view, firing, value));
 }
 
+uint64_t sk_revalued_proven_until(const sk_rule_view *view)
+{
+    const sk_rule *rule = view->rule;
+    const sk_series *readings = view->reader->series;
+    if (!rule->window_ms || !(view->track->flags & SK_TRACK_FIRING) || !sk_rule_protects(rule)) return 0;
+    sk_last_deleted deleted = sk_last_deleted_of(view->keyspace, view->key);
+    if (!deleted.at_ms || deleted.reading.time > view->wall_ms || sk_rule_measure(rule) != SK_MEASURE_LEVEL) return 0;
+    bool is_proven = sk_last_window_proves(view, sk_rule_reading(readings, deleted.reading).value) ||
+                     (readings->filled && sk_last_window_proves(view, readings->newest.value));
+    return is_proven ? deleted.reading.time : 0;
+}
+
 // A sample that has a successor before the rule's next step, as in a transaction, was never the present one.
 static void pass_uncovered(const sk_rule *rule, const sk_series_event *event, sk_rule_track *track)
 {
@@ -121,6 +182,10 @@ void sk_revalued_by_write(const sk_keyspace *keyspace, const sk_rule *rule, cons
                           sk_rule_track *track)
 {
     if (!(track->flags & SK_TRACK_REWOUND)) return;
+    if (rule->window_ms) {
+        if (!sk_last_deleted_of(keyspace, event->key).at_ms) cover_windows(rule, event, track);
+        return;
+    }
     if (!event->is_history) {
         pass_uncovered(rule, event, track);
         track->flags &= ~(uint64_t)SK_TRACK_REFILLED;

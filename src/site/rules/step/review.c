@@ -6,6 +6,7 @@
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/remarks.h"
+#include "site/rules/state/revalued.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/step/alarms.h"
 #include "site/rules/step/silencing.h"
@@ -59,17 +60,23 @@ static void review_flags(sk_rule_step *step, sk_slice key, sk_rule_track *track)
 }
 
 // The rule goes on at the series' newest sample, or at earlier ones that it has yet to judge.
-static void review_progress(const sk_rule_step *step, const sk_series *series, sk_rule_track *track)
+static void review_progress(const sk_rule_step *step, sk_slice key, const sk_series *series, sk_rule_track *track)
 {
     const sk_rule *rule = step->rule;
     sk_rule_readings room;
     sk_series_reader reader;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
-    sk_rule_view view = {rule, track, &reader, step->now_ms, .level = step->run->setup->context.level};
+    unsigned level = step->run->setup->context.level;
+    sk_rule_view view = {rule, track, &reader, step->now_ms, clock_of(step), level, step->run->keyspace, key};
     uint64_t next = sk_rule_first_judged(&view, track->seen), patience = sk_rule_patience(&view);
     // An older reading must not end a cut-out whose present one is invalid, perhaps by the new range.
     if ((track->flags & SK_TRACK_FIRING) && sk_rule_protects(rule))
         next = sk_rule_first_end(rule, sk_minus(track->seen, rule->late_ms));
+    // What a deletion has left of a window must not end it either.
+    bool judges_anew = rule->window_ms && rule->threshold && sk_rule_keeps_truth(rule, level);
+    uint64_t proven = judges_anew ? sk_revalued_proven_until(&view) : 0;
+    if (proven) next = sk_rule_first_end(rule, proven + rule->window_ms);
+    else if (judges_anew) track->flags |= SK_TRACK_REDEFINED;
     bool keeps_place =
         !rule->window_ms && ((track->flags & SK_TRACK_SET_BACK) || (track->due <= step->now_ms && track->next < next));
     if (!(track->flags & SK_TRACK_FRESH) && !keeps_place) track->next = next;
@@ -98,13 +105,11 @@ static void review_track(sk_rule_step *step, uint64_t reasons, sk_slice key)
         bool matches =
             sk_series_get(&store, key, &series) && sk_rule_selects(step->run->keyspace, rule, key, series.labels);
         review_flags(step, key, &track);
-        review_progress(step, matches ? &series : &(sk_series){0}, &track);
+        review_progress(step, key, matches ? &series : &(sk_series){0}, &track);
         if (!rule->keeps_claims) memset(track.claims, 0, sizeof track.claims);
         if (matches) sk_rule_claim(&step->editor, rule, series.labels, false, &track);
         if (matches) track.flags &= ~(uint64_t)SK_TRACK_EDITED;
         track.flags = matches ? track.flags & ~(uint64_t)SK_TRACK_GONE : track.flags | SK_TRACK_GONE;
-        if (rule->window_ms && rule->threshold && sk_rule_keeps_truth(rule, step->run->setup->context.level))
-            track.flags |= SK_TRACK_REDEFINED;
         track.due = 0;
     }
     sk_rule_track_put(&step->editor, rule->id, key, &track);

@@ -190,6 +190,8 @@ static bool awaits_for(const series_visit *visit)
 static bool is_of_past(series_visit *visit, uint64_t time)
 {
     if (!sk_rule_keeps_truth(visit->rule, visit->view.level)) return false;
+    if (visit->rule->window_ms && (visit->track.flags & SK_TRACK_REWOUND) && !sk_rule_cuts_out(visit->rule))
+        return true;
     if (visit->rule->window_ms) return !is_urgent(visit, time) && is_overtaken(visit, time, true);
     if ((visit->track.flags & (SK_TRACK_UNCOVERED | SK_TRACK_REFILLED)) && !would_stop(visit) && !awaits_for(visit))
         return true;
