@@ -118,18 +118,15 @@ static uint64_t wait_ms(const sk_downtime *self, sk_listening silence)
 }
 
 // H5. The upper bound keeps later outages from telling the same death for ever, and outlasts the wait of H3.
-static bool has_died(const sk_downtime *self, uint64_t newest_ms, sk_listening silence)
+static bool has_died(const sk_downtime *self, const sk_series *series, uint64_t newest_ms, sk_listening silence)
 {
     const sk_condition_selector *selector = self->selector;
     if (selector->lack != SK_LACK_IN_AMOUNT || !selector->is_input || selector->may_be_missing) return false;
     if (newest_ms + self->span_ms > self->end_ms || silence.first_ms >= self->span_ms) return false;
     uint64_t left_ms = sk_rule_later(wait_ms(self, silence), sk_minus(CONNECT_MS_MAX, silence.between_ms));
-    return self->end_ms >= self->back_ms + left_ms && silence.between_ms < self->span_ms + 2 * (uint64_t)SILENT_MS_MAX;
-}
-
-// H5. A slow sensor may be within its usual pause, which a restart can have begun anew.
-static bool is_overdue(const sk_downtime *self, const sk_series *series, sk_listening silence)
-{
+    if (self->end_ms < self->back_ms + left_ms || silence.between_ms >= self->span_ms + 2 * (uint64_t)SILENT_MS_MAX)
+        return false;
+    // A slow sensor may be within its usual pause, which a restart can have begun anew.
     uint64_t uptime_ms = silence.between_ms + (self->end_ms - self->back_ms);
     return uptime_ms >= self->span_ms || uptime_ms >= sk_series_usual_pace_ms(series, series->newest.time);
 }
@@ -137,12 +134,10 @@ static bool is_overdue(const sk_downtime *self, const sk_series *series, sk_list
 bool sk_downtime_has_died(const sk_downtime *self, const sk_watched_input *input)
 {
     uint64_t newest_ms = sk_input_site_time(input, sk_minus(input->memory.newest, 1));
-    if (input->is_idle || newest_ms >= self->back_ms) return false;
-    sk_listening silence = listening_since(self, newest_ms, 0);
     sk_series_store room;
     sk_series series;
-    return has_died(self, newest_ms, silence) && sk_look_series(self->look, input, &room, &series) &&
-           is_overdue(self, &series, silence);
+    return !input->is_idle && newest_ms < self->back_ms && sk_look_series(self->look, input, &room, &series) &&
+           has_died(self, &series, newest_ms, listening_since(self, newest_ms, 0));
 }
 
 // H5. With sensors' arithmetic a meter's value holds on. Any other window stays as it was just before it ceased to give a
@@ -192,12 +187,12 @@ void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, 
         series->lag_ms += (int64_t)sk_minus(self->end_ms - newest_ms, age_ms);
     } else if (selector->lack == SK_LACK_OF_RECENT) {
         series->lag_ms += (int64_t)silence.down_ms;
-    } else if (has_died(self, newest_ms, silence)) {
+    } else {
         // After a shorter silence, the longer window still has readings.
-        uint64_t silent_ms = silence.first_ms + silence.between_ms + (self->end_ms - self->back_ms);
+        uint64_t silent_ms = silence.first_ms + silence.between_ms + sk_minus(self->end_ms, self->back_ms);
         sk_series dead;
         if (silent_ms >= self->span_ms && sk_input_survey_series(survey, series, &dead) &&
-            is_overdue(self, &dead, silence))
+            has_died(self, &dead, newest_ms, silence))
             keep_last_readings(self, &dead, newest, series);
     }
 }
