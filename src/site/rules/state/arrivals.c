@@ -799,7 +799,8 @@ void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event)
         sk_series_reader reader;
         sk_rule_readings room;
         sk_series_reader_init(&reader, sk_rule_readings_of(&room, search.rule, event->series));
-        sk_rule_view view = {search.rule, track, &reader, .clock_ms = editor->keyspace->clock_ms, .level = SK_LEVEL_6};
+        const sk_keyspace *keyspace = editor->keyspace;
+        sk_rule_view view = {search.rule, track, &reader, 0, keyspace->clock_ms, SK_LEVEL_6, keyspace, event->key};
         uint64_t first = sk_minus(track->next, sk_rule_every(search.rule));
         track->due = 0;
         if (track->flags & SK_TRACK_FRESH) {
@@ -826,7 +827,7 @@ void sk_rules_judge_again(sk_rule_editor *editor, sk_slice key, uint64_t newest)
     for (sk_rule_search_begin(&search, editor->keyspace, key, false); sk_rule_search_next(&search);) {
         sk_rule_track *track = &search.track;
         if (!search.has_track || !holds_alarm(track) || search.rule->window_ms || !search.rule->threshold) continue;
-        sk_rule_view view = {search.rule, track, .level = SK_LEVEL_6};
+        sk_rule_view view = {search.rule, track, .level = SK_LEVEL_6, .keyspace = editor->keyspace, .key = key};
         if (!sk_rule_protects(search.rule) || reached(&view) <= newest) continue;
         sk_rule_arrival arrival = {sk_rule_reading(&series, series.newest), .after = newest};
         track->due = 0;

@@ -1,6 +1,7 @@
 #include "site/rules/state/progress.h"
 
 #include <math.h>
+#include "base/assert.h"
 #include "base/level.h"
 #include "base/numbers.h"
 #include "site/rules/state/evidence.h"
@@ -131,6 +132,7 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
 {
     const sk_rule *rule = view->rule;
     sk_sample sample;
+    SK_ASSERT(view->keyspace);
     bool has_begun = next > sk_rule_every(rule);
     bool rests = sk_rule_counts_rests(view) && sk_rest_has_value(view, sk_rule_window(rule, next));
     if ((counts_empty(view) || rests) && has_begun && sk_rule_crosses(view, has(view, SK_TRACK_FIRING), 0)) return next;
@@ -171,6 +173,7 @@ uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
+    SK_ASSERT(view->keyspace);
     if (end == SK_RULE_NEVER) return SK_RULE_NEVER;
     // After a clock was set back, the samples beyond `seen` are from before that, and close nothing.
     bool set_back = has(view, SK_TRACK_SET_BACK);
@@ -226,6 +229,7 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     const sk_rule *rule = view->rule;
     sk_window window = sk_rule_window(rule, end), rest = window;
     sk_aggregate aggregate = {0};
+    SK_ASSERT(view->keyspace);
     view->reader->work = 0;
     bool whole = sk_series_aggregate(view->reader, &rest, 2 * samples_max, &aggregate);
     *work += aggregate.count + aggregate.nans;

@@ -10,8 +10,8 @@ typedef struct sk_rule_view {
     sk_series_reader *reader;
     uint64_t wall_ms, clock_ms; // the time of day, and the space's clock, which is never set
     unsigned level;
-    const sk_keyspace *keyspace; // for closing and judging windows
-    sk_slice key;                // of the series; likewise
+    const sk_keyspace *keyspace; // NULL only in a view that is made for sk_rule_crosses
+    sk_slice key;                // of the series there
 } sk_rule_view;
 
 // The time of day by the clock that gives the series its times.
