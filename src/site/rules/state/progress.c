@@ -1,6 +1,7 @@
 #include "site/rules/state/progress.h"
 
 #include <math.h>
+#include "base/assert.h"
 #include "base/level.h"
 #include "base/numbers.h"
 #include "site/rules/state/evidence.h"
@@ -48,7 +49,8 @@ bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time)
 {
     const sk_rule *rule = view->rule;
     sk_sample sample;
-    if (rule->window_ms || !sk_rule_keeps_truth(rule, view->level)) return true;
+    if (!sk_rule_keeps_truth(rule, view->level)) return true;
+    if (rule->window_ms) return !has(view, SK_TRACK_REWOUND) || sk_rule_cuts_out(rule);
     if (has(view, SK_TRACK_REFILLED)) return !sk_rule_only_starts(rule) && !sk_rule_starts_when(rule, true);
     if (!sk_rule_only_starts(rule)) return true;
     return sk_series_last_until(view->reader, time, &sample) && sk_rule_is_valid(rule, sample.value);
@@ -130,12 +132,14 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
 {
     const sk_rule *rule = view->rule;
     sk_sample sample;
+    SK_ASSERT(view->keyspace);
     bool has_begun = next > sk_rule_every(rule);
     bool rests = sk_rule_counts_rests(view) && sk_rest_has_value(view, sk_rule_window(rule, next));
     if ((counts_empty(view) || rests) && has_begun && sk_rule_crosses(view, has(view, SK_TRACK_FIRING), 0)) return next;
     if (!sk_rule_has_windows(rule)) return SK_RULE_NEVER;
-    if (!sk_series_first_from(view->reader, sk_rule_window(rule, next).from, &sample))
-        return next == sk_last_window_held_end(view) ? next : SK_RULE_NEVER;
+    bool has_more = sk_series_first_from(view->reader, sk_rule_window(rule, next).from, &sample);
+    if ((!has_more || has(view, SK_TRACK_SET_BACK)) && next == sk_last_window_held_end(view)) return next;
+    if (!has_more) return SK_RULE_NEVER;
     uint64_t end = sk_rule_first_end(rule, sample.time);
     return end > next ? end : next;
 }
@@ -169,6 +173,7 @@ uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
+    SK_ASSERT(view->keyspace);
     if (end == SK_RULE_NEVER) return SK_RULE_NEVER;
     // After a clock was set back, the samples beyond `seen` are from before that, and close nothing.
     bool set_back = has(view, SK_TRACK_SET_BACK);
@@ -224,6 +229,7 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     const sk_rule *rule = view->rule;
     sk_window window = sk_rule_window(rule, end), rest = window;
     sk_aggregate aggregate = {0};
+    SK_ASSERT(view->keyspace);
     view->reader->work = 0;
     bool whole = sk_series_aggregate(view->reader, &rest, 2 * samples_max, &aggregate);
     *work += aggregate.count + aggregate.nans;
@@ -231,7 +237,7 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     bool is_empty = !sk_aggregate_is_filled(&aggregate, rule->aggregator) && !counts_empty(view);
     bool rests = sk_rule_counts_rests(view);
     if (is_empty && end == sk_last_window_held_end(view)) {
-        *value = view->reader->series->newest.value;
+        *value = sk_last_window_reading(view).value;
         return SK_RULE_EVENT;
     }
     if (is_empty && (!rests || aggregate.nans || !sk_rest_has_value(view, window))) return SK_RULE_QUIET;
