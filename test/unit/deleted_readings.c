@@ -297,9 +297,16 @@ static void one_reading_starts_it(void **state)
     assert_true(has("sent", "ON"));
 }
 
-static void a_critical_rule_does_not_wait(void **state)
+static void a_critical_rule_waits_too(void **state)
 {
     uncover_a_start("SEVERITY critical TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}'");
+    assert_true(has("events", "firing"));
+    assert_false(has("sent", "ON"));
+}
+
+static void a_siren_does_not_wait(void **state)
+{
+    uncover_a_start("SEVERITY critical TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}' UNTILACK");
     assert_true(has("sent", "ON"));
 }
 
@@ -391,7 +398,8 @@ int main(void)
         ALL_RULES(nor_does_an_upload_start_one),
         TEST(one_reading_starts_it, "s", PRESENT),
         TEST(one_reading_starts_it, "barn:s", PRESENT),
-        TEST(a_critical_rule_does_not_wait, "s", PRESENT),
+        TEST(a_critical_rule_waits_too, "s", PRESENT),
+        TEST(a_siren_does_not_wait, "s", PRESENT),
         TEST(another_sensor_starts_and_stops_it, "s", EACH),
         TEST(a_running_device_goes_on, "s", PRESENT),
         TEST(an_older_limit_counts_from_the_next_reading, "s", LIMIT),

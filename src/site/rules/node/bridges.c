@@ -71,7 +71,7 @@ uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *inpu
     sk_description description = sk_description_of(series.description);
     if (sk_description_hold_ms(&description) != SK_HOLD_CHANGE) return 0;
     const sk_keyspace *own = sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine);
-    const sk_keyspace *site = sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
+    const sk_keyspace *site = sk_look_site(look);
     sk_absence_records records = sk_absence_records_of(site, own, (int64_t)look->wall_ms);
     sk_series_absences absences;
     sk_series_absences_init(&absences, &records, input->key, &series, SK_HOLD_CHANGE);
@@ -156,7 +156,7 @@ typedef struct patch_effects {
 // A device that a label names is taken for no siren.
 static patch_effects effects_of(const sk_look *look, const sk_rule *rule, sk_slice text)
 {
-    const sk_keyspace *site = sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
+    const sk_keyspace *site = sk_look_site(look);
     patch_effects effects = {0};
     sk_slice patch;
     char word[SK_ORDER_VALUE_SIZE];

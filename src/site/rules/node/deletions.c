@@ -5,6 +5,7 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/series/state/last_deleted.h"
 
 static double value_of(const sk_rule *rule, const sk_series *series, sk_sample stored)
@@ -27,24 +28,28 @@ static bool was_retired(const sk_keyspace *keyspace, sk_slice key, sk_sample new
     return sk_series_retired_since(keyspace, key, &(sk_series){.filled = true, .newest = newest});
 }
 
-void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_keyspace *keyspace,
-                         const sk_series *series, sk_watched_input *input)
+void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
+                         const sk_keyspace *keyspace, const sk_series *series, sk_watched_input *input)
 {
     input->deletion = (sk_input_deletion){0};
     if (!keyspace || !gaps->switches) return;
-    // A program may end a flag by emptying it. No older reading is left then by which a device could start.
-    if (!gaps->protects && !(gaps->only_starts && series->filled)) return;
     sk_last_deleted deleted = sk_last_deleted_of(keyspace, input->key);
     if (!deleted.at_ms || (!series->filled && !has_values(gaps, input))) return;
+    // A program may end a flag by emptying it. No older reading is left then by which a device could start.
+    bool holds_start =
+        series->filled && sk_start_waits(sk_look_site(look), rule, true, sk_minus(look->wall_ms, series->newest.time));
+    if (!gaps->protects && !holds_start) return;
     if (gaps->protects &&
         (was_retired(keyspace, input->key, deleted.reading) || was_retired(keyspace, input->key, deleted.final)))
         return;
+    bool is_ahead = !deleted.is_misdated && deleted.reading.time > deleted.at_ms + SK_STALE_AGE_MS;
     // After an undo, the query may read the older samples of the wrong date by their times.
-    bool is_changed = !series->filled || series->newest.time >= deleted.reading.time ||
+    bool is_changed = !series->filled || is_ahead || series->newest.time >= deleted.reading.time ||
                       sk_bits_of(series->newest.value) != sk_bits_of(deleted.reading.value);
     double final_value = series->filled ? NAN : value_of(rule, series, deleted.final);
-    input->deletion = (sk_input_deletion){deleted.at_ms, value_of(rule, series, deleted.reading), final_value,
-                                          is_changed, deleted.is_misdated};
+    input->deletion = (sk_input_deletion){
+        deleted.at_ms, value_of(rule, series, deleted.reading), final_value, is_changed, deleted.is_misdated, is_ahead,
+        holds_start};
 }
 
 static bool has_left(const sk_watched_input *input)
@@ -85,8 +90,9 @@ bool sk_deletions_can_try(const sk_rule_gaps *gaps, const sk_watched_input *inpu
 double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports *reports,
                                 const sk_watched_input *input, uint64_t wall_ms)
 {
-    uint64_t other_ms = input->selector == reports->selector ? reports->other_ms : reports->latest_ms;
-    bool is_outlived = gaps->protects && !input->deletion.is_misdated && other_ms > deletion_of(input, wall_ms);
+    if (gaps->protects && input->deletion.is_misdated) return input->deletion.value;
+    bool needs_other = input->selector == reports->selector && (gaps->protects || !input->is_missing);
+    bool is_outlived = (needs_other ? reports->other_ms : reports->latest_ms) > deletion_of(input, wall_ms);
     return is_outlived ? input->deletion.final_value : input->deletion.value;
 }
 
@@ -96,7 +102,12 @@ sk_deletion_doubts sk_deletion_doubts_of(const sk_rule_gaps *gaps, const sk_watc
     if (!input->deletion.is_changed || !has_values(gaps, input)) return doubts;
     doubts.deleted_ms = deletion_of(input, wall_ms);
     doubts.is_misdated = input->deletion.is_misdated;
-    if (sk_deletions_can_try(gaps, input)) return doubts;
+    doubts.holds_start = input->deletion.holds_start;
+    if (sk_deletions_can_try(gaps, input)) {
+        doubts.needs_trial = !gaps->protects && !input->deletion.is_ahead;
+        doubts.has_final = input->is_idle;
+        if (!input->deletion.is_ahead || input->is_idle) return doubts;
+    }
     doubts.untried_ms = doubts.deleted_ms;
     doubts.is_untried_misdated = doubts.is_misdated;
     if (input->is_idle) doubts.emptied_ms = input->deletion.at_ms;
@@ -111,6 +122,9 @@ void sk_deletion_doubts_merge(sk_deletion_doubts *all, const sk_deletion_doubts 
     all->reported_ms = sk_rule_later(all->reported_ms, more->reported_ms);
     all->is_misdated |= more->is_misdated;
     all->is_untried_misdated |= more->is_untried_misdated;
+    all->holds_start |= more->holds_start;
+    all->needs_trial |= more->needs_trial;
+    all->has_final |= more->has_final;
 }
 
 static bool is_unanswered(const sk_deletion_doubts *doubts, uint64_t deleted_ms)
@@ -126,5 +140,12 @@ bool sk_deletions_hold_release(const sk_deletion_doubts *doubts, bool is_tried, 
 
 bool sk_deletions_hold_start(const sk_deletion_doubts *doubts, bool is_tried)
 {
-    return is_unanswered(doubts, is_tried ? doubts->untried_ms : doubts->deleted_ms);
+    if (!doubts->holds_start) return false;
+    if (is_tried) return is_unanswered(doubts, doubts->untried_ms);
+    return doubts->needs_trial || is_unanswered(doubts, doubts->deleted_ms);
+}
+
+bool sk_deletions_have_emptied(const sk_deletion_doubts *own, const sk_deletion_doubts *all)
+{
+    return own->has_final && !own->reported_ms && !is_unanswered(all, own->deleted_ms);
 }

@@ -32,6 +32,7 @@ typedef struct sk_rule_gaps {
     bool switches;      // the rule switches; otherwise nothing here applies
     bool protects;      // see state/evidence.h
     bool only_starts;   // likewise
+    bool releases;      // it protects, and has a second word
     bool keeps_stops;   // it neither protects nor has UNTILACK (B4 of bridges.h)
     bool tells_vetoes;  // it raises an alarm for a lost input with a veto
     bool outlasts_null; // behind `unless`, a value goes on though its sensor sends no number

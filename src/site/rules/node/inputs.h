@@ -52,6 +52,8 @@ typedef struct sk_input_deletion {
     double final_value; // likewise, of its last before it was emptied; NaN if it is not empty
     bool is_changed;    // the series now ends with another value, or is empty
     bool is_misdated;   // see site/series/state/last_deleted.h
+    bool is_ahead;      // otherwise, that reading's time had not come
+    bool holds_start;   // the rule's first word has to wait (state/starts.h)
 } sk_input_deletion;
 
 typedef struct sk_watched_input {

@@ -17,6 +17,7 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/rules/state/stuck_clock.h"
 #include "site/rules/step/reach.h"
 #include "site/series/state/last_deleted.h"
@@ -79,10 +80,11 @@ void sk_look_resume(sk_look *look, const sk_rule *rule)
     look->store = sk_series_store_of(keyspace_of(look));
     sk_hearing_init(&look->hearing, keyspace_of(look), look->clock_ms, look->wall_ms);
     look->hearing.is_level_6 = space->env->level >= SK_LEVEL_6;
-    look->back_ms = 0;
+    look->back_ms = look->start_for_ms = 0;
     if (sk_rule_is_outdated(keyspace_of(look), rule)) {
         uint64_t age_ms = sk_minus(look->clock_ms, sk_outage_latest(keyspace_of(look)).back_clock_ms);
         look->back_ms = sk_rule_later(sk_minus(look->wall_ms, age_ms), 1);
+        if (sk_start_waits(sk_look_site(look), rule, true, UINT64_MAX)) look->start_for_ms = rule->for_ms;
     }
     if (look->is_survey) sk_unit_check_begin(&look->units, keyspace_of(look), rule, look->wall_ms);
     // A step finds the silence of IDLE, and sees only its own space.
@@ -493,8 +495,9 @@ void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *
     sk_rule_input how = {series, .lookback_ms = sk_look_lookback(look, input->space)};
     how.has_wrong_date = has_wrong_date(look, keyspace, input->key, series, verdict->reading.time);
     bool is_heard = verdict->knowledge == SK_KNOWN && verdict->since_ms >= look->back_ms && !input->is_stale;
-    input->is_outdated =
-        (!is_heard || is_unjudged) && sk_darkness_has_outlasted(keyspace, rule, &how, verdict->reading.time);
+    bool awaits_for = rule->watches == SK_RULE_SERIES && sk_look_awaits_for(look, name);
+    input->is_outdated = (!is_heard || is_unjudged) &&
+                         (awaits_for || sk_darkness_has_outlasted(keyspace, rule, &how, verdict->reading.time));
     if (input->is_outdated && is_heard) sk_look_needs(look, SK_SURVEY_SOON);
     if (input->is_outdated && look->is_survey)
         (void)sk_findings_add(look->findings, keyspace, &(sk_finding){true, name, .kind = SK_FOUND_OUTDATED});

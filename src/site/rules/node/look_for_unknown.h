@@ -12,6 +12,7 @@
 #include "site/rules/node/rights.h"
 #include "site/rules/node/units.h"
 #include "site/rules/state/findings.h"
+#include "site/rules/state/outdated.h"
 
 enum { SK_LOOK_SLICE_WORK = 8192 };
 enum sk_survey_need { SK_SURVEY_UNNEEDED, SK_SURVEY_SOON, SK_SURVEY_NOW };
@@ -28,9 +29,10 @@ typedef struct sk_look {
 
     // These belong to the slice under way.
     uint64_t clock_ms, wall_ms, work;
-    uint64_t lookback_ms; // the lookback of `space`
-    uint64_t raised_ms;   // see sk_rule_watcher
-    uint64_t back_ms;     // the end of the power cut, if the rule is outdated (state/outdated.h); else 0
+    uint64_t lookback_ms;  // the lookback of `space`
+    uint64_t raised_ms;    // see sk_rule_watcher
+    uint64_t back_ms;      // the end of the power cut, if the rule is outdated (state/outdated.h); else 0
+    uint64_t start_for_ms; // then its FOR, if its first word is one that may wait (state/starts.h); else 0
     sk_series_store store;
 
     sk_buffer links; // the broken links
@@ -42,6 +44,12 @@ typedef struct sk_look {
     bool has_held_back;          // the alarm of an unheard device
     bool has_complained_of_rule; // as (rule) or as (part)
 } sk_look;
+
+// The default space, which has the registry.
+static inline const sk_keyspace *sk_look_site(const sk_look *look)
+{
+    return sk_keyspace_of(look->space->all->list[SK_SPACE_DEFAULT]->machine);
+}
 
 // It borrows its arguments, and must not be moved.
 void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, sk_rule_inputs *inputs,
@@ -91,5 +99,15 @@ bool sk_look_is_barred(const sk_look *look, const sk_watched_input *input); // t
 // In a survey, these raise and end the alarm that says so.
 void sk_look_note_barred(sk_look *look, const sk_rule *rule, sk_slice key);
 void sk_look_note_readable(sk_look *look, sk_slice key);
+
+// Whether the subject's start waits for the rest of a FOR that an outage has interrupted. Surveys then go on.
+static inline bool sk_look_awaits_for(sk_look *look, sk_slice subject)
+{
+    bool awaits =
+        look->start_for_ms && sk_for_awaits_rest(sk_keyspace_of(look->space->machine), look->findings->rule, subject,
+                                                 look->start_for_ms, (sk_time_period){look->back_ms, look->wall_ms});
+    if (awaits) sk_look_needs(look, SK_SURVEY_SOON);
+    return awaits;
+}
 
 #endif

@@ -20,6 +20,7 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/rules/state/when.h"
 #include "site/series/format/site_scope.h"
 #include "site/series/state/stamps.h"
@@ -225,7 +226,7 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
         uint64_t passed_ms = sk_minus(moved_ms + age_ms, last_age_ms);
         bool is_old = sk_reading_is_stale(age_ms, moved_ms, passed_ms) ||
                       sk_reading_falls_behind(age_ms, moved_ms, passed_ms) || (before->is_old && isnan(reading.value));
-        input->is_old = is_old && sk_rule_starts_when(rule, !self->values.gaps.protects);
+        input->is_old = is_old && sk_start_waits(sk_look_site(look), rule, !self->values.gaps.releases, age_ms);
         input->age_ms = age_ms;
         input->knows_age = true;
     }
@@ -247,7 +248,7 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
 static bool withholds_release(const sk_rule_query *self, const sk_look *look, const sk_rule *rule,
                               const sk_watched_input *input)
 {
-    return input->is_old && self->values.gaps.protects &&
+    return input->is_old && self->values.gaps.releases &&
            !sk_rule_row_exists(sk_keyspace_of(look->space->machine),
                                SK_RULE_ROW(CONDITION, .id = rule->id, .name = sk_buffer_slice(&self->name)));
 }
@@ -404,7 +405,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 follow_strays(keyspace, input, &before), sk_series_online_since(&look->hearing, series),
                                 input);
     }
-    sk_deletions_follow(&self->values.gaps, rule, retired_ms ? NULL : keyspace, series, input);
+    sk_deletions_follow(&self->values.gaps, look, rule, retired_ms ? NULL : keyspace, series, input);
     remember_input(self, look, rule, input, &before);
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
@@ -487,7 +488,7 @@ static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
         sk_departures_note(&self->results.departures, look, &self->condition);
     } else {
         sk_rule_results_load(&self->results, sk_keyspace_of(look->space->machine), rule->id, &self->condition.group,
-                             self->values.gaps.only_starts);
+                             sk_start_waits(sk_look_site(look), rule, true, UINT64_MAX));
         sk_departures_recall(&self->results.departures, look, &self->condition, self->selection);
         sk_moments_add_present(&self->moments, 0);
     }

@@ -95,7 +95,7 @@ void sk_rule_results_clear(sk_rule_results *results)
 }
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
-                          const sk_label_choice *group, bool only_starts)
+                          const sk_label_choice *group, bool start_waits)
 {
     sk_buffer set = {0}, spelled = {0};
     sk_slice subject;
@@ -110,7 +110,7 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
         uint64_t its_group = is_whole ? sk_label_choice_hash(group, sk_buffer_slice(&set)) : LAST_GROUP;
         held_result *result = hold(results, its_group, subject, sk_buffer_slice(&set));
         // A mark may outlast its reason until the next survey, and must not release a cut-out then.
-        if (only_starts && sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row))
+        if (start_waits && sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row))
             result->awaits_upload = row.bytes.size;
         result->is_inherited = sk_alarm_is_inherited(keyspace, rule, subject);
         result->is_late = sk_rule_row_exists(keyspace, SK_RULE_ROW(BEGUN_LATE, .id = rule, .name = subject));
@@ -180,7 +180,7 @@ static void mark_withheld(sk_result_diff *self, const held_result *result, const
 
 static bool starts_by_old(const sk_result_diff *self, sk_result_doubts doubts, bool is_given, bool ends)
 {
-    if (self->values->gaps.protects) return ends && (doubts.flags & SK_DOUBT_OLD);
+    if (self->values->gaps.releases) return ends && (doubts.flags & SK_DOUBT_OLD);
     return !ends && (doubts.flags & (is_given ? SK_DOUBT_OLD : SK_DOUBT_OLD | SK_DOUBT_WAS_OLD));
 }
 
@@ -267,6 +267,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     }
     if (self->values->trial == SK_TRIAL_DELETED) {
         if (may_begin || self->values->gaps.protects) sk_ordered_put(&results->undeleted, key, NULL, 0);
+        if (sk_rule_values_lack_selector(self->values, set)) sk_result_diff_add(self, set, value, may_begin);
         return;
     }
     if (self->values->trial == SK_TRIAL_OUTAGE && tells_death(self, key, set))
@@ -290,6 +291,7 @@ static void mark_outdated(const sk_result_diff *self, const held_result *result,
     // Under a guess its window still has the old readings when the sensor is back.
     bool needs_old =
         self->look->back_ms && (self->trials & SK_TRIAL_RESUMED) && !is_among(self, &self->results->resumed, result);
+    needs_old |= (doubts.flags & SK_DOUBT_UNHEARD) && sk_look_awaits_for(self->look, mark.name);
     if (needs_old || ((doubts.flags & SK_DOUBT_OUTDATED) && !is_among(self, &self->results->recent, result)))
         (void)sk_findings_add(self->look->findings, keyspace_of(self), &mark);
 }
@@ -484,9 +486,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
     result->is_fresh = is_among(self, &results->fresh, result);
     bool was_awaiting = result->awaits_upload;
-    bool must_wait = (doubts.flags & SK_DOUBT_UPLOAD) ||
+    bool must_wait = ((doubts.flags & SK_DOUBT_UPLOAD) && !self->values->gaps.protects) ||
                      sk_deletions_hold_start(&doubts.deletions, is_among(self, &results->undeleted, result));
-    result->awaits_upload = (begins || was_late || was_awaiting) && must_wait && !self->values->gaps.protects;
+    result->awaits_upload = (begins || was_late || was_awaiting) && must_wait;
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
@@ -619,7 +621,7 @@ void sk_result_diff_end(sk_result_diff *self)
             result->keeps_stop = self->values->gaps.keeps_stops && (self->trials & SK_TRIAL_PRESENT);
         if (!ends) mark_outdated(self, result, doubts);
         if (!ends) continue;
-        if ((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.protects) unmark_doubts(self, result, doubts);
+        if ((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.releases) unmark_doubts(self, result, doubts);
         join_late_row(self, result);
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = (doubts.flags & SK_DOUBT_RETIRED) || result->departure,

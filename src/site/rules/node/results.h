@@ -26,7 +26,7 @@ typedef struct sk_rule_results {
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
-                          const sk_label_choice *group, bool only_starts);
+                          const sk_label_choice *group, bool start_waits);
 void sk_rule_results_wake(const sk_rule_results *results, sk_ordered *moments); // adds the present of their groups
 void sk_rule_results_clear(sk_rule_results *results);
 

@@ -265,6 +265,7 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     bool has_value = !is_missing || (self->is_lasting && !isnan(input->verdict.reading.value));
     if (input->is_old && !input->is_idle) doubts.flags |= has_value ? SK_DOUBT_OLD : SK_DOUBT_WAS_OLD;
     if (input->guess.ends_nothing && !input->is_idle) doubts.flags |= SK_DOUBT_CLOCK;
+    if (rule->for_ms && !input->is_idle && input->verdict.since_ms < look->back_ms) doubts.flags |= SK_DOUBT_UNHEARD;
     if (self->replays && input->is_replayed) doubts.flags |= SK_DOUBT_REPLAYED;
     if (input->backlog_ms && sk_backlog_goes_on(input, sk_input_own_time(input, wall_ms)))
         doubts.flags |= SK_DOUBT_BACKLOG;
@@ -287,6 +288,18 @@ sk_result_doubts sk_rule_values_doubts(const sk_rule_values *self, sk_slice set)
             merge_doubts(self, doubts_key(self, i, set), &all);
     }
     return all;
+}
+
+bool sk_rule_values_lack_selector(const sk_rule_values *self, sk_slice set)
+{
+    sk_result_doubts all = sk_rule_values_doubts(self, set);
+    for (size_t i = 0; all.deletions.has_final && i < self->condition->count; i++) {
+        sk_result_doubts own = {0};
+        merge_doubts(self, doubts_key(self, i, set), &own);
+        if (self->condition->selectors[i].is_required && sk_deletions_have_emptied(&own.deletions, &all.deletions))
+            return true;
+    }
+    return false;
 }
 
 // ---- Gathering ----
@@ -382,7 +395,7 @@ static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watc
     if (!self->trial) sk_group_reports_add(&self->reports, input);
     if (self->trial != SK_TRIAL_DELETED) return;
     double value = can_try ? sk_deletions_tried_value(&self->gaps, &self->reports, input, look->wall_ms) : NAN;
-    if (isnan(value) && (self->known.size > size || !can_fill(self, input))) return;
+    if (isnan(value) && (self->known.size > size || !self->gaps.protects || !can_fill(self, input))) return;
     self->known.size = size;
     add_last_value(self, look, input, isnan(value) ? input->last_value : value);
 }

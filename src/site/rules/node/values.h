@@ -24,7 +24,7 @@ enum sk_values_trial {
     SK_TRIAL_BRIDGED = 64,  // the values of inputs that are back have held while they were away (bridges.h)
     SK_TRIAL_STAMPED = 128, // each input has its value of state/last_stamped.h, and each missing one its last
     SK_TRIAL_OUTAGE = 256,  // where a lack of samples counts, the site's outages are left out (downtime.h)
-    SK_TRIAL_DELETED = 512, // deleted last readings are in place (deletions.h), and each missing input has its last
+    SK_TRIAL_DELETED = 512, // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
     SK_TRIALS_ALL = 1023
 };
 
@@ -100,11 +100,13 @@ typedef struct sk_result_doubts {
         SK_DOUBT_WAS_OLD = 131072,  // such an input gives no value now, so it taints only what is held for it
         SK_DOUBT_WAS_AWAY = 262144, // an amount lacks what came while an input was away (B3 of bridges.h)
         SK_DOUBT_DIED = 524288,     // only in SK_TRIAL_OUTAGE: H5 of downtime.h
+        SK_DOUBT_UNHEARD = 1048576, // for an outdated rule with FOR: an input has not reported since the outage
     } flags;
 } sk_result_doubts;
 
 // After an evaluation: what it has made of this input cannot be trusted, so it counts as missing.
 void sk_rule_values_distrust(sk_rule_values *values, const sk_watched_input *input);
 sk_result_doubts sk_rule_values_doubts(const sk_rule_values *values, sk_slice set);
+bool sk_rule_values_lack_selector(const sk_rule_values *values, sk_slice set); // D6 of deletions.h
 
 #endif

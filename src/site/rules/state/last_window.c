@@ -4,11 +4,11 @@
 #include "base/numbers.h"
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/evidence.h"
-#include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/rests.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/series/format/description.h"
 
 static bool holds_until_changed(const sk_rule_view *view)

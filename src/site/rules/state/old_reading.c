@@ -17,12 +17,6 @@ bool sk_reading_falls_behind(uint64_t age_ms, uint64_t moved_ms, uint64_t passed
     return age_ms > SK_STALE_AGE_MS && lost_ms > sk_min(age_ms / 2, passed_ms / 10 + SK_STALE_FOR_GOOD_MS / 2);
 }
 
-bool sk_rule_starts_when(const sk_rule *rule, bool holds)
-{
-    if (sk_rule_protects(rule)) return !holds && !sk_rule_latches(rule);
-    return holds && !sk_rule_cuts_out(rule) && !rule->extras.until_ack;
-}
-
 static bool may_sound_siren(const sk_rule *rule)
 {
     return rule->severity == SK_SEVERITY_CRITICAL && !sk_rule_protects(rule);
@@ -60,9 +54,10 @@ uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, u
     bool has_failed = has_next && !sk_rule_is_valid(rule, next.value);
     bool is_replaced = has_failed || next_ms <= SK_STALE_AGE_MS;
     if (has_next && !is_replaced && is_forecast(reader->series, last, next)) return 0;
-    if (last.time + SK_STALE_FOR_GOOD_MS <= now_ms && !is_state(rule, reader, last)) return next_ms;
-    if (may_sound_siren(rule)) return 0;
-    return is_replaced ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
+    bool is_recent = last.time + SK_STALE_FOR_GOOD_MS > now_ms;
+    if (!is_recent && !is_state(rule, reader, last)) return next_ms;
+    if (is_recent && may_sound_siren(rule)) return 0;
+    return is_replaced && !may_sound_siren(rule) ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
 }
 
 // ---- Windows ----

@@ -2,8 +2,9 @@
 
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/state/alarm.h"
 
-enum { PERIODS_MAX = 64 };
+enum { PERIODS_MAX = 64, RECONNECT_MS = 60 * 1000 };
 
 #define MARK(rule, subject) SK_RULE_ROW(OUTDATED, .id = (rule)->id, .name = (subject))
 #define WISH_ROWS(rule)     SK_RULE_ROW(WISH, .id = (rule)->id)
@@ -67,4 +68,28 @@ bool sk_darkness_has_outlasted(const sk_keyspace *keyspace, const sk_rule *rule,
         if (dark.to_ms - dark.from_ms > hold_ms || i == PERIODS_MAX) return true;
     }
     return false;
+}
+
+// For how long the site was up in that period.
+static uint64_t uptime_ms(const sk_keyspace *keyspace, uint64_t from, uint64_t to)
+{
+    uint64_t up_ms = sk_minus(to, from);
+    sk_time_period dark = {.to_ms = from};
+    for (size_t i = 0;
+         i < PERIODS_MAX && sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_DARK, dark.to_ms, &dark); i++)
+        up_ms = sk_minus(up_ms, sk_minus(sk_min(dark.to_ms, to), sk_rule_later(dark.from_ms, from)));
+    return up_ms;
+}
+
+bool sk_for_awaits_rest(const sk_keyspace *keyspace, uint64_t rule, sk_slice subject, uint64_t for_ms,
+                        sk_time_period up)
+{
+    sk_alarm alarm;
+    bool holds = sk_alarm_get(keyspace, rule, SK_ALARM_VALUE, subject, &alarm) &&
+                 (alarm.flags & (SK_ALARM_WAITING | SK_ALARM_ACTIVE));
+    uint64_t began_ms = alarm.flags & SK_ALARM_WAITING ? alarm.began : sk_minus(alarm.since, for_ms);
+    sk_alarm_deinit(&alarm);
+    if (!holds || began_ms >= up.from_ms) return false;
+    uint64_t served_ms = uptime_ms(keyspace, began_ms, up.from_ms);
+    return served_ms < for_ms && up.to_ms < up.from_ms + sk_rule_later(for_ms - served_ms, RECONNECT_MS);
 }

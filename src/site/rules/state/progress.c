@@ -10,8 +10,10 @@
 #include "site/rules/state/rests.h"
 #include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/series/format/description.h"
 #include "site/series/format/shown.h"
+#include "site/series/state/last_deleted.h"
 
 // In samples; these decide outcomes. What lies beyond them is left to the leader.
 enum { QUIET_WORK_MAX = 32 * 1024, WINDOW_WORK = 4 };
@@ -49,7 +51,6 @@ bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time)
     const sk_rule *rule = view->rule;
     sk_sample sample;
     if (rule->window_ms || !sk_rule_keeps_truth(rule, view->level)) return true;
-    if (has(view, SK_TRACK_REFILLED)) return !sk_rule_only_starts(rule) && !sk_rule_starts_when(rule, true);
     if (!sk_rule_only_starts(rule)) return true;
     return sk_series_last_until(view->reader, time, &sample) && sk_rule_is_valid(rule, sample.value);
 }
@@ -320,6 +321,35 @@ static bool bears_out(const sk_rule_view *view, double value)
     return sk_rule_measure(view->rule) == SK_MEASURE_LEVEL && sk_rule_crosses(view, !has(view, SK_TRACK_FIRING), value);
 }
 
+// The rule's state may be owed to what a deletion has left, or to an upload since then, and the deleted reading said
+// otherwise. Without a window, neither ends a condition (revalued.h), and with one only an upload can.
+static bool rests_on_deletion(const sk_rule_view *view)
+{
+    bool holds = has(view, SK_TRACK_FIRING);
+    if (!holds && !view->rule->window_ms) return false;
+    sk_last_deleted deleted = sk_last_deleted_of(view->keyspace, view->key);
+    return (holds ? deleted.at_ms : deleted.older_came_ms) &&
+           !bears_out(view, sk_rule_reading(view->reader->series, deleted.reading).value);
+}
+
+// Whether the word for the rule's state waits (starts.h). A verdict's age goes by the series' own readings, since its
+// clock may be slow.
+static bool is_held_back(const sk_rule_view *view)
+{
+    const sk_keyspace *keyspace = view->keyspace;
+    const sk_rule *rule = view->rule;
+    const sk_rule_track *track = view->track;
+    uint64_t newest = view->reader->series->newest.time;
+    bool holds = has(view, SK_TRACK_FIRING), waits = false;
+    if (has(view, SK_TRACK_OLD) && plan_old_reading(view)) waits |= sk_start_waits(keyspace, rule, holds, 0);
+    if (sk_old_window_waits(view, bears_out))
+        waits |= sk_start_waits(keyspace, rule, holds, sk_minus(track->seen, track->backlog_to));
+    if (waits || !sk_rule_keeps_truth(rule, view->level)) return waits;
+    uint64_t lapsed_ms = has(view, SK_TRACK_LAPSED) ? sk_rule_holds_since(keyspace, rule->id, view->key) : 0;
+    if (lapsed_ms && sk_start_waits(keyspace, rule, holds, sk_minus(track->seen, lapsed_ms))) return true;
+    return rests_on_deletion(view) && sk_start_waits(keyspace, rule, holds, sk_minus(sk_rule_series_now(view), newest));
+}
+
 uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
 {
     sk_rule_track *track = view->track;
@@ -339,8 +369,6 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
         track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_CATCHES_UP);
     if (has(view, SK_TRACK_STALE)) plan_settling(view);
     track->flags &= ~(uint64_t)SK_TRACK_HELD_BACK;
-    bool waits = has(view, SK_TRACK_OLD) && plan_old_reading(view);
-    waits |= sk_old_window_waits(view, bears_out);
-    if (waits && sk_rule_starts_when(view->rule, has(view, SK_TRACK_FIRING))) track->flags |= SK_TRACK_HELD_BACK;
+    if (is_held_back(view)) track->flags |= SK_TRACK_HELD_BACK;
     return passed;
 }

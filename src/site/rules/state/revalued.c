@@ -5,10 +5,10 @@
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/index.h"
-#include "site/rules/state/old_reading.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
+#include "site/rules/state/starts.h"
 #include "site/series/state/last_deleted.h"
 #include "site/series/state/value.h"
 
@@ -106,7 +106,7 @@ bool sk_revalued_would_start(const sk_rule_view *view, double value)
     if (!sk_rule_keeps_truth(view->rule, view->level) || !sk_last_deleted_of(view->keyspace, view->key).at_ms)
         return false;
     bool firing = view->track->flags & SK_TRACK_FIRING;
-    return sk_rule_starts_when(view->rule, firing != sk_rule_crosses(view, firing, value));
+    return sk_start_waits(view->keyspace, view->rule, firing != sk_rule_crosses(view, firing, value), 0);
 }
 
 // A sample that has a successor before the rule's next step, as in a transaction, was never the present one.

@@ -55,7 +55,7 @@ enum {
     SK_TRACK_RESENT = 8192,      // the last write has only brought the newest sample again, so it sets no pace
     SK_TRACK_CATCHES_UP = 16384, // it is STALE only until a reading that is a moment ahead has been judged
     SK_TRACK_OLD = 32768,        // the reading that it goes by is (old_reading.h)
-    SK_TRACK_HELD_BACK = 65536,  // it goes by an old reading or window, and its state would start or release something
+    SK_TRACK_HELD_BACK = 65536,  // its state would start or release something, and has to wait (starts.h)
     SK_TRACK_EDITED = 131072,    // of a rule that has wished: it is GONE because its labels have changed
     SK_TRACK_REWOUND = 262144,   // a deletion has taken it back to an earlier reading (revalued.h)
     SK_TRACK_UNCOVERED = 524288, // the next sample to be judged is that one, or one that an undo has brought back

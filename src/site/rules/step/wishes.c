@@ -8,6 +8,7 @@
 #include "base/json_read.h"
 #include "base/json_write.h"
 #include "base/level.h"
+#include "base/numbers.h"
 #include "base/words.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/actuators.h"
@@ -20,6 +21,7 @@
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/outdated.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/step/subjects.h"
 
@@ -340,10 +342,12 @@ static bool stays_outdated(const sk_rule *rule, uint64_t told, uint64_t state, u
 }
 
 // W8. `told` is the number of the device's row.
-static bool latch_awaits_reading(const sk_rule *rule, uint64_t told)
+static bool latch_awaits_reading(const sk_rule_step *step, uint64_t told)
 {
+    const sk_keyspace *keyspace = step->run->keyspace;
+    const sk_rule *rule = step->rule;
     return (told & (IS_OUTDATED | HOLDS)) == IS_OUTDATED && rule->for_ms && sk_rule_latches(rule) &&
-           sk_rule_only_starts(rule) && !rule->extras.until_ack;
+           sk_start_waits(keyspace, rule, true, sk_minus(step->now_ms, sk_outage_latest(keyspace).dark.from_ms));
 }
 
 static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice device, unsigned truth, uint64_t terms)
@@ -355,7 +359,7 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     bool is_settled = !wishing.cause && !(last & IS_UNSETTLED);
     if (!wishing.has_begun && (truth & SK_TRUTH_HELD)) last = HOLDS | HAS_HELD;
     if ((truth & SK_TRUTH_ACKED) && (last & HOLDS)) last |= HAS_ENDED;
-    if ((truth & (SK_TRUTH_HOLDS | HOLDS_ANEW)) == SK_TRUTH_HOLDS && latch_awaits_reading(rule, told))
+    if ((truth & (SK_TRUTH_HOLDS | HOLDS_ANEW)) == SK_TRUTH_HOLDS && latch_awaits_reading(step, told))
         truth = (truth & ~(unsigned)SK_TRUTH_HOLDS) | SK_TRUTH_WAITS;
     truth &= ~(unsigned)(SK_TRUTH_ACKED | SOME_OUTDATED | HOLDS_ANEW);
     uint64_t state = next_state(rule, last, truth, is_settled);
@@ -515,7 +519,7 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     bool has_wrong_date = event->time > step->now_ms + SK_RULE_NEAR_MS && sk_is_wrong_date(keyspace, event->time);
     bool is_outdated = (has_wrong_date || !sk_alarm_is_just_read(step, event)) &&
                        sk_subject_is_outdated(keyspace, step->rule, event->key);
-    if (is_outdated && latch_awaits_reading(step->rule, last)) return;
+    if (is_outdated && latch_awaits_reading(step, last)) return;
     uint64_t holds = HOLDS | HAS_HELD | (is_outdated ? last & IS_OUTDATED : 0);
     if (is_live && (is_tripped(last) || !(last & (IS_AWAITED | IS_DOUBTED)))) send_wish(step, device, holds, manner);
     else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, holds | IS_UNSETTLED, "again");

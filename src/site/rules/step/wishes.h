@@ -19,7 +19,7 @@
 //   W7  A reading that may be live or old *trips* a cut-out: it BEGINS in doubt, which is no edge. All its first words
 //       count, but end nobody's stop. It BEGINS once more if a live reading bears it out. Otherwise its end is told GENTLY.
 //   W8  FOR may run out on outdated readings (state/outdated.h). The registry holds back no latch, so a rule that would
-//       latch a start goes on waiting until a new reading bears it out. One that may have to sound a siren does not.
+//       latch a start goes on waiting while it is outdated, if its word is one that waits (state/starts.h).
 #ifndef SK_SITE_RULES_STEP_WISHES_H
 #define SK_SITE_RULES_STEP_WISHES_H
 
