@@ -304,7 +304,7 @@ static enum sk_rendered render(entity_walk *all, const sk_entity *entity, bool *
     return *is_denied ? SK_RENDERED_NULL : rendered;
 }
 
-// By this message if it names the unit, and else by the last one that has.
+// By this message if it names the unit, and for a bare number by the last one that has.
 static bool is_in_fahrenheit(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
 {
     sk_entity state;
@@ -313,7 +313,7 @@ static bool is_in_fahrenheit(entity_walk *all, sk_slice id, sk_slice key, const 
         return false;
     if (render(all, &state, &(bool){false}) == SK_RENDERED_TEXT && all->text.size)
         return is(sk_buffer_slice(&all->text), "on");
-    return sk_fahrenheit_was_named(all->keyspace, id, &state);
+    return sk_fahrenheit_is_bare(all->topic) && sk_fahrenheit_was_named(all->keyspace, id, &state);
 }
 
 static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)

@@ -48,11 +48,16 @@ double sk_fahrenheit_to_celsius(double degrees)
     return isfinite(rounded) ? rounded : celsius;
 }
 
-bool sk_fahrenheit_needs_log(const sk_keyspace *keyspace, sk_slice topic)
+bool sk_fahrenheit_is_bare(sk_slice topic)
 {
     static const char end[] = "/sensor/temperature";
+    return topic.size >= strlen(end) && memcmp(topic.data + topic.size - strlen(end), end, strlen(end)) == 0;
+}
+
+bool sk_fahrenheit_needs_log(const sk_keyspace *keyspace, sk_slice topic)
+{
     // Every message comes here, so most must leave without a look at the table.
-    if (topic.size < strlen(end) || memcmp(topic.data + topic.size - strlen(end), end, strlen(end)) != 0) return false;
+    if (!sk_fahrenheit_is_bare(topic)) return false;
     for (sk_slice name = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(FEED, topic, name), &name, NULL);) {
         sk_slice key = name, id;
         sk_text_next(&key, '/', &id);

@@ -15,8 +15,10 @@ bool sk_fahrenheit_was_named(const sk_keyspace *keyspace, sk_slice id, const sk_
 bool sk_fahrenheit_is_expected(const sk_series *series, uint64_t time_ms);
 double sk_fahrenheit_to_celsius(double degrees);
 
-// Whether such a bare number comes on this topic. It must be read in the log's order: a node that gathers readings has
-// not stored the unit by then.
+// Whether this is the topic of that bare number. An add-on's probe has another, and always sends °C there.
+bool sk_fahrenheit_is_bare(sk_slice topic);
+// Whether a device sends such a number on this topic. It must be read in the log's order: a node that gathers readings
+// has not stored the unit by then.
 bool sk_fahrenheit_needs_log(const sk_keyspace *keyspace, sk_slice topic);
 
 #endif
