@@ -286,6 +286,15 @@ def shelly_self_checks(site):
     wait_for("the values hold again", lambda: held() == list(names))
 
 
+def a_lost_all_clear(site):
+    bath = add(site, "bath", "shelly-gen1", [])
+    for topic, payload in ("sensor/flood", "true"), ("sensor/smoke", "true"), ("sensor/gas", "heavy"), ("relay/0", "on"):
+        send(bath, f"shellies/bath/{topic}", payload)
+    shell(site, "device", "clear", "bath", code=1)
+    expect(shell(site, "device", "clear", "bath", "--yes"), "bath is now clear.\n")
+    expect([values(site, f"{name}{{device=bath}}") for name in ("water_leak", "smoke", "gas_detected", "switch")], [[1, 0]] * 3 + [[1]])
+
+
 def shelly_in_fahrenheit(site):
     def wake(device, name, value, unit, **options):
         """The second message does not wait until the first is stored."""
@@ -401,6 +410,7 @@ def main():
         a_flood_sensor_without_its_cable_is_not_dry(site)
         shelly_add_ons(site)
         shelly_self_checks(site)
+        a_lost_all_clear(site)
         shelly_in_fahrenheit(site)
 
 

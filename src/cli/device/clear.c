@@ -6,11 +6,16 @@
 #include "kit/output.h"
 #include "site/registry/format/danger.h"
 
+// A profile's reading has neither a component nor a class, so its name tells.
 static bool may_be_danger(const sk_resp_value *entity)
 {
+    sk_slice component = sk_resp_field(entity, "component")->text;
+    if (!sk_resp_field(entity, "heard")->integer) return false;
+    if (!component.size)
+        return sk_text_is_among(sk_resp_field(entity, "name")->text, "water_leak smoke gas_detected") &&
+               sk_text_is_among(sk_resp_field(entity, "type")->text, "state");
     return sk_text_is_among(sk_resp_field(entity, "class")->text, SK_DANGER_CLASSES) &&
-           sk_text_is_among(sk_resp_field(entity, "component")->text, "binary_sensor") &&
-           sk_resp_field(entity, "heard")->integer;
+           sk_text_is_among(component, "binary_sensor");
 }
 
 // False also if the server has failed.

@@ -16,8 +16,8 @@ static void add_row(const sk_space *space, const sk_rule *rule, uint64_t id, sk_
     const char *text = sk_promises_print(
         out,
         "The critical alarm %" PRIu64 " of the rule %s was acknowledged over a day ago, and still holds. Until it "
-        "ends, nobody hears of a new danger there. Check the sensor. If the danger is over and its all-clear was "
-        "lost, use sudo skein device clear",
+        "ends, nobody hears of a new danger there. Check the sensor, and make it report again. If a device's leak, "
+        "smoke or gas is over, you can also run sudo skein device clear ID",
         id, name);
     sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN,
                                       sk_promises_print(out, "standing/%s/%s/%" PRIu64, space->name, name, id),
