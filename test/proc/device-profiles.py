@@ -314,6 +314,13 @@ def shelly_in_fahrenheit(site):
     add(site, "loft", "shelly-gen1", [])
     expect(values(site, "temperature{device=loft}"), [5])
 
+    def is_warned():
+        words = [SKEIN, "device", "set", "loft", "--profile", "shelly-gen1", "--addr", site.address(1)]
+        return "limits in °C" in subprocess.run(words, capture_output=True, text=True, check=True, timeout=60).stderr
+
+    site.call(1, "DEVICE", "ENTITY", "loft", "device_fahrenheit", "DEL")  # as release 0.5.0 has left it
+    expect([is_warned(), is_warned()], [True, False])
+
 
 def own(site):
     boiler = add(site, "b1", save(site, "boiler.profile", OWN), ["boiler/b1/set"])

@@ -87,17 +87,42 @@ int sk_device_prepare_profile(sk_device_session *session, const char *wanted, co
 
 // ---- Its entities ----
 
+static bool declares(const sk_device_profile *profile, sk_slice key)
+{
+    for (size_t i = 0; i < profile->entity_count; i++) {
+        if (sk_slice_equal(key, sk_slice_text(profile->entities[i].list[0]))) return true;
+    }
+    return false;
+}
+
+static bool lists(const sk_resp_value *entities, sk_slice key)
+{
+    for (size_t i = 0; i < entities->count; i++) {
+        if (sk_slice_equal(sk_resp_field(&entities->items[i], "key")->text, key)) return true;
+    }
+    return false;
+}
+
+// A limit that was written in °F is never reached once the readings are converted.
+static void warn_of_conversion(const char *id, const sk_resp_value *present, const sk_device_profile *profile)
+{
+    sk_slice unit = sk_slice_text("device_fahrenheit");
+    if (lists(present, sk_slice_text("temperature")) && !lists(present, unit) && declares(profile, unit))
+        fprintf(stderr,
+                "skein device: warning: if %s is set to °F, its temperature is converted to °C from level 6 on. Its "
+                "rules then need their limits in °C\n",
+                id);
+}
+
 static void queue_removals(sk_device_session *session, const char *id, const sk_device_profile *profile,
                            json_t *requests)
 {
     const sk_resp_value *present = session->server.reply;
     for (size_t i = 0; i < present->count; i++) {
         sk_slice key = sk_resp_field(&present->items[i], "key")->text;
-        bool stays =
-            !sk_text_begins(sk_resp_field(&present->items[i], "source")->text, sk_slice_text(SK_PROFILE_PREFIX));
-        for (size_t k = 0; k < profile->entity_count; k++)
-            stays |= sk_slice_equal(key, sk_slice_text(profile->entities[k].list[0]));
-        if (!stays) json_array_append_new(requests, json_pack("[ssos]", "ENTITY", id, sk_device_text(key), "DEL"));
+        sk_slice source = sk_resp_field(&present->items[i], "source")->text;
+        if (sk_text_begins(source, sk_slice_text(SK_PROFILE_PREFIX)) && !declares(profile, key))
+            json_array_append_new(requests, json_pack("[ssos]", "ENTITY", id, sk_device_text(key), "DEL"));
     }
 }
 
@@ -121,6 +146,7 @@ int sk_device_declare_profile(sk_device_session *session, const char *id, const 
     sk_device_add_word(session, "ENTITIES");
     sk_device_add_word(session, id);
     int code = sk_device_call(session);
+    if (!code) warn_of_conversion(id, session->server.reply, profile);
     if (!code) queue_removals(session, id, profile, requests);
     for (const sk_word_list *one = profile->entities; one < profile->entities + profile->entity_count; one++) {
         sk_device_add_word(session, "ENTITY");
