@@ -55,6 +55,7 @@ static const story stories[] = {
     {"one alarm under a lead, which lasts", "xo.=.g=O.G.L.h!C.1", false},
     {"second cut while the backlog is ahead", "xo.=.O.L.og_GO.h!C", true},
     {"roaming probe, cool backlog", "xo.=.Orh..lwCwwwwww?1", true},
+    {"roaming probe, cool backlog, renamed", "xo.=.Orh..lwmCwwwwww?", true},
     {"roaming probe, cool backlog of a brief cut", "xo......Orh.lwwwwwwwww?Cwwww?1", true},
     {"roaming probe, cool backlog beyond the guess", "xo=.Orh..lwwwwww?C.1", false},
     {"roaming probe, cool again under the guess", "xo.=.Orh.rLc..+hC", true},
@@ -199,6 +200,10 @@ static void happen(boiler *b, char event)
     case 'r':
         b->is_away = !b->is_away;
         b->has_roamed = true;
+        break;
+    case 'm':
+        (void)say(b->s, "RENAME t{topic=edge/t} away");
+        (void)say(b->s, "RENAME away t{topic=edge/t}");
         break;
     case 'f': add_fans(b->s); break;
     case 'n':

@@ -104,6 +104,7 @@ static void copy_rows(sk_keyspace *keyspace, sk_slice from, sk_slice to)
 {
     sk_wrong_date_copy(keyspace, from, to);
     sk_last_deleted_copy(keyspace, from, to);
+    sk_restamp_copy_unordered(keyspace, from, to);
     sk_absence_put_unread_row(keyspace, to, sk_absence_unread_row(keyspace, from));
 }
 

@@ -81,6 +81,12 @@ bool sk_restamp_is_unordered(const sk_keyspace *keyspace, sk_slice key, uint64_t
     return window.from <= time && time < window.end;
 }
 
+void sk_restamp_copy_unordered(sk_keyspace *keyspace, sk_slice from, sk_slice to)
+{
+    sk_window window = unordered_of(keyspace, from);
+    if (window.end) put_unordered(keyspace, to, window);
+}
+
 // Returns the lead of the series' stamps. The first stamp after the floor fixes it.
 static uint64_t lead_of(guessed_times times)
 {

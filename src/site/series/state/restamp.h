@@ -48,6 +48,7 @@ void sk_restamp_note_unread(sk_keyspace *keyspace, sk_slice key);
 
 // An unordered sample may raise an alarm, but ends none and starts nothing.
 bool sk_restamp_is_unordered(const sk_keyspace *keyspace, sk_slice key, uint64_t time);
+void sk_restamp_copy_unordered(sk_keyspace *keyspace, sk_slice from, sk_slice to); // for RENAME and COPY
 // After a step back it also shows the samples that the wrong date has hidden.
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage);
 
