@@ -4,7 +4,7 @@
 #include "site/series/state/table.h"
 #include "site/series/state/wrong_date.h"
 
-enum { EARLIER_KEPT = 4 }; // it decides outcomes
+enum { EARLIER_KEPT = 4, SEARCHED_MAX = 1024 }; // they decide outcomes
 
 // The number of a STAMP row is the stamp of the last reading. Its bytes are varints: that reading's run and time, then
 // the run and the stamp of a message that was passed over (a later run's first, or one of a danger), `renewed_ms`, the flags and `earlier_ms`.
@@ -90,6 +90,7 @@ typedef struct stamped {
     bool is_held;
     uint64_t lead_ms;   // The sample's time is this far ahead of right clocks, while the site runs slow.
     sk_sample previous; // the reading that has arrived last
+    sk_series_writer *writer;
 } stamped;
 
 static bool says_danger(const stamped *one)
@@ -147,13 +148,30 @@ static bool is_sent_again(const stamped *one)
            has_earlier_stamp(one);
 }
 
-// A run's messages come in order. So one that is sent again has a remembered stamp, or one from before all of those.
-static bool falls_between_readings(const stamped *one)
+// Whether the value is among those of the readings that may still be sent again. In doubt it is.
+static bool has_recent_value(const stamped *one)
 {
-    bool follows_one = false;
-    for (size_t i = 0; i < EARLIER_KEPT; i++)
-        follows_one |= one->row.earlier_ms[i] && one->row.earlier_ms[i] < one->stamp.time_ms;
-    return follows_one && !has_earlier_stamp(one);
+    sk_series_reader reader;
+    sk_sample sample;
+    if (!sk_series_writer_last_until(one->writer, one->row.arrival_ms, &sample)) return true;
+    sk_series_reader_init(&reader, one->series);
+    for (size_t i = 0; i < SEARCHED_MAX && sample.value != one->sample.value; i++) {
+        if (sample.time + SK_STAMP_RESENT_MS < one->row.arrival_ms || !sample.time ||
+            !sk_series_last_until(&reader, sample.time - 1, &sample))
+            return false;
+    }
+    return true;
+}
+
+// A run's messages come in order, so one that is sent again has been stored. It has a remembered stamp, or else one from
+// before all of those and a value that has come before.
+static bool may_be_sent_again(const stamped *one)
+{
+    if (has_earlier_stamp(one)) return true;
+    for (size_t i = 0; i < EARLIER_KEPT; i++) {
+        if (one->row.earlier_ms[i] && one->row.earlier_ms[i] < one->stamp.time_ms) return false;
+    }
+    return has_recent_value(one);
 }
 
 // D2.
@@ -177,8 +195,8 @@ static bool shows_clock_set_back(const stamped *one)
     uint64_t future_ms = one->sample.time + SK_STAMP_AHEAD_MS - one->lead_ms;
     if (last.time_ms > future_ms && stamp.time_ms <= future_ms) return true;
     if (is_of_new_run(one)) return stamp.forgets || (stamp.run == first.run && stamp.time_ms != first.time_ms);
-    if (!stamp.is_danger && falls_between_readings(one)) return true;
-    return !ends_danger(one) && last.time_ms - stamp.time_ms > SK_STAMP_RESENT_MS;
+    if (last.time_ms - stamp.time_ms > SK_STAMP_RESENT_MS) return !ends_danger(one);
+    return !stamp.is_danger && !may_be_sent_again(one);
 }
 
 static bool is_measured(const stamped *one)
@@ -251,7 +269,8 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
                    &writer->series,
                    load_row(keyspace, key),
                    stamp.is_danger && is_held(keyspace, key),
-                   .lead_ms = sk_min(keyspace->lead_ms, sample.time)};
+                   .lead_ms = sk_min(keyspace->lead_ms, sample.time),
+                   .writer = writer};
     sk_wrong_date_last(keyspace, key, one.series, writer->wall_ms, &one.previous);
     if (is_sent_again(&one)) return false;
     if (is_doubtful_end(&one)) {
