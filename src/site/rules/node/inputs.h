@@ -45,6 +45,12 @@ typedef struct sk_input_zeros {
     bool warns;
 } sk_input_zeros;
 
+// The old upload that was last searched for a missed alarm (passed_over.h). Zeroed: none was.
+typedef struct sk_input_upload {
+    uint32_t hash;
+    uint32_t missed; // that alarm's time in minutes; 0: there is none
+} sk_input_upload;
+
 // The input's last reading has been deleted, and no new one has come (deletions.h). Zeroed: that is not so.
 typedef struct sk_input_deletion {
     uint64_t at_ms;
@@ -69,9 +75,10 @@ typedef struct sk_watched_input {
     bool is_unknown;         // the rule's grace is over, or its alarm for the series is still open
     bool is_stale;           // see state/stale.h
     bool is_outdated;        // see state/outdated.h
-    bool warns_of_clock;     // see state/stuck_clock.h
+    bool warns_of_clock;     // see passed_over.h
     uint64_t stale_since_ms; // by the space's clock
     sk_input_zeros zeros;
+    sk_input_upload upload;
 
     // Of a query (state/condition.h).
     bool for_sensors;      // the arithmetic of its space
@@ -99,10 +106,10 @@ typedef struct sk_watched_input {
     uint64_t backlog_ms, backlog_look; // the wall time at which those last grew, and the last look begun by then
     bool is_replayed;                  // by the last step
     bool backlog_is_behind;            // it has come behind a newer reading
+    bool owes_place;                   // the stored place is behind, or has times that are yet to be judged
     bool knows_place;                  // the next two are valid
     uint64_t heard_run, heard_time;    // as in sk_late_place
-    bool owes_place;                   // the stored one is behind, or has times that are yet to be judged
-    uint64_t stored_place;             // its hash
+    uint64_t stored_place;             // the hash of that place
     struct sk_holes *holes;            // owned; NULL: it is not of a mergeable space
 
     sk_pauses pauses; // of a query that adds it up, while that has results (bridges.h)

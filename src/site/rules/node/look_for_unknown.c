@@ -7,7 +7,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
-#include "site/rules/node/clock_warning.h"
+#include "site/rules/node/passed_over.h"
 #include "site/rules/node/stamping.h"
 #include "site/rules/node/zeros.h"
 #include "site/rules/state/evidence.h"
@@ -17,7 +17,6 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/stale.h"
-#include "site/rules/state/stuck_clock.h"
 #include "site/rules/step/reach.h"
 #include "site/series/state/last_deleted.h"
 #include "site/series/state/slices.h"
@@ -404,17 +403,24 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
 }
 
 // Returns when to look again.
-static uint64_t look_at_clock(sk_look *look, const sk_rule *rule, sk_watched_input *input, const sk_series *series,
-                              sk_stuck_clock stuck)
+static uint64_t look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_input *input,
+                                    const sk_rule_input *how, bool has_alarm)
 {
-    sk_clock_warning warning = sk_clock_warning_of(keyspace_of(look), rule, input, series, stuck, look->wall_ms);
-    if (warning.stands && look->is_survey) {
+    sk_passed_over warning = {.next_ms = SK_RULE_NEVER};
+    if (has_alarm && how->keyspace) warning = sk_passed_over_of(&look->hearing, look->clock_ms, rule, input, how);
+    look->work += warning.work;
+    bool warns = warning.complaint;
+    if (warns && look->is_survey) {
         sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
         sk_buffer_append_slice(&look->text, input->key);
-        sk_look_complain(look, rule, sk_buffer_slice(&look->text), sk_stuck_clock_complaint(stuck), input->key);
+        size_t size = look->text.size;
+        if (warning.time) sk_buffer_append_text(&look->text, " around ");
+        if (warning.time) sk_promql_append_date(&look->text, (int64_t)warning.time);
+        sk_look_complain(look, rule, sk_slice_make(look->text.data, size), warning.complaint,
+                         sk_text_after(sk_buffer_slice(&look->text), sizeof SK_SUBJECT_CLOCK - 1));
     }
-    if (warning.stands != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
-    input->warns_of_clock = warning.stands;
+    if (warns != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
+    input->warns_of_clock = warns;
     return warning.next_ms;
 }
 
@@ -463,10 +469,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     input->is_idle = false;
     bool is_reported = has_alarm && verdict.knowledge == SK_WAITS && is_alarmed(look, rule, name, SK_ALARM_ACTIVE);
     uint64_t next_ms = sk_min(verdict.next_ms, has_alarm ? vouch_for_wait(look, &verdict, is_reported) : SK_RULE_NEVER);
-    // Any other sensor falls silent.
-    bool may_hide = has_alarm && keyspace && verdict.holds_on;
-    sk_stuck_clock stuck = may_hide ? sk_stuck_clock_of(keyspace, input->key, how.series) : (sk_stuck_clock){0};
-    next_ms = sk_min(next_ms, look_at_clock(look, rule, input, how.series, stuck));
+    next_ms = sk_min(next_ms, look_at_passed_over(look, rule, input, &how, has_alarm));
     note_judged(look, input, sk_min(next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 

@@ -260,6 +260,9 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     uint64_t range_ms = (uint64_t)selector->expr->range_ms;
     sk_rule_input how = {series, .holds_values = input->for_sensors && !range_ms, .reach_ms = SK_TIME_MAX};
     how.reads_present = selector->reads_present;
+    how.query = self->condition.expr;
+    how.selector = selector->expr;
+    how.hears_each = self->is_woken && input->space == look->space->id;
     if (range_ms || !(selector->reads_present || self->compares_newest))
         how.reach_ms = (range_ms ? range_ms : sk_look_lookback(look, input->space)) + selector->extra_reach_ms;
     input->has_veto = sk_gaps_give_veto(&self->values.gaps, rule, selector, series, look->wall_ms);

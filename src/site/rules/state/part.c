@@ -16,6 +16,7 @@
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/left.h"
 #include "site/rules/state/outdated.h"
+#include "site/rules/state/old_uploads.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/silence.h"
 #include "site/rules/state/readings.h"
@@ -149,6 +150,7 @@ static void hear_old(sk_keyspace *keyspace, const sk_series_event *event)
 {
     sk_late_runs_note(keyspace, event);
     sk_stuck_clock_note(keyspace, event);
+    sk_old_upload_note(keyspace, event);
 }
 
 static void follow_move(sk_rule_editor *editor, const sk_series_event *event)

@@ -2,10 +2,9 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
-#include "site/rules/state/late_runs.h"
-#include "site/rules/state/progress.h"
-#include "site/rules/state/readings.h"
+#include "site/rules/state/last_stamped.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/table.h"
 #include "site/series/format/description.h"
 #include "wire/codec.h"
 
@@ -51,24 +50,6 @@ const char *sk_stuck_clock_complaint(sk_stuck_clock stuck)
     return stuck.is_stray
                ? "may miss readings, since a sensor has sent a change with a time far from the present. Check "
                : "may miss readings, since a sensor's clock seems to have fallen back and to stand still. Check ";
-}
-
-bool sk_stray_is_missed(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, const sk_series *series,
-                        uint64_t time, double present)
-{
-    sk_rule_readings room;
-    sk_series_reader reader;
-    sk_rule_track track;
-    sk_sample stray, seen;
-    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
-    if (!sk_series_last_until(&reader, time, &stray) || stray.time != time || !sk_rule_is_valid(rule, stray.value))
-        return false;
-    if (!sk_rule_is_of_series(rule)) return stray.value != present;
-    if (!rule->threshold || !sk_rule_track_get(keyspace, rule->id, key, &track)) return false;
-    if (rule->window_ms && sk_rule_measure(rule) != SK_MEASURE_LEVEL)
-        return sk_series_last_until(&reader, track.seen, &seen) && stray.value != seen.value;
-    sk_rule_view view = {.rule = rule, .track = &track, .reader = &reader};
-    return sk_rule_crosses(&view, track.flags & SK_TRACK_FIRING, stray.value);
 }
 
 // Without a declared hold, only a contact does, or a series of fewer than three reports beside the late one (pace.h).
@@ -122,7 +103,7 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
     } else if (stands_still(event, is_same)) {
         stuck.since_ms = is_stuck ? last.since_ms : event->wall_ms;
         stuck.until_ms = event->wall_ms + SUSPECT_MS;
-    } else if (!replaces && (is_ahead || event->to + SK_LATE_MAX_MS < event->wall_ms)) {
+    } else if (!replaces && (is_ahead || event->to + SK_SERIES_OLD_MS < event->wall_ms)) {
         stuck.is_stray = true;
         stuck.since_ms = event->wall_ms;
         if (!comes_in_a_row(event, last))

@@ -4,15 +4,13 @@
 //
 //     two old writes in a row with one time and different values, since its clock may stand still,
 //     a write whose time precedes all others, and the newest by more than a year, since its next ones may be refused, or
-//     a *stray*: a new sample more than a day behind or five minutes ahead, unless it is part of an upload or a schedule.
+//     a *stray*: a new sample that is late by over a minute or five minutes ahead, and is no part of an upload or a schedule.
 //
-// A person may write the same. So a rule only warns, in its alarm SK_SUBJECT_CLOCK, and judges and switches as before. Of
-// a stray it warns only if that could change its verdict. The suspicion ends with a sample at another time, when the
-// stray's time comes, or a day after its last sign.
+// A person may write the same, so a rule only warns (node/passed_over.h). The suspicion ends with a sample at another time,
+// when the stray's time comes, or a day after its last sign.
 #ifndef SK_SITE_RULES_STATE_STUCK_CLOCK_H
 #define SK_SITE_RULES_STATE_STUCK_CLOCK_H
 
-#include "site/rules/state/definition.h"
 #include "site/series/state/events.h"
 
 typedef struct sk_stuck_clock {
@@ -26,9 +24,5 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event);  
 void sk_stuck_clock_follow_move(sk_keyspace *keyspace, const sk_series_event *event); // likewise; of each with a step
 sk_stuck_clock sk_stuck_clock_of(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 const char *sk_stuck_clock_complaint(sk_stuck_clock stuck); // between the names of the rule and the series
-// Whether the sample at `time` could change the rule's verdict. A query is not evaluated for that, so there it only has to
-// differ from the `present` value that the query reads.
-bool sk_stray_is_missed(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, const sk_series *series,
-                        uint64_t time, double present);
 
 #endif

@@ -21,7 +21,7 @@
 #define SK_SUBJECT_BARRED    "(barred) "              // and the key of an input that the rule's user may no longer read
 #define SK_SUBJECT_UNITS     sk_slice_text("(units)") // see node/units.h
 #define SK_SUBJECT_ZEROS     "(zeros) "               // and the key of a counter; see node/zeros.h
-#define SK_SUBJECT_CLOCK     "(clock) "               // and the key of a series; see stuck_clock.h
+#define SK_SUBJECT_CLOCK     "(clock) "               // and the key of a series; see node/passed_over.h
 #define SK_SUBJECT_LEFT      "(left) "                // and the id of a device; see left.h
 #define SK_SUBJECT_PART      sk_slice_text("(part)")  // see remarks.h for this and the next
 #define SK_SUBJECT_RETENTION sk_slice_text("(retention)")
@@ -136,6 +136,10 @@ typedef struct sk_rule_input {
     bool has_wrong_date;         // the newest sample lies where the site's date was ahead, and is not outranked
     bool had_run_out;            // the rule has seen these samples end or lapse, so they are no forecast
     sk_series_memory *memory;
+
+    // Of a query, for node/passed_over.h.
+    const struct sk_expr *query, *selector;
+    bool hears_each; // it is evaluated for each reading that comes in order, however old
 } sk_rule_input;
 
 enum sk_knowledge { SK_KNOWN, SK_WAITS, SK_UNKNOWN, SK_BEHIND };

@@ -1,0 +1,256 @@
+#include "site/rules/node/passed_over.h"
+
+#include <math.h>
+#include "base/hash.h"
+#include "base/level.h"
+#include "base/numbers.h"
+#include "promql/syntax.h"
+#include "site/rules/state/late_runs.h"
+#include "site/rules/state/old_uploads.h"
+#include "site/rules/state/progress.h"
+#include "site/rules/state/readings.h"
+#include "site/rules/state/stale.h"
+#include "site/rules/state/stuck_clock.h"
+
+enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
+enum {
+    WORK_MAX = 512 * 1024,
+    WINDOW_WORK = 2
+}; // in samples; without a window, a week of readings every five seconds fits
+
+// A rule at one input.
+typedef struct rule_trial {
+    uint64_t wall_ms, clock_ms, work;
+    const sk_rule *rule;
+    const sk_keyspace *own; // the rule's space
+    sk_watched_input *input;
+    const sk_rule_input *how;
+    const sk_rule *plain; // the rule or its stand-in; NULL: it has none
+    sk_rule stand_in;
+    sk_rule_readings readings;
+    sk_series_reader reader;
+    sk_rule_track track; // zeroed
+    sk_rule_view view;   // of `plain`
+} rule_trial;
+
+// ---- Stand-ins ----
+
+// False: what the call gives is not to be compared with the limit of a single series.
+static bool take_call(sk_rule *plain, const sk_expr *call)
+{
+    switch (call->function->code) {
+    case SK_FN_MIN:
+    case SK_FN_MAX:
+    case SK_FN_AVG: return true;
+    case SK_FN_AVG_OVER_TIME: plain->aggregator = SK_AGGREGATE_AVG; break;
+    case SK_FN_SUM_OVER_TIME: plain->aggregator = SK_AGGREGATE_SUM; break;
+    case SK_FN_MIN_OVER_TIME: plain->aggregator = SK_AGGREGATE_MIN; break;
+    case SK_FN_MAX_OVER_TIME: plain->aggregator = SK_AGGREGATE_MAX; break;
+    case SK_FN_LAST_OVER_TIME: plain->aggregator = SK_AGGREGATE_LAST; break;
+    case SK_FN_INCREASE:
+    case SK_FN_DELTA:
+        plain->aggregator = SK_AGGREGATE_LAST;
+        plain->of_change = true;
+        break;
+    default: return false;
+    }
+    plain->window_ms = (uint64_t)call->arguments[0]->range_ms;
+    plain->every_ms = sk_rule_span_step(plain->window_ms);
+    return true;
+}
+
+static void take_limit(sk_rule *plain, enum sk_binary binary, double limit, bool is_mirrored)
+{
+    bool is_above = (binary >= SK_BINARY_GREATER) != is_mirrored;
+    if (binary == SK_BINARY_AT_LEAST || binary == SK_BINARY_AT_MOST)
+        limit = nextafter(limit, is_above ? -INFINITY : INFINITY);
+    plain->limit = plain->clear = plain->low = plain->low_clear = limit;
+    plain->threshold = binary == SK_BINARY_EQUAL     ? SK_RULE_EQUAL
+                       : binary == SK_BINARY_UNEQUAL ? SK_RULE_OUTSIDE
+                       : is_above                    ? SK_RULE_ABOVE
+                                                     : SK_RULE_BELOW;
+}
+
+// Whether the selector is in `expr`, and each step from it up to there fits a plain rule.
+// NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
+static bool take_path(sk_rule *plain, const sk_expr *expr, const sk_expr *selector)
+{
+    if (expr == selector) return true;
+    size_t i = 0;
+    while (i < expr->argument_count && !take_path(plain, expr->arguments[i], selector)) i++;
+    if (i == expr->argument_count) return false;
+    if (plain->threshold) return true; // the rest can only hold the result back
+    if (expr->kind == SK_EXPR_CALL) return take_call(plain, expr);
+    if (expr->kind != SK_EXPR_BINARY || !sk_binary_compares(expr->binary) || expr->gives_bool ||
+        expr->arguments[1 - i]->kind != SK_EXPR_NUMBER)
+        return false;
+    take_limit(plain, expr->binary, expr->arguments[1 - i]->number, i == 1);
+    return true;
+}
+
+static void begin_trial(rule_trial *self)
+{
+    const sk_rule *rule = self->plain = self->rule;
+    if (!sk_rule_is_of_series(rule)) {
+        self->stand_in = (sk_rule){.for_ms = rule->for_ms,
+                                   .has_range = rule->has_range,
+                                   .valid_low = rule->valid_low,
+                                   .valid_high = rule->valid_high,
+                                   .word = sk_label_set_get(self->input->labels, SK_STATE_LABEL)};
+        self->plain = take_path(&self->stand_in, self->how->query, self->how->selector) ? &self->stand_in : rule;
+    }
+    sk_series_reader_init(&self->reader, sk_rule_readings_of(&self->readings, self->plain, self->how->series));
+    self->track = (sk_rule_track){0};
+    self->view = (sk_rule_view){self->plain,    &self->track, &self->reader,       self->wall_ms,
+                                self->clock_ms, SK_LEVEL_6,   self->how->keyspace, self->input->key};
+    if (!self->plain->threshold) self->plain = NULL;
+}
+
+// ---- Would it have fired? ----
+
+// Returns the beginning of the first excursion that samples of this period are part of, and that lasts for FOR. 0: none.
+static uint64_t find_excursion(rule_trial *self, uint64_t from, uint64_t to)
+{
+    const sk_rule *plain = self->plain;
+    const sk_rule_view *view = &self->view;
+    uint64_t began = 0, work = 0, last = to + sk_rule_later(plain->window_ms, 1), now_ms = self->wall_ms;
+    for (uint64_t end = sk_rule_first_end(plain, from);; end += sk_rule_every(plain), work += WINDOW_WORK) {
+        double value = NAN;
+        end = sk_min(sk_rule_pending(view, end), now_ms);
+        if (began && end - began > plain->for_ms) break;
+        if (!began && end > last) break;
+        if (end == now_ms) {
+            began = 0;
+            break;
+        }
+        if (work > WORK_MAX || sk_rule_judge(view, end, WORK_MAX, &value, &work) == SK_RULE_TOO_LARGE) {
+            began = end;
+            break;
+        }
+        if (sk_rule_crosses(view, began, value)) began = began ? 0 : end;
+        if (began && !plain->for_ms) break;
+    }
+    self->work += work / SK_SERIES_WORK_SAMPLES;
+    return began;
+}
+
+// ---- Strays ----
+
+// Whether the rule's verdict would be another if the stray were the present value. For a query it only has to differ.
+static bool changes_verdict(rule_trial *self, sk_sample stray)
+{
+    const sk_rule *rule = self->rule;
+    sk_rule_track track;
+    sk_sample seen;
+    if (!sk_rule_is_of_series(rule)) return stray.value != self->input->verdict.reading.value;
+    if (!rule->threshold || !sk_rule_track_get(self->own, rule->id, self->input->key, &track)) return false;
+    if (rule->window_ms && sk_rule_measure(rule) != SK_MEASURE_LEVEL)
+        return sk_series_last_until(&self->reader, track.seen, &seen) && stray.value != seen.value;
+    return sk_rule_crosses(&self->view, track.flags & SK_TRACK_FIRING, stray.value);
+}
+
+static bool misses_stray(rule_trial *self, sk_stuck_clock stuck)
+{
+    sk_sample stray;
+    begin_trial(self);
+    if (!sk_series_last_until(&self->reader, stuck.end - 1, &stray) || stray.time != stuck.end - 1 ||
+        !sk_rule_is_valid(self->rule, stray.value) || !changes_verdict(self, stray))
+        return false;
+    if (stray.time > stuck.since_ms || stray.time + SK_LATE_MAX_MS < stuck.since_ms) return true;
+    // It may well be an earlier reading. So it must be beyond the limit, and have raised no alarm as such.
+    const sk_rule *plain = self->plain;
+    if (!plain || (plain->window_ms && sk_rule_measure(plain) != SK_MEASURE_LEVEL) ||
+        !sk_rule_crosses(&self->view, false, stray.value) ||
+        sk_rule_crosses(&self->view, false, self->input->verdict.reading.value))
+        return false;
+    return self->rule->window_ms || !find_excursion(self, stray.time, stray.time);
+}
+
+static sk_passed_over ask_of_clock(rule_trial *self)
+{
+    const sk_watched_input *input = self->input;
+    uint64_t wall_ms = self->wall_ms, delay_ms = self->rule->unknown_ms;
+    // Any other sensor falls silent.
+    if (!input->verdict.holds_on) return (sk_passed_over){.next_ms = SK_RULE_NEVER};
+    sk_stuck_clock stuck = sk_stuck_clock_of(self->how->keyspace, input->key, self->how->series);
+    // A stray may be the beginning of an upload.
+    uint64_t from_ms = stuck.since_ms + sk_rule_later(delay_ms, stuck.is_stray ? SK_STALE_SETTLES_MS : 0);
+    uint64_t until_ms = stuck.until_ms + delay_ms;
+    bool is_suspect = stuck.until_ms && wall_ms < until_ms;
+    bool warns = is_suspect && (from_ms <= wall_ms || input->warns_of_clock);
+    if (warns && stuck.is_stray) warns = input->verdict.knowledge == SK_KNOWN && misses_stray(self, stuck);
+    if (warns) return (sk_passed_over){sk_stuck_clock_complaint(stuck), .next_ms = until_ms};
+    return (sk_passed_over){.next_ms = is_suspect && wall_ms < from_ms ? from_ms : SK_RULE_NEVER};
+}
+
+// ---- Old uploads ----
+
+static unsigned kind_of_rule(const rule_trial *self)
+{
+    const sk_rule *rule = self->rule;
+    if (!sk_rule_is_of_series(rule)) return self->how->hears_each ? SK_PASSED_BY_WOKEN : SK_PASSED_BY_POLLED;
+    return !rule->threshold ? 0 : rule->window_ms ? SK_PASSED_BY_WINDOWS : SK_PASSED_BY_PLAIN;
+}
+
+// Notes in the input where the rule may have missed an alarm. That stands until the periods gain or lose samples.
+static void search_upload(rule_trial *self, sk_old_upload upload)
+{
+    sk_input_upload *known = &self->input->upload;
+    uint64_t limited_ms = sk_rule_row_number(self->own, SK_RULE_ROW(LIMITED, .id = self->rule->id)), samples = 0;
+    if (limited_ms > self->wall_ms + SK_RULE_NEAR_MS) limited_ms = 0; // the date was ahead
+    size_t count = 0;
+    for (size_t i = 0; i < upload.count; i++) {
+        sk_old_period period = upload.periods[i];
+        period.from = sk_rule_later(period.from, limited_ms);
+        if (period.from > period.to || !(period.passed_by & kind_of_rule(self))) continue;
+        samples += sk_series_count(self->how->series, period.from, period.to);
+        upload.periods[count++] = period;
+    }
+    uint32_t hash = (uint32_t)sk_hash64(upload.came_ms, &samples, sizeof samples);
+    if (known->hash == hash) return;
+    *known = (sk_input_upload){.hash = hash};
+    if (!samples) return;
+    begin_trial(self);
+    for (const sk_old_period *period = upload.periods; !known->missed && period < upload.periods + count; period++) {
+        uint64_t time = self->plain ? find_excursion(self, period->from, period->to) : period->from;
+        known->missed = (uint32_t)(time / MINUTE_MS);
+    }
+}
+
+static sk_passed_over ask_of_upload(rule_trial *self)
+{
+    sk_watched_input *input = self->input;
+    sk_old_upload upload = sk_old_upload_of(self->how->keyspace, input->key);
+    uint64_t wall_ms = self->wall_ms, from_ms = upload.came_ms + SK_STALE_SETTLES_MS;
+    uint64_t until_ms = upload.came_ms + WARNS_MS + self->rule->unknown_ms;
+    bool is_told = input->is_unknown && input->verdict.reason == SK_IS_LAGGING;
+    if (!upload.count || wall_ms >= until_ms || wall_ms + SK_STALE_AGE_MS < upload.came_ms || is_told) {
+        input->upload = (sk_input_upload){0};
+        return (sk_passed_over){.next_ms = SK_RULE_NEVER};
+    }
+    // It is not searched anew for each of its writes.
+    if (from_ms <= wall_ms) search_upload(self, upload);
+    uint64_t time = (uint64_t)input->upload.missed * MINUTE_MS;
+    return (sk_passed_over){time ? "has not judged readings that came over a day late. Check " : NULL, .time = time,
+                            .next_ms = wall_ms < from_ms ? from_ms
+                                       : time            ? until_ms
+                                                         : SK_RULE_NEVER};
+}
+
+sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, const sk_rule *rule,
+                                 sk_watched_input *input, const sk_rule_input *how)
+{
+    rule_trial self; // most of it is large, and seldom needed
+    self.wall_ms = hearing->now_ms;
+    self.clock_ms = clock_ms;
+    self.work = 0;
+    self.rule = rule;
+    self.own = hearing->own;
+    self.input = input;
+    self.how = how;
+    sk_passed_over clock = ask_of_clock(&self), upload = ask_of_upload(&self);
+    sk_passed_over first = clock.complaint ? clock : upload;
+    first.next_ms = sk_min(clock.next_ms, upload.next_ms);
+    first.work = self.work;
+    return first;
+}
