@@ -35,6 +35,17 @@ static bool is_fed(const sk_keyspace *keyspace, sk_slice key, const sk_series *s
            sk_downsampling_find(&source, key, &(sk_downsampling){0});
 }
 
+// What the series is to keep.
+static bool policy_for(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_series_policy *out)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series_policy exception;
+    if (!sk_series_policy_of(keyspace, key, series->labels, out)) return false;
+    if (sk_series_policy_exception(keyspace, key, series->labels, out, &exception))
+        sk_policy_extend(&store, key, series, out, &exception);
+    return true;
+}
+
 static void ask_review(sk_keyspace *keyspace, sk_slice key, bool prunes, uint64_t wall_ms)
 {
     sk_value old = {0};
@@ -150,7 +161,7 @@ void sk_downsample_hold(sk_series_writes *writes)
     sk_series_policy policy;
     sk_value hold = {0};
     if (!sk_series_table(keyspace)->count || series->source.size) return;
-    if (!sk_series_policy_of(keyspace, writer->key, series->labels, &policy) || !policy.retention_ms) return;
+    if (!policy_for(keyspace, writer->key, series, &policy) || !policy.retention_ms) return;
     if (!needs_tiers(writer, &policy)) return;
     bool is_held = sk_series_row_get(keyspace, SK_SERIES_ROW_HOLD, writer->key, &hold);
     if (series->settings.retention_ms == policy.retention_ms) {
@@ -332,7 +343,7 @@ static void apply_policy(review *self, const sk_series_policy *policy)
 static bool follows_policy(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_series_policy *out)
 {
     return series->stored && !series->settings.is_tier && !sk_is_tier_key(key) && !is_fed(keyspace, key, series) &&
-           sk_series_policy_of(keyspace, key, series->labels, out);
+           policy_for(keyspace, key, series, out);
 }
 
 // A migration alone applies no policy, which would undo a retention that the series was given since.
@@ -355,18 +366,24 @@ static void review_series(sk_keyspace *keyspace, sk_slice key, bool only_migrate
 
 // ---- Tasks ----
 
-bool sk_downsample_is_followed(sk_keyspace *keyspace, sk_slice name, const sk_series_search *search)
+bool sk_downsample_reaches(sk_keyspace *keyspace, sk_slice name, const sk_series_search *search, sk_series_policy *out,
+                           bool *prunes)
 {
-    sk_series_policy followed;
-    return follows_policy(keyspace, search->key, &search->series, &followed) &&
-           sk_slice_equal(sk_series_policy_name(&followed), name);
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series_policy exception;
+    if (!follows_policy(keyspace, search->key, &search->series, out)) return false;
+    if (sk_slice_equal(sk_series_policy_name(out), name)) return true;
+    *prunes = false;
+    return sk_series_policy_exception(keyspace, search->key, search->series.labels, out, &exception) &&
+           sk_slice_equal(sk_series_policy_name(&exception), name) &&
+           !sk_policy_shortens(&store, search->key, &search->series, out);
 }
 
 // `place`: whether to prune, whether it has begun, and the last key. Without a name it looks for tiers to migrate.
 static void scan(sk_keyspace *keyspace, sk_slice name, sk_buffer *place, uint64_t wall_ms)
 {
     sk_series_store store = sk_series_store_of(keyspace);
-    sk_series_policy policy;
+    sk_series_policy policy, given;
     sk_series_search search;
     sk_filter filter = {0};
     if (place->size < 2 || (name.size && (!sk_series_policy_get(keyspace, name, &policy) ||
@@ -378,8 +395,9 @@ static void scan(sk_keyspace *keyspace, sk_slice name, sk_buffer *place, uint64_
     for (; count < SCANNED_AT_ONCE && sk_series_search_next(&search); count++) {
         if (!name.size && search.matches && search.series.rules.size)
             sk_series_row_put(keyspace, SK_SERIES_ROW_MIGRATE, search.key, (sk_slice){0}, 0);
-        if (!name.size || !search.matches || !sk_downsample_is_followed(keyspace, name, &search)) continue;
-        ask_review(keyspace, search.key, place->data[0], wall_ms);
+        bool prunes = place->data[0];
+        if (!name.size || !search.matches || !sk_downsample_reaches(keyspace, name, &search, &given, &prunes)) continue;
+        ask_review(keyspace, search.key, prunes, wall_ms);
         policy.found++;
     }
     keyspace->machine.work += search.work;

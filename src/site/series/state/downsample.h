@@ -19,8 +19,10 @@ void sk_downsample_set(sk_keyspace *keyspace, const sk_series_policy *policy, bo
 void sk_downsample_drop(sk_keyspace *keyspace, sk_slice name); // changes no series
 bool sk_downsample_is_filling(const sk_keyspace *keyspace, sk_slice name);
 void sk_downsample_review(sk_keyspace *keyspace, sk_slice key, uint64_t wall_ms); // of one series
-// Does the series that the search has found follow the policy of this name?
-bool sk_downsample_is_followed(sk_keyspace *keyspace, sk_slice name, const sk_series_search *search);
+// Does giving the policy of this name review the series that the search has found? `out` is what the series then gets.
+// An exception (policy.h) takes nothing from a copy: it reaches one only if nothing gets shorter, and clears `prunes`.
+bool sk_downsample_reaches(sk_keyspace *keyspace, sk_slice name, const sk_series_search *search, sk_series_policy *out,
+                           bool *prunes);
 
 // Deferred work does not know the cluster's level. So an entry of level 5 switches its space to buckets, for good, and
 // that begins the migration of all tiers (migration.h).

@@ -104,13 +104,14 @@ static size_t rank_of(size_t characters, size_t conditions)
 }
 
 // A selector ranks as the pattern NAME{* with its matchers as conditions. 0: it does not select the series.
-static size_t rank_of_selector(sk_keyspace *keyspace, sk_slice text, size_t characters, sk_slice key, sk_slice labels)
+static size_t rank_of_selector(sk_keyspace *keyspace, sk_slice text, size_t characters, sk_slice key, sk_slice labels,
+                               bool needs_site)
 {
     sk_syntax syntax = {0};
     sk_selector_scope scope = {.devices = sk_device_labels_of(keyspace)};
     const sk_expr *selector = sk_selector_parse(&syntax, text, NULL);
     size_t rank = 0;
-    if (selector && (!sk_labels_are_of_copy(labels) || sk_selector_names_site(selector)) &&
+    if (selector && (!needs_site || sk_selector_names_site(selector)) &&
         sk_selector_matches(selector, &scope, key, &(sk_series){.labels = labels}, &keyspace->machine.work)) {
         for (size_t i = 0; i < selector->guide_count; i++) {
             const sk_promql_guide *guide = &selector->guides[i];
@@ -130,7 +131,7 @@ static bool names_site(sk_slice pattern, const sk_filter *filter)
     return sk_filter_names_site(filter) || (!is_placeholder && sk_key_pattern_names_site(pattern));
 }
 
-bool sk_series_policy_of(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_series_policy *out)
+static bool choose(sk_keyspace *keyspace, sk_slice key, sk_slice labels, bool needs_site, sk_series_policy *out)
 {
     size_t best = 0;
     uint64_t steps = 0;
@@ -140,16 +141,30 @@ bool sk_series_policy_of(sk_keyspace *keyspace, sk_slice key, sk_slice labels, s
     for (size_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_POLICY, i, &name, &row); i++, steps += SK_WORK_STEPS) {
         if (is_stopped(&row) || sk_series_policy_selector(name, &pattern, &filter)) continue;
         sk_slice match = sk_series_policy_match(name);
-        if (!match.size && !names_site(pattern, &filter) && sk_labels_are_of_copy(labels)) continue;
+        if (!match.size && needs_site && !names_site(pattern, &filter)) continue;
         size_t characters = plain_characters(pattern);
-        size_t rank =
-            match.size ? rank_of_selector(keyspace, match, characters, key, labels) : rank_of(characters, filter.count);
+        size_t rank = match.size ? rank_of_selector(keyspace, match, characters, key, labels, needs_site)
+                                 : rank_of(characters, filter.count);
         if (rank > best && sk_filter_matches(&filter, labels) &&
             sk_glob_match_within(pattern, key, GLOB_STEPS_MAX, &steps) == SK_GLOB_MATCHES)
             best = read_row(name, &row, out) ? rank : 0;
     }
     keyspace->machine.work += steps / SK_WORK_STEPS;
     return best > 0;
+}
+
+bool sk_series_policy_of(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_series_policy *out)
+{
+    return choose(keyspace, key, labels, sk_labels_are_of_copy(labels), out);
+}
+
+bool sk_series_policy_exception(sk_keyspace *keyspace, sk_slice key, sk_slice labels, const sk_series_policy *followed,
+                                sk_series_policy *out)
+{
+    sk_slice name = sk_series_policy_name(followed), words[2];
+    if (!sk_labels_are_of_copy(labels) || sk_command_peek(name, words, 2) != 1) return false;
+    return sk_slice_equal(words[0], sk_slice_text("*")) && choose(keyspace, key, labels, false, out) &&
+           !sk_slice_equal(sk_series_policy_name(out), name);
 }
 
 bool sk_series_policies_exist(const sk_keyspace *keyspace)

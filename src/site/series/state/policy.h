@@ -52,6 +52,10 @@ bool sk_series_policy_at(const sk_keyspace *keyspace, size_t index, sk_series_po
 void sk_series_policy_put(sk_keyspace *keyspace, const sk_series_policy *policy);
 // The one that a series follows. Counts its work.
 bool sk_series_policy_of(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_series_policy *out);
+// The policy `*` takes another site's copies, which its exceptions do not unless they name the site (site_scope.h).
+// This finds the one that such a copy would follow if it were this site's own. The copy keeps at least as much.
+bool sk_series_policy_exception(sk_keyspace *keyspace, sk_slice key, sk_slice labels, const sk_series_policy *followed,
+                                sk_series_policy *out);
 
 bool sk_series_policies_exist(const sk_keyspace *keyspace);
 bool sk_series_policies_have_prefix(const sk_keyspace *keyspace, sk_slice prefix); // in a pattern

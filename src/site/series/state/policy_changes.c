@@ -74,8 +74,11 @@ void sk_policy_change_preview(sk_command_call *call, const sk_series_policy *pol
     (void)sk_series_policy_selector(sk_series_policy_name(policy), &(sk_slice){0}, &filter);
     for (sk_series_search_begin(&search, &store, &filter, NULL); sk_series_search_next(&search);) {
         sk_keyspace_pace(call->keyspace, 64);
-        if (!search.matches || !sk_downsample_is_followed(fork, sk_series_policy_name(policy), &search)) continue;
-        sk_policy_loss loss = sk_policy_loss_count(&store, search.key, &search.series, policy, prunes, wall_ms);
+        sk_series_policy given;
+        bool is_pruned = prunes;
+        if (!search.matches || !sk_downsample_reaches(fork, sk_series_policy_name(policy), &search, &given, &is_pruned))
+            continue;
+        sk_policy_loss loss = sk_policy_loss_count(&store, search.key, &search.series, &given, is_pruned, wall_ms);
         samples += loss.samples;
         buckets += loss.buckets;
         found++;

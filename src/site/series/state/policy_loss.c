@@ -116,6 +116,18 @@ void sk_policy_loss_keep(sk_keyspace *keyspace, sk_slice key, const sk_series_po
     if (sum.shortens || what == SK_KEEP_COPY) sk_series_keep(keyspace, open.id, key, what, sum.retention_ms);
 }
 
+bool sk_policy_shortens(const sk_series_store *store, sk_slice key, const sk_series *series,
+                        const sk_series_policy *policy)
+{
+    sk_tier tiers[SK_DOWNSAMPLINGS_MAX];
+    bool shortens = loss_of(series, policy, false, 0).shortens;
+    for (size_t i = sk_series_tiers(store, key, series, tiers); i--;) {
+        shortens |=
+            sk_retention_is_shorter(retention_of_tier(&tiers[i], policy, false), tiers[i].series.settings.retention_ms);
+    }
+    return shortens;
+}
+
 static uint64_t samples_beyond(const sk_series *series, uint64_t retention_ms, uint64_t latest)
 {
     if (sk_keeping_for(series, retention_ms, latest) != SK_KEEP_COPY) return 0;
@@ -131,4 +143,44 @@ sk_policy_loss sk_policy_loss_count(const sk_series_store *store, sk_slice key, 
     for (size_t i = sk_series_tiers(store, key, series, tiers); i--;)
         sum.buckets += samples_beyond(&tiers[i].series, retention_of_tier(&tiers[i], policy, prunes), latest);
     return (sk_policy_loss){samples_beyond(series, sum.retention_ms, latest), sum.buckets};
+}
+
+// ---- Keeping as much as another policy ----
+
+// The longest time for which the series keeps buckets of that width now, or `least_ms`.
+static uint64_t present_retention(const sk_series_store *store, sk_slice key, const sk_series *series,
+                                  uint64_t bucket_ms, uint64_t least_ms)
+{
+    sk_tier tiers[SK_DOWNSAMPLINGS_MAX];
+    sk_resolutions all;
+    sk_resolutions_read(series->resolutions, &all);
+    for (const sk_resolution *one = all.list; one < all.list + all.count; one++) {
+        if (one->bucket_ms == bucket_ms && !one->is_pruned) lengthen(&least_ms, one->retention_ms);
+    }
+    for (size_t i = sk_series_tiers(store, key, series, tiers); i--;) {
+        if (tiers[i].bucket_ms == bucket_ms) lengthen(&least_ms, tiers[i].series.settings.retention_ms);
+    }
+    return least_ms;
+}
+
+void sk_policy_extend(const sk_series_store *store, sk_slice key, const sk_series *series, sk_series_policy *policy,
+                      const sk_series_policy *other)
+{
+    if (other->sets_retention && !policy->sets_retention) {
+        policy->sets_retention = true;
+        policy->retention_ms = series->settings.retention_ms;
+    }
+    if (other->sets_retention) lengthen(&policy->retention_ms, other->retention_ms);
+    for (const sk_policy_tier *wanted = other->tiers; wanted < other->tiers + other->tier_count; wanted++) {
+        sk_policy_tier *tier = policy->tiers, *end = tier + policy->tier_count;
+        while (tier < end && (tier->aggregator != wanted->aggregator || tier->bucket_ms != wanted->bucket_ms)) tier++;
+        if (tier < end) {
+            lengthen(&tier->retention_ms, wanted->retention_ms);
+        } else if (policy->tier_count == SK_DOWNSAMPLINGS_MAX) {
+            lengthen(&policy->retention_ms, wanted->retention_ms); // the raw samples stand in for it
+        } else {
+            policy->tiers[policy->tier_count++] = *wanted;
+            tier->retention_ms = present_retention(store, key, series, wanted->bucket_ms, wanted->retention_ms);
+        }
+    }
 }

@@ -12,6 +12,13 @@ bool sk_policy_names_width(const sk_series_policy *policy, uint64_t bucket_ms);
 void sk_policy_loss_keep(sk_keyspace *keyspace, sk_slice key, const sk_series_policy *policy, bool prunes,
                          uint64_t wall_ms);
 
+// Whether it would shorten any of the series' retentions, without pruning.
+bool sk_policy_shortens(const sk_series_store *store, sk_slice key, const sk_series *series,
+                        const sk_series_policy *policy);
+// Makes `policy` keep all that `other` keeps. It then takes nothing from the series that it would not have taken before.
+void sk_policy_extend(const sk_series_store *store, sk_slice key, const sk_series *series, sk_series_policy *policy,
+                      const sk_series_policy *other);
+
 typedef struct sk_policy_loss {
     uint64_t samples;
     uint64_t buckets; // at most
