@@ -675,6 +675,11 @@ bool sk_wal_is_marked(const sk_wal *wal)
     return wal->damage_marked;
 }
 
+void sk_wal_note_marked(sk_wal *wal)
+{
+    wal->damage_marked = true;
+}
+
 // ---- Invariants ----
 
 static void check_space(const sk_wal *wal, const sk_wal_space *space)

@@ -7,7 +7,7 @@
 //                 segment, boot, a CRC seeded by the segment number
 //       record*   space, kind, number, position, epoch, payload
 //   began         exists once the log has had a batch, so that a missing log is damage and not a new node
-//   wal/damaged   exists from when interior damage is found until all spaces are refilled
+//   wal/damaged   exists from when interior damage or a snapshot's loss is found until all spaces are refilled
 //   wal/N.spare   a former segment kept for reuse; overwriting it needs no block allocation
 //   wal/N.next    empty, at most one: announces segment N when the previous segment cannot take a batch to do so
 //   wal/reserve   deleted when the disk is full, to make room for snapshots
@@ -152,6 +152,7 @@ bool sk_wal_delete_reserve(sk_disk *disk);
 // durable.
 bool sk_wal_healed(sk_wal *wal);
 bool sk_wal_is_marked(const sk_wal *wal);
+void sk_wal_note_marked(sk_wal *wal); // the start has created the marker since it opened the log
 // A space was dropped: nothing of it is needed.
 void sk_wal_forget(sk_wal *wal, uint32_t space);
 

@@ -4,6 +4,7 @@
 #include "node/members/wall.h"
 #include "server/report/memory_use.h"
 #include "site/broker/node/mqtt.h"
+#include "store/snapshot_format.h"
 #include "test/support/filling_disks.h"
 
 static void Y40_history_ends_at_the_majoritys_room(void **state)
@@ -499,6 +500,28 @@ static void a_second_power_cut_hides_no_loss(void **state)
     assert_false(is_told("loss", "may be lost"));
 }
 
+static void nor_does_it_hide_a_missing_snapshot(void **state)
+{
+    char name[SK_DISK_NAME_MAX];
+    open_site((uint64_t[]){20000, 0});
+    MUST(say("SET k kept"));
+    MUST(say("BGSAVE"));
+    pass(5);
+    MUST(say("SET other 1")); // so the log's note of the snapshot is durable
+    sk_snapshot_name(name, "snap", SK_SPACE_DEFAULT, engine_of(1)->snapshot.position, "snap");
+    sim_gateway_power_off(&site.gateways[1]);
+    assert_true(sim_disk_lose(site.gateways[1].disk, name));
+    sim_gateway_start(&site.gateways[1]);
+    pass(2);
+    assert_true(is_told("loss", "of any age may be lost"));
+    MUST(say("SET k later"));
+    cut_power_after(0);
+    assert_true(is_told("loss", "of any age may be lost"));
+    assert_string_equal(say("GET k"), "$5\r\nlater\r\n");
+    cut_power_after(70);
+    assert_false(is_told("loss", "may be lost"));
+}
+
 static void a_torn_last_write_is_no_loss(void **state)
 {
     open_site((uint64_t[]){20000, 0});
@@ -771,6 +794,7 @@ int main(void)
         TEST(disk_full_ends_when_room_is_made),
         TEST(a_lone_node_tells_since_when_it_has_lost_writes),
         TEST(a_second_power_cut_hides_no_loss),
+        TEST(nor_does_it_hide_a_missing_snapshot),
         TEST(a_torn_last_write_is_no_loss),
         TEST(what_peers_refill_is_no_loss),
         TEST(history_stops_growing_before_memory_is_full),

@@ -46,12 +46,23 @@ static int restore_spaces(sk_cluster *cluster, bool *lost)
     return 0;
 }
 
+static bool has_voting_peer(const sk_members *members)
+{
+    for (size_t i = 0; i < members->peer_count; i++) {
+        if (members->peers[i].votes) return true;
+    }
+    return false;
+}
+
 // The log notes a snapshot that is not there. Without this check the replica would look new, and vote. The corrected
-// note reaches the disk together with the replica's record that it is refilling.
+// note reaches the disk together with the replica's record that it is refilling. A node that nobody can refill has no
+// such record, so only the damage marker tells its next start of the loss. It must start even if that cannot be made.
 static bool misses_snapshot(sk_cluster *cluster, const sk_space *space)
 {
     if (sk_wal_snapshot_noted(cluster->engines->wal, space->id) <= sk_engine_of(space)->snapshot.position) return false;
     sk_log(cluster->env->sink, SK_LOG_ERROR, "msg=\"a snapshot is gone: refilling from peers\" space=%s", space->name);
+    if (!has_voting_peer(cluster->members) && !sk_snapshot_mark_damaged(cluster->env->disk))
+        sk_wal_note_marked(cluster->engines->wal);
     sk_wal_note_snapshot(cluster->engines->wal, space->id, sk_engine_of(space)->snapshot.position);
     cluster->engines->loss = SK_LOST_OF_ANY_AGE;
     return true;
@@ -59,10 +70,7 @@ static bool misses_snapshot(sk_cluster *cluster, const sk_space *space)
 
 static bool can_be_refilled(const sk_cluster *cluster)
 {
-    const sk_members *members = cluster->members;
-    for (size_t i = 0; i < members->peer_count; i++) {
-        if (members->peers[i].votes) return true;
-    }
+    if (has_voting_peer(cluster->members)) return true;
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
     return system->protocol->status(system->replica).recovering;
 }
@@ -110,7 +118,8 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
         cluster->lineage.record.damage_boot = cluster->env->identity.boot;
         if (lacks_snapshot) cluster->lineage.record.loss_boot = cluster->env->identity.boot;
     }
-    cluster->engines->healing = cluster->engines->found.damaged || cluster->spaces->cache.damaged;
+    cluster->engines->healing =
+        cluster->engines->found.damaged || cluster->spaces->cache.damaged || sk_wal_is_marked(cluster->engines->wal);
     return 0;
 }
 
