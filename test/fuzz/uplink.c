@@ -50,7 +50,7 @@ static void as_batch(sk_slice input)
         SK_ASSERT(!batch.series || count_lines(&out) + (argc - 4) / 3 == batch.count);
         if (batch.series) sk_format_prometheus(batch.records, batch.count, &out);
         for (size_t i = 0; batch.series && i < batch.count; i++) {
-            sk_ingest_write_series(&out, &batch.records[i], "north", SK_INGEST_COPY, true);
+            sk_ingest_write_series(&out, &batch.records[i], "north", SK_INGEST_COPY, true, NULL);
             if (sk_ingest_is_word(&batch.records[i]))
                 sk_ingest_write_word(&out, &batch.records[i], NULL, SK_INGEST_DESCRIBED);
         }

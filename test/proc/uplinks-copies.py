@@ -59,11 +59,29 @@ def exceptions_hold_for_copies(shop: Machines, office: Nodes) -> None:
     shop.skein("connector", "remove", "main")
 
 
+def a_narrower_uplink_ends_the_rest(shop: Machines, office: Nodes) -> None:
+    def known_once_overdue(removed_at: int) -> set[str]:
+        return {key for key in ("leak", "door") if "s7" in str(office.call(1, "TS.QUERY", key, "AT", removed_at + 15 * MINUTE + 500))}
+
+    def replace(series: str) -> int:
+        shop.skein("connector", "remove", "main")
+        removed_at = int(time.time() * 1000)
+        time.sleep(1)  # The new uplink is overdue that much later.
+        connect(shop, office, "main", series)
+        return removed_at
+    for key in "leak", "door":
+        shop.call(1, "TS.ADD", key, NOW - 60 * MINUTE, 0, "HOLD", "change", "LABELS", "__name__", key)
+    connect(shop, office, "main", "all")
+    expect(known_once_overdue(replace("door")), {"door"})
+    expect(known_once_overdue(replace("all")), {"leak", "door"})
+
+
 def main() -> None:
     with Machines(1) as shop, Nodes(1) as office:
         for site in shop, office:
             site.call(1, "SPACE", "ALTER", "default", "OPTION", "promql", "sensors")
         exceptions_hold_for_copies(shop, office)
+        a_narrower_uplink_ends_the_rest(shop, office)
 
 
 run(main)

@@ -83,6 +83,94 @@ static void copies_end_while_their_site_is_overdue(void **state)
     assert_string_equal(say("XLEN alarms"), ":4\r\n");
 }
 
+// As a claim, or else as what goes ahead of a series' samples.
+static void hear_uplink(uint64_t epoch, const char *key)
+{
+    sk_buffer labels = {0}, told = {0};
+    if (key) sk_labels_add(&labels, sk_slice_text("__name__"), sk_slice_text(key));
+    sk_labels_add(&labels, sk_slice_text("site"), sk_slice_text("north"));
+    if (!key) sk_labels_add(&labels, sk_slice_text(SK_COPY_LABEL), sk_slice_text("token"));
+    if (epoch) sk_uplink_progress_write(&told, &(sk_uplink_progress){.name = sk_slice_text("main"), .epoch = epoch});
+    sk_batch_head head = {.labels = sk_buffer_slice(&labels), .is_copy = true, .progress = sk_buffer_slice(&told)};
+    assert_string_equal(ingest(key ? key : "claim", head, 0, 0, 0, 0, 0), "*1\r\n:0\r\n");
+    sk_buffer_deinit(&labels);
+    sk_buffer_deinit(&told);
+}
+
+static void hear_only(uint64_t epoch, int minutes)
+{
+    for (; minutes > 0; minutes -= 5, wait_ms(5 * MINUTE)) hear_uplink(epoch, NULL);
+}
+
+static bool has_value(const char *key)
+{
+    return strstr(say("TS.QUERY %s", key), "north");
+}
+
+static void send_held(uint64_t epoch, const char *key)
+{
+    hear_uplink(epoch, key);
+    MUST("TS.ADD %s * 0", key);
+    MUST("TS.ALTER %s HOLD change", key);
+}
+
+static void a_copy_ends_with_the_uplinks_that_send_it(void **state)
+{
+    MUST("SPACE ALTER default OPTION promql sensors");
+    hear_uplink(1, NULL);
+    send_held(1, "leak");
+    send_held(1, "door");
+    MUST("RULE CREATE plain WHEN leak==1");
+    MUST("RULE CREATE query WHEN leak+0==1");
+    MUST("RULE CREATE kept WHEN door==1");
+    hear_only(1, 60);
+    hear_uplink(2, "door");
+    hear_only(2, 5);
+    assert_string_equal(say("EXISTS alarms"), ":0\r\n");
+    hear_only(2, 60);
+    assert_true(has_value("door"));
+    assert_false(has_value("leak"));
+    assert_true(last_event_has("firing"));
+    assert_string_equal(say("XLEN alarms"), ":2\r\n");
+
+    // The first uplink is back, and either one is enough for the door.
+    hear_uplink(1, NULL);
+    wait_ms(MINUTE);
+    assert_string_equal(say("XLEN alarms"), ":4\r\n");
+    hear_only(1, 60);
+    assert_true(has_value("door") && has_value("leak") && last_event_has("resolved"));
+
+    // A new uplink selects the leak again. It brings no new sample.
+    hear_only(2, 60);
+    assert_string_equal(say("XLEN alarms"), ":6\r\n");
+    hear_uplink(3, NULL);
+    hear_uplink(3, "leak");
+    wait_ms(MINUTE);
+    assert_true(has_value("leak") && last_event_has("resolved"));
+    assert_string_equal(say("XLEN alarms"), ":8\r\n");
+}
+
+static void a_copy_outlasts_many_other_senders(void **state)
+{
+    MUST("SPACE ALTER default OPTION promql sensors");
+    hear_uplink(1, NULL);
+    send_held(1, "leak");
+    send_held(2, "door");
+    send_held(2, "anonymous");
+    hear_uplink(0, "anonymous");
+    for (uint64_t epoch = 2; epoch < 300; epoch++, wait_ms(1000)) {
+        hear_uplink(1, NULL);
+        hear_uplink(epoch, NULL);
+        hear_uplink(epoch, "leak");
+    }
+    hear_only(1, 20);
+    assert_true(has_value("leak") && has_value("anonymous") && !has_value("door"));
+    MUST("TS.ADD door * 1");
+    assert_true(has_value("door"));
+    MUST("DEL leak door");
+    assert_false(sk_series_row_at(keyspace(), SK_SERIES_ROW_SENDERS, 0, &(sk_slice){0}, &(sk_value){0}));
+}
+
 static uint64_t uplink_rows(void)
 {
     return keyspace()->metadata.tables[SK_TABLE_UPLINKS].count;
@@ -403,6 +491,8 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(copies_do_not_use_the_devices_share),
                                        TEST(a_copy_of_a_state_outlasts_its_retention),
                                        TEST(copies_end_while_their_site_is_overdue),
+                                       TEST(a_copy_ends_with_the_uplinks_that_send_it),
+                                       TEST(a_copy_outlasts_many_other_senders),
                                        TEST(only_an_uplink_with_descriptions_tells_of_changes),
                                        TEST(a_deletion_is_told_until_it_is_confirmed),
                                        TEST(a_copy_keeps_the_periods_that_it_has_readings_of),

@@ -44,25 +44,29 @@ static void write_labels(sk_buffer *out, const sk_uplink_record *record, bool wi
 }
 
 void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form,
-                            bool with_place)
+                            bool with_place, const sk_uplink_progress *sender)
 {
     uint8_t room[SK_ACCOUNT_SIZE_MAX];
     sk_slice writer = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_slice_text(login ? login : ""));
-    sk_buffer labels = {0}, description = {0};
+    sk_buffer labels = {0}, description = {0}, told = {0};
+    bool is_copy = with_place && form == SK_INGEST_COPY;
+    if (is_copy && sender && sk_uplink_progress_takes_name(sender->name)) sk_uplink_progress_write(&told, sender);
     write_labels(&labels, record, with_place);
     write_description(&description, record->meaning, form);
     sk_buffer_clear(out);
     sk_batch_begin(out, &(sk_batch_head){.labels = sk_buffer_slice(&labels),
                                          .description = sk_buffer_slice(&description),
                                          .writer = writer,
-                                         .is_copy = with_place && form == SK_INGEST_COPY});
+                                         .is_copy = is_copy,
+                                         .progress = sk_buffer_slice(&told)});
+    sk_buffer_deinit(&told);
     sk_buffer_deinit(&labels);
     sk_buffer_deinit(&description);
 }
 
 void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form)
 {
-    sk_ingest_write_series(out, record, login, form, false);
+    sk_ingest_write_series(out, record, login, form, false, NULL);
     sk_batch_add(out, 0, (sk_sample){.time = (uint64_t)record->time_ms, .value = record->value});
 }
 

@@ -16,9 +16,10 @@ enum sk_ingest_form {
 bool sk_ingest_is_word(
     const sk_uplink_record *record); // other than `off` and `on`, which have the same numbers everywhere
 // These replace `out`. The first has no sample. Either creates the series if it is absent, and then it counts for
-// the share that `login` has at the receiver. That may be NULL.
+// the share that `login` has at the receiver. That may be NULL, and so may `sender`, which tells the receiver
+// which uplink sends the copy (site/series/state/senders.h).
 void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form,
-                            bool with_place);
+                            bool with_place, const sk_uplink_progress *sender);
 void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form);
 // Appends the batch for both keys of a TS.INGEST by which the receiver renames a copy.
 void sk_ingest_append_rename(sk_buffer *out, const char *login);

@@ -162,6 +162,7 @@ static void note_progress(uplink_sender *sender, const sk_resp_value *info)
     sk_receiver *receiver = sender->receiver;
     if (sk_resp_field(info, "complete")->type != SK_RESP_INTEGER) return;
     sk_uplink_progress now = {.name = sk_slice_text(sender->name),
+                              .epoch = (uint64_t)sk_resp_field(info, "epoch")->integer,
                               .complete_ms = (uint64_t)sk_resp_field(info, "complete")->integer,
                               .resend_ms = (uint64_t)sk_resp_field(info, "last-resend")->integer,
                               .resent_from = (uint64_t)sk_resp_field(info, "resent-from")->integer,

@@ -359,10 +359,13 @@ static bool describe_once(sk_receiver *receiver, sk_uplink_record *records, size
 {
     to_redis *to = receiver->state;
     enum sk_ingest_form form = to->form;
+    const sk_uplink_progress sender = {.name = receiver->progress.name, .epoch = receiver->batch->epoch};
+    bool claims = receiver->site_token && receiver->progress.epoch;
     for (const sk_uplink_record *one = records; one < records + count; one++) {
         bool has_news = receiver->sends_place || sk_resp_field(one->meaning, "type")->text.size;
         if (!has_news || sk_uplink_record_settled(one) || stages[one->series] != UNSEEN) continue;
-        sk_ingest_write_series(&receiver->payload, one, receiver->user, form, receiver->sends_place);
+        sk_ingest_write_series(&receiver->payload, one, receiver->user, form, receiver->sends_place,
+                               claims ? &sender : NULL);
         request_ingest(receiver, one);
         stages[one->series] = FIRST_SENT;
     }

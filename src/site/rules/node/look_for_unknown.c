@@ -426,6 +426,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     uint64_t newest = how.series->newest.time;
     bool was_wrong = sk_hearing_is_wrong_date(&look->hearing, keyspace, newest);
     how.keyspace = keyspace;
+    how.key = input->key;
     how.had_run_out = was_wrong && had_run_out(look, keyspace, input, newest);
     input->memory = recall(look, keyspace, input, how.series);
     if (was_wrong && how.reach_ms && !input->wall_ms) inherit_stranding(look, rule, name, how.series, &input->memory);
@@ -574,7 +575,7 @@ bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *in
     sk_series series;
     look->work += SUBJECT_WORK;
     if (sk_look_is_barred(look, input) || !sk_look_series(look, input, &room, &series)) return false;
-    sk_rule_input how = {&series, .lookback_ms = sk_look_lookback(look, input->space)};
+    sk_rule_input how = {&series, .lookback_ms = sk_look_lookback(look, input->space), .key = input->key};
     sk_series_value value = sk_rule_value_at(&look->hearing, rule, &how, time);
     *out = (sk_sample){value.time, value.value};
     return sk_series_value_holds(&value) || (value.time == time && !isnan(value.value));

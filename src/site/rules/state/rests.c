@@ -23,7 +23,7 @@ static uint64_t find_absence(const sk_rule_view *view, uint64_t from, uint64_t t
 {
     sk_absence_records records = sk_absence_records_of(view->keyspace, NULL, (int64_t)view->wall_ms);
     sk_series_absences absences;
-    sk_series_absences_init(&absences, &records, (sk_slice){0}, view->reader->series, declared_hold(view));
+    sk_series_absences_init(&absences, &records, view->key, view->reader->series, declared_hold(view));
     uint64_t ahead = view->track->ahead;
     sk_sample last = {0};
     (void)sk_series_last_until(view->reader, from, &last);

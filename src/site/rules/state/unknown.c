@@ -462,6 +462,7 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
 static sk_value_setup setup_of(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input)
 {
     return (sk_value_setup){.site = hearing->registry,
+                            .key = sk_labels_are_of_copy(input->series->labels) ? input->key : (sk_slice){0},
                             .now_ms = hearing->now_ms,
                             .lookback_ms = input->lookback_ms,
                             .hold_ms = rule->idle_ms,

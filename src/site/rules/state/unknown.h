@@ -136,6 +136,7 @@ typedef struct sk_rule_input {
     bool has_wrong_date;         // the newest sample lies where the site's date was ahead, and is not outranked
     bool had_run_out;            // the rule has seen these samples end or lapse, so they are no forecast
     sk_series_memory *memory;
+    sk_slice key; // in its space
 } sk_rule_input;
 
 enum sk_knowledge { SK_KNOWN, SK_WAITS, SK_UNKNOWN, SK_BEHIND };

@@ -81,7 +81,7 @@ typedef struct sk_batch_head {
     // Only with that: the batch writes nothing. A command of two such batches says that the original has left the first
     // key for the second.
     bool is_rename;
-    sk_slice progress; // likewise only with that: what a claim says of its uplink (progress.h)
+    sk_slice progress; // likewise only with that: what it says of its uplink (progress.h)
 } sk_batch_head;
 
 // Whether a series that exists takes the batch's retention. It does so once, and not if it was given one of its own.

@@ -20,6 +20,7 @@ typedef struct sk_late_batches {
 
 typedef struct sk_uplink_progress {
     sk_slice name;                   // The name includes its space's prefix.
+    uint64_t epoch;                  // unlike that of any other uplink, even of the same name; 0: not told
     uint64_t complete_ms;            // no earlier sample waits; 0: it has yet to send its first
     uint64_t resend_ms;              // when its last UPLINK RESEND was said; 0: never
     uint64_t resent_from, resent_to; // the period of that resend, once all of it has arrived; else 0
@@ -61,6 +62,10 @@ static inline void sk_uplink_progress_write(sk_buffer *out, const sk_uplink_prog
     sk_deleted_periods_write(&guessed, &progress->guessed);
     sk_write_sized(out, sk_buffer_slice(&guessed));
     sk_buffer_deinit(&guessed);
+    if (progress->epoch) { // It has the form of a late batch that was never confirmed.
+        sk_write_varint(out, 0);
+        sk_write_varint(out, progress->epoch);
+    }
     sk_late_batches_write(out, &progress->late);
 }
 
@@ -74,6 +79,9 @@ static inline bool sk_uplink_progress_read(sk_slice bytes, sk_uplink_progress *o
     out->resent_from = sk_read_varint(&reader);
     out->resent_to = sk_read_varint(&reader);
     if (!sk_deleted_periods_read(sk_read_sized(&reader), &out->guessed)) return false;
+    bool has_epoch = sk_reader_left(&reader) && !*reader.at;
+    if (has_epoch) (void)sk_read_u8(&reader);
+    out->epoch = has_epoch ? sk_read_varint(&reader) : 0;
     sk_late_batches_read(&reader, &out->late);
     return sk_reader_done(&reader) && sk_uplink_progress_takes_name(out->name);
 }

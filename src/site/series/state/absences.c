@@ -8,13 +8,13 @@
 #include "site/series/format/origin.h"
 #include "site/series/state/index.h"
 #include "site/series/state/merged_gaps.h"
+#include "site/series/state/senders.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
 
 enum { ITEM_SIZE = 1 + 2 * 8, ID_SIZE_MAX = 128 };
 // These decide outcomes. Rows stop growing beyond CROWDED_MAX absences when the table has an eighth of the space's room.
 enum { CROWDED_MAX = 16, TABLE_PART = 8 };
-enum { SITE_PATIENCE_MS = 15 * 60 * 1000 }; // It is three of a sender's periods, and decides outcomes too.
 
 static size_t count_of(sk_slice row)
 {
@@ -157,7 +157,7 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms)
     sk_slice id = id_of_site(room, site);
     bool was_overdue = last_of(row_of(sk_series_table(keyspace), id)).from <= now_ms;
     sk_buffer row = {0};
-    write_item(&row, (sk_absence){SK_ABSENCE_LOST, now_ms + SITE_PATIENCE_MS, INT64_MAX});
+    write_item(&row, (sk_absence){SK_ABSENCE_LOST, now_ms + SK_SITE_PATIENCE_MS, INT64_MAX});
     sk_series_row_put(keyspace, SK_SERIES_ROW_ABSENCES, id, sk_buffer_slice(&row), 0);
     sk_buffer_deinit(&row);
     return was_overdue;
@@ -451,15 +451,20 @@ void sk_absence_records_release(sk_absence_records *records)
 
 // ---- One series ----
 
-static sk_absence absence_of_site(const sk_absence_records *records, sk_slice labels)
+// A sample shows that something sends the copy, even if its uplink could not say so, as in a full space.
+static sk_absence absence_of_site(const sk_absence_records *records, sk_slice key, const sk_series *series)
 {
     uint8_t room[ID_SIZE_MAX];
-    sk_slice site;
+    sk_slice site, labels = series->labels;
     if (!records->rows.count || !sk_labels_are_of_copy(labels) || !sk_labels_get(labels, sk_slice_text("site"), &site))
         return (sk_absence){0};
     sk_absence absence = last_of(row_of(&records->rows, id_of_site(room, site)));
-    if (absence.kind)
-        absence.from = sk_absence_true_time(&records->time, absence.from - SITE_PATIENCE_MS) + SITE_PATIENCE_MS;
+    if (!absence.kind) return absence;
+    uint64_t heard_ms = sk_senders_heard_ms(&records->rows, key, site);
+    if (series->newest.time > heard_ms && (int64_t)series->newest.time - SK_SITE_PATIENCE_MS <= records->now_ms)
+        heard_ms = series->newest.time;
+    heard_ms = sk_min(heard_ms, (uint64_t)(absence.from - SK_SITE_PATIENCE_MS));
+    absence.from = sk_absence_true_time(&records->time, (int64_t)heard_ms) + SK_SITE_PATIENCE_MS;
     return absence;
 }
 
@@ -467,7 +472,7 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
                              const sk_series *series, int64_t declared_ms)
 {
     sk_slice id = sk_labels_own_device(series->labels);
-    absences->of_site = id.size ? (sk_absence){0} : absence_of_site(records, series->labels);
+    absences->of_site = id.size ? (sk_absence){0} : absence_of_site(records, key, series);
     absences->records = records;
     absences->patience_ms = sk_goodbye_patience_ms(declared_ms);
     absences->retired_ms = records->retired_since ? (int64_t)records->retired_since(&records->rules, key, series) : 0;

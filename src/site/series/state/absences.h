@@ -2,7 +2,7 @@
 //
 //     the registry's presence   the absence that lasts now, of the device in the label `device` and of its gateways
 //     an ABSENCES row           a device's earlier ones, and its removal; from level 6 on
-//     the row of another site   for its copies (origin.h): from when that site is overdue
+//     the row of another site   for its copies (origin.h): from when that site is overdue, or all uplinks that send the copy (senders.h)
 //     the site's time           darkness (redis/keyspace/site_time.h)
 //     the rules' table          that the owner has retired the series
 //     an UNREAD row             in the series' own space: from a reading that is no number to the next sample; from level 6 on.
@@ -97,7 +97,7 @@ void sk_absence_records_release(sk_absence_records *records);
 typedef struct sk_series_absences {
     const sk_absence_records *records;
     int64_t patience_ms, retired_ms;
-    sk_absence of_site;      // For a copy, this is the absence of the site that sent it.
+    sk_absence of_site;      // For a copy, this is the absence of its site or of its senders.
     sk_slice marks, unread;  // its UNREAD row; the second is empty unless the hold is `change`
     const sk_series *merged; // in place of that, if it is in a mergeable space; borrowed
     size_t count;

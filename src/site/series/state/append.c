@@ -22,6 +22,7 @@
 #include "site/series/state/receipts.h"
 #include "site/series/state/repeated_hour.h"
 #include "site/series/state/restamp.h"
+#include "site/series/state/senders.h"
 #include "site/series/state/share.h"
 #include "site/series/state/stamps.h"
 
@@ -140,17 +141,25 @@ static void tell(sk_series_writes *writes, sk_slice key, enum sk_series_event_ki
     sk_series_tell(writes->keyspace, &event);
 }
 
-// A claim also shows that its site is there. After an absence the claim appears anew, so that the rules look again.
-static void hear_claim(sk_series_writes *writes, sk_slice key, const sk_batch_head *head)
+// A claim shows that its site and its uplink are there. After an absence the claim appears anew, so that the rules look
+// again. Any other batch of a copy shows which uplink sends that.
+static void hear_sender(sk_series_writes *writes, sk_slice key, const sk_batch_head *head)
 {
+    sk_keyspace *keyspace = writes->keyspace;
     sk_slice site;
     sk_uplink_progress progress;
-    if (!sk_labels_are_of_copy(head->labels) || !sk_labels_get(head->labels, sk_slice_text("site"), &site)) return;
+    if (!sk_labels_get(head->labels, sk_slice_text("site"), &site)) return;
+    bool has_progress = sk_uplink_progress_read(head->progress, &progress);
+    uint64_t epoch = has_progress ? progress.epoch : 0;
     sk_series_close(writes);
-    if (sk_uplink_progress_read(head->progress, &progress))
-        sk_receipt_renew(writes->keyspace, key, site, &progress, writes->wall_ms);
-    if (sk_absence_hear_site(writes->keyspace, site, (int64_t)writes->wall_ms))
-        tell(writes, key, SK_SERIES_APPEARED, 0);
+    if (!sk_labels_are_of_copy(head->labels)) {
+        if (sk_sender_note(keyspace, key, site, epoch, writes->wall_ms)) keyspace->keeps_journal = false;
+        return;
+    }
+    if (has_progress) sk_receipt_renew(keyspace, key, site, &progress, writes->wall_ms);
+    bool was_overdue = sk_sender_hear(keyspace, site, epoch, writes->wall_ms);
+    was_overdue |= sk_absence_hear_site(keyspace, site, (int64_t)writes->wall_ms);
+    if (was_overdue) tell(writes, key, SK_SERIES_APPEARED, 0);
 }
 
 static bool reserve_takes(sk_series_writes *writes, sk_slice key)
@@ -274,7 +283,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         first = first ? first : reason;
         writes->altered = true;
     }
-    if (head->is_copy) hear_claim(writes, key, head);
+    if (head->is_copy) hear_sender(writes, key, head);
     note(in, index, batch, refused, first);
 }
 

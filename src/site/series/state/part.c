@@ -24,6 +24,7 @@
 #include "site/series/state/write.h"
 #include "site/series/state/views.h"
 #include "site/series/state/last_deleted.h"
+#include "site/series/state/senders.h"
 #include "site/series/state/wrong_date.h"
 
 enum { SAMPLES_PER_EXPIRED = 64 };
@@ -48,6 +49,7 @@ static void leave(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
     tell_whole(keyspace, SK_SERIES_DROPPING, key, value);
     sk_stamp_forget(keyspace, key);
+    sk_senders_forget(keyspace, key);
     sk_series_index_deleted(keyspace, key, (sk_slice){0});
     sk_receipts_give_up(keyspace, key, sk_series_part(sk_value_branch(value), SK_PART_LABELS));
     sk_copies_note_leaving(keyspace, key, sk_value_branch(value));

@@ -9,6 +9,8 @@
 //     ABSENCES  a device's id                    -> see absences.h; from level 6 on
 //     REMOVED   a device's id                    -> see removed_devices.h; from level 6 on
 //     RECEIPT   another site's uplink            -> see receipts.h; from level 6 on
+//     HEARD     another site's name              -> see senders.h; from level 6 on
+//     SENDERS   a series' key                    -> see senders.h; from level 6 on
 //     DELETED   a series' key                    -> nothing                           see deleted.h (level 6)
 //     BUCKETS   nothing                          -> nothing                           policies make buckets (level 5)
 //     KNOWN_TIME  nothing                        -> nothing                           see known_time.h (level 6)
@@ -29,7 +31,7 @@
 //     DROPPING  nothing                          -> see drop_oldest.c and redis/keyspace/data.h
 //
 // Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
-// thirteen rows for each series.
+// fourteen rows for each series.
 #ifndef SK_SITE_SERIES_STATE_TABLE_H
 #define SK_SITE_SERIES_STATE_TABLE_H
 
@@ -45,8 +47,10 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_ABSENCES = 'A',
     SK_SERIES_ROW_BEHIND = 'B',
     SK_SERIES_ROW_DOUBTED = 'D',
+    SK_SERIES_ROW_HEARD = 'H',
     SK_SERIES_ROW_LAST_DELETED = 'L',
     SK_SERIES_ROW_REMOVED = 'R',
+    SK_SERIES_ROW_SENDERS = 'S',
     SK_SERIES_ROW_RECEIPT = 'U',
     SK_SERIES_ROW_DELETED = 'X',
     SK_SERIES_ROW_DESCRIPTION = 'd',

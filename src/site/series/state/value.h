@@ -14,10 +14,10 @@
 typedef struct sk_value_setup {
     const sk_keyspace *site; // the default space; NULL: devices and darkness are not known here
     const sk_keyspace *own;  // the series' space, and its key there; NULL: it is taken not to be retired
-    sk_slice key;
-    uint64_t now_ms;      // needed only for a moment in the past
-    uint64_t lookback_ms; // the least hold that is observed; 0: five minutes
-    uint64_t hold_ms;     // Unless it is 0, this replaces the series' own hold.
+    sk_slice key;            // Without `own`, it still finds the senders of a copy (senders.h).
+    uint64_t now_ms;         // needed only for a moment in the past
+    uint64_t lookback_ms;    // the least hold that is observed; 0: five minutes
+    uint64_t hold_ms;        // Unless it is 0, this replaces the series' own hold.
     uint64_t
         heard_ms; // when its newest sample arrived. That one then counts from there, whatever its time; 0: from its time
     uint64_t heard_time; // the time of the sample that arrived then, if that is not the newest; else 0

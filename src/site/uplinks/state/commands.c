@@ -490,7 +490,7 @@ static void reply_guessed(sk_command_call *call)
     sk_buffer_deinit(&text);
 }
 
-// Six pairs, which a claim passes on (site/series/format/progress.h).
+// Seven pairs, which a claim passes on (site/series/format/progress.h).
 static void reply_progress(sk_command_call *call, const sk_uplink *uplink, const sk_uplink_backlog *backlog)
 {
     uint64_t oldest_ms = backlog->depth ? backlog->oldest_ms : UINT64_MAX;
@@ -511,13 +511,14 @@ static void reply_progress(sk_command_call *call, const sk_uplink *uplink, const
         sk_reply_integer(&call->reply, (int64_t)late.list[i].from);
     }
     reply_guessed(call);
+    sk_pair_integer(&call->reply, "epoch", uplink->epoch);
 }
 
 static void reply_info(sk_command_call *call, const sk_uplink *uplink)
 {
     sk_reply *reply = &call->reply;
     sk_uplink_backlog backlog = sk_uplink_source_of(uplink)->backlog(call->keyspace, uplink);
-    sk_reply_map(reply, (uplink->keys_size ? 12u : 11u) + (uplink->tells_changes ? 6u : 0u));
+    sk_reply_map(reply, (uplink->keys_size ? 12u : 11u) + (uplink->tells_changes ? 7u : 0u));
     reply_head(reply, uplink);
     if (uplink->keys_size) sk_pair_bytes(reply, "keys", sk_uplink_keys(uplink));
     sk_pair_integer(reply, "trim", uplink->trim);
