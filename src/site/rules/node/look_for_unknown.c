@@ -580,7 +580,7 @@ bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *in
     sk_series series;
     look->work += SUBJECT_WORK;
     if (sk_look_is_barred(look, input) || !sk_look_series(look, input, &room, &series)) return false;
-    sk_rule_input how = {&series, .lookback_ms = sk_look_lookback(look, input->space)};
+    sk_rule_input how = {&series, .lookback_ms = sk_look_lookback(look, input->space), .key = input->key};
     sk_series_value value = sk_rule_value_at(&look->hearing, rule, &how, time);
     *out = (sk_sample){value.time, value.value};
     return sk_series_value_holds(&value) || (value.time == time && !isnan(value.value));
