@@ -12,6 +12,7 @@
 //   promise_programs.h    service/NAME, programs/SPACE
 //   promise_refused.h     link_failing/user/NAME, link_failing/device/ID
 //   promise_spaces.h      unwatched/SPACE/RULE, unsent/SPACE/UPLINK
+//   promise_stale.h       stale/KEY
 //   verdict.h             whether all is well, for NODE REPORT
 //   health_alarms.h       the alarms of the rule `health`
 //

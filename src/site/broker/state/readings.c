@@ -602,6 +602,7 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
     if (!fits) all.loss = "it has more than 64 KiB";
     else if (payload.size) read_payload(&all, message->topic, payload);
     readings->has_only_words = all.count == all.unreadable_count;
+    readings->has_members = all.has_members;
     readings->is_whole = !all.loss && (all.count || !payload.size);
     if (all.loss)
         readings->news =
@@ -654,6 +655,16 @@ bool sk_readings_key_of(const sk_readings_link *link, const sk_reading_source *s
     bool is_stored = choose(&all, depth, &chosen) == SK_FIELD_MATCHES && spell_key(&all, depth, &chosen);
     *key = all.key;
     return is_stored;
+}
+
+void sk_readings_filter_of(const sk_readings_link *link, sk_slice topic, sk_filter *out)
+{
+    label labels[LABELS_MAX];
+    payload_walk all = {.link = link, .labels = labels};
+    take_topic(&all, topic);
+    _Static_assert((int)LABELS_MAX <= (int)SK_MATCHERS_MAX, "each label has a matcher");
+    for (out->count = 0; out->count < all.label_count; out->count++)
+        out->matchers[out->count] = (sk_matcher){.name = labels[out->count].name, .values = labels[out->count].value};
 }
 
 // Two bytes of payload can be a write to a series of its own. Values lie between commas, or collectd's colons.

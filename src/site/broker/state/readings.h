@@ -14,6 +14,7 @@
 #include "site/broker/state/link_health.h"
 #include "site/broker/state/link_options.h"
 #include "site/broker/state/record.h"
+#include "site/series/format/labels.h"
 
 enum { SK_READINGS_MAX = 256, SK_READINGS_PAYLOAD_MAX = 64 * 1024 };
 // From level 6 on, series that exist get their samples up to this number. So new fields never displace old ones.
@@ -25,6 +26,7 @@ typedef struct sk_readings {
     bool is_whole;                                // it gave samples and lost none, or has none to give
     bool has_own_time;                            // else Skein chose it, mostly as `now_ms`: it must replace no sample
     bool has_only_words;                          // all its batches are of readings that are no numbers
+    bool has_members;                             // the payload is an object or an array
     sk_link_news news;                            // what its link's owner should know; borrows from the message
     uint64_t work;
     sk_buffer words;
@@ -56,5 +58,7 @@ typedef struct sk_reading_source {
 uint8_t sk_reading_nesting(const sk_slice *path, size_t depth);
 // Replaces `key` with that of the value's series. False: the link leaves the value out. The topic matches its filter.
 bool sk_readings_key_of(const sk_readings_link *link, const sk_reading_source *source, sk_buffer *key);
+// Sets the labels that the series of all members of this topic's messages have. It borrows from the link and the topic.
+void sk_readings_filter_of(const sk_readings_link *link, sk_slice topic, sk_filter *out);
 
 #endif

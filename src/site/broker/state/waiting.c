@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/site_time.h"
+#include "site/broker/state/stale.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/room.h"
 
@@ -201,6 +202,7 @@ static enum sk_link_outcome try_write(sk_mqtt_change *change, const sk_link_writ
     bool is_over = !sk_link_is_obstacle(done.outcome);
     if (!is_over && (!tells || done.outcome == SK_LINK_LOCKED)) return done.outcome;
     if (is_over) sk_link_note(change, write->level, id, done.made.news);
+    if (is_over) sk_stale_note(change, id, done.made.news);
     sk_link_news news = {.kind = SK_LINK_STORED, .topic = write->topic};
     if (done.outcome != SK_LINK_WRITTEN) news = sk_link_news_of_reply(write->topic, sk_buffer_slice(&change->reply));
     if (done.was_tried) sk_link_note(change, write->level, id, news);
@@ -265,8 +267,9 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
     }
     if (sk_link_leaves_out(&write)) return;
     if (!owed && is_short_of_room(keyspace, &change->totals) && exceeds_share(keyspace, queue, true)) {
-        sk_link_note(change, write.level, sk_link_id(write.link),
-                     (sk_link_news){SK_LINK_FAILED, write.topic, sk_slice_text("too many messages wait for links")});
+        sk_link_note(
+            change, write.level, sk_link_id(write.link),
+            (sk_link_news){SK_LINK_FAILED, write.topic, .reason = sk_slice_text("too many messages wait for links")});
         return;
     }
     sk_distinct_time distinct = {0};
@@ -378,7 +381,7 @@ static bool give_up_row(sk_mqtt_change *change, uint32_t queue, uint64_t after)
     sk_slice why = sk_slice_text("WRONGTYPE a key has the wrong type, and waiting messages were dropped");
     if (sk_mqtt_link_exists(keyspace, row.write.link))
         sk_link_note(change, row.write.level, present_id(keyspace, &row.write),
-                     (sk_link_news){SK_LINK_FAILED, row.write.topic, why});
+                     (sk_link_news){SK_LINK_FAILED, row.write.topic, .reason = why});
     remove_row(change, queue, row.sequence);
     if (row.sequence == stuck_to(keyspace, queue)) sk_mqtt_remove(change, SK_MQTT_KEY1(STUCK, queue));
     return true;

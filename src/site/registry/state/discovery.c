@@ -84,7 +84,7 @@ static bool decline(sk_mqtt_change *change, enum sk_link_news_kind kind, sk_slic
     sk_value row;
     if (sk_entity_link_get(change->keyspace, &row))
         sk_link_note(change, (unsigned)change->totals.level, sk_link_id(sk_mqtt_route_parse(row.bytes)),
-                     (sk_link_news){kind, topic, sk_slice_text(why)});
+                     (sk_link_news){kind, topic, .reason = sk_slice_text(why)});
     return false;
 }
 

@@ -528,7 +528,7 @@ bool sk_entities_read(const sk_keyspace *keyspace, sk_readings *readings, const 
     }
     readings->work = all.input.scanned / SCANNED_PER_UNIT;
     readings->is_whole = !all.loss;
-    if (all.loss) readings->news = (sk_link_news){SK_LINK_UNREAD, message->topic, sk_slice_text(all.loss)};
+    if (all.loss) readings->news = (sk_link_news){SK_LINK_UNREAD, message->topic, .reason = sk_slice_text(all.loss)};
     for (sk_reader words = sk_reader_make(sk_buffer_slice(all.words)); readings->argc < 1 + 2 * all.count;)
         readings->argv[readings->argc++] = sk_read_sized(&words);
     end_walk(&all);

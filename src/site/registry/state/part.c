@@ -304,6 +304,7 @@ static const sk_mqtt_extension extension = {is_reserved,
                                             sk_availability_hear_withheld,
                                             sk_late_commands_follow,
                                             sk_entities_feed,
+                                            sk_entities_list_series,
                                             sk_unheard_hear};
 
 static const char *const deleting[] = {"device|del", NULL};

@@ -1,5 +1,6 @@
 #include "site/registry/state/unfed_entities.h"
 
+#include "base/text.h"
 #include "site/broker/state/unfed.h"
 #include "site/registry/state/order_rows.h"
 
@@ -41,4 +42,20 @@ bool sk_entities_feed(const sk_keyspace *keyspace, sk_slice id, sk_slice series,
     }
     sk_buffer_deinit(&own);
     return feeds;
+}
+
+void sk_entities_list_series(const sk_keyspace *keyspace, sk_slice topic, size_t most, sk_buffer *keys, uint64_t *work)
+{
+    sk_buffer series = {0};
+    sk_entity entity;
+    sk_value feed;
+    for (sk_slice name = {0}; most && sk_device_row_after(keyspace, SK_DEVICE_IN(FEED, topic, name), &name, &feed);
+         most--, ++*work) {
+        sk_slice key = name, id;
+        sk_text_next(&key, '/', &id);
+        if (!feed.meta || !sk_entity_get(keyspace, id, key, &entity) || sk_entity_is_for_unnamed(&entity)) continue;
+        sk_entity_series(&series, id, key, &entity);
+        sk_write_sized(keys, sk_buffer_slice(&series));
+    }
+    sk_buffer_deinit(&series);
 }
