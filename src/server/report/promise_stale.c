@@ -58,7 +58,7 @@ static void add_row(const sk_stale_value *value, sk_promises *out)
         key, sk_log_escape(topic, sizeof topic, value->topic),
         value->is_garbled ? "broken JSON" : "another form, and went to a new series");
     sk_promise row = {SK_PROMISE_BROKEN, sk_promises_print(out, "stale/%s", key), "A rule may see an old value", text};
-    sk_promises_add(out, row);
+    sk_promises_add_private(out, row, "stale", "A rule may see an old value, since messages do not reach its series");
 }
 
 void sk_promises_judge_stale(sk_node *node, sk_promises *out)
