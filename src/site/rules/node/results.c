@@ -492,8 +492,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
-    // The present has taken it over, though by a stale reading.
-    if ((was_late || was_awaiting) && !result->is_late && !result->awaits_upload && result->is_old)
+    // The present has taken it over. Its mark as late would last until the next survey, and release a cut-out meanwhile.
+    bool is_taken_over = (was_late || was_awaiting) && !result->is_late && !result->awaits_upload;
+    if (is_taken_over && (result->is_old || (self->values->gaps.switches && self->values->gaps.protects)))
         sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
     if (begins) unmark_doubts(self, result, doubts);
     // A renewed danger has just been reported, even if its sensor has been missed until then.
