@@ -171,12 +171,12 @@ static void a_second_template_may_read_the_other_shape(void **state)
     must_end_only_by("in/a", "{\"a\":{\"door\":1}}", LIST("{\"a\":[]}"), LIST("{\"a\":0}", "{}"));
 }
 
-static uint64_t stale_rows(void)
+static uint64_t bypassed_rows(void)
 {
-    return sk_mqtt_count(site.w.node->broker.keyspace, SK_MQTT_KEY(STALE));
+    return sk_mqtt_count(site.w.node->broker.keyspace, SK_MQTT_KEY(BYPASSED));
 }
 
-static void a_stale_value_leaves_nothing_behind(void **state)
+static void a_bypassed_value_leaves_nothing_behind(void **state)
 {
     MUST("MQTT LINK in/+ SERIES '' DESCRIBE door HOLD change DESCRIBE t HOLD 1h LABELS device");
     uint64_t tasks = sk_mqtt_count(site.w.node->broker.keyspace, SK_MQTT_KEY(AGENDA));
@@ -186,14 +186,14 @@ static void a_stale_value_leaves_nothing_behind(void **state)
         MUST("MQTT PUBLISH in/%d '{\"door\":1,\"t\":}' QOS 1", i % 3);
         wait_ms(6000);
     }
-    assert_int_equal(stale_rows(), 3);
+    assert_int_equal(bypassed_rows(), 3);
     MUST("MQTT PUBLISH in/0 '{\"door\":0}' QOS 1");
     MUST("DEL door{device=1}");
     wait_ms(DAY + MINUTE);
-    assert_int_equal(stale_rows(), 1);
+    assert_int_equal(bypassed_rows(), 1);
     MUST("MQTT PUBLISH in/2 '{\"door\":0}' QOS 1");
     wait_ms(DAY + MINUTE);
-    assert_int_equal(stale_rows(), 0);
+    assert_int_equal(bypassed_rows(), 0);
     assert_int_equal(sk_mqtt_count(site.w.node->broker.keyspace, SK_MQTT_KEY(AGENDA)), tasks);
 }
 
@@ -210,7 +210,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(links_and_templates_agree_on_what_ends_a_field, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_heartbeat_does_not_end_a_bare_value, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_second_template_may_read_the_other_shape, site_open, site_close),
-        cmocka_unit_test_setup_teardown(a_stale_value_leaves_nothing_behind, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_bypassed_value_leaves_nothing_behind, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,7 @@
 #include "node/members/wall.h"
 #include "redis/keyspace/site_time.h"
 #include "server/report/outage.h"
+#include "server/report/promise_bypassed.h"
 #include "server/report/promise_connectors.h"
 #include "server/report/promise_copies.h"
 #include "server/report/promise_orders.h"
@@ -15,7 +16,6 @@
 #include "server/report/promise_programs.h"
 #include "server/report/promise_refused.h"
 #include "server/report/promise_spaces.h"
-#include "server/report/promise_stale.h"
 #include "server/report/promise_standing.h"
 #include "server/report/shares.h"
 #include "server/report/trouble.h"
@@ -319,7 +319,7 @@ static void judge_shared(const judgement *self)
             "A message has too many readings",
             "A message had more than 256 numbers, and the rest were not stored: skein link show names its topic. "
             "Split it, or choose its fields with FIELD or SKIP");
-    // One garbled message must wake nobody. A rule notices when readings stop, and promise_stale.h if a value holds on.
+    // One garbled message must wake nobody. A rule notices when readings stop, and promise_bypassed.h if a value holds on.
     if (sk_links_lose_readings(&self->node->broker, SK_LINK_BROKEN_JSON))
         add(self, SK_PROMISE_NOTED, "link_json", "A device has sent broken JSON",
             "A message of the last hour had broken JSON, and its readings were not stored: skein link show names its "
@@ -412,6 +412,6 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
     sk_promises_judge_overwritten(node, out);
     sk_promises_judge_probes(node, out);
     sk_promises_judge_refused(node, out);
-    sk_promises_judge_stale(node, out);
+    sk_promises_judge_bypassed(node, out);
     judge_certificates(&self);
 }

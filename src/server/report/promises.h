@@ -2,6 +2,7 @@
 // Status, the dashboard, the rule `health` and the heartbeat all read this list, and judge nothing themselves.
 //
 //   promises.c            store, node/N, certificates, and the troubles that all members share
+//   promise_bypassed.h    bypassed/KEY
 //   promise_connectors.h  connector/NAME, address/NAME, backup, delivery, delivery/RULE
 //   promise_copies.h      copies/SPACE, deleted/SPACE, restored/SITE/UPLINK
 //   promise_gateways.h    gateways/SETTING, in reports only
@@ -11,7 +12,6 @@
 //   promise_programs.h    service/NAME, programs/SPACE
 //   promise_refused.h     link_failing/user/NAME, link_failing/device/ID
 //   promise_spaces.h      unwatched/SPACE/RULE, unsent/SPACE/UPLINK
-//   promise_stale.h       stale/KEY
 //   promise_standing.h    standing/SPACE/RULE/ID
 //   verdict.h             whether all is well, for NODE REPORT
 //   health_alarms.h       the alarms of the rule `health`

@@ -14,7 +14,7 @@ enum { ROUTINE_FROM = 32 }; // somebody who tries a new link sends fewer bad mes
 
 static const sk_ns pause_between = 5 * SK_S;
 
-// The news of one kind about one link, with the texts of the last. Those that may leave a value stale have a report for
+// The news of one kind about one link, with the texts of the last. Those that may bypass a value have a report for
 // each topic while there is room, so that one sensor's do not hide another's.
 typedef struct report {
     uint64_t id, count;

@@ -9,7 +9,7 @@
 #include "site/broker/state/link_entry.h"
 #include "site/broker/state/revoke.h"
 #include "site/broker/state/moved.h"
-#include "site/broker/state/stale.h"
+#include "site/broker/state/bypassed.h"
 #include "site/broker/state/unfed.h"
 #include "site/broker/state/waiting.h"
 #include "redis/transaction.h"
@@ -108,7 +108,7 @@ static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqt
     case SK_MQTT_TASK_UNHEARD:
     case SK_MQTT_TASK_ADOPT: return sk_mqtt_extension_in(NULL)->run_task(change, task, name, budget);
     case SK_MQTT_TASK_UNFED: sk_unfed_run_task(change, name, budget); return true;
-    case SK_MQTT_TASK_STALE: sk_stale_run_task(change, name); return true;
+    case SK_MQTT_TASK_BYPASSED: sk_bypassed_run_task(change, name); return true;
     case SK_MQTT_TASK_RETAINED: sk_mqtt_retained_remove(change, name); return true;
     default:
         *budget -= ENDING_COST;
@@ -296,7 +296,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
     }
     if (step->kind == SK_MQTT_STEP_RIGHTS) sk_mqtt_rights_take(change, step);
     if (step->kind == SK_MQTT_STEP_WRITTEN) sk_mqtt_waiting_written(change, step->queue, step->sequence);
-    if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_stale_note(change, step->link, sk_link_take_step(change, step));
+    if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_bypassed_note(change, step->link, sk_link_take_step(change, step));
     if (step->kind == SK_MQTT_STEP_LINK_NEWS && step->news_kind == SK_LINK_NEWS_OF_REFUSAL)
         sk_refused_series_take_step(change, step);
     if (!in->attachment) return;

@@ -23,7 +23,7 @@ enum sk_link_news_kind {
 typedef struct sk_link_news {
     enum sk_link_news_kind kind;
     sk_slice topic, reason; // either may be empty
-    uint64_t time_ms;       // of the message's arrival, if it may leave a value stale (stale.h); else 0
+    uint64_t time_ms;       // of the message's arrival, if it may bypass a value (bypassed.h); else 0
 } sk_link_news;
 
 enum { SK_LINK_TEXT_MAX = 200 }; // of a topic or a reason that is kept; decides outcomes

@@ -8,7 +8,7 @@
 
 // These reasons are stored, and decide outcomes.
 #define SK_LINK_OVERFLOW    "it has more than 256 numbers: choose some with FIELD"
-#define SK_LINK_BROKEN_JSON "its JSON is broken or cut short" // from level 6 on, like the next two of stale.h
+#define SK_LINK_BROKEN_JSON "its JSON is broken or cut short" // from level 6 on, like the next two of bypassed.h
 #define SK_LINK_NOW_JSON    "it is JSON and makes a new series, though its topic has brought bare values"
 #define SK_LINK_NOW_BARE    "it is a bare value and makes a new series, though its topic has brought JSON"
 

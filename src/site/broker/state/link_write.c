@@ -9,7 +9,7 @@
 #include "site/broker/state/extension.h"
 #include "site/broker/state/link_loss.h"
 #include "site/broker/state/readings.h"
-#include "site/broker/state/stale.h"
+#include "site/broker/state/bypassed.h"
 #include "redis/keyspace/recall.h"
 #include "redis/request.h"
 #include "resp/number.h"
@@ -100,7 +100,7 @@ static bool read_message(const sk_link_write *write, sk_mqtt_route_name row, sk_
     return any;
 }
 
-// Whether a link of the owner's may leave values stale by the form of this message.
+// Whether a link of the owner's may bypass values by the form of this message.
 static bool minds_form(const sk_link_write *write, const sk_readings *readings)
 {
     return write->level >= SK_LEVEL_6 && write->keyspace && write->keyspace->is_default && !readings->has_only_words &&
@@ -111,7 +111,7 @@ static void check_form(const sk_link_write *write, const sk_readings *readings, 
 {
     sk_readings_link link = sk_readings_link_of(write->link, 0);
     link.keyspace = write->keyspace;
-    if (sk_stale_by_form(&link, readings, write->topic, &made->work))
+    if (sk_bypassed_by_form(&link, readings, write->topic, &made->work))
         made->news =
             (sk_link_news){SK_LINK_UNREAD, write->topic,
                            sk_slice_text(readings->has_members ? SK_LINK_NOW_JSON : SK_LINK_NOW_BARE), write->time_ms};

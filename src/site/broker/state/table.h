@@ -57,7 +57,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_RIGHTS = 'X',       // see readers.h
     SK_MQTT_ROW_MOVED = 'V',        // node                                       ranges of numbers: moved.h
     SK_MQTT_ROW_AHEAD = 'E',        // run, last number     the first number      ahead.h; level 6
-    SK_MQTT_ROW_STALE = 's',        // series               since when            stale.h; level 6
+    SK_MQTT_ROW_BYPASSED = 's',     // series               since when            bypassed.h; level 6
     SK_MQTT_ROW_AGENDA = 'A',       // time, task, name. No letter may sort before this one
 };
 // clang-format on
@@ -80,7 +80,7 @@ enum sk_mqtt_task {
     SK_MQTT_TASK_AVAILABILITY, // likewise
     SK_MQTT_TASK_UNFED,        // unfed.h; level 6
     SK_MQTT_TASK_UNHEARD,      // extension.h; level 6
-    SK_MQTT_TASK_STALE,        // stale.h; level 6
+    SK_MQTT_TASK_BYPASSED,     // bypassed.h; level 6
 };
 
 typedef struct sk_mqtt_totals {

@@ -1,8 +1,8 @@
-#include "server/report/promise_stale.h"
+#include "server/report/promise_bypassed.h"
 
 #include "base/log.h"
 #include "node/members/wall.h"
-#include "site/broker/state/stale.h"
+#include "site/broker/state/bypassed.h"
 #include "site/registry/state/table.h"
 #include "site/rules/state/condition.h"
 #include "site/rules/state/labels.h"
@@ -13,13 +13,13 @@
 enum { PATIENCE_MS = 5 * 60 * 1000 }; // for a good message behind a garbled one
 enum { ROWS_MAX = 100 };              // further series get theirs as these are dealt with
 
-typedef struct stale_input {
-    sk_stale_value value;
+typedef struct bypassed_input {
+    sk_bypassed_value value;
     bool is_read; // by a rule
-} stale_input;
+} bypassed_input;
 
 // Rules pass by a retired series and a disabled device, and tell themselves of a value that has ended.
-static bool still_counts(const sk_keyspace *keyspace, const sk_stale_value *value)
+static bool still_counts(const sk_keyspace *keyspace, const sk_bypassed_value *value)
 {
     sk_slice id = sk_labels_own_device(value->series.labels);
     sk_device device;
@@ -30,14 +30,14 @@ static bool still_counts(const sk_keyspace *keyspace, const sk_stale_value *valu
            !sk_series_unread_since(keyspace, value->key, &value->series);
 }
 
-static void find_read(const sk_keyspace *keyspace, const sk_rule *rule, stale_input *list, size_t count)
+static void find_read(const sk_keyspace *keyspace, const sk_rule *rule, bypassed_input *list, size_t count)
 {
     const sk_selector_scope scope = {.devices = sk_device_labels_of_registered(keyspace)};
     sk_condition condition = {0};
     sk_buffer why = {0};
     bool is_query = rule->watches == SK_RULE_QUERY && sk_condition_init(&condition, rule->when, &why);
-    for (stale_input *one = list; one < list + count; one++) {
-        const sk_stale_value *value = &one->value;
+    for (bypassed_input *one = list; one < list + count; one++) {
+        const sk_bypassed_value *value = &one->value;
         one->is_read |= sk_rule_is_of_series(rule) && sk_rule_selects(keyspace, rule, value->key, value->series.labels);
         for (size_t i = 0; is_query && !one->is_read && i < condition.count; i++)
             one->is_read =
@@ -47,7 +47,7 @@ static void find_read(const sk_keyspace *keyspace, const sk_rule *rule, stale_in
     sk_buffer_deinit(&why);
 }
 
-static void add_row(const sk_stale_value *value, sk_promises *out)
+static void add_row(const sk_bypassed_value *value, sk_promises *out)
 {
     char key[200], topic[100];
     sk_log_escape(key, sizeof key, value->key);
@@ -57,21 +57,23 @@ static void add_row(const sk_stale_value *value, sk_promises *out)
         "see skein series retire",
         key, sk_log_escape(topic, sizeof topic, value->topic),
         value->is_garbled ? "broken JSON" : "another form, and went to a new series");
-    sk_promise row = {SK_PROMISE_BROKEN, sk_promises_print(out, "stale/%s", key), "A rule may see an old value", text};
-    sk_promises_add_private(out, row, "stale", "A rule may see an old value, since messages do not reach its series");
+    sk_promise row = {SK_PROMISE_BROKEN, sk_promises_print(out, "bypassed/%s", key), "A rule may see an old value",
+                      text};
+    sk_promises_add_private(out, row, "bypassed",
+                            "A rule may see an old value, since messages do not reach its series");
 }
 
-void sk_promises_judge_stale(sk_node *node, sk_promises *out)
+void sk_promises_judge_bypassed(sk_node *node, sk_promises *out)
 {
     const sk_keyspace *keyspace = node->broker.keyspace;
     if (!keyspace || node->env.level < SK_LEVEL_6) return;
     uint64_t now_ms = sk_wall_look(&node->members).now_ms;
     sk_buffer found = {0};
-    for (stale_input one = {0}; sk_stale_next(keyspace, now_ms, &one.value);) {
+    for (bypassed_input one = {0}; sk_bypassed_next(keyspace, now_ms, &one.value);) {
         if (one.value.since_ms + PATIENCE_MS <= now_ms && still_counts(keyspace, &one.value))
             sk_buffer_append(&found, &one, sizeof one);
     }
-    stale_input *list = (stale_input *)(void *)found.data;
+    bypassed_input *list = (bypassed_input *)(void *)found.data;
     size_t count = found.size / sizeof *list, rows = 0;
     sk_rule rule;
     for (size_t i = 0; count && sk_rule_at(keyspace, i, &rule); i++) find_read(keyspace, &rule, list, count);

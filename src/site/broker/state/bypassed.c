@@ -1,4 +1,4 @@
-#include "site/broker/state/stale.h"
+#include "site/broker/state/bypassed.h"
 
 #include "site/broker/state/entity_link.h"
 #include "site/broker/state/extension.h"
@@ -98,7 +98,7 @@ static bool reaches(const sk_readings *readings, sk_slice key)
     return false;
 }
 
-bool sk_stale_by_form(const sk_readings_link *link, const sk_readings *readings, sk_slice topic, uint64_t *work)
+bool sk_bypassed_by_form(const sk_readings_link *link, const sk_readings *readings, sk_slice topic, uint64_t *work)
 {
     sk_buffer keys = {0};
     (readings->has_members ? find_bare : find_members)(link, topic, &keys, work);
@@ -113,7 +113,7 @@ bool sk_stale_by_form(const sk_readings_link *link, const sk_readings *readings,
 // A row's number is `since_ms`. Its bytes are the earliest time of a sample that ends it, `is_garbled` and the topic.
 // False: it has ended. So has one from a date that was ahead, which no sample would reach.
 static bool read_row(const sk_keyspace *keyspace, sk_slice key, const sk_value *row, uint64_t now_ms,
-                     sk_stale_value *out)
+                     sk_bypassed_value *out)
 {
     sk_series_store store = sk_series_store_of(keyspace);
     sk_reader in = sk_reader_make(row->bytes);
@@ -140,17 +140,17 @@ static void mark(sk_mqtt_change *change, sk_slice key, sk_link_news news, bool h
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series series;
     sk_value row;
-    bool has_row = sk_mqtt_get(keyspace, SK_MQTT_NAME(STALE, key), &row);
+    bool has_row = sk_mqtt_get(keyspace, SK_MQTT_NAME(BYPASSED, key), &row);
     if (!sk_series_get(&store, key, &series) || series.newest.time >= news.time_ms) return;
-    if (has_row ? read_row(keyspace, key, &row, wall_ms_of(change), &(sk_stale_value){0})
-                : sk_mqtt_count(keyspace, SK_MQTT_KEY(STALE)) >= ROWS_MAX)
+    if (has_row ? read_row(keyspace, key, &row, wall_ms_of(change), &(sk_bypassed_value){0})
+                : sk_mqtt_count(keyspace, SK_MQTT_KEY(BYPASSED)) >= ROWS_MAX)
         return;
     sk_buffer bytes = {0};
     sk_write_varint(&bytes, has_own_times ? series.newest.time + 1 : news.time_ms);
     sk_write_u8(&bytes, sk_slice_equal(news.reason, sk_slice_text(SK_LINK_BROKEN_JSON)));
     sk_write_sized(&bytes, news.topic);
-    sk_mqtt_put(change, SK_MQTT_NAME(STALE, key), sk_buffer_slice(&bytes), news.time_ms);
-    if (!has_row) sk_mqtt_plan(change, SK_MQTT_TASK_STALE, key, 0, keyspace->clock_ms + KEPT_MS);
+    sk_mqtt_put(change, SK_MQTT_NAME(BYPASSED, key), sk_buffer_slice(&bytes), news.time_ms);
+    if (!has_row) sk_mqtt_plan(change, SK_MQTT_TASK_BYPASSED, key, 0, keyspace->clock_ms + KEPT_MS);
     sk_buffer_deinit(&bytes);
 }
 
@@ -173,7 +173,7 @@ static bool find_link(const sk_keyspace *keyspace, uint64_t id, sk_slice topic, 
     return is_found;
 }
 
-void sk_stale_note(sk_mqtt_change *change, uint64_t link_id, sk_link_news news)
+void sk_bypassed_note(sk_mqtt_change *change, uint64_t link_id, sk_link_news news)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_mqtt_route_name row;
@@ -189,20 +189,20 @@ void sk_stale_note(sk_mqtt_change *change, uint64_t link_id, sk_link_news news)
     sk_buffer_deinit(&keys);
 }
 
-void sk_stale_run_task(sk_mqtt_change *change, sk_slice key)
+void sk_bypassed_run_task(sk_mqtt_change *change, sk_slice key)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_value row;
-    if (sk_mqtt_get(keyspace, SK_MQTT_NAME(STALE, key), &row) &&
-        read_row(keyspace, key, &row, wall_ms_of(change), &(sk_stale_value){0}))
-        sk_mqtt_plan(change, SK_MQTT_TASK_STALE, key, 0, keyspace->clock_ms + KEPT_MS);
-    else sk_mqtt_remove(change, SK_MQTT_NAME(STALE, key));
+    if (sk_mqtt_get(keyspace, SK_MQTT_NAME(BYPASSED, key), &row) &&
+        read_row(keyspace, key, &row, wall_ms_of(change), &(sk_bypassed_value){0}))
+        sk_mqtt_plan(change, SK_MQTT_TASK_BYPASSED, key, 0, keyspace->clock_ms + KEPT_MS);
+    else sk_mqtt_remove(change, SK_MQTT_NAME(BYPASSED, key));
 }
 
-bool sk_stale_next(const sk_keyspace *keyspace, uint64_t now_ms, sk_stale_value *value)
+bool sk_bypassed_next(const sk_keyspace *keyspace, uint64_t now_ms, sk_bypassed_value *value)
 {
     sk_slice last = value->key;
-    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_NAME(STALE, last), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_NAME(BYPASSED, last), 0); sk_mqtt_scan_next(&scan);) {
         if (!sk_slice_equal(scan.name, last) && read_row(keyspace, scan.name, &scan.value, now_ms, value)) return true;
     }
     return false;
