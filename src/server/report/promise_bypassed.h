@@ -1,7 +1,8 @@
-// The row bypassed/KEY, while a rule reads a value that has been bypassed for some minutes (site/broker/state/bypassed.h).
+// The row bypassed/TOPIC, while a rule reads a value that a message there has bypassed for some minutes
+// (site/broker/state/bypassed.h), and bypassed_full, while no further value can be marked.
 //
-// A value that no rule reads has none. It may be a firmware's version, which one garbled message would leave bypassed until
-// the device restarts.
+// A value that no rule reads has no row. It may be a firmware's version, which one garbled message would leave bypassed
+// until the device restarts.
 #ifndef SK_SERVER_REPORT_PROMISE_BYPASSED_H
 #define SK_SERVER_REPORT_PROMISE_BYPASSED_H
 

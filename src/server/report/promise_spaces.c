@@ -22,7 +22,7 @@ typedef struct other_space {
 
 // ---- Rules ----
 
-static bool is_watched(const sk_keyspace *keyspace, sk_slice key)
+bool sk_promises_series_has_rule(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_rule_search search;
     for (sk_rule_search_begin(&search, keyspace, key, false); sk_rule_search_next(&search);) {
@@ -47,7 +47,7 @@ static bool leaves_out(const other_space *other, const sk_rule *rule)
         if (!selection.matches || !sk_rule_user_may_read(other->home, rule->user, other->space->id, key) ||
             sk_series_retired_since(other->keyspace, key, &selection.found.series))
             continue;
-        is_left_out = !is_watched(other->keyspace, key);
+        is_left_out = !sk_promises_series_has_rule(other->keyspace, key);
         watched++;
     }
     sk_arena_deinit(&syntax.arena);

@@ -8,5 +8,7 @@
 #include "server/report/promise_list.h"
 
 void sk_promises_judge_spaces(const sk_node *node, sk_promises *out);
+// Whether a rule on series judges the one at this key. A query does not count, since it has no tracks.
+bool sk_promises_series_has_rule(const sk_keyspace *keyspace, sk_slice key);
 
 #endif

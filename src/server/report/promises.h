@@ -2,7 +2,7 @@
 // Status, the dashboard, the rule `health` and the heartbeat all read this list, and judge nothing themselves.
 //
 //   promises.c            store, node/N, certificates, and the troubles that all members share
-//   promise_bypassed.h    bypassed/KEY
+//   promise_bypassed.h    bypassed/TOPIC, bypassed_full
 //   promise_connectors.h  connector/NAME, address/NAME, backup, delivery, delivery/RULE
 //   promise_copies.h      copies/SPACE, deleted/SPACE, restored/SITE/UPLINK
 //   promise_gateways.h    gateways/SETTING, in reports only

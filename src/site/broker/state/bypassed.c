@@ -1,5 +1,6 @@
 #include "site/broker/state/bypassed.h"
 
+#include "base/numbers.h"
 #include "site/broker/state/entity_link.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/link_loss.h"
@@ -11,6 +12,7 @@
 // These decide outcomes.
 enum { ROWS_MAX = 4096, STEPS_MAX = SK_READINGS_KNOWN_MAX, PACE_WORK = 64 };
 enum { KEPT_MS = 24 * 3600 * 1000, AHEAD_MS = 60 * 1000 };
+enum { TOGETHER_MS = 2000 }; // so soon after a value, the other form is from the same report and not from new firmware
 
 // ---- The series that a message passes by ----
 
@@ -126,6 +128,11 @@ static bool read_row(const sk_keyspace *keyspace, sk_slice key, const sk_value *
            out->series.newest.time < ending_ms;
 }
 
+bool sk_bypassed_is_full(const sk_keyspace *keyspace)
+{
+    return sk_mqtt_count(keyspace, SK_MQTT_KEY(BYPASSED)) >= ROWS_MAX;
+}
+
 static uint64_t wall_ms_of(const sk_mqtt_change *change)
 {
     int64_t wall_ms = (int64_t)change->keyspace->clock_ms + change->totals.wall_offset_ms;
@@ -141,13 +148,15 @@ static void mark(sk_mqtt_change *change, sk_slice key, sk_link_news news, bool h
     sk_series series;
     sk_value row;
     bool has_row = sk_mqtt_get(keyspace, SK_MQTT_NAME(BYPASSED, key), &row);
-    if (!sk_series_get(&store, key, &series) || series.newest.time >= news.time_ms) return;
+    bool is_garbled = sk_slice_equal(news.reason, sk_slice_text(SK_LINK_BROKEN_JSON));
+    uint64_t ending_ms = sk_minus(news.time_ms, is_garbled ? 0 : TOGETHER_MS);
+    if (!sk_series_get(&store, key, &series) || series.newest.time >= ending_ms) return;
     if (has_row ? read_row(keyspace, key, &row, wall_ms_of(change), &(sk_bypassed_value){0})
-                : sk_mqtt_count(keyspace, SK_MQTT_KEY(BYPASSED)) >= ROWS_MAX)
+                : sk_bypassed_is_full(keyspace))
         return;
     sk_buffer bytes = {0};
-    sk_write_varint(&bytes, has_own_times ? series.newest.time + 1 : news.time_ms);
-    sk_write_u8(&bytes, sk_slice_equal(news.reason, sk_slice_text(SK_LINK_BROKEN_JSON)));
+    sk_write_varint(&bytes, has_own_times ? series.newest.time + 1 : ending_ms);
+    sk_write_u8(&bytes, is_garbled);
     sk_write_sized(&bytes, news.topic);
     sk_mqtt_put(change, SK_MQTT_NAME(BYPASSED, key), sk_buffer_slice(&bytes), news.time_ms);
     if (!has_row) sk_mqtt_plan(change, SK_MQTT_TASK_BYPASSED, key, 0, keyspace->clock_ms + KEPT_MS);

@@ -6,7 +6,8 @@
 //     0                   {"value":1}         has another form, and makes a new series
 //     {"leak":0}          1                   likewise
 //
-// A sensor may use both forms on one topic, so only the message that makes a series counts. Any of them may be a stray
+// A sensor may use both forms on one topic, so only the message that makes a series counts, unless the value has
+// come just before it. Any of them may be a stray
 // one, so the value does not end as an unfed one does (unfed.h). People are warned (server/report/promise_bypassed.h).
 //
 // The link's news of the message (link_health.h) give each such series a BYPASSED row. A sample ends it without any work,
@@ -30,7 +31,8 @@ typedef struct sk_bypassed_value {
     bool is_garbled;   // else it had another form
 } sk_bypassed_value;
 
-// From a zeroed one on. False: there are no more.
+bool sk_bypassed_is_full(const sk_keyspace *keyspace); // no further series gets a row
+// From a zeroed one on, in the order of their keys. False: there are no more.
 bool sk_bypassed_next(const sk_keyspace *keyspace, uint64_t now_ms, sk_bypassed_value *value);
 
 #endif
