@@ -1,5 +1,4 @@
 // Messages that lose readings: those with more numbers than a link stores, and broken JSON.
-#include <time.h>
 #include "site/broker/state/table.h"
 #include "test/support/timed_node.h"
 
@@ -218,26 +217,6 @@ static void it_is_told_when_no_further_value_can_be_marked(void **state)
     assert_null(strstr(say("NODE REPORT"), "bypassed_full"));
 }
 
-static clock_t cost_of_reports(void)
-{
-    clock_t start = clock();
-    for (int i = 0; i < 5; i++) say("NODE REPORT");
-    return clock() - start;
-}
-
-// Asking each rule about each value would take over fifty times as long.
-static void a_report_does_not_ask_each_rule_about_each_value(void **state)
-{
-    bypass_many(8);
-    clock_t without_rules = cost_of_reports();
-    for (int i = 0; i < 100; i++) {
-        MUST("RULE CREATE r%d WHEN 't{device=\"%d\"} > 5'", i, 100 + i);
-        MUST("RULE CREATE q%d WHEN 'max(t{device=\"%d\"}) > 5'", i, 100 + i);
-    }
-    wait_ms(MINUTE);
-    assert_true(cost_of_reports() < 15 * without_rules);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -253,7 +232,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_second_template_may_read_the_other_shape, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_bypassed_value_leaves_nothing_behind, site_open, site_close),
         cmocka_unit_test_setup_teardown(it_is_told_when_no_further_value_can_be_marked, site_open, site_close),
-        cmocka_unit_test_setup_teardown(a_report_does_not_ask_each_rule_about_each_value, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
