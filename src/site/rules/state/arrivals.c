@@ -358,6 +358,8 @@ static bool goes_back_for_delayed(sk_rule_editor *editor, const sk_rule_view *vi
 {
     uint64_t work = 0;
     if (!view->rule->window_ms || (view->track->flags & SK_TRACK_FIRING) || starts(view)) return false;
+    // The later samples close a window that is yet to be judged at once. After going back, it would wait for silence.
+    if (sk_rule_first_end(view->rule, event->to) >= view->track->next) return false;
     bool goes =
         may_be_present(view, event, event->to) && sk_missed_window_may_alarm(view, event->from, event->to, &work);
     editor->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
