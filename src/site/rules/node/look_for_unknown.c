@@ -130,11 +130,14 @@ static sk_series_memory recall(const sk_look *look, const sk_keyspace *keyspace,
         return memory;
     }
     bool is_same = input->memory.newest == memory.newest || !series->filled;
-    bool is_left = !is_same && keyspace && sk_last_deleted_of(keyspace, input->key).at_ms;
+    bool is_alive = input->verdict.knowledge == SK_KNOWN, is_upload = is_alive && memory.newest > input->memory.newest;
+    bool is_left = !is_same && !is_upload && keyspace && sk_last_deleted_of(keyspace, input->key).at_ms;
     if (is_same || is_left) {
         memory = input->memory;
         if (is_left) memory.newest = time + 1;
         memory.heard_ms = carried_over(look, input, memory.heard_ms);
+        // That may be the arrival of a sample dated ahead, behind which the sensor has gone on reporting.
+        if (is_left && is_alive && time <= now_ms) memory.heard_ms = sk_rule_later(memory.heard_ms, time);
     } else {
         uint64_t earliest_ms = input->unjudged_to ? now_ms : carried_over(look, input, input->wall_ms);
         if (look->inputs->polled_ms > input->clock_ms)
