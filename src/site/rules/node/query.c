@@ -391,7 +391,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         else if (sk_input_lacks_news(self->inputs, &before)) find_lost_readings(self, look, input, series, before);
         if (keyspace) sk_backlog_follow_guess(&self->replay, input, &before, keyspace, series, look);
         if (keyspace && self->values.gaps.protects) sk_trust_follow_stamped(keyspace, rule, input, series);
-        sk_trust_follow_staleness(look, rule, input, &before);
+        sk_trust_follow_staleness(look, rule, input, &before, series);
         follow_old_reading(self, look, rule, input, &before, series);
         sk_ns settles = look->space->env->now + input->guess.settles_in_ms * SK_MS;
         if (input->guess.settles_in_ms) sk_inputs_plan(self->inputs, input, sk_earlier(input->due, settles));

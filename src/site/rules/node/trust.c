@@ -2,11 +2,12 @@
 
 #include "base/numbers.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
 
 void sk_trust_follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input,
-                               const sk_watched_input *before)
+                               const sk_watched_input *before, const sk_series *series)
 {
     sk_sample reading = input->verdict.reading;
     uint64_t heard_ms = input->memory.heard_ms;
@@ -15,8 +16,12 @@ void sk_trust_follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_in
         input->is_stale =
             sk_reading_is_stale(sk_minus(heard_ms, reading.time), sk_minus(input->memory.newest, before->memory.newest),
                                 before->memory.newest ? sk_minus(heard_ms, before->memory.heard_ms) : 0);
-    if (heard_ms + SK_STALE_SETTLES_MS <= look->wall_ms && sk_stale_reading_settles(reading, look->wall_ms))
-        input->is_stale = false;
+    if (input->is_stale && heard_ms + SK_STALE_SETTLES_MS <= look->wall_ms) {
+        sk_rule_readings room;
+        sk_series_reader reader;
+        sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+        input->is_stale = !sk_stale_reading_settles(rule, &reader, reading, look->wall_ms);
+    }
     input->is_stale |= input->guess.is_stale;
     bool is_trusted_again = (before->is_stale && !input->is_stale) ||
                             (before->guess.is_unordered && !input->guess.is_unordered) ||

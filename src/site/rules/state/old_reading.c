@@ -36,6 +36,14 @@ static bool is_state(const sk_rule *rule, sk_series_reader *reader, sk_sample at
     return true;
 }
 
+bool sk_stale_reading_settles(const sk_rule *rule, sk_series_reader *reader, sk_sample reading, uint64_t now_ms)
+{
+    if (reading.time + SK_STALE_FOR_GOOD_MS > now_ms) return true;
+    // A 0 or 1 may be a contact's that is not known as one. It may stop a device, and still starts none.
+    return reading.value == 0 || reading.value == 1 ||
+           (sk_rule_is_valid(rule, reading.value) && is_state(rule, reader, reading));
+}
+
 // A forecast's sample is meant to last until the `next`. Its hold says so, or the like steps that lie ahead.
 static bool is_forecast(const sk_series *series, sk_sample last, sk_sample next)
 {

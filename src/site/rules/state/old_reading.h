@@ -14,6 +14,9 @@
 // Whether the series has lost more time since the reading before than a slow clock does. See sk_reading_is_stale.
 bool sk_reading_falls_behind(uint64_t age_ms, uint64_t moved_ms, uint64_t passed_ms);
 
+// Whether a stale reading counts once the buffer is empty. A leak that is reported late must still close its valve.
+bool sk_stale_reading_settles(const sk_rule *rule, sk_series_reader *reader, sk_sample reading, uint64_t now_ms);
+
 // For a series that has had an old reading, and no write for `quiet_ms`. `reader` is of its readings (readings.h).
 // 0: the rule may go by it again. Otherwise, time alone changes nothing for so long, which may be SK_RULE_NEVER.
 uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, uint64_t now_ms, uint64_t quiet_ms);

@@ -295,7 +295,7 @@ static void plan_settling(const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
     uint64_t settles_at = track->written_at + SK_STALE_SETTLES_MS;
-    if (!sk_stale_reading_settles(view->reader->series->newest, view->wall_ms)) return;
+    if (!sk_stale_reading_settles(view->rule, view->reader, view->reader->series->newest, view->wall_ms)) return;
     if (settles_at <= view->clock_ms) track->flags &= ~(uint64_t)SK_TRACK_STALE;
     else if (!track->timer || settles_at < track->timer) track->timer = settles_at;
 }

@@ -28,10 +28,4 @@ static inline uint64_t sk_present_for(uint64_t time, uint64_t now_ms, uint64_t l
                : now_ms;
 }
 
-// Whether a stale reading counts once the buffer is empty. A leak that is reported late must still close its valve.
-static inline bool sk_stale_reading_settles(sk_sample reading, uint64_t now_ms)
-{
-    return reading.value == 0 || reading.value == 1 || reading.time + SK_STALE_FOR_GOOD_MS > now_ms;
-}
-
 #endif
