@@ -127,12 +127,16 @@ static void share_outdating(sk_wished_word *one, sk_wished_word *other)
 }
 
 // Zigbee2MQTT announces some sirens as a switch named `alarm`.
+bool sk_is_siren_key(sk_slice key)
+{
+    return sk_text_is_among(key, "switch_alarm alarm switch_siren siren");
+}
+
 bool sk_output_is_siren(const sk_keyspace *keyspace, sk_slice id, sk_slice key)
 {
     sk_entity entity;
     return sk_entity_get(keyspace, id, key, &entity) &&
-           (sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "siren") ||
-            sk_text_is_among(key, "switch_alarm alarm switch_siren siren"));
+           (sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "siren") || sk_is_siren_key(key));
 }
 
 // Whether a blind rule's safe stop only silences a siren. On a plug, only UNTILACK tells of one. It may be a pump after

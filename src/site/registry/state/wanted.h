@@ -61,5 +61,6 @@ bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word);    
 bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands
 bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output);
 bool sk_output_is_siren(const sk_keyspace *keyspace, sk_slice id, sk_slice key);
+bool sk_is_siren_key(sk_slice key); // any output with this key is one
 
 #endif

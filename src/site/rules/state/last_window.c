@@ -101,6 +101,12 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
     return rule->for_ms ? holds_on(view) && still_holds(view) : !switches || still_holds(view);
 }
 
+bool sk_last_window_is_late(const sk_rule_view *view)
+{
+    return view->rule->window_ms && (view->track->flags & SK_TRACK_REWOUND) &&
+           sk_start_waits(view->keyspace, view->rule, true, UINT64_MAX);
+}
+
 uint64_t sk_last_window_held_end(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;

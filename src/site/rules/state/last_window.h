@@ -22,6 +22,9 @@ sk_sample sk_last_window_reading(const sk_rule_view *view);
 // Whether the open windows from `end` on are of a kind that silence can close.
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end);
 bool sk_last_window_proves(const sk_rule_view *view, double value); // L2, by an open window's value so far
+// Whether the window that a deletion has opened again counts as late. Merely holding its word back would not do: any new
+// reading ends that wait before its own window closes, so even a dry one would latch a pump.
+bool sk_last_window_is_late(const sk_rule_view *view);
 // The end of the first window after the last reading, if the value that holds would begin an alarm there. Else 0. The
 // windows up to it close one by one.
 uint64_t sk_last_window_held_end(const sk_rule_view *view);

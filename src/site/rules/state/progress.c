@@ -52,7 +52,7 @@ bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time)
     const sk_rule *rule = view->rule;
     sk_sample sample;
     if (!sk_rule_keeps_truth(rule, view->level)) return true;
-    if (rule->window_ms) return !has(view, SK_TRACK_REWOUND) || sk_rule_cuts_out(rule);
+    if (rule->window_ms) return !sk_last_window_is_late(view);
     if (!sk_rule_only_starts(rule)) return true;
     return sk_series_last_until(view->reader, time, &sample) && sk_rule_is_valid(rule, sample.value);
 }
@@ -332,7 +332,8 @@ static bool bears_out(const sk_rule_view *view, double value)
 static bool rests_on_deletion(const sk_rule_view *view)
 {
     bool holds = has(view, SK_TRACK_FIRING);
-    if (!holds && !view->rule->window_ms) return false;
+    bool has_held = has(view, SK_TRACK_REWOUND) && has(view, SK_TRACK_HAS_HELD); // before the deletion
+    if (!view->rule->window_ms && (!holds || has_held)) return false;
     sk_last_deleted deleted = sk_last_deleted_of(view->keyspace, view->key);
     return (holds ? deleted.at_ms : deleted.older_came_ms) &&
            !bears_out(view, sk_rule_reading(view->reader->series, deleted.reading).value);

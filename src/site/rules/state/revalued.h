@@ -5,7 +5,7 @@
 // or an undo *uncovers* may stop its device, or put it back as the last reading had left it. Otherwise that counts as a late
 // sample, so it starts and releases nothing. Nor do older readings that are written then (site/series/state/last_deleted.h).
 //
-// A rule with a window goes back only for an alarm that silence can prove (last_window.h). Only a cut-out switches by it.
+// A rule with a window goes back only for an alarm that silence can prove (last_window.h).
 #ifndef SK_SITE_RULES_STATE_REVALUED_H
 #define SK_SITE_RULES_STATE_REVALUED_H
 
@@ -20,7 +20,6 @@ void sk_revalued_by_deletion(sk_keyspace *keyspace, sk_slice key, const sk_serie
 // Whether the series still lacks a new reading, and this value of an older one would start a device or release a cut-out.
 // It then counts as a late sample.
 bool sk_revalued_would_start(const sk_rule_view *view, double value);
-
 // For a cut-out with a window that has been changed, and cannot judge a deleted last reading again. Returns that reading's
 // time, if it or the one that is left proves the alarm by the new definition too. Otherwise 0.
 uint64_t sk_revalued_proven_until(const sk_rule_view *view);

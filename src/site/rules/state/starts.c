@@ -17,7 +17,8 @@ static bool names_siren(const sk_keyspace *site, const sk_rule *rule)
     sk_slice patch;
     if (!sk_json_read(rule->texts[SK_RULE_PATCH_FIRING], &patch)) return false;
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        if (sk_output_is_siren(site, rule->texts[SK_RULE_DEVICE], sk_switch_key(name))) return true;
+        sk_slice key = sk_switch_key(name); // tells of a siren also where the device cannot be looked up
+        if (sk_is_siren_key(key) || sk_output_is_siren(site, rule->texts[SK_RULE_DEVICE], key)) return true;
     }
     return false;
 }

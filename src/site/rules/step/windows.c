@@ -5,6 +5,7 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/last_window.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
@@ -12,6 +13,7 @@
 #include "site/rules/state/room.h"
 #include "site/rules/state/seam.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/rules/state/when.h"
 #include "site/rules/step/barred.h"
 #include "site/rules/step/past.h"
@@ -171,11 +173,12 @@ static bool may_go_on(const series_visit *visit)
            (sk_rule_protects(rule) && sk_rule_holds_since(visit->step->run->keyspace, rule->id, visit->key));
 }
 
-// Whether the next change of a rule that switches would stop its device.
-static bool would_stop(const series_visit *visit)
+// Whether the next change of a rule that switches would stop its device, or sound a siren.
+static bool is_for_safety(const series_visit *visit)
 {
     bool holds = (visit->track.flags & (SK_TRACK_FIRING | SK_TRACK_RAISED_LATE)) == SK_TRACK_FIRING;
-    return sk_rule_protects(visit->rule) ? !holds : holds && sk_rule_rests_stopped(visit->rule);
+    if (!holds) return !sk_start_waits(visit->view.keyspace, visit->rule, true, 0);
+    return !sk_rule_protects(visit->rule) && sk_rule_rests_stopped(visit->rule);
 }
 
 // It has switched nothing yet, and a reading that is deleted must not complete the wait.
@@ -190,10 +193,9 @@ static bool awaits_for(const series_visit *visit)
 static bool is_of_past(series_visit *visit, uint64_t time)
 {
     if (!sk_rule_keeps_truth(visit->rule, visit->view.level)) return false;
-    if (visit->rule->window_ms && (visit->track.flags & SK_TRACK_REWOUND) && !sk_rule_cuts_out(visit->rule))
-        return true;
+    if (sk_last_window_is_late(&visit->view)) return true;
     if (visit->rule->window_ms) return !is_urgent(visit, time) && is_overtaken(visit, time, true);
-    if ((visit->track.flags & (SK_TRACK_UNCOVERED | SK_TRACK_REFILLED)) && !would_stop(visit) && !awaits_for(visit))
+    if ((visit->track.flags & (SK_TRACK_UNCOVERED | SK_TRACK_REFILLED)) && !is_for_safety(visit) && !awaits_for(visit))
         return true;
     sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
     return sk_is_outranked(&outranked, time) || sk_rule_stray_would_release(&visit->view, time, outranked.stray);
