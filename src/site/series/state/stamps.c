@@ -153,6 +153,8 @@ static bool has_recent_value(const stamped *one)
 {
     sk_series_reader reader;
     sk_sample sample;
+    // After a step of the site's time, the newest samples need not be the last readings.
+    if (one->series->newest.time != one->row.arrival_ms || one->row.arrival_ms > one->sample.time) return true;
     if (!sk_series_writer_last_until(one->writer, one->row.arrival_ms, &sample)) return true;
     sk_series_reader_init(&reader, one->series);
     for (size_t i = 0; i < SEARCHED_MAX && sample.value != one->sample.value; i++) {
