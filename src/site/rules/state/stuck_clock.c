@@ -2,9 +2,8 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
-#include "site/rules/state/last_stamped.h"
+#include "site/rules/state/late_runs.h"
 #include "site/rules/state/stale.h"
-#include "site/rules/state/table.h"
 #include "site/series/format/description.h"
 #include "wire/codec.h"
 
@@ -71,10 +70,19 @@ static bool stands_still(const sk_series_event *event, bool is_same)
     return event->to + RESET_MS < series->newest.time && sk_series_count(series, 0, event->to) == 1;
 }
 
+static bool is_far(uint64_t time, uint64_t came_ms)
+{
+    return time > came_ms || time + SK_LATE_MAX_MS < came_ms;
+}
+
 // The times of an upload or a schedule run faster than its writes come, and a schedule has more than one time to come.
 static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
 {
-    uint64_t time = event->to, passed_ms = sk_minus(event->wall_ms, last.since_ms);
+    uint64_t time = event->to;
+    // One that is a little late is too common to excuse the next.
+    if (is_far(time, event->wall_ms) && last.is_stray && !is_far(last.end - 1, last.since_ms))
+        last = (sk_stuck_clock){.end = last.end};
+    uint64_t passed_ms = sk_minus(event->wall_ms, last.since_ms);
     uint64_t moved_ms = time < last.end ? last.end - 1 - time : time + 1 - last.end;
     if (time - event->from > STAMP_MS) return true;
     if (passed_ms < UPLOAD_PAUSE_MS && moved_ms > 2 * passed_ms + STAMP_MS) return true;
