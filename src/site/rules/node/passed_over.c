@@ -13,10 +13,8 @@
 #include "site/rules/state/stuck_clock.h"
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
-enum {
-    WORK_MAX = 512 * 1024,
-    WINDOW_WORK = 2
-}; // in samples; without a window, a week of readings every five seconds fits
+// In samples. Without a window, a week of readings every five seconds fits.
+enum { WORK_MAX = 512 * 1024, WINDOW_WORK = 2 };
 
 // A rule at one input.
 typedef struct rule_trial {
@@ -40,8 +38,7 @@ static bool take_call(sk_rule *plain, const sk_expr *call)
 {
     switch (call->function->code) {
     case SK_FN_MIN:
-    case SK_FN_MAX:
-    case SK_FN_AVG: return true;
+    case SK_FN_MAX: return true;
     case SK_FN_AVG_OVER_TIME: plain->aggregator = SK_AGGREGATE_AVG; break;
     case SK_FN_SUM_OVER_TIME: plain->aggregator = SK_AGGREGATE_SUM; break;
     case SK_FN_MIN_OVER_TIME: plain->aggregator = SK_AGGREGATE_MIN; break;
@@ -71,6 +68,17 @@ static void take_limit(sk_rule *plain, enum sk_binary binary, double limit, bool
                                                      : SK_RULE_BELOW;
 }
 
+// One series can take the greatest of many above a limit, but not below it.
+static bool decides_alone(const sk_rule *plain, const sk_expr *compared)
+{
+    for (; compared->kind == SK_EXPR_CALL; compared = compared->arguments[0]) {
+        if (plain->threshold == SK_RULE_EQUAL) break;
+        if (compared->function->code == SK_FN_MAX && plain->threshold != SK_RULE_ABOVE) return false;
+        if (compared->function->code == SK_FN_MIN && plain->threshold != SK_RULE_BELOW) return false;
+    }
+    return true;
+}
+
 // Whether the selector is in `expr`, and each step from it up to there fits a plain rule.
 // NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
 static bool take_path(sk_rule *plain, const sk_expr *expr, const sk_expr *selector)
@@ -79,13 +87,14 @@ static bool take_path(sk_rule *plain, const sk_expr *expr, const sk_expr *select
     size_t i = 0;
     while (i < expr->argument_count && !take_path(plain, expr->arguments[i], selector)) i++;
     if (i == expr->argument_count) return false;
-    if (plain->threshold) return true; // the rest can only hold the result back
+    // Anything else may hold the result back, as a defrost flag does.
+    if (plain->threshold) return expr->kind == SK_EXPR_BINARY && expr->binary == SK_BINARY_OR;
     if (expr->kind == SK_EXPR_CALL) return take_call(plain, expr);
     if (expr->kind != SK_EXPR_BINARY || !sk_binary_compares(expr->binary) || expr->gives_bool ||
         expr->arguments[1 - i]->kind != SK_EXPR_NUMBER)
         return false;
     take_limit(plain, expr->binary, expr->arguments[1 - i]->number, i == 1);
-    return true;
+    return decides_alone(plain, expr->arguments[i]);
 }
 
 static void begin_trial(rule_trial *self)
@@ -109,6 +118,7 @@ static void begin_trial(rule_trial *self)
 // ---- Would it have fired? ----
 
 // Returns the beginning of the first excursion that samples of this period are part of, and that lasts for FOR. 0: none.
+// The search ends at WORK_MAX, and an excursion that is under way then counts.
 static uint64_t find_excursion(rule_trial *self, uint64_t from, uint64_t to)
 {
     const sk_rule *plain = self->plain;
@@ -123,10 +133,7 @@ static uint64_t find_excursion(rule_trial *self, uint64_t from, uint64_t to)
             began = 0;
             break;
         }
-        if (work > WORK_MAX || sk_rule_judge(view, end, WORK_MAX, &value, &work) == SK_RULE_TOO_LARGE) {
-            began = end;
-            break;
-        }
+        if (work > WORK_MAX || sk_rule_judge(view, end, WORK_MAX, &value, &work) == SK_RULE_TOO_LARGE) break;
         if (sk_rule_crosses(view, began, value)) began = began ? 0 : end;
         if (began && !plain->for_ms) break;
     }
@@ -149,6 +156,17 @@ static bool changes_verdict(rule_trial *self, sk_sample stray)
     return sk_rule_crosses(&self->view, track.flags & SK_TRACK_FIRING, stray.value);
 }
 
+// A second gateway may bring a change that the first has told already, dated by its own clock.
+static bool has_twin(rule_trial *self, sk_sample stray)
+{
+    sk_sample other;
+    if (sk_series_last_until(&self->reader, stray.time - 1, &other) && other.value == stray.value &&
+        stray.time - other.time <= SK_RULE_NEAR_MS)
+        return true;
+    return sk_series_first_from(&self->reader, stray.time + 1, &other) && other.value == stray.value &&
+           other.time - stray.time <= SK_RULE_NEAR_MS;
+}
+
 static bool misses_stray(rule_trial *self, sk_stuck_clock stuck)
 {
     sk_sample stray;
@@ -163,7 +181,7 @@ static bool misses_stray(rule_trial *self, sk_stuck_clock stuck)
         !sk_rule_crosses(&self->view, false, stray.value) ||
         sk_rule_crosses(&self->view, false, self->input->verdict.reading.value))
         return false;
-    return self->rule->window_ms || !find_excursion(self, stray.time, stray.time);
+    return !has_twin(self, stray) && (self->rule->window_ms || !find_excursion(self, stray.time, stray.time));
 }
 
 static sk_passed_over ask_of_clock(rule_trial *self)
@@ -211,10 +229,8 @@ static void search_upload(rule_trial *self, sk_old_upload upload)
     *known = (sk_input_upload){.hash = hash};
     if (!samples) return;
     begin_trial(self);
-    for (const sk_old_period *period = upload.periods; !known->missed && period < upload.periods + count; period++) {
-        uint64_t time = self->plain ? find_excursion(self, period->from, period->to) : period->from;
-        known->missed = (uint32_t)(time / MINUTE_MS);
-    }
+    for (size_t i = 0; self->plain && !known->missed && i < count; i++)
+        known->missed = (uint32_t)(find_excursion(self, upload.periods[i].from, upload.periods[i].to) / MINUTE_MS);
 }
 
 static sk_passed_over ask_of_upload(rule_trial *self)

@@ -6,9 +6,9 @@
 //
 // A query is not evaluated for this. Its *stand-in* is, which is the plain rule that the query is to one input:
 //
-//     max(avg_over_time(t[10m])) > 8 and on () door == 0        t > 8 WINDOW 10m AGGREGATION avg
+//     max(avg_over_time(t[10m])) > 8 or leak == 1        t > 8 WINDOW 10m AGGREGATION avg
 //
-// Where there is none, or too much to read, any old upload may have hidden an alarm.
+// A query that needs other series to fire has none. It warns of no upload, since a healthy logger would wake its owner.
 #ifndef SK_SITE_RULES_NODE_PASSED_OVER_H
 #define SK_SITE_RULES_NODE_PASSED_OVER_H
 
