@@ -99,7 +99,7 @@ uint64_t sk_availability_run(const sk_keyspace *keyspace, sk_slice id)
 {
     last_word word;
     (void)load_word(keyspace, sk_zigbee_state_topic(keyspace, id), &word);
-    return 1 + word.run;
+    return SK_STAMP_NO_RUN + word.run;
 }
 
 // The first message that is sent again outweighs the will, and the others follow it at once. Without an "online" behind

@@ -165,15 +165,16 @@ static bool has_recent_value(const stamped *one)
     return true;
 }
 
-// A run's messages come in order, so one that is sent again has been stored. It has a remembered stamp, or else one from
-// before all of those and a value that has come before.
+// A run's messages come in order, so one that is sent again has been stored, or was the run's first. It has a remembered
+// stamp, or else one from before all of those and a value that has come before.
 static bool may_be_sent_again(const stamped *one)
 {
-    if (has_earlier_stamp(one)) return true;
+    if (has_earlier_stamp(one) || one->stamp.time_ms == one->row.repeated.time_ms) return true;
     for (size_t i = 0; i < EARLIER_KEPT; i++) {
         if (one->row.earlier_ms[i] && one->row.earlier_ms[i] < one->stamp.time_ms) return false;
     }
-    return has_recent_value(one);
+    // Where no runs are known, it may be a saved state from a restart.
+    return one->stamp.run == SK_STAMP_NO_RUN || has_recent_value(one);
 }
 
 // D2.
@@ -236,6 +237,7 @@ static stamp_row row_after_reading(const stamped *one)
     stamp_row next = {.last = one->stamp, .renewed_ms = renewal_after(one), .flags = says_danger(one) ? IS_ON : 0};
     next.arrival_ms = series->filled && series->newest.time > one->sample.time ? series->newest.time : one->sample.time;
     // The run's first message was passed over, and may be sent again too.
+    if (!one->stamp.is_danger && one->stamp.run == one->row.repeated.run) next.repeated = one->row.repeated;
     if (!one->stamp.is_danger && is_of_new_run(one) && !is_first_of_run(one)) {
         next.earlier_ms[0] = one->row.repeated.time_ms;
         return next;

@@ -41,6 +41,8 @@ enum {
     SK_STAMP_RESENT_MS = 5 * 60 * 1000, // no connection lasts so long without acknowledgements
 };
 
+enum { SK_STAMP_NO_RUN = 1 }; // the run of a device whose gateway is not known to have said "online"
+
 #define SK_STAMP_EARLY ((uint64_t)1 << 61) // D6. It is added to the run that is given to sk_stamp_admit.
 
 sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key); // zeroed: it has none
