@@ -7,6 +7,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/node/broken_links.h"
 #include "site/rules/node/passed_over.h"
 #include "site/rules/node/stamping.h"
 #include "site/rules/node/zeros.h"
@@ -24,14 +25,7 @@
 #include "site/series/state/stamps.h"
 #include "site/series/state/wrong_date.h"
 
-enum { SLEEP_MAX_MS = 24 * 60 * 60 * 1000, SUBJECT_WORK = 32, LINKS_MAX = 256, NAME_SHOWN_MAX = SK_ALARM_TEXT_MAX / 2 };
-
-typedef struct broken_link {
-    uint8_t name[SK_DEVICE_WORD_MAX];
-    size_t size, count; // the size of its name, and how many of the rule's subjects are behind it
-    enum sk_presence_state state;
-    uint64_t since_ms; // the newest reading of those that are overdue; 0: none is
-} broken_link;
+enum { SLEEP_MAX_MS = 24 * 60 * 60 * 1000, SUBJECT_WORK = 32, NAME_SHOWN_MAX = SK_ALARM_TEXT_MAX / 2 };
 
 static const sk_keyspace *keyspace_of(const sk_look *look)
 {
@@ -261,49 +255,6 @@ void sk_look_note_all_retired(sk_look *look)
                               &(sk_finding){true, SK_SUBJECT_RULE, .kind = SK_FOUND_UNSEEN});
 }
 
-// False: there are too many broken links for this one to stand for the subject.
-static bool count_behind(sk_look *look, const sk_reading_route *route, uint64_t overdue_since_ms)
-{
-    broken_link *link = (broken_link *)(void *)look->links.data;
-    size_t count = look->links.size / sizeof *link, at = 0;
-    while (at < count && !sk_slice_equal(sk_slice_make(link[at].name, link[at].size), route->broken)) at++;
-    if (at == LINKS_MAX) return false;
-    if (at == count) {
-        broken_link added = {.size = route->broken.size, .state = route->of_broken.state};
-        SK_ASSERT(added.size <= sizeof added.name);
-        memcpy(added.name, route->broken.data, added.size);
-        sk_buffer_append(&look->links, &added, sizeof added);
-    }
-    link = (broken_link *)(void *)look->links.data + at;
-    link->count++;
-    link->since_ms = sk_rule_later(link->since_ms, overdue_since_ms);
-    return true;
-}
-
-static void add_link(sk_look *look, const sk_rule *rule, const broken_link *link)
-{
-    sk_slice name = sk_slice_make(link->name, link->size);
-    sk_buffer *text = &look->text;
-    if (!link->since_ms) {
-        if (rule->watches != SK_RULE_DEVICES)
-            (void)sk_findings_keep(look->findings, keyspace_of(look), SK_FOUND_UNKNOWN, name);
-        return;
-    }
-    sk_buffer_clear(text);
-    if (rule->watches == SK_RULE_DEVICES) {
-        sk_buffer_printf(text, " is %s, with %zu device%s behind it", sk_presence_name(link->state), link->count,
-                         link->count == 1 ? "" : "s");
-    } else {
-        sk_buffer_printf(text, "%.*s cannot see %zu series, since ", (int)rule->name.size,
-                         (const char *)rule->name.data, link->count);
-        if (sk_slice_equal(name, SK_SUBJECT_SPACE)) sk_buffer_append_text(text, "its space is full");
-        else
-            sk_buffer_printf(text, "%.*s is %s", (int)name.size, (const char *)name.data,
-                             sk_presence_name(link->state));
-    }
-    add_unknown(look, name, link->since_ms);
-}
-
 // ---- Series ----
 
 // Only a valid reading ends the alarm. A series also seems young when an invalid one arrives late, or when it is empty and
@@ -323,7 +274,8 @@ static void report_input(sk_look *look, const sk_rule *rule, sk_slice name, sk_i
         verdict.knowledge = SK_UNKNOWN;
     if (route->broken.size && verdict.knowledge != SK_UNKNOWN) {
         bool is_behind = verdict.knowledge == SK_BEHIND;
-        if (!count_behind(look, route, is_behind ? verdict.since_ms : 0) && is_behind) verdict.knowledge = SK_UNKNOWN;
+        if (!sk_broken_links_count(&look->links, route, is_behind ? verdict.since_ms : 0) && is_behind)
+            verdict.knowledge = SK_UNKNOWN;
     }
     if (!is_own || verdict.knowledge != SK_UNKNOWN) return;
     sk_buffer_set(&look->text, sk_slice_make(name.data, (size_t)sk_min(name.size, NAME_SHOWN_MAX)));
@@ -786,7 +738,7 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
         return;
     }
     bool is_own = is_overdue && latest_ms <= look->wall_ms;
-    if (!is_own && route.broken.size && count_behind(look, &route, sk_rule_later(from_ms, 1))) return;
+    if (!is_own && route.broken.size && sk_broken_links_count(&look->links, &route, sk_rule_later(from_ms, 1))) return;
     size_t begun = look->findings->begun[SK_FOUND_UNKNOWN];
     bool has_room = route.presence.state || sk_rule_has_room_for_unheard(&look->hearing, rule, id, begun);
     look->has_held_back |= !has_room;
@@ -837,8 +789,7 @@ static void add_whole_links(sk_look *look, const sk_rule *rule)
 
 void sk_look_end(sk_look *look, const sk_rule *rule)
 {
-    const broken_link *links = (const broken_link *)(const void *)look->links.data;
-    for (size_t i = 0; i < look->links.size / sizeof *links; i++) add_link(look, rule, &links[i]);
+    sk_broken_links_report(&look->links, keyspace_of(look), rule, look->findings);
     if (look->units.complaint.size && look->space->env->level >= SK_LEVEL_6)
         sk_look_complain(look, rule, SK_SUBJECT_UNITS, "", sk_buffer_slice(&look->units.complaint));
     if (look->has_held_back)
