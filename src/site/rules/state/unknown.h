@@ -137,7 +137,6 @@ typedef struct sk_rule_input {
     bool has_wrong_date;         // the newest sample lies where the site's date was ahead, and is not outranked
     bool had_run_out;            // the rule has seen these samples end or lapse, so they are no forecast
     sk_series_memory *memory;
-    sk_slice key; // in its space
 
     // Of a query, for node/passed_over.h.
     const struct sk_expr *query, *selector;
