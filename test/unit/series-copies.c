@@ -171,6 +171,21 @@ static void a_copy_outlasts_many_other_senders(void **state)
     assert_false(sk_series_row_at(keyspace(), SK_SERIES_ROW_SENDERS, 0, &(sk_slice){0}, &(sk_value){0}));
 }
 
+static void an_exception_does_not_crowd_out_buckets(void **state)
+{
+    const int64_t day = 24 * 60 * MINUTE, then = true_ms() - 100 * day;
+    MUST("TS.CREATE t LABELS __name__ t site north " SK_COPY_LABEL " yes");
+    for (int64_t time = then; time < true_ms(); time += day) MUST("TS.ADD t %" PRId64 " 7", time);
+    MUST("TS.DOWNSAMPLE SET * MATCH t KEEP avg 1w 2w");
+    MUST("TS.DOWNSAMPLE SET * RAW forever");
+    wait_ms(MINUTE);
+    MUST("TS.DOWNSAMPLE SET * RAW 2d KEEP avg 30d 1y");
+    wait_ms(MINUTE);
+    MUST("TS.ADD t * 7");
+    wait_ms(MINUTE);
+    assert_non_null(strstr(say("TS.QUERY avg_over_time(t[30d]) AT %" PRId64, then + 40 * day), "north"));
+}
+
 static uint64_t uplink_rows(void)
 {
     return keyspace()->metadata.tables[SK_TABLE_UPLINKS].count;
@@ -493,6 +508,7 @@ int main(void)
                                        TEST(copies_end_while_their_site_is_overdue),
                                        TEST(a_copy_ends_with_the_uplinks_that_send_it),
                                        TEST(a_copy_outlasts_many_other_senders),
+                                       TEST(an_exception_does_not_crowd_out_buckets),
                                        TEST(only_an_uplink_with_descriptions_tells_of_changes),
                                        TEST(a_deletion_is_told_until_it_is_confirmed),
                                        TEST(a_copy_keeps_the_periods_that_it_has_readings_of),

@@ -163,21 +163,42 @@ static uint64_t present_retention(const sk_series_store *store, sk_slice key, co
     return least_ms;
 }
 
+static void keep_raw(sk_series_policy *policy, const sk_series *series, uint64_t retention_ms)
+{
+    if (!policy->sets_retention) policy->retention_ms = series->settings.retention_ms;
+    policy->sets_retention = true;
+    lengthen(&policy->retention_ms, retention_ms);
+}
+
+static bool takes_width(sk_resolutions *all, uint64_t bucket_ms)
+{
+    return sk_resolution_of(all, bucket_ms) || sk_resolutions_add(all, bucket_ms);
+}
+
+// The other policy may have given the series 1w, which rules out 30d. No query reads the tier that is made instead, so
+// the raw samples stand in for those buckets.
+static void replace_crowded_out(sk_series_policy *policy, const sk_series *series)
+{
+    sk_resolutions present, alone = {0};
+    sk_resolutions_read(series->resolutions, &present);
+    for (const sk_policy_tier *tier = policy->tiers; tier < policy->tiers + policy->tier_count; tier++) {
+        if (takes_width(&alone, tier->bucket_ms) && !takes_width(&present, tier->bucket_ms))
+            keep_raw(policy, series, tier->retention_ms);
+    }
+}
+
 void sk_policy_extend(const sk_series_store *store, sk_slice key, const sk_series *series, sk_series_policy *policy,
                       const sk_series_policy *other)
 {
-    if (other->sets_retention && !policy->sets_retention) {
-        policy->sets_retention = true;
-        policy->retention_ms = series->settings.retention_ms;
-    }
-    if (other->sets_retention) lengthen(&policy->retention_ms, other->retention_ms);
+    replace_crowded_out(policy, series);
+    if (other->sets_retention) keep_raw(policy, series, other->retention_ms);
     for (const sk_policy_tier *wanted = other->tiers; wanted < other->tiers + other->tier_count; wanted++) {
         sk_policy_tier *tier = policy->tiers, *end = tier + policy->tier_count;
         while (tier < end && (tier->aggregator != wanted->aggregator || tier->bucket_ms != wanted->bucket_ms)) tier++;
         if (tier < end) {
             lengthen(&tier->retention_ms, wanted->retention_ms);
         } else if (policy->tier_count == SK_DOWNSAMPLINGS_MAX) {
-            lengthen(&policy->retention_ms, wanted->retention_ms); // the raw samples stand in for it
+            keep_raw(policy, series, wanted->retention_ms); // the raw samples stand in for it
         } else {
             policy->tiers[policy->tier_count++] = *wanted;
             tier->retention_ms = present_retention(store, key, series, wanted->bucket_ms, wanted->retention_ms);
