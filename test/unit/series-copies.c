@@ -499,6 +499,21 @@ static void late_batches_never_cover_too_little(void **state)
     }
 }
 
+// A receiver that knows no epoch reads it as a late batch, and refuses a claim with too many of those.
+static void an_epoch_leaves_a_claim_readable(void **state)
+{
+    sk_uplink_progress full = {.name = sk_slice_text("up"), .epoch = 7, .late.count = SK_LATE_BATCHES_MAX}, read;
+    for (size_t i = 0; i < full.late.count; i++) full.late.list[i] = (struct sk_late_batch){100 + i, 1 + i};
+    sk_buffer told = {0};
+    sk_uplink_progress_write(&told, &full);
+    assert_true(sk_uplink_progress_read(sk_buffer_slice(&told), &read));
+    assert_int_equal(read.epoch, 7);
+    assert_int_equal(read.late.count, SK_LATE_BATCHES_MAX - 1);
+    assert_int_equal(read.late.list[0].from, 1);
+    assert_memory_equal(read.late.list + 1, full.late.list + 2, (read.late.count - 1) * sizeof *read.late.list);
+    sk_buffer_deinit(&told);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
 
 int main(void)
@@ -518,6 +533,7 @@ int main(void)
                                        TEST(a_resend_tells_renames_and_deletions_again),
                                        TEST(only_an_unchanged_sample_is_repeated),
                                        TEST(late_batches_never_cover_too_little),
+                                       TEST(an_epoch_leaves_a_claim_readable),
                                        TEST(a_series_tells_the_period_of_its_predecessor),
                                        TEST(a_series_that_has_ended_is_not_told_as_deleted),
                                        TEST(tombstones_are_bounded)};

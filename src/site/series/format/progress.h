@@ -28,6 +28,13 @@ typedef struct sk_uplink_progress {
     sk_late_batches late;
 } sk_uplink_progress;
 
+// Makes one batch of that one and the next.
+static inline void sk_late_batches_join(sk_late_batches *late, size_t at)
+{
+    late->list[at + 1].from = late->list[at].from;
+    memmove(late->list + at, late->list + at + 1, (--late->count - at) * sizeof *late->list);
+}
+
 static inline void sk_late_batches_write(sk_buffer *out, const sk_late_batches *late)
 {
     for (size_t i = 0; i < late->count; i++) {
@@ -62,11 +69,13 @@ static inline void sk_uplink_progress_write(sk_buffer *out, const sk_uplink_prog
     sk_deleted_periods_write(&guessed, &progress->guessed);
     sk_write_sized(out, sk_buffer_slice(&guessed));
     sk_buffer_deinit(&guessed);
-    if (progress->epoch) { // It has the form of a late batch that was never confirmed.
+    sk_late_batches late = progress->late;
+    if (progress->epoch) { // It has the form of a late batch that was never confirmed, and takes the room of one.
         sk_write_varint(out, 0);
         sk_write_varint(out, progress->epoch);
+        if (late.count == SK_LATE_BATCHES_MAX) sk_late_batches_join(&late, 0);
     }
-    sk_late_batches_write(out, &progress->late);
+    sk_late_batches_write(out, &late);
 }
 
 // Borrows the bytes. False: they are malformed.

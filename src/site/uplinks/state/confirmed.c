@@ -22,7 +22,7 @@ void sk_uplink_late_batches(const sk_keyspace *keyspace, const sk_uplink *uplink
 // Merges the two batches that are nearest for their age, so that recent ones stay the most exact.
 static void join_nearest(sk_late_batches *late, uint64_t now_ms)
 {
-    struct sk_late_batch *list = late->list;
+    const struct sk_late_batch *list = late->list;
     size_t best = 0;
     uint64_t most = 0;
     for (size_t i = 0; i + 1 < late->count; i++) {
@@ -31,8 +31,7 @@ static void join_nearest(sk_late_batches *late, uint64_t now_ms)
         most = nearness;
         best = i;
     }
-    list[best + 1].from = list[best].from;
-    memmove(list + best, list + best + 1, (--late->count - best) * sizeof *list);
+    sk_late_batches_join(late, best);
 }
 
 void sk_uplink_pass_batch(sk_keyspace *keyspace, const sk_uplink *uplink, uint64_t from, uint64_t now_ms)
