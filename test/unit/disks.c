@@ -500,10 +500,9 @@ static void a_second_power_cut_hides_no_loss(void **state)
     assert_false(is_told("loss", "may be lost"));
 }
 
-static void nor_does_it_hide_a_missing_snapshot(void **state)
+static void start_without_snapshot(void)
 {
     char name[SK_DISK_NAME_MAX];
-    open_site((uint64_t[]){20000, 0});
     MUST(say("SET k kept"));
     MUST(say("BGSAVE"));
     pass(5);
@@ -514,12 +513,30 @@ static void nor_does_it_hide_a_missing_snapshot(void **state)
     sim_gateway_start(&site.gateways[1]);
     pass(2);
     assert_true(is_told("loss", "of any age may be lost"));
+}
+
+static void nor_does_it_hide_a_missing_snapshot(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    start_without_snapshot();
     MUST(say("SET k later"));
     cut_power_after(0);
     assert_true(is_told("loss", "of any age may be lost"));
     assert_string_equal(say("GET k"), "$5\r\nlater\r\n");
     cut_power_after(70);
     assert_false(is_told("loss", "may be lost"));
+}
+
+static void nor_does_it_stop_an_intact_own_space(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    MUST(say("SPACE CREATE own PREFIX own/ PROTOCOL primary OPTION nodes 1 failover manual"));
+    pass(5);
+    MUST(say("SET own/k kept"));
+    start_without_snapshot();
+    cut_power_after(0);
+    pass(5);
+    assert_string_equal(say("GET own/k"), "$4\r\nkept\r\n");
 }
 
 static void a_torn_last_write_is_no_loss(void **state)
@@ -795,6 +812,7 @@ int main(void)
         TEST(a_lone_node_tells_since_when_it_has_lost_writes),
         TEST(a_second_power_cut_hides_no_loss),
         TEST(nor_does_it_hide_a_missing_snapshot),
+        TEST(nor_does_it_stop_an_intact_own_space),
         TEST(a_torn_last_write_is_no_loss),
         TEST(what_peers_refill_is_no_loss),
         TEST(history_stops_growing_before_memory_is_full),

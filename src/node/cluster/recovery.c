@@ -54,15 +54,24 @@ static bool has_voting_peer(const sk_members *members)
     return false;
 }
 
+// A node that nobody can refill keeps no record of a loss, so only the damage marker tells its next start of one. But
+// that start would distrust every space, and an intact primary space would stop until a person forces it.
+static bool marks_loss(const sk_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->spaces->count; i++) {
+        if (cluster->spaces->list[i]->protocol->loss_needs_person) return false;
+    }
+    return !has_voting_peer(cluster->members);
+}
+
 // The log notes a snapshot that is not there. Without this check the replica would look new, and vote. The corrected
-// note reaches the disk together with the replica's record that it is refilling. A node that nobody can refill has no
-// such record, so only the damage marker tells its next start of the loss. It must start even if that cannot be made.
+// note reaches the disk together with the replica's record that it is refilling. The node must start even if the
+// marker cannot be made.
 static bool misses_snapshot(sk_cluster *cluster, const sk_space *space)
 {
     if (sk_wal_snapshot_noted(cluster->engines->wal, space->id) <= sk_engine_of(space)->snapshot.position) return false;
     sk_log(cluster->env->sink, SK_LOG_ERROR, "msg=\"a snapshot is gone: refilling from peers\" space=%s", space->name);
-    if (!has_voting_peer(cluster->members) && !sk_snapshot_mark_damaged(cluster->env->disk))
-        sk_wal_note_marked(cluster->engines->wal);
+    if (marks_loss(cluster) && !sk_snapshot_mark_damaged(cluster->env->disk)) sk_wal_note_marked(cluster->engines->wal);
     sk_wal_note_snapshot(cluster->engines->wal, space->id, sk_engine_of(space)->snapshot.position);
     cluster->engines->loss = SK_LOST_OF_ANY_AGE;
     return true;
