@@ -171,6 +171,21 @@ static void a_copy_outlasts_many_other_senders(void **state)
     assert_false(sk_series_row_at(keyspace(), SK_SERIES_ROW_SENDERS, 0, &(sk_slice){0}, &(sk_value){0}));
 }
 
+static void an_exception_does_not_crowd_out_buckets(void **state)
+{
+    const int64_t day = 24 * 60 * MINUTE, then = true_ms() - 100 * day;
+    MUST("TS.CREATE t LABELS __name__ t site north " SK_COPY_LABEL " yes");
+    for (int64_t time = then; time < true_ms(); time += day) MUST("TS.ADD t %" PRId64 " 7", time);
+    MUST("TS.DOWNSAMPLE SET * MATCH t KEEP avg 1w 2w");
+    MUST("TS.DOWNSAMPLE SET * RAW forever");
+    wait_ms(MINUTE);
+    MUST("TS.DOWNSAMPLE SET * RAW 2d KEEP avg 30d 1y");
+    wait_ms(MINUTE);
+    MUST("TS.ADD t * 7");
+    wait_ms(MINUTE);
+    assert_non_null(strstr(say("TS.QUERY avg_over_time(t[30d]) AT %" PRId64, then + 40 * day), "north"));
+}
+
 static uint64_t uplink_rows(void)
 {
     return keyspace()->metadata.tables[SK_TABLE_UPLINKS].count;
@@ -484,6 +499,21 @@ static void late_batches_never_cover_too_little(void **state)
     }
 }
 
+// A receiver that knows no epoch reads it as a late batch, and refuses a claim with too many of those.
+static void an_epoch_leaves_a_claim_readable(void **state)
+{
+    sk_uplink_progress full = {.name = sk_slice_text("up"), .epoch = 7, .late.count = SK_LATE_BATCHES_MAX}, read;
+    for (size_t i = 0; i < full.late.count; i++) full.late.list[i] = (struct sk_late_batch){100 + i, 1 + i};
+    sk_buffer told = {0};
+    sk_uplink_progress_write(&told, &full);
+    assert_true(sk_uplink_progress_read(sk_buffer_slice(&told), &read));
+    assert_int_equal(read.epoch, 7);
+    assert_int_equal(read.late.count, SK_LATE_BATCHES_MAX - 1);
+    assert_int_equal(read.late.list[0].from, 1);
+    assert_memory_equal(read.late.list + 1, full.late.list + 2, (read.late.count - 1) * sizeof *read.late.list);
+    sk_buffer_deinit(&told);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
 
 int main(void)
@@ -493,6 +523,7 @@ int main(void)
                                        TEST(copies_end_while_their_site_is_overdue),
                                        TEST(a_copy_ends_with_the_uplinks_that_send_it),
                                        TEST(a_copy_outlasts_many_other_senders),
+                                       TEST(an_exception_does_not_crowd_out_buckets),
                                        TEST(only_an_uplink_with_descriptions_tells_of_changes),
                                        TEST(a_deletion_is_told_until_it_is_confirmed),
                                        TEST(a_copy_keeps_the_periods_that_it_has_readings_of),
@@ -502,6 +533,7 @@ int main(void)
                                        TEST(a_resend_tells_renames_and_deletions_again),
                                        TEST(only_an_unchanged_sample_is_repeated),
                                        TEST(late_batches_never_cover_too_little),
+                                       TEST(an_epoch_leaves_a_claim_readable),
                                        TEST(a_series_tells_the_period_of_its_predecessor),
                                        TEST(a_series_that_has_ended_is_not_told_as_deleted),
                                        TEST(tombstones_are_bounded)};
