@@ -8,7 +8,7 @@
 #include "site/series/state/share.h"
 #include "site/series/state/table.h"
 #include "site/uplinks/state/confirmed.h"
-#include "test/support/timed_node.h"
+#include "test/support/cut_node.h"
 
 static const sk_keyspace *keyspace(void)
 {
@@ -148,6 +148,30 @@ static void a_copy_ends_with_the_uplinks_that_send_it(void **state)
     wait_ms(MINUTE);
     assert_true(has_value("leak") && last_event_has("resolved"));
     assert_string_equal(say("XLEN alarms"), ":8\r\n");
+}
+
+// The branch, or one of its two uplinks, falls silent under the wrong date or soon after it.
+static void a_wrong_date_does_not_put_off_the_end_of_a_copy(void **state)
+{
+    MUST("SPACE ALTER default OPTION promql sensors");
+    site.ops.clock_source = clock_source;
+    source = SK_CLOCK_FROM_SERVER;
+    hear_uplink(1, NULL);
+    send_held(1, "leak");
+    MUST("RULE CREATE plain WHEN leak==1");
+    for (int way = 0; way < 4; way++) {
+        hear_only(1, 30);
+        assert_true(!way || last_event_has("resolved"));
+        set_wrong_clock(SK_CLOCK_FROM_SERVER, 24 * HOUR);
+        hear_only(1, 10);
+        set_clock(SK_CLOCK_FROM_SERVER);
+        hear_only(1, way & 1 ? 10 : 0);
+        assert_true(has_value("leak"));
+        if (way & 2) hear_only(2, 30);
+        else wait_ms(30 * MINUTE);
+        assert_false(has_value("leak"));
+        assert_true(last_event_has("firing"));
+    }
 }
 
 static void a_copy_outlasts_many_other_senders(void **state)
@@ -522,6 +546,7 @@ int main(void)
                                        TEST(a_copy_of_a_state_outlasts_its_retention),
                                        TEST(copies_end_while_their_site_is_overdue),
                                        TEST(a_copy_ends_with_the_uplinks_that_send_it),
+                                       TEST(a_wrong_date_does_not_put_off_the_end_of_a_copy),
                                        TEST(a_copy_outlasts_many_other_senders),
                                        TEST(an_exception_does_not_crowd_out_buckets),
                                        TEST(only_an_uplink_with_descriptions_tells_of_changes),

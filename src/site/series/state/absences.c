@@ -163,6 +163,18 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms)
     return was_overdue;
 }
 
+void sk_absence_step_back_sites(sk_keyspace *keyspace, uint64_t now_ms)
+{
+    sk_slice id;
+    sk_value row;
+    for (uint64_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_ABSENCES, i, &id, &row) && id.size && !id.data[0];
+         i++) {
+        if (last_of(row.bytes).from > (int64_t)now_ms + SK_SITE_PATIENCE_MS)
+            (void)sk_absence_hear_site(keyspace, sk_slice_make(id.data + 1, id.size - 1), (int64_t)now_ms);
+    }
+    sk_senders_step_back(keyspace, now_ms);
+}
+
 static sk_slice unread_row_of(const sk_tree *rows, sk_slice key)
 {
     const uint8_t kind = SK_SERIES_ROW_UNREAD;

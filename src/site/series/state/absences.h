@@ -37,6 +37,8 @@ void sk_absence_end_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_
 // A site's sender shows every few minutes that it is there. Once it returns, its backlog tells what has happened
 // meanwhile, so no absence is kept of that time. True: it was overdue.
 bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
+// The site's time has stepped back. A site or an uplink that would have been heard in the future counts as heard now.
+void sk_absence_step_back_sites(sk_keyspace *keyspace, uint64_t now_ms);
 
 // In the series' own space. Only a value with the hold `change` needs it, since any other runs out.
 void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms);

@@ -347,6 +347,7 @@ void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
     sk_buffer key = {0};
     sk_slice name;
     uint64_t work = 0;
+    if (outage->step_ms < 0) sk_absence_step_back_sites(keyspace, outage->now_ms);
     if (sk_outage_keeps_notes(outage)) return;
     uint64_t kept = 0;
     for (sk_value row; sk_series_row_at(keyspace, SK_SERIES_ROW_GUESSED, kept, &name, &row);) {

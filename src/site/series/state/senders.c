@@ -102,6 +102,23 @@ bool sk_sender_note(sk_keyspace *keyspace, sk_slice key, sk_slice site, uint64_t
     return was_overdue;
 }
 
+void sk_senders_step_back(sk_keyspace *keyspace, uint64_t now_ms)
+{
+    sk_buffer site = {0}, heard = {0};
+    sk_slice name;
+    sk_value row;
+    for (uint64_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_HEARD, i, &name, &row); i++) {
+        sk_buffer_set(&site, name);
+        sk_buffer_set(&heard, row.bytes);
+        for (size_t at = EPOCH_SIZE; at < heard.size; at += HEARD_SIZE) {
+            if (sk_get_u64(heard.data + at) > now_ms) sk_put_u64(heard.data + at, now_ms);
+        }
+        sk_series_row_put(keyspace, SK_SERIES_ROW_HEARD, sk_buffer_slice(&site), sk_buffer_slice(&heard), 0);
+    }
+    sk_buffer_deinit(&site);
+    sk_buffer_deinit(&heard);
+}
+
 void sk_senders_forget(sk_keyspace *keyspace, sk_slice key)
 {
     if (row_of(sk_series_table(keyspace), SK_SERIES_ROW_SENDERS, key).size)

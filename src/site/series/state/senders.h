@@ -19,7 +19,8 @@ enum { SK_SITE_PATIENCE_MS = 15 * 60 * 1000 }; // It is three of a sender's peri
 bool sk_sender_hear(sk_keyspace *keyspace, sk_slice site, uint64_t epoch, uint64_t now_ms);
 // An uplink sends that copy. The epoch 0 is of a sender that does not say who it is. True: the copy may have its value back.
 bool sk_sender_note(sk_keyspace *keyspace, sk_slice key, sk_slice site, uint64_t epoch, uint64_t now_ms);
-void sk_senders_forget(sk_keyspace *keyspace, sk_slice key); // Call this when a series leaves.
+void sk_senders_step_back(sk_keyspace *keyspace, uint64_t now_ms); // see sk_absence_step_back_sites
+void sk_senders_forget(sk_keyspace *keyspace, sk_slice key);       // Call this when a series leaves.
 
 // When any sender of the copy was last heard, by the default space's table. UINT64_MAX: that is not known.
 uint64_t sk_senders_heard_ms(const sk_tree *rows, sk_slice key, sk_slice site);
