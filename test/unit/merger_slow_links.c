@@ -152,6 +152,28 @@ static void a_sleep_is_not_taken_for_a_slow_link(void **state)
     }
 }
 
+// Each sleep ends a request, and each of those is lost but the last one. Its answer comes after a further sleep.
+static void several_sleeps_do_not_add_up_to_a_slow_link(void **state)
+{
+    crdt_cluster c;
+    crdt_open_with(&c, *state, 2, 1);
+    crdt_run(&c, SK_S);
+    ask_for_a_write(&c);
+    for (int sleeps = 6; sleeps > 0; sleeps--) {
+        if (sleeps > 1) drop_link(&c, 1, 0);
+        arrive(&c, 1, 0);
+        crdt_sync_disk(&c, &c.nodes[0]);
+        c.now += 300 * SK_S;
+        crdt_tick(&c, &c.nodes[1]);
+    }
+    assert_true(c.links[0][1].count);
+    arrive(&c, 0, 1);
+    drop_link(&c, 1, 0);
+    run_for(&c, 12);
+    show_the_same(&c);
+    crdt_close(&c);
+}
+
 #define FOR(protocol, test) \
     {.name = #test " " #protocol, .test_func = (test), .initial_state = (void *)(uintptr_t)&(protocol)}
 #define BOTH(test) FOR(sk_crdt, test), FOR(sk_causal, test)
@@ -165,6 +187,7 @@ int main(void)
         BOTH(a_stall_long_ago_does_not_delay_asking_another_peer),
         BOTH(a_node_that_was_suspended_during_an_answer_soon_asks_again),
         BOTH(a_sleep_is_not_taken_for_a_slow_link),
+        BOTH(several_sleeps_do_not_add_up_to_a_slow_link),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,11 +27,10 @@ static sk_ns ask_deadline(const sk_merger_ask *ask)
     return ask->peer && !ask->held ? ask->since + timeout_after(ask->longest, timeout) : SK_NEVER;
 }
 
-// The time past a request's deadline is our own stall, and says nothing of any link.
-static sk_ns own_stall(const sk_merger *merger)
+// We have missed the request's deadline ourselves, and cannot tell since when. No wait then says anything of a link.
+static bool has_slept(const sk_merger *merger)
 {
-    sk_ns deadline = ask_deadline(&merger->ask);
-    return merger->now > deadline ? merger->now - deadline : 0;
+    return merger->now > SK_S && merger->now - SK_S > ask_deadline(&merger->ask);
 }
 
 static sk_ns answer_deadline(const sk_merger_peer *peer)
@@ -88,7 +87,7 @@ void sk_merger_got_state(sk_merger *merger)
 static void note_wait(sk_merger *merger, sk_merger_peer *peer, sk_ns since)
 {
     peer->late = 0;
-    peer->part_wait = longer(peer->part_wait, merger->now - since);
+    if (!has_slept(merger)) peer->part_wait = longer(peer->part_wait, merger->now - since);
     if (merger->ask.peer == peer) merger->ask.longest = longer(merger->ask.longest, peer->part_wait);
 }
 
@@ -99,13 +98,12 @@ bool sk_merger_is_asked(sk_merger *merger, sk_merger_peer *peer, const sk_merger
     bool is_current = ask->peer == peer && ask->session == message->session;
     if (is_current && ask->parts + 1 == message->number) {
         if (!ask->parts) peer->part_wait = 0;
-        // Past the deadline it is we who have stalled, and the peer may have given up.
-        note_wait(merger, peer, own_stall(merger) ? merger->now : ask->since);
+        note_wait(merger, peer, ask->since);
         return true;
     }
     merger->counts.ignored.other_session++;
     if (is_current) peer->late = 0; // a part before it was lost, so the link is lossy rather than slow
-    if (peer->late && message->session >= peer->late) note_wait(merger, peer, peer->late_since + own_stall(merger));
+    if (peer->late && message->session >= peer->late) note_wait(merger, peer, peer->late_since);
     // Our answer is queued behind the parts of those that we abandoned.
     if (ask->peer == peer && message->session < ask->session) ask->since = merger->now;
     return false;
@@ -236,9 +234,7 @@ bool sk_merger_sync_tick(sk_merger *merger)
         ask->peer->late = ask->session;
         ask->peer->late_since = ask->since;
     }
-    for (size_t i = 0; i < merger->peer_count; i++) {
-        if (merger->peers[i]->late) merger->peers[i]->late_since += own_stall(merger);
-    }
+    for (size_t i = 0; has_slept(merger) && i < merger->peer_count; i++) merger->peers[i]->late = 0;
     merger->counts.given_up++;
     return true;
 }
