@@ -339,14 +339,15 @@ void sim_checks_damaged(sim_checks *checks, sk_node_id id)
 }
 
 // A log that lost its end looks like one that never had it. Only the leader knows better, so the leader is asked.
-static bool counted_in(const sim_checks *checks, const sim_computer *computer, const sk_space_facts *facts)
+static bool counted_in(const sim_checks *checks, const sim_computer *computer, const sk_space_facts *facts, bool busy)
 {
     if (facts->protocol->primary_backup) return sim_copies_counted(checks->world, computer, facts->id);
     const sk_status *status = &facts->status;
     const space_memory *memory = &checks->spaces[facts->id];
     const sim_computer *leader = &checks->world->computers[status->leader];
     if (status->recovering || !status->seated || status->epoch < memory->committed_epoch) return false;
-    if (status->committed < status->last || !sim_computer_running(leader)) return false;
+    bool may_be_open = busy && facts->protocol->byzantine;
+    if ((status->committed < status->last && !may_be_open) || !sim_computer_running(leader)) return false;
     if (facts->protocol->byzantine) return status->committed >= memory->committed; // no seats
     if (leader == computer) return true;
     const sk_protocol *protocol = NULL;
@@ -358,14 +359,14 @@ static bool counted_in(const sim_checks *checks, const sim_computer *computer, c
            (peer.witness || peer.matched >= memory->committed);
 }
 
-bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer)
+static bool counted_in_all(const sim_checks *checks, const sim_computer *computer, bool busy)
 {
     size_t count = sk_node_space_count(computer->node);
     for (size_t i = 0; i < count; i++) {
         sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
         if (facts.id >= SPACES_MAX || facts.protocol->mergeable) continue;
         if (computer->identity.witness && facts.protocol->per_key) continue;
-        if (!counted_in(checks, computer, &facts)) return false;
+        if (!counted_in(checks, computer, &facts, busy)) return false;
     }
     sk_node_id leader = sk_node_space_facts(computer->node, SK_SPACE_SYSTEM, false).status.leader;
     const sk_node *leading = checks->world->computers[leader].node;
@@ -374,6 +375,16 @@ bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer)
         if (sk_node_space_progress(computer->node, i).id != sk_node_space_progress(leading, i).id) return false;
     }
     return true;
+}
+
+bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer)
+{
+    return counted_in_all(checks, computer, false);
+}
+
+bool sim_checks_level(const sim_checks *checks, const sim_computer *computer)
+{
+    return counted_in_all(checks, computer, true);
 }
 
 static bool same(const sk_space_facts *facts, const sk_space_facts *first, sk_node_id id, char *why, size_t size)

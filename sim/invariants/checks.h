@@ -28,6 +28,8 @@ void sim_checks_damaged(sim_checks *checks, sk_node_id id); // its disk has just
 void sim_checks_expect_detection(sim_checks *checks, sk_node_id id);
 // Does the leader of every ordered space count this running node, in its present directory and life?
 bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer);
+// The same, but a pbft space may have open batches: in a busy one every member always has some.
+bool sim_checks_level(const sim_checks *checks, const sim_computer *computer);
 // All nodes run, serve, and hold equal data. Else false, and why.
 bool sim_checks_converged(sim_checks *checks, char *why, size_t size);
 // Call the first when faults end. The second asks whether every space has a leader that a majority follows, or that has

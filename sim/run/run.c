@@ -83,6 +83,7 @@ typedef struct course {
     sk_ns since;
     sk_node_id hung; // whose disk hangs
     sk_node_id away; // the follower that has to catch up
+    uint64_t due;    // the end of its log when it was first level with the others
     uint64_t epoch;  // when the links became slow
     bool has_strayed;
 } course;
@@ -408,14 +409,18 @@ static bool idle(sim_world *world, const course *at)
 }
 
 // One snapshot and the log behind it must be enough. A second is allowed: the leader may change.
-static bool probe_catch_up(sim_world *world, const course *at, char *why, size_t size)
+// The writes go on, so batches may always be open. Those that were when the node drew level must be committed.
+static bool probe_catch_up(sim_world *world, course *at, char *why, size_t size)
 {
     const sim_computer *away = &world->computers[at->away];
     snprintf(why, size, "node %" PRIu32 " does not catch up", at->away);
     if (!away->node) return false;
-    if (sk_node_space_facts(away->node, world->swarm.data_space, false).snapshots_installed > 2)
+    sk_space_facts facts = sk_node_space_facts(away->node, world->swarm.data_space, false);
+    if (facts.snapshots_installed > 2)
         sim_world_fail(world, SIM_VERDICT_STUCK, "node %" PRIu32 " is sent one snapshot after another", at->away);
-    if (!sim_checks_counted(world->checks, away)) return false;
+    if (!sim_checks_level(world->checks, away)) return false;
+    if (!at->due) at->due = facts.status.last;
+    if (facts.status.committed < at->due && !sim_checks_counted(world->checks, away)) return false;
     sim_network_narrow(world->network, 0);
     return true;
 }
@@ -450,7 +455,7 @@ static bool plants_stray_write(sim_world *world, course *at)
     return true;
 }
 
-static bool stage_done(sim_world *world, const course *at, char *why, size_t size)
+static bool stage_done(sim_world *world, course *at, char *why, size_t size)
 {
     switch (at->stage) {
     case STAGE_PROVE:
