@@ -242,6 +242,13 @@ static void measure(sk_raft_replica *raft, sk_raft_peer *from, sk_ns stamp)
     from->round_trip = from->round_trip ? (from->round_trip * 7 + sample) / 8 : sample;
 }
 
+// A probe begins at `next`; other appends end before it. A peer whose disk hangs may have had no room for the probe.
+static bool shows_no_receipt(const sk_raft_peer *peer)
+{
+    if (peer->probing) return peer->received < peer->next && peer->unsaved_at < peer->sent;
+    return peer->received + 1 < peer->next;
+}
+
 // The peer is alive but our appends are not acknowledged: send them again, with back-off.
 static void retry_lost(sk_raft_replica *raft, sk_raft_peer *from, sk_ns stamp)
 {
@@ -250,7 +257,9 @@ static void retry_lost(sk_raft_replica *raft, sk_raft_peer *from, sk_ns stamp)
     last = sk_raft_later(last, from->busy); // a long entry may still be in transit (O16)
     sk_ns quiet = raft->now - last;
     // A heartbeat that followed the appends over the link has come without them: they are lost, not slow.
-    bool overtaken = !from->probing && from->received + 1 < from->next && from->arrived > from->sent && stamp > last;
+    bool overtaken = from->arrived > from->sent && stamp > last && shows_no_receipt(from);
+    // The back-off spares a slow link or disk, and a lost probe is a load on neither.
+    if (overtaken && from->probing) from->retries = 0;
     if (quiet < sk_raft_retry_after(raft, from, overtaken ? 0 : from->pace)) return;
     bool lost = from->probing || from->received + 1 < from->next ||
                 from->matched < sk_raft_earlier(from->next - 1, sk_raft_due(raft));
