@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/ring.h"
+#include "server/command/command.h"
 #include "sim/clients/connection.h"
 #include "sim/clients/greedy.h"
 #include "sim/history/answer.h"
@@ -120,6 +121,11 @@ static bool may_have_missed_a_drop(const sim_computer *computer)
     return computer->replaced && computer->returned && applied < computer->held_last[SK_SPACE_SYSTEM];
 }
 
+static uint64_t catalogue_version(const sim_computer *computer)
+{
+    return computer->node ? computer->node->spaces.cache.known.version : 0;
+}
+
 // Records and sends an operation. The caller has set its kind, key and arguments.
 static void ask(sim_clients *clients, client *one, sim_operation op)
 {
@@ -137,6 +143,7 @@ static void ask(sim_clients *clients, client *one, sim_operation op)
     op.quiet = clients->stage == SIM_CLIENTS_AUDIT;
     // A restored node also has an old catalogue.
     op.doubtful = op.kind == SIM_OPERATION_KEEP && may_have_missed_a_drop(&clients->world->computers[op.node]);
+    if (op.kind == SIM_OPERATION_KEEP) op.catalogue = catalogue_version(&clients->world->computers[op.node]);
     op.session = one->session.number;
     if (one->retry && op.kind == SIM_OPERATION_APPEND) op = clients->history.list[one->retry - 1];
     size_t index =
@@ -568,6 +575,10 @@ static void on_answer(sim_clients *clients, client *one, sim_answer answer)
         return;
     }
     op->clock_behind |= is_a_clock_behind(world);
+    for (sk_node_id id = 1; op->kind == SIM_OPERATION_OPERATE && id <= world->computer_count; id++) {
+        uint64_t version = catalogue_version(&world->computers[id]);
+        if (version > op->catalogue) op->catalogue = version;
+    }
     op->end = op->outcome == SIM_OUTCOME_UNKNOWN ? SK_NEVER : world->now;
     SIM_TRACE(&world->trace, "client %" PRIu32 " #%zu: %s %" PRIu64, one->id, index + 1,
               op->outcome == SIM_OUTCOME_OK       ? "ok"

@@ -35,6 +35,29 @@ static bool forced_away(const sim_history *history, uint32_t prefix, const sim_o
     return forced != NULL;
 }
 
+static bool created_between(const sim_history *history, const sim_operation *first, const sim_operation *second)
+{
+    for (const sim_operation *op = first; op < second; op++) {
+        if (op->kind != SIM_OPERATION_OPERATE || op->cell != first->cell || op->outcome != SIM_OUTCOME_OK) continue;
+        if (op->expect < SIM_CHURN_DROP && op->start > first->end && op->end < second->start) return true;
+    }
+    return false;
+}
+
+// A second DROP FORCE frees the prefix without waiting for absent nodes, so a CREATE no longer shows that all know of
+// the drop. Did this write go to a node that still had a catalogue from before such a drop?
+static bool given_up(const sim_history *history, uint32_t prefix, const sim_operation *written)
+{
+    const sim_operation *forced = NULL;
+    for (const sim_operation *op = history->list; op < written; op++) {
+        if (op->kind != SIM_OPERATION_OPERATE || op->cell != prefix || op->outcome != SIM_OUTCOME_OK) continue;
+        if (op->expect != SIM_CHURN_FORCE) continue;
+        if (forced && written->catalogue < forced->catalogue && !created_between(history, forced, op)) return true;
+        forced = op;
+    }
+    return false;
+}
+
 bool sim_churn_check(const sim_history *history, uint32_t key, char *problem, size_t size)
 {
     const sim_operation *written = NULL;
@@ -52,6 +75,7 @@ bool sim_churn_check(const sim_history *history, uint32_t key, char *problem, si
         const sim_operation *op = &history->list[i];
         if (op->key != key || op->kind != SIM_OPERATION_LOOK || !op->quiet || op->outcome != SIM_OUTCOME_OK) continue;
         if (op->result == written->value || forced_away(history, sim_churn_prefix(key), written)) continue;
+        if (given_up(history, sim_churn_prefix(key), written)) continue;
         snprintf(problem, size,
                  "operation #%zu at node %" PRIu32 " wrote o%c%" PRIu32
                  ", which is gone with a space that was dropped without FORCE",

@@ -80,6 +80,8 @@ typedef struct sim_operation {
     uint64_t hash;    // LIST, MEMBERS: of what was read
     sk_ns length;     // LEND: the time to live asked for
     sk_ns start, end; // end: SK_NEVER unless OK or FAILED
+    // KEEP: the version of its node's catalogue when it was asked for. OPERATE: the newest of any node at its reply.
+    uint64_t catalogue;
     // In a mergeable space:
     uint32_t node;          // it was asked
     uint32_t session;       // sim/workload/sessions.h

@@ -176,8 +176,10 @@ static void O21_given_up_for_good(void **state)
     begins(&d, 2, "SPACE DROP m FORCE", "+OK");
     begins(&d, 1, "SPACE CREATE m PREFIX m/ PROTOCOL crdt", "+OK");
     begins(&d, 2, "SET m/k v", "+OK");
+    begins(&d, 3, "SET m/late v", "+OK"); // into the old space
     heal(&d);
     is_usable(&d);
+    begins(&d, 3, "GET m/late", "$-1");
     begins(&d, 3, "GET m/k", "$1\r\nv\r\n");
     drop_close(&d);
 }
