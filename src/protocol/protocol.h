@@ -547,7 +547,6 @@ typedef struct sk_protocol {
     const char *timed_out;
     const char *restore_note; // what a space needs after a restore; NULL: nothing
     const char *why_leader;   // how its leader comes about, if not by election
-    bool loss_needs_person;   // a sole copy that may have lost data stays stopped until a person forces it
 
     // How it works, for the few files that drive a replica. Other code asks a field or a call above or below, or the
     // row of the space's kind.

@@ -55,8 +55,9 @@ int sk_snapshot_read(sk_disk *disk, const sk_identity *identity, const sk_snapsh
     return parse_file(disk, identity, info, chunk, context, NULL);
 }
 
-// Without the marker a log whose snapshot is gone would look new, and the replica would vote with an empty log (D14).
-int sk_snapshot_mark_damaged(sk_disk *disk)
+// Creates the damage marker (store/wal.h). Without it a log whose snapshot is gone would look new, and the replica
+// would vote with an empty log (D14).
+static int mark_damaged(sk_disk *disk)
 {
     int error = run(disk, (sk_disk_request){.op = SK_DISK_MAKE_FOLDER, .name = "wal"});
     if (!error) error = run(disk, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER});
@@ -71,7 +72,7 @@ int sk_snapshot_mark_damaged(sk_disk *disk)
 
 int sk_snapshot_set_aside(sk_disk *disk, const sk_snapshot_info *info, sk_log_sink *sink)
 {
-    int error = sk_snapshot_mark_damaged(disk);
+    int error = mark_damaged(disk);
     if (error) return error;
     sk_log(sink, SK_LOG_ERROR, "msg=\"damaged snapshot set aside under lost/\" space=%" PRIu32 " position=%" PRIu64,
            info->space, info->position);

@@ -36,8 +36,6 @@ int sk_snapshot_find(sk_disk *disk, const sk_identity *identity, uint32_t space,
 void sk_snapshot_delete_older(sk_disk *disk, const sk_snapshot_info *newest);
 // Reads only the header of a space's newest snapshot. 0, SK_ENOENT (none has a valid header), SK_EIO.
 int sk_snapshot_glance(sk_disk *disk, const sk_identity *identity, uint32_t space, sk_snapshot_info *out);
-// Durably creates wal/damaged (wal.h). 0, SK_EIO, SK_ENOSPC.
-int sk_snapshot_mark_damaged(sk_disk *disk);
 // Moves a bad snapshot to lost/, after making wal/damaged durable. 0, SK_EIO, SK_ENOSPC.
 int sk_snapshot_set_aside(sk_disk *disk, const sk_snapshot_info *info, sk_log_sink *sink);
 // Every chunk of a snapshot in order, verified. `chunk` returns 0 or an error that ends it.

@@ -650,34 +650,32 @@ sk_wal_stats sk_wal_stats_of(const sk_wal *wal)
     return stats;
 }
 
-static void heal_done(sk_disk_request *request)
+static void unmark_done(sk_disk_request *request)
 {
     sk_wal *wal = request->owner;
+    unsigned marker = wal->unmarking;
     sk_wal_request_done(wal);
-    wal->heal_busy = false;
+    wal->unmarking = 0;
     if (request->result < 0 && request->result != SK_ENOENT) return; // the owner retries
-    wal->unmarked = true;                                            // durable with the next folder sync
+    wal->unmarked |= marker;                                         // durable with the next folder sync
     wal->folder_dirty = true;
     sk_wal_sync_folder(wal);
 }
 
-bool sk_wal_healed(sk_wal *wal)
+bool sk_wal_unmark(sk_wal *wal, enum sk_wal_marker marker)
 {
-    if (!wal->damage_marked || wal->heal_busy || wal->unmark_synced) return wal->damage_marked;
-    wal->heal_busy = true;
-    wal->heal_request = (sk_disk_request){.op = SK_DISK_UNLINK, .name = "wal/damaged"};
-    sk_wal_submit(wal, &wal->heal_request, heal_done, wal);
+    if (!(wal->marked & 1u << marker)) return false;
+    if (wal->unmarking || wal->unmark_synced) return true;
+    wal->unmarking = 1u << marker;
+    wal->unmark_request = marker == SK_WAL_LOSS ? (sk_disk_request){.op = SK_DISK_UNLINK, .name = "wal/loss"}
+                                                : (sk_disk_request){.op = SK_DISK_UNLINK, .name = "wal/damaged"};
+    sk_wal_submit(wal, &wal->unmark_request, unmark_done, wal);
     return true;
 }
 
 bool sk_wal_is_marked(const sk_wal *wal)
 {
-    return wal->damage_marked;
-}
-
-void sk_wal_note_marked(sk_wal *wal)
-{
-    wal->damage_marked = true;
+    return wal->marked & 1u << SK_WAL_DAMAGE;
 }
 
 // ---- Invariants ----

@@ -7,7 +7,8 @@
 //                 segment, boot, a CRC seeded by the segment number
 //       record*   space, kind, number, position, epoch, payload
 //   began         exists once the log has had a batch, so that a missing log is damage and not a new node
-//   wal/damaged   exists from when interior damage or a snapshot's loss is found until all spaces are refilled
+//   wal/damaged   exists from when interior damage is found until all spaces are refilled
+//   wal/loss      exists from when writes are lost for good until the owner has been told. It costs no replica its vote
 //   wal/N.spare   a former segment kept for reuse; overwriting it needs no block allocation
 //   wal/N.next    empty, at most one: announces segment N when the previous segment cannot take a batch to do so
 //   wal/reserve   deleted when the disk is full, to make room for snapshots
@@ -21,7 +22,7 @@
 //   I2  no byte is used before its CRC and chain are checked
 //   I3  damage after the last batch known to be synced is a torn tail; it is erased before anything new is written
 //   I4  earlier damage is interior. wal/damaged is made durable, the segment is copied to lost/, and only then is the
-//       log cut. sk_wal_found reports it at every start until sk_wal_healed
+//       log cut. sk_wal_found reports it at every start until sk_wal_unmark
 //   I5  after a failed write or sync the file is never written again. The records go to a new segment, which skips the
 //       failed batch's number and so invalidates its remains. They count as durable only after that
 //   I6  a segment is freed only when a newer one is durable and every space has released its entries
@@ -55,9 +56,10 @@ typedef struct sk_wal_config {
 } sk_wal_config;
 
 typedef struct sk_wal_found {
-    bool damaged;        // interior damage, now or before and not yet healed: every space starts without a vote
-    bool was_marked;     // some of it was found before, so the log may have gone on behind it
-    uint64_t torn_bytes; // cut from the tail
+    bool damaged;         // interior damage, now or before and not yet healed: every space starts without a vote
+    bool was_marked;      // some of it was found before, so the log may have gone on behind it
+    bool has_untold_loss; // wal/loss is there
+    uint64_t torn_bytes;  // cut from the tail
     uint64_t records;
     uint64_t boot_max; // greatest boot number seen in the log
     uint64_t last_batch;
@@ -148,11 +150,11 @@ uint64_t sk_wal_disk_bytes(const sk_wal *wal); // of all its files
 uint64_t sk_wal_bytes_left(const sk_wal *wal); // in the current segment, after what waits to be written
 // Before the log is opened: deletes its reserve. The log makes another when there is room. False: there was none.
 bool sk_wal_delete_reserve(sk_disk *disk);
-// Removes the damage marker once every space is refilled. Returns true, and must be called again, until the removal is
-// durable.
-bool sk_wal_healed(sk_wal *wal);
-bool sk_wal_is_marked(const sk_wal *wal);
-void sk_wal_note_marked(sk_wal *wal); // the start has created the marker since it opened the log
+enum sk_wal_marker { SK_WAL_DAMAGE, SK_WAL_LOSS, SK_WAL_MARKERS }; // wal/damaged and wal/loss
+// Removes a marker. Returns true, and must be called again, until the removal is durable.
+bool sk_wal_unmark(sk_wal *wal, enum sk_wal_marker marker);
+bool sk_wal_is_marked(const sk_wal *wal); // as damaged
+int sk_wal_mark_loss(sk_wal *wal);        // durably, and only during the start. 0, SK_EIO, SK_ENOSPC
 // A space was dropped: nothing of it is needed.
 void sk_wal_forget(sk_wal *wal, uint32_t space);
 

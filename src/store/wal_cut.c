@@ -45,6 +45,12 @@ static int mark(sk_wal_scan *scan, const char *name, const char *folder)
     return error ? error : sync_folder(scan, folder);
 }
 
+int sk_wal_mark_loss(sk_wal *wal)
+{
+    wal->marked |= 1u << SK_WAL_LOSS; // a failure may leave the file too
+    return mark(&(sk_wal_scan){.wal = wal}, "wal/loss", "wal");
+}
+
 static int copy_pieces(sk_wal_scan *scan, const sk_wal_file *file, int to)
 {
     uint64_t used = sk_wal_window_used(&scan->window, 0);
@@ -351,6 +357,6 @@ int sk_wal_cut(sk_wal_scan *scan)
     bool older = scan->end > scan->begin && scan->files[scan->end - 1].version < SK_WAL_VERSION && !scan->wal->next;
     if (!error && (scan->interior || !scan->wal->current || older)) error = begin_anew(scan);
     if (!error && !scan->began) error = mark(scan, "began", "");
-    scan->wal->damage_marked = scan->marked;
+    if (scan->marked) scan->wal->marked |= 1u << SK_WAL_DAMAGE;
     return error;
 }

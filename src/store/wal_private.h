@@ -155,9 +155,10 @@ struct sk_wal {
     sk_disk_request reserve_request;
     bool folder_dirty, folder_busy;
     sk_disk_request folder_request;
-    bool damage_marked, heal_busy; // the damage marker may still be on disk; its removal is under way
-    bool unmarked, unmark_synced;  // removed, but not durably; the running folder sync began after the removal
-    sk_disk_request heal_request;
+    // Sets of markers, with a bit for each.
+    unsigned marked, unmarking;       // may still be on disk; its removal is under way
+    unsigned unmarked, unmark_synced; // removed, but not durably; the running folder sync began after the removal
+    sk_disk_request unmark_request;
 
     // Names.
     uint64_t old_names_from; // segments from this number on are N.log; UINT64_MAX: none is, or will be

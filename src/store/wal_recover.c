@@ -291,6 +291,7 @@ static int list_files(sk_wal_scan *scan)
         at += strlen(name) + 1;
         uint64_t number = sk_wal_segment_number(name);
         if (strcmp(name, "damaged") == 0) scan->marked = scan->found->was_marked = true;
+        if (strcmp(name, "loss") == 0) scan->found->has_untold_loss = true;
         if (strcmp(name, "reserve") == 0) wal->reserve_there = true;
         if (sk_wal_next_number(name) > scan->named) scan->named = sk_wal_next_number(name);
         if (number == 0) continue;

@@ -412,9 +412,10 @@ static void folder_done(sk_disk_request *request)
     sk_wal *wal = request->owner;
     sk_wal_request_done(wal);
     wal->folder_busy = false;
-    if (wal->unmark_synced && request->result >= 0) wal->damage_marked = wal->unmarked = false;
-    wal->unmark_synced = false;
-    // A failure is harmless: at worst obsolete files or the damage marker reappear, and are removed again.
+    if (request->result >= 0) wal->marked &= ~wal->unmark_synced;
+    wal->unmarked &= wal->marked;
+    wal->unmark_synced = 0;
+    // A failure is harmless: at worst obsolete files or a marker reappear, and are removed again.
     sk_wal_sync_folder(wal);
 }
 

@@ -15,6 +15,12 @@ static inline void pass(int seconds)
     }
 }
 
+static inline bool is_told(const char *promise, const char *remedy)
+{
+    const char *row = strstr(say("NODE REPORT"), promise);
+    return row && strstr(row, remedy);
+}
+
 static inline const char *add_batch(uint64_t number)
 {
     sim_site_run(&site, 200 * SK_MS);

@@ -1,10 +1,7 @@
 // Disks that fill, with history or with other programs' files; and the memory of many slow series.
-#include "base/calendar.h"
 #include "node/history/disk_bound.h"
-#include "node/members/wall.h"
 #include "server/report/memory_use.h"
 #include "site/broker/node/mqtt.h"
-#include "store/snapshot_format.h"
 #include "test/support/filling_disks.h"
 
 static void Y40_history_ends_at_the_majoritys_room(void **state)
@@ -85,12 +82,6 @@ static void a_disk_without_its_margin_still_catches_up(void **state)
     pass(30);
     assert_true(HAS_TROUBLE(3, disk_small) && engine_of(3)->history->shed_for);
     assert_int_equal(sk_space_digest(&engine_of(3)->space), sk_space_digest(&engine_of(1)->space));
-}
-
-static bool is_told(const char *promise, const char *remedy)
-{
-    const char *row = strstr(say("NODE REPORT"), promise);
-    return row && strstr(row, remedy);
 }
 
 // Node 3 needs a snapshot of 600 KiB, and has room for its log only.
@@ -443,120 +434,6 @@ static void disk_full_ends_when_room_is_made(void **state)
     assert_false(HAS_TROUBLE(1, disk_full));
 }
 
-// Cuts node 1's power, and zeroes the sector of its log that has the text.
-static void spoil_log_at(const char *text)
-{
-    static const char name[] = "wal/0000000000000001.wal";
-    sim_gateway *gateway = &site.gateways[1];
-    sim_gateway_power_off(gateway);
-    sk_slice log = sim_disk_file(gateway->disk, name);
-    size_t at = 0;
-    while (at + strlen(text) < log.size && memcmp(log.data + at, text, strlen(text)) != 0) at++;
-    assert_true(at + strlen(text) < log.size && sim_disk_zero_sector(gateway->disk, name, at));
-    sim_gateway_start(gateway);
-    pass(5);
-}
-
-static void write_twice(void)
-{
-    MUST(say("SET k the-first"));
-    pass(120);
-    MUST(say("SET k the-last"));
-}
-
-static void a_lone_node_tells_since_when_it_has_lost_writes(void **state)
-{
-    char date[SK_MINUTE_TEXT_SIZE], since[64];
-    open_site((uint64_t[]){20000, 0});
-    MUST(say("SET k kept"));
-    (void)snprintf(since, sizeof since, "since %s UTC may be lost",
-                   sk_date_minute_text(sk_wall_look(engine_of(1)->members).now_ms, date));
-    write_twice();
-    spoil_log_at("the-first");
-    assert_string_equal(say("GET k"), "$4\r\nkept\r\n");
-    assert_true(is_told("loss", since));
-    sim_site_run(&site, 3600 * SK_S);
-    assert_false(is_told("loss", "may be lost"));
-}
-
-static void cut_power_after(int seconds)
-{
-    pass(seconds);
-    sim_gateway_power_off(&site.gateways[1]);
-    sim_gateway_start(&site.gateways[1]);
-    pass(2);
-}
-
-static void a_second_power_cut_hides_no_loss(void **state)
-{
-    open_site((uint64_t[]){20000, 0});
-    write_twice();
-    spoil_log_at("the-first");
-    MUST(say("SET k later"));
-    cut_power_after(0);
-    assert_true(is_told("loss", "of any age may be lost")); // the log's end no longer shows where the loss began
-    assert_string_equal(say("GET k"), "$5\r\nlater\r\n");
-    cut_power_after(70);
-    assert_false(is_told("loss", "may be lost"));
-}
-
-static void start_without_snapshot(void)
-{
-    char name[SK_DISK_NAME_MAX];
-    MUST(say("SET k kept"));
-    MUST(say("BGSAVE"));
-    pass(5);
-    MUST(say("SET other 1")); // so the log's note of the snapshot is durable
-    sk_snapshot_name(name, "snap", SK_SPACE_DEFAULT, engine_of(1)->snapshot.position, "snap");
-    sim_gateway_power_off(&site.gateways[1]);
-    assert_true(sim_disk_lose(site.gateways[1].disk, name));
-    sim_gateway_start(&site.gateways[1]);
-    pass(2);
-    assert_true(is_told("loss", "of any age may be lost"));
-}
-
-static void nor_does_it_hide_a_missing_snapshot(void **state)
-{
-    open_site((uint64_t[]){20000, 0});
-    start_without_snapshot();
-    MUST(say("SET k later"));
-    cut_power_after(0);
-    assert_true(is_told("loss", "of any age may be lost"));
-    assert_string_equal(say("GET k"), "$5\r\nlater\r\n");
-    cut_power_after(70);
-    assert_false(is_told("loss", "may be lost"));
-}
-
-static void nor_does_it_stop_an_intact_own_space(void **state)
-{
-    open_site((uint64_t[]){20000, 0});
-    MUST(say("SPACE CREATE own PREFIX own/ PROTOCOL primary OPTION nodes 1 failover manual"));
-    pass(5);
-    MUST(say("SET own/k kept"));
-    start_without_snapshot();
-    cut_power_after(0);
-    pass(5);
-    assert_string_equal(say("GET own/k"), "$4\r\nkept\r\n");
-}
-
-static void a_torn_last_write_is_no_loss(void **state)
-{
-    open_site((uint64_t[]){20000, 0});
-    write_twice();
-    spoil_log_at("the-last");
-    assert_string_equal(say("GET k"), "$9\r\nthe-first\r\n");
-    assert_false(is_told("loss", "may be lost"));
-}
-
-static void what_peers_refill_is_no_loss(void **state)
-{
-    open_site((uint64_t[]){20000, 20000, 20000, 0});
-    write_twice();
-    spoil_log_at("the-first");
-    assert_true(engine_of(1)->all->found.damaged);
-    assert_false(is_told("loss", "may be lost"));
-}
-
 static void history_stops_growing_before_memory_is_full(void **state)
 {
     open_site((uint64_t[]){20000, 0});
@@ -809,12 +686,6 @@ int main(void)
         TEST(a_disk_is_told_of_at_nine_tenths),
         TEST(a_lack_of_inodes_is_told_though_bytes_are_free),
         TEST(disk_full_ends_when_room_is_made),
-        TEST(a_lone_node_tells_since_when_it_has_lost_writes),
-        TEST(a_second_power_cut_hides_no_loss),
-        TEST(nor_does_it_hide_a_missing_snapshot),
-        TEST(nor_does_it_stop_an_intact_own_space),
-        TEST(a_torn_last_write_is_no_loss),
-        TEST(what_peers_refill_is_no_loss),
         TEST(history_stops_growing_before_memory_is_full),
         TEST(a_large_script_leaves_room_for_readings),
         TEST(many_small_scripts_leave_room_for_readings),

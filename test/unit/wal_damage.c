@@ -83,7 +83,7 @@ static void D05_interior_damage_is_told_and_kept(void **state)
         sk_free(judge);
         if (start < 2) sk_wal_close(again.wal);
     }
-    sk_wal_healed(again.wal);
+    sk_wal_unmark(again.wal, SK_WAL_DAMAGE);
     rig_drain(&again);
     sim_disk_crash(rig.disk);
     sk_wal_close(again.wal);

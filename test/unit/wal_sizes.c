@@ -35,7 +35,7 @@ static void expect_known(sim_disk *disk, const model *model, const char *what)
     rig.base = rig.durable = 0;
     put(&more, &rig, 3, 100);
     assert_int_equal(rig.durable, 1);
-    (void)sk_wal_healed(rig.wal);
+    (void)sk_wal_unmark(rig.wal, SK_WAL_DAMAGE);
     rig_close(&rig);
     judge = reopen(disk, &more, &rig, SEGMENT);
     if (rig.found.damaged) print_error("%s: healed, and found damaged again\n", what);

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include "node/engine/snapshot_job.h"
 
+static const sk_ns telling_time = 60 * SK_S; // by then the alarm of a loss is in the log
+
 static void on_replay(void *context, uint32_t id, const sk_record *record)
 {
     sk_cluster *cluster = context;
@@ -54,24 +56,12 @@ static bool has_voting_peer(const sk_members *members)
     return false;
 }
 
-// A node that nobody can refill keeps no record of a loss, so only the damage marker tells its next start of one. But
-// that start would distrust every space, and an intact primary space would stop until a person forces it.
-static bool marks_loss(const sk_cluster *cluster)
-{
-    for (size_t i = 0; i < cluster->spaces->count; i++) {
-        if (cluster->spaces->list[i]->protocol->loss_needs_person) return false;
-    }
-    return !has_voting_peer(cluster->members);
-}
-
 // The log notes a snapshot that is not there. Without this check the replica would look new, and vote. The corrected
-// note reaches the disk together with the replica's record that it is refilling. The node must start even if the
-// marker cannot be made.
+// note reaches the disk together with the replica's record that it is refilling.
 static bool misses_snapshot(sk_cluster *cluster, const sk_space *space)
 {
     if (sk_wal_snapshot_noted(cluster->engines->wal, space->id) <= sk_engine_of(space)->snapshot.position) return false;
     sk_log(cluster->env->sink, SK_LOG_ERROR, "msg=\"a snapshot is gone: refilling from peers\" space=%s", space->name);
-    if (marks_loss(cluster) && !sk_snapshot_mark_damaged(cluster->env->disk)) sk_wal_note_marked(cluster->engines->wal);
     sk_wal_note_snapshot(cluster->engines->wal, space->id, sk_engine_of(space)->snapshot.position);
     cluster->engines->loss = SK_LOST_OF_ANY_AGE;
     return true;
@@ -82,6 +72,21 @@ static bool can_be_refilled(const sk_cluster *cluster)
     if (has_voting_peer(cluster->members)) return true;
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
     return system->protocol->status(system->replica).recovering;
+}
+
+// This start repairs what shows the loss, so only a marker can tell the next start of it. Nothing of the repair has been
+// flushed yet. The node must start even if the marker cannot be made.
+static void note_loss(sk_cluster *cluster, bool lacks_snapshot)
+{
+    sk_engines *engines = cluster->engines;
+    if (engines->loss && can_be_refilled(cluster)) engines->loss = SK_LOST_NOTHING;
+    if (engines->found.has_untold_loss) engines->loss = SK_LOST_OF_ANY_AGE;
+    if (!engines->loss) return;
+    (void)sk_wal_mark_loss(engines->wal);
+    engines->unmark_at[SK_WAL_LOSS] = cluster->env->now + telling_time;
+    if (cluster->env->identity.level < SK_LEVEL_6) return;
+    cluster->lineage.record.damage_boot = cluster->env->identity.boot;
+    if (lacks_snapshot) cluster->lineage.record.loss_boot = cluster->env->identity.boot;
 }
 
 static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
@@ -122,13 +127,8 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
         sk_engine_tell_seats(sk_engine_of(cluster->spaces->list[i]));
         lacks_snapshot |= gone;
     }
-    if (cluster->engines->loss && can_be_refilled(cluster)) cluster->engines->loss = SK_LOST_NOTHING;
-    if (cluster->engines->loss && cluster->env->identity.level >= SK_LEVEL_6) {
-        cluster->lineage.record.damage_boot = cluster->env->identity.boot;
-        if (lacks_snapshot) cluster->lineage.record.loss_boot = cluster->env->identity.boot;
-    }
-    cluster->engines->healing =
-        cluster->engines->found.damaged || cluster->spaces->cache.damaged || sk_wal_is_marked(cluster->engines->wal);
+    note_loss(cluster, lacks_snapshot);
+    cluster->engines->healing = cluster->engines->found.damaged || cluster->spaces->cache.damaged;
     return 0;
 }
 

@@ -59,11 +59,11 @@ typedef struct sk_engines {
     sk_list marked;     // engines with records that are not durable yet
     sk_ns sync_latency; // smoothed
     sk_gather gather;
-    sk_ns log_again_at, log_pause; // backoff after a failed write
-    bool healing;                  // the log was damaged and some space is still being refilled
-    sk_ns unmark_at;               // when to remove the log's damage mark
-    bool is_any_disk_low;          // of any member (cluster/disks.h)
-    bool damage_suspected;         // a file for a peer could not be read, or arrived damaged: the scrub shall look
+    sk_ns log_again_at, log_pause;   // backoff after a failed write
+    bool healing;                    // the log was damaged and some space is still being refilled
+    sk_ns unmark_at[SK_WAL_MARKERS]; // when to remove each of the log's markers
+    bool is_any_disk_low;            // of any member (cluster/disks.h)
+    bool damage_suspected;           // a file for a peer could not be read, or arrived damaged: the scrub shall look
 } sk_engines;
 
 typedef struct sk_snapshot_job {

@@ -42,7 +42,8 @@ static void on_durable(sk_wal_owner *owner, uint64_t sequence)
 
 void sk_engines_log_init(sk_engines *engines)
 {
-    engines->sync_at = engines->unmark_at = engines->log_again_at = SK_NEVER;
+    engines->sync_at = engines->log_again_at = SK_NEVER;
+    engines->unmark_at[SK_WAL_DAMAGE] = engines->unmark_at[SK_WAL_LOSS] = SK_NEVER;
     engines->log_pause = log_pause_min;
     engines->wal_owner = (sk_wal_owner){.durable = on_durable, .may_grow = sk_log_may_grow};
     sk_list_init(&engines->marked);
@@ -76,19 +77,12 @@ void sk_engines_log_flush(sk_engines *engines)
 }
 
 static const sk_ns unmark_pause = 10 * SK_S;
-static const sk_ns telling_time = 60 * SK_S; // by then the alarm of a loss is in the log
 
-// Retries until the mark is gone. Left behind, it would keep this node from voting after its next start. A node without
-// peers votes anyway, and only the mark tells its next start of a loss.
-static void take_mark_away(sk_engines *engines)
+// Retries until the marker is gone. Left behind, it would cost the next start its vote, or raise an old alarm again.
+static void take_marker_away(sk_engines *engines, enum sk_wal_marker marker)
 {
-    if (engines->env->now < engines->unmark_at) return;
-    if (!engines->members->peer_count && engines->env->now < engines->env->started + telling_time) {
-        engines->unmark_at = engines->env->now + SK_S;
-        return;
-    }
-    bool marked = sk_wal_healed(engines->wal);
-    engines->unmark_at = marked ? engines->env->now + unmark_pause : SK_NEVER;
+    sk_ns now = engines->env->now, *at = &engines->unmark_at[marker];
+    if (now >= *at) *at = sk_wal_unmark(engines->wal, marker) ? now + unmark_pause : SK_NEVER;
 }
 
 // A full disk, a lack of descriptors or a failed write may be temporary.
@@ -124,7 +118,7 @@ static bool is_refilled(const sk_engines *engines)
 static void watch_healing(sk_engines *engines)
 {
     if (!engines->healing || !is_refilled(engines)) return;
-    if (engines->unmark_at == SK_NEVER) engines->unmark_at = engines->env->now;
+    if (engines->unmark_at[SK_WAL_DAMAGE] == SK_NEVER) engines->unmark_at[SK_WAL_DAMAGE] = engines->env->now;
     if (engines->members->peer_count && sk_wal_is_marked(engines->wal)) return;
     engines->healing = false;
     if (engines->members->peer_count)
@@ -137,7 +131,8 @@ static void watch_healing(sk_engines *engines)
 void sk_engines_log_repair(sk_engines *engines)
 {
     watch_healing(engines);
-    take_mark_away(engines);
+    take_marker_away(engines, SK_WAL_DAMAGE);
+    take_marker_away(engines, SK_WAL_LOSS);
     try_log_again(engines);
 }
 

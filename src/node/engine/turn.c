@@ -217,7 +217,8 @@ sk_ns sk_engines_end_turn(sk_engines *engines, bool again)
         spaces->watched[engine->space.index] = engine->job.writer || !sk_transfers_quiet(engine) ||
                                                engine->confirming || sk_ahead_is_busy(&engine->pending.proposals.ahead);
     }
-    sk_ns at = sk_earlier(sk_engines_log_deadline(engines), sk_earlier(engines->unmark_at, engines->log_again_at));
+    sk_ns at = sk_earlier(sk_engines_log_deadline(engines), engines->log_again_at);
+    at = sk_earlier(at, sk_earlier(engines->unmark_at[SK_WAL_DAMAGE], engines->unmark_at[SK_WAL_LOSS]));
     for (size_t i = 0; i < spaces->count; i++) at = sk_earlier(at, spaces->wake[i]);
     return at;
 }

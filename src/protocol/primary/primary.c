@@ -391,7 +391,6 @@ const sk_protocol sk_primary = {
                 .removal_of_copy = "OPTION nodes"},
     .restore_note = "will need OPTION force-primary before it serves: see Recovery in docs/programming/primary.md",
     .created_only = true,
-    .loss_needs_person = true,
     .primary_backup = true,
     .writable = "the primary, and min-copies copies in sync",
     .options = options,
