@@ -382,6 +382,27 @@ static void and_after_the_log_has_caught_up_during_a_voters_restart(void **state
     expect_caught_up();
 }
 
+// Another program takes every byte, and also the log's reserve when that is given up.
+static void the_only_copy_keeps_deleted_history_until_a_snapshot_fits(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    add(0, 120);
+    for (int refusals = 0; refusals < 5; refusals += *say("SET k %03000d", refusals) == '-') {
+        fill_up(1);
+        pass(refusals > 0);
+    }
+    assert_true(is_told("node/1/snapshot_failing", "Remove other files first"));
+    const sk_history *history = engine_of(1)->history;
+    uint64_t files = history->files.bytes;
+    MUST(say("SPACE ALTER default OPTION history-max 100kb"));
+    pass(100);
+    assert_true(*say("SET k 1") == '-' && history->files.bytes == files && !HAS_TROUBLE(1, history_damaged));
+    leave_room(1, sim_disk_used(site.gateways[1].disk) + sk_next_snapshot_size(&engine_of(1)->space));
+    pass(3);
+    MUST(say("SET k 1"));
+    assert_true(history->files.bytes < files / 4);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, close_site)
 
 int main(void)
@@ -402,6 +423,7 @@ int main(void)
         TEST(a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room),
         TEST(a_full_log_does_not_wait_for_files_that_a_start_has_found_unused),
         TEST(a_start_deletes_an_older_snapshot),
+        TEST(the_only_copy_keeps_deleted_history_until_a_snapshot_fits),
         TEST(the_log_of_a_diverged_replica_leaves_room_for_a_peers_history),
         TEST(but_not_if_the_majority_needs_that_log),
         TEST(nor_if_a_space_of_its_own_does),

@@ -14,7 +14,8 @@
     X(at_risk, "it is at risk, so leadership and services move away: make room, or look at its disk or its link")      \
     X(snapshot_failing,                                                                                                \
       "it cannot store a snapshot, so its log grows or it stays behind the others: make room on its disk, or "         \
-      "replace the disk if its log names another cause; it keeps trying")                                              \
+      "replace the disk if its log names another cause; it keeps trying. Remove other files first, since deleted "     \
+      "keys and history may need a snapshot to leave the disk")                                                        \
     X(file_damaged, "a file was damaged or deleted, and is being replaced: keep this node and a majority running")     \
     X(history_damaged, "some of its history cannot be read: keep the other nodes running to repair it; if there are "  \
                        "none, its log names the period: see docs/manual/history.md")                                   \
