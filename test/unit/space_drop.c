@@ -173,7 +173,9 @@ static void O21_given_up_for_good(void **state)
     d.g.post = without_3;
     begins(&d, 1, "SPACE DROP m FORCE", "+OK, but node 3 is away");
     begins(&d, 2, "SPACE DROP m", "-ERR space 'm' was dropped");
-    begins(&d, 2, "SPACE DROP m FORCE", "+OK");
+    group_run(&d.g, SK_S);
+    assert_non_null(strstr(say(&d, 2, "SPACE LIST"), "node 3, which is away, still answers for its keys. A node that"));
+    begins(&d, 2, "SPACE DROP m FORCE", "+OK\r\n");
     begins(&d, 1, "SPACE CREATE m PREFIX m/ PROTOCOL crdt", "+OK");
     begins(&d, 2, "SET m/k v", "+OK");
     begins(&d, 3, "SET m/late v", "+OK"); // into the old space

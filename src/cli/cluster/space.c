@@ -136,6 +136,18 @@ static int show(const sk_arguments *arguments, const sk_resp_value *reply)
     return SK_EXIT_OK;
 }
 
+// The node's reply to a second FORCE is a plain OK. A caller who may not list the spaces can still drop one.
+static void warn_of_unheard(sk_server *server, const char *name)
+{
+    if (sk_server_ask(server, (const char *const[]){"SPACE", "LIST", NULL})) return;
+    for (const sk_resp_value *row = server->reply->items; row < server->reply->items + server->reply->count; row++) {
+        if (!sk_slice_equal(sk_resp_field(row, "name")->text, sk_slice_text(name))) continue;
+        sk_slice why = sk_resp_field(row, "why")->text;
+        if (sk_slice_equal(sk_resp_field(row, "phase")->text, sk_slice_text("unheard")))
+            fprintf(stderr, "skein space: %s: %.*s\n", name, (int)why.size, (const char *)why.data);
+    }
+}
+
 static int run(const sk_arguments *arguments)
 {
     if (!arguments->count)
@@ -153,6 +165,8 @@ static int run(const sk_arguments *arguments)
     sk_words_add_list(&request, arguments->list, (size_t)arguments->count);
     sk_server server;
     sk_server_init_cluster(&server, arguments, CALL_TIMEOUT_S * SK_S);
+    if (arguments->count > 1 && sk_slice_equal_nocase(sk_slice_text(arguments->list[0]), "drop"))
+        warn_of_unheard(&server, arguments->list[1]);
     int code = SK_EXIT_OK;
     if (!alters || sk_consent_to_bounds(&server, arguments, &code)) {
         bool gathers = sk_genesis_is_missing(&server, &request);

@@ -79,8 +79,13 @@ bool sk_cluster_has_mergeable(const sk_cluster *cluster);
 void sk_cluster_rest(sk_cluster *cluster, bool resting, uint32_t voters_min);
 
 sk_drop_reports sk_drop_reports_of(const sk_cluster *cluster, uint64_t drop);
-// The first member whose disk has an older catalogue than `version`; 0: none.
-sk_node_id sk_drop_reports_unheard(const sk_cluster *cluster, uint64_t version);
+// Lists the members whose disks have an older catalogue than `version`, and returns their count.
+size_t sk_drop_reports_unheard(const sk_cluster *cluster, uint64_t version, sk_node_id ids[SK_NODES_MAX]);
+// Says which nodes an unheard space waits for, and what follows. The text lives in `out`, which must be empty.
+const char *sk_drop_reports_explain(const sk_cluster *cluster, const sk_space_record *record, sk_buffer *out);
+// To a node that is cut off, a dropped space looks like one that has been kept. Only a person can stop it.
+#define SK_DROP_WARNING \
+    "A node that runs cut off accepts writes for the space and loses them, even after a second FORCE: switch it off"
 
 // ---- Between the files of this room ----
 

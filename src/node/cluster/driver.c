@@ -181,7 +181,8 @@ static bool drive_fences(sk_cluster *cluster, const sk_catalogue *catalogue)
 
 static bool drive_unheard(sk_cluster *cluster, const sk_space_record *record)
 {
-    if (sk_drop_reports_unheard(cluster, record->version)) return false; // its report will come
+    sk_node_id ids[SK_NODES_MAX];
+    if (sk_drop_reports_unheard(cluster, record->version, ids)) return false; // their reports will come
     step(cluster, "HEARD", record);
     return true;
 }

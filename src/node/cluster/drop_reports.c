@@ -117,12 +117,26 @@ sk_drop_reports sk_drop_reports_of(const sk_cluster *cluster, uint64_t drop)
     return reports;
 }
 
-sk_node_id sk_drop_reports_unheard(const sk_cluster *cluster, uint64_t version)
+size_t sk_drop_reports_unheard(const sk_cluster *cluster, uint64_t version, sk_node_id ids[SK_NODES_MAX])
 {
+    size_t count = 0;
     for (uint32_t i = 0; i < cluster->members->count; i++) {
         sk_node_id id = cluster->members->list[i].id;
-        if (sk_members_is_witness(cluster->members, id)) continue;
-        if (report_of(cluster, id).heard < version) return id;
+        if (!sk_members_is_witness(cluster->members, id) && report_of(cluster, id).heard < version) ids[count++] = id;
     }
-    return 0;
+    return count;
+}
+
+const char *sk_drop_reports_explain(const sk_cluster *cluster, const sk_space_record *record, sk_buffer *out)
+{
+    sk_node_id ids[SK_NODES_MAX];
+    size_t count = sk_drop_reports_unheard(cluster, record->version, ids);
+    sk_buffer_append_text(out, "it was dropped");
+    for (size_t i = 0; i < count; i++)
+        sk_buffer_printf(out, "%s %u", i ? "," : count > 1 ? ", and nodes" : ", and node", ids[i]);
+    if (count)
+        sk_buffer_printf(out, ", which %s for its keys. " SK_DROP_WARNING,
+                         count > 1 ? "are away, still answer" : "is away, still answers");
+    sk_buffer_append_byte(out, 0);
+    return (const char *)out->data;
 }

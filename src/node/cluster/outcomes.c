@@ -22,7 +22,7 @@ static void write_dropped(const sk_cluster *cluster, const sk_outcome *outcome, 
     if (missing)
         sk_buffer_printf(&text,
                          ", but node %u is away: what only it holds is lost, and what it answers with this prefix "
-                         "until it hears of this",
+                         "until it hears of this. " SK_DROP_WARNING,
                          missing);
     sk_buffer_append_byte(&text, 0);
     sk_reply_simple(reply, (const char *)text.data);

@@ -558,6 +558,17 @@ static bool lacks_primary(sk_node_call *call)
     return why != NULL;
 }
 
+// Programs may wait for the plain OK of a second FORCE, so its warning is in the log, and `skein space` prints it.
+static void warn_of_unheard(sk_node *node, sk_slice name)
+{
+    const sk_space_record *record = sk_catalogue_by_name(&node->spaces.cache.known, name);
+    if (!record || record->phase != SK_PHASE_UNHEARD) return;
+    sk_buffer text = {0};
+    sk_log(node->env.sink, SK_LOG_WARN, "msg=\"a second FORCE frees the prefix\" space=%s why=\"%s\"", record->name,
+           sk_drop_reports_explain(&node->cluster, record, &text));
+    sk_buffer_deinit(&text);
+}
+
 void sk_node_run_space_drop(sk_node_call *call)
 {
     bool force = call->argc == 4 && sk_slice_equal_nocase(call->argv[3], "force");
@@ -566,6 +577,7 @@ void sk_node_run_space_drop(sk_node_call *call)
         return;
     }
     if (lacks_primary(call) || (!force && drop_refused(call))) return;
+    if (force) warn_of_unheard(call->node, call->argv[2]);
     sk_buffer request = {0};
     sk_catalogue_write_drop(&request, call->argv[2], force);
     submit(call, &request, NULL);
@@ -620,13 +632,9 @@ static const char *ability(const sk_node *node, const sk_space_record *record, s
 static void list_one(sk_node_call *call, const sk_space_record *record)
 {
     sk_space_facts facts;
-    char text[96];
+    sk_buffer text = {0};
     const char *why = ability(call->node, record, &facts);
-    if (record->phase == SK_PHASE_UNHEARD) {
-        snprintf(text, sizeof text, "it was dropped, and node %u, which is away, still answers for its keys",
-                 sk_drop_reports_unheard(&call->node->cluster, record->version));
-        why = text;
-    }
+    if (record->phase == SK_PHASE_UNHEARD) why = sk_drop_reports_explain(&call->node->cluster, record, &text);
     const sk_protocol *protocol = sk_protocol_find(record->protocol);
     sk_reply_map(&call->reply, RECORD_PAIRS + 6);
     reply_record(&call->reply, record);
@@ -636,6 +644,7 @@ static void list_one(sk_node_call *call, const sk_space_record *record)
     sk_pair_integer(&call->reply, "readable", facts.readable);
     sk_pair_text(&call->reply, "why", why ? why : "");
     sk_pair_integer(&call->reply, "transient", protocol && sk_space_kind_of(protocol)->transient);
+    sk_buffer_deinit(&text);
 }
 
 void sk_node_run_space_list(sk_node_call *call)
