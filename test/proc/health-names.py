@@ -1,4 +1,4 @@
-"""Promises name devices, users and series only to those who may read all keys, whichever node has judged them."""
+"""Promises and events name devices, users and series only to those who may read all keys, whichever node has judged them."""
 import json
 
 from harness import check, expect, run, wait_for
@@ -32,6 +32,27 @@ def broken(site, user):
     return rows, json.dumps(parts)
 
 
+def events(site, user):
+    with site.client(2) as client:
+        client.call("AUTH", user, "word")
+        nodes = json.loads(client.call("NODE", "REPORT"))["nodes"]
+    return [event["line"] for one in nodes for event in one.get("report", {}).get("events", [])]
+
+
+def check_events(site):
+    """Node 2 shows its own lines, and node 1's."""
+    for number in 1, 2:
+        site.connect(number, f"pit{number}", login=("sensors", "word")).publish("home/attic/state", "1")
+        site.call(number, "EVAL", "redis.log(redis.LOG_WARNING, 'diary')", 0)
+    wait_for("the viewer sees all", lambda: all(
+        word in "".join(events(site, "viewer")) for word in ('id="pit1"', 'id="pit2"', "home/attic", "diary")))
+    for user in "monitor", "tenant":
+        lines = events(site, user)
+        expect([line for line in lines if any(name in line for name in NAMES + ("pit", "home/", "diary"))], [])
+        check(any("id=hidden from=hidden topic=hidden" in line for line in lines), lines)
+        check(any(line.startswith('msg="peer linked" peer=') for line in lines), lines)
+
+
 def main():
     with Brokers(3) as site:
         site.wait_all_serve()
@@ -44,6 +65,7 @@ def main():
             rows, text = broken(site, user)
             expect([name for name in NAMES if name in text], [])
             expect(rows, [["link_failing/user", "probes"]] * 3)
+        check_events(site)
 
 
 run(main)

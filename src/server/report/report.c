@@ -9,6 +9,7 @@
 #include "redis/keyspace/gap.h"
 #include "server/command/runner.h"
 #include "server/command/family.h"
+#include "server/report/events.h"
 #include "server/report/history.h"
 #include "server/report/memory_use.h"
 #include "server/report/site.h"
@@ -238,7 +239,8 @@ static const char *why_no_report(const sk_node *node, const sk_peer *peer, const
                : "it has not answered yet";
 }
 
-static void write_peer(const sk_node *node, const sk_peer *peer, sk_buffer *out)
+// Returns where its report begins, or would.
+static size_t write_peer(const sk_node *node, const sk_peer *peer, sk_buffer *out)
 {
     const sk_peer_report *report = sk_reports_find(&node->reports, peer->id);
     const char *why = why_no_report(node, peer, report);
@@ -246,11 +248,12 @@ static void write_peer(const sk_node *node, const sk_peer *peer, sk_buffer *out)
     if (why) {
         sk_json_text(out, "why", why);
         if (!peer->linked && peer->down_at) write_age(node, out, "lost_ms", peer->down_at);
-        return;
+        return out->size;
     }
     write_age(node, out, "age_ms", report->received_at);
     sk_json_name(out, "report");
     sk_buffer_append_slice(out, sk_buffer_slice(&report->json));
+    return out->size - report->json.size;
 }
 
 static void write_cluster(sk_node *node, bool shows_names, sk_buffer *out)
@@ -270,16 +273,18 @@ static void write_cluster(sk_node *node, bool shows_names, sk_buffer *out)
         sk_relay_facts place = sk_relay_facts_of(&node->relay, id);
         if (place.relays) sk_json_flag(out, "relay", true);
         if (place.hub) sk_json_flag(out, "hub", true);
-        size_t start = out->size;
+        size_t start;
         if (peer) {
-            write_peer(node, peer, out);
+            start = write_peer(node, peer, out);
         } else {
             sk_json_text(out, "address", node->env.config.client_address);
             sk_json_number(out, "age_ms", 0);
             sk_json_name(out, "report");
+            start = out->size;
             write_own_report(node, out);
         }
         if (!shows_names) sk_verdict_hide_names(out, start);
+        if (!shows_names) sk_events_hide_names(out, start);
         sk_json_close(out, '}');
     }
     sk_json_close(out, ']');
@@ -309,7 +314,7 @@ static void close_report(sk_wait *wait)
     sk_free(SK_CONTAINER(wait, report_wait, wait));
 }
 
-// A promise may name a series of any space.
+// A promise or an event may name a series of any space.
 static bool reads_all_keys(const sk_node *node, const sk_user *user)
 {
     for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) {
