@@ -13,6 +13,8 @@ def main():
         first = site.call(1, "SPACE", "DROP", "hall", "FORCE")
         check(first.startswith("OK, but node 4 is away") and first.endswith("switch it off"), first)
         wait_for("the list names both", lambda: WARNING in skein("space", "list", "-p", site.port(1)))
+        refusal = skein("space", "remove", "hall", "-p", site.port(1), code=1)
+        check(WARNING in refusal, refusal)  # while there is still time to switch them off
         said = skein("space", "remove", "hall", "force", "-p", site.port(1))
         check(WARNING in said, said)
         expect([line for line in said.splitlines() if WARNING not in line], ["OK"])

@@ -7,7 +7,7 @@
 #include "test/support/filling_disks.h"
 
 // Cuts node 1's power, and zeroes the sector of its log that has the text.
-static void spoil_log_at(const char *text)
+static void start_with_log_spoilt_at(const char *text)
 {
     static const char name[] = "wal/0000000000000001.wal";
     sim_gateway *gateway = &site.gateways[1];
@@ -17,6 +17,11 @@ static void spoil_log_at(const char *text)
     while (at + strlen(text) < log.size && memcmp(log.data + at, text, strlen(text)) != 0) at++;
     assert_true(at + strlen(text) < log.size && sim_disk_zero_sector(gateway->disk, name, at));
     sim_gateway_start(gateway);
+}
+
+static void spoil_log_at(const char *text)
+{
+    start_with_log_spoilt_at(text);
     pass(5);
 }
 
@@ -122,6 +127,25 @@ static void nor_does_it_stop_an_intact_own_space(void **state)
     }
 }
 
+// The damage marker goes within the first turns, so the space's own record must be on disk by then.
+static void nor_does_it_make_a_damaged_own_space_look_whole(void **state)
+{
+    for (sk_ns after = 0; after < SK_S; after += after / 2 + SK_MS / 4) {
+        open_site_with_own_space();
+        MUST(say("SET own/k the-first"));
+        pass(1);
+        MUST(say("SET k %03000d", 0));
+        MUST(say("SET k the-last"));
+        start_with_log_spoilt_at("the-first");
+        sim_site_run(&site, after);
+        cut_power_after(0);
+        pass(10);
+        assert_true(is_told("store/own", "force-primary"));
+        assert_true(is_told("loss", "may be lost"));
+        close_site(state);
+    }
+}
+
 static void a_full_disk_hides_no_missing_snapshot(void **state)
 {
     open_site_with_own_space();
@@ -158,6 +182,7 @@ int main(void)
         TEST(a_second_power_cut_hides_no_loss),
         TEST(nor_does_it_hide_a_missing_snapshot),
         cmocka_unit_test(nor_does_it_stop_an_intact_own_space),
+        cmocka_unit_test(nor_does_it_make_a_damaged_own_space_look_whole),
         TEST(a_full_disk_hides_no_missing_snapshot),
         TEST(a_torn_last_write_is_no_loss),
         TEST(what_peers_refill_is_no_loss),
