@@ -392,6 +392,7 @@ static void the_only_copy_keeps_deleted_history_until_a_snapshot_fits(void **sta
         pass(refusals > 0);
     }
     assert_true(is_told("node/1/snapshot_failing", "Remove other files first"));
+    assert_non_null(strstr(say("SET k 1"), "remove other files. Deleting data may free nothing"));
     const sk_history *history = engine_of(1)->history;
     uint64_t files = history->files.bytes;
     MUST(say("SPACE ALTER default OPTION history-max 100kb"));
