@@ -289,6 +289,22 @@ static void a_failed_snapshot_is_tried_again_as_soon_as_there_is_room(void **sta
     assert_int_equal(job->failures, 0);
 }
 
+// No measurement has seen the disk without room for the snapshot, since its failure has freed the log's spares.
+static void also_when_a_full_log_goes_on(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    sk_engine *engine = engine_of(3);
+    engine->job.retry_at = engine->transfers.refuse_until = engine->env->now + 3600 * SK_S;
+    leave_room(3, sim_disk_used(site.gateways[3].disk) + 1000 * KIB);
+    while (!sk_wal_stats_of(engine->all->wal).full) MUST(say("SET k %03000d", 0));
+    pass(2);
+    assert_true(engine->job.retry_at && !engine->job.lacked_room);
+    uint64_t taken = engine->snapshots_taken;
+    leave_room(3, 20000 * KIB);
+    pass(3);
+    assert_true(engine->snapshots_taken > taken);
+}
+
 // The leader has every entry that node 3 lacks, and so would offer it no snapshot.
 static void a_full_log_without_room_for_its_own_snapshot_asks_for_the_leaders(void **state)
 {
@@ -677,6 +693,7 @@ int main(void)
         TEST(nor_does_it_in_a_primary_space),
         TEST(an_uncommitted_entry_does_not_pin_a_small_log),
         TEST(a_failed_snapshot_is_tried_again_as_soon_as_there_is_room),
+        TEST(also_when_a_full_log_goes_on),
         TEST(a_full_log_without_room_for_its_own_snapshot_asks_for_the_leaders),
         TEST(a_node_that_cannot_store_a_snapshot_is_no_part_of_the_majority),
         TEST(a_disk_of_unknown_room_raises_no_bound),

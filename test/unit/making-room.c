@@ -325,6 +325,33 @@ static void the_log_of_a_diverged_replica_leaves_room_for_a_peers_history(void *
     expect_caught_up();
 }
 
+// The entries of another space would take what node 3 sheds for the leader's runs.
+static void so_does_that_of_one_that_has_shed_its_own(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 20000, 0});
+    MUST(say("SPACE CREATE other PREFIX other/ PROTOCOL raft OPTION memory-max 100mb"));
+    add(0, 120);
+    link_all(3, false);
+    MUST(say("DEL s"));
+    MUST(say("TRASH EMPTY"));
+    add(120, 240);
+    leave_room(3, sim_disk_used(site.gateways[3].disk) + 200 * KIB);
+    link_all(3, true);
+    sk_history *history = engine_of(3)->history;
+    for (int i = 0; i < 30000 && !history->gives_way; i++) sim_site_run(&site, SK_MS);
+    assert_true(history->gives_way);
+    history->exchange.retry_at = engine_of(3)->env->now + 3600 * SK_S;
+    pass(1);
+    uint64_t freed = sk_free_disk_bytes(engine_of(3)->all);
+    assert_true(freed > 600 * KIB);
+    for (int i = 0; i < 300; i++) MUST(say("SET other/k %03000d", i));
+    assert_true(history->gives_way && sk_free_disk_bytes(engine_of(3)->all) > freed - 100 * KIB);
+    allow_transfers();
+    pass(40);
+    assert_int_equal(sk_space_digest(&engine_of(3)->space), sk_space_digest(&engine_of(1)->space));
+    assert_false(HAS_TROUBLE(3, history_damaged) || HAS_TROUBLE(3, disk_full));
+}
+
 static void but_not_if_the_majority_needs_that_log(void **state)
 {
     fill_the_log_of_a_diverged_replica();
@@ -426,6 +453,7 @@ int main(void)
         TEST(a_start_deletes_an_older_snapshot),
         TEST(the_only_copy_keeps_deleted_history_until_a_snapshot_fits),
         TEST(the_log_of_a_diverged_replica_leaves_room_for_a_peers_history),
+        TEST(so_does_that_of_one_that_has_shed_its_own),
         TEST(but_not_if_the_majority_needs_that_log),
         TEST(nor_if_a_space_of_its_own_does),
         TEST(a_crdt_space_does_not_wait_for_a_history_that_cannot_fit),

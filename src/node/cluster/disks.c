@@ -114,7 +114,7 @@ static bool is_low(const sk_engines *engines, sk_capacity has)
     return has.disk_free + sk_wal_disk_bytes(engines->wal) < wanted;
 }
 
-static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
+static void measure(sk_disks *disks, sk_engines *engines, sk_health *health, bool log_resumes)
 {
     enum { KEPT = sizeof disks->rooms / sizeof *disks->rooms };
     sk_env *env = engines->env;
@@ -144,7 +144,7 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
     for (size_t i = 0; i < engines->spaces->count; i++) {
         sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
         if (engine->space.closing) continue;
-        sk_snapshot_job_note_room(engine, has.disk_free >= sk_next_snapshot_size(&engine->space));
+        sk_snapshot_job_note_room(engine, has.disk_free >= sk_next_snapshot_size(&engine->space), log_resumes);
         if (!engine->history) continue;
         sk_history_set_room(engine->history, share, reserved_by(engine, use));
         if (disks->was_full || sk_health_own(health)->disk.is_short) sk_history_tidy_now(engine->history);
@@ -356,7 +356,8 @@ static void keep_room_for_mending(sk_engines *engines, const sk_health *health)
         const sk_space *space = engines->spaces->list[i];
         sk_history *history = space->closing ? NULL : sk_engine_of(space)->history;
         if (!history) continue;
-        bool keeps = space->diverged && !space->protocol->has_chosen_holders && space->status.leader &&
+        bool needs_peer = space->diverged || history->gives_way;
+        bool keeps = needs_peer && !space->protocol->has_chosen_holders && space->status.leader &&
                      !sk_space_leads(space) && can_others_go_on(space->members, health) &&
                      !does_a_space_need_log(engines->spaces, history);
         bool gives_up = history->awaited && !keeps;
@@ -403,7 +404,7 @@ void sk_disks_turn(sk_disks *disks, sk_engines *engines, sk_health *health)
     disks->was_full = is_full;
     if (!disks->measurements || has_changed || is_room_untold(disks, engines, health) ||
         now >= disks->measured_at + (is_busy ? busy_pause : idle_pause))
-        measure(disks, engines, health);
+        measure(disks, engines, health, has_changed && !is_full);
     engines->is_any_disk_low = is_any_low(health);
     keep_room_for_mending(engines, health);
     if (is_due || is_tight) keep_last_room(disks, engines, health);

@@ -11,8 +11,8 @@
 // and its log. A follower that has applied everything gets no such snapshot, so outdated history makes way for its own
 // too.
 //
-// Only a peer's snapshot frees the log of a replica that has diverged (mend.h). So that log leaves room for the peer's
-// runs too, as long as the site can do without it (cluster/disks.c).
+// Only a peer's snapshot frees the log of a replica that has diverged (mend.h), or has shed its history for that
+// snapshot. So that log leaves room for the peer's runs too, as long as the site can do without it (cluster/disks.c).
 #ifndef SK_NODE_ENGINE_LOG_ROOM_H
 #define SK_NODE_ENGINE_LOG_ROOM_H
 

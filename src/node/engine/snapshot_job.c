@@ -287,10 +287,10 @@ sk_ns sk_snapshot_job_deadline(const sk_engine *engine)
 
 // The log would take that room during the pause, and only a snapshot gives it back. The change alone counts, since a
 // disk with free bytes may still refuse a file.
-void sk_snapshot_job_note_room(sk_engine *engine, bool has_room)
+void sk_snapshot_job_note_room(sk_engine *engine, bool has_room, bool log_resumes)
 {
     if (engine->job.writer) return; // its own file takes the room
-    if (has_room && engine->job.lacked_room && engine->job.retry_at > engine->env->now) {
+    if (has_room && (engine->job.lacked_room || log_resumes) && engine->job.retry_at > engine->env->now) {
         engine->job.retry_at = 0;
         sk_space_touch(&engine->space);
     }

@@ -31,8 +31,8 @@ sk_ns sk_snapshot_pause(uint32_t failures, sk_ns took, uint64_t wasted);
 // Starts or continues a snapshot if one is wanted. True: there is more to do at once.
 bool sk_snapshot_job_work(sk_engine *engine, bool may_start);
 sk_ns sk_snapshot_job_deadline(const sk_engine *engine);
-// After each measurement of the disk. Room that was lacking before ends the pause after a failure.
-void sk_snapshot_job_note_room(sk_engine *engine, bool has_room);
+// After each measurement of the disk. Room that the snapshot or the log lacked before ends the pause after a failure.
+void sk_snapshot_job_note_room(sk_engine *engine, bool has_room, bool log_resumes);
 bool sk_snapshot_job_is_failing(const sk_engine *engine); // the last one failed, and one is still needed
 // Leaderless snapshots are never transferred: one by another `author` would lack writes that this node acknowledged.
 bool sk_snapshot_is_foreign(const sk_space *space, sk_node_id author);

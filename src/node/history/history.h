@@ -37,7 +37,7 @@ typedef struct sk_history {
     bool cannot_fit;         // the leader has more history than this disk could take, so none is fetched
     bool fits;               // the leader's history is within this disk's room
     bool is_whole_on_leader; // another node leads, and reports no damage to its history
-    uint64_t awaited;        // bytes that the log leaves to all history files while this replica has diverged
+    uint64_t awaited;        // bytes that the log leaves to all history files while only a peer's snapshot helps
     sk_ns weighed_for;       // when the failed snapshot began for which shedding was last considered
     bool gives_way;          // to a transfer under way: nothing else takes the room of the runs that were shed
     uint64_t shed_for;       // the position of the snapshot for which runs were last shed; 0: none were
