@@ -5,7 +5,7 @@
 
 enum { GATEWAY = 3, HOUR_MS = 3600 * 1000, READINGS_MAX = 16 };
 
-static const int64_t year_ms = (int64_t)365 * 24 * HOUR_MS;
+static const int64_t day_ms = (int64_t)24 * HOUR_MS, year_ms = (int64_t)365 * 24 * HOUR_MS;
 
 // A story has a letter for each event:
 //
@@ -23,6 +23,7 @@ static const int64_t year_ms = (int64_t)365 * 24 * HOUR_MS;
 //     z, Z   the gateway hears the others' clocks but not the site's log, or both again
 //     q      as z, but the others go on without it   e      the others store something else
 //     c      a device reports a change to the gateway               Q      the others start with a right clock
+//     y      all clocks leap a day ahead             b, j   the gateway, or the others, start with such a clock
 //     k      its value has been known ever since                    l      an outage has ended it
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
@@ -63,6 +64,9 @@ static const char *const stories[][2] = {
     {"the gateway awaits the step back, and hears of a later outage", "= Y n? go Dw z B ? TU ?w? x Zw owwOU w Xw =!"},
     {"the gateway awaits the step back, and restarts", "= Y n? go Dw z B ? TU ?w? gw R ? Zw =!"},
     {"the gateway awaits the step back, and all lose power", "= Y n? go Dw z B ? TU ?w? go Zww GO ? TU w F w =!"},
+    {"a day's leap is undone while the gateway is cut off", "= y m= x = TU =w= Xw =!"},
+    {"the gateway misses a day's step back, and hears of a later outage", "= y n? x ? TU ?w? owwOU w Xw =!"},
+    {"the gateway leaps alone, and is set right while it is off", "= ow y ? gw b w ? gw TU w R Q ww =!"},
     {"the gateway starts alone a year ahead", "= gxW B ?w? Xw =!"},
     {"the gateway starts alone a year ahead, and is set right", "= gxW B ?w? T w Xw =!"},
     {"the gateway starts alone a little ahead, after a long outage", "= gxW C ? Xw = ?W ="},
@@ -103,12 +107,14 @@ static void befall(story *self, sk_node_id id, char event)
     if (event == (is_gateway ? 'g' : 'o')) group_stop(g, id);
     if (event == (is_gateway ? 'T' : 'U')) g->nodes[id].wall_error_ms = 0;
     if (event == 'Y') g->nodes[id].wall_error_ms = year_ms;
-    if (!strchr(is_gateway ? "GAPRBC" : "ODQ", event)) return;
+    if (event == 'y') g->nodes[id].wall_error_ms = day_ms;
+    if (!strchr(is_gateway ? "GAPRBCb" : "ODQj", event)) return;
     g->nodes[id].wall_error_ms = event == 'A'          ? 60 * 1000
                                  : event == 'C'        ? HOUR_MS / 6
                                  : event == 'P'        ? -HOUR_MS / 2
                                  : strchr("RQ", event) ? 0
                                  : strchr("BD", event) ? year_ms
+                                 : strchr("bj", event) ? day_ms
                                                        : -9 * HOUR_MS;
     group_start(g, id);
     if (self->is_cut) set_link(self, true);
@@ -180,7 +186,7 @@ static void play(story *self, const char *event)
                  self->count++);
         (void)say_to(self->s, strchr("mn", *event) ? 1 : GATEWAY, line);
     }
-    if (strchr("GPRBCYOQXTUWH=?~mnc", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
+    if (strchr("GPRBCbjYyOQXTUWH=?~mnc", *event) && event[1] != 'O') group_run(g, 3 * SK_S);
 }
 
 static void check_reading(const story *self, size_t index)

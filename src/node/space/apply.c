@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/space/lease_orders.h"
+#include "node/space/other_times.h"
 #include "node/space/timekeeper.h"
 #include "redis/keyspace/gap.h"
 #include "redis/keyspace/site_time.h"
@@ -209,15 +210,20 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope 
     }
     sk_space_choose_notices(space);
     sk_time_period leap = {0};
-    if (sk_timekeeper_may_leap(space, envelope)) leap = sk_timekeeper_leap_of(space, envelope);
+    sk_time_fall fall = {0};
+    if (sk_timekeeper_may_leap(space, envelope)) {
+        leap = sk_timekeeper_leap_of(space, envelope);
+        fall = sk_other_times_fall_of(space, envelope);
+    }
     sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, out->envelope);
-    if (!leap.to_ms && !envelope->lead_ms) return sk_space_execute(space, effect, out);
+    if (!leap.to_ms && !fall.wrong_ms && !envelope->lead_ms) return sk_space_execute(space, effect, out);
     // The entry's own readings have the new time already. But nothing may change between a rehearsal and its entry.
     sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
     bool is_first = leap.to_ms && !sk_space_is_long(space, envelope) && !(envelope->flags & SK_ENVELOPE_CONTROL);
     if (is_first) sk_time_note_leap(keyspace, leap);
     bool has_reply = sk_space_execute(space, effect, out);
     if (leap.to_ms && !is_first) sk_time_note_leap(keyspace, leap);
+    if (fall.wrong_ms) sk_time_note_fall(keyspace, fall.stored_ms, fall.wrong_ms, fall.true_ms);
     if (envelope->lead_ms) sk_timekeeper_note_lead(space, envelope->lead_ms);
     return has_reply;
 }

@@ -230,6 +230,21 @@ sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
     return outage;
 }
 
+// Clocks that are set back by less are waited for. A guess and a confirmation record their own periods.
+sk_time_fall sk_other_times_fall_of(const sk_space *space, const sk_envelope *envelope)
+{
+    const sk_space_clock *clock = &space->clock;
+    sk_slice order = envelope->flags & SK_ENVELOPE_CONTROL ? envelope->command : (sk_slice){0};
+    if (space->id <= SK_SPACE_DEFAULT || envelope->level < SK_LEVEL_6 || !(envelope->flags & SK_ENVELOPE_OFFSET) ||
+        !sk_keyspace_in(space) || !sk_part_below(sk_keyspace_in(space), NULL) ||
+        (order.size > 1 && order.data[0] == SK_CONTROL_OUTAGE && order.data[1] != SK_OUTAGE_MEASURED))
+        return (sk_time_fall){0};
+    sk_time_fall fall = {sk_stored_until_ms(space), sk_shifted_ms(envelope->clock_ms, clock->offset.ms),
+                         sk_shifted_ms(envelope->clock_ms, envelope->wall_offset_ms)};
+    bool falls = fall.true_ms >= SK_WALL_BEGIN_MS && fall.true_ms + SK_WALL_SLOW_MAX_MS < fall.wrong_ms;
+    return falls ? fall : (sk_time_fall){0};
+}
+
 // ---- Orders that a gateway proposes ----
 
 // It is the owner's order, followed by the guessed time and the number of its outage. So it may come late, or twice.
@@ -295,8 +310,30 @@ void sk_other_times_note_mergeable_write(sk_space *space)
     note_stamp(space->all->list[SK_SPACE_DEFAULT]);
 }
 
+// The site is sure of its time, has left its own leaps, and has no outage that the space has yet to copy.
+static bool has_followed_site(const sk_space *space)
+{
+    const sk_space *home = home_of(space);
+    if (!sk_keyspace_in(home) || !space->members->wall.is_back || !home->status.leader || is_catching_up(home) ||
+        home->clock.is_guess || space->clock.is_guess)
+        return false;
+    return sk_logged_now_ms(home) <= sk_logged_now_ms(space) + SK_WALL_APART_MS &&
+           sk_outage_latest(sk_keyspace_in(home)).number <= sk_outage_latest(sk_keyspace_in(space)).number;
+}
+
+static bool write_fallen(const sk_space *space, sk_buffer *order)
+{
+    if (!sk_keeps_time(space) || space->closing) return false;
+    const sk_tree *record = sk_time_record(sk_keyspace_in(space));
+    for (sk_time_period one = {0}; sk_time_period_after(record, SK_PERIOD_FALLEN, one.to_ms, &one);) {
+        if (has_followed_site(space) && sk_write_guessed_period(space, SK_PERIOD_GUESSED, one, order)) return true;
+    }
+    return false;
+}
+
 bool sk_other_times_write_refuted(sk_space *space, sk_buffer *order)
 {
+    if (write_fallen(space, order)) return true;
     sk_timekeeper *keeper = &space->clock.keeper;
     bool is_mergeable = space->id == SK_SPACE_DEFAULT;
     if (keeper->unchecked.to_ms) (void)check_own_clock(space);

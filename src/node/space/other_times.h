@@ -16,6 +16,13 @@ void sk_other_times_start_guess(const sk_space *home);
 // A new node that leads the system space starts its guess here, if its clock would set that space back.
 void sk_other_times_hold_offset(sk_space *space);
 
+// A space that misses the site's step back, or has leapt alone, comes down by an ordinary entry. Every replica records
+// what that leaves in the future. It gets the note when the site has no step back that would move it.
+typedef struct sk_time_fall {
+    uint64_t stored_ms, wrong_ms, true_ms; // as for sk_time_note_fall; all zero: there is none
+} sk_time_fall;
+sk_time_fall sk_other_times_fall_of(const sk_space *space, const sk_envelope *envelope); // before it is applied
+
 // A gateway that starts alone believes a clock against which nothing speaks, such as one that a router has given an old
 // date. If that proves wrong, what it has stored meanwhile in its own or a mergeable space gets the note.
 void sk_other_times_note_write(sk_space *space);

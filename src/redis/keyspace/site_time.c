@@ -224,6 +224,15 @@ sk_step_back sk_time_step_back(const sk_keyspace *keyspace, uint64_t wrong_ms, u
     return (sk_step_back){.since_ms = is_dark ? sk_min(one.to_ms, wrong_ms) : true_ms};
 }
 
+void sk_time_note_fall(sk_keyspace *keyspace, uint64_t stored_ms, uint64_t wrong_ms, uint64_t true_ms)
+{
+    sk_step_back step = sk_time_step_back(keyspace, wrong_ms, true_ms);
+    // Most leaps are true, so a step that only falls within one says nothing about the readings of the past.
+    uint64_t from_ms = step.is_exact || step.since_ms > true_ms ? step.since_ms : true_ms;
+    if (from_ms < stored_ms)
+        add_period(keyspace, SK_PERIOD_FALLEN, (sk_time_period){from_ms, stored_ms + UNDER_WAY_MS});
+}
+
 uint64_t sk_time_movable_from(const sk_keyspace *keyspace, const sk_outage *latest, uint64_t now_ms)
 {
     if (sk_outage_may_move_readings(latest, keyspace->clock_ms)) return latest->dark.from_ms;
@@ -393,6 +402,7 @@ static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
     end_periods_at(keyspace, SK_PERIOD_DARK, outage->moves_readings ? back_ms : outage->now_ms);
     end_periods_at(keyspace, SK_PERIOD_LEAPT, step.undoes_leaps ? back_ms : outage->now_ms);
     if (ahead.from_ms < ahead.to_ms) ahead.to_ms++; // a reading may have come in the same millisecond
+    if (outage->moves_readings) end_periods_at(keyspace, SK_PERIOD_FALLEN, sk_min(step.since_ms, ahead.from_ms));
     if (outage->moves_readings) note_unmoved(keyspace, outage->now_ms, ahead);
     else sk_time_note_guessed(keyspace, outage->now_ms, ahead);
 }

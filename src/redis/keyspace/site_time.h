@@ -41,6 +41,7 @@ enum sk_time_period_kind {
     SK_PERIOD_GUESSED = 'g',
     SK_PERIOD_AHEAD = 'a', // guessed, and left in the future by a step back
     SK_PERIOD_LEAPT = 'l',
+    SK_PERIOD_FALLEN = 'f',        // left in the future without a step back, which may yet come (other_times.h)
     SK_PERIOD_UNMOVED = 'm',       // guessed in mergeable spaces, which cannot move their readings as the others have
     SK_PERIOD_UNMOVED_AHEAD = 'n', // likewise, and left in the future
 };
@@ -77,6 +78,8 @@ typedef struct sk_step_back {
 } sk_step_back;
 
 void sk_time_note_leap(sk_keyspace *keyspace, sk_time_period leap);
+// The time has gone back from `wrong_ms` by an ordinary entry. Nothing is stamped beyond `stored_ms`.
+void sk_time_note_fall(sk_keyspace *keyspace, uint64_t stored_ms, uint64_t wrong_ms, uint64_t true_ms);
 sk_step_back sk_time_step_back(const sk_keyspace *keyspace, uint64_t wrong_ms, uint64_t true_ms);
 // The time from which on a step may yet move the readings that the site stamps. UINT64_MAX: none can.
 uint64_t sk_time_movable_from(const sk_keyspace *keyspace, const sk_outage *latest, uint64_t now_ms);
