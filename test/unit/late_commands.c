@@ -323,11 +323,42 @@ static void begin_retained(void)
     publish(panel, (sk_mqtt_publish){sk_slice_text("edge/heater"), sk_slice_text("ON"), .qos = 1, .retain = true});
 }
 
-static void a_retained_start_against_a_cut_out_is_told(void **state)
+static void a_retained_start_yields_to_a_cut_out(void **state)
 {
     begin_retained();
     cut_out("off");
-    end_with_alarm();
+    end_with("OFF ON OFF ");
+}
+
+static void retain_start_for_silent_switch(uint8_t qos, bool is_stored)
+{
+    open_at(0);
+    join(s, heater, 1, is_stored, 0);
+    subscribe(s, heater, "edge/heater", qos, 0);
+    cut();
+    publish(panel, (sk_mqtt_publish){sk_slice_text("edge/heater"), sk_slice_text("ON"), .qos = qos, .retain = true});
+    cut_out("off");
+}
+
+static void a_switch_that_reports_nothing_ends_on_the_stop(void **state)
+{
+    for (int i = 0; i < 3; i++) {
+        retain_start_for_silent_switch(i == 0, i == 2);
+        end_with("OFF ON OFF ");
+    }
+}
+
+static void a_device_in_the_cut_ends_on_the_stop(void **state)
+{
+    retain_start_for_silent_switch(1, false);
+    heal();
+    drop(s, heater);
+    restart_3(20000);
+    heal();
+    pass_seconds(10);
+    join(s, heater, 3, false, 0);
+    subscribe(s, heater, "edge/heater", 1, 0);
+    end_with("OFF ON OFF ON OFF ");
 }
 
 static void a_late_stop_against_a_critical_start_is_told(void **state)
@@ -401,27 +432,41 @@ static void a_timely_start_against_a_cut_out_stands_and_is_told(void **state)
     end_with_alarm();
 }
 
-static void a_retained_start_comes_with_each_subscription(void **state)
+static void subscribe_again(void)
 {
-    begin_retained();
-    heal();
-    pass_seconds(10);
-    cut_out("off");
     join(s, heater, 1, false, 0);
     subscribe(s, heater, "edge/heater", 1, 0);
     pass_seconds(20);
-    assert_string_equal(heard, "ON OFF ON ");
-    end_with_alarm();
 }
 
-static void a_retained_start_against_a_lesser_cut_out_is_told(void **state)
+static void a_retained_start_yields_at_each_subscription(void **state)
+{
+    for (int is_logged = 0; is_logged < 2; is_logged++) {
+        begin_retained();
+        heal();
+        if (is_logged) order("MQTT PUBLISH edge/heater 1 QOS 1 RETAIN");
+        pass_seconds(10);
+        cut_out("off");
+        subscribe_again();
+        end_with(is_logged ? "ON 1 OFF 1 OFF " : "ON OFF ON OFF ");
+    }
+}
+
+static void a_retained_start_stands_once_the_switch_is_started(void **state)
+{
+    begin_retained();
+    cut_out("off");
+    order("DEVICE DESIRE heater '{\"switch\":\"on\"}'");
+    heal();
+    subscribe_again();
+    end_with("OFF ON ON ON ");
+}
+
+static void a_retained_start_yields_to_a_lesser_cut_out(void **state)
 {
     begin_retained();
     cut_out_with("off", "SEVERITY warning");
-    heal();
-    pass_seconds(10);
-    assert_int_equal(sk_outputs_troubled(node_of(s, 1)->broker.keyspace, SK_OUTPUT_DIFFERS), 1);
-    close_site(s);
+    end_with("OFF ON OFF ");
 }
 
 // ---- What only KEEP switches back ----
@@ -435,10 +480,13 @@ static void end_kept(const char *word, const char *expected)
     end_with_alarm();
 }
 
-static void keep_undoes_a_retained_start(void **state)
+static void keep_adds_nothing_behind_a_retained_start(void **state)
 {
     begin_retained();
-    end_kept("off", "OFF ON OFF ");
+    cut_out_with("off", "SEVERITY critical KEEP");
+    heal();
+    pass_seconds(20);
+    end_with("OFF ON OFF ");
 }
 
 static void keep_undoes_a_late_stop(void **state)
@@ -476,7 +524,9 @@ int main(void)
         cmocka_unit_test(a_start_through_the_log_stands),
         cmocka_unit_test(a_report_from_before_the_stop_is_no_start),
         cmocka_unit_test(a_moments_run_is_no_start),
-        cmocka_unit_test(a_retained_start_against_a_cut_out_is_told),
+        cmocka_unit_test(a_retained_start_yields_to_a_cut_out),
+        cmocka_unit_test(a_switch_that_reports_nothing_ends_on_the_stop),
+        cmocka_unit_test(a_device_in_the_cut_ends_on_the_stop),
         cmocka_unit_test(a_late_stop_against_a_critical_start_is_told),
         cmocka_unit_test(a_start_by_hand_yields_to_a_cut_out),
         cmocka_unit_test(a_cut_out_trusts_no_clock),
@@ -484,9 +534,10 @@ int main(void)
         cmocka_unit_test(a_cut_out_counts_for_a_switch_that_is_off_already),
         cmocka_unit_test(a_persons_start_ends_the_repeating_of_a_cut_out),
         cmocka_unit_test(a_timely_start_against_a_cut_out_stands_and_is_told),
-        cmocka_unit_test(a_retained_start_comes_with_each_subscription),
-        cmocka_unit_test(a_retained_start_against_a_lesser_cut_out_is_told),
-        cmocka_unit_test(keep_undoes_a_retained_start),
+        cmocka_unit_test(a_retained_start_yields_at_each_subscription),
+        cmocka_unit_test(a_retained_start_stands_once_the_switch_is_started),
+        cmocka_unit_test(a_retained_start_yields_to_a_lesser_cut_out),
+        cmocka_unit_test(keep_adds_nothing_behind_a_retained_start),
         cmocka_unit_test(keep_undoes_a_late_stop),
         cmocka_unit_test(keep_undoes_a_start_on_another_topic),
     };

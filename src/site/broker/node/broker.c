@@ -184,7 +184,7 @@ static void on_replaced(sk_broker *broker, const sk_mqtt_record *event)
     if (sk_tree_get(&broker->local.merged, message.topic, &row) && sk_mqtt_message_read(row.bytes, &shown) &&
         shown.arrived_ms && (shown.arrived_ms >= message.arrived_ms || shown.heard >= event->sequence))
         message = shown;
-    sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
+    sk_mqtt_deliver_merged(broker, &message);
 }
 
 static void on_session(sk_broker *broker, const sk_mqtt_record *event)

@@ -4,6 +4,7 @@
 #include "site/broker/node/budget.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
+#include "site/broker/node/passed.h"
 #include "site/broker/node/recent.h"
 #include "site/broker/node/replay.h"
 #include "site/broker/node/subscriptions.h"
@@ -231,6 +232,16 @@ void sk_mqtt_deliver(sk_broker *broker, const sk_mqtt_message *message, uint64_t
     for (size_t i = 0; i < to.count; i++) to.filters[i]->deferred = outgoing.number;
     if (!defer(broker, &outgoing, (deferred_message){.steps = steps, .receivers = receivers}))
         broker->counts.dropped += to.subscribers;
+}
+
+void sk_mqtt_deliver_merged(sk_broker *broker, const sk_mqtt_message *message)
+{
+    sk_buffer room = {0};
+    sk_mqtt_message stop;
+    sk_mqtt_deliver(broker, message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
+    if (sk_mqtt_stop_behind(broker, message, 0, &room, &stop))
+        sk_mqtt_deliver(broker, &stop, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
+    sk_buffer_deinit(&room);
 }
 
 void sk_mqtt_deliver_share(sk_broker *broker, sk_slice id, sk_mqtt_options options, uint64_t sequence, sk_slice message)

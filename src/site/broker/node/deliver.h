@@ -17,6 +17,8 @@ enum sk_mqtt_receivers { SK_MQTT_TO_STORING = 1, SK_MQTT_TO_OTHERS = 2, SK_MQTT_
 enum { SK_MQTT_AS_IF_STORED = 8 }; // with SK_MQTT_TO_STORING: a message of QoS 0 counts as one of QoS 1
 
 void sk_mqtt_deliver(sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, unsigned receivers);
+// A mergeable space's message, to the subscribers that have no queue for it. A stop may follow (passed.h).
+void sk_mqtt_deliver_merged(sk_broker *broker, const sk_mqtt_message *message);
 // To the member of a group that was chosen for it, if that is connected here.
 void sk_mqtt_deliver_share(sk_broker *broker, sk_slice id, sk_mqtt_options options, uint64_t sequence,
                            sk_slice message);

@@ -90,7 +90,7 @@ static void take_retained(sk_broker *broker, const sk_space *space, const sk_reg
                 (sk_value){.bytes = sk_broker_encode(broker, &message), .meta = news->winner});
     broker->merged.shows_new_will |= sk_mqtt_message_is_marked_will(news->value);
     sk_mqtt_restate_on_retained(broker, topic, delivers && !message.qos);
-    if (delivers) sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
+    if (delivers) sk_mqtt_deliver_merged(broker, &message);
 }
 
 static void take(sk_broker *broker, const sk_space *space, const sk_register_news *news, bool delivers)
@@ -298,7 +298,7 @@ void sk_mqtt_merged_deliver(sk_broker *broker)
                 if (broker->attachment.id && sk_mqtt_will_is_superseded(broker->keyspace, notice.name, message.topic))
                     continue;
                 message.expires_ms = sk_mqtt_expiry_on_arrival(broker, message.expires_ms);
-                sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
+                sk_mqtt_deliver_merged(broker, &message);
             }
         }
     }

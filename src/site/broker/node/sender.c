@@ -5,6 +5,7 @@
 #include "site/broker/node/connection.h"
 #include "site/broker/node/cursor.h"
 #include "site/broker/node/items.h"
+#include "site/broker/node/passed.h"
 #include "site/broker/node/received.h"
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/subscriptions.h"
@@ -532,6 +533,18 @@ static bool progress_is_long(const sk_mqtt_connection *connection)
            sk_mqtt_inflight(sender, sender->inflight.count - 1)->await != SK_MQTT_AWAIT_PUBACK;
 }
 
+static void offer_stop_behind(sk_mqtt_connection *connection, const sk_mqtt_retained *sent, sk_mqtt_options options)
+{
+    sk_buffer room = {0};
+    sk_mqtt_outgoing stop = {0};
+    if (connection->client &&
+        sk_mqtt_stop_behind(connection->broker, &sent->message, sent->stamp.sequence, &room, &stop.message)) {
+        offer_unstored(connection, &stop, options);
+        sk_mqtt_outgoing_end(&stop);
+    }
+    sk_buffer_deinit(&room);
+}
+
 // These return false if the window or a packet id holds the queue up.
 static bool step_walk(sk_mqtt_connection *connection, const sk_mqtt_item *first)
 {
@@ -559,8 +572,9 @@ static bool step_walk(sk_mqtt_connection *connection, const sk_mqtt_item *first)
     uint32_t identifier;
     sk_mqtt_publish packet = packet_of(&outgoing, first->options, &identifier);
     // A bridge gets back what it has brought, as from Mosquitto: its own broker may have lost that.
-    if (connection->bridge || is_wanted(connection, &outgoing, first->options))
-        send_new(connection, &outgoing, 0, &packet);
+    if (!connection->bridge && !is_wanted(connection, &outgoing, first->options)) return true;
+    send_new(connection, &outgoing, 0, &packet);
+    offer_stop_behind(connection, &found, first->options);
     return true;
 }
 

@@ -55,7 +55,7 @@ static bool runs_again(const sk_mqtt_change *change, sk_slice id, sk_slice key, 
            !sk_entity_has_changed(change, id, key, keyspace->clock_ms - STEADY_MS);
 }
 
-// Only queues get it, since other subscribers had the command before the stop. It waits there as long as that does.
+// Only queues get it, since other subscribers do not get the command by the log. It waits there as long as that does.
 static void repeat(sk_mqtt_change *change, const sk_mqtt_message *late, sk_slice payload)
 {
     sk_buffer bytes = {0};
@@ -67,16 +67,23 @@ static void repeat(sk_mqtt_change *change, const sk_mqtt_message *late, sk_slice
     sk_buffer_deinit(&bytes);
 }
 
+// Appends the stop's payload. False: it cannot be repeated.
+static bool spell_stop(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_last_stop *stop,
+                       sk_entity *entity, sk_buffer *payload)
+{
+    sk_device device;
+    return sk_device_get(keyspace, id, &device) && !device.fields[SK_DEVICE_DISABLED].size &&
+           sk_entity_get(keyspace, id, key, entity) && sk_entity_command(entity, sk_slice_text(stop->word), payload) &&
+           !is_start(keyspace, id, key, entity, sk_buffer_slice(payload));
+}
+
 // A device understands more than its entity lists, so any older payload but the stop's own may start it.
 static void follow(sk_mqtt_change *change, const sk_mqtt_message *message, sk_slice id, sk_slice key, sk_last_stop stop)
 {
     sk_keyspace *keyspace = change->keyspace;
-    sk_device device;
     sk_entity entity;
     sk_buffer payload = {0};
-    if (sk_device_get(keyspace, id, &device) && !device.fields[SK_DEVICE_DISABLED].size &&
-        sk_entity_get(keyspace, id, key, &entity) && sk_entity_command(&entity, sk_slice_text(stop.word), &payload) &&
-        !is_start(keyspace, id, key, &entity, sk_buffer_slice(&payload))) {
+    if (spell_stop(keyspace, id, key, &stop, &entity, &payload)) {
         bool stops = sk_slice_equal(message->payload, sk_buffer_slice(&payload));
         bool is_unaware = message->heard < stop.sequence;
         // A cut-out yields to no guess. A stop that seems newer may still bring it back into force.
@@ -106,4 +113,21 @@ void sk_late_commands_follow(sk_mqtt_change *change, const sk_mqtt_message *mess
         keyspace->machine.work++;
     }
     sk_buffer_deinit(&copy);
+}
+
+bool sk_late_command_meets_cut_out(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard,
+                                   sk_buffer *payload)
+{
+    sk_value row;
+    for (sk_slice name = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(STOP, message->topic, name), &name, &row);) {
+        sk_slice id, key = name;
+        sk_mqtt_level_take(&key, &id);
+        sk_last_stop stop = sk_last_stop_read(&row);
+        if (heard < stop.sequence && !stop.is_lifted && is_cut_out(keyspace, id, key) &&
+            spell_stop(keyspace, id, key, &stop, &(sk_entity){0}, payload) &&
+            !sk_slice_equal(message->payload, sk_buffer_slice(payload)))
+            return true;
+        sk_buffer_clear(payload);
+    }
+    return false;
 }
