@@ -278,6 +278,70 @@ static void a_null_from_a_clock_that_is_a_little_behind_ends_the_value(void **st
     close_site(s);
 }
 
+// Returns whether it was acknowledged. Otherwise its publisher was closed, and would send it again.
+static bool is_acknowledged(site *s, const char *topic, const char *payload)
+{
+    device *sensor = &s->devices[5];
+    join(s, sensor, 1, false, 0);
+    sensor->closed = 0;
+    uint32_t pubacks = sensor->pubacks;
+    publish(sensor, (sk_mqtt_publish){sk_slice_text(topic), sk_slice_text(payload), .qos = 1});
+    UNTIL(s, sensor->closed || sensor->pubacks > pubacks);
+    return sensor->pubacks > pubacks;
+}
+
+static void make_room(site *s)
+{
+    order(s, 1, "SPACE ALTER edge OPTION memory-max 8mb", "");
+    group_run(&s->g, 20 * SK_S);
+}
+
+static void a_word_that_ends_a_value_is_acknowledged_only_when_stored(void **state)
+{
+    site *s = open_with_reading(0);
+    fill_edge(s);
+    bool is_taken = is_acknowledged(s, "r/a", "ERR");
+    make_room(s);
+    assert_true(is_taken || is_acknowledged(s, "r/a", "ERR"));
+    group_run(&s->g, 10 * SK_S);
+    must_hold_everywhere(s, 0, false);
+    close_site(s);
+}
+
+static void a_logged_null_waits_for_room(void **state)
+{
+    site *s = open_with_reading(0);
+    fill_edge(s);
+    order(s, 1, "MQTT PUBLISH r/a null", "");
+    group_run(&s->g, 10 * SK_S);
+    make_room(s);
+    must_hold_everywhere(s, 0, false);
+    close_site(s);
+}
+
+static void a_null_for_an_absent_gateway_is_not_acknowledged(void **state)
+{
+    site *s = open_site(8);
+    order(s, 1, "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 3 failover manual promql sensors", "");
+    order(s, 1, "MQTT LINK r/+ SERIES gw/t LABELS id", "");
+    group_run(&s->g, 3 * SK_S);
+    assert_true(is_acknowledged(s, "r/a", "5"));
+    order(s, 3, "TS.ALTER gw/t{id=a} HOLD change", "");
+    cut_off = 3;
+    s->g.post = cut;
+    group_run(&s->g, 10 * SK_S);
+    // This node cannot tell a command from a sensor's error, so it passes the word on and tells of the link.
+    assert_true(is_acknowledged(s, "r/valve", "CLOSE"));
+    group_run(&s->g, 20 * SK_S);
+    order(s, 1, "MQTT LINKINFO", "r/valve");
+    assert_false(is_acknowledged(s, "r/a", "null"));
+    heal(s);
+    assert_true(is_acknowledged(s, "r/a", "null"));
+    group_run(&s->g, 10 * SK_S);
+    must_hold(s, 3, 0, false);
+    close_site(s);
+}
+
 static void a_null_ends_nothing_below_level_6(void **state)
 {
     site *s = open_with_reading(SK_LEVEL_5);
@@ -304,6 +368,9 @@ int main(void)
         cmocka_unit_test(words_do_not_wait_for_room_in_the_linked_space),
         cmocka_unit_test(any_text_ends_a_value_of_which_its_node_has_no_copy),
         cmocka_unit_test(a_null_from_a_clock_that_is_a_little_behind_ends_the_value),
+        cmocka_unit_test(a_word_that_ends_a_value_is_acknowledged_only_when_stored),
+        cmocka_unit_test(a_logged_null_waits_for_room),
+        cmocka_unit_test(a_null_for_an_absent_gateway_is_not_acknowledged),
         cmocka_unit_test(a_null_ends_nothing_below_level_6),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,7 +17,7 @@ typedef struct queued {
     uint64_t id;
     sk_ns since, until;
     uint32_t index; // in its entry
-    bool own, held, gathered, admitted, pauses, synced, is_optional;
+    bool own, held, gathered, admitted, pauses, synced, is_optional, is_unknown;
     size_t topic_size, command_size;
     uint8_t bytes[];
 } queued;
@@ -130,12 +130,11 @@ static void note_outcome(sk_broker *broker, uint64_t link, bool failed)
 // `one` is in no list. `tried`: the reply says something about its link.
 static void finish(sk_broker *broker, queued *one, sk_slice reply, bool tried)
 {
-    if (one->is_optional) reply = sk_slice_text("+OK\r\n");
     bool failed = sk_link_is_obstacle(sk_link_outcome_of(reply));
-    if (tried && !one->is_optional) {
-        note_outcome(broker, one->id, failed);
+    if (tried && !one->is_optional) note_outcome(broker, one->id, failed);
+    if (tried && (!one->is_optional || (one->is_unknown && failed)))
         sk_mqtt_link_report(broker, one->id, sk_link_news_of_reply(sk_slice_make(one->bytes, one->topic_size), reply));
-    }
+    if (one->is_optional) reply = sk_slice_text("+OK\r\n");
     if (one->write.from) {
         sk_mqtt_publisher_links *links = &one->write.from->links;
         *(one->own ? &links->own : &links->foreign) -= 1;
@@ -239,6 +238,7 @@ void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_spec *spec)
     one->synced = spec->synced;
     one->pauses = spec->pauses;
     one->is_optional = spec->is_optional;
+    one->is_unknown = spec->is_unknown;
     one->topic_size = spec->topic.size;
     one->command_size = spec->command.size;
     memcpy(one->bytes, spec->topic.data, spec->topic.size);

@@ -23,6 +23,7 @@ typedef struct sk_mqtt_link_spec {
     bool synced;      // it must not be committed from memory
     bool pauses;      // the connection's input until it is done
     bool is_optional; // its outcome is nobody's failure or success
+    bool is_unknown;  // but its link's failure, since it may have been meant to end a value
 } sk_mqtt_link_spec;
 
 void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_spec *spec);

@@ -1,7 +1,10 @@
 #include "site/broker/node/link_space.h"
 
 #include "base/level.h"
+#include "redis/request.h"
 #include "site/broker/state/link_write.h"
+#include "site/series/state/merged_gaps.h"
+#include "site/series/state/slices.h"
 
 sk_space *sk_mqtt_link_space(const sk_broker *broker, sk_mqtt_route_name link, size_t *prefix_size)
 {
@@ -22,6 +25,26 @@ sk_keyspace *sk_mqtt_link_copy(const sk_space *space)
 {
     if (!space || !is_ordered(space) || space->status.remote || !sk_keyspace_of(space->machine)) return NULL;
     return SK_CONTAINER(space->machine, sk_keyspace, machine);
+}
+
+enum sk_link_words sk_mqtt_link_words(const sk_space *space, sk_slice payload, sk_slice command)
+{
+    if (!command.size) return SK_WORDS_END_NOTHING;
+    if (!space || space->status.remote || sk_space_is_loading(space))
+        return memmem(payload.data, payload.size, "null", 4) ? SK_WORDS_END_VALUE : SK_WORDS_ARE_UNKNOWN;
+    sk_command_context context;
+    sk_series_store store;
+    sk_space_context(space, 2, &context);
+    if (!sk_machine_series(space->machine, &context, &store)) return SK_WORDS_END_NOTHING;
+    sk_request_read read;
+    sk_series series;
+    bool ends = false;
+    sk_request_read_begin(&read, command);
+    for (sk_key key = {0}; !ends && sk_request_next_key(&read.request, &key);)
+        ends = sk_series_get(&store, read.argv[key.at], &series) &&
+               (!space->machine->mergeable || sk_series_may_have_gaps(&series));
+    sk_request_read_end(&read);
+    return ends ? SK_WORDS_END_VALUE : SK_WORDS_END_NOTHING;
 }
 
 sk_link_present sk_mqtt_link_present(const sk_broker *broker, sk_wall wall)

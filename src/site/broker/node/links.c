@@ -429,16 +429,22 @@ static bool keeps_order(const admission *in, sk_mqtt_routes routes)
             return sk_mqtt_hold_input(connection, &connection->broker->log);
         if (connection->last_write) return false;
     }
-    // Nothing waits for gathered words (is_only_words), so they must leave now. A late null would end the next value.
+    // Nothing waits for gathered words (words_of), so they must leave now. A late null would end the next value.
     if (foreign && by_log && !links->by_log) sk_mqtt_link_queues_hurry(connection->broker);
     if (foreign) links->by_log = by_log;
     return true;
 }
 
-// A blind link's words are mostly of no series, and may be a command. So their publisher never waits for them.
-static bool is_only_words(const linked *one, sk_link_made made)
+// Its publisher waits for the write only if this says END_VALUE, as it does of any that has more than words.
+static enum sk_link_words words_of(const sk_mqtt_connection *from, const linked *one, sk_link_made made,
+                                   sk_slice command)
 {
-    return sk_link_makes_series(one->write.link.kind) && !made.has_samples;
+    if (!sk_link_makes_series(one->write.link.kind) || made.has_samples) return SK_WORDS_END_VALUE;
+    enum sk_link_words words = sk_mqtt_link_words(one->space, one->write.payload, command);
+    // The publisher's earlier writes may yet make the series.
+    if (words == SK_WORDS_END_NOTHING && from && from->links.foreign)
+        return sk_mqtt_link_words(NULL, one->write.payload, command);
+    return words;
 }
 
 static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message, const linked *one,
@@ -450,7 +456,8 @@ static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_me
     sk_link_made made = make_write(broker, one, &command);
     sk_mqtt_link_report(broker, id, made.news);
     broker->counts.unread += !made.is_whole;
-    bool is_optional = is_only_words(one, made);
+    enum sk_link_words words = words_of(from, one, made, command);
+    bool is_optional = words != SK_WORDS_END_VALUE;
     if (!command.size || (is_optional && broker->writes.bytes > broker->env->config.origin_bytes_max / 4)) return;
     uint32_t gather_ms = from && from->links.holds && !ahead ? gather_ms_of(broker, one->write.link) : 0;
     if (is_optional) from = NULL;
@@ -465,7 +472,8 @@ static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_me
                                      .needs_ack = message->qos > 0,
                                      .admitted = message->admitted && sk_mqtt_link_copy(one->space),
                                      .pauses = ahead,
-                                     .is_optional = is_optional});
+                                     .is_optional = is_optional,
+                                     .is_unknown = words == SK_WORDS_ARE_UNKNOWN && message->qos});
     if (from && ahead) from->links.written_ahead = id;
 }
 
@@ -479,8 +487,10 @@ static bool write_ahead(const admission *in, sk_mqtt_routes routes)
     for (size_t i = 0; i < routes.count && !connection->links.paused; i++) {
         if (!is_ours(&routes.list[i], in->message) || !row_of(broker, &routes.list[i], &row)) continue;
         linked one = linked_at(broker, in->message, &routes.list[i], &row);
-        if (sk_mqtt_link_is_failing(broker, sk_link_id(one.write.link)) &&
-            !is_only_words(&one, make_write(broker, &one, &(sk_slice){0})))
+        if (!sk_mqtt_link_is_failing(broker, sk_link_id(one.write.link))) continue;
+        sk_slice command;
+        sk_link_made made = make_write(broker, &one, &command);
+        if (words_of(connection, &one, made, command) == SK_WORDS_END_VALUE)
             follow(broker, connection, in->message, &one, true);
     }
     return connection->links.paused;

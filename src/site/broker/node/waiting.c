@@ -114,6 +114,14 @@ static void tell(sk_broker *broker, forwarder *one, const sk_link_write *write, 
     sk_buffer_deinit(&room);
 }
 
+static bool waits_for_room(sk_broker *broker, sk_link_write write)
+{
+    write.may_be_blind = broker->env->level >= SK_LEVEL_6;
+    const sk_space *space = sk_mqtt_link_space(broker, write.link, &write.prefix_size);
+    return sk_link_write_make(&write, &broker->command).has_samples || !sk_link_makes_series(write.link.kind) ||
+           sk_mqtt_link_words(space, write.payload, sk_buffer_slice(&broker->command)) != SK_WORDS_END_NOTHING;
+}
+
 // False: its queue must wait.
 static bool take_outcome(sk_broker *broker, forwarder *one, uint64_t sequence, sk_slice reply)
 {
@@ -124,9 +132,7 @@ static bool take_outcome(sk_broker *broker, forwarder *one, uint64_t sequence, s
         sk_mqtt_link_space(broker, row.write.link, &row.write.prefix_size);
         row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
     }
-    // Words alone do not wait for room. The row is not blind here, so they give no command.
-    if (there && outcome == SK_LINK_FULL) (void)sk_link_write_make(&row.write, &broker->command);
-    if (there && sk_link_is_obstacle(outcome) && (outcome != SK_LINK_FULL || broker->command.size) &&
+    if (there && sk_link_is_obstacle(outcome) && (outcome != SK_LINK_FULL || waits_for_room(broker, row.write)) &&
         (outcome == SK_LINK_LOCKED || sk_mqtt_link_exists(broker->keyspace, row.write.link))) {
         if (outcome != SK_LINK_LOCKED && !sk_link_health_of(broker->keyspace, sk_link_id(row.write.link)).is_failing)
             tell(broker, one, &row.write, sk_link_news_of_reply(row.write.topic, reply));
