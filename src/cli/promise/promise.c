@@ -34,22 +34,27 @@ static int list(sk_server *server, const sk_arguments *arguments)
 
 static int change(sk_server *server, const sk_arguments *arguments)
 {
-    static const char *const names[] = {"backup", "delivery"};
-    static const char *const lists[] = {"none", "backup", "delivery", "backup,delivery"};
+    static const char *const names[] = {"backup", "delivery", "unguarded"};
     const char *name = arguments->list[1];
     bool waives = !strcmp(arguments->list[0], "waive");
-    if (!sk_text_is_among(sk_slice_text(name), "backup delivery"))
-        return sk_cli_usage(arguments->verb, "only backup and delivery can be waived; to silence another promise for a "
-                                             "while, see skein alarm shelve");
+    if (!sk_text_is_among(sk_slice_text(name), "backup delivery unguarded"))
+        return sk_cli_usage(arguments->verb, "only backup, delivery and unguarded can be waived; to silence another "
+                                             "promise for a while, see skein alarm shelve");
     if (sk_server_ask(server, (const char *const[]){"SPACE", "INFO", "default", NULL})) return 0;
-    unsigned set = 0;
-    sk_slice rest = sk_resp_field(sk_resp_field(server->reply, "options"), "waived")->text;
-    for (sk_slice one; rest.size && sk_text_next(&rest, ',', &one);) {
-        for (unsigned i = 0; i < 2; i++) set |= (unsigned)sk_slice_equal_nocase(one, names[i]) << i;
+    sk_slice set = sk_resp_field(sk_resp_field(server->reply, "options"), "waived")->text;
+    char wanted[64] = "";
+    bool changes = false;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        bool was = false;
+        for (sk_slice rest = set, one; rest.size && sk_text_next(&rest, ',', &one);)
+            was |= sk_slice_equal_nocase(one, names[i]);
+        bool is = strcmp(name, names[i]) ? was : waives;
+        size_t size = strlen(wanted);
+        if (is) snprintf(wanted + size, sizeof wanted - size, "%s%s", size ? "," : "", names[i]);
+        changes |= is != was;
     }
-    unsigned bit = !strcmp(name, names[0]) ? 1 : 2, wanted = waives ? set | bit : set & ~bit;
-    if (wanted != set && sk_server_ask(server, (const char *const[]){"SPACE", "ALTER", "default", "OPTION", "waived",
-                                                                     lists[wanted], NULL}))
+    if (changes && sk_server_ask(server, (const char *const[]){"SPACE", "ALTER", "default", "OPTION", "waived",
+                                                               *wanted ? wanted : "none", NULL}))
         return 0;
     if (sk_output_wants_json(arguments)) sk_output_json_line("{s:s,s:b}", "name", name, "waived", waives);
     return 0;
@@ -72,7 +77,8 @@ const sk_verb sk_verb_promise = {
     .usage = "[list] | waive NAME | require NAME",
     .summary = "lists what the site promises, such as a fresh backup, and which of that is broken",
     .help = "  list           each promise, and whether it is kept\n"
-            "  waive NAME     accepts that the site has no backup, or that no receiver gets some alarms (delivery)\n"
+            "  waive NAME     accepts that the site has no backup, that no receiver gets some alarms (delivery), or\n"
+            "                 that rules over other spaces lack some warnings (unguarded)\n"
             "  require NAME   takes that back\n"
             "A backup or a receiver that exists is judged even so. For scripts, see skein status --well.\n",
     .flags = flags,

@@ -35,6 +35,14 @@ static bool is_on_all_members(const sk_resp_value *info, size_t members)
     return !count || count >= members;
 }
 
+static void say_unguarded(const char *space)
+{
+    fprintf(stderr,
+            "skein rule: over the space %s it lacks some warnings, as of a renamed device or of an old value that "
+            "goes on holding\n",
+            space);
+}
+
 // A query's leader may be any member, so it takes only the spaces that all have.
 static void warn(sk_server *server, const char *space, bool is_query)
 {
@@ -42,7 +50,10 @@ static void warn(sk_server *server, const char *space, bool is_query)
     if (is_query && sk_server_ask(server, (const char *const[]){"NODE", "LIST", NULL})) return;
     size_t members = is_query ? server->reply->count : 0;
     if (sk_server_ask(server, (const char *const[]){"SPACE", "INFO", space, NULL})) return;
-    if (is_query && is_on_all_members(server->reply, members)) return;
+    if (is_query && is_on_all_members(server->reply, members)) {
+        say_unguarded(space);
+        return;
+    }
     sk_terminal_copy(prefix, sizeof prefix, sk_resp_field(server->reply, "prefix")->text);
     fprintf(stderr, "skein rule: it leaves out the series of the space %s. To watch them, ", space);
     if (sk_text_is_among(sk_resp_field(server->reply, "protocol")->text, "raft primary"))
@@ -50,19 +61,17 @@ static void warn(sk_server *server, const char *space, bool is_query)
     else fputs("give it --every 10s\n", stderr);
 }
 
-static bool is_in_default_space(sk_server *server, const char *name)
-{
-    return !sk_server_ask(server, (const char *const[]){"SPACE", "ROUTE", name, NULL}) &&
-           sk_slice_equal(sk_resp_field(server->reply, "space")->text, sk_slice_text("default"));
-}
-
 void sk_rule_warn_of_other_spaces(sk_server *server, const json_t *rule, const char *name)
 {
     const char *condition = json_string_value(json_object_get(rule, "when")), *space;
     if (server->code || !condition) return;
     json_t *spaces = json_object(), *unused;
-    if (is_in_default_space(server, name))
+    char own[WORD_SIZE] = "";
+    if (!sk_server_ask(server, (const char *const[]){"SPACE", "ROUTE", name, NULL}))
+        sk_terminal_copy(own, sizeof own, sk_resp_field(server->reply, "space")->text);
+    if (!strcmp(own, "default"))
         sk_when_visit_selectors(sk_slice_text(condition), add_spaces, &(space_search){server, spaces});
+    else if (*own) say_unguarded(own);
     json_object_foreach(spaces, space, unused) warn(server, space, !strcmp(sk_ask_text(rule, "type"), "query"));
     json_decref(spaces);
     server->code = 0;

@@ -5,6 +5,7 @@
 #include "kit/ask.h"
 
 // Names each space whose series the rule's condition selects, but the rule does not see. `rule` is as sk_rule_json gives it.
+// It also says where the rule lacks guards (server/report/promise_spaces.h).
 // A refusal is not reported, since the user may lack the rights for this.
 void sk_rule_warn_of_other_spaces(sk_server *server, const json_t *rule, const char *name);
 

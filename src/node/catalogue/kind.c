@@ -311,6 +311,7 @@ bool sk_space_waived_parse(sk_slice text, unsigned *out)
     for (sk_slice name; text.size && sk_text_next(&text, ',', &name);) {
         if (sk_slice_equal_nocase(name, "backup")) *out |= SK_WAIVED_BACKUP;
         else if (sk_slice_equal_nocase(name, "delivery")) *out |= SK_WAIVED_DELIVERY;
+        else if (sk_slice_equal_nocase(name, "unguarded")) *out |= SK_WAIVED_UNGUARDED;
         else return false;
     }
     return *out != 0;

@@ -70,7 +70,7 @@ bool sk_space_arithmetic_parse(sk_slice text, enum sk_arithmetic *out);
 enum sk_arithmetic sk_space_options_arithmetic(sk_slice encoded);
 // Only the default space has it: the promises that the site's owner does without, with commas between them, or "none".
 #define SK_OPTION_WAIVED "waived"
-enum { SK_WAIVED_BACKUP = 1, SK_WAIVED_DELIVERY = 2 };
+enum { SK_WAIVED_BACKUP = 1, SK_WAIVED_DELIVERY = 2, SK_WAIVED_UNGUARDED = 4 }; // the last from level 6 on
 bool sk_space_waived_parse(sk_slice text, unsigned *out);
 unsigned sk_space_options_waived(sk_slice encoded);
 // A raft space has this one: how long readings may wait for disks. A duration, or "0" or "off".

@@ -54,11 +54,13 @@ static bool calls_newer_function(const sk_command *row, const sk_request *reques
            !sk_rule_parse(&rule, &(sk_request){row, request->argc, request->argv}) && sk_when_needs_level_5(rule.when);
 }
 
-static bool waives(const sk_command *row, const sk_request *request)
+// Whether it sets the waivers, and `promises` are among them.
+static bool waives(const sk_command *row, const sk_request *request, unsigned promises)
 {
+    unsigned waived;
     for (size_t i = 3; !strcmp(row->name, "space|alter") && i + 1 < request->argc; i++) {
         if (sk_slice_equal_nocase(request->argv[i], SK_OPTION_WAIVED) &&
-            sk_space_waived_parse(request->argv[i + 1], &(unsigned){0}))
+            sk_space_waived_parse(request->argv[i + 1], &waived) && (waived & promises) == promises)
             return true;
     }
     return false;
@@ -161,7 +163,7 @@ static bool needs_level_5(const sk_command *row, const sk_request *request)
     if (!strcmp(row->name, "device|adopt"))
         return request->argc % 2 == 0 && sk_slice_equal_nocase(request->argv[request->argc - 1], "readings");
     if (chooses_arithmetic(row, request) || calls_newer_function(row, request)) return true;
-    if (row->flags & SK_COMMAND_NODE ? waives(row, request) : dates_certificate(row, request)) return true;
+    if (row->flags & SK_COMMAND_NODE ? waives(row, request, 0) : dates_certificate(row, request)) return true;
     if (!strcmp(row->name, "rule|create") && sk_rule_needs_level_5(&(sk_request){row, request->argc, request->argv}))
         return true;
     return sk_command_level(row) == SK_LEVEL_5;
@@ -173,7 +175,7 @@ static bool needs_level_6(const sk_command *row, const sk_request *request)
     if (!strcmp(row->name, "rule|create"))
         return sk_rule_needs_level_6(&(sk_request){row, request->argc, request->argv});
     if (sk_request_description_level(&(sk_request){row, request->argc, request->argv}) == SK_LEVEL_6) return true;
-    if (has_word_for_silences(row, request)) return true;
+    if (has_word_for_silences(row, request) || waives(row, request, SK_WAIVED_UNGUARDED)) return true;
     if (stores_selector(row, request) || sends_changes(row, request)) return true;
     if (!strcmp(row->name, "device|desire")) return sk_desire_needs_level_6(request->argc, request->argv);
     return sk_command_level(row) == SK_LEVEL_6;

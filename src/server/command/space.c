@@ -263,7 +263,8 @@ static bool read_options(sk_node_call *call, const sk_protocol *protocol, argume
             kept[count++] = sk_slice_text(SK_OPTION_WAIVED);
             kept[count++] = value;
             if (sk_space_waived_parse(value, &(unsigned){0})) continue;
-            sk_reply_error(&call->reply, "ERR OPTION waived is backup, delivery, both with a comma, or none");
+            sk_reply_error(&call->reply,
+                           "ERR OPTION waived is none, or some of backup, delivery and unguarded, with commas");
             return false;
         }
         if (sk_slice_equal_nocase(name, SK_OPTION_PROTECT)) {

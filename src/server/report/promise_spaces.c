@@ -1,11 +1,17 @@
 #include "server/report/promise_spaces.h"
 
 #include "base/level.h"
+#include "node/catalogue/kind.h"
+#include "promql/named.h"
+#include "site/broker/node/link_space.h"
+#include "site/broker/state/link_write.h"
 #include "site/rules/node/survey.h"
+#include "site/rules/state/condition.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/when.h"
 #include "site/series/state/selection.h"
+#include "site/series/state/slices.h"
 #include "site/uplinks/state/members.h"
 
 // This is judged each second. A space whose own rules watch so many of a rule's series is taken to look after them.
@@ -74,6 +80,82 @@ static void judge_rules(const other_space *other, sk_promises *out)
     }
 }
 
+// ---- Guards that only the default space has ----
+
+static bool is_fed_by_link(const sk_broker *broker, const sk_space *space)
+{
+    for (sk_mqtt_scan scan = sk_mqtt_rows(broker->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+        sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
+        if (link.kind == SK_MQTT_ROUTE_FOREIGN_SERIES && sk_mqtt_link_space(broker, link, &(size_t){0}) == space)
+            return true;
+    }
+    return false;
+}
+
+static bool query_reads(const other_space *other, const sk_rule *rule)
+{
+    sk_condition condition = {0};
+    sk_selection all;
+    sk_buffer why = {0};
+    bool is_query = rule->watches == SK_RULE_QUERY && sk_condition_init(&condition, rule->when, &why), reads = false;
+    for (size_t i = 0; is_query && !reads && i < condition.count; i++) {
+        sk_selection_begin(&all, condition.selectors[i].expr, &other->scope, &other->store);
+        while (!reads && sk_selection_step(&all))
+            reads = all.matches && sk_rule_user_may_read(other->home, rule->user, other->space->id, all.found.key);
+    }
+    sk_condition_deinit(&condition);
+    sk_buffer_deinit(&why);
+    return reads;
+}
+
+static void note_device_label(void *context, sk_slice name)
+{
+    *(bool *)context |= sk_device_label_bit(name) != 0;
+}
+
+// Outside the default space only a query has those labels.
+static bool names_device_label(const sk_rule *rule)
+{
+    sk_syntax syntax = {0};
+    sk_buffer why = {0};
+    bool names = false;
+    const sk_expr *expr = rule->watches == SK_RULE_QUERY ? sk_promql_parse(&syntax, rule->when, &why) : NULL;
+    if (expr) sk_expr_visit_labels(expr, note_device_label, &names);
+    sk_arena_deinit(&syntax.arena);
+    sk_buffer_deinit(&why);
+    return names;
+}
+
+// `other` has no store if some nodes lack the space. Then each must assume that it has rules (P2).
+static bool lacks_guards(const sk_node *node, const other_space *other, bool is_covered)
+{
+    bool is_fed = is_fed_by_link(&node->broker, other->space);
+    sk_rule rule;
+    if (!is_covered) return is_fed;
+    for (size_t i = 0; other->keyspace && sk_rule_at(other->keyspace, i, &rule); i++) {
+        if (is_fed || (!sk_device_labels_are_empty(&other->scope.devices) && names_device_label(&rule))) return true;
+    }
+    for (size_t i = 0; other->store.postings.count && sk_rule_at(sk_keyspace_of(other->home->machine), i, &rule); i++) {
+        if (query_reads(other, &rule)) return true;
+    }
+    return false;
+}
+
+static void add_unguarded(const other_space *other, bool is_waived, sk_promises *out)
+{
+    const char *space = other->space->name;
+    const char *causes = other->space->machine->mergeable ? ", a new form of message or a sensor's wrong clock"
+                                                          : " or a new form of message";
+    const char *text =
+        PRINT("A rule over the space %s is not warned when a device or series leaves it by new labels, "
+              "or when a link's edit%s leaves an old value holding%s",
+              space, causes,
+              is_waived ? ", and the site's owner knows"
+                        : ". Keep such series in the default space, or say skein promise waive unguarded");
+    sk_promises_add(out, (sk_promise){is_waived ? SK_PROMISE_WAIVED : SK_PROMISE_NOTED, PRINT("unguarded/%s", space),
+                                      is_waived ? "" : "Rules over another space lack some warnings", text});
+}
+
 // ---- Uplinks ----
 
 static bool sends_series(const sk_keyspace *keyspace)
@@ -121,19 +203,25 @@ static void judge_uplinks(const other_space *other, sk_promises *out)
     }
 }
 
-// Only spaces that all nodes have, so that each judges alike (P2). A mergeable one can have neither rules nor uplinks.
+// It looks only into spaces that all nodes have, so that each judges alike (P2). A mergeable one can have neither rules
+// nor uplinks.
 void sk_promises_judge_spaces(const sk_node *node, sk_promises *out)
 {
     const sk_space *home = node->spaces.list[SK_SPACE_DEFAULT];
     if (node->env.level < SK_LEVEL_6 || node->env.identity.witness || !sk_keyspace_of(home->machine)) return;
+    const sk_space_record *record = sk_catalogue_by_id(&node->spaces.cache.known, SK_SPACE_DEFAULT);
+    bool is_waived = record && (sk_space_options_waived(record->options) & SK_WAIVED_UNGUARDED);
     for (size_t i = SK_SPACE_DEFAULT + 1; i < node->spaces.count; i++) {
         const sk_space *space = node->spaces.list[i];
-        if (!sk_input_survey_covers(home, space) || !sk_keyspace_of(space->machine)) continue;
         other_space other = {space, home, .keyspace = sk_keyspace_of(space->machine)};
-        other.store = sk_series_store_of(other.keyspace);
-        if (!other.store.postings.count) continue;
+        sk_command_context context;
+        sk_space_context(space, 2, &context);
+        bool is_covered =
+            sk_input_survey_covers(home, space) && sk_machine_series(space->machine, &context, &other.store);
         other.scope = (sk_selector_scope){sk_slice_text(space->name), sk_buffer_slice(&space->prefix),
                                           sk_device_labels_of_registered(sk_keyspace_of(home->machine))};
+        if (lacks_guards(node, &other, is_covered)) add_unguarded(&other, is_waived, out);
+        if (!is_covered || !other.keyspace || !other.store.postings.count) continue;
         judge_rules(&other, out);
         judge_uplinks(&other, out);
     }

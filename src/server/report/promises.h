@@ -11,7 +11,7 @@
 //   promise_probes.h      probes/ID
 //   promise_programs.h    service/NAME, programs/SPACE
 //   promise_refused.h     link_failing/user/NAME, link_failing/device/ID
-//   promise_spaces.h      unwatched/SPACE/RULE, unsent/SPACE/UPLINK
+//   promise_spaces.h      unwatched/SPACE/RULE, unsent/SPACE/UPLINK, unguarded/SPACE
 //   promise_standing.h    standing/SPACE/RULE/ID
 //   verdict.h             whether all is well, for NODE REPORT
 //   health_alarms.h       the alarms of the rule `health`
