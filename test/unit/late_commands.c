@@ -1,5 +1,8 @@
 // A panel's command waits in the spool of node 3, and a stop of the site passes it.
 #include "base/level.h"
+#include "site/broker/node/connection.h"
+#include "site/broker/node/items.h"
+#include "site/broker/node/sender.h"
 #include "site/registry/state/output_rows.h"
 #include "test/support/mqtt_site.h"
 
@@ -358,7 +361,7 @@ static void a_device_in_the_cut_ends_on_the_stop(void **state)
     pass_seconds(10);
     join(s, heater, 3, false, 0);
     subscribe(s, heater, "edge/heater", 1, 0);
-    end_with("OFF ON OFF ON OFF ");
+    end_with("OFF ON OFF OFF ");
 }
 
 static void a_late_stop_against_a_critical_start_is_told(void **state)
@@ -448,8 +451,94 @@ static void a_retained_start_yields_at_each_subscription(void **state)
         pass_seconds(10);
         cut_out("off");
         subscribe_again();
-        end_with(is_logged ? "ON 1 OFF 1 OFF " : "ON OFF ON OFF ");
+        end_with(is_logged ? "ON 1 OFF 1 OFF " : "ON OFF OFF ");
     }
+}
+
+// The heater is silent and has the only subscription.
+static void retain_and_cut_out(const char *payload)
+{
+    char line[80];
+    open_at(0);
+    join(s, heater, 1, false, 0);
+    snprintf(line, sizeof line, "MQTT PUBLISH edge/heater %s QOS 1 RETAIN", payload);
+    order(line);
+    subscribe(s, heater, "edge/heater", 1, 0);
+    pass_seconds(1);
+    *heard = 0;
+    cut_out("off");
+    *heard = 0;
+}
+
+static void a_reconnecting_device_is_not_pulsed(void **state)
+{
+    retain_and_cut_out("ON");
+    for (int i = 0; i < 3; i++) subscribe_again();
+    end_with("OFF OFF OFF ");
+}
+
+static void a_resumed_session_ends_on_the_stop(void **state)
+{
+    for (int is_known = 0; is_known < 2; is_known++) {
+        retain_and_cut_out(is_known ? "ON" : "1");
+        join(s, heater, 1, true, 0);
+        heater->mute = true;
+        subscribe(s, heater, "edge/heater", 1, 0);
+        pass_seconds(1);
+        *heard = 0;
+        heater->mute = false;
+        join(s, heater, 1, true, 0);
+        end_with(is_known ? "OFF " : "1 1 OFF OFF ");
+    }
+}
+
+static void the_stop_passes_other_retained_messages(void **state)
+{
+    retain_and_cut_out("1");
+    order("MQTT PUBLISH edge/lamp x QOS 1 RETAIN");
+    join(s, heater, 1, false, 1);
+    subscribe(s, heater, "edge/#", 1, 0);
+    end_with("1 OFF x ");
+}
+
+static void each_channel_of_a_topic_gets_its_stop(void **state)
+{
+    retain_and_cut_out("ON2");
+    order("DEVICE ENTITY heater switch2 TYPE state COMMAND edge/heater SEND on START2 SEND off OFF2");
+    order("RULE CREATE hot2 WHEN 'casing > 50' DESIRE heater '{\"switch2\":\"off\"}' {} SWITCHONLY SEVERITY critical");
+    order("TS.ADD casing * 96");
+    pass_seconds(10);
+    *heard = 0;
+    subscribe_again();
+    end_with("ON2 OFF OFF2 ");
+}
+
+// The first delivery is unanswered. So the walk and then the messages wait, until there is room for no further one.
+static void a_full_queue_takes_the_stop(void **state)
+{
+    static const char ballast[PAYLOAD_MAX];
+    retain_and_cut_out("1");
+    join(s, heater, 1, false, 1);
+    join(s, panel, 1, false, 0);
+    subscribe(s, heater, "bulk", 1, 0);
+    heater->mute = true;
+    publish(panel, (sk_mqtt_publish){sk_slice_text("bulk"), .qos = 1});
+    pass_seconds(1);
+    subscribe(s, heater, "edge/heater", 1, 0);
+    const sk_mqtt_sender *sender = &sk_mqtt_find(&node_of(s, 1)->broker, sk_slice_text(heater->id))->sender;
+    for (;;) {
+        size_t room = OUTPUT - sender->queue.count * sizeof(sk_mqtt_item) - sender->shared_bytes - sender->own_bytes;
+        if (room < 90) break;
+        size_t size = room > 2 * KB ? KB : 0;
+        publish(panel, (sk_mqtt_publish){sk_slice_text("bulk"), sk_slice_make(ballast, size), .qos = 1});
+        run_site(s, 100 * SK_MS);
+    }
+    *heard = 0;
+    heater->mute = false;
+    sk_mqtt_put_ack(&heater->c.input, SK_MQTT_5, SK_MQTT_PUBACK, sk_mqtt_inflight(sender, 0)->id, SK_MQTT_SUCCESS);
+    pass_seconds(5);
+    assert_memory_equal(heard, "1 OFF ", 6);
+    close_site(s);
 }
 
 static void a_retained_start_stands_once_the_switch_is_started(void **state)
@@ -535,6 +624,11 @@ int main(void)
         cmocka_unit_test(a_persons_start_ends_the_repeating_of_a_cut_out),
         cmocka_unit_test(a_timely_start_against_a_cut_out_stands_and_is_told),
         cmocka_unit_test(a_retained_start_yields_at_each_subscription),
+        cmocka_unit_test(a_reconnecting_device_is_not_pulsed),
+        cmocka_unit_test(a_resumed_session_ends_on_the_stop),
+        cmocka_unit_test(the_stop_passes_other_retained_messages),
+        cmocka_unit_test(each_channel_of_a_topic_gets_its_stop),
+        cmocka_unit_test(a_full_queue_takes_the_stop),
         cmocka_unit_test(a_retained_start_stands_once_the_switch_is_started),
         cmocka_unit_test(a_retained_start_yields_to_a_lesser_cut_out),
         cmocka_unit_test(keep_adds_nothing_behind_a_retained_start),

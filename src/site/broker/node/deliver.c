@@ -236,12 +236,14 @@ void sk_mqtt_deliver(sk_broker *broker, const sk_mqtt_message *message, uint64_t
 
 void sk_mqtt_deliver_merged(sk_broker *broker, const sk_mqtt_message *message)
 {
-    sk_buffer room = {0};
-    sk_mqtt_message stop;
+    sk_buffer stops = {0};
+    (void)sk_mqtt_find_stops(broker, message, 0, &stops);
     sk_mqtt_deliver(broker, message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
-    if (sk_mqtt_stop_behind(broker, message, 0, &room, &stop))
+    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&stops)); sk_reader_left(&rest);) {
+        sk_mqtt_message stop = sk_mqtt_next_stop(&rest, message);
         sk_mqtt_deliver(broker, &stop, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
-    sk_buffer_deinit(&room);
+    }
+    sk_buffer_deinit(&stops);
 }
 
 void sk_mqtt_deliver_share(sk_broker *broker, sk_slice id, sk_mqtt_options options, uint64_t sequence, sk_slice message)

@@ -1,6 +1,7 @@
 #include "site/broker/node/items.h"
 
 #include "base/alloc.h"
+#include "site/broker/node/budget.h"
 #include "site/broker/node/subscriptions.h"
 
 bool sk_mqtt_walk_is_withdrawn(const sk_mqtt_connection *connection, sk_mqtt_walk *walk)
@@ -48,6 +49,15 @@ void sk_mqtt_item_push(sk_mqtt_connection *connection, sk_mqtt_item item)
 {
     *(sk_mqtt_item *)sk_ring_push(&connection->sender.queue) = item;
     count_item(connection, &item);
+}
+
+void sk_mqtt_item_insert(sk_mqtt_connection *connection, size_t index, sk_mqtt_item item)
+{
+    const sk_ring *queue = &connection->sender.queue;
+    sk_mqtt_item_push(connection, item);
+    for (size_t i = queue->count - 1; i > index; i--) *sk_mqtt_item_at(queue, i) = *sk_mqtt_item_at(queue, i - 1);
+    *sk_mqtt_item_at(queue, index) = item;
+    connection->broker->budget.steps += (int64_t)(queue->count / SK_MQTT_STEPS_OF_LOOKUP);
 }
 
 void sk_mqtt_item_push_later(sk_mqtt_connection *connection, sk_mqtt_item walk)

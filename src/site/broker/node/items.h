@@ -41,6 +41,7 @@ bool sk_mqtt_walk_is_withdrawn(const sk_mqtt_connection *connection, sk_mqtt_wal
 
 // Each takes over the item's copy or walk.
 void sk_mqtt_item_push(sk_mqtt_connection *connection, sk_mqtt_item item);
+void sk_mqtt_item_insert(sk_mqtt_connection *connection, size_t index, sk_mqtt_item item); // it moves all behind it
 void sk_mqtt_item_push_later(sk_mqtt_connection *connection, sk_mqtt_item walk);
 // Moves the walks that began before this outgoing message from `later` to the queue.
 void sk_mqtt_items_admit(sk_mqtt_connection *connection, uint64_t number);

@@ -1,16 +1,36 @@
 #include "site/broker/node/passed.h"
 
 #include "base/level.h"
+#include "site/broker/node/items.h"
 #include "site/broker/state/extension.h"
 
-bool sk_mqtt_stop_behind(const sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, sk_buffer *room,
-                         sk_mqtt_message *stop)
+bool sk_mqtt_find_stops(const sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, sk_buffer *stops)
 {
     const sk_mqtt_extension *extension = broker->keyspace ? sk_mqtt_extension_in(broker->keyspace) : NULL;
     // A node that knows no sequence says INT64_MAX.
     uint64_t heard = sequence ? sequence : message->arrived_ms && message->heard < INT64_MAX ? message->heard : 0;
-    if (!extension || broker->env->level < SK_LEVEL_6 || !extension->is_passed(broker->keyspace, message, heard, room))
-        return false;
-    *stop = (sk_mqtt_message){.topic = message->topic, .payload = sk_buffer_slice(room), .qos = message->qos};
-    return true;
+    return extension && broker->env->level >= SK_LEVEL_6 &&
+           extension->find_stops(broker->keyspace, message, heard, stops);
+}
+
+sk_mqtt_message sk_mqtt_next_stop(sk_reader *stops, const sk_mqtt_message *passed)
+{
+    return (sk_mqtt_message){.topic = passed->topic, .payload = sk_read_sized(stops), .qos = passed->qos};
+}
+
+// They come first and leave at the next steps. So they need no room, and are neither dropped nor close the connection.
+bool sk_mqtt_queue_stops(sk_mqtt_connection *connection, const sk_mqtt_retained *found, sk_mqtt_options options)
+{
+    sk_buffer stops = {0};
+    bool is_start = sk_mqtt_find_stops(connection->broker, &found->message, found->stamp.sequence, &stops);
+    size_t index = connection->sender.cursor != NULL; // a backlog that has begun stays first
+    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&stops)); sk_reader_left(&rest); index++) {
+        sk_mqtt_outgoing stop = {.message = sk_mqtt_next_stop(&rest, &found->message)};
+        sk_mqtt_item item = {
+            .copy = sk_mqtt_outgoing_copy(&stop), .options = (uint32_t)options, .kind = SK_MQTT_ITEM_COPY};
+        sk_mqtt_item_insert(connection, index, item);
+        sk_mqtt_outgoing_end(&stop);
+    }
+    sk_buffer_deinit(&stops);
+    return is_start;
 }

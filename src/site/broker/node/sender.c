@@ -356,14 +356,16 @@ static bool find_stored(const sk_broker *broker, uint64_t sequence, sk_mqtt_outg
            sk_mqtt_message_read(stored.bytes, &out->message);
 }
 
-static bool find_message(const sk_mqtt_connection *connection, const sk_mqtt_delivery *one, sk_mqtt_outgoing *out)
+// A stop that was open (passed.h) is known only by its topic, so it stands for the retained message too.
+static bool find_message(sk_mqtt_connection *connection, const sk_mqtt_delivery *one, sk_mqtt_outgoing *out)
 {
     const sk_broker *broker = connection->broker;
     if (!one->topic) return !one->gone && find_stored(broker, one->sequence | one->further, out);
     sk_mqtt_retained found;
     if (!sk_mqtt_retained_get(broker->keyspace, &broker->local, sk_mqtt_copy_bytes(one->topic), &found)) return false;
     *out = (sk_mqtt_outgoing){.message = found.message, .retained = true};
-    return !is_newer(&found, connection->sender.loaded, connection->sender.arrivals);
+    return !is_newer(&found, connection->sender.loaded, connection->sender.arrivals) &&
+           !sk_mqtt_queue_stops(connection, &found, one->options | 1); // its options lack the QoS
 }
 
 // The first unsent delivery. If its message is gone the client may hold its id all the same, so at QoS 2 that is
@@ -533,18 +535,6 @@ static bool progress_is_long(const sk_mqtt_connection *connection)
            sk_mqtt_inflight(sender, sender->inflight.count - 1)->await != SK_MQTT_AWAIT_PUBACK;
 }
 
-static void offer_stop_behind(sk_mqtt_connection *connection, const sk_mqtt_retained *sent, sk_mqtt_options options)
-{
-    sk_buffer room = {0};
-    sk_mqtt_outgoing stop = {0};
-    if (connection->client &&
-        sk_mqtt_stop_behind(connection->broker, &sent->message, sent->stamp.sequence, &room, &stop.message)) {
-        offer_unstored(connection, &stop, options);
-        sk_mqtt_outgoing_end(&stop);
-    }
-    sk_buffer_deinit(&room);
-}
-
 // These return false if the window or a packet id holds the queue up.
 static bool step_walk(sk_mqtt_connection *connection, const sk_mqtt_item *first)
 {
@@ -573,8 +563,7 @@ static bool step_walk(sk_mqtt_connection *connection, const sk_mqtt_item *first)
     sk_mqtt_publish packet = packet_of(&outgoing, first->options, &identifier);
     // A bridge gets back what it has brought, as from Mosquitto: its own broker may have lost that.
     if (!connection->bridge && !is_wanted(connection, &outgoing, first->options)) return true;
-    send_new(connection, &outgoing, 0, &packet);
-    offer_stop_behind(connection, &found, first->options);
+    if (!sk_mqtt_queue_stops(connection, &found, first->options)) send_new(connection, &outgoing, 0, &packet);
     return true;
 }
 

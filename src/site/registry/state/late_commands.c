@@ -115,19 +115,25 @@ void sk_late_commands_follow(sk_mqtt_change *change, const sk_mqtt_message *mess
     sk_buffer_deinit(&copy);
 }
 
-bool sk_late_command_meets_cut_out(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard,
-                                   sk_buffer *payload)
+bool sk_late_commands_find_stops(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard,
+                                 sk_buffer *stops)
 {
+    sk_buffer payload = {0};
     sk_value row;
+    bool starts = false;
     for (sk_slice name = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(STOP, message->topic, name), &name, &row);) {
         sk_slice id, key = name;
         sk_mqtt_level_take(&key, &id);
         sk_last_stop stop = sk_last_stop_read(&row);
-        if (heard < stop.sequence && !stop.is_lifted && is_cut_out(keyspace, id, key) &&
-            spell_stop(keyspace, id, key, &stop, &(sk_entity){0}, payload) &&
-            !sk_slice_equal(message->payload, sk_buffer_slice(payload)))
-            return true;
-        sk_buffer_clear(payload);
+        sk_entity entity;
+        sk_buffer_clear(&payload);
+        if (heard >= stop.sequence || stop.is_lifted || !is_cut_out(keyspace, id, key) ||
+            !spell_stop(keyspace, id, key, &stop, &entity, &payload) ||
+            sk_slice_equal(message->payload, sk_buffer_slice(&payload)))
+            continue;
+        sk_write_sized(stops, sk_buffer_slice(&payload));
+        starts |= is_start(keyspace, id, key, &entity, message->payload);
     }
-    return false;
+    sk_buffer_deinit(&payload);
+    return starts;
 }

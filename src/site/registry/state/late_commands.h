@@ -7,8 +7,8 @@
 #include "site/broker/state/table.h"
 
 void sk_late_commands_follow(sk_mqtt_change *change, const sk_mqtt_message *message); // sk_mqtt_extension's `moved`
-// Its `is_passed`. Nodes ask it for what reaches subscribers past the queues, such as a retained command.
-bool sk_late_command_meets_cut_out(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard,
-                                   sk_buffer *payload);
+// Its `find_stops`. Nodes ask it for what reaches subscribers past the queues, such as a retained command.
+bool sk_late_commands_find_stops(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard,
+                                 sk_buffer *stops);
 
 #endif

@@ -303,7 +303,7 @@ static const sk_mqtt_extension extension = {is_reserved,
                                             sk_availability_note_spared_will,
                                             sk_availability_hear_withheld,
                                             sk_late_commands_follow,
-                                            sk_late_command_meets_cut_out,
+                                            sk_late_commands_find_stops,
                                             sk_entities_feed,
                                             sk_entities_list_series,
                                             sk_unheard_hear};
