@@ -27,24 +27,25 @@ sk_keyspace *sk_mqtt_link_copy(const sk_space *space)
     return SK_CONTAINER(space->machine, sk_keyspace, machine);
 }
 
-enum sk_link_words sk_mqtt_link_words(const sk_space *space, sk_slice payload, sk_slice command)
+enum sk_link_words sk_mqtt_link_words(const sk_space *space, bool is_null, sk_slice command)
 {
-    if (!command.size) return SK_WORDS_END_NOTHING;
-    if (!space || space->status.remote || sk_space_is_loading(space))
-        return memmem(payload.data, payload.size, "null", 4) ? SK_WORDS_END_VALUE : SK_WORDS_ARE_UNKNOWN;
+    enum sk_link_words doubtful = is_null ? SK_WORDS_END_VALUE : SK_WORDS_ARE_UNKNOWN, words = SK_WORDS_END_NOTHING;
+    if (!command.size) return words;
+    if (!space || space->status.remote || sk_space_is_loading(space)) return doubtful;
     sk_command_context context;
     sk_series_store store;
     sk_space_context(space, 2, &context);
-    if (!sk_machine_series(space->machine, &context, &store)) return SK_WORDS_END_NOTHING;
+    if (!sk_machine_series(space->machine, &context, &store)) return words;
     sk_request_read read;
     sk_series series;
-    bool ends = false;
     sk_request_read_begin(&read, command);
-    for (sk_key key = {0}; !ends && sk_request_next_key(&read.request, &key);)
-        ends = sk_series_get(&store, read.argv[key.at], &series) &&
-               (!space->machine->mergeable || sk_series_may_have_gaps(&series));
+    for (sk_key key = {0}; words != SK_WORDS_END_VALUE && sk_request_next_key(&read.request, &key);) {
+        if (!sk_series_get(&store, read.argv[key.at], &series)) continue;
+        if (sk_series_may_have_gaps(&series)) words = SK_WORDS_END_VALUE;
+        else if (!space->machine->mergeable) words = doubtful;
+    }
     sk_request_read_end(&read);
-    return ends ? SK_WORDS_END_VALUE : SK_WORDS_END_NOTHING;
+    return words;
 }
 
 sk_link_present sk_mqtt_link_present(const sk_broker *broker, sk_wall wall)

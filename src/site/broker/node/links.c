@@ -440,10 +440,10 @@ static enum sk_link_words words_of(const sk_mqtt_connection *from, const linked 
                                    sk_slice command)
 {
     if (!sk_link_makes_series(one->write.link.kind) || made.has_samples) return SK_WORDS_END_VALUE;
-    enum sk_link_words words = sk_mqtt_link_words(one->space, one->write.payload, command);
+    enum sk_link_words words = sk_mqtt_link_words(one->space, made.is_null, command);
     // The publisher's earlier writes may yet make the series.
     if (words == SK_WORDS_END_NOTHING && from && from->links.foreign)
-        return sk_mqtt_link_words(NULL, one->write.payload, command);
+        return sk_mqtt_link_words(NULL, made.is_null, command);
     return words;
 }
 

@@ -118,8 +118,9 @@ static bool waits_for_room(sk_broker *broker, sk_link_write write)
 {
     write.may_be_blind = broker->env->level >= SK_LEVEL_6;
     const sk_space *space = sk_mqtt_link_space(broker, write.link, &write.prefix_size);
-    return sk_link_write_make(&write, &broker->command).has_samples || !sk_link_makes_series(write.link.kind) ||
-           sk_mqtt_link_words(space, write.payload, sk_buffer_slice(&broker->command)) != SK_WORDS_END_NOTHING;
+    sk_link_made made = sk_link_write_make(&write, &broker->command);
+    return made.has_samples || !sk_link_makes_series(write.link.kind) ||
+           sk_mqtt_link_words(space, made.is_null, sk_buffer_slice(&broker->command)) != SK_WORDS_END_NOTHING;
 }
 
 // False: its queue must wait.

@@ -85,7 +85,7 @@ static bool read_message(const sk_link_write *write, sk_mqtt_route_name row, sk_
     link.is_blind = write->may_be_blind && !link.keyspace;
     link.present = write->present;
     readings->words = (sk_buffer){0};
-    readings->has_only_words = false;
+    readings->has_only_words = readings->has_only_nulls = false;
     *made = (sk_link_made){.is_whole = true};
     if (link.is_own && !is_report(write)) return false;
     sk_mqtt_message message = {.topic = write->topic, .payload = write->payload};
@@ -93,8 +93,8 @@ static bool read_message(const sk_link_write *write, sk_mqtt_route_name row, sk_
                    ? sk_mqtt_extension_in(NULL)->read_entities(write->home, readings, &link, &message, write->time_ms)
                    : sk_readings_init(readings, &link, &message, write->time_ms);
     bool has_samples = any && !(link.is_blind && readings->has_only_words);
-    *made = (sk_link_made){readings->news, readings->is_whole, has_samples && !readings->has_own_time, readings->work,
-                           has_samples};
+    *made = (sk_link_made){readings->news, readings->is_whole, has_samples && !readings->has_own_time,
+                           readings->work, has_samples,        any && !has_samples && readings->has_only_nulls};
     bool is_garbled = sk_slice_equal(made->news.reason, sk_slice_text(SK_LINK_BROKEN_JSON));
     if (is_garbled && link.keyspace && link.keyspace->is_default) made->news.time_ms = write->time_ms;
     return any;

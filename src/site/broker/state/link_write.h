@@ -45,6 +45,7 @@ typedef struct sk_link_made {
     bool is_untimed;   // its samples have `time_ms`
     uint64_t work;
     bool has_samples; // or tells a series that exists of a reading that is no number
+    bool is_null;     // it has no samples, and says only null
 } sk_link_made;
 
 // Replaces `command`. That is empty if the message holds no reading.

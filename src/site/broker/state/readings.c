@@ -47,10 +47,11 @@ typedef struct payload_walk {
     bool has_members; // the payload is an object or an array
 
     // What is the same for most samples of a message.
-    bool has_choices;   // its link has a FIELD or a SKIP
-    size_t labels_size; // `key` ends with so many bytes that spell `labels`; 0: it does not
-    size_t head_size;   // `batch` begins with a head of this size that describes nothing; 0: it does not
-    uint8_t nesting;    // of that head
+    bool has_choices;        // its link has a FIELD or a SKIP
+    size_t labels_size;      // `key` ends with so many bytes that spell `labels`; 0: it does not
+    size_t head_size;        // `batch` begins with a head of this size that describes nothing; 0: it does not
+    uint8_t nesting;         // of that head
+    bool has_null, has_text; // among the values that are no numbers
 } payload_walk;
 
 static sk_slice without_quotes(sk_slice value)
@@ -352,6 +353,7 @@ static void tell_unreadable(payload_walk *all, size_t depth, bool may_make_serie
 static void add_unreadable(payload_walk *all, size_t depth, const field_choice *chosen, sk_slice text)
 {
     bool is_presence = sk_slice_equal_nocase(text, "online") || sk_slice_equal_nocase(text, "offline");
+    *(sk_slice_equal(text, sk_slice_text("null")) ? &all->has_null : &all->has_text) = true;
     if (hears_unreadable(all->link) && spell_key(all, depth, chosen)) tell_unreadable(all, depth, !is_presence);
 }
 
@@ -602,6 +604,7 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
     if (!fits) all.loss = "it has more than 64 KiB";
     else if (payload.size) read_payload(&all, message->topic, payload);
     readings->has_only_words = all.count == all.unreadable_count;
+    readings->has_only_nulls = all.has_null && !all.has_text;
     readings->has_members = all.has_members;
     readings->is_whole = !all.loss && (all.count || !payload.size);
     if (all.loss)
