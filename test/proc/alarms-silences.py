@@ -51,7 +51,7 @@ def in_another_space(site):
     for condition in 't{device="a"} > 50', "t + 0 > 50":
         check("leaves out" not in site.skein("rule", "set", "hot", condition), f"{condition} sees all that it selects")
     says(site, "over the space far it lacks some warnings", "rule", "show", "hot")
-    says(site, "A rule over the space far is not warned", "status")
+    says(site, "Rules on the space far can miss an alarm", "status")
     site.skein("promise", "waive", "unguarded")
     says(site, "owner knows", "promise")
     site.skein("promise", "require", "unguarded")

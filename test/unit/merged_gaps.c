@@ -342,6 +342,47 @@ static void a_null_for_an_absent_gateway_is_not_acknowledged(void **state)
     close_site(s);
 }
 
+static void command(site *s, const char *payload)
+{
+    device *valve = &s->devices[4];
+    valve->hear = count_message;
+    join(s, valve, 1, false, 0);
+    subscribe(s, valve, "r/valve", 1, 0);
+    uint32_t before = valve->messages;
+    if (!is_acknowledged(s, "r/valve", payload)) fail_msg("%s is refused", payload);
+    UNTIL(s, valve->messages > before);
+}
+
+// The valve has had a position, so it has a series.
+static void commands_pass_an_absent_gateway(void **state)
+{
+    site *s = open_site(8);
+    order(s, 1, "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 3 failover manual", "");
+    order(s, 1, "MQTT LINK r/+ SERIES gw/t LABELS id", "");
+    group_run(&s->g, 3 * SK_S);
+    command(s, "50");
+    cut_off = 3;
+    s->g.post = cut;
+    group_run(&s->g, 10 * SK_S);
+    assert_false(is_acknowledged(s, "r/a", "5"));
+    command(s, "STOP");
+    command(s, "{\"cmd\":\"CLOSE\",\"arg\":null}");
+    command(s, "annulla");
+    assert_false(is_acknowledged(s, "r/a", "{\"t\":null}"));
+    close_site(s);
+}
+
+static void a_gateway_without_rules_breaks_no_promise(void **state)
+{
+    site *s = open_site(8);
+    order(s, 1, "SPACE ALTER default OPTION waived backup,delivery", "");
+    order(s, 1, "SPACE CREATE gw PREFIX gw/ PROTOCOL primary OPTION nodes 3 failover manual promql sensors", "");
+    order(s, 1, "MQTT LINK r/+ SERIES gw/t LABELS id", "");
+    group_run(&s->g, 15 * SK_S);
+    order(s, 1, "NODE REPORT", "\"well\":true");
+    close_site(s);
+}
+
 static void a_null_ends_nothing_below_level_6(void **state)
 {
     site *s = open_with_reading(SK_LEVEL_5);
@@ -371,6 +412,8 @@ int main(void)
         cmocka_unit_test(a_word_that_ends_a_value_is_acknowledged_only_when_stored),
         cmocka_unit_test(a_logged_null_waits_for_room),
         cmocka_unit_test(a_null_for_an_absent_gateway_is_not_acknowledged),
+        cmocka_unit_test(commands_pass_an_absent_gateway),
+        cmocka_unit_test(a_gateway_without_rules_breaks_no_promise),
         cmocka_unit_test(a_null_ends_nothing_below_level_6),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

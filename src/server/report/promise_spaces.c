@@ -126,12 +126,10 @@ static bool names_device_label(const sk_rule *rule)
     return names;
 }
 
-// `other` has no store if some nodes lack the space. Then each must assume that it has rules (P2).
-static bool lacks_guards(const sk_node *node, const other_space *other, bool is_covered)
+static bool lacks_guards(const sk_node *node, const other_space *other)
 {
     bool is_fed = is_fed_by_link(&node->broker, other->space);
     sk_rule rule;
-    if (!is_covered) return is_fed;
     for (size_t i = 0; other->keyspace && sk_rule_at(other->keyspace, i, &rule); i++) {
         if (is_fed || (!sk_device_labels_are_empty(&other->scope.devices) && names_device_label(&rule))) return true;
     }
@@ -144,14 +142,13 @@ static bool lacks_guards(const sk_node *node, const other_space *other, bool is_
 static void add_unguarded(const other_space *other, bool is_waived, sk_promises *out)
 {
     const char *space = other->space->name;
-    const char *causes = other->space->machine->mergeable ? ", a new form of message or a sensor's wrong clock"
-                                                          : " or a new form of message";
     const char *text =
-        PRINT("A rule over the space %s is not warned when a device or series leaves it by new labels, "
-              "or when a link's edit%s leaves an old value holding%s",
-              space, causes,
-              is_waived ? ", and the site's owner knows"
-                        : ". Keep such series in the default space, or say skein promise waive unguarded");
+        PRINT("Rules on the space %s can miss an alarm unnoticed: if a sensor gets another name or other labels, or if "
+              "its last value stays after its link is edited or its messages change their form%s. %s",
+              space, other->space->machine->mergeable ? ", or because of its wrong clock" : "",
+              is_waived ? "The site's owner knows"
+                        : "Only the default space warns of that. Keep such sensors there, or say skein promise waive "
+                          "unguarded");
     sk_promises_add(out, (sk_promise){is_waived ? SK_PROMISE_WAIVED : SK_PROMISE_NOTED, PRINT("unguarded/%s", space),
                                       is_waived ? "" : "Rules over another space lack some warnings", text});
 }
@@ -216,12 +213,12 @@ void sk_promises_judge_spaces(const sk_node *node, sk_promises *out)
         other_space other = {space, home, .keyspace = sk_keyspace_of(space->machine)};
         sk_command_context context;
         sk_space_context(space, 2, &context);
-        bool is_covered =
-            sk_input_survey_covers(home, space) && sk_machine_series(space->machine, &context, &other.store);
+        if (!sk_input_survey_covers(home, space) || !sk_machine_series(space->machine, &context, &other.store))
+            continue;
         other.scope = (sk_selector_scope){sk_slice_text(space->name), sk_buffer_slice(&space->prefix),
                                           sk_device_labels_of_registered(sk_keyspace_of(home->machine))};
-        if (lacks_guards(node, &other, is_covered)) add_unguarded(&other, is_waived, out);
-        if (!is_covered || !other.keyspace || !other.store.postings.count) continue;
+        if (lacks_guards(node, &other)) add_unguarded(&other, is_waived, out);
+        if (!other.keyspace || !other.store.postings.count) continue;
         judge_rules(&other, out);
         judge_uplinks(&other, out);
     }
