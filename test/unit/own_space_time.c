@@ -24,6 +24,7 @@ static const int64_t day_ms = (int64_t)24 * HOUR_MS, year_ms = (int64_t)365 * 24
 //     q      as z, but the others go on without it   e      the others store something else
 //     c      a device reports a change to the gateway               Q      the others start with a right clock
 //     y      all clocks leap a day ahead             b, j   the gateway, or the others, start with such a clock
+//     v, V   the site tells that its clocks are behind, or it does not
 //     k      its value has been known ever since                    l      an outage has ended it
 static const char *const stories[][2] = {
     {"all return together", "= goW GO =!= TU =!"},
@@ -66,7 +67,11 @@ static const char *const stories[][2] = {
     {"the gateway awaits the step back, and all lose power", "= Y n? go Dw z B ? TU ?w? go Zww GO ? TU w F w =!"},
     {"a day's leap is undone while the gateway is cut off", "= y m= x = TU =w= Xw =!"},
     {"the gateway misses a day's step back, and hears of a later outage", "= y n? x ? TU ?w? owwOU w Xw =!"},
+    {"the gateway's first series comes after a leap, and it misses the step back", "Y ew ? x TU ww owwOU w Xww =w="},
     {"the gateway leaps alone, and is set right while it is off", "= ow y ? gw b w ? gw TU w R Q ww =!"},
+    {"a leap is undone while the others are off, and the owner is asked", "= Y n? ow ? TU w ? Q ww v? F w V=!"},
+    {"a day's leap is undone after the others have restarted", "= y ew ow Q ww T ww v gw R ww v F w V=!"},
+    {"the others restart with an old date, and nothing has leapt", "= ew ow O ww V="},
     {"the gateway starts alone a year ahead", "= gxW B ?w? Xw =!"},
     {"the gateway starts alone a year ahead, and is set right", "= gxW B ?w? T w Xw =!"},
     {"the gateway starts alone a little ahead, after a long outage", "= gxW C ? Xw = ?W ="},
@@ -174,6 +179,8 @@ static void play(story *self, const char *event)
     if (*event == 'f') add_ahead(self);
     if (*event == 'c') (void)say_to(self->s, GATEWAY, "TS.ADD gw/door * 2");
     if (strchr("kl", *event)) assert_change(self->s, *event == 'k');
+    if (strchr("vV", *event))
+        assert_int_equal(!strstr(say_to(self->s, 1, "NODE REPORT"), "clock_behind"), *event == 'V');
     if (*event == '!') assert_alarms(self->s);
     if (strchr("HF", *event)) {
         snprintf(line, sizeof line, "NODE SETTIME %" PRId64 "%s", group_wall_ms(g), *event == 'F' ? " FORCE" : "");

@@ -164,14 +164,18 @@ static bool has_leap_ahead(const sk_space *space, uint64_t now_ms, sk_time_perio
     return sk_time_period_after(sk_time_record(sk_keyspace_in(space)), SK_PERIOD_LEAPT, now_ms + SK_LEAP_MIN_MS, leap);
 }
 
-// Whether the site has stepped back from some time of that period, with its readings or without.
-static bool has_left(const sk_space *home, sk_time_period period)
+// The beginning of the first time that the site has stepped back from, with its readings or without, and that overlaps
+// the period. 0: there is none.
+static uint64_t left_since_ms(const sk_space *home, sk_time_period period)
 {
-    const sk_tree *record = sk_time_record(sk_keyspace_in(home));
-    sk_time_period left;
-    if (sk_time_period_after(record, SK_PERIOD_AHEAD, period.from_ms, &left) && left.from_ms < period.to_ms)
-        return true;
-    return sk_time_period_after(record, SK_PERIOD_UNMOVED_AHEAD, period.from_ms, &left) && left.from_ms < period.to_ms;
+    static const enum sk_time_period_kind kinds[] = {SK_PERIOD_AHEAD, SK_PERIOD_UNMOVED_AHEAD};
+    uint64_t since_ms = period.to_ms;
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        sk_time_period left;
+        if (sk_time_period_after(sk_time_record(sk_keyspace_in(home)), kinds[i], period.from_ms, &left))
+            since_ms = sk_min(since_ms, left.from_ms);
+    }
+    return since_ms < period.to_ms ? since_ms : 0;
 }
 
 // The site keeps only its latest outage, so a space that was cut off may have missed a step back. It then has a leap ahead
@@ -190,7 +194,7 @@ static sk_outage find_own_step_back(const sk_space *space, const sk_wall *wall, 
     while (has_leap_ahead(space, end_ms, &next)) end_ms = next.to_ms;
     uint64_t wrong_ms = now_ms + (end_ms - first.from_ms), since_ms = far.to_ms - SK_WALL_APART_MS;
     // A replica that lags may know of neither the leap nor its step back, which will yet move the readings.
-    if (!has_left(home, (sk_time_period){since_ms, wrong_ms})) return (sk_outage){0};
+    if (!left_since_ms(home, (sk_time_period){since_ms, wrong_ms})) return (sk_outage){0};
     sk_outage none = {.dark = {since_ms, since_ms}, .back_clock_ms = sk_space_clock_now(&space->clock)};
     sk_outage outage = sk_confirmation_of(none, wrong_ms, now_ms);
     outage.number = latest->number;
@@ -326,7 +330,11 @@ static bool write_fallen(const sk_space *space, sk_buffer *order)
     if (!sk_keeps_time(space) || space->closing) return false;
     const sk_tree *record = sk_time_record(sk_keyspace_in(space));
     for (sk_time_period one = {0}; sk_time_period_after(record, SK_PERIOD_FALLEN, one.to_ms, &one);) {
-        if (has_followed_site(space) && sk_write_guessed_period(space, SK_PERIOD_GUESSED, one, order)) return true;
+        if (!has_followed_site(space)) return false;
+        // A space whose first series came under the wrong date knows of no leap, and would doubt all times up to that.
+        uint64_t since_ms = one.from_ms <= sk_logged_now_ms(space) ? left_since_ms(home_of(space), one) : 0;
+        sk_time_period period = {since_ms > one.from_ms ? since_ms : one.from_ms, one.to_ms};
+        if (sk_write_guessed_period(space, SK_PERIOD_GUESSED, period, order)) return true;
     }
     return false;
 }

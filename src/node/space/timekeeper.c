@@ -71,10 +71,23 @@ static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
     return is_undoing(space, step, now_ms, wall->fallen_ms) ? wall->fallen_ms : 0;
 }
 
+// Clocks that have started before the log's time have no say. Yet they may be right, if they undo a leap that nobody has
+// confirmed. Dates that were saved before a true leap look the same, so only the owner can tell.
+static bool doubts_leap(const sk_space *home, const sk_wall *wall)
+{
+    uint64_t now_ms = sk_logged_now_ms(home);
+    if (wall->is_guess || !wall->in_doubt || wall->true_ms || wall->sure_ms < SK_WALL_BEGIN_MS) return false;
+    sk_step_back step = sk_time_step_back(sk_keyspace_in(home), now_ms, wall->sure_ms);
+    sk_outage latest = sk_outage_latest(sk_keyspace_in(home));
+    bool is_confirmed = latest.kind == SK_OUTAGE_CONFIRMED && latest.now_ms >= step.since_ms;
+    return !is_confirmed && is_undoing(home, step, now_ms, wall->sure_ms);
+}
+
 bool sk_timekeeper_refuses_clocks(const sk_space *home)
 {
     sk_wall wall = sk_wall_look(home->members);
-    return wall.is_counted && wall.fallen_ms && !wall.runs_slow && sk_keyspace_in(home) && !excused_ms(home, &wall);
+    if (!wall.is_counted || wall.runs_slow || !sk_keyspace_in(home)) return false;
+    return wall.fallen_ms ? !excused_ms(home, &wall) : doubts_leap(home, &wall);
 }
 
 static bool is_long(sk_time_period dark)
