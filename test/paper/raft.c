@@ -401,6 +401,14 @@ static bool loses_appends(cluster *c, const packet *p)
     return p->to != 3 || packet_message(p).kind != SK_RAFT_APPEND;
 }
 
+static unsigned appends;
+
+static bool counts_appends(cluster *c, const packet *p)
+{
+    appends += !loses_appends(c, p);
+    return true;
+}
+
 static void a_past_stall_does_not_delay_the_repeat_of_a_lost_append(void **state)
 {
     (void)state;
@@ -433,6 +441,36 @@ static void past_losses_do_not_delay_the_repeat_of_a_lost_probe(void **state)
     assert_true(raft_of(c, 1)->peers[2].matched < status_of(c, 1).last);
     c->filter = NULL;
     cluster_run(c, 2 * SK_S);
+    assert_int_equal(raft_of(c, 1)->peers[2].matched, status_of(c, 1).last);
+    cluster_close(c);
+}
+
+// Its heartbeat answers show no receipt, as if the probe were lost.
+static void a_follower_without_room_is_not_flooded_with_probes(void **state)
+{
+    (void)state;
+    cluster *c = cluster_new_idle(3, 1);
+    c->latency = 0;
+    c->limits.window_bytes_max = 4000;
+    cluster_start_all(c);
+    cluster_make_leader(c, 1);
+    cluster_run(c, SK_S);
+    c->ordered = true;
+    c->filter = counts_appends;
+    c->nodes[3].disk_auto = false;
+    char text[1001] = {0};
+    memset(text, 'x', 1000);
+    for (int i = 0; i < 8; i++) {
+        cluster_submit(c, 1, text);
+        cluster_settle(c);
+    }
+    appends = 0;
+    cluster_run(c, c->timing.election_max); // until then its disk is only slow
+    assert_true(raft_of(c, 1)->peers[2].probing);
+    assert_in_range(appends, 1, 3);
+    c->nodes[3].disk_auto = true;
+    cluster_durable(c, 3);
+    cluster_run(c, SK_S);
     assert_int_equal(raft_of(c, 1)->peers[2].matched, status_of(c, 1).last);
     cluster_close(c);
 }
@@ -705,6 +743,7 @@ int main(void)
         cmocka_unit_test(a_read_through_a_follower_brings_the_commit_with_it),
         cmocka_unit_test(a_past_stall_does_not_delay_the_repeat_of_a_lost_append),
         cmocka_unit_test(past_losses_do_not_delay_the_repeat_of_a_lost_probe),
+        cmocka_unit_test(a_follower_without_room_is_not_flooded_with_probes),
         cmocka_unit_test(a_slow_line_is_not_flooded_with_repeats),
         cmocka_unit_test(too_many_pending_are_refused_as_busy),
         cmocka_unit_test(a_full_window_is_busy_and_recovers),

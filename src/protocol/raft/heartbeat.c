@@ -242,11 +242,11 @@ static void measure(sk_raft_replica *raft, sk_raft_peer *from, sk_ns stamp)
     from->round_trip = from->round_trip ? (from->round_trip * 7 + sample) / 8 : sample;
 }
 
-// A probe begins at `next`; other appends end before it. A peer whose disk hangs may have had no room for the probe.
+// A probe begins at `next`; other appends end before it. A probe that is empty, or finds no room, adds nothing to
+// `received`, and its answer waits for the peer's disk. So it shows as lost only if the peer owes no acknowledgement.
 static bool shows_no_receipt(const sk_raft_peer *peer)
 {
-    if (peer->probing) return peer->received < peer->next && peer->unsaved_at < peer->sent;
-    return peer->received + 1 < peer->next;
+    return peer->received + 1 < peer->next || (peer->probing && peer->received == peer->matched);
 }
 
 // The peer is alive but our appends are not acknowledged: send them again, with back-off.
