@@ -5,7 +5,6 @@
 #include <string.h>
 #include "base/alloc.h"
 #include "node/members/wall.h"
-#include "redis/mergespace/mergespace.h"
 #include "server/command/command.h"
 #include "sim/invariants/changes.h"
 #include "sim/invariants/loss.h"
@@ -28,9 +27,7 @@ struct sim_merging {
     uint32_t last[SK_NODES_MAX + 1];                                                     // view
     sk_vector held[SK_NODES_MAX + 1];
     sim_synced synced[SK_NODES_MAX + 1];
-    sk_vector passed[SK_NODES_MAX + 1];  // as a member: the changes it got from others, and its own closed lives
-    bool is_splitting[SK_NODES_MAX + 1]; // as of the last look
-    bool has_split_a_key;
+    sk_vector passed[SK_NODES_MAX + 1]; // as a member: the changes it got from others, and its own closed lives
     sim_view *views;
     uint32_t count, capacity;
 };
@@ -129,22 +126,6 @@ static void note_passed(sim_merging *merging, sk_node_id id, const sk_vector *se
     }
 }
 
-// A large key comes in pieces. It stays split if the walk or the process ends between them, and so does a copy that
-// another node takes meanwhile.
-static void note_splits(sim_merging *merging, sk_node_id id, const look *now, bool fresh, bool merged)
-{
-    uint64_t split = now->chunks ? sk_mergespace_facts_of(now->machine).split : 0;
-    merging->has_split_a_key |= split > now->busy || (fresh && merging->is_splitting[id]);
-    for (sk_node_id other = 1; merged && other <= merging->world->computer_count; other++)
-        merging->has_split_a_key |= other != id && merging->is_splitting[other];
-    merging->is_splitting[id] = split;
-}
-
-bool sim_merging_has_split_a_key(const sim_merging *merging)
-{
-    return merging && merging->has_split_a_key;
-}
-
 void sim_merging_look(sim_merging *merging, const sim_computer *computer)
 {
     look now;
@@ -159,7 +140,6 @@ void sim_merging_look(sim_merging *merging, const sim_computer *computer)
     if (fresh) begin_life(merging, computer, &now);
     if (fresh) sk_vector_meet(&merging->passed[id], seen_of(&now)); // it may have lost what was not synced
     if (now.whole) sim_synced_look(&merging->synced[id], now.number, now.durable, seen_of(&now));
-    note_splits(merging, id, &now, fresh, merged);
     merging->lives[id] = now.life;
     merging->boots[id] = computer->boots;
     merging->chunks[id] = now.chunks;

@@ -30,9 +30,6 @@ void sim_merging_look(sim_merging *merging, const sim_computer *computer);
 uint32_t sim_merging_view(sim_merging *merging, const sim_computer *computer);
 const sim_view *sim_merging_view_at(const sim_merging *merging, uint32_t view);
 
-// Has a replica been left with a part of a large key? No vector shows that, so only a repair by digests completes it.
-bool sim_merging_has_split_a_key(const sim_merging *merging); // NULL: no
-
 // Is the space there, on every node, and answering? Else why not.
 bool sim_merging_founded(const sim_merging *merging, char *why, size_t size);
 // Do all remaining nodes have equal vectors and digests?

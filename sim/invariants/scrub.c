@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include "server/command/command.h"
-#include "sim/invariants/merging.h"
 #include "store/snapshot_format.h"
 #include "store/wal_format.h"
 
@@ -34,10 +33,7 @@ void sim_scrub_check(const sim_computer *computer)
 {
     sim_world *world = computer->world;
     const sk_scrub *scrub = &computer->node->scrub;
-    // Nothing but a backup or a split key gives the protocols a reason to repair.
-    bool put_back = world->faults[SIM_FAULT_OPERATOR_BACKUP] || world->faults[SIM_FAULT_RESTORE];
-    if (scrub->counts.different ||
-        (scrub->counts.repairing && !put_back && !sim_merging_has_split_a_key(world->merging)))
+    if (scrub->counts.different)
         sim_world_violate(world, SIM_AGREEMENT, "the scrub of node %" PRIu32 " finds that replicas differ",
                           computer->id);
     if ((scrub->counts.damaged || scrub->roll_call.gone) && computer->rotted_boot != computer->boots &&

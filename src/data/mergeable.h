@@ -86,7 +86,7 @@ typedef struct sk_mergeable {
     uint64_t settling;   // actor whose settled operations are being forgotten; 0: none left
     uint64_t effort;     // of all changes so far, in bytes copied or their equivalent; not replicated
     uint64_t parts_max;  // that a key has had; not replicated
-    uint64_t split_keys; // whose first piece was merged, but not their last; not replicated
+    uint64_t cut_place;  // of the key that the latest chunk ended within; 0: none. Not replicated
     struct {             // the stored form of the head loaded last
         sk_buffer entry;
         sk_tree_place place;
@@ -238,6 +238,9 @@ void sk_walk_close(sk_walk *walk); // before the state is freed
 
 // The whole state of one key as one piece: equal states have equal bytes. For comparing.
 void sk_mergeable_export(sk_mergeable *state, sk_slice key, sk_buffer *out);
+
+// What the keys at a place add to `content`. For comparing; O(parts).
+uint64_t sk_mergeable_content_at(sk_mergeable *state, uint64_t place);
 
 uint64_t sk_mergeable_bytes(const sk_mergeable *state); // logical
 void sk_mergeable_check(sk_mergeable *state);           // aborts; O(n)

@@ -33,6 +33,22 @@ static uint64_t check_parts(sk_mergeable *state, sk_slice key, const sk_head *he
     return content;
 }
 
+uint64_t sk_mergeable_content_at(sk_mergeable *state, uint64_t place)
+{
+    uint64_t content = 0;
+    sk_head head = {0};
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_value value;
+    sk_key_seek(&cursor, state, place);
+    while (sk_key_next(&cursor, &key, &value) && sk_place(key) == place) {
+        sk_head_of(&value, &head);
+        content += sk_head_hash(state, key, &head) + check_parts(state, key, &head);
+    }
+    sk_head_deinit(&head);
+    return content;
+}
+
 void sk_mergeable_check(sk_mergeable *state)
 {
     sk_tree *const trees[] = {&state->keys, &state->parts, &state->index, &state->expiries};

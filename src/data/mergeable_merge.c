@@ -150,8 +150,6 @@ void sk_piece_merge(sk_mergeable *state, const sk_vector *base, sk_dot dot, uint
     sk_piece *piece = &state->piece;
     sk_head *head = &state->head;
     sk_head_load(state, piece->key, head);
-    if (piece->flags == (SK_PIECE_FULL | SK_PIECE_FIRST)) state->split_keys++;
-    if (piece->flags == (SK_PIECE_FULL | SK_PIECE_LAST) && state->split_keys) state->split_keys--;
     merge m = {.state = state,
                .piece = piece,
                .head = head,
@@ -344,6 +342,7 @@ static int merge_pieces(sk_mergeable *state, sk_reader *reader, const range *bou
             from_start = false;
         }
         sk_piece_merge(state, base, (sk_dot){0}, wall_ms);
+        state->cut_place = state->piece.flags & SK_PIECE_LAST ? 0 : sk_place(key);
     }
     if (reader->bad) return SK_EPROTOCOL;
     if (bounds->complete) merge_gap(state, at, &from_start, bounds->to_end ? NULL : &bounds->to, true, base, wall_ms);

@@ -385,6 +385,5 @@ sk_mergespace_facts sk_mergespace_facts_of(const sk_machine *machine)
                                  .tombstones = state->keys.count - state->live,
                                  .bytes = sk_mergeable_bytes(state),
                                  .bytes_max = mergespace_of_const(machine)->options.memory_max,
-                                 .index = state->index.count,
-                                 .split = state->split_keys};
+                                 .index = state->index.count};
 }

@@ -63,7 +63,6 @@ typedef struct sk_mergespace_facts {
     uint64_t bytes;
     uint64_t bytes_max; // 0: no bound
     uint64_t index;     // entries in the index of changes
-    uint64_t split;     // large keys of which only the first pieces have come
 } sk_mergespace_facts;
 sk_mergespace_facts sk_mergespace_facts_of(const sk_machine *machine);
 
