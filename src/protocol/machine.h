@@ -113,6 +113,8 @@ typedef struct sk_mergeable_ops {
     // operation's predecessor is missing) or SK_EPROTOCOL.
     int (*apply)(sk_machine *machine, uint64_t wall_ms, sk_slice operations, size_t *taken);
     int (*merge)(sk_machine *machine, uint64_t wall_ms, sk_slice chunk); // 0 or SK_EPROTOCOL
+    // The bytes of `operations` before the first one on the key that the latest chunk ended within.
+    size_t (*before_cut_key)(const sk_machine *machine, sk_slice operations);
     // seen: per actor, the counter up to which the state has every change. base <= seen: the part that all contexts
     // imply. A peer that has not seen all of base needs a full walk.
     const sk_vector *(*seen)(const sk_machine *machine);

@@ -111,6 +111,32 @@ static void C01_strays_in_half_a_key(void **state)
     crdt_close(&c);
 }
 
+// Node 1 adds members and removes them. The additions reach node 2 between the pieces of a state that has both changes.
+static void C06_a_late_operation_brings_nothing_back_between_pieces(void **state)
+{
+    crdt_cluster c;
+    crdt_open(&c, 3, 1);
+    merger_of(&c, 0)->limits.message_bytes_max = 200;
+    for (int i = 0; i < 50; i++) submit(&c, 0, "sadd s m%d", i);
+    crdt_heal(&c);
+    for (int i = 0; i < 50; i++) submit(&c, 0, "sadd s late%d", i);
+    sk_ring late = c.links[0][1];
+    sk_ring_init(&c.links[0][1], sizeof(flight));
+    for (int i = 0; i < 50; i++) submit(&c, 0, "srem s late%d", i);
+    drop_link(&c, 0, 1);
+    while (!merger_of(&c, 1)->ask.parts) assert_true(crdt_next(&c, c.now + SK_S));
+    sk_ring behind = c.links[0][1];
+    c.links[0][1] = late;
+    arrive(&c, 0, 1);
+    sk_ring_deinit(&c.links[0][1]);
+    c.links[0][1] = behind;
+    while (merger_of(&c, 1)->ask.peer) assert_true(crdt_next(&c, c.now + SK_S));
+    reads(&c, "scard s", ":50\r\n");
+    crdt_heal(&c);
+    agree(&c);
+    crdt_close(&c);
+}
+
 // Node 1 never returns, and nobody writes. Node 3's request for a repair is lost.
 static void C01_a_lost_repair_is_tried_again(void **state)
 {
@@ -152,6 +178,7 @@ int main(void)
         cmocka_unit_test(C01_strays_of_a_life_that_no_vector_names),
         cmocka_unit_test(C01_strays_are_fetched_once),
         cmocka_unit_test(C01_strays_in_half_a_key),
+        cmocka_unit_test(C06_a_late_operation_brings_nothing_back_between_pieces),
         cmocka_unit_test(C01_a_lost_repair_is_tried_again),
         cmocka_unit_test(C01_starts_from_one_backup_choose_different_lives),
     };

@@ -11,7 +11,7 @@
 //      life and so never reuses a dot (C02). For that, a life is durable before any peer hears of it, and is the
 //      epoch of every later record and snapshot. (live.c: flush; crdt.c: begin_life)
 //   2. An actor's operations are applied once each, in counter order. Those after a gap are held, up to a bound, while
-//      the gap is fetched (C07). (live.c: on_operations)
+//      the gap is fetched (C07). So are those on a key that is arriving in pieces (C06). (live.c: on_operations)
 //   3. A peer may send only its own operations (C11). (live.c: on_operations)
 //   4. When a report or a gap shows that a peer is ahead, we ask it for the changes since our V, one request at a time.
 //      It walks a snapshot of its state and sends chunks under flow control, then the snapshot's V and B, which we

@@ -38,10 +38,16 @@ static bool are_its_own(sk_slice operations, sk_node_id node)
 }
 
 // Applies operations up to the first gap. Holds the rest if there is room, and asks for the gap.
+//
+// An operation also waits while its key is arriving in pieces. Until the last piece brings the key's context, an old
+// operation would put back what an earlier piece lacks, and the walk's V would make us skip its removal.
 static void apply(sk_crdt_replica *crdt, sk_crdt_peer *peer, sk_slice operations, bool hold)
 {
     size_t taken;
-    int status = crdt->core.ops->apply(crdt->core.machine, crdt->core.wall_ms, operations, &taken);
+    sk_slice ready = operations;
+    if (crdt->core.ask.parts) ready.size = crdt->core.ops->before_cut_key(crdt->core.machine, operations);
+    int status = crdt->core.ops->apply(crdt->core.machine, crdt->core.wall_ms, ready, &taken);
+    if (status == 0 && taken < operations.size) status = SK_EAGAIN;
     if (taken) {
         sk_merger_persist(&crdt->core, SK_CRDT_RECORD_OPERATIONS, sk_slice_make(operations.data, taken),
                           SK_MERGER_REPORT_PAUSE);

@@ -232,6 +232,18 @@ static int merge(sk_machine *machine, uint64_t wall_ms, sk_slice chunk)
     return sk_mergeable_merge(&sk_mergespace_of(machine)->state, chunk, wall_ms);
 }
 
+static size_t before_cut_key(const sk_machine *machine, sk_slice operations)
+{
+    uint64_t place = mergespace_of_const(machine)->state.cut_place;
+    sk_operation operation;
+    sk_slice key;
+    for (size_t at = 0; place && at < operations.size; at += operation.size) {
+        if (sk_operation_read(sk_slice_make(operations.data + at, operations.size - at), &operation) < 0) break;
+        if (sk_operation_key(&operation, &key) && sk_place(key) == place) return at;
+    }
+    return operations.size;
+}
+
 static const sk_vector *seen(const sk_machine *machine)
 {
     return &mergespace_of_const(machine)->state.seen;
@@ -299,6 +311,7 @@ const sk_mergeable_ops sk_merge_ops = {
     .next_due = next_due,
     .apply = apply_operations,
     .merge = merge,
+    .before_cut_key = before_cut_key,
     .seen = seen,
     .base = base,
     .shown = shown,
