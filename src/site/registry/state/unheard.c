@@ -8,12 +8,18 @@
 #include "site/registry/state/entities.h"
 #include "site/registry/state/unfed_entities.h"
 #include "site/series/format/origin.h"
+#include "site/series/state/index.h"
+
+// The bytes of a row, if it has any.
+#define REFUSED  "refused"
+#define RETURNED "returned"
 
 bool sk_unheard_get(const sk_keyspace *keyspace, sk_slice id, sk_unheard *out)
 {
     sk_value row;
     if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(UNHEARD, id), &row)) return false;
-    *out = (sk_unheard){row.meta, row.bytes.size > 0};
+    *out = (sk_unheard){row.meta, sk_slice_equal(row.bytes, sk_slice_text(REFUSED)),
+                        sk_slice_equal(row.bytes, sk_slice_text(RETURNED))};
     return true;
 }
 
@@ -47,8 +53,8 @@ void sk_unheard_follow_entities(sk_mqtt_change *change, sk_slice id, bool had_fe
 void sk_unheard_note_refusal(sk_keyspace *keyspace, sk_slice id)
 {
     sk_unheard unheard;
-    if (sk_unheard_get(keyspace, id, &unheard))
-        sk_device_row_put(keyspace, SK_DEVICE_KEY(UNHEARD, id), sk_slice_text("refused"), unheard.since_ms);
+    if (sk_unheard_get(keyspace, id, &unheard) && !unheard.has_returned)
+        sk_device_row_put(keyspace, SK_DEVICE_KEY(UNHEARD, id), sk_slice_text(REFUSED), unheard.since_ms);
 }
 
 static bool has_unheard(const sk_keyspace *keyspace)
@@ -58,10 +64,10 @@ static bool has_unheard(const sk_keyspace *keyspace)
 
 // ---- Boot loops ----
 
-bool sk_presence_fits_loop(const sk_keyspace *keyspace, sk_presence presence, uint64_t now_ms)
+bool sk_presence_fits_loop(const sk_keyspace *keyspace, sk_unheard unheard, sk_presence presence, uint64_t now_ms)
 {
     if (presence.state != SK_PRESENCE_LOST) return presence.state == SK_PRESENCE_ONLINE;
-    if (sk_minus(now_ms, presence.since_ms) < SK_LASTING_MS) return true;
+    if (unheard.has_returned || sk_minus(now_ms, presence.since_ms) < SK_LASTING_MS) return true;
     // An outage gives the device its time anew, unless the loss had lasted before.
     sk_outage outage = sk_outage_latest(keyspace);
     return sk_minus(outage.dark.from_ms, presence.since_ms) < SK_LASTING_MS &&
@@ -71,17 +77,34 @@ bool sk_presence_fits_loop(const sk_keyspace *keyspace, sk_presence presence, ui
 void sk_unheard_follow_presence(sk_mqtt_change *change, sk_slice id, sk_presence old, enum sk_presence_state state)
 {
     sk_keyspace *keyspace = change->keyspace;
-    if (!sk_unheard_get(keyspace, id, &(sk_unheard){0})) return;
-    bool goes_on = (state == SK_PRESENCE_ONLINE || state == SK_PRESENCE_LOST) &&
-                   sk_presence_fits_loop(keyspace, old, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
-    if (!goes_on) sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
+    sk_unheard unheard;
+    if (!sk_unheard_get(keyspace, id, &unheard)) return;
+    bool is_connection = state == SK_PRESENCE_ONLINE || state == SK_PRESENCE_LOST;
+    uint64_t now_ms = keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
+    if (is_connection && sk_presence_fits_loop(keyspace, unheard, old, now_ms)) return;
+    if (is_connection && old.state == SK_PRESENCE_LOST)
+        sk_device_row_put(keyspace, SK_DEVICE_KEY(UNHEARD, id), sk_slice_text(RETURNED), keyspace->clock_ms);
+    else sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
+}
+
+static bool is_presence(sk_slice key)
+{
+    return sk_text_begins(key, sk_slice_text(SK_PRESENCE_METRIC "{"));
+}
+
+static bool has_readings(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_slice key;
+    uint64_t count = sk_series_with_label(&store, sk_slice_text("device"), id, &key, 1);
+    return count > 1 || (count && !is_presence(key)) || sk_device_has_feed(keyspace, id);
 }
 
 bool sk_device_can_loop(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_device device;
     return sk_device_get(keyspace, id, &device) && !sk_device_every_s(&device) && !device.fields[SK_DEVICE_TOLD].size &&
-           !device.fields[SK_DEVICE_ADOPTED].size && sk_device_has_feed(keyspace, id);
+           !device.fields[SK_DEVICE_ADOPTED].size && has_readings(keyspace, id);
 }
 
 bool sk_device_may_be_looping(const sk_keyspace *keyspace, sk_slice id)
@@ -171,16 +194,18 @@ static bool may_be_clearing(const sk_series_event *event)
            sk_series_last_until(&reader, sk_minus(event->to, 1), &before) && before.value == 1;
 }
 
-// A link's sample may come from a replay, so its message decides.
+// A link's sample may come from a replay, so its message decides, unless the device connects itself.
 void sk_unheard_hear_samples(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    if (event->kind != SK_SERIES_ADDED || event->is_linked || event->is_history || event->step_ms || !event->level)
-        return;
+    if (event->kind != SK_SERIES_ADDED || event->is_history || event->step_ms || !event->level) return;
     if (!has_unheard(keyspace)) return;
     sk_slice id = sk_labels_own_device(event->series->labels);
     sk_unheard unheard;
-    if (id.size && id.size <= SK_DEVICE_WORD_MAX && sk_unheard_get(keyspace, id, &unheard) &&
-        is_since(keyspace, event, unheard.since_ms) &&
-        sk_entities_feed(keyspace, id, event->key, false, &keyspace->machine.work) && !may_be_clearing(event))
+    if (!id.size || id.size > SK_DEVICE_WORD_MAX || !sk_unheard_get(keyspace, id, &unheard)) return;
+    if (event->is_linked) {
+        if (!is_presence(event->key) && !sk_device_has_feed(keyspace, id)) sk_unheard_end_loop(keyspace, id);
+    } else if (is_since(keyspace, event, unheard.since_ms) &&
+               sk_entities_feed(keyspace, id, event->key, false, &keyspace->machine.work) && !may_be_clearing(event)) {
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
+    }
 }

@@ -10,7 +10,11 @@
 //
 // A device in a *boot loop* connects again and again, so it is never lost for long, or not at all. Therefore the row also
 // begins when a connection breaks early. It then ends with any message on the topic of a reading, with such a sample, with
-// a connection that lasts, with a goodbye, or with the return from a longer loss. So a row beside a presence is of this kind.
+// a connection that lasts, or with a goodbye. So a row beside a presence is of this kind. A device without declared
+// readings gets one too if it has series, and any sample of a link ends that.
+//
+// The return from a longer loss begins the row's time anew, since the device may have been mended. That happens only once,
+// or a slow loop would never be found.
 #ifndef SK_SITE_REGISTRY_STATE_UNHEARD_H
 #define SK_SITE_REGISTRY_STATE_UNHEARD_H
 
@@ -25,6 +29,7 @@ enum { SK_LASTING_MS = 2 * 60 * 1000 };
 typedef struct sk_unheard {
     uint64_t since_ms; // by the space's clock
     bool was_refused;  // a client with its id has come with another login than the device's own
+    bool has_returned; // from a longer loss
 } sk_unheard;
 
 bool sk_unheard_get(const sk_keyspace *keyspace, sk_slice id, sk_unheard *out); // false: it has no such row
@@ -39,8 +44,8 @@ void sk_unheard_hear(sk_keyspace *keyspace, const sk_mqtt_message *message); // 
 void sk_unheard_hear_samples(sk_keyspace *keyspace, const sk_series_event *event);
 void sk_unheard_note_refusal(sk_keyspace *keyspace, sk_slice id);
 
-// It is online, or its loss has not lasted while the site was running.
-bool sk_presence_fits_loop(const sk_keyspace *keyspace, sk_presence presence, uint64_t now_ms);
+// It is online, or its loss has not lasted while the site was running, or is not the first that has.
+bool sk_presence_fits_loop(const sk_keyspace *keyspace, sk_unheard unheard, sk_presence presence, uint64_t now_ms);
 // It has readings, its connections make its presence, and it does not sleep.
 bool sk_device_can_loop(const sk_keyspace *keyspace, sk_slice id);
 bool sk_device_may_be_looping(const sk_keyspace *keyspace, sk_slice id); // it has the row, and a presence

@@ -730,7 +730,7 @@ uint64_t sk_device_loops_at(const sk_hearing *hearing, const sk_rule *rule, cons
 {
     sk_unheard unheard;
     if (!sk_unheard_get(hearing->registry, route->device, &unheard) ||
-        !sk_presence_fits_loop(hearing->registry, route->presence, hearing->now_ms))
+        !sk_presence_fits_loop(hearing->registry, unheard, route->presence, hearing->now_ms))
         return SK_RULE_NEVER;
     // The device's own returns give it no time anew. The site's do, but they end no alarm.
     bool is_found = sk_rule_row_exists(hearing->registry, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = route->device));
