@@ -197,6 +197,29 @@ static void a_bypassed_value_leaves_nothing_behind(void **state)
     assert_int_equal(sk_mqtt_count(site.w.node->broker.keyspace, SK_MQTT_KEY(AGENDA)), tasks);
 }
 
+static uint64_t former_ways(void)
+{
+    return sk_mqtt_count(site.w.node->broker.keyspace, SK_MQTT_KEY(FORMER));
+}
+
+static void a_former_link_is_kept_only_while_a_series_may_miss_it(void **state)
+{
+    MUST("MQTT LINK in/+ SERIES '' DESCRIBE * HOLD change LABELS device");
+    MUST("MQTT PUBLISH in/a '{\"water_leak\":0}' QOS 1");
+    uint64_t tasks = sk_mqtt_count(site.w.node->broker.keyspace, SK_MQTT_KEY(AGENDA));
+    MUST("MQTT LINK in/+ SERIES '' SKIP rssi DESCRIBE * HOLD change LABELS device");
+    assert_int_equal(former_ways(), 1);
+    wait_ms(MINUTE);
+    assert_int_equal(former_ways(), 0);
+    MUST("MQTT LINK in/+ SERIES '' SKIP water DESCRIBE * HOLD change LABELS device");
+    for (int days = 0; days < 31; days++) wait_ms(DAY);
+    assert_int_equal(former_ways(), 1);
+    MUST("DEL water_leak{device=a}");
+    for (int days = 0; days < 31; days++) wait_ms(DAY);
+    assert_int_equal(former_ways(), 0);
+    assert_int_equal(sk_mqtt_count(site.w.node->broker.keyspace, SK_MQTT_KEY(AGENDA)), tasks);
+}
+
 static void bypass_many(int topics)
 {
     char numbers[2 * 256] = "";
@@ -231,6 +254,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_heartbeat_does_not_end_a_bare_value, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_second_template_may_read_the_other_shape, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_bypassed_value_leaves_nothing_behind, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_former_link_is_kept_only_while_a_series_may_miss_it, site_open, site_close),
         cmocka_unit_test_setup_teardown(it_is_told_when_no_further_value_can_be_marked, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -73,6 +73,12 @@ static void find_read(const sk_keyspace *keyspace, bypassed_input *list, size_t 
 
 // ---- Rows ----
 
+static const char *cause_text(enum sk_bypass_cause cause)
+{
+    if (cause == SK_BYPASS_EDIT) return "was left out after an edit of its link or reading";
+    return cause == SK_BYPASS_GARBLED ? "had broken JSON" : "had another form";
+}
+
 // For `first`, and for the further values of its topic up to `end`, which then get no row of their own.
 static void add_row(bypassed_input *first, bypassed_input *end, sk_promises *out)
 {
@@ -87,10 +93,10 @@ static void add_row(bypassed_input *first, bypassed_input *end, sk_promises *out
     sk_log_escape(topic, sizeof topic, value->topic);
     const char *text = sk_promises_print(
         out,
-        "%s%s may be out of date, since a later message on %.100s had %s. Look at the sensor and make it report again, "
+        "%s%s may be out of date, since a later message on %.100s %s. Look at the sensor and make it report again, "
         "or see skein series retire",
         sk_log_escape(key, sizeof key, value->key), more ? sk_promises_print(out, " and %zu more", more) : "", topic,
-        value->is_garbled ? "broken JSON" : "another form, and went to a new series");
+        cause_text(value->cause));
     sk_promise row = {SK_PROMISE_BROKEN, sk_promises_print(out, "bypassed/%s", topic), "A rule may see an old value",
                       text};
     sk_promises_add_private(out, row, "bypassed",
@@ -116,7 +122,8 @@ void sk_promises_judge_bypassed(sk_node *node, sk_promises *out)
     }
     sk_buffer_deinit(&found);
     if (sk_bypassed_is_full(keyspace))
-        sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, "bypassed_full", "Old values may go unnoticed",
-                                          "Messages have passed by so many values that further ones raise no warning: "
-                                          "skein link show names a topic. Mend its device, or delete its series"});
+        sk_promises_add(
+            out, (sk_promise){SK_PROMISE_BROKEN, "bypassed_full", "Old values may go unnoticed",
+                              "Messages have passed by so many values that further ones raise no warning: "
+                              "skein link show names a topic. Mend its device, or delete series that nothing feeds"});
 }

@@ -9,16 +9,13 @@
 #include "site/broker/state/link_write.h"
 
 enum { REPORTS_MAX = 256 * SK_LINK_NEWS_KINDS }; // for as many links as there can be
-enum { OF_TOPICS_MAX = 256 };                    // and so many more that are one topic's
 enum { ROUTINE_FROM = 32 }; // somebody who tries a new link sends fewer bad messages, and looks at each
 
 static const sk_ns pause_between = 5 * SK_S;
 
-// The news of one kind about one link, with the texts of the last. Those that may bypass a value have a report for
-// each topic while there is room, so that one sensor's do not hide another's.
+// The news of one kind about one link, with the texts of the last.
 typedef struct report {
     uint64_t id, count;
-    uint64_t time_ms; // as in the news; 0 unless it is one topic's
     enum sk_link_news_kind kind;
     bool waits; // for later news of its kind
     size_t topic_size, reason_size;
@@ -39,16 +36,7 @@ static report *find(const sk_broker *broker, uint64_t id, enum sk_link_news_kind
 {
     for (size_t i = 0; i < count_of(broker); i++) {
         report *one = report_at(broker, i);
-        if (one->id == id && one->kind == kind && !one->time_ms) return one;
-    }
-    return NULL;
-}
-
-static report *find_of_topic(const sk_broker *broker, uint64_t id, sk_slice topic)
-{
-    for (size_t i = 0; i < count_of(broker); i++) {
-        report *one = report_at(broker, i);
-        if (one->id == id && one->time_ms && sk_slice_equal((sk_slice){one->topic, one->topic_size}, topic)) return one;
+        if (one->id == id && one->kind == kind) return one;
     }
     return NULL;
 }
@@ -107,16 +95,13 @@ void sk_mqtt_link_report(sk_broker *broker, uint64_t id, sk_link_news news)
     report *stored = news.kind == SK_LINK_FAILED ? find(broker, id, SK_LINK_STORED) : NULL;
     if (stored) stored->count = 0;
     news = sk_link_news_cut(news);
-    report *one = news.time_ms ? find_of_topic(broker, id, news.topic) : NULL;
-    if (!one && count_of(broker) >= OF_TOPICS_MAX) news.time_ms = 0;
-    if (!news.time_ms) one = find(broker, id, news.kind);
-    if (!one && count_of(broker) == REPORTS_MAX + OF_TOPICS_MAX) return;
+    report *one = find(broker, id, news.kind);
+    if (!one && count_of(broker) == REPORTS_MAX) return;
     if (!one) {
         sk_buffer_append(&broker->link_reports.list, &(report){.id = id, .kind = news.kind}, sizeof(report));
         one = report_at(broker, count_of(broker) - 1);
     }
     one->count++;
-    one->time_ms = news.time_ms;
     one->waits = can_wait(broker, id, news.kind);
     sk_slice topic = {one->topic, one->topic_size}, reason = {one->reason, one->reason_size};
     // A case that has been sent must not stay, or each harmless message would send it again as new.
@@ -185,7 +170,7 @@ static bool send_reports(sk_broker *broker, bool of_success)
     for (size_t i = 0; i < count_of(broker); i++) {
         report *one = report_at(broker, i);
         if (!one->count || one->waits || (one->kind == SK_LINK_STORED) != of_success) continue;
-        sk_link_news news = {one->kind, {one->topic, one->topic_size}, {one->reason, one->reason_size}, one->time_ms};
+        sk_link_news news = {one->kind, {one->topic, one->topic_size}, {one->reason, one->reason_size}};
         sk_mqtt_record step = sk_link_news_step(one->id, news, one->count, &room);
         sk_mqtt_log_add(broker, &step);
         one->count = 0;

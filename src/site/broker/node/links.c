@@ -11,6 +11,7 @@
 #include "site/broker/node/link_reports.h"
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/waiting.h"
+#include "site/broker/state/bypassed.h"
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
 #include "redis/keyspace/recall.h"
@@ -107,6 +108,14 @@ static bool origin_follows(enum sk_mqtt_route_kind kind, const sk_mqtt_message *
 static bool is_ours(const sk_mqtt_route *route, const sk_mqtt_message *message)
 {
     return origin_follows(route->kind, message) && (!message->arrived_ms || route->number <= message->heard);
+}
+
+bool sk_mqtt_bypasses(sk_broker *broker, const sk_mqtt_message *message)
+{
+    const sk_keyspace *keyspace = broker->keyspace;
+    if (broker->env->level < SK_LEVEL_6 || !(broker->link_count || sk_former_ways_exist(keyspace))) return false;
+    sk_mqtt_routes routes = sk_mqtt_routes_recall(keyspace, message->topic, &broker->last_routes);
+    return sk_bypassed_would_mark(keyspace, message, routes, sk_wall_look(broker->members).now_ms);
 }
 
 // ---- Gathering ----

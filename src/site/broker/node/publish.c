@@ -138,6 +138,7 @@ static bool needs_entry(const sk_mqtt_connection *connection, sk_mqtt_message *m
         return true;
     if (message->retain && (message->qos || !message->payload.size || !sk_mqtt_may_overlay(broker, message)))
         return true;
+    if (sk_mqtt_bypasses(broker, message)) return true;
     if (!(message->qos ? broker->totals.routes : broker->totals.qos0_routes)) return false;
     *routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     if (has_keeper(broker, message, *routes)) return true;

@@ -296,7 +296,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
     }
     if (step->kind == SK_MQTT_STEP_RIGHTS) sk_mqtt_rights_take(change, step);
     if (step->kind == SK_MQTT_STEP_WRITTEN) sk_mqtt_waiting_written(change, step->queue, step->sequence);
-    if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_bypassed_note(change, step->link, sk_link_take_step(change, step));
+    if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_link_take_step(change, step);
     if (step->kind == SK_MQTT_STEP_LINK_NEWS && step->news_kind == SK_LINK_NEWS_OF_REFUSAL)
         sk_refused_series_take_step(change, step);
     if (!in->attachment) return;

@@ -1,37 +1,62 @@
-// A value that holds until it changes is *bypassed* from a message on its topic that may have brought the change and could
-// not reach its series, until the series' next sample. From level 6 on, and in the default space.
+// A value that holds until it changes is only as good as the way by which the change would come. This answers whether a
+// message may have brought that change without reaching the series. The value is then *bypassed* until the series' next
+// sample. From level 6 on, and in the default space.
 //
 //     the value came as   the later message
 //     {"leak":0}          {"leak":1,"t":}     is broken JSON
-//     0                   {"value":1}         has another form, and makes a new series
+//     0                   {"state":"wet"}     has the other form
 //     {"leak":0}          1                   likewise
+//     in any form         in any form         would have changed it by a *former way*: a link or a declared reading
+//                                             as it was before an edit
 //
-// A sensor may use both forms on one topic, so only the message that makes a series counts, unless the value has
-// come just before it. Any of them may be a stray
-// one, so the value does not end as an unfed one does (unfed.h). People are warned (server/report/promise_bypassed.h).
+// JSON that merely omits a field bypasses nothing, and neither does a report of the device's own condition.
 //
-// The link's news of the message (link_health.h) give each such series a BYPASSED row. A sample ends it without any work,
-// and the row's task removes it later.
+// The message may be a stray one, so the value goes on holding, and people are warned (server/report/promise_bypassed.h).
+// unfed.h does not wait for a message: it ends the values whose known way an edit has cut, and keeps the former way here
+// for as long as any series could be missing a message.
+//
+// A message's origin asks first, and sends it through the log if it bypasses a value. Applying it gives the series a
+// BYPASSED row. A sample ends that without any work, and the row's task removes it later.
 #ifndef SK_SITE_BROKER_STATE_BYPASSED_H
 #define SK_SITE_BROKER_STATE_BYPASSED_H
 
-#include "site/broker/state/readings.h"
+#include "site/broker/state/route.h"
 #include "site/series/state/series.h"
 
-// For a message that is about to make a series. Whether its form bypasses a value.
-bool sk_bypassed_by_form(const sk_readings_link *link, const sk_readings *readings, sk_slice topic, uint64_t *work);
-void sk_bypassed_note(sk_mqtt_change *change, uint64_t link_id, sk_link_news news);
+// ---- Messages. `routes` are those of the topic ----
+
+bool sk_bypassed_would_mark(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
+                            uint64_t now_ms);
+// Call it before the links store the message, which is what its origin has seen.
+void sk_bypassed_mark(sk_mqtt_change *change, const sk_mqtt_message *message, sk_mqtt_routes routes);
 void sk_bypassed_run_task(sk_mqtt_change *change, sk_slice key);
+
+// ---- Former ways ----
+
+typedef struct sk_former_way {
+    sk_slice link;  // its row; empty: it was a declared reading
+    sk_slice topic; // not empty: only this topic has lost it
+    sk_slice key;   // of the declared reading's series
+} sk_former_way;
+
+void sk_former_way_keep(sk_mqtt_change *change, const sk_former_way *way, uint64_t edited_ms);
+uint64_t sk_former_way_edited_ms(const sk_keyspace *keyspace, const sk_former_way *way); // 0: it is not kept
+void sk_former_way_forget(sk_mqtt_change *change, const sk_former_way *way);
+bool sk_former_ways_exist(const sk_keyspace *keyspace);
+
+// ---- Bypassed values ----
+
+enum sk_bypass_cause { SK_BYPASS_FORM, SK_BYPASS_GARBLED, SK_BYPASS_EDIT }; // stored
 
 // It borrows from the space.
 typedef struct sk_bypassed_value {
     sk_slice key, topic;
     sk_series series;
     uint64_t since_ms; // when the first such message came
-    bool is_garbled;   // else it had another form
+    enum sk_bypass_cause cause;
 } sk_bypassed_value;
 
-bool sk_bypassed_is_full(const sk_keyspace *keyspace); // no further series gets a row
+bool sk_bypassed_is_full(const sk_keyspace *keyspace); // no further series gets a row, or no further link is kept
 // From a zeroed one on, in the order of their keys. False: there are no more.
 bool sk_bypassed_next(const sk_keyspace *keyspace, uint64_t now_ms, sk_bypassed_value *value);
 

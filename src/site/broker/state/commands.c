@@ -459,11 +459,32 @@ static uint64_t number_of(const sk_keyspace *keyspace, sk_mqtt_route_name route)
     return found ? row.meta : 0;
 }
 
-static bool has_options(const sk_keyspace *keyspace, uint64_t link, sk_slice options)
+// Leaves out those that only say when a reading is written and how long it is kept.
+static bool next_reading_option(sk_slice *options, sk_link_option *out)
 {
-    sk_value row;
-    return sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, link), &row) &&
-           sk_slice_equal(sk_mqtt_route_parse(row.bytes).name, options);
+    while (sk_link_option_next(options, out)) {
+        if (out->kind != SK_LINK_GATHER && out->kind != SK_LINK_CHANGED) return true;
+    }
+    return false;
+}
+
+// Whether the link would make the same of each message if its row had this name.
+static bool reads_alike(const sk_keyspace *keyspace, uint64_t link, sk_slice name)
+{
+    sk_value value;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, link), &value)) return false;
+    sk_mqtt_route_name row = sk_mqtt_route_parse(value.bytes);
+    sk_readings_link old = sk_readings_link_of(row, 0);
+    row.name = name;
+    sk_readings_link given = sk_readings_link_of(row, 0);
+    sk_link_option one, other;
+    while (next_reading_option(&old.options, &one)) {
+        if (!next_reading_option(&given.options, &other) || one.kind != other.kind ||
+            !sk_slice_equal(one.first, other.first) || !sk_slice_equal(one.second, other.second))
+            return false;
+    }
+    return !next_reading_option(&given.options, &other) && sk_slice_equal(old.time, given.time) &&
+           sk_slice_equal(old.labels, given.labels) && old.has_options == given.has_options;
 }
 
 // NULL, or why the link would never store anything. The router judges other spaces (site/broker/node/routing.c).
@@ -520,7 +541,7 @@ void sk_run_mqtt_link(sk_command_call *call)
     sk_mqtt_change change;
     sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     if (link) {
-        if (options.size && !has_options(call->keyspace, link, sk_buffer_slice(&options)))
+        if (options.size && !reads_alike(call->keyspace, link, sk_buffer_slice(&options)))
             sk_unfed_plan_link(&change, link);
         forget_health(&change, link);
         change.totals.routes_version++; // so that its copies are renewed

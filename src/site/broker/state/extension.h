@@ -40,7 +40,7 @@ typedef struct sk_mqtt_extension {
     // From level 6 on. Whether Modbus polls this device, or a declared reading of it is stored in the series. With
     // `counts_unnamed`, the one for all that no other names is taken to be.
     bool (*feeds)(const sk_keyspace *keyspace, sk_slice id, sk_slice series, bool counts_unnamed, uint64_t *work);
-    // From level 6 on. Appends the sized keys of the series of this topic's declared readings, up to `most`.
+    // From level 6 on. Appends the sized keys of the series of this topic's declared JSON readings, up to `most`.
     void (*list_declared)(const sk_keyspace *keyspace, sk_slice topic, size_t most, sk_buffer *keys, uint64_t *work);
     // It sees each message of the log or the spool, wanted or not, before that is retained. It must not publish.
     void (*overhear)(sk_keyspace *keyspace, const sk_mqtt_message *message);

@@ -43,7 +43,7 @@ static sk_slice cut(sk_slice text)
 
 sk_link_news sk_link_news_cut(sk_link_news news)
 {
-    return (sk_link_news){news.kind, cut(news.topic), cut(news.reason), news.time_ms};
+    return (sk_link_news){news.kind, cut(news.topic), cut(news.reason)};
 }
 
 // ---- Reading ----
@@ -132,7 +132,6 @@ sk_mqtt_record sk_link_news_step(uint64_t id, sk_link_news news, uint64_t count,
     sk_buffer_clear(room);
     sk_write_varint(room, count);
     sk_write_sized(room, news.reason);
-    if (news.time_ms) sk_write_varint(room, news.time_ms);
     return (sk_mqtt_record){SK_MQTT_STEP_LINK_NEWS, .link = id, .news_kind = news.kind, .name = news.topic,
                             .bytes = sk_buffer_slice(room)};
 }
@@ -146,14 +145,12 @@ static bool exists(sk_keyspace *keyspace, uint64_t id)
     return false;
 }
 
-sk_link_news sk_link_take_step(sk_mqtt_change *change, const sk_mqtt_record *step)
+void sk_link_take_step(sk_mqtt_change *change, const sk_mqtt_record *step)
 {
     sk_reader in = sk_reader_make(step->bytes);
     uint64_t count = sk_read_varint(&in);
     sk_link_news news = {(enum sk_link_news_kind)step->news_kind, step->name, .reason = sk_read_sized(&in)};
-    if (change->totals.level >= SK_LEVEL_6 && sk_reader_left(&in)) news.time_ms = sk_read_varint(&in);
     if (change->totals.level < SK_LEVEL_4 || in.bad || !step->news_kind || step->news_kind >= SK_LINK_NEWS_KINDS)
-        return (sk_link_news){0};
+        return;
     if (exists(change->keyspace, step->link)) note(change, step->link, news, count);
-    return news;
 }

@@ -23,7 +23,6 @@ enum sk_link_news_kind {
 typedef struct sk_link_news {
     enum sk_link_news_kind kind;
     sk_slice topic, reason; // either may be empty
-    uint64_t time_ms;       // of the message's arrival, if it may bypass a value (bypassed.h); else 0
 } sk_link_news;
 
 enum { SK_LINK_TEXT_MAX = 200 }; // of a topic or a reason that is kept; decides outcomes
@@ -51,6 +50,6 @@ bool sk_link_had_lately(const sk_link_health *health, enum sk_link_news_kind kin
 void sk_link_note(sk_mqtt_change *change, unsigned level, uint64_t id, sk_link_news news);
 // SK_MQTT_STEP_LINK_NEWS, which stands for `count` news of one kind.
 sk_mqtt_record sk_link_news_step(uint64_t id, sk_link_news news, uint64_t count, sk_buffer *room);
-sk_link_news sk_link_take_step(sk_mqtt_change *change, const sk_mqtt_record *step); // they borrow from the step
+void sk_link_take_step(sk_mqtt_change *change, const sk_mqtt_record *step);
 
 #endif

@@ -9,8 +9,8 @@
 // These reasons are stored, and decide outcomes.
 #define SK_LINK_OVERFLOW    "it has more than 256 numbers: choose some with FIELD"
 #define SK_LINK_BROKEN_JSON "its JSON is broken or cut short" // from level 6 on, like the next two of bypassed.h
-#define SK_LINK_NOW_JSON    "it is JSON and makes a new series, though its topic has brought bare values"
-#define SK_LINK_NOW_BARE    "it is a bare value and makes a new series, though its topic has brought JSON"
+#define SK_LINK_NOW_JSON    "it is JSON, though its topic has brought bare values"
+#define SK_LINK_NOW_BARE    "it is a bare value, though its topic has brought JSON"
 
 // Whether the last case stays, so that the next is only counted.
 static inline bool sk_link_loss_outweighs(sk_slice reason, sk_slice next_reason, bool is_same_topic)

@@ -5,10 +5,8 @@
 #include "base/text.h"
 #include "redis/commit/prepared.h"
 #include "redis/part.h"
-#include "site/broker/state/bypassed.h"
 #include "site/broker/state/entity_link.h"
 #include "site/broker/state/extension.h"
-#include "site/broker/state/link_loss.h"
 #include "site/broker/state/readings.h"
 #include "redis/keyspace/recall.h"
 #include "redis/request.h"
@@ -95,26 +93,7 @@ static bool read_message(const sk_link_write *write, sk_mqtt_route_name row, sk_
     bool has_samples = any && !(link.is_blind && readings->has_only_words);
     *made = (sk_link_made){readings->news, readings->is_whole, has_samples && !readings->has_own_time, readings->work,
                            has_samples};
-    bool is_garbled = sk_slice_equal(made->news.reason, sk_slice_text(SK_LINK_BROKEN_JSON));
-    if (is_garbled && link.keyspace && link.keyspace->is_default) made->news.time_ms = write->time_ms;
     return any;
-}
-
-// Whether a link of the owner's may bypass values by the form of this message.
-static bool minds_form(const sk_link_write *write, const sk_readings *readings)
-{
-    return write->level >= SK_LEVEL_6 && write->keyspace && write->keyspace->is_default && !readings->has_only_words &&
-           !sk_link_is_of_entities(write->link);
-}
-
-static void check_form(const sk_link_write *write, const sk_readings *readings, sk_link_made *made)
-{
-    sk_readings_link link = sk_readings_link_of(write->link, 0);
-    link.keyspace = write->keyspace;
-    if (sk_bypassed_by_form(&link, readings, write->topic, &made->work))
-        made->news =
-            (sk_link_news){SK_LINK_UNREAD, write->topic,
-                           sk_slice_text(readings->has_members ? SK_LINK_NOW_JSON : SK_LINK_NOW_BARE), write->time_ms};
 }
 
 static bool has_maker(const sk_link_write *write)
@@ -135,10 +114,7 @@ static sk_link_made make_samples(const sk_link_write *write, sk_mqtt_route_name 
     sk_link_made made;
     sk_buffer first = {0};
     if (read_message(write, row, &readings, &made)) {
-        bool minds = minds_form(write, &readings);
-        bool creates = (minds || has_maker(write)) && may_create(write->keyspace, &readings);
-        if (creates && minds) check_form(write, &readings, &made);
-        if (creates && has_maker(write)) name_maker(write, &readings, &first);
+        if (has_maker(write) && may_create(write->keyspace, &readings)) name_maker(write, &readings, &first);
         sk_command_encode(command, readings.argc, readings.argv);
     }
     sk_buffer_deinit(&first);
@@ -331,14 +307,12 @@ enum sk_link_outcome sk_link_write_apply(sk_keyspace *keyspace, const sk_command
 }
 
 static enum sk_link_outcome append_readings(sk_keyspace *keyspace, const sk_command_context *context,
-                                            const sk_link_write *write, sk_readings *readings, sk_link_made *made,
-                                            sk_buffer *reply)
+                                            const sk_link_write *write, sk_readings *readings, sk_buffer *reply)
 {
     bool creates = !write->keyspace;
     enum sk_link_outcome outcome = check_series(keyspace, context->level, readings->argc, readings->argv, &creates);
     if (sk_link_is_obstacle(outcome)) return meet_obstacle(outcome, reply);
     sk_buffer first = {0};
-    if (creates && minds_form(write, readings)) check_form(write, readings, made);
     if (creates && has_maker(write)) name_maker(write, readings, &first);
     outcome = append_checked(keyspace, context, readings->argc, readings->argv, reply);
     sk_buffer_deinit(&first);
@@ -353,7 +327,7 @@ sk_link_done sk_link_write_now(sk_keyspace *keyspace, const sk_command_context *
     if (sk_link_makes_series(write->link.kind)) {
         sk_readings readings;
         done.was_tried = read_message(write, row_in_space(write), &readings, &done.made);
-        if (done.was_tried) done.outcome = append_readings(keyspace, context, write, &readings, &done.made, reply);
+        if (done.was_tried) done.outcome = append_readings(keyspace, context, write, &readings, reply);
         sk_readings_deinit(&readings);
         return done;
     }

@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "mqtt/order_mark.h"
 #include "mqtt/topic.h"
+#include "site/broker/state/bypassed.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
@@ -283,8 +284,10 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
     sk_mqtt_tell(change,
                  SK_MQTT_RECORD(EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly, .bytes = bytes));
     if (way == MERGED || (way == LOGGED && !sent_directly)) tell_extension(change, &message, is_replay);
-    if (!(message.qos ? change->totals.routes : change->totals.qos0_routes)) return;
+    if (!(message.qos ? change->totals.routes : change->totals.qos0_routes) && !sk_former_ways_exist(change->keyspace))
+        return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
+    if (way != BEHIND) sk_bypassed_mark(change, &message, routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
@@ -347,6 +350,7 @@ void sk_mqtt_publish_ahead(sk_mqtt_change *change, sk_slice bytes, uint64_t hear
     replace_retained(change, &message, bytes, heard);
     tell_extension(change, &message, is_replayed(change, &message));
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
+    sk_bypassed_mark(change, &message, routes);
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
         if (sk_link_writes(route->kind) && (message.arrived_ms || !sk_link_is_foreign(route->kind)))

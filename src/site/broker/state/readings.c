@@ -602,7 +602,6 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
     if (!fits) all.loss = "it has more than 64 KiB";
     else if (payload.size) read_payload(&all, message->topic, payload);
     readings->has_only_words = all.count == all.unreadable_count;
-    readings->has_members = all.has_members;
     readings->is_whole = !all.loss && (all.count || !payload.size);
     if (all.loss)
         readings->news =

@@ -26,7 +26,6 @@ typedef struct sk_readings {
     bool is_whole;                                // it gave samples and lost none, or has none to give
     bool has_own_time;                            // else Skein chose it, mostly as `now_ms`: it must replace no sample
     bool has_only_words;                          // all its batches are of readings that are no numbers
-    bool has_members;                             // the payload is an object or an array
     sk_link_news news;                            // what its link's owner should know; borrows from the message
     uint64_t work;
     sk_buffer words;

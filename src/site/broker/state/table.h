@@ -58,6 +58,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_MOVED = 'V',        // node                                       ranges of numbers: moved.h
     SK_MQTT_ROW_AHEAD = 'E',        // run, last number     the first number      ahead.h; level 6
     SK_MQTT_ROW_BYPASSED = 's',     // series               since when            bypassed.h; level 6
+    SK_MQTT_ROW_FORMER = 'w',       // a former way         when it was edited    likewise
     SK_MQTT_ROW_AGENDA = 'A',       // time, task, name. No letter may sort before this one
 };
 // clang-format on

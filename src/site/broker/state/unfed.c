@@ -3,23 +3,33 @@
 #include "base/level.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
+#include "redis/keyspace/trash.h"
+#include "site/broker/state/bypassed.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/publish.h"
 #include "site/broker/state/sources.h"
 #include "site/broker/state/waiting.h"
 #include "site/series/format/origin.h"
+#include "site/series/state/record.h"
 #include "site/series/state/index.h"
 #include "site/series/state/value.h"
 
 // These decide outcomes. The cost is of a budget that counts rows.
-enum { GRACE_MS = 30 * 1000, ENDING_COST = 64 };
+enum { GRACE_MS = 30 * 1000, ENDING_COST = 64, COPIES_MAX = 1024 };
+#define REVIEW_MS (UINT64_C(30) * 24 * 3600 * 1000) // It is rare, since a review writes to an idle site's flash.
 enum { NEAR_MS = 5 * 1000 }; // A message so near a sample has brought it, or the same reading in another form.
+
+enum task_flag {
+    REPEATS = 1, // a later pass must follow this one
+    DOUBTS = 2,  // this pass has seen a series that may miss messages of the former way
+    REVIEWS = 4, // it only asks that, and ends no value
+};
 
 // A task's name is this, as three varints and the sized texts.
 typedef struct task {
-    uint64_t edited_ms;    // by the space's clock
-    uint64_t sequence;     // at the edit
-    uint64_t repeats;      // not 0: a later pass must follow this one
+    uint64_t edited_ms; // by the space's clock
+    uint64_t sequence;  // at the edit
+    uint64_t flags;
     sk_slice link;         // the former link's row; empty: the path was a declared reading
     sk_slice topic;        // not empty: only this topic has lost its path
     sk_slice label, value; // not empty: only series with this label can be meant
@@ -35,7 +45,7 @@ static void plan(sk_mqtt_change *change, const task *one, uint64_t due_ms)
     sk_buffer name = {0};
     sk_write_varint(&name, one->edited_ms);
     sk_write_varint(&name, one->sequence);
-    sk_write_varint(&name, one->repeats);
+    sk_write_varint(&name, one->flags);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) sk_write_sized(&name, texts[i]);
     sk_mqtt_plan(change, SK_MQTT_TASK_UNFED, sk_buffer_slice(&name), 0, due_ms);
     sk_buffer_deinit(&name);
@@ -48,20 +58,31 @@ static task read_task(sk_slice name)
     sk_slice *texts[] = {&one.link, &one.topic, &one.label, &one.value, &one.key, &one.after};
     one.edited_ms = sk_read_varint(&in);
     one.sequence = sk_read_varint(&in);
-    one.repeats = sk_read_varint(&in);
+    one.flags = sk_read_varint(&in);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) *texts[i] = sk_read_sized(&in);
     return one;
+}
+
+static sk_former_way way_of(const task *one)
+{
+    return (sk_former_way){one->link, one->topic, one->key};
 }
 
 static void plan_edit(sk_mqtt_change *change, task one)
 {
     sk_series_store store = sk_series_store_of(change->keyspace);
-    if (change->totals.level < SK_LEVEL_6 ||
-        !(one.label.size ? sk_series_with_label(&store, one.label, one.value, NULL, 0) : sk_series_total(&store)))
-        return;
+    uint64_t count =
+        one.label.size ? sk_series_with_label(&store, one.label, one.value, NULL, 0) : sk_series_total(&store);
+    if (change->totals.level < SK_LEVEL_6 || !(count || sk_trash_copies(change->keyspace)->count)) return;
+    sk_buffer link = {0};
+    sk_buffer_set(&link, one.link); // it is borrowed from the table
+    one.link = sk_buffer_slice(&link);
     one.edited_ms = change->keyspace->clock_ms;
     one.sequence = change->totals.sequence;
     plan(change, &one, one.edited_ms + GRACE_MS);
+    sk_former_way way = way_of(&one);
+    sk_former_way_keep(change, &way, one.edited_ms);
+    sk_buffer_deinit(&link);
 }
 
 void sk_unfed_plan_link(sk_mqtt_change *change, uint64_t link)
@@ -262,14 +283,38 @@ static bool holds_without_links(inquiry *in)
            sk_series_holds_on(series); // any other value runs out
 }
 
-static bool is_unfed(const sk_mqtt_change *change, inquiry *in, sk_slice key, const sk_series *series)
+enum verdict { FED, DOUBTFUL, UNFED };
+
+static enum verdict judge(inquiry *in, sk_slice key, const sk_series *series)
 {
     if (!series->filled || series->source.size || series->view.bucket_ms || sk_labels_are_of_copy(series->labels) ||
-        sk_text_begins(key, sk_slice_text(SK_PRESENCE_METRIC "{")) || was_read_since(change, in, series))
-        return false;
+        sk_text_begins(key, sk_slice_text(SK_PRESENCE_METRIC "{")))
+        return FED;
     in->search.key = key;
     in->series = series;
-    return (in->task->link.size ? has_lost_link(in) : has_lost_reading(in, series->labels)) && holds_without_links(in);
+    in->misses_any = false;
+    bool has_lost = in->task->link.size ? has_lost_link(in) : has_lost_reading(in, series->labels);
+    bool is_at_risk = (has_lost || in->misses_any) && holds_without_links(in);
+    in->series = NULL;
+    return !is_at_risk ? FED : has_lost ? UNFED : DOUBTFUL;
+}
+
+// An undo would bring such a series back.
+static bool doubts_trash(inquiry *in)
+{
+    sk_tree_cursor cursor;
+    sk_slice name;
+    sk_value copy;
+    sk_series series;
+    sk_tree_seek(&cursor, sk_trash_copies(in->search.keyspace), (sk_slice){0});
+    for (size_t steps = 0; sk_tree_next(&cursor, &name, &copy); steps++, in->search.work++) {
+        if (steps == COPIES_MAX) return true;
+        if (!sk_is_series(&copy)) continue;
+        sk_reader key = sk_reader_make(name);
+        sk_series_view(sk_value_branch(&copy), &series);
+        if (judge(in, sk_read_sized(&key), &series) != FED) return true;
+    }
+    return false;
 }
 
 bool sk_unfed_end_value(sk_mqtt_change *change, sk_slice key)
@@ -295,12 +340,27 @@ static bool has_waiting_readings(const sk_keyspace *keyspace, const task *one)
     return false;
 }
 
+static void end_pass(sk_mqtt_change *change, inquiry *in, task one, int64_t *budget)
+{
+    in->search.work = 0;
+    bool repeats = one.flags & REPEATS, doubts = (one.flags & DOUBTS) || doubts_trash(in);
+    change->keyspace->machine.work += in->search.work;
+    *budget -= (int64_t)in->search.work;
+    sk_former_way way = way_of(&one);
+    one.flags = repeats ? 0 : REVIEWS;
+    one.after = (sk_slice){0};
+    bool is_last_edit = sk_former_way_edited_ms(change->keyspace, &way) == one.edited_ms;
+    if (repeats) plan(change, &one, change->keyspace->clock_ms + GRACE_MS);
+    else if (is_last_edit && doubts) plan(change, &one, change->keyspace->clock_ms + REVIEW_MS);
+    else if (is_last_edit) sk_former_way_forget(change, &way);
+}
+
 void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
 {
     task one = read_task(name);
     inquiry in = {.search.keyspace = change->keyspace, .task = &one};
     if (one.link.size) in.former = sk_readings_link_of(sk_mqtt_route_parse(one.link), 0);
-    one.repeats |= has_waiting_readings(change->keyspace, &one);
+    if (!(one.flags & REVIEWS) && has_waiting_readings(change->keyspace, &one)) one.flags |= REPEATS;
     sk_filter filter = {one.label.size > 0, {{.name = one.label, .values = one.value}}};
     sk_buffer key = {0};
     bool has_more;
@@ -312,18 +372,15 @@ void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
         sk_buffer_set(&key, search.key);
         one.after = sk_buffer_slice(&key);
         in.search.work = 1 + search.work;
-        if (search.matches && is_unfed(change, &in, one.after, &search.series))
-            one.repeats |= !sk_unfed_end_value(change, one.after);
+        enum verdict verdict = search.matches ? judge(&in, one.after, &search.series) : FED;
+        bool ends = verdict == UNFED && !(one.flags & REVIEWS) && !was_read_since(change, &in, &search.series);
+        if (verdict != FED) one.flags |= DOUBTS;
+        if (ends && !sk_unfed_end_value(change, one.after)) one.flags |= REPEATS;
         change->keyspace->machine.work += in.search.work;
         *budget -= (int64_t)in.search.work;
     } while (*budget > 0);
-    if (has_more) {
-        plan(change, &one, change->keyspace->clock_ms);
-    } else if (one.repeats) {
-        one.repeats = 0;
-        one.after = (sk_slice){0};
-        plan(change, &one, change->keyspace->clock_ms + GRACE_MS);
-    }
+    if (has_more) plan(change, &one, change->keyspace->clock_ms);
+    else end_pass(change, &in, one, budget);
     sk_buffer_deinit(&key);
     sk_buffer_deinit(&in.found);
     sk_buffer_deinit(&in.scratch);

@@ -13,6 +13,10 @@
 //
 // Neither its nesting nor a retained message spares a value whose link has lost LEAF, or the topic on which it could come
 // bare. A sensor may send its state in JSON and each change bare, on a topic that it has not used yet.
+//
+// A value that stays, or that a later sample renews, may still miss a form that its sensor has not sent yet. So the edit
+// also leaves the former way to bypassed.h, which judges by the messages that come. The task looks again each month, and
+// forgets that way once no series could miss any of them.
 #ifndef SK_SITE_BROKER_STATE_UNFED_H
 #define SK_SITE_BROKER_STATE_UNFED_H
 

@@ -5,7 +5,6 @@
 #include "base/level.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/site_time.h"
-#include "site/broker/state/bypassed.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/room.h"
 
@@ -202,7 +201,6 @@ static enum sk_link_outcome try_write(sk_mqtt_change *change, const sk_link_writ
     bool is_over = !sk_link_is_obstacle(done.outcome);
     if (!is_over && (!tells || done.outcome == SK_LINK_LOCKED)) return done.outcome;
     if (is_over) sk_link_note(change, write->level, id, done.made.news);
-    if (is_over) sk_bypassed_note(change, id, done.made.news);
     sk_link_news news = {.kind = SK_LINK_STORED, .topic = write->topic};
     if (done.outcome != SK_LINK_WRITTEN) news = sk_link_news_of_reply(write->topic, sk_buffer_slice(&change->reply));
     if (done.was_tried) sk_link_note(change, write->level, id, news);

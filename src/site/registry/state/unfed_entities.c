@@ -44,6 +44,16 @@ bool sk_entities_feed(const sk_keyspace *keyspace, sk_slice id, sk_slice series,
     return feeds;
 }
 
+static bool reads_json(const sk_entity *entity, sk_slice topic)
+{
+    for (sk_slice items = entity->items, fed, template; sk_entity_next(&items, SK_ENTITY_FEED, &fed, &template);) {
+        if (sk_slice_equal(fed, topic) && template.size &&
+            memmem(template.data, template.size, "value_json", strlen("value_json")))
+            return true;
+    }
+    return false;
+}
+
 void sk_entities_list_series(const sk_keyspace *keyspace, sk_slice topic, size_t most, sk_buffer *keys, uint64_t *work)
 {
     sk_buffer series = {0};
@@ -53,7 +63,9 @@ void sk_entities_list_series(const sk_keyspace *keyspace, sk_slice topic, size_t
          most--, ++*work) {
         sk_slice key = name, id;
         sk_text_next(&key, '/', &id);
-        if (!feed.meta || !sk_entity_get(keyspace, id, key, &entity) || sk_entity_is_for_unnamed(&entity)) continue;
+        if (!feed.meta || !sk_entity_get(keyspace, id, key, &entity) || sk_entity_is_for_unnamed(&entity) ||
+            !reads_json(&entity, topic))
+            continue;
         sk_entity_series(&series, id, key, &entity);
         sk_write_sized(keys, sk_buffer_slice(&series));
     }
