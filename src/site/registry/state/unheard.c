@@ -87,17 +87,18 @@ void sk_unheard_follow_presence(sk_mqtt_change *change, sk_slice id, sk_presence
     else sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));
 }
 
-static bool is_presence(sk_slice key)
-{
-    return sk_text_begins(key, sk_slice_text(SK_PRESENCE_METRIC "{"));
-}
-
+// Only a link gives a series a nesting. Others may be a program's, such as a set-point.
 static bool has_readings(const sk_keyspace *keyspace, sk_slice id)
 {
+    enum { SERIES_MAX = 16 }; // it decides outcomes
     sk_series_store store = sk_series_store_of(keyspace);
-    sk_slice key;
-    uint64_t count = sk_series_with_label(&store, sk_slice_text("device"), id, &key, 1);
-    return count > 1 || (count && !is_presence(key)) || sk_device_has_feed(keyspace, id);
+    sk_slice keys[SERIES_MAX];
+    sk_series series;
+    if (sk_device_has_feed(keyspace, id)) return true;
+    for (size_t i = 0, count = sk_series_of_device(&store, id, keys, SERIES_MAX).count; i < count; i++) {
+        if (sk_series_get(&store, keys[i], &series) && series.nesting) return true;
+    }
+    return false;
 }
 
 bool sk_device_can_loop(const sk_keyspace *keyspace, sk_slice id)
@@ -197,13 +198,16 @@ static bool may_be_clearing(const sk_series_event *event)
 // A link's sample may come from a replay, so its message decides, unless the device connects itself.
 void sk_unheard_hear_samples(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    if (event->kind != SK_SERIES_ADDED || event->is_history || event->step_ms || !event->level) return;
-    if (!has_unheard(keyspace)) return;
+    bool is_linked = event->is_linked || event->kind == SK_SERIES_UNREADABLE;
+    if (!is_linked && (event->kind != SK_SERIES_ADDED || event->is_history || !event->level)) return;
+    if (event->step_ms || !has_unheard(keyspace)) return;
     sk_slice id = sk_labels_own_device(event->series->labels);
     sk_unheard unheard;
     if (!id.size || id.size > SK_DEVICE_WORD_MAX || !sk_unheard_get(keyspace, id, &unheard)) return;
-    if (event->is_linked) {
-        if (!is_presence(event->key) && !sk_device_has_feed(keyspace, id)) sk_unheard_end_loop(keyspace, id);
+    if (is_linked) {
+        bool is_presence = sk_text_begins(event->key, sk_slice_text(SK_PRESENCE_METRIC "{"));
+        if (!is_presence && (unheard.has_returned || !sk_device_has_feed(keyspace, id)))
+            sk_unheard_end_loop(keyspace, id);
     } else if (is_since(keyspace, event, unheard.since_ms) &&
                sk_entities_feed(keyspace, id, event->key, false, &keyspace->machine.work) && !may_be_clearing(event)) {
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(UNHEARD, id));

@@ -11,10 +11,10 @@
 // A device in a *boot loop* connects again and again, so it is never lost for long, or not at all. Therefore the row also
 // begins when a connection breaks early. It then ends with any message on the topic of a reading, with such a sample, with
 // a connection that lasts, or with a goodbye. So a row beside a presence is of this kind. A device without declared
-// readings gets one too if it has series, and any sample of a link ends that.
+// readings gets one too if a link has stored some, and whatever a link reads ends that.
 //
 // The return from a longer loss begins the row's time anew, since the device may have been mended. That happens only once,
-// or a slow loop would never be found.
+// or a slow loop would never be found. From then on a link's reading ends any such row, since the device may be a sleeper.
 #ifndef SK_SITE_REGISTRY_STATE_UNHEARD_H
 #define SK_SITE_REGISTRY_STATE_UNHEARD_H
 
