@@ -1,5 +1,5 @@
 // Messages that lose readings: those with more numbers than a link stores, and broken JSON.
-#include "site/broker/state/table.h"
+#include "site/broker/state/publish.h"
 #include "test/support/timed_node.h"
 
 static bool is_told(void)
@@ -220,6 +220,34 @@ static void a_former_link_is_kept_only_while_a_series_may_miss_it(void **state)
     assert_int_equal(sk_mqtt_count(site.w.node->broker.keyspace, SK_MQTT_KEY(AGENDA)), tasks);
 }
 
+// Its origin has found that it concerns no held value, when the routes had this version.
+static uint64_t rows_after_cleared_leak(uint64_t routes_version)
+{
+    sk_keyspace *fork = sk_keyspace_fork(site.w.node->broker.keyspace, NULL);
+    sk_buffer bytes = {0};
+    sk_mqtt_change change;
+    sk_mqtt_message_write(&bytes, &(sk_mqtt_message){.topic = sk_slice_text("in/a"), .payload = sk_slice_text("1")});
+    sk_mqtt_change_begin(&change, fork);
+    sk_mqtt_publish_step(&change,
+                         SK_MQTT_RECORD(STEP_PUBLISH, .base = routes_version, .bytes = sk_buffer_slice(&bytes)));
+    sk_mqtt_change_end(&change);
+    uint64_t rows = sk_mqtt_count(fork, SK_MQTT_KEY(BYPASSED));
+    fork->machine.ops->close(&fork->machine);
+    sk_buffer_deinit(&bytes);
+    return rows;
+}
+
+static void a_message_that_an_edit_overtakes_is_asked_about_again(void **state)
+{
+    MUST("MQTT LINK in/+ SERIES leak DESCRIBE * HOLD change LABELS device");
+    MUST("MQTT PUBLISH in/a 0 QOS 1");
+    wait_ms(MINUTE);
+    uint64_t before = sk_mqtt_totals_of(site.w.node->broker.keyspace).routes_version;
+    MUST("MQTT UNLINK in/+ SERIES leak");
+    assert_int_equal(rows_after_cleared_leak(before), 1);
+    assert_int_equal(rows_after_cleared_leak(sk_mqtt_totals_of(site.w.node->broker.keyspace).routes_version), 0);
+}
+
 static void bypass_many(int topics)
 {
     char numbers[2 * 256] = "";
@@ -255,6 +283,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_second_template_may_read_the_other_shape, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_bypassed_value_leaves_nothing_behind, site_open, site_close),
         cmocka_unit_test_setup_teardown(a_former_link_is_kept_only_while_a_series_may_miss_it, site_open, site_close),
+        cmocka_unit_test_setup_teardown(a_message_that_an_edit_overtakes_is_asked_about_again, site_open, site_close),
         cmocka_unit_test_setup_teardown(it_is_told_when_no_further_value_can_be_marked, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,6 +24,7 @@
 #include "site/broker/node/waiting.h"
 #include "site/broker/node/writes.h"
 #include "site/broker/state/apply.h"
+#include "site/broker/state/bypassed.h"
 #include "site/broker/state/readers.h"
 
 enum { SCRATCH_KEPT = 64 * 1024, GARBAGE_A_TURN = 1024 };
@@ -280,6 +281,7 @@ static void take_events(sk_broker *broker)
     if (broker->attachment.id && broker->totals.dropped > dropped)
         broker->events.dropping_until = broker->env->now + dropping_shown;
     broker->link_count = broker->totals.qos0_routes ? sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LINK)) : 0;
+    broker->has_former_ways = sk_former_ways_exist(broker->keyspace);
     broker->has_rights = broker->totals.routes && sk_mqtt_rights_version(broker->keyspace);
     if (!broker->attachment.id || routes_version != broker->totals.routes_version || links != broker->link_count)
         broker->engines->spaces->overheard = broker->link_count && links_channels(broker->keyspace);

@@ -110,12 +110,18 @@ static bool is_ours(const sk_mqtt_route *route, const sk_mqtt_message *message)
     return origin_follows(route->kind, message) && (!message->arrived_ms || route->number <= message->heard);
 }
 
-bool sk_mqtt_bypasses(sk_broker *broker, const sk_mqtt_message *message)
+enum sk_mqtt_bypass sk_mqtt_bypass_of(sk_broker *broker, const sk_mqtt_message *message)
 {
     const sk_keyspace *keyspace = broker->keyspace;
-    if (broker->env->level < SK_LEVEL_6 || !(broker->link_count || sk_former_ways_exist(keyspace))) return false;
+    if (broker->env->level < SK_LEVEL_6) return SK_MQTT_BYPASS_POSSIBLE; // the level may be about to rise
+    if (!broker->link_count && !broker->has_former_ways) return SK_MQTT_BYPASS_NONE;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(keyspace, message->topic, &broker->last_routes);
-    return sk_bypassed_would_mark(keyspace, message, routes, sk_wall_look(broker->members).now_ms);
+    uint64_t work = 0;
+    bool may = (routes.count || broker->has_former_ways) && sk_bypassed_may_concern(keyspace, message, routes, &work);
+    broker->budget.incurred += work * SK_MQTT_STEPS_OF_UNIT;
+    if (!may) return SK_MQTT_BYPASS_NONE;
+    bool marks = sk_bypassed_would_mark(keyspace, message, routes, sk_wall_look(broker->members).now_ms);
+    return marks ? SK_MQTT_BYPASS_FOUND : SK_MQTT_BYPASS_POSSIBLE;
 }
 
 // ---- Gathering ----

@@ -57,7 +57,8 @@ void sk_mqtt_append(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_m
 // After it is logged, or for a repeat: the next answer waits for the links that the log follows.
 void sk_mqtt_links_await(sk_mqtt_connection *connection, const sk_mqtt_message *message, enum sk_mqtt_way way);
 
-// Whether the log must get the message, since it bypasses a held value (site/broker/state/bypassed.h).
-bool sk_mqtt_bypasses(sk_broker *broker, const sk_mqtt_message *message);
+// Whether the message bypasses a held value (site/broker/state/bypassed.h). If it does, the log must get it.
+enum sk_mqtt_bypass { SK_MQTT_BYPASS_NONE, SK_MQTT_BYPASS_POSSIBLE, SK_MQTT_BYPASS_FOUND };
+enum sk_mqtt_bypass sk_mqtt_bypass_of(sk_broker *broker, const sk_mqtt_message *message);
 
 #endif

@@ -138,7 +138,6 @@ static bool needs_entry(const sk_mqtt_connection *connection, sk_mqtt_message *m
         return true;
     if (message->retain && (message->qos || !message->payload.size || !sk_mqtt_may_overlay(broker, message)))
         return true;
-    if (sk_mqtt_bypasses(broker, message)) return true;
     if (!(message->qos ? broker->totals.routes : broker->totals.qos0_routes)) return false;
     *routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     if (has_keeper(broker, message, *routes)) return true;
@@ -348,8 +347,9 @@ static bool publish_ordered(sk_mqtt_connection *connection, const sk_mqtt_publis
     sk_mqtt_routes routes = {0};
     bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id
     sk_mqtt_lane *current = sk_mqtt_lane_of(connection);
-    bool logged = needs_entry(connection, &message, &routes) || remembered || outdates ||
-                  (current == &broker->log && may_piggyback(connection, &message));
+    enum sk_mqtt_bypass bypass = sk_mqtt_bypass_of(broker, &message);
+    bool logged = bypass == SK_MQTT_BYPASS_FOUND || needs_entry(connection, &message, &routes) || remembered ||
+                  outdates || (current == &broker->log && may_piggyback(connection, &message));
     sk_mqtt_lane *lane = logged ? &broker->log : &broker->direct;
     if (current && current != lane) return sk_mqtt_hold_input(connection, current);
     if (sk_mqtt_lane_is_full(broker, lane)) return sk_mqtt_hold_input(connection, lane);
@@ -376,6 +376,7 @@ static bool publish_ordered(sk_mqtt_connection *connection, const sk_mqtt_publis
         broker->counts.logged++;
         sk_mqtt_record step = {SK_MQTT_STEP_PUBLISH, .packet_id = remembered && !reason ? publish->id : 0,
                                .bytes = sk_broker_encode(broker, &message)};
+        if (bypass == SK_MQTT_BYPASS_NONE && broker->attachment.id) step.base = broker->totals.routes_version;
         connection->logged = sk_mqtt_log_by(broker, connection, &step, send_at)->number;
         sk_mqtt_links_await(connection, &message, way);
     } else {

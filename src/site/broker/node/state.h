@@ -457,6 +457,7 @@ struct sk_broker {
     sk_mqtt_totals totals;               // broker.c: the table's totals as of the last event
     uint64_t link_count;                 // broker.c: the links then
     bool has_rights;                     // broker.c: the table had a copy of the topic rules then
+    bool has_former_ways;                // broker.c: and any of state/bypassed.h
     uint64_t checked_digest;             // broker.c: the digest of the tables that sk_broker_check last saw
     sk_mqtt_attachment attachment;       // attachment.c, and broker.c takes its future
     sk_mqtt_stall stall;                 // stall.c

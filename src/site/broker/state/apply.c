@@ -237,7 +237,7 @@ static void publish(run *in, const sk_mqtt_record *step)
             sk_mqtt_put_number(&in->change, key, in->actor.session.generation, sk_mqtt_message_hash(&message));
         else sk_mqtt_put(&in->change, key, (sk_slice){0}, 0);
     }
-    sk_mqtt_publish_logged(&in->change, step->bytes, false);
+    sk_mqtt_publish_step(&in->change, step);
     // A device's first reading may follow its announcement within this entry.
     if (in->change.for_extension.size && in->change.totals.level >= SK_LEVEL_5)
         sk_mqtt_extension_in(NULL)->take_messages(&in->change);

@@ -104,6 +104,7 @@ void sk_former_way_keep(sk_mqtt_change *change, const sk_former_way *way, uint64
 {
     sk_buffer name = {0};
     sk_mqtt_key key = key_of_way(way, &name);
+    change->totals.routes_version++; // so that messages under way are asked about again
     if (way->topic.size || sk_mqtt_has(change, &key) || !former_links_are_full(change->keyspace))
         sk_mqtt_put(change, &key, (sk_slice){0}, edited_ms);
     sk_buffer_deinit(&name);
@@ -149,8 +150,9 @@ typedef struct message_inquiry {
     enum sk_bypass_cause cause;
     sk_series series; // at the search's key
     bool has_source, knows_reached;
-    sk_buffer reached; // the sized keys to which the present links write
-    sk_buffer found;   // for each new row: the sized key, the id of a link to tell or 0, `since_ms`, the sized bytes
+    bool only_looks, may_concern; // for sk_bypassed_may_concern
+    sk_buffer reached;            // the sized keys to which the present links write
+    sk_buffer found; // for each new row: the sized key, the id of a link to tell or 0, `since_ms`, the sized bytes
 } message_inquiry;
 
 // False: that route stores nothing in this space's series. The link borrows from the table.
@@ -224,6 +226,8 @@ static void consider(message_inquiry *in)
     const sk_keyspace *keyspace = in->search.keyspace;
     sk_slice key = in->search.key;
     sk_bypassed_value old;
+    in->may_concern = true;
+    if (in->only_looks) return;
     uint64_t ending_ms = ending_of(in), old_ending_ms = read_row(keyspace, key, in->now_ms, &old);
     // A sample that is still gathered may be about to end the old row.
     bool renews = in->cause == SK_BYPASS_GARBLED && ending_ms > old_ending_ms + TOGETHER_MS;
@@ -349,7 +353,7 @@ static void find_members(message_inquiry *in)
         in->search.key = search.key;
         in->series = *series;
         in->has_source = false;
-        if (ending_of(in)) sk_sources_visit(&in->search, &in->link);
+        if (in->only_looks || ending_of(in)) sk_sources_visit(&in->search, &in->link);
         if (in->has_source) consider(in);
     }
     in->search.work += search.work;
@@ -395,7 +399,9 @@ static void find_by_link(message_inquiry *in, sk_mqtt_route_name row, sk_slice p
     }
     if (!is_of_entities) find_bare(in, payload);
     in->cause = SK_BYPASS_GARBLED;
-    if (is_garbled(in, row, payload)) (is_of_entities ? find_declared : find_members)(in);
+    if (!is_garbled(in, row, payload)) return;
+    in->may_concern = true;
+    (is_of_entities ? find_declared : find_members)(in);
 }
 
 // ---- And by the former ways ----
@@ -422,9 +428,9 @@ static void find_by_former_link(message_inquiry *in, const sk_former_way *way)
         return;
     read_message(in, row, &readings);
     for (size_t at = 1; at < readings.argc; at += 2) {
-        if (!is_reached(in, readings.argv[at]) && look_at(in, readings.argv[at]) &&
-            !repeats_value(in, readings.argv[at + 1]) && !is_declared(in))
-            consider(in);
+        if (is_reached(in, readings.argv[at]) || !look_at(in, readings.argv[at])) continue;
+        in->may_concern = true;
+        if (!repeats_value(in, readings.argv[at + 1]) && !is_declared(in)) consider(in);
     }
     sk_readings_deinit(&readings);
 }
@@ -441,8 +447,9 @@ static void find_by_former_ways(message_inquiry *in, sk_slice topic)
         way.key = sk_read_sized(&name);
         way.link = sk_text_after(scan.name, scan.name.size - sk_reader_left(&name));
         in->link = (sk_readings_link){0};
+        // A series with a nesting has its newest sample from a link, which has taken the place of the reading.
         if (way.link.size) find_by_former_link(in, &way);
-        else if (look_at(in, way.key) && !is_declared(in)) consider(in);
+        else if (look_at(in, way.key) && !in->series.nesting && !is_declared(in)) consider(in);
     }
     sk_buffer_deinit(&first);
 }
@@ -450,29 +457,36 @@ static void find_by_former_ways(message_inquiry *in, sk_slice topic)
 // ---- Messages ----
 
 // Free `found`.
-static message_inquiry inquire(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
-                               uint64_t now_ms)
+static void inquire(message_inquiry *in)
 {
-    message_inquiry in = {
-        {.keyspace = keyspace}, message, routes, message->arrived_ms ? message->arrived_ms : now_ms, .now_ms = now_ms};
-    sk_slice payload = sk_text_trim(message->payload);
+    sk_slice payload = sk_text_trim(in->message->payload);
     sk_mqtt_route_name row;
-    if (!payload.size || sk_text_begins(payload, sk_slice_text(SK_READINGS_STORED))) return in;
-    for (size_t i = 0; i < routes.count; i++) {
-        if (get_link(&in, &routes.list[i], &row, &in.link)) find_by_link(&in, row, payload);
+    if (!payload.size || sk_text_begins(payload, sk_slice_text(SK_READINGS_STORED))) return;
+    in->time_ms = in->message->arrived_ms ? in->message->arrived_ms : in->now_ms;
+    for (size_t i = 0; i < in->routes.count; i++) {
+        if (get_link(in, &in->routes.list[i], &row, &in->link)) find_by_link(in, row, payload);
     }
-    if (sk_former_ways_exist(keyspace)) {
-        find_by_former_ways(&in, (sk_slice){0});
-        find_by_former_ways(&in, message->topic);
+    if (sk_former_ways_exist(in->search.keyspace)) {
+        find_by_former_ways(in, (sk_slice){0});
+        find_by_former_ways(in, in->message->topic);
     }
-    sk_buffer_deinit(&in.reached);
-    return in;
+    sk_buffer_deinit(&in->reached);
+}
+
+bool sk_bypassed_may_concern(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
+                             uint64_t *work)
+{
+    message_inquiry in = {{.keyspace = keyspace}, message, routes, .only_looks = true};
+    inquire(&in);
+    *work += in.search.work;
+    return in.may_concern;
 }
 
 bool sk_bypassed_would_mark(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
                             uint64_t now_ms)
 {
-    message_inquiry in = inquire(keyspace, message, routes, now_ms);
+    message_inquiry in = {{.keyspace = keyspace}, message, routes, .now_ms = now_ms};
+    inquire(&in);
     bool would = in.found.size > 0;
     sk_buffer_deinit(&in.found);
     return would;
@@ -482,7 +496,8 @@ void sk_bypassed_mark(sk_mqtt_change *change, const sk_mqtt_message *message, sk
 {
     sk_keyspace *keyspace = change->keyspace;
     if (change->totals.level < SK_LEVEL_6) return;
-    message_inquiry in = inquire(keyspace, message, routes, wall_ms_of(change));
+    message_inquiry in = {{.keyspace = keyspace}, message, routes, .now_ms = wall_ms_of(change)};
+    inquire(&in);
     uint64_t told_id = 0;
     keyspace->machine.work += in.search.work;
     for (sk_reader rows = sk_reader_make(sk_buffer_slice(&in.found)); sk_reader_left(&rows);) {

@@ -16,7 +16,8 @@
 // for as long as any series could be missing a message.
 //
 // A message's origin asks first, and sends it through the log if it bypasses a value. Applying it gives the series a
-// BYPASSED row. A sample ends that without any work, and the row's task removes it later.
+// BYPASSED row. A sample ends that without any work, and the row's task removes it later. Replicas do not ask again about
+// a message that its origin has found to concern no series.
 #ifndef SK_SITE_BROKER_STATE_BYPASSED_H
 #define SK_SITE_BROKER_STATE_BYPASSED_H
 
@@ -25,6 +26,10 @@
 
 // ---- Messages. `routes` are those of the topic ----
 
+// False for nearly all messages. The answer then stands while `routes_version` does: a series that is made meanwhile is
+// too new to be bypassed, except by broken JSON, for which this is always true.
+bool sk_bypassed_may_concern(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
+                             uint64_t *work);
 bool sk_bypassed_would_mark(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
                             uint64_t now_ms);
 // Call it before the links store the message, which is what its origin has seen.

@@ -268,7 +268,7 @@ static bool is_replayed(const sk_mqtt_change *change, const sk_mqtt_message *mes
            sk_slice_equal(old.message.payload, message->payload);
 }
 
-enum publishing { LOGGED, MERGED, BEHIND };
+enum publishing { LOGGED, CLEARED, MERGED, BEHIND }; // CLEARED is LOGGED, and known to bypass no value
 
 static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, enum publishing way, uint8_t basis)
 {
@@ -279,15 +279,16 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
     bool is_replay = is_replayed(change, &message);
     const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
     if (extension) extension->overhear(change->keyspace, &message);
-    if (way == LOGGED && message.retain && sk_mqtt_topic_valid(message.topic))
+    bool is_logged = way == LOGGED || way == CLEARED;
+    if (is_logged && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change,
                  SK_MQTT_RECORD(EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly, .bytes = bytes));
-    if (way == MERGED || (way == LOGGED && !sent_directly)) tell_extension(change, &message, is_replay);
+    if (way == MERGED || (is_logged && !sent_directly)) tell_extension(change, &message, is_replay);
     if (!(message.qos ? change->totals.routes : change->totals.qos0_routes) && !sk_former_ways_exist(change->keyspace))
         return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
-    if (way != BEHIND) sk_bypassed_mark(change, &message, routes);
+    if (way == LOGGED || way == MERGED) sk_bypassed_mark(change, &message, routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
@@ -303,6 +304,12 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool sent_directly)
 {
     publish(change, bytes, sent_directly, LOGGED, SK_ARRIVAL_UNTOLD);
+}
+
+void sk_mqtt_publish_step(sk_mqtt_change *change, const sk_mqtt_record *step)
+{
+    bool is_cleared = step->base && step->base == change->totals.routes_version;
+    publish(change, step->bytes, false, is_cleared ? CLEARED : LOGGED, SK_ARRIVAL_UNTOLD);
 }
 
 static bool find_replaced(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard,

@@ -7,6 +7,9 @@
 // Retains it, queues it, appends it to linked streams and tells the broker. `message` is not borrowed from the table.
 // `sent_directly`: it has gone directly to the subscribers that need no queue.
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice message, bool sent_directly);
+// The same for SK_MQTT_STEP_PUBLISH. Its `base` is 0, or from level 6 on the `routes_version` at which its origin has
+// found that the message concerns no held value (bypassed.h).
+void sk_mqtt_publish_step(sk_mqtt_change *change, const sk_mqtt_record *step);
 // The same for one that another space retains and has delivered. It removes a retained message here that its origin had
 // heard of, and then tells of that by REPLACED, because new subscribers were shown the removed one.
 void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice message, uint64_t heard, uint8_t basis);

@@ -51,7 +51,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_CONNECT = 3,     // generation        flags      id       the session as asked for
     SK_MQTT_STEP_AS = 4,          // generation                   id                  acts in the next steps; 0: nobody
     SK_MQTT_STEP_END = 5,         // clean_disconnect  expiry_s
-    SK_MQTT_STEP_PUBLISH = 6,     // packet_id                             message    an id at QoS 2 of a stored session
+    SK_MQTT_STEP_PUBLISH = 6,     // packet_id         base                message    an id at QoS 2 of a stored session
     SK_MQTT_STEP_RELEASE = 7,     // packet_id
     SK_MQTT_STEP_SUBSCRIBE = 8,   // options                      filter   heard      a varint, or nothing: addition.h
     SK_MQTT_STEP_UNSUBSCRIBE = 9, //                   flags      filter   heard
