@@ -4,15 +4,18 @@
 #include "site/rules/state/listening.h"
 
 enum {
-    CONNECT_MS = 60 * 1000,            // after each outage, a silent series is waited for at least so long
-    CONNECT_MS_MAX = 5 * 60 * 1000,    // a later first reading does not count as the end of its downtime
-    SILENT_MS_MAX = 30 * 60 * 1000,    // after so much uptime without a reading, it gets no more time to connect
+    CONNECT_MS = 5 * 60 * 1000,        // a device may take so long to connect, as when its router starts too
+    WAIT_MS_MIN = 60 * 1000,           // after each outage, a silent series is waited for at least so long
+    SILENT_MS_MAX = 30 * 60 * 1000,    // after so much uptime without a reading, it no longer gets that minute
     AGE_SPAN_MS = 24 * 60 * 60 * 1000, // timestamp() has no window, and heeds the outages of this time
-    SPAN_PARTS = 100,                  // less downtime than one such part of a window does not count
+    SPAN_PARTS = 100,                  // an outage that takes less than one such part of a time is negligible in it
+    PAUSES_MAX = 8,                    // a series' pauses are measured around so many of the last outages
     EDGE_MS = 10 * 1000,               // by so much the ends of a recorded outage may be off
     HEARTBEAT_MS = 30 * 1000,          // the next outage takes at most this much from a wait
     SENSOR_HOLD_MS = 50 * 60 * 1000,   // that of a reading every 20 minutes; what comes less often may be a flag
 };
+
+// ---- The site's outages ----
 
 static bool find_outage(const sk_keyspace *keyspace, uint64_t from_ms, uint64_t to_ms, sk_time_period *out)
 {
@@ -39,65 +42,43 @@ static void merge(sk_listening *sum, sk_listening other)
 }
 
 // Each record lacks something: the site's the restarts of another space, and both the times in which they were idle.
-static sk_listening listening_since(const sk_downtime *self, uint64_t from_ms, uint64_t uptime_ms_max)
+static sk_listening site_listening(const sk_look *look, uint64_t from_ms, uint64_t to_ms, uint64_t uptime_ms_max)
 {
-    const sk_look *look = self->look;
     const sk_keyspace *site = look->hearing.registry;
-    sk_listening_question question = {{from_ms, self->end_ms}, .uptime_ms_max = uptime_ms_max};
+    sk_listening_question question = {{from_ms, to_ms}, .uptime_ms_max = uptime_ms_max};
     sk_listening sum = listening_in(look, look->hearing.own, question);
     if (!site) return sum;
     if (site != look->hearing.own) merge(&sum, listening_in(look, site, question));
     // When a guess is confirmed, another space moves its readings a little later, and a mergeable one never does.
     sk_outage latest = sk_outage_latest(site);
-    uint64_t start_ms = uptime_ms_max ? sk_minus(self->end_ms, uptime_ms_max) : from_ms;
-    if (latest.moves_readings && latest.now_ms > start_ms && latest.now_ms <= self->end_ms + SK_PRESENT_SLACK_MS &&
+    uint64_t start_ms = uptime_ms_max ? sk_minus(to_ms, uptime_ms_max) : from_ms;
+    if (latest.moves_readings && latest.now_ms > start_ms && latest.now_ms <= to_ms + SK_PRESENT_SLACK_MS &&
         sk_input_survey_has_other_spaces(look->space))
         merge(&sum, (sk_listening){latest.now_ms, .first_ms = sk_minus(latest.dark.from_ms, from_ms),
                                    .down_ms = sk_minus(latest.now_ms, sk_rule_later(latest.dark.from_ms, from_ms))});
     return sum;
 }
 
-sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time)
+// While the time is a guess, the outage may have had any length.
+static bool is_negligible(const sk_look *look, sk_listening listening, uint64_t length_ms)
+{
+    return listening.down_ms + CONNECT_MS <= length_ms / SPAN_PARTS && sk_site_time_is_sure(look->hearing.own);
+}
+
+sk_downtime sk_downtime_of(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
+                           uint64_t time)
 {
     if (!selector->lack || !look->hearing.is_level_6) return (sk_downtime){0};
     uint64_t span_ms = (uint64_t)selector->expr->range_ms + selector->extra_reach_ms;
-    sk_downtime self = {look, selector, sk_minus(time, selector->look_back_ms - span_ms), .span_ms = span_ms};
+    sk_downtime self = {look, rule, selector, sk_minus(time, selector->look_back_ms - span_ms), .span_ms = span_ms};
     if (!selector->expr->range_ms)
         self.span_ms += selector->lack == SK_LACK_OF_RECENT ? AGE_SPAN_MS : look->lookback_ms;
-    sk_listening listening = listening_since(&self, 0, self.span_ms + CONNECT_MS_MAX);
-    self.back_ms = self.resumed_ms = listening.back_ms;
-    // The gaps of these series are not measured unless the rule watches them.
-    if (selector->lack == SK_LACK_IN_AMOUNT && !selector->is_input) self.gap_ms = CONNECT_MS;
-    bool counts = listening.down_ms > (selector->lack == SK_LACK_OF_RECENT ? 0 : self.span_ms / SPAN_PARTS);
-    return counts ? self : (sk_downtime){0};
-}
-
-// Finds the times of the input's first sample from `time` on, and of the one before it, or else 0.
-static bool find_gap(const sk_look *look, const sk_watched_input *input, uint64_t time, sk_time_period *out)
-{
-    sk_series_store room;
-    sk_series series;
-    sk_series_reader reader;
-    sk_sample sample;
-    if (!sk_look_series(look, input, &room, &series)) return false;
-    sk_series_reader_init(&reader, &series);
-    if (!sk_series_first_from(&reader, sk_input_own_time(input, time), &sample)) return false;
-    *out = (sk_time_period){0, sk_input_site_time(input, sample.time)};
-    if (sample.time && sk_series_last_until(&reader, sample.time - 1, &sample))
-        out->from_ms = sk_input_site_time(input, sample.time);
-    return true;
-}
-
-void sk_downtime_add_input(sk_downtime *self, const sk_watched_input *input)
-{
-    sk_time_period gap;
-    if (!self->back_ms || self->selector->lack != SK_LACK_IN_AMOUNT ||
-        !find_gap(self->look, input, self->back_ms, &gap))
-        return;
-    if (gap.to_ms > self->back_ms + CONNECT_MS_MAX) return;
-    uint64_t gap_ms = sk_minus(gap.to_ms, gap.from_ms + listening_since(self, gap.from_ms, 0).down_ms);
-    self->gap_ms = sk_rule_later(self->gap_ms, sk_min(gap_ms, CONNECT_MS_MAX));
-    self->resumed_ms = sk_rule_later(self->resumed_ms, gap.to_ms);
+    // An amount lacks its readings until the longest excused pause has left its window.
+    uint64_t reach_ms = self.span_ms + CONNECT_MS + (selector->lack == SK_LACK_IN_AMOUNT ? self.span_ms : 0);
+    sk_listening listening = site_listening(look, 0, self.end_ms, reach_ms);
+    self.back_ms = listening.back_ms;
+    bool counts = selector->lack == SK_LACK_OF_RECENT || !is_negligible(look, listening, self.span_ms);
+    return listening.down_ms && counts ? self : (sk_downtime){0};
 }
 
 bool sk_downtime_is_unmeasured(const sk_look *look)
@@ -107,37 +88,112 @@ bool sk_downtime_is_unmeasured(const sk_look *look)
            sk_hearing_wait_left_ms(&look->hearing, NULL, 0, 1);
 }
 
-// For how long after the last outage a series is waited for. `silence` is the time since its last reading.
-static uint64_t wait_ms(const sk_downtime *self, sk_listening silence)
+// ---- A series' chance to report ----
+
+// Whether the series was not being reported regularly when the site went dark. It will not connect, and may be meant to
+// run out.
+static bool is_flag(const sk_condition_selector *selector, const sk_series *series, sk_listening silence)
 {
-    if (silence.first_ms >= self->span_ms) return 0; // it was absent before
-    // A slow sensor's one reading may have fallen into the outage, so it gets its whole window again.
-    bool begins_anew = self->selector->lack == SK_LACK_OF_ANY && silence.down_ms > self->span_ms / SPAN_PARTS;
-    uint64_t left_ms = begins_anew ? sk_minus(self->span_ms, silence.between_ms) : 0;
-    return !left_ms && silence.between_ms >= SILENT_MS_MAX ? 0 : sk_rule_later(left_ms, CONNECT_MS);
+    if (!sk_lacks_may_be_flag(selector->join, selector->expr)) return false;
+    uint64_t hold_ms = sk_series_usual_pace_ms(series, series->newest.time);
+    return hold_ms > SENSOR_HOLD_MS || silence.first_ms > hold_ms;
+}
+
+// The reading that was due may have been lost, or the device's timer has begun anew. One that was overdue has had its turn.
+static uint64_t owed_interval_ms(const sk_downtime *self, const sk_series *series, sk_listening silence)
+{
+    uint64_t interval_ms = sk_min(sk_usual_interval_ms(self->rule, series), self->span_ms);
+    bool was_overdue = silence.first_ms > interval_ms + interval_ms / 2;
+    return was_overdue || is_negligible(self->look, silence, interval_ms) ? 0 : interval_ms;
+}
+
+// H6: whether a pause of the series, with an outage in it, has stayed within its chance.
+static bool is_excused(const sk_downtime *self, const sk_series *series, sk_time_period pause)
+{
+    sk_listening silence = site_listening(self->look, pause.from_ms, pause.to_ms, 0);
+    if (silence.first_ms >= self->span_ms || is_flag(self->selector, series, silence)) return false;
+    uint64_t run_ms = sk_minus(pause.to_ms, silence.back_ms);
+    if (run_ms < WAIT_MS_MIN && silence.between_ms < SILENT_MS_MAX) return true; // H3
+    enum sk_lack lack = self->selector->lack;
+    // A query that asks for silence has said itself how much of that is too much.
+    if (lack == SK_LACK_OF_ANY && run_ms >= sk_minus(self->span_ms, silence.between_ms)) return false;
+    if (lack != SK_LACK_OF_RECENT && run_ms < sk_minus(CONNECT_MS, silence.between_ms)) return true;
+    // The limit of an age is not known here, so a fast sensor must not get five minutes.
+    uint64_t interval_ms = owed_interval_ms(self, series, silence);
+    uint64_t connect_ms = lack == SK_LACK_OF_RECENT ? sk_min(CONNECT_MS, interval_ms) : CONNECT_MS;
+    return run_ms < sk_minus(connect_ms + interval_ms, silence.between_ms);
+}
+
+static uint64_t shifted(uint64_t time, int64_t by_ms)
+{
+    return by_ms < 0 ? sk_minus(time, (uint64_t)-by_ms) : time + (uint64_t)by_ms;
+}
+
+// From the series' last sample before `time`, or else 0, to its next one, or else UINT64_MAX. All are the site's times.
+static sk_time_period pause_at(const sk_series *series, int64_t lag_ms, uint64_t time)
+{
+    sk_time_period pause = {0, UINT64_MAX};
+    sk_series_reader reader;
+    sk_sample sample;
+    uint64_t own_ms = shifted(time, -lag_ms);
+    sk_series_reader_init(&reader, series);
+    if (own_ms && sk_series_last_until(&reader, own_ms - 1, &sample)) pause.from_ms = shifted(sample.time, lag_ms);
+    if (sk_series_first_from(&reader, own_ms, &sample)) pause.to_ms = shifted(sample.time, lag_ms);
+    return pause;
+}
+
+static uint64_t uptime_ms(const sk_look *look, uint64_t from_ms, uint64_t to_ms)
+{
+    return sk_minus(to_ms, from_ms + site_listening(look, from_ms, to_ms, 0).down_ms);
+}
+
+// The uptime in the series' excused pauses, as far back as its longer window reaches.
+static uint64_t excused_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms)
+{
+    uint64_t sum_ms = 0, back_ms = self->back_ms;
+    for (int i = 0; i < PAUSES_MAX && back_ms; i++) {
+        sk_time_period pause = pause_at(series, lag_ms, back_ms);
+        pause.to_ms = sk_min(pause.to_ms, self->end_ms);
+        if (!pause.from_ms || uptime_ms(self->look, pause.to_ms, self->end_ms) >= self->span_ms + sum_ms) break;
+        if (is_excused(self, series, pause)) sum_ms += uptime_ms(self->look, pause.from_ms, pause.to_ms);
+        uint64_t before_ms = sk_min(pause.from_ms, sk_minus(back_ms, EDGE_MS));
+        uint64_t earlier_ms = site_listening(self->look, 0, before_ms, 1).back_ms;
+        back_ms = earlier_ms < back_ms ? earlier_ms : 0;
+    }
+    return sum_ms;
+}
+
+// By how much a window grows that leaves out the downtime, and so much uptime of excused pauses.
+static uint64_t extension_ms(const sk_downtime *self, uint64_t pauses_ms)
+{
+    return site_listening(self->look, 0, self->end_ms, self->span_ms + pauses_ms).down_ms + pauses_ms;
 }
 
 // H5. The upper bound keeps later outages from telling the same death for ever, and outlasts the wait of H3.
-static bool has_died(const sk_downtime *self, const sk_series *series, uint64_t newest_ms, sk_listening silence)
+static bool has_died(const sk_downtime *self, const sk_series *series, int64_t lag_ms, uint64_t newest_ms)
 {
     const sk_condition_selector *selector = self->selector;
     if (selector->lack != SK_LACK_IN_AMOUNT || !selector->is_input || selector->may_be_missing) return false;
-    if (newest_ms + self->span_ms > self->end_ms || silence.first_ms >= self->span_ms) return false;
-    uint64_t left_ms = sk_rule_later(wait_ms(self, silence), sk_minus(CONNECT_MS_MAX, silence.between_ms));
-    if (self->end_ms < self->back_ms + left_ms || silence.between_ms >= self->span_ms + 2 * (uint64_t)SILENT_MS_MAX)
-        return false;
-    // A slow sensor may be within its usual pause, which a restart can have begun anew.
-    uint64_t uptime_ms = silence.between_ms + (self->end_ms - self->back_ms);
-    return uptime_ms >= self->span_ms || uptime_ms >= sk_series_usual_pace_ms(series, series->newest.time);
+    if (newest_ms + self->span_ms > self->end_ms) return false;
+    if (newest_ms >= self->back_ms) { // a count needs one reading, and a difference two
+        uint64_t before_ms = pause_at(series, lag_ms, newest_ms).from_ms;
+        if (!selector->counts) before_ms = pause_at(series, lag_ms, before_ms).from_ms;
+        return before_ms && before_ms < self->back_ms;
+    }
+    sk_listening silence = site_listening(self->look, newest_ms, self->end_ms, 0);
+    return silence.first_ms < self->span_ms && silence.between_ms < self->span_ms + 2 * (uint64_t)SILENT_MS_MAX &&
+           !is_excused(self, series, (sk_time_period){newest_ms, self->end_ms});
 }
 
-bool sk_downtime_has_died(const sk_downtime *self, const sk_watched_input *input)
+bool sk_downtime_add_input(sk_downtime *self, const sk_watched_input *input)
 {
-    uint64_t newest_ms = sk_input_site_time(input, sk_minus(input->memory.newest, 1));
     sk_series_store room;
     sk_series series;
-    return !input->is_idle && newest_ms < self->back_ms && sk_look_series(self->look, input, &room, &series) &&
-           has_died(self, &series, newest_ms, listening_since(self, newest_ms, 0));
+    if (!self->back_ms || self->selector->lack != SK_LACK_IN_AMOUNT || input->is_idle ||
+        !sk_look_series(self->look, input, &room, &series))
+        return false;
+    self->excused_ms = sk_rule_later(self->excused_ms, excused_ms(self, &series, input->lag_ms));
+    return has_died(self, &series, input->lag_ms, sk_input_site_time(input, sk_minus(input->memory.newest, 1)));
 }
 
 // H5. With sensors' arithmetic a meter's value holds on. Any other window stays as it was just before it ceased to give a
@@ -155,45 +211,33 @@ static void keep_last_readings(const sk_downtime *self, const sk_series *series,
     if (newest <= 0) return;
     sk_series_reader_init(&reader, series);
     if (!sk_series_last_until(&reader, (uint64_t)newest - !self->selector->counts, &first)) return;
+    bool is_alone = first.time + self->span_ms <= (uint64_t)newest; // the newest has never made a difference
+    if (is_alone && !sk_series_last_until(&reader, sk_minus(first.time, 1), &first)) return;
     stored->read_from = (int64_t)first.time;
     stored->lag_ms = (int64_t)self->end_ms - (int64_t)(first.time + self->span_ms - 1);
 }
 
-// Whether the series was not being reported regularly when the site went dark. It will not connect, and may be meant to
-// run out.
-static bool is_flag(const sk_condition_selector *selector, const sk_input_survey *survey,
-                    const sk_promql_stored *stored, sk_listening silence)
+void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
+                        sk_promql_stored *stored)
 {
     sk_series series;
-    if (!sk_lacks_may_be_flag(selector->join, selector->expr) || !sk_input_survey_series(survey, stored, &series))
-        return false;
-    uint64_t hold_ms = sk_series_usual_pace_ms(&series, series.newest.time);
-    return hold_ms > SENSOR_HOLD_MS || silence.first_ms > hold_ms;
-}
-
-void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
-                        sk_promql_stored *series)
-{
-    uint64_t newest_ms = newest + series->lag_ms > 0 ? (uint64_t)(newest + series->lag_ms) : 0;
-    if (newest_ms >= sk_min(self->back_ms, self->end_ms)) return;
-    const sk_condition_selector *selector = self->selector;
-    sk_listening silence = listening_since(self, newest_ms, 0);
-    if (selector->lack == SK_LACK_IN_AMOUNT && selector->counts && newest_ms + self->span_ms > self->end_ms) {
-        // A low count gives no result once its window is empty. So it has no time to wait, nor for the others' gaps.
-        uint64_t start_ms = sk_minus(self->end_ms, self->span_ms + listening_since(self, 0, self->span_ms).down_ms);
-        series->read_from = (int64_t)start_ms - series->lag_ms;
-    } else if (self->end_ms < self->back_ms + wait_ms(self, silence) && !is_flag(selector, survey, series, silence)) {
-        uint64_t age_ms = selector->lack == SK_LACK_OF_RECENT ? silence.first_ms : 0; // it was so old before the outage
-        series->lag_ms += (int64_t)sk_minus(self->end_ms - newest_ms, age_ms);
-    } else if (selector->lack == SK_LACK_OF_RECENT) {
-        series->lag_ms += (int64_t)silence.down_ms;
-    } else {
-        // After a shorter silence, the longer window still has readings.
-        uint64_t silent_ms = silence.first_ms + silence.between_ms + sk_minus(self->end_ms, self->back_ms);
-        sk_series dead;
-        if (silent_ms >= self->span_ms && sk_input_survey_series(survey, series, &dead) &&
-            has_died(self, &dead, newest_ms, silence))
-            keep_last_readings(self, &dead, newest, series);
+    if (!self->back_ms || !sk_input_survey_series(survey, stored, &series)) return;
+    enum sk_lack lack = self->selector->lack;
+    uint64_t newest_ms = newest + stored->lag_ms > 0 ? (uint64_t)(newest + stored->lag_ms) : 0;
+    sk_listening silence = site_listening(self->look, newest_ms, self->end_ms, 0);
+    uint64_t silent_ms = silence.first_ms + silence.between_ms + sk_minus(self->end_ms, self->back_ms);
+    bool is_unheard = newest_ms < sk_min(self->back_ms, self->end_ms);
+    if (is_unheard && is_excused(self, &series, (sk_time_period){newest_ms, self->end_ms})) {
+        uint64_t age_ms = lack == SK_LACK_OF_RECENT ? silence.first_ms : 0; // it was so old before the outage
+        stored->lag_ms += (int64_t)sk_minus(self->end_ms - newest_ms, age_ms);
+    } else if (is_unheard && lack == SK_LACK_OF_RECENT) {
+        stored->lag_ms += (int64_t)silence.down_ms;
+    } else if (silent_ms >= self->span_ms && has_died(self, &series, stored->lag_ms, newest_ms)) {
+        keep_last_readings(self, &series, newest, stored); // after a shorter silence, the longer window still has some
+    } else if (self->excused_ms && (self->selector->counts || !stored->for_sensors)) {
+        // Such an amount gives no result once its window is empty, so it cannot wait for the pauses of other series.
+        uint64_t length_ms = self->span_ms + extension_ms(self, excused_ms(self, &series, stored->lag_ms));
+        stored->read_from = (int64_t)sk_minus(self->end_ms, length_ms) - stored->lag_ms;
     }
 }
 
@@ -216,11 +260,11 @@ static const sk_expr *extend_selector(sk_arena *arena, const sk_downtime *self, 
 {
     // Without a window or a subquery, the lag does it all.
     if (!self->back_ms || self->selector->lack == SK_LACK_OF_RECENT || !self->selector->look_back_ms) return expr;
-    if (self->resumed_ms + self->span_ms <= self->end_ms) return expr;
-    uint64_t down_ms = listening_since(self, 0, self->span_ms + self->gap_ms).down_ms;
+    uint64_t more_ms = extension_ms(self, self->excused_ms);
+    if (!more_ms) return expr;
     sk_expr longer = *expr;
     longer.type = SK_PROMQL_MATRIX;
-    longer.range_ms = (int64_t)(self->span_ms - self->selector->extra_reach_ms + down_ms + self->gap_ms);
+    longer.range_ms = (int64_t)(self->span_ms - self->selector->extra_reach_ms + more_ms);
     const sk_expr *window = make(arena, longer, NULL, NULL);
     if (expr->range_ms) return window;
     const sk_promql_function *last = sk_promql_function_find(sk_slice_text("last_over_time"));
@@ -255,12 +299,15 @@ const sk_expr *sk_downtime_extend(sk_arena *arena, const sk_condition *condition
 bool sk_downtime_has_samples(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
                              uint64_t time)
 {
-    sk_time_period outage, gap;
+    sk_time_period outage;
+    sk_series_store room;
+    sk_series series;
     uint64_t start_ms = sk_minus(time, selector->look_back_ms);
     if (!find_outage(look->hearing.own, start_ms, time, &outage)) return false;
     // Another space may have gone on for long after the last entry of this one, so early samples prove nothing.
     uint64_t from_ms = sk_rule_later(outage.from_ms + EDGE_MS, time < outage.to_ms ? time : start_ms);
-    return find_gap(look, input, from_ms, &gap) && gap.to_ms + EDGE_MS < outage.to_ms;
+    return sk_look_series(look, input, &room, &series) &&
+           pause_at(&series, input->lag_ms, from_ms).to_ms < sk_minus(outage.to_ms, EDGE_MS);
 }
 
 void sk_downtime_heartbeat(const sk_look *look)

@@ -5,8 +5,9 @@
 //                       |------- window -------|
 //              |---------------- trial --------|
 //
-// A sensor's downtime is its whole gap around the outage. While it has sent nothing since, it may still be connecting, and
-// the trial reads it as it was at its last reading.
+// After an outage each series has a *chance* to report: so much uptime as it needs to connect, and one of its usual
+// intervals. A pause that stays within it is *excused*, and left out like the downtime. While an excused pause lasts, the
+// trial reads the series as it was at its last reading.
 //
 // Invariants
 //   H1  A result begins only if it is given both ways. The other selectors are the same in both, so a value that meets
@@ -14,9 +15,11 @@
 //   H2  The trial ends no result, and so releases no cut-out.
 //   H3  Further outages only pause a wait. Restarts that leave no time to connect hide a dead sensor for half an hour.
 //   H4  For the few seconds in which the outage's beginning is not on record, no trial is possible and nothing begins.
-//   H5  An empty window has no amount, so the query itself cannot tell of a series that has *died*: one that has sent
-//       nothing in five minutes of uptime since an outage, nor within its usual hold or else its window. In spite of H1,
-//       the trial alone gives its results.
+//   H5  An empty window has no amount, so the query itself cannot tell of a series that has *died*: one that has let its
+//       chance go by, or has ceased again before it gave an amount of its own. In spite of H1, the trial alone gives its
+//       results.
+//   H6  An excused pause says nothing against its series. Only is_excused decides which pause is, whatever the outage's
+//       length, and whether that is known or not.
 #ifndef SK_SITE_RULES_NODE_DOWNTIME_H
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 
@@ -26,20 +29,21 @@
 // One selector in one evaluation. Zeroed: the trial leaves it as it is.
 typedef struct sk_downtime {
     const sk_look *look;
+    const sk_rule *rule;
     const sk_condition_selector *selector;
     uint64_t end_ms, span_ms; // of its window, with the subqueries around it
     uint64_t back_ms;         // when the last outage in that has ended
-    uint64_t resumed_ms;      // the latest of its series' first readings after that
-    uint64_t gap_ms;          // the most uptime that lies between such a reading and the one before
+    uint64_t excused_ms;      // the most uptime that the excused pauses of one of its series take from it
 } sk_downtime;
 
-sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time);
-void sk_downtime_add_input(sk_downtime *downtime, const sk_watched_input *input);      // measures its gap
-bool sk_downtime_is_unmeasured(const sk_look *look);                                   // H4
-bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *input); // H5
-// Sets how the trial reads a series that has been silent since the outage. `newest` is its last sample's own time.
+sk_downtime sk_downtime_of(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
+                           uint64_t time);
+// Measures its pauses. True: it has died (H5).
+bool sk_downtime_add_input(sk_downtime *downtime, const sk_watched_input *input);
+bool sk_downtime_is_unmeasured(const sk_look *look); // H4
+// Sets how the trial reads a series. `newest` is its last sample's own time.
 void sk_downtime_adjust(const sk_downtime *downtime, const sk_input_survey *survey, int64_t newest,
-                        sk_promql_stored *series);
+                        sk_promql_stored *stored);
 // Returns a copy of the query with the longer windows. `downtimes` has one for each selector. The copy's selectors share
 // their `matchers` with the original's.
 const sk_expr *sk_downtime_extend(sk_arena *arena, const sk_condition *condition, const sk_downtime *downtimes);

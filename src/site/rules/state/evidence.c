@@ -234,6 +234,16 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
 }
 
 // Two strides pass at least `least_ms`, so STEPS_MAX of them cross the look-back.
+uint64_t sk_usual_interval_ms(const sk_rule *rule, const sk_series *series)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample last;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    if (!sk_rule_last_valid(&reader, rule, series->newest.time, &last)) return 0;
+    return rhythm_of(&reader, rule, last, BURST_MS).usual_ms;
+}
+
 sk_pauses sk_pauses_of(const sk_rule *rule, const sk_series *series, uint64_t until, uint64_t look_back_ms)
 {
     sk_rule_readings room;

@@ -64,6 +64,7 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
 // Whether the series only says that something has happened, at no fixed pace. Unless a window `counts` it, that takes
 // nothing but ones.
 bool sk_series_tells_events(const sk_rule *rule, const sk_series *series, uint64_t until, bool counts);
+uint64_t sk_usual_interval_ms(const sk_rule *rule, const sk_series *series); // few of its recent ones are longer
 
 // The pauses of a series' valid readings, by its own clock. Zeroed: nothing is known.
 typedef struct sk_pauses {
