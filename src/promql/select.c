@@ -36,7 +36,7 @@ typedef struct selector_state {
     bool open;
     enum sk_function_code function; // by which it is calculated
     sk_sample_cursor cursor;
-    int64_t range_ms, lag_ms, reached;
+    int64_t range_ms, lag_ms, skipped_ms, reached;
     // Whether values hold at the series' own pace, and whether the panes are a walk's. A strict row walks only the windows
     // that need it.
     bool holds, walks, has_presence, has_range;
@@ -82,12 +82,13 @@ static inline int64_t end_of(const selector_state *self, size_t step)
 // Of a window with a range.
 static inline int64_t start_of(const selector_state *self, size_t step)
 {
-    return end_of(self, step) - sk_step_range_ms(&self->base.steps, step, self->base.expr->range_ms);
+    return end_of(self, step) - sk_step_range_ms(&self->base.steps, step, self->base.expr->range_ms) - self->skipped_ms;
 }
 
 static int64_t range_of(const sk_evaluation *evaluation, const sk_expr *expr, const sk_promql_stored *series)
 {
-    return expr->range_ms ? expr->range_ms : evaluation->lookback_ms ? evaluation->lookback_ms : series->lookback_ms;
+    int64_t lookback_ms = evaluation->lookback_ms ? evaluation->lookback_ms : series->lookback_ms;
+    return (expr->range_ms ? expr->range_ms : lookback_ms) + series->skipped_ms;
 }
 
 // ---- Finding series ----
@@ -109,7 +110,7 @@ static bool needs_hold(const sk_evaluation *evaluation, const sk_expr *expr, enu
 {
     if (function == SK_FN_INTEGRATE) return true;
     return is_for_sensors(evaluation, series) &&
-           (expr->range_ms ? sk_sample_walk_has(function) : !evaluation->lookback_ms);
+           (expr->range_ms ? sk_sample_walk_has(function) : !evaluation->lookback_ms && !series->skipped_ms);
 }
 
 // The values of a subquery are evenly spaced, so only meters and areas gain by a walk.
@@ -148,7 +149,8 @@ static bool selects(selector_state *self, const sk_promql_found *found)
     sk_evaluation *evaluation = self->base.evaluation;
     const sk_expr *expr = self->base.expr;
     if (!found->labels.size) return false;
-    int64_t start = expr->range_ms ? start_of(self, 0) : end_of(self, 0) - range_of(evaluation, expr, &found->stored);
+    int64_t start = expr->range_ms ? start_of(self, 0) - found->stored.skipped_ms
+                                   : end_of(self, 0) - range_of(evaluation, expr, &found->stored);
     bool may_have_value =
         found->newest > start || needs_hold(evaluation, expr, function_for(self, &found->stored), &found->stored);
     if (!may_have_value || !has_labels(evaluation, expr, found->labels)) return false;
@@ -282,6 +284,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     sk_evaluation *evaluation = self->base.evaluation;
     self->range_ms = range_of(evaluation, self->base.expr, series);
     self->lag_ms = series->lag_ms;
+    self->skipped_ms = series->skipped_ms;
     self->function = function_for(self, series);
     self->every_ms = self->function == self->asked ? 0 : series->every_ms;
     self->holds = needs_hold(evaluation, self->base.expr, self->function, series);
@@ -346,7 +349,7 @@ static void close_row(selector_state *self, size_t row)
     self->inner = sk_evaluation_give(self->base.evaluation, self->inner);
     self->search = sk_evaluation_give(self->base.evaluation, self->search);
     self->open = false;
-    self->lag_ms = 0;
+    self->lag_ms = self->skipped_ms = 0;
 }
 
 static inline void put(selector_state *self, bool has_value, double value)
@@ -560,6 +563,8 @@ static bool take_summaries(selector_state *self)
         if (self->is_filling) return false;
         double value = 0;
         bool has_value = find_value(self, &window, &value);
+        if (self->skipped_ms && self->function == SK_FN_RATE)
+            value *= (double)self->range_ms / (double)base->expr->range_ms;
         put(self, has_value, self->every_ms ? value * 1000 / self->every_ms : value);
         base->evaluation->work += STEP_WORK;
     }

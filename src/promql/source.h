@@ -20,6 +20,7 @@ typedef struct sk_promql_stored {
     int64_t lookback_ms; // for how long its newest sample counts, unless the request says that
     int64_t hold_ms;     // as it is declared (pace.h)
     int64_t lag_ms;      // of its clock. Each of its windows ends so much earlier, as with `offset`
+    int64_t skipped_ms;  // each of its windows begins so much earlier, and `rate` does not count that time
     int64_t read_from;   // the source's own: earlier samples are left out
     int64_t counts_from; // likewise; see sk_promql_source
     int64_t lasts_from;  // likewise: the sample at this time holds, whatever has followed it

@@ -107,6 +107,16 @@ static uint64_t owed_interval_ms(const sk_downtime *self, const sk_series *serie
     return was_overdue || is_negligible(self->look, silence, interval_ms) ? 0 : interval_ms;
 }
 
+// The uptime that the series gets to connect. A connection of its own device ends that wait, a minute later.
+static uint64_t connect_ms_of(const sk_look *look, const sk_series *series, sk_listening silence)
+{
+    sk_reading_route route = sk_reading_route_of_series(&look->hearing, series);
+    if (route.presence.state != SK_PRESENCE_ONLINE || !route.presence.attachment) return CONNECT_MS;
+    // A step of the site's time leaves that of a connection as it was.
+    uint64_t since_ms = sk_rule_later(route.since_ms, sk_outage_latest(look->hearing.registry).now_ms);
+    return sk_min(CONNECT_MS, silence.between_ms + sk_minus(since_ms, silence.back_ms) + WAIT_MS_MIN);
+}
+
 // H6: whether a pause of the series, with an outage in it, has stayed within its chance.
 static bool is_excused(const sk_downtime *self, const sk_series *series, sk_time_period pause)
 {
@@ -117,10 +127,11 @@ static bool is_excused(const sk_downtime *self, const sk_series *series, sk_time
     enum sk_lack lack = self->selector->lack;
     // A query that asks for silence has said itself how much of that is too much.
     if (lack == SK_LACK_OF_ANY && run_ms >= sk_minus(self->span_ms, silence.between_ms)) return false;
-    if (lack != SK_LACK_OF_RECENT && run_ms < sk_minus(CONNECT_MS, silence.between_ms)) return true;
-    // The limit of an age is not known here, so a fast sensor must not get five minutes.
+    uint64_t connect_ms = connect_ms_of(self->look, series, silence);
+    if (lack != SK_LACK_OF_RECENT && run_ms < sk_minus(connect_ms, silence.between_ms)) return true;
     uint64_t interval_ms = owed_interval_ms(self, series, silence);
-    uint64_t connect_ms = lack == SK_LACK_OF_RECENT ? sk_min(CONNECT_MS, interval_ms) : CONNECT_MS;
+    // The limit of an age is not known here, so a fast sensor must not get five minutes.
+    if (lack == SK_LACK_OF_RECENT) connect_ms = sk_min(connect_ms, interval_ms);
     return run_ms < sk_minus(connect_ms + interval_ms, silence.between_ms);
 }
 
@@ -147,6 +158,13 @@ static uint64_t uptime_ms(const sk_look *look, uint64_t from_ms, uint64_t to_ms)
     return sk_minus(to_ms, from_ms + site_listening(look, from_ms, to_ms, 0).down_ms);
 }
 
+// The site's last return before `time`, other than the one at `back_ms`. 0: there is none.
+static uint64_t return_before(const sk_look *look, uint64_t time, uint64_t back_ms)
+{
+    uint64_t earlier_ms = site_listening(look, 0, sk_min(time, sk_minus(back_ms, EDGE_MS)), 1).back_ms;
+    return earlier_ms < back_ms ? earlier_ms : 0;
+}
+
 // The uptime in the series' excused pauses, as far back as its longer window reaches.
 static uint64_t excused_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms)
 {
@@ -156,16 +174,17 @@ static uint64_t excused_ms(const sk_downtime *self, const sk_series *series, int
         pause.to_ms = sk_min(pause.to_ms, self->end_ms);
         if (!pause.from_ms || uptime_ms(self->look, pause.to_ms, self->end_ms) >= self->span_ms + sum_ms) break;
         if (is_excused(self, series, pause)) sum_ms += uptime_ms(self->look, pause.from_ms, pause.to_ms);
-        uint64_t before_ms = sk_min(pause.from_ms, sk_minus(back_ms, EDGE_MS));
-        uint64_t earlier_ms = site_listening(self->look, 0, before_ms, 1).back_ms;
-        back_ms = earlier_ms < back_ms ? earlier_ms : 0;
+        back_ms = return_before(self->look, pause.from_ms, back_ms);
     }
     return sum_ms;
 }
 
-// By how much a window grows that leaves out the downtime, and so much uptime of excused pauses.
-static uint64_t extension_ms(const sk_downtime *self, uint64_t pauses_ms)
+// By how much the series' window grows if the downtime and its excused pauses are left out.
+static uint64_t skipped_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms)
 {
+    // Without a window or a subquery, the lag does it all.
+    if (self->selector->lack == SK_LACK_OF_RECENT || !self->selector->look_back_ms) return 0;
+    uint64_t pauses_ms = self->selector->lack == SK_LACK_IN_AMOUNT ? excused_ms(self, series, lag_ms) : 0;
     return site_listening(self->look, 0, self->end_ms, self->span_ms + pauses_ms).down_ms + pauses_ms;
 }
 
@@ -185,15 +204,12 @@ static bool has_died(const sk_downtime *self, const sk_series *series, int64_t l
            !is_excused(self, series, (sk_time_period){newest_ms, self->end_ms});
 }
 
-bool sk_downtime_add_input(sk_downtime *self, const sk_watched_input *input)
+bool sk_downtime_has_died(const sk_downtime *self, const sk_watched_input *input)
 {
     sk_series_store room;
     sk_series series;
-    if (!self->back_ms || self->selector->lack != SK_LACK_IN_AMOUNT || input->is_idle ||
-        !sk_look_series(self->look, input, &room, &series))
-        return false;
-    self->excused_ms = sk_rule_later(self->excused_ms, excused_ms(self, &series, input->lag_ms));
-    return has_died(self, &series, input->lag_ms, sk_input_site_time(input, sk_minus(input->memory.newest, 1)));
+    return self->back_ms && !input->is_idle && sk_look_series(self->look, input, &room, &series) &&
+           has_died(self, &series, input->lag_ms, sk_input_site_time(input, sk_minus(input->memory.newest, 1)));
 }
 
 // H5. With sensors' arithmetic a meter's value holds on. Any other window stays as it was just before it ceased to give a
@@ -227,74 +243,24 @@ void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, 
     sk_listening silence = site_listening(self->look, newest_ms, self->end_ms, 0);
     uint64_t silent_ms = silence.first_ms + silence.between_ms + sk_minus(self->end_ms, self->back_ms);
     bool is_unheard = newest_ms < sk_min(self->back_ms, self->end_ms);
-    if (is_unheard && is_excused(self, &series, (sk_time_period){newest_ms, self->end_ms})) {
+    bool is_awaited = is_unheard && is_excused(self, &series, (sk_time_period){newest_ms, self->end_ms});
+    sk_downtime window = *self;
+    if (is_awaited) { // it is read as it was then
+        window.end_ms = newest_ms;
+        window.back_ms = return_before(self->look, newest_ms, self->back_ms);
+    }
+    stored->skipped_ms = (int64_t)skipped_ms(&window, &series, stored->lag_ms);
+    if (is_awaited) {
         uint64_t age_ms = lack == SK_LACK_OF_RECENT ? silence.first_ms : 0; // it was so old before the outage
         stored->lag_ms += (int64_t)sk_minus(self->end_ms - newest_ms, age_ms);
     } else if (is_unheard && lack == SK_LACK_OF_RECENT) {
         stored->lag_ms += (int64_t)silence.down_ms;
     } else if (silent_ms >= self->span_ms && has_died(self, &series, stored->lag_ms, newest_ms)) {
         keep_last_readings(self, &series, newest, stored); // after a shorter silence, the longer window still has some
-    } else if (self->excused_ms && (self->selector->counts || !stored->for_sensors)) {
-        // Such an amount gives no result once its window is empty, so it cannot wait for the pauses of other series.
-        uint64_t length_ms = self->span_ms + extension_ms(self, excused_ms(self, &series, stored->lag_ms));
-        stored->read_from = (int64_t)sk_minus(self->end_ms, length_ms) - stored->lag_ms;
     }
 }
 
-// ---- Longer windows ----
-
-// Returns a copy of `parent` with those arguments. `second` may be NULL.
-static const sk_expr *make(sk_arena *arena, sk_expr parent, const sk_expr *first, const sk_expr *second)
-{
-    sk_expr *made = sk_arena_take(arena, sizeof *made);
-    const sk_expr **arguments = sk_arena_take(arena, 2 * sizeof(const sk_expr *));
-    arguments[0] = first;
-    arguments[1] = second;
-    *made = parent;
-    made->arguments = arguments;
-    made->argument_count = second ? 2 : first ? 1 : 0;
-    return made;
-}
-
-static const sk_expr *extend_selector(sk_arena *arena, const sk_downtime *self, const sk_expr *expr)
-{
-    // Without a window or a subquery, the lag does it all.
-    if (!self->back_ms || self->selector->lack == SK_LACK_OF_RECENT || !self->selector->look_back_ms) return expr;
-    uint64_t more_ms = extension_ms(self, self->excused_ms);
-    if (!more_ms) return expr;
-    sk_expr longer = *expr;
-    longer.type = SK_PROMQL_MATRIX;
-    longer.range_ms = (int64_t)(self->span_ms - self->selector->extra_reach_ms + more_ms);
-    const sk_expr *window = make(arena, longer, NULL, NULL);
-    if (expr->range_ms) return window;
-    const sk_promql_function *last = sk_promql_function_find(sk_slice_text("last_over_time"));
-    return make(arena, (sk_expr){SK_EXPR_CALL, SK_PROMQL_VECTOR, .function = last}, window, NULL);
-}
-
-// NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
-static const sk_expr *extend(sk_arena *arena, const sk_condition *condition, const sk_downtime *downtimes,
-                             const sk_expr *expr)
-{
-    for (size_t i = 0; i < condition->count; i++) {
-        if (condition->selectors[i].expr == expr) return extend_selector(arena, &downtimes[i], expr);
-    }
-    sk_expr *copy = sk_arena_take(arena, sizeof *copy);
-    const sk_expr **arguments = sk_arena_take(arena, (expr->argument_count + 1) * sizeof(const sk_expr *));
-    *copy = *expr;
-    copy->arguments = arguments;
-    for (size_t i = 0; i < expr->argument_count; i++)
-        arguments[i] = extend(arena, condition, downtimes, expr->arguments[i]);
-    if (expr->kind != SK_EXPR_CALL || expr->function->code != SK_FN_RATE) return copy;
-    // A rate is spread over the uptime alone.
-    double factor = (double)arguments[0]->range_ms / (double)expr->arguments[0]->range_ms;
-    return make(arena, (sk_expr){SK_EXPR_BINARY, expr->type, .binary = SK_BINARY_MULTIPLY}, copy,
-                make(arena, (sk_expr){SK_EXPR_NUMBER, SK_PROMQL_SCALAR, .number = factor}, NULL, NULL));
-}
-
-const sk_expr *sk_downtime_extend(sk_arena *arena, const sk_condition *condition, const sk_downtime *downtimes)
-{
-    return extend(arena, condition, downtimes, condition->expr);
-}
+// ---- Backlogs and idle sites ----
 
 bool sk_downtime_has_samples(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
                              uint64_t time)

@@ -5,7 +5,7 @@
 //                       |------- window -------|
 //              |---------------- trial --------|
 //
-// After an outage each series has a *chance* to report: so much uptime as it needs to connect, and one of its usual
+// After an outage each series has a *chance* to report: as much uptime as it needs to connect, and one of its usual
 // intervals. A pause that stays within it is *excused*, and left out like the downtime. While an excused pause lasts, the
 // trial reads the series as it was at its last reading.
 //
@@ -20,6 +20,7 @@
 //       results.
 //   H6  An excused pause says nothing against its series. Only is_excused decides which pause is, whatever the outage's
 //       length, and whether that is known or not.
+//   H7  Each series has a window of its own, so that one's pause does not hide another's lack.
 #ifndef SK_SITE_RULES_NODE_DOWNTIME_H
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 
@@ -33,20 +34,15 @@ typedef struct sk_downtime {
     const sk_condition_selector *selector;
     uint64_t end_ms, span_ms; // of its window, with the subqueries around it
     uint64_t back_ms;         // when the last outage in that has ended
-    uint64_t excused_ms;      // the most uptime that the excused pauses of one of its series take from it
 } sk_downtime;
 
 sk_downtime sk_downtime_of(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
                            uint64_t time);
-// Measures its pauses. True: it has died (H5).
-bool sk_downtime_add_input(sk_downtime *downtime, const sk_watched_input *input);
-bool sk_downtime_is_unmeasured(const sk_look *look); // H4
+bool sk_downtime_is_unmeasured(const sk_look *look);                                   // H4
+bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *input); // H5
 // Sets how the trial reads a series. `newest` is its last sample's own time.
 void sk_downtime_adjust(const sk_downtime *downtime, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *stored);
-// Returns a copy of the query with the longer windows. `downtimes` has one for each selector. The copy's selectors share
-// their `matchers` with the original's.
-const sk_expr *sk_downtime_extend(sk_arena *arena, const sk_condition *condition, const sk_downtime *downtimes);
 // For a step of a backlog: whether the input has gone on recording through the outage, so that a lack is its own.
 bool sk_downtime_has_samples(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
                              uint64_t time);

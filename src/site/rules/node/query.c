@@ -548,7 +548,7 @@ static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *r
                                  .clashes = &self->comparison.clashes,
                                  .memory_max = look->space->env->config.reply_size_max};
     look->work += EVALUATION_WORK;
-    self->promql = sk_promql_open_parsed(&request, self->values.expr, &self->values.base, why);
+    self->promql = sk_promql_open_parsed(&request, self->values.condition->expr, &self->values.base, why);
     return self->promql != NULL;
 }
 

@@ -371,9 +371,7 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
         return SK_SURVEY_ENDS;
     }
     const sk_condition_selector *selector = &self->condition->selectors[self->at];
-    unsigned level = self->space->env->level;
-    bool has_excuses = selector->lack == SK_LACK_IN_AMOUNT && level >= SK_LEVEL_6; // downtime.h measures its pauses
-    bool is_evidence = selector->is_evidence && (has_excuses || sk_rule_keeps_truth(rule, level));
+    bool is_evidence = selector->is_evidence && sk_rule_keeps_truth(rule, self->space->env->level);
     selector_tally *tally = &self->tallies[self->at];
     bool is_watched = selector->is_input || selector->reads_present || is_evidence;
     bool checks_retention = makes_remarks(self) && selector->needs_history && !tally->is_cut_short;

@@ -47,9 +47,7 @@ static void choose(sk_promql_source *base, const void *expr)
 {
     sk_rule_values *self = (sk_rule_values *)base;
     self->selector = self->at = 0;
-    const sk_label_matcher *matchers = ((const sk_expr *)expr)->matchers; // it may be an extended copy
-    while (self->selector < self->condition->count &&
-           self->condition->selectors[self->selector].expr->matchers != matchers)
+    while (self->selector < self->condition->count && self->condition->selectors[self->selector].expr != expr)
         self->selector++;
     SK_ASSERT(self->selector < self->condition->count);
     while (known_at(self, self->at) && known_at(self, self->at)->input->selector < self->selector) self->at++;
@@ -484,7 +482,7 @@ static void try_downtime(sk_rule_values *self, const sk_look *look, const sk_rul
 
 static void note_downtime(sk_rule_values *self, const sk_watched_input *input)
 {
-    if (sk_downtime_add_input(downtime_at(self, input->selector), input) && !self->replays)
+    if (!self->replays && sk_downtime_has_died(downtime_at(self, input->selector), input))
         add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_DIED});
 }
 
@@ -537,17 +535,12 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         if (self->trial == SK_TRIAL_OUTAGE) note_downtime(self, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
-    sk_arena_deinit(&self->extended);
-    self->expr = self->condition->expr;
-    if (self->trial == SK_TRIAL_OUTAGE)
-        self->expr = sk_downtime_extend(&self->extended, self->condition, downtime_at(self, 0));
 }
 
 void sk_rule_values_clear(sk_rule_values *self)
 {
     sk_buffer_deinit(&self->known);
     sk_buffer_deinit(&self->downtimes);
-    sk_arena_deinit(&self->extended);
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);

@@ -48,8 +48,6 @@ typedef struct sk_rule_values {
     sk_ordered bridged;  // hash of a key: the trial bridges all gaps of that series, and these are its sk_pauses
     sk_ordered flat;     // hash of a key: the sample that is all of that series in the trial
     sk_buffer downtimes; // the sk_downtime of each selector
-    sk_arena extended;   // holds `expr` in SK_TRIAL_OUTAGE
-    const sk_expr *expr; // the query to evaluate
     const sk_input_survey *survey;
     sk_promql_source *history;
     sk_slice site;     // whose copies the group has (state/other_sites.h); empty: this one's series

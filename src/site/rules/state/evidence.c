@@ -233,7 +233,6 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
     return evidence;
 }
 
-// Two strides pass at least `least_ms`, so STEPS_MAX of them cross the look-back.
 uint64_t sk_usual_interval_ms(const sk_rule *rule, const sk_series *series)
 {
     sk_rule_readings room;
@@ -244,6 +243,7 @@ uint64_t sk_usual_interval_ms(const sk_rule *rule, const sk_series *series)
     return rhythm_of(&reader, rule, last, BURST_MS).usual_ms;
 }
 
+// Two strides pass at least `least_ms`, so STEPS_MAX of them cross the look-back.
 sk_pauses sk_pauses_of(const sk_rule *rule, const sk_series *series, uint64_t until, uint64_t look_back_ms)
 {
     sk_rule_readings room;
