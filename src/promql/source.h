@@ -16,7 +16,8 @@ typedef struct sk_promql_guide {
 
 typedef struct sk_promql_stored {
     sk_slice key; // valid until the query is closed
-    size_t store;
+    uint32_t store;
+    uint32_t unit;       // the same for series whose values have the same unit; 0: not known
     int64_t lookback_ms; // for how long its newest sample counts, unless the request says that
     int64_t hold_ms;     // as it is declared (pace.h)
     int64_t lag_ms;      // of its clock. Each of its windows ends so much earlier, as with `offset`
@@ -24,10 +25,9 @@ typedef struct sk_promql_stored {
     int64_t read_from;   // the source's own: earlier samples are left out
     int64_t counts_from; // likewise; see sk_promql_source
     int64_t lasts_from;  // likewise: the sample at this time holds, whatever has followed it
-    unsigned word;       // the source's own: 0, or which word of a state this series stands for
-    uint32_t unit;       // the same for series whose values have the same unit; 0: not known
     uint32_t every_ms;   // unless it is 0, sum_over_time counts a reading this often for as long as a value holds
     uint16_t unused;     // when it is opened: fields of its buckets (enum sk_rollup_field) that may be left as NaN
+    uint8_t word;        // the source's own: 0, or which word of a state this series stands for
 
     // These are bits, since a query keeps this record for each of its series.
     bool shows_unread : 1;  // the source's own: a reading that is no number ends its value, even in a rule

@@ -48,7 +48,7 @@ static inline bool made_next(sk_promql_source *source, sk_promql_found *out, uin
                                    self->next < half ? 'x' : 'y', number, number, number % 2);
     for (char *at = self->labels; (at = strchr(at, '|'));) *at++ = 0;
     *out = (sk_promql_found){sk_slice_make(self->labels, size), INT64_MAX,
-                             .stored = {.store = self->next++,
+                             .stored = {.store = (uint32_t)self->next++,
                                         .lookback_ms = SK_PROMQL_LOOKBACK_MS,
                                         .hold_ms = self->hold_ms,
                                         .for_sensors = source->for_sensors}};

@@ -96,7 +96,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
     const known_value *value = known_at(self, self->at);
     if (!value || value->input->selector != self->selector) return false;
     *out = (sk_promql_found){value->input->labels, value->sample.time,
-                             .stored = {.store = self->at++, .lookback_ms = SK_PROMQL_DURATION_MAX}};
+                             .stored = {.store = (uint32_t)self->at++, .lookback_ms = SK_PROMQL_DURATION_MAX}};
     *work += VALUE_WORK;
     return true;
 }

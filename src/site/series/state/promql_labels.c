@@ -10,6 +10,7 @@
 
 // sk_promql_stored.word is a word's number plus 1, or this.
 enum { UNSEEN_WORD = SK_STATE_WORDS_MAX + 1 };
+_Static_assert(UNSEEN_WORD <= UINT8_MAX, "it fits sk_promql_stored.word");
 
 static sk_slice label_of(enum sk_description_field field)
 {
@@ -102,7 +103,7 @@ bool sk_promql_labels_next_word(sk_promql_labels *self, sk_promql_found *out)
     *out = self->state;
     out->original = sk_buffer_slice(&self->original);
     out->labels = sk_buffer_slice(&self->shown);
-    out->stored.word = sk_state_number(self->words, word, &number) ? number + 1 : UNSEEN_WORD;
+    out->stored.word = (uint8_t)(sk_state_number(self->words, word, &number) ? number + 1 : UNSEEN_WORD);
     return true;
 }
 

@@ -122,8 +122,8 @@ static void present(sk_series_source *self, sk_slice key, const sk_series *serie
     out->labels = sk_buffer_slice(&self->labels);
     out->original = find_original(self, key, series);
     out->newest = newest;
-    out->stored = (sk_promql_stored){key, self->space, (int64_t)space->lookback_ms, SK_HOLD_OBSERVED,
-                                     .for_sensors = space->for_sensors};
+    out->stored = (sk_promql_stored){key, (uint32_t)self->space, .lookback_ms = (int64_t)space->lookback_ms,
+                                     .hold_ms = SK_HOLD_OBSERVED, .for_sensors = space->for_sensors};
     describe(series, &out->stored);
     out->stored.has_range |= self->is_limited;
     sk_promql_labels_expand(&self->named, series, out);
@@ -402,7 +402,8 @@ sk_promql_source *sk_series_source_for(sk_series_source *source, const sk_series
 sk_promql_stored sk_series_source_pin(sk_series_source *source, size_t store, sk_slice key, const sk_series *series,
                                       const sk_series_query *query)
 {
-    sk_promql_stored stored = {key, store, (int64_t)source->spaces[store]->lookback_ms, .for_sensors = true};
+    sk_promql_stored stored = {key, (uint32_t)store, .lookback_ms = (int64_t)source->spaces[store]->lookback_ms,
+                               .for_sensors = true};
     describe(series, &stored);
     source->pinned = series;
     source->filter = query->by_value || query->time_count ? query : NULL;
