@@ -9,6 +9,7 @@
 #include "site/rules/node/stamping.h"
 #include "site/rules/node/backlog.h"
 #include "site/rules/node/meters.h"
+#include "site/rules/node/partners.h"
 #include "site/rules/node/presses.h"
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
@@ -496,6 +497,7 @@ static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
         sk_moments_add_present(&self->moments, 0);
     }
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
+    sk_partners_follow(look, rule, &self->condition, has_room_for_input(look, rule, look->hearing.own));
     self->knows_results = true;
     sk_rule_results_wake(&self->results, &self->moments);
     for (sk_ordered_key at = {0}; sk_ordered_from(&self->troubled, &at, NULL, 0); at = sk_ordered_after(at))

@@ -75,6 +75,7 @@ uint64_t sk_condition_period_ms(const sk_condition *condition, uint64_t every_ms
 static void reduce(sk_condition *self, sk_condition_selector *role, sk_label_choice kept)
 {
     narrow(self, &role->shared, kept);
+    narrow(self, &role->pairing, kept);
     if (!role->is_renamed) narrow(self, &role->possible, kept);
 }
 
@@ -82,6 +83,7 @@ static void reduce(sk_condition *self, sk_condition_selector *role, sk_label_cho
 static void relabel(sk_condition *self, sk_condition_selector *role, sk_label_choice kept)
 {
     narrow(self, &role->shared, kept);
+    narrow(self, &role->pairing, kept);
     role->is_renamed = true;
 }
 
@@ -184,6 +186,10 @@ static void enter_join(sk_condition *self, const sk_expr *join, bool is_right, s
         relabel(self, role, (sk_label_choice){.list = join->included});
         if ((join->cardinality == SK_GROUP_RIGHT) != is_right) relabel(self, role, matching);
     }
+    if (join->binary == SK_BINARY_OR || join->binary == SK_BINARY_UNLESS) return;
+    // A bare series behind `and` is a flag, which programs end by deleting it.
+    role->is_paired = join->binary != SK_BINARY_AND || !is_right || join->arguments[1]->kind != SK_EXPR_SELECTOR;
+    role->pairing = matching;
 }
 
 // As in absent(x), count(x), timestamp(x) and `y unless x`, whose purpose is to notice that samples have stopped.

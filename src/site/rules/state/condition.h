@@ -25,6 +25,8 @@ typedef struct sk_condition_selector {
     const sk_expr *expr;
     sk_label_choice shared;   // a result has the same values for these as the series behind it
     sk_label_choice possible; // and it has no other labels than these
+    sk_label_choice pairing;  // if it is paired: its series meet their partners by these (node/partners.h)
+    bool is_paired;           // it is on one side of a comparison, a calculation or an `and`
     bool is_renamed;          // on the way to the result, labels may be added
     bool reads_present;       // it stands for its series' present values, and not for their samples
     bool is_input;            // the rule cannot know its answer without these series

@@ -24,7 +24,7 @@ enum sk_finding_kind {
     SK_FOUND_INPUT,    // the name is the key of a series that a query reads (step/barred.h)
     SK_FOUND_OUTDATED, // see outdated.h
     SK_FOUND_REMARK,   // the name is a sentence (remarks.h)
-    SK_FOUND_SENSOR,   // the name describes an input of a cut-out (node/departures.h)
+    SK_FOUND_SENSOR,   // the name describes an input of a cut-out (node/departures.h) or a pair (node/partners.h)
     SK_FOUND_LEFT,     // the name is a device (left.h). The leader only ends these
     SK_FINDING_KINDS
 };
