@@ -83,15 +83,14 @@ void sk_group_reports_add(sk_group_reports *reports, const sk_watched_input *inp
 
 bool sk_deletions_can_try(const sk_rule_gaps *gaps, const sk_watched_input *input)
 {
-    return input->deletion.is_changed && !isnan(input->deletion.value) &&
-           gaps->condition->selectors[input->selector].reads_present;
+    return input->deletion.is_changed && has_values(gaps, input);
 }
 
 double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports *reports,
                                 const sk_watched_input *input, uint64_t wall_ms)
 {
     if (gaps->protects && input->deletion.is_misdated) return input->deletion.value;
-    bool needs_other = input->selector == reports->selector && (gaps->protects || !input->is_missing);
+    bool needs_other = input->selector == reports->selector && !(input->deletion.holds_start && input->is_missing);
     bool is_outlived = (needs_other ? reports->other_ms : reports->latest_ms) > deletion_of(input, wall_ms);
     return is_outlived ? input->deletion.final_value : input->deletion.value;
 }
@@ -99,12 +98,11 @@ double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports
 sk_deletion_doubts sk_deletion_doubts_of(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t wall_ms)
 {
     sk_deletion_doubts doubts = {.reported_ms = gaps->switches ? report_of(input) : 0};
-    if (!input->deletion.is_changed || !has_values(gaps, input)) return doubts;
+    if (!sk_deletions_can_try(gaps, input)) return doubts;
     doubts.deleted_ms = deletion_of(input, wall_ms);
     doubts.is_misdated = input->deletion.is_misdated;
     doubts.holds_start = input->deletion.holds_start;
-    if (sk_deletions_can_try(gaps, input)) {
-        doubts.needs_trial = !gaps->protects && !input->deletion.is_ahead;
+    if (gaps->condition->selectors[input->selector].reads_present && !isnan(input->deletion.value)) {
         doubts.has_final = input->is_idle;
         if (!input->deletion.is_ahead || input->is_idle) return doubts;
     }
@@ -123,7 +121,6 @@ void sk_deletion_doubts_merge(sk_deletion_doubts *all, const sk_deletion_doubts 
     all->is_misdated |= more->is_misdated;
     all->is_untried_misdated |= more->is_untried_misdated;
     all->holds_start |= more->holds_start;
-    all->needs_trial |= more->needs_trial;
     all->has_final |= more->has_final;
 }
 
@@ -140,9 +137,7 @@ bool sk_deletions_hold_release(const sk_deletion_doubts *doubts, bool is_tried, 
 
 bool sk_deletions_hold_start(const sk_deletion_doubts *doubts, bool is_tried)
 {
-    if (!doubts->holds_start) return false;
-    if (is_tried) return is_unanswered(doubts, doubts->untried_ms);
-    return doubts->needs_trial || is_unanswered(doubts, doubts->deleted_ms);
+    return doubts->holds_start && (!is_tried || is_unanswered(doubts, doubts->untried_ms));
 }
 
 bool sk_deletions_have_emptied(const sk_deletion_doubts *own, const sk_deletion_doubts *all)

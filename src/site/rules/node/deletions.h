@@ -6,11 +6,11 @@
 //   D1  A cut-out that had tripped before the deletion does not end while that trial gives it.
 //   D2  The deleted value leaves the trial when an input of another selector reports, since a set-point may never be
 //       written again. It stays if only its date was wrong, and an emptied series keeps the value that it ended with.
-//   D3  A result that the trial does not give starts nothing, if its word is one that waits (state/starts.h). Any input's
-//       report ends that wait for a critical latch, or if the series has no value left that holds.
-//   D4  A window, or a value that was not valid, cannot be tried. The release and the start then wait for any input's
-//       report. They also do if the deleted sample lay ahead, since the present one may have gone with it. After a wrong
-//       date, the release waits for the series' own report.
+//   D3  A result that the trial does not give starts nothing, if its word is one that waits (state/starts.h). If the series
+//       has no value left that holds, any input's report then takes the deleted one out of the trial.
+//   D4  A window is tried with the deleted value alone. A total, or a value that was not valid, stays as it is. So the
+//       release and the start also wait for any input's report. They do so too if the deleted sample lay ahead, since the
+//       present one may have gone with it. After a wrong date, the release waits for the series' own report.
 //   D5  So it does if such a series was emptied, unless the other inputs have since given the result by themselves.
 //   D6  If all series of a selector are emptied, the query can give nothing. A cut-out then trips by the trial, once
 //       another input has reported. So it keeps its last limit.
@@ -35,7 +35,6 @@ typedef struct sk_deletion_doubts {
     uint64_t reported_ms; // the latest report of an input without a deletion
     bool is_misdated, is_untried_misdated;
     bool holds_start; // D3
-    bool needs_trial; // and no report ends that wait
     bool has_final;   // an emptied series is tried with the value that it ended with
 } sk_deletion_doubts;
 

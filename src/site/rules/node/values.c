@@ -91,6 +91,10 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
         }
         if (self->trial == SK_TRIAL_OUTAGE && out->labels.size)
             sk_downtime_adjust(downtime_at(self, self->selector), self->survey, out->newest, &out->stored);
+        sk_promql_sample flat;
+        if (self->trial == SK_TRIAL_DELETED && out->labels.size &&
+            sk_ordered_get(&self->flat, series_key(out->stored.key), &flat, sizeof flat))
+            out->newest = flat.time;
         out->newest += out->stored.lag_ms;
         if (self->trial == SK_TRIAL_RECENT) out->stored.read_from = self->back_ms;
         return true;
@@ -395,6 +399,13 @@ static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watc
     if (!self->trial) sk_group_reports_add(&self->reports, input);
     if (self->trial != SK_TRIAL_DELETED) return;
     double value = can_try ? sk_deletions_tried_value(&self->gaps, &self->reports, input, look->wall_ms) : NAN;
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (!selector->reads_present) {
+        sk_promql_sample alone = {(int64_t)sk_input_own_time(input, sk_minus(look->wall_ms, selector->look_back_ms / 2)), value};
+        if (!isnan(value) && selector->measure != SK_MEASURE_TOTAL)
+            sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
+        return;
+    }
     if (isnan(value) && (self->known.size > size || !self->gaps.protects || !can_fill(self, input))) return;
     self->known.size = size;
     add_last_value(self, look, input, isnan(value) ? input->last_value : value);
