@@ -4,16 +4,20 @@
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/device_clock.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/last_window.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/rests.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/starts.h"
 #include "site/rules/state/truth.h"
 #include "site/series/state/last_deleted.h"
 #include "site/series/state/value.h"
+
+enum { PROOF_SAMPLES_MAX = 32 * 1024 }; // it decides outcomes
 
 // The place of a clock that was set back must not move.
 static bool follows_present(const sk_rule *rule, const sk_rule_track *track)
@@ -50,7 +54,18 @@ static bool crosses(const sk_series *series, const sk_rule *rule, sk_sample stor
     sk_series_reader reader;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
     sk_rule_view view = {.rule = rule, .reader = &reader};
-    return sk_rule_crosses(&view, false, sk_rule_reading(reader.series, stored).value);
+    return sk_rule_measure(rule) == SK_MEASURE_LEVEL &&
+           sk_rule_crosses(&view, false, sk_rule_reading(reader.series, stored).value);
+}
+
+// A level goes by the reading that is left, since a peak before it has had its alarm. Anything else goes by its window.
+static bool proves_alarm(const sk_rule_view *view, uint64_t end, uint64_t *work)
+{
+    double value = view->reader->series->newest.value;
+    if (sk_rule_counts_samples(view->rule)) return false; // a deletion only lowers a count, and empty windows are judged
+    return (sk_rule_measure(view->rule) == SK_MEASURE_LEVEL ||
+            sk_rule_judge(view, end, PROOF_SAMPLES_MAX, &value, work) == SK_RULE_EVENT) &&
+           sk_last_window_proves(view, value);
 }
 
 // Whether the present reading leads a rule that switches back to where it stood before the first deletion.
@@ -82,7 +97,7 @@ static void uncover(const sk_series *series, const sk_rule *rule, sk_rule_track 
 
 // Opens the windows of the reading that is left again, if silence will close them for an alarm. `seen` stays where the rule
 // has been. False: the track is unchanged.
-static bool uncover_windows(const sk_keyspace *keyspace, sk_slice key, const sk_series *series, const sk_rule *rule,
+static bool uncover_windows(sk_keyspace *keyspace, sk_slice key, const sk_series *series, const sk_rule *rule,
                             sk_rule_track *track, sk_deleted_period period, uint64_t wall_ms)
 {
     sk_rule_readings room;
@@ -94,9 +109,14 @@ static bool uncover_windows(const sk_keyspace *keyspace, sk_slice key, const sk_
         !has_lost_present(keyspace, track, (sk_deleted_period){series->newest.time + 1, SK_TIME_MAX}, wall_ms))
         return false;
     uint64_t end = present_end(keyspace, key, series, rule, sk_rule_later(wall_ms, track->seen));
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL || !sk_last_window_may_close(&view, end) ||
-        !sk_last_window_proves(&view, reader.series->newest.value))
-        return false;
+    uint64_t work = 0;
+    // Where a rest is a change of 0, the alarm of an earlier rise has ended by itself.
+    bool has_hidden_change = end != SK_RULE_NEVER && sk_rule_counts_rests(&view) && !(track->flags & SK_TRACK_FIRING) &&
+                             (rule->severity || sk_rule_keeps_truth(rule, SK_LEVEL_6)) &&
+                             deleted.final.time < series->newest.time + rule->window_ms;
+    bool is_proven = (has_hidden_change || sk_last_window_may_close(&view, end)) && proves_alarm(&view, end, &work);
+    keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
+    if (!is_proven) return false;
     // Otherwise the alarm was coming anyway.
     if (!crosses(series, rule, deleted.reading))
         track->flags = (track->flags & ~(uint64_t)SK_TRACK_HAS_HELD) | SK_TRACK_REWOUND;
@@ -115,6 +135,17 @@ static void cover_windows(const sk_rule *rule, const sk_series_event *event, sk_
         track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
 }
 
+// A closed window is not judged again, so its FOR would run out on readings that are gone. Only a later window may start
+// the device then.
+static bool loses_start(const sk_keyspace *keyspace, sk_slice key, const sk_series *series, const sk_rule *rule,
+                        const sk_rule_track *track, sk_deleted_period period)
+{
+    if (!rule->window_ms || !rule->for_ms || !(track->flags & SK_TRACK_FIRING)) return false;
+    return period.to >= sk_minus(track->next, rule->window_ms + sk_rule_every(rule)) &&
+           !sk_rule_holds_since(keyspace, rule->id, key) && sk_start_waits(keyspace, rule, true, UINT64_MAX) &&
+           !(series->filled && crosses(series, rule, series->newest));
+}
+
 // `deleted` is NULL for a correction.
 static void judge_again(sk_keyspace *keyspace, sk_slice key, const sk_series *series, const sk_deleted_period *deleted,
                         uint64_t wall_ms)
@@ -125,7 +156,11 @@ static void judge_again(sk_keyspace *keyspace, sk_slice key, const sk_series *se
         sk_rule_track *track = &search.track;
         if (!search.has_track || !follows_present(search.rule, track)) continue;
         bool switches = sk_rule_keeps_truth(search.rule, SK_LEVEL_6), has_state = switches || search.rule->severity;
-        if (search.rule->window_ms) {
+        if (deleted && switches && loses_start(keyspace, key, series, search.rule, track, *deleted)) {
+            track->flags |= SK_TRACK_RAISED_LATE;
+        } else if (deleted && !series->filled) {
+            continue;
+        } else if (search.rule->window_ms) {
             if (!deleted || !uncover_windows(keyspace, key, series, search.rule, track, *deleted, wall_ms)) continue;
         } else {
             if (deleted ? !has_state || !has_lost_present(keyspace, track, *deleted, wall_ms) : switches) continue;
@@ -148,7 +183,7 @@ void sk_revalued_by_correction(sk_keyspace *keyspace, sk_slice key, const sk_ser
 void sk_revalued_by_deletion(sk_keyspace *keyspace, sk_slice key, const sk_series *series, sk_deleted_period period,
                              uint64_t wall_ms)
 {
-    if (series->filled) judge_again(keyspace, key, series, &period, wall_ms);
+    judge_again(keyspace, key, series, &period, wall_ms);
 }
 
 bool sk_revalued_would_start(const sk_rule_view *view, double value)
