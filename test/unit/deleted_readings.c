@@ -304,6 +304,20 @@ static void a_critical_rule_waits_too(void **state)
     assert_false(has("sent", "ON"));
 }
 
+static void so_does_its_latch(void **state)
+{
+    watch("SEVERITY warning TO events");
+    report(1, 3);
+    report_at_wrong_date(0);
+    MUST("RULE DROP r");
+    MUST("RULE CREATE r %s SEVERITY critical TO events DESIRE heater '{\"switch\":\"on\"}' {}", given.rule);
+    wait_ms(MINUTE);
+    delete_from(site_ms(), "off");
+    wait_ms(5 * MINUTE);
+    assert_true(has("events", "firing"));
+    assert_false(has("sent", "ON"));
+}
+
 static void a_siren_does_not_wait(void **state)
 {
     uncover_a_start("SEVERITY critical TO events DESIRE heater '{\"switch\":\"on\"}' '{\"switch\":\"off\"}' UNTILACK");
@@ -399,6 +413,7 @@ int main(void)
         TEST(one_reading_starts_it, "s", PRESENT),
         TEST(one_reading_starts_it, "barn:s", PRESENT),
         TEST(a_critical_rule_waits_too, "s", PRESENT),
+        TEST(so_does_its_latch, "s", PRESENT),
         TEST(a_siren_does_not_wait, "s", PRESENT),
         TEST(another_sensor_starts_and_stops_it, "s", EACH),
         TEST(a_running_device_goes_on, "s", PRESENT),

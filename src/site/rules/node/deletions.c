@@ -35,9 +35,10 @@ void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_look *look, const sk
     if (!keyspace || !gaps->switches) return;
     sk_last_deleted deleted = sk_last_deleted_of(keyspace, input->key);
     if (!deleted.at_ms || (!series->filled && !has_values(gaps, input))) return;
+    // A reading with a wrong date was true, so the one that is left is outdated however young it is.
+    uint64_t age_ms = deleted.is_misdated ? UINT64_MAX : sk_minus(look->wall_ms, series->newest.time);
     // A program may end a flag by emptying it. No older reading is left then by which a device could start.
-    bool holds_start =
-        series->filled && sk_start_waits(sk_look_site(look), rule, true, sk_minus(look->wall_ms, series->newest.time));
+    bool holds_start = series->filled && sk_start_waits(sk_look_site(look), rule, true, age_ms);
     if (!gaps->protects && !holds_start) return;
     if (gaps->protects &&
         (was_retired(keyspace, input->key, deleted.reading) || was_retired(keyspace, input->key, deleted.final)))

@@ -17,7 +17,7 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
 {
     sk_rule_gaps gaps = {condition, sk_rule_keeps_truth(rule, level), .protects = sk_rule_protects(rule),
                          .only_starts = sk_rule_only_starts(rule), .grace_ms = rule->unknown_ms};
-    gaps.releases = sk_rule_starts_when(rule, false);
+    gaps.releases = sk_rule_releases(rule);
     gaps.keeps_stops = gaps.switches && !gaps.protects && !rule->extras.until_ack;
     gaps.tells_vetoes = gaps.switches && !sk_rule_cuts_out(rule) && !gaps.protects && sk_rule_tells_unknown(rule);
     // Such a contact must not start the device that it has kept off. From level 6 on, it keeps no siren silent.

@@ -96,7 +96,9 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
     if ((!switches && !rule->severity) || (!proves_high(view) && !proves_low(view))) return false;
     if (rule->of_change && (rule->every_ms > sk_rule_span_step(rule->window_ms) || sk_rule_counts_rests(view)))
         return false;
-    if (switches && (sk_rule_only_starts(rule) || sk_rule_starts_when(rule, true))) return false;
+    if (switches && !sk_rule_protects(rule) &&
+        (sk_rule_only_starts(rule) || sk_start_waits(view->keyspace, rule, true, UINT64_MAX)))
+        return false;
     // Only a value that holds until it changes shows by silence that it has lasted.
     return rule->for_ms ? holds_on(view) && still_holds(view) : !switches || still_holds(view);
 }

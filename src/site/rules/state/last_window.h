@@ -8,7 +8,8 @@
 //   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing. None are
 //       if the series holds until it changes. Its last reading is then also the level of the first window without samples.
 //       That second part ends with the value, as by a null.
-//   L3  A rule that starts a device goes on waiting, since silence would not stop that device again.
+//   L3  A rule that starts a device goes on waiting, since silence would not stop that device again. A critical
+//       rule's siren sounds.
 //   L4  A rule that switches or has FOR needs the last reading to be beyond the limit too. Silence would never end what a
 //       peak that is over has begun.
 //   L5  A rule that neither switches nor has a severity goes on waiting, since programs read the values of its events.

@@ -4,6 +4,7 @@
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/rules/state/track.h"
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
@@ -15,11 +16,6 @@ bool sk_reading_falls_behind(uint64_t age_ms, uint64_t moved_ms, uint64_t passed
 {
     uint64_t lost_ms = sk_minus(passed_ms, moved_ms);
     return age_ms > SK_STALE_AGE_MS && lost_ms > sk_min(age_ms / 2, passed_ms / 10 + SK_STALE_FOR_GOOD_MS / 2);
-}
-
-static bool may_sound_siren(const sk_rule *rule)
-{
-    return rule->severity == SK_SEVERITY_CRITICAL && !sk_rule_protects(rule);
 }
 
 // A contact or a set-point, whose last value counts at any age.
@@ -64,8 +60,8 @@ uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, u
     if (has_next && !is_replaced && is_forecast(reader->series, last, next)) return 0;
     bool is_recent = last.time + SK_STALE_FOR_GOOD_MS > now_ms;
     if (!is_recent && !is_state(rule, reader, last)) return next_ms;
-    if (is_recent && may_sound_siren(rule)) return 0;
-    return is_replaced && !may_sound_siren(rule) ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
+    if (is_recent && sk_rule_may_sound_siren(rule)) return 0;
+    return is_replaced && !sk_rule_may_sound_siren(rule) ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
 }
 
 // ---- Windows ----
@@ -116,7 +112,6 @@ bool sk_old_window_waits(const sk_rule_view *view, bool (*bears_out)(const sk_ru
     if (!has_verdict || !sk_rule_last_valid(view->reader, rule, until, &last)) return false;
     // No further reading may come to close a window: the sensor reports only changes, or the fire has reached it.
     if (bears_out(view, last.value) && is_reading_enough(view, last)) return false;
-    if (may_sound_siren(rule) && judged.time + SK_STALE_FOR_GOOD_MS > last.time) return false;
     // Any verdict lags by the window that is still open, which may be a day.
     uint64_t excess_ms = sk_minus(last.time, judged.time + sk_rule_every(rule) + rule->late_ms);
     return excess_ms && !is_usual_pause(view, judged, excess_ms);

@@ -6,10 +6,14 @@
 #include "site/rules/state/stale.h"
 #include "site/rules/state/truth.h"
 
-bool sk_rule_starts_when(const sk_rule *rule, bool holds)
+bool sk_rule_releases(const sk_rule *rule)
 {
-    if (sk_rule_protects(rule)) return !holds && !sk_rule_latches(rule);
-    return holds && !sk_rule_cuts_out(rule) && !rule->extras.until_ack;
+    return sk_rule_protects(rule) && !sk_rule_latches(rule);
+}
+
+bool sk_rule_may_sound_siren(const sk_rule *rule)
+{
+    return rule->severity == SK_SEVERITY_CRITICAL && !sk_rule_releases(rule);
 }
 
 static bool names_siren(const sk_keyspace *site, const sk_rule *rule)
@@ -32,8 +36,8 @@ static bool can_look_up(const sk_keyspace *site, const sk_rule *rule)
 
 bool sk_start_waits(const sk_keyspace *site, const sk_rule *rule, bool holds, uint64_t age_ms)
 {
-    if (!holds) return sk_rule_starts_when(rule, false);
+    if (!holds) return sk_rule_releases(rule);
     if (sk_rule_cuts_out(rule) || rule->extras.until_ack || names_siren(site, rule)) return false;
-    if (!sk_rule_protects(rule)) return true;
-    return rule->severity == SK_SEVERITY_CRITICAL && age_ms >= SK_STALE_FOR_GOOD_MS && can_look_up(site, rule);
+    if (rule->severity != SK_SEVERITY_CRITICAL) return !sk_rule_protects(rule);
+    return age_ms >= SK_STALE_FOR_GOOD_MS && (!sk_rule_protects(rule) || can_look_up(site, rule));
 }
