@@ -401,7 +401,8 @@ static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watc
     double value = can_try ? sk_deletions_tried_value(&self->gaps, &self->reports, input, look->wall_ms) : NAN;
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     if (!selector->reads_present) {
-        sk_promql_sample alone = {(int64_t)sk_input_own_time(input, sk_minus(look->wall_ms, selector->look_back_ms / 2)), value};
+        sk_promql_sample alone = {
+            (int64_t)sk_input_own_time(input, sk_minus(look->wall_ms, selector->look_back_ms / 2)), value};
         if (!isnan(value) && selector->measure != SK_MEASURE_TOTAL)
             sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
         return;

@@ -62,7 +62,8 @@ static bool crosses(const sk_series *series, const sk_rule *rule, sk_sample stor
 static bool proves_alarm(const sk_rule_view *view, uint64_t end, uint64_t *work)
 {
     double value = view->reader->series->newest.value;
-    if (sk_rule_counts_samples(view->rule)) return false; // a deletion only lowers a count, and empty windows are judged
+    if (sk_rule_counts_samples(view->rule))
+        return false; // a deletion only lowers a count, and empty windows are judged
     return (sk_rule_measure(view->rule) == SK_MEASURE_LEVEL ||
             sk_rule_judge(view, end, PROOF_SAMPLES_MAX, &value, work) == SK_RULE_EVENT) &&
            sk_last_window_proves(view, value);
