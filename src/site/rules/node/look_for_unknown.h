@@ -96,6 +96,8 @@ void sk_look_end_remarks(sk_look *look, const sk_rule *rule, bool has_told_part)
 // All series that the rule needs are retired. That makes no alarm, but the rule is neither running nor false.
 void sk_look_note_all_retired(sk_look *look);
 bool sk_look_is_barred(const sk_look *look, const sk_watched_input *input); // the rule's user may no longer read it
+// For those about inputs. The rows of many broad queries would fill the space, which would then refuse readings.
+bool sk_look_has_room_for_rows(const sk_look *look, const sk_rule *rule);
 // In a survey, these raise and end the alarm that says so.
 void sk_look_note_barred(sk_look *look, const sk_rule *rule, sk_slice key);
 void sk_look_note_readable(sk_look *look, sk_slice key);

@@ -9,11 +9,31 @@
 typedef struct partners {
     sk_look *look;
     const sk_rule *rule;
-    uint64_t query;       // its hash
+    uint64_t selection;   // see selection_of
     sk_ordered sides;     // by pair and selector: one of its inputs
     sk_ordered selectors; // those that have a side in any pair
     sk_buffer text;
 } partners;
+
+static bool is_side(const sk_condition_selector *selector)
+{
+    return selector->is_paired && selector->is_input && selector->is_required;
+}
+
+// A hash of what the selectors choose. A new limit in the query must not end the alarm of a room that it still misses.
+static uint64_t selection_of(const sk_condition *condition)
+{
+    uint64_t hash = 0;
+    for (size_t i = 0; i < condition->count; i++) {
+        const sk_expr *expr = condition->selectors[i].expr;
+        hash = hash * 3 + is_side(&condition->selectors[i]);
+        for (const sk_label_matcher *one = expr->matchers; one < expr->matchers + expr->matcher_count; one++) {
+            hash = sk_hash64(hash + one->negated, one->name.data, one->name.size);
+            hash = sk_hash64(hash + (one->regex != NULL), one->value.data, one->value.size);
+        }
+    }
+    return hash & ~(uint64_t)1;
+}
 
 // A cut-out goes on with the last value of an emptied series (deletions.h).
 static void find_sides(partners *self, const sk_condition *condition)
@@ -21,8 +41,7 @@ static void find_sides(partners *self, const sk_condition *condition)
     sk_ordered_key at = {0};
     for (const sk_watched_input *input; (input = sk_inputs_next(&self->look->inputs->by_group, &at));) {
         const sk_condition_selector *selector = &condition->selectors[input->selector];
-        if (!selector->is_paired || !selector->is_input || !selector->is_required) continue;
-        if (input->is_idle && !input->deletion.at_ms) continue;
+        if (!is_side(selector) || (input->is_idle && !input->deletion.at_ms)) continue;
         uint64_t pair = sk_label_choice_hash(&selector->pairing, input->labels);
         sk_ordered_put(&self->sides, SK_ORDERED_KEY(pair, input->selector, 0), &input, sizeof(sk_watched_input *));
         sk_ordered_put(&self->selectors, SK_ORDERED_KEY(input->selector, 0, 0), NULL, 0);
@@ -37,7 +56,7 @@ static void remember_pairs(partners *self, bool has_room)
          at = sk_ordered_after(at)) {
         if (!at.first || sk_ordered_count(&self->sides, at.first) < 2) continue; // on() makes one pair of all
         sk_buffer_clear(&self->text);
-        sk_write_u64(&self->text, self->query);
+        sk_write_u64(&self->text, self->selection);
         sk_write_u64(&self->text, at.first);
         sk_write_varint(&self->text, input->selector);
         sk_write_varint(&self->text, input->space);
@@ -62,7 +81,7 @@ static void follow_row(partners *self, sk_slice name)
 {
     sk_look *look = self->look;
     sk_reader reader = sk_reader_make(name);
-    if (sk_read_u64(&reader) != self->query) return;
+    if (sk_read_u64(&reader) != self->selection) return;
     uint64_t pair = sk_read_u64(&reader), selector = sk_read_varint(&reader);
     sk_watched_input former = {.space = (uint32_t)sk_read_varint(&reader)};
     former.key = sk_text_after(name, name.size - sk_reader_left(&reader));
@@ -83,13 +102,13 @@ static void follow_row(partners *self, sk_slice name)
     sk_look_needs(look, SK_SURVEY_SOON); // an acknowledgement brings no survey
 }
 
-void sk_partners_follow(sk_look *look, const sk_rule *rule, const sk_condition *condition, bool has_room)
+void sk_partners_follow(sk_look *look, const sk_rule *rule, const sk_condition *condition)
 {
     if (look->space->env->level < SK_LEVEL_6 || !sk_rule_tells_unknown(rule) || condition->count < 2) return;
-    partners self = {look, rule, .query = sk_hash64(0, rule->when.data, rule->when.size) & ~(uint64_t)1};
+    partners self = {look, rule, .selection = selection_of(condition)};
     sk_slice name;
     find_sides(&self, condition);
-    remember_pairs(&self, has_room);
+    remember_pairs(&self, sk_look_has_room_for_rows(look, rule));
     for (uint64_t i = 0;
          sk_rule_row_at(look->hearing.own, SK_RULE_ROW(SENSOR, .id = rule->id), i, &name, &(sk_value){0}); i++)
         follow_row(&self, name);

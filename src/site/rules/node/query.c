@@ -30,7 +30,6 @@ enum {
     MOMENTS_OF_LOOK = 256,    // for one group, so that a fast sensor keeps no other waiting
     BACKLOG_MAX = 100 * 1000, // of late readings, and of moments that one group takes without catching up
     EVALUATION_WORK = 64,
-    FEW_INPUTS = 16,
     RETIRED_LATELY_MS = 60 * 1000,
     TRIED_BY_STEP = SK_TRIALS_ALL & ~SK_TRIAL_OUTAGE, // the other trials are of the present
 };
@@ -225,9 +224,10 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
                                : input->is_stale ? 0
                                                  : sk_min(before->age_ms, age_ms);
         uint64_t passed_ms = sk_minus(moved_ms + age_ms, last_age_ms);
-        bool is_old = sk_reading_is_stale(age_ms, moved_ms, passed_ms) ||
-                      sk_reading_falls_behind(age_ms, moved_ms, passed_ms) || (before->is_old && isnan(reading.value));
-        input->is_old = is_old && sk_start_waits(sk_look_site(look), rule, !self->values.gaps.releases, age_ms);
+        bool lags =
+            sk_reading_is_stale(age_ms, moved_ms, passed_ms) || sk_reading_falls_behind(age_ms, moved_ms, passed_ms);
+        input->is_old = lags && sk_start_waits(sk_look_site(look), rule, !self->values.gaps.releases, age_ms);
+        input->is_old |= before->is_old && isnan(reading.value); // that makes the reading before it no younger
         input->age_ms = age_ms;
         input->knows_age = true;
     }
@@ -302,14 +302,6 @@ static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule
     sk_inputs_plan(self->inputs, input, SK_NEVER);
 }
 
-// The rows of many broad queries would fill the space, which would then refuse readings.
-static bool has_room_for_input(const sk_look *look, const sk_rule *rule, const sk_keyspace *keyspace)
-{
-    uint64_t max = keyspace->limits.memory_max;
-    if (!max || rule->texts[SK_RULE_DEVICE].size || look->inputs->by_group.tree.count <= FEW_INPUTS) return true;
-    return sk_rule_table(keyspace)->bytes < max / 8 && sk_keyspace_bytes(keyspace) < max - max / 4;
-}
-
 // See step/barred.h and departures.h. The first reading of an idle input may trip a cut-out before the next survey.
 static void remember_input(const sk_rule_query *self, sk_look *look, const sk_rule *rule, const sk_watched_input *input,
                            const sk_watched_input *before)
@@ -318,7 +310,7 @@ static void remember_input(const sk_rule_query *self, sk_look *look, const sk_ru
     if (look->space->env->level < SK_LEVEL_6 || input->is_idle || (!look->is_survey && !before->is_idle)) return;
     sk_departures_remember(look, &self->condition, self->selection, input);
     if (look->user == SK_USER_NODE) return;
-    if (has_room_for_input(look, rule, keyspace))
+    if (sk_look_has_room_for_rows(look, rule))
         (void)sk_findings_add(look->findings, keyspace, &(sk_finding){true, input->key, .kind = SK_FOUND_INPUT});
     else (void)sk_findings_keep(look->findings, keyspace, SK_FOUND_INPUT, input->key);
 }
@@ -497,7 +489,7 @@ static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
         sk_moments_add_present(&self->moments, 0);
     }
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
-    sk_partners_follow(look, rule, &self->condition, has_room_for_input(look, rule, look->hearing.own));
+    sk_partners_follow(look, rule, &self->condition);
     self->knows_results = true;
     sk_rule_results_wake(&self->results, &self->moments);
     for (sk_ordered_key at = {0}; sk_ordered_from(&self->troubled, &at, NULL, 0); at = sk_ordered_after(at))

@@ -348,7 +348,9 @@ static bool is_held_back(const sk_rule_view *view)
     const sk_rule_track *track = view->track;
     uint64_t newest = view->reader->series->newest.time;
     bool holds = has(view, SK_TRACK_FIRING), waits = false;
-    if (has(view, SK_TRACK_OLD) && plan_old_reading(view)) waits |= sk_start_waits(keyspace, rule, holds, UINT64_MAX);
+    // The wait for an old reading has allowed for its age already. If the rule releases, it is for that word alone.
+    if (has(view, SK_TRACK_OLD) && plan_old_reading(view))
+        waits |= holds != sk_rule_releases(rule) && sk_start_waits(keyspace, rule, holds, UINT64_MAX);
     if (sk_old_window_waits(view, bears_out))
         waits |= sk_start_waits(keyspace, rule, holds, sk_minus(track->seen, track->backlog_to));
     if (waits || !sk_rule_keeps_truth(rule, view->level)) return waits;
