@@ -49,8 +49,10 @@ void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_look *look, const sk
                       sk_bits_of(series->newest.value) != sk_bits_of(deleted.reading.value);
     double final_value = series->filled ? NAN : value_of(rule, series, deleted.final);
     input->deletion = (sk_input_deletion){
-        deleted.at_ms, value_of(rule, series, deleted.reading), final_value, is_changed, deleted.is_misdated, is_ahead,
-        holds_start};
+        deleted.at_ms,       value_of(rule, series, deleted.reading),
+        final_value,         is_changed,
+        deleted.is_misdated, is_ahead,
+        holds_start,         (uint32_t)sk_min(sk_minus(deleted.at_ms, deleted.reading.time), UINT32_MAX)};
 }
 
 static bool has_left(const sk_watched_input *input)
@@ -96,6 +98,15 @@ double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports
     return is_outlived ? input->deletion.final_value : input->deletion.value;
 }
 
+// D4. Any report after this time ends the wait for what cannot be tried.
+static uint64_t untried_until(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t deleted_ms)
+{
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    bool lacks_part = selector->measure == SK_MEASURE_TOTAL && (gaps->protects || selector->lack);
+    if (!lacks_part || deleted_ms != input->deletion.at_ms) return deleted_ms;
+    return deleted_ms + sk_minus(selector->look_back_ms, input->deletion.age_ms);
+}
+
 sk_deletion_doubts sk_deletion_doubts_of(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t wall_ms)
 {
     sk_deletion_doubts doubts = {.reported_ms = gaps->switches ? report_of(input) : 0};
@@ -107,7 +118,7 @@ sk_deletion_doubts sk_deletion_doubts_of(const sk_rule_gaps *gaps, const sk_watc
         doubts.has_final = input->is_idle;
         if (!input->deletion.is_ahead || input->is_idle) return doubts;
     }
-    doubts.untried_ms = doubts.deleted_ms;
+    doubts.untried_ms = untried_until(gaps, input, doubts.deleted_ms);
     doubts.is_untried_misdated = doubts.is_misdated;
     if (input->is_idle) doubts.emptied_ms = input->deletion.at_ms;
     return doubts;

@@ -11,6 +11,8 @@
 //   D4  A window is tried with the deleted value alone. A total, or a value that was not valid, stays as it is. So the
 //       release and the start also wait for any input's report. They do so too if the deleted sample lay ahead, since the
 //       present one may have gone with it. After a wrong date, the release waits for the series' own report.
+//       While a total lacks the deleted reading, no other series' report ends the wait of a release, or of a start on too
+//       little.
 //   D5  So it does if such a series was emptied, unless the other inputs have since given the result by themselves.
 //   D6  If all series of a selector are emptied, the query can give nothing. A cut-out then trips by the trial, once
 //       another input has reported. So it keeps its last limit.
@@ -30,7 +32,7 @@ typedef struct sk_group_reports {
 // What the deletions behind a result ask of it. Zeroed: nothing.
 typedef struct sk_deletion_doubts {
     uint64_t deleted_ms;  // the latest that has changed a value
-    uint64_t untried_ms;  // the latest of D4
+    uint64_t untried_ms;  // a report must be later than this, by D4
     uint64_t emptied_ms;  // the latest of D5
     uint64_t reported_ms; // the latest report of an input without a deletion
     bool is_misdated, is_untried_misdated;

@@ -60,6 +60,7 @@ typedef struct sk_input_deletion {
     bool is_misdated;   // see site/series/state/last_deleted.h
     bool is_ahead;      // otherwise, that reading's time had not come
     bool holds_start;   // the rule's first word has to wait (state/starts.h)
+    uint32_t age_ms;    // of that reading at the deletion, or less
 } sk_input_deletion;
 
 typedef struct sk_watched_input {
