@@ -76,15 +76,31 @@ bool sk_last_window_proves(const sk_rule_view *view, double value)
     return (value > view->rule->limit && proves_high(view)) || (value < floor_of(view->rule) && proves_low(view));
 }
 
-// L4. A change is measured up to the last reading. One reading says nothing of a range or a total.
+// One reading says nothing of those.
+static bool is_range_or_total(const sk_rule *rule)
+{
+    return !rule->of_change && sk_rule_measure(rule) != SK_MEASURE_LEVEL;
+}
+
+// L4. A change is measured up to the last reading.
 static bool still_holds(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;
     sk_sample last;
     if (rule->of_change) return view->track->written_at; // a step from before the rule may be long ago
     uint64_t time = sk_last_window_reading(view).time;
-    return sk_rule_measure(rule) == SK_MEASURE_LEVEL && sk_rule_last_valid(view->reader, rule, time, &last) &&
+    return !is_range_or_total(rule) && sk_rule_last_valid(view->reader, rule, time, &last) &&
            sk_last_window_proves(view, last.value) && (!rule->for_ms || last.time == time);
+}
+
+bool sk_last_window_only_alarms(const sk_rule_view *view)
+{
+    const sk_rule *rule = view->rule;
+    if (!rule->window_ms || !sk_rule_keeps_truth(rule, view->level)) return false;
+    if (!sk_rule_protects(rule) &&
+        (sk_rule_only_starts(rule) || sk_start_waits(view->keyspace, rule, true, UINT64_MAX)))
+        return true;
+    return is_range_or_total(rule) && !(view->track->flags & SK_TRACK_REWOUND);
 }
 
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
@@ -92,15 +108,14 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
     const sk_rule *rule = view->rule;
     if (view->level < SK_LEVEL_6 || !rule->window_ms || end == SK_RULE_NEVER || rule->word.size) return false;
     if ((view->track->flags & SK_TRACK_FIRING) || is_last_unsure(view)) return false;
+    if (!proves_high(view) && !proves_low(view)) return false;
     bool switches = sk_rule_keeps_truth(rule, view->level);
-    if ((!switches && !rule->severity) || (!proves_high(view) && !proves_low(view))) return false;
+    if (!rule->severity && (!switches || sk_last_window_only_alarms(view))) return false;
     if (rule->of_change && (rule->every_ms > sk_rule_span_step(rule->window_ms) || sk_rule_counts_rests(view)))
         return false;
-    if (switches && !sk_rule_protects(rule) &&
-        (sk_rule_only_starts(rule) || sk_start_waits(view->keyspace, rule, true, UINT64_MAX)))
-        return false;
     // Only a value that holds until it changes shows by silence that it has lasted.
-    return rule->for_ms ? holds_on(view) && still_holds(view) : !switches || still_holds(view);
+    if (rule->for_ms) return holds_on(view) && still_holds(view);
+    return !switches || is_range_or_total(rule) || still_holds(view);
 }
 
 bool sk_last_window_is_late(const sk_rule_view *view)

@@ -8,11 +8,11 @@
 //   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing. None are
 //       if the series holds until it changes. Its last reading is then also the level of the first window without samples.
 //       That second part ends with the value, as by a null.
-//   L3  A rule that starts a device goes on waiting, since silence would not stop that device again. A critical
-//       rule's siren sounds.
+//   L3  Silence starts no device, since it would not stop that device again. A critical rule's siren sounds.
 //   L4  A rule that switches or has FOR needs the last reading to be beyond the limit too. Silence would never end what a
-//       peak that is over has begun.
-//   L5  A rule that neither switches nor has a severity goes on waiting, since programs read the values of its events.
+//       peak that is over has begun. So a range or a total switches only if a deletion has opened its window again.
+//   L5  If the word has to wait, the alarm comes as a late one. The window stays open, and switches when it is whole.
+//   L6  A rule without a severity goes on waiting unless it switches at once, since programs read the values of its events.
 #ifndef SK_SITE_RULES_STATE_LAST_WINDOW_H
 #define SK_SITE_RULES_STATE_LAST_WINDOW_H
 
@@ -20,6 +20,7 @@
 
 // The reading after which the series is silent. It is the newest sample, unless the series' clock was set back.
 sk_sample sk_last_window_reading(const sk_rule_view *view);
+bool sk_last_window_only_alarms(const sk_rule_view *view); // L5
 // Whether the open windows from `end` on are of a kind that silence can close.
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end);
 bool sk_last_window_proves(const sk_rule_view *view, double value); // L2, by an open window's value so far

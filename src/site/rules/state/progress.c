@@ -170,7 +170,7 @@ static uint64_t closes_for_alarm(const sk_rule_view *view, uint64_t end)
     return sk_minus(sk_rule_window_closes(view->rule, sk_last_window_end(view, end)), view->track->ahead);
 }
 
-uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
+static uint64_t closes_at(const sk_rule_view *view, uint64_t end, bool or_for_alarm)
 {
     const sk_rule *rule = view->rule;
     const sk_rule_track *track = view->track;
@@ -184,10 +184,22 @@ uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
     if (view->level >= SK_LEVEL_4 && closes <= newest && closes <= track->seen) return 0;
     if (closes <= newest) return sk_minus(closes, track->ahead);
     if (sk_rule_counts_rests(view)) return sk_rest_closes(view, end);
-    uint64_t for_alarm = closes_for_alarm(view, end);
+    uint64_t for_alarm = or_for_alarm ? closes_for_alarm(view, end) : SK_RULE_NEVER;
     if (!sk_rule_patience(view) || track->silent_at > view->clock_ms) return for_alarm;
     if (set_back && sk_minus(sk_rule_window(rule, end).from, sk_rule_every(rule)) > newest) return SK_RULE_NEVER;
     return sk_min(for_alarm, sk_minus(end + (rule->idle_ms ? rule->idle_ms : rule->late_ms), track->ahead));
+}
+
+uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
+{
+    return closes_at(view, end, true);
+}
+
+bool sk_rule_closes_only_for_alarm(const sk_rule_view *view, uint64_t end)
+{
+    return !has(view, SK_TRACK_FIRING) &&
+           (closes_at(view, end, false) > view->wall_ms || end == sk_last_window_held_end(view)) &&
+           sk_last_window_only_alarms(view);
 }
 
 // CHANGE and STILL begin at the sample before the window, since a window may hold only one.
@@ -260,9 +272,10 @@ static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t 
         if (due > view->wall_ms && sk_rule_counts_rests(view) && !sk_rest_has_begun(view)) break;
         if (due > view->wall_ms && sk_last_window_held_end(view)) break; // the next window's timer is not set yet
         if (sk_rule_judge(view, end, QUIET_WORK_MAX, &(double){0}, work) != SK_RULE_QUIET) break;
-        // A device waits for this one, and the next write may be hours away.
+        // A device waits for this one, and the next write may be hours away. Only a step asks whether it is overtaken.
         bool ends_late = has(view, SK_TRACK_RAISED_LATE) && sk_rule_outdates_late(view, end - 1);
-        if (ends_late && due > view->wall_ms && sk_rule_keeps_truth(view->rule, view->level)) break;
+        if (ends_late && (due > view->wall_ms || view->rule->window_ms) && sk_rule_keeps_truth(view->rule, view->level))
+            break;
         uint64_t next = end + sk_rule_every(view->rule);
         bool passes = due <= view->wall_ms && end == track->pending;
         end = sk_rule_pending(view, next);

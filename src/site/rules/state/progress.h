@@ -30,6 +30,8 @@ double sk_rule_look(const sk_rule_view *view);
 // The first window from `next` on that may make an event.
 uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next);
 uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end); // a wall time
+// For a window that is due: whether only silence has made it so, and the rule may not switch by that (last_window.h).
+bool sk_rule_closes_only_for_alarm(const sk_rule_view *view, uint64_t end);
 
 enum sk_rule_verdict { SK_RULE_QUIET, SK_RULE_EVENT, SK_RULE_TOO_LARGE };
 // Adds its cost to `work`, in samples.

@@ -349,12 +349,21 @@ static void append_found(sk_buffer *out, const sk_alarm_wording *wording, sk_sli
     sk_buffer_append_slice(out, sk_text_after(found, renames ? wording->key.size : 0));
 }
 
+// Such an alarm counts as late only so that its word waits (last_window.h).
+static bool is_of_last_window(const sk_rule_step *step, const sk_alarm *alarm)
+{
+    sk_series_store store = sk_series_store_of(step->run->keyspace);
+    sk_series series;
+    return step->rule->window_ms && sk_series_get(&store, sk_buffer_slice(&alarm->subject), &series) &&
+           series.newest.time < alarm->since;
+}
+
 // A query shows another value then, so the text has to say why.
 static bool is_of_late_sample(const sk_rule_step *step, const sk_alarm *alarm)
 {
     sk_rule_track track;
     if (step->run->setup->context.level < SK_LEVEL_6 || step->rule->watches != SK_RULE_SERIES ||
-        alarm->cause != SK_ALARM_VALUE)
+        alarm->cause != SK_ALARM_VALUE || is_of_last_window(step, alarm))
         return false;
     return step->takes_late_sample ||
            (sk_rule_track_get(step->run->keyspace, step->rule->id, sk_buffer_slice(&alarm->subject), &track) &&

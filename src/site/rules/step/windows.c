@@ -306,6 +306,29 @@ static bool fire(series_visit *visit, uint64_t end)
     return emit(visit, (sk_rule_event){.kind = "window", .time = time, .value = NAN, .error = error});
 }
 
+// Whether the window would begin an alarm. This and the next are for L5 of last_window.h.
+static bool is_beyond(series_visit *visit, uint64_t end, double *value)
+{
+    uint64_t work = 0;
+    *value = NAN;
+    (void)sk_rule_judge(&visit->view, end, WINDOW_SAMPLES_MAX, value, &work);
+    visit->step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
+    return sk_rule_crosses(&visit->view, false, *value);
+}
+
+// Whether the closed window or the sample that has just been judged lets the word of a late alarm go.
+static bool ends_late(series_visit *visit, uint64_t end, bool was_redefined)
+{
+    uint64_t time = end - !visit->rule->window_ms;
+    if (is_of_past(visit, time) || !sk_rule_outdates_late(&visit->view, time)) return false;
+    if (!sk_last_window_only_alarms(&visit->view)) return true;
+    if (!is_beyond(visit, end, &(double){0})) return false;
+    sk_evidence evidence = evidence_of(visit, end);
+    enum sk_truth_cause cause = was_redefined ? SK_BY_DEFINITION : sk_evidence_cause_of_beginning(&evidence, end);
+    if (cause) (void)sk_rule_unsettle(&visit->step->editor, visit->rule->id, cause);
+    return true;
+}
+
 // True: no more are due, of those that end by `last`.
 static bool fire_due(series_visit *visit, uint64_t last)
 {
@@ -313,12 +336,15 @@ static bool fire_due(series_visit *visit, uint64_t last)
     for (uint64_t end;; step->tally.counts[SK_RULE_INPUTS]++) {
         end = sk_rule_pending(&visit->view, visit->track.next);
         if (end > last || sk_rule_closes(&visit->view, end) > step->now_ms) return true;
-        if (!sk_rule_step_goes_on(step) || !fire(visit, end)) return false;
+        if (!sk_rule_step_goes_on(step)) return false;
+        double value;
+        if (sk_rule_closes_only_for_alarm(&visit->view, end) && is_beyond(visit, end, &value))
+            return announce_late(visit, end, value);
+        bool was_redefined = visit->track.flags & SK_TRACK_REDEFINED;
+        if (!fire(visit, end)) return false;
         visit->track.next = end + sk_rule_every(visit->rule);
         const uint64_t late = SK_TRACK_FIRING | SK_TRACK_RAISED_LATE;
-        uint64_t time = end - !visit->rule->window_ms;
-        if ((visit->track.flags & late) != late ||
-            (!is_of_past(visit, time) && sk_rule_outdates_late(&visit->view, time)))
+        if ((visit->track.flags & late) != late || ends_late(visit, end, was_redefined))
             visit->track.flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
         visit->track.flags &= ~(uint64_t)SK_TRACK_UNCOVERED;
     }
