@@ -322,7 +322,8 @@ static bool ends_late(series_visit *visit, uint64_t end, bool was_redefined)
     uint64_t time = end - !visit->rule->window_ms;
     if (is_of_past(visit, time) || !sk_rule_outdates_late(&visit->view, time)) return false;
     if (!sk_last_window_only_alarms(&visit->view)) return true;
-    if (!is_beyond(visit, end, &(double){0})) return false;
+    bool is_beyond_again = visit->track.flags & SK_TRACK_OVERTAKEN; // by the readings after this window
+    if (!is_beyond_again && !is_beyond(visit, end, &(double){0})) return false;
     sk_evidence evidence = evidence_of(visit, end);
     enum sk_truth_cause cause = was_redefined ? SK_BY_DEFINITION : sk_evidence_cause_of_beginning(&evidence, end);
     if (cause) (void)sk_rule_unsettle(&visit->step->editor, visit->rule->id, cause);
