@@ -35,9 +35,10 @@ void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_look *look, const sk
     if (!keyspace || !gaps->switches) return;
     sk_last_deleted deleted = sk_last_deleted_of(keyspace, input->key);
     if (!deleted.at_ms || (!series->filled && !has_values(gaps, input))) return;
+    // A reading with a wrong date was true, so the one that is left is outdated however young it is.
+    uint64_t age_ms = deleted.is_misdated ? UINT64_MAX : sk_minus(look->wall_ms, series->newest.time);
     // A program may end a flag by emptying it. No older reading is left then by which a device could start.
-    bool holds_start =
-        series->filled && sk_start_waits(sk_look_site(look), rule, true, sk_minus(look->wall_ms, series->newest.time));
+    bool holds_start = series->filled && sk_start_waits(sk_look_site(look), rule, true, age_ms);
     if (!gaps->protects && !holds_start) return;
     if (gaps->protects &&
         (was_retired(keyspace, input->key, deleted.reading) || was_retired(keyspace, input->key, deleted.final)))
@@ -48,8 +49,10 @@ void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_look *look, const sk
                       sk_bits_of(series->newest.value) != sk_bits_of(deleted.reading.value);
     double final_value = series->filled ? NAN : value_of(rule, series, deleted.final);
     input->deletion = (sk_input_deletion){
-        deleted.at_ms, value_of(rule, series, deleted.reading), final_value, is_changed, deleted.is_misdated, is_ahead,
-        holds_start};
+        deleted.at_ms,       value_of(rule, series, deleted.reading),
+        final_value,         is_changed,
+        deleted.is_misdated, is_ahead,
+        holds_start,         (uint32_t)sk_min(sk_minus(deleted.at_ms, deleted.reading.time), UINT32_MAX)};
 }
 
 static bool has_left(const sk_watched_input *input)
@@ -83,32 +86,39 @@ void sk_group_reports_add(sk_group_reports *reports, const sk_watched_input *inp
 
 bool sk_deletions_can_try(const sk_rule_gaps *gaps, const sk_watched_input *input)
 {
-    return input->deletion.is_changed && !isnan(input->deletion.value) &&
-           gaps->condition->selectors[input->selector].reads_present;
+    return input->deletion.is_changed && has_values(gaps, input);
 }
 
 double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports *reports,
                                 const sk_watched_input *input, uint64_t wall_ms)
 {
     if (gaps->protects && input->deletion.is_misdated) return input->deletion.value;
-    bool needs_other = input->selector == reports->selector && (gaps->protects || !input->is_missing);
+    bool needs_other = input->selector == reports->selector && !(input->deletion.holds_start && input->is_missing);
     bool is_outlived = (needs_other ? reports->other_ms : reports->latest_ms) > deletion_of(input, wall_ms);
     return is_outlived ? input->deletion.final_value : input->deletion.value;
+}
+
+// D4. Any report after this time ends the wait for what cannot be tried.
+static uint64_t untried_until(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t deleted_ms)
+{
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    bool lacks_part = selector->measure == SK_MEASURE_TOTAL && (gaps->protects || selector->lack);
+    if (!lacks_part || deleted_ms != input->deletion.at_ms) return deleted_ms;
+    return deleted_ms + sk_minus(selector->look_back_ms, input->deletion.age_ms);
 }
 
 sk_deletion_doubts sk_deletion_doubts_of(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t wall_ms)
 {
     sk_deletion_doubts doubts = {.reported_ms = gaps->switches ? report_of(input) : 0};
-    if (!input->deletion.is_changed || !has_values(gaps, input)) return doubts;
+    if (!sk_deletions_can_try(gaps, input)) return doubts;
     doubts.deleted_ms = deletion_of(input, wall_ms);
     doubts.is_misdated = input->deletion.is_misdated;
     doubts.holds_start = input->deletion.holds_start;
-    if (sk_deletions_can_try(gaps, input)) {
-        doubts.needs_trial = !gaps->protects && !input->deletion.is_ahead;
+    if (gaps->condition->selectors[input->selector].reads_present && !isnan(input->deletion.value)) {
         doubts.has_final = input->is_idle;
         if (!input->deletion.is_ahead || input->is_idle) return doubts;
     }
-    doubts.untried_ms = doubts.deleted_ms;
+    doubts.untried_ms = untried_until(gaps, input, doubts.deleted_ms);
     doubts.is_untried_misdated = doubts.is_misdated;
     if (input->is_idle) doubts.emptied_ms = input->deletion.at_ms;
     return doubts;
@@ -123,7 +133,6 @@ void sk_deletion_doubts_merge(sk_deletion_doubts *all, const sk_deletion_doubts 
     all->is_misdated |= more->is_misdated;
     all->is_untried_misdated |= more->is_untried_misdated;
     all->holds_start |= more->holds_start;
-    all->needs_trial |= more->needs_trial;
     all->has_final |= more->has_final;
 }
 
@@ -140,9 +149,7 @@ bool sk_deletions_hold_release(const sk_deletion_doubts *doubts, bool is_tried, 
 
 bool sk_deletions_hold_start(const sk_deletion_doubts *doubts, bool is_tried)
 {
-    if (!doubts->holds_start) return false;
-    if (is_tried) return is_unanswered(doubts, doubts->untried_ms);
-    return doubts->needs_trial || is_unanswered(doubts, doubts->deleted_ms);
+    return doubts->holds_start && (!is_tried || is_unanswered(doubts, doubts->untried_ms));
 }
 
 bool sk_deletions_have_emptied(const sk_deletion_doubts *own, const sk_deletion_doubts *all)
