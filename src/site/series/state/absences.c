@@ -45,11 +45,7 @@ static size_t count_begun(sk_slice row, int64_t time)
 
 static sk_slice row_of(const sk_tree *rows, sk_slice device)
 {
-    uint8_t name[1 + ID_SIZE_MAX] = {SK_SERIES_ROW_ABSENCES};
-    sk_value row;
-    if (!rows->count || device.size > ID_SIZE_MAX) return (sk_slice){0};
-    memcpy(name + 1, device.data, device.size);
-    return sk_tree_get(rows, sk_slice_make(name, 1 + device.size), &row) ? row.bytes : (sk_slice){0};
+    return sk_series_row_bytes(rows, SK_SERIES_ROW_ABSENCES, device);
 }
 
 // No device's id begins with a zero byte.
@@ -175,23 +171,6 @@ void sk_absence_step_back_sites(sk_keyspace *keyspace, uint64_t now_ms)
     sk_senders_step_back(keyspace, now_ms);
 }
 
-static sk_slice unread_row_of(const sk_tree *rows, sk_slice key)
-{
-    const uint8_t kind = SK_SERIES_ROW_UNREAD;
-    sk_slice first;
-    sk_value row;
-    // Most spaces have none, and each write asks.
-    if (!rows->count || !sk_tree_at(rows, sk_tree_rank(rows, sk_slice_make(&kind, 1)), &first, &row) ||
-        first.data[0] != kind)
-        return (sk_slice){0};
-    sk_buffer name = {0};
-    sk_buffer_append_byte(&name, kind);
-    sk_buffer_append_slice(&name, key);
-    bool found = sk_tree_get(rows, sk_buffer_slice(&name), &row);
-    sk_buffer_deinit(&name);
-    return found ? row.bytes : (sk_slice){0};
-}
-
 // It takes `row`.
 static void put_unread(sk_keyspace *keyspace, sk_slice key, sk_buffer *row)
 {
@@ -310,7 +289,7 @@ void sk_absence_step_back_unread(sk_keyspace *keyspace, uint64_t now_ms)
 
 sk_slice sk_absence_unread_row(const sk_keyspace *keyspace, sk_slice key)
 {
-    return unread_row_of(sk_series_table(keyspace), key);
+    return sk_series_row_bytes(sk_series_table(keyspace), SK_SERIES_ROW_UNREAD, key);
 }
 
 void sk_absence_put_unread_row(sk_keyspace *keyspace, sk_slice key, sk_slice row)
@@ -488,7 +467,7 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
     absences->records = records;
     absences->patience_ms = sk_goodbye_patience_ms(declared_ms);
     absences->retired_ms = records->retired_since ? (int64_t)records->retired_since(&records->rules, key, series) : 0;
-    absences->marks = unread_row_of(&records->own_rows, key);
+    absences->marks = sk_series_row_bytes(&records->own_rows, SK_SERIES_ROW_UNREAD, key);
     absences->unread = declared_ms == SK_HOLD_CHANGE ? absences->marks : (sk_slice){0};
     absences->merged = declared_ms == SK_HOLD_CHANGE && key.size && series->store ? series : NULL;
     absences->count = 0;

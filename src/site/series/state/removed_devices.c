@@ -27,24 +27,16 @@ uint64_t sk_removed_devices_count(const sk_tree *table)
     return table->count ? rows_before(table, SK_SERIES_ROW_REMOVED + 1) - rows_before(table, SK_SERIES_ROW_REMOVED) : 0;
 }
 
-static bool get_row(const sk_tree *table, sk_slice id, sk_value *row)
-{
-    uint8_t name[1 + ID_SIZE_MAX] = {SK_SERIES_ROW_REMOVED};
-    if (!table->count || id.size > ID_SIZE_MAX) return false;
-    sk_slice_put(name + 1, id);
-    return sk_tree_get(table, sk_slice_make(name, 1 + id.size), row);
-}
-
 bool sk_device_was_removed_by_user(const sk_tree *table, sk_slice id)
 {
     sk_value row;
-    return get_row(table, id, &row) && !row.meta;
+    return sk_series_row_find(table, SK_SERIES_ROW_REMOVED, id, &row) && !row.meta;
 }
 
 bool sk_removed_device_find(const sk_tree *table, sk_slice id, sk_slice out[SK_DEVICE_LABEL_COUNT])
 {
     sk_value row;
-    if (!get_row(table, id, &row)) return false;
+    if (!sk_series_row_find(table, SK_SERIES_ROW_REMOVED, id, &row)) return false;
     read_labels(row.bytes, out);
     return true;
 }

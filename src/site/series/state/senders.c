@@ -6,18 +6,6 @@
 enum { EPOCH_SIZE = 8, HEARD_SIZE = EPOCH_SIZE + 8 };
 enum { SENDERS_MAX = 8, UPLINKS_MAX = 256 }; // of a copy, and of a site; they decide outcomes
 
-static sk_slice row_of(const sk_tree *rows, enum sk_series_row_kind kind, sk_slice name)
-{
-    if (!rows->count) return (sk_slice){0};
-    sk_buffer whole = {0};
-    sk_value row;
-    sk_buffer_append_byte(&whole, (uint8_t)kind);
-    sk_buffer_append_slice(&whole, name);
-    bool found = sk_tree_get(rows, sk_buffer_slice(&whole), &row);
-    sk_buffer_deinit(&whole);
-    return found ? row.bytes : (sk_slice){0};
-}
-
 // Both rows are lists of items that begin with an epoch.
 static const uint8_t *find_item(sk_slice row, size_t item_size, uint64_t epoch)
 {
@@ -61,7 +49,7 @@ static void copy_others(sk_buffer *out, sk_slice row, size_t item_size, const ui
 bool sk_sender_hear(sk_keyspace *keyspace, sk_slice site, uint64_t epoch, uint64_t now_ms)
 {
     if (!epoch) return false;
-    sk_slice old = row_of(sk_series_table(keyspace), SK_SERIES_ROW_HEARD, site);
+    sk_slice old = sk_series_row_bytes(sk_series_table(keyspace), SK_SERIES_ROW_HEARD, site);
     bool was_overdue = is_overdue(heard_ms_of(old, epoch), now_ms);
     const uint8_t *left_out = find_item(old, HEARD_SIZE, epoch);
     if (!left_out && old.size / HEARD_SIZE >= UPLINKS_MAX) left_out = old.data;
@@ -86,9 +74,9 @@ static const uint8_t *silent_longest(sk_slice heard, sk_slice senders)
 
 bool sk_sender_note(sk_keyspace *keyspace, sk_slice key, sk_slice site, uint64_t epoch, uint64_t now_ms)
 {
-    sk_slice old = row_of(sk_series_table(keyspace), SK_SERIES_ROW_SENDERS, key);
+    sk_slice old = sk_series_row_bytes(sk_series_table(keyspace), SK_SERIES_ROW_SENDERS, key);
     if (epoch ? find_item(old, EPOCH_SIZE, epoch) != NULL : !old.size) return false;
-    sk_slice heard = row_of(sk_series_table(keyspace), SK_SERIES_ROW_HEARD, site);
+    sk_slice heard = sk_series_row_bytes(sk_series_table(keyspace), SK_SERIES_ROW_HEARD, site);
     bool was_overdue = is_overdue(last_heard_ms(heard, old), now_ms);
     if (!epoch || !heard.size) { // no claim that could vouch for it comes to this space
         sk_senders_forget(keyspace, key);
@@ -121,11 +109,12 @@ void sk_senders_step_back(sk_keyspace *keyspace, uint64_t now_ms)
 
 void sk_senders_forget(sk_keyspace *keyspace, sk_slice key)
 {
-    if (row_of(sk_series_table(keyspace), SK_SERIES_ROW_SENDERS, key).size)
+    if (sk_series_row_bytes(sk_series_table(keyspace), SK_SERIES_ROW_SENDERS, key).size)
         sk_series_row_remove(keyspace, SK_SERIES_ROW_SENDERS, key);
 }
 
 uint64_t sk_senders_heard_ms(const sk_tree *rows, sk_slice key, sk_slice site)
 {
-    return last_heard_ms(row_of(rows, SK_SERIES_ROW_HEARD, site), row_of(rows, SK_SERIES_ROW_SENDERS, key));
+    return last_heard_ms(sk_series_row_bytes(rows, SK_SERIES_ROW_HEARD, site),
+                         sk_series_row_bytes(rows, SK_SERIES_ROW_SENDERS, key));
 }

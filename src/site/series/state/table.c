@@ -12,19 +12,31 @@ static sk_slice whole_name(sk_buffer *out, enum sk_series_row_kind kind, sk_slic
     return sk_buffer_slice(out);
 }
 
-bool sk_series_row_get(const sk_keyspace *keyspace, enum sk_series_row_kind kind, sk_slice name, sk_value *out)
+bool sk_series_row_find(const sk_tree *table, enum sk_series_row_kind kind, sk_slice name, sk_value *out)
 {
+    if (!table->count) return false;
     // Each write asks, so a usual name takes no allocation.
     uint8_t room[SHORT_NAME_SIZE];
     if (name.size && name.size < sizeof room) {
         room[0] = (uint8_t)kind;
         memcpy(room + 1, name.data, name.size);
-        return sk_tree_get(sk_series_table(keyspace), sk_slice_make(room, 1 + name.size), out);
+        return sk_tree_get(table, sk_slice_make(room, 1 + name.size), out);
     }
     sk_buffer whole = {0};
-    bool found = sk_tree_get(sk_series_table(keyspace), whole_name(&whole, kind, name), out);
+    bool found = sk_tree_get(table, whole_name(&whole, kind, name), out);
     sk_buffer_deinit(&whole);
     return found;
+}
+
+bool sk_series_row_get(const sk_keyspace *keyspace, enum sk_series_row_kind kind, sk_slice name, sk_value *out)
+{
+    return sk_series_row_find(sk_series_table(keyspace), kind, name, out);
+}
+
+sk_slice sk_series_row_bytes(const sk_tree *table, enum sk_series_row_kind kind, sk_slice name)
+{
+    sk_value row;
+    return sk_series_row_find(table, kind, name, &row) ? row.bytes : (sk_slice){0};
 }
 
 void sk_series_row_put(sk_keyspace *keyspace, enum sk_series_row_kind kind, sk_slice name, sk_slice bytes,

@@ -75,6 +75,9 @@ static inline const sk_tree *sk_series_table(const sk_keyspace *keyspace)
 }
 
 bool sk_series_row_get(const sk_keyspace *keyspace, enum sk_series_row_kind kind, sk_slice name, sk_value *out);
+// These two also read a snapshot of the table. The bytes are empty if there is no such row.
+bool sk_series_row_find(const sk_tree *table, enum sk_series_row_kind kind, sk_slice name, sk_value *out);
+sk_slice sk_series_row_bytes(const sk_tree *table, enum sk_series_row_kind kind, sk_slice name);
 // `name` may be borrowed from the table; `bytes` may not.
 void sk_series_row_put(sk_keyspace *keyspace, enum sk_series_row_kind kind, sk_slice name, sk_slice bytes,
                        uint64_t number);
