@@ -4,17 +4,18 @@
 #include "site/series/state/table.h"
 #include "site/series/state/wrong_date.h"
 
-enum { EARLIER_KEPT = 4, SEARCHED_MAX = 1024 }; // they decide outcomes
+// A series remembers the stamps of SK_STAMP_RESENT_MS, within these bounds. They decide outcomes.
+enum { EARLIER_MIN = 4, EARLIER_MAX = 256, EARLIER_SIZE_MAX = EARLIER_MAX * SK_VARINT_SIZE_MAX };
 
 // The number of a STAMP row is the stamp of the last reading. Its bytes are varints: that reading's run and time, then
-// the run and the stamp of a message that was passed over (a later run's first, or one of a danger), `renewed_ms`, the flags and `earlier_ms`.
-// Zeros at the end are left out.
+// the run and the stamp of a message that was passed over (a later run's first, or one of a danger), `renewed_ms`, the
+// flags and `earlier`. Zeros at the end are left out.
 typedef struct stamp_row {
     sk_batch_stamp last, repeated;
     uint64_t arrival_ms; // when `last` arrived, or the time of the series' newest sample then, if that is later
     uint64_t renewed_ms;
     uint64_t flags;
-    uint64_t earlier_ms[EARLIER_KEPT]; // the stamps of the readings before `last`, the latest first
+    sk_slice earlier; // the stamps of the readings before `last`, the latest first; borrowed
 } stamp_row;
 
 enum {
@@ -26,8 +27,7 @@ enum {
 static stamp_row load_row(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_value row;
-    if (!sk_series_table(keyspace)->count || !sk_series_row_get(keyspace, SK_SERIES_ROW_STAMP, key, &row))
-        return (stamp_row){0};
+    if (!sk_series_row_get(keyspace, SK_SERIES_ROW_STAMP, key, &row)) return (stamp_row){0};
     sk_reader reader = sk_reader_make(row.bytes);
     stamp_row found = {.last = {.time_ms = row.meta, .run = sk_read_varint(&reader)}};
     if (sk_reader_left(&reader)) found.arrival_ms = sk_read_varint(&reader);
@@ -35,20 +35,20 @@ static stamp_row load_row(const sk_keyspace *keyspace, sk_slice key)
     if (sk_reader_left(&reader)) found.repeated.time_ms = sk_read_varint(&reader);
     if (sk_reader_left(&reader)) found.renewed_ms = sk_read_varint(&reader);
     if (sk_reader_left(&reader)) found.flags = sk_read_varint(&reader);
-    for (size_t i = 0; i < EARLIER_KEPT && sk_reader_left(&reader); i++) found.earlier_ms[i] = sk_read_varint(&reader);
+    found.earlier = sk_read_bytes(&reader, (size_t)sk_min(sk_reader_left(&reader), EARLIER_SIZE_MAX));
     return found;
 }
 
 static void store_row(sk_keyspace *keyspace, sk_slice key, stamp_row row)
 {
     enum { FIXED = 6 };
-    uint64_t numbers[FIXED + EARLIER_KEPT] = {row.last.run,         row.arrival_ms, row.repeated.run,
-                                              row.repeated.time_ms, row.renewed_ms, row.flags};
-    memcpy(numbers + FIXED, row.earlier_ms, sizeof row.earlier_ms);
-    size_t count = sizeof numbers / sizeof *numbers;
-    uint8_t bytes[sizeof numbers / sizeof *numbers * SK_VARINT_SIZE_MAX], *end = bytes;
-    while (count > 1 && !numbers[count - 1]) count--;
+    uint64_t numbers[FIXED] = {row.last.run,         row.arrival_ms, row.repeated.run,
+                               row.repeated.time_ms, row.renewed_ms, row.flags};
+    size_t count = FIXED;
+    uint8_t bytes[FIXED * SK_VARINT_SIZE_MAX + EARLIER_SIZE_MAX], *end = bytes;
+    while (!row.earlier.size && count > 1 && !numbers[count - 1]) count--;
     for (size_t i = 0; i < count; i++) end = sk_put_varint(end, numbers[i]);
+    end = sk_slice_put(end, row.earlier);
     sk_series_row_put(keyspace, SK_SERIES_ROW_STAMP, key, sk_slice_make(bytes, (size_t)(end - bytes)),
                       row.last.time_ms);
 }
@@ -90,7 +90,6 @@ typedef struct stamped {
     bool is_held;
     uint64_t lead_ms;   // The sample's time is this far ahead of right clocks, while the site runs slow.
     sk_sample previous; // the reading that has arrived last
-    sk_series_writer *writer;
 } stamped;
 
 static bool says_danger(const stamped *one)
@@ -135,8 +134,8 @@ static bool ends_danger(const stamped *one)
 
 static bool has_earlier_stamp(const stamped *one)
 {
-    for (size_t i = 0; i < EARLIER_KEPT; i++) {
-        if (one->row.earlier_ms[i] == one->stamp.time_ms) return true;
+    for (sk_reader reader = sk_reader_make(one->row.earlier); !reader.bad && sk_reader_left(&reader);) {
+        if (sk_read_varint(&reader) == one->stamp.time_ms) return true;
     }
     return false;
 }
@@ -146,35 +145,6 @@ static bool is_sent_again(const stamped *one)
 {
     return one->stamp.is_danger && !is_of_new_run(one) && one->stamp.time_ms != one->row.last.time_ms &&
            has_earlier_stamp(one);
-}
-
-// Whether the value is among those of the readings that may still be sent again. In doubt it is.
-static bool has_recent_value(const stamped *one)
-{
-    sk_series_reader reader;
-    sk_sample sample;
-    // After a step of the site's time, the newest samples need not be the last readings.
-    if (one->series->newest.time != one->row.arrival_ms || one->row.arrival_ms > one->sample.time) return true;
-    if (!sk_series_writer_last_until(one->writer, one->row.arrival_ms, &sample)) return true;
-    sk_series_reader_init(&reader, one->series);
-    for (size_t i = 0; i < SEARCHED_MAX && sample.value != one->sample.value; i++) {
-        if (sample.time + SK_STAMP_RESENT_MS < one->row.arrival_ms || !sample.time ||
-            !sk_series_last_until(&reader, sample.time - 1, &sample))
-            return false;
-    }
-    return true;
-}
-
-// A run's messages come in order, so one that is sent again has been stored, or was the run's first. It has a remembered
-// stamp, or else one from before all of those and a value that has come before.
-static bool may_be_sent_again(const stamped *one)
-{
-    if (has_earlier_stamp(one) || one->stamp.time_ms == one->row.repeated.time_ms) return true;
-    for (size_t i = 0; i < EARLIER_KEPT; i++) {
-        if (one->row.earlier_ms[i] && one->row.earlier_ms[i] < one->stamp.time_ms) return false;
-    }
-    // Where no runs are known, it may be a saved state from a restart.
-    return one->stamp.run == SK_STAMP_NO_RUN || has_recent_value(one);
 }
 
 // D2.
@@ -199,7 +169,8 @@ static bool shows_clock_set_back(const stamped *one)
     if (last.time_ms > future_ms && stamp.time_ms <= future_ms) return true;
     if (is_of_new_run(one)) return stamp.forgets || (stamp.run == first.run && stamp.time_ms != first.time_ms);
     if (last.time_ms - stamp.time_ms > SK_STAMP_RESENT_MS) return !ends_danger(one);
-    return !stamp.is_danger && !may_be_sent_again(one);
+    // A run's messages come in order, so one that is sent again has been stored, or was the run's first.
+    return !stamp.is_danger && !has_earlier_stamp(one) && stamp.time_ms != first.time_ms;
 }
 
 static bool is_measured(const stamped *one)
@@ -231,27 +202,38 @@ static uint64_t renewal_after(const stamped *one)
     return one->row.renewed_ms < one->sample.time ? one->row.renewed_ms : 0;
 }
 
-static stamp_row row_after_reading(const stamped *one)
+// Puts `first_ms` before those of `others` that may still be sent again.
+static sk_slice list_stamps(const stamped *one, uint64_t first_ms, sk_slice others, uint8_t room[EARLIER_SIZE_MAX])
+{
+    uint8_t *end = room;
+    sk_reader reader = sk_reader_make(others);
+    for (uint64_t count = 0, ms = first_ms; ms && count < EARLIER_MAX; count++) {
+        if (count >= EARLIER_MIN && ms + SK_STAMP_RESENT_MS < one->stamp.time_ms) break;
+        end = sk_put_varint(end, ms);
+        ms = sk_reader_left(&reader) ? sk_read_varint(&reader) : 0;
+    }
+    return sk_slice_make(room, (size_t)(end - room));
+}
+
+static stamp_row row_after_reading(const stamped *one, uint8_t room[EARLIER_SIZE_MAX])
 {
     const sk_series *series = one->series;
     stamp_row next = {.last = one->stamp, .renewed_ms = renewal_after(one), .flags = says_danger(one) ? IS_ON : 0};
     next.arrival_ms = series->filled && series->newest.time > one->sample.time ? series->newest.time : one->sample.time;
     // The run's first message was passed over, and may be sent again too.
     if (!one->stamp.is_danger && one->stamp.run == one->row.repeated.run) next.repeated = one->row.repeated;
-    if (!one->stamp.is_danger && is_of_new_run(one) && !is_first_of_run(one)) {
-        next.earlier_ms[0] = one->row.repeated.time_ms;
-        return next;
-    }
-    next.earlier_ms[0] = one->row.last.time_ms;
-    memcpy(next.earlier_ms + 1, one->row.earlier_ms, sizeof next.earlier_ms - sizeof *next.earlier_ms);
+    if (!one->stamp.is_danger && is_of_new_run(one) && !is_first_of_run(one))
+        next.earlier = list_stamps(one, one->row.repeated.time_ms, (sk_slice){0}, room);
+    else next.earlier = list_stamps(one, one->row.last.time_ms, one->row.earlier, room);
     return next;
 }
 
 static void pass_over(sk_keyspace *keyspace, sk_slice key, const stamped *one)
 {
+    uint8_t room[EARLIER_SIZE_MAX];
     stamp_row next = one->row;
     if (!next.last.time_ms) {
-        next = row_after_reading(one);
+        next = row_after_reading(one, room);
         next.renewed_ms = 0;
     } else if (is_of_new_run(one) && repeats_danger(one) && one->stamp.forgets) {
         next.last.run = one->stamp.run; // it has been running all the while, and has heard no end
@@ -273,15 +255,17 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
                    &writer->series,
                    load_row(keyspace, key),
                    stamp.is_danger && is_held(keyspace, key),
-                   .lead_ms = sk_min(keyspace->lead_ms, sample.time),
-                   .writer = writer};
+                   .lead_ms = sk_min(keyspace->lead_ms, sample.time)};
     sk_wrong_date_last(keyspace, key, one.series, writer->wall_ms, &one.previous);
     if (is_sent_again(&one)) return false;
     if (is_doubtful_end(&one)) {
         if (!one.is_held) sk_series_row_put(keyspace, SK_SERIES_ROW_DOUBTED, key, (sk_slice){0}, 0);
         return false;
     }
-    if (one.is_held) sk_series_row_remove(keyspace, SK_SERIES_ROW_DOUBTED, key);
+    if (one.is_held) {
+        sk_series_row_remove(keyspace, SK_SERIES_ROW_DOUBTED, key);
+        one.row = load_row(keyspace, key); // it borrows from the table
+    }
     if (!is_reading(&one)) {
         pass_over(keyspace, key, &one);
         return false;
@@ -291,7 +275,8 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
         store_row(keyspace, key, one.row);
         return false;
     }
-    store_row(keyspace, key, row_after_reading(&one));
+    uint8_t room[EARLIER_SIZE_MAX];
+    store_row(keyspace, key, row_after_reading(&one, room));
     return true;
 }
 

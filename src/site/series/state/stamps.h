@@ -10,9 +10,9 @@
 // for equality. A new run may be a restart or just a new connection.
 //
 // A clock may have been set back. So an older stamp counts if the remembered one was in the future and this one is not,
-// or if it cannot be that of a message sent again: it is too old, lies between those of the last few readings, or comes
-// with a value that none of the last minutes had. In a new run it counts unless it is that of a saved state. A gateway that
-// saves states begins each run by repeating them, so any other stamp than the run's first shows that it has heard more.
+// or if it is not that of a message sent again: the series remembers all stamps that may come again, and this is none.
+// In a new run it counts unless it is that of a saved state. A gateway that saves states begins each run by repeating
+// them, so any other stamp than the run's first shows that it has heard more.
 //
 // For a danger, such as a leak, a mistake must fall on the safe side:
 //   D1  Its beginning is a reading, whatever its stamp is.
@@ -24,7 +24,7 @@
 //       the old one: the rules fire again, and a hold ends. A run in which the gateway repeats the last reading, and
 //       cannot have saved it, has hidden no end.
 //   D4  A sample without a stamp, which is a person's, ends the danger at any time. A repetition does not bring it back.
-//   D5  A report with the very stamp of one of the last few readings, in the same run, was sent again and means nothing.
+//   D5  A report with the very stamp of one of the last readings, in the same run, was sent again and means nothing.
 //   D6  An end that comes before the gateway's "online" is *early*: it was under way in an outage, and the gateway may
 //       have dropped a newer report of the danger since. So it is not stored, and the series *awaits* the gateway's next
 //       word after "online". That ends or renews the danger. If the device is lost before then, D2 applies again, since
