@@ -64,6 +64,45 @@ static void its_leader_survives(void **state)
     close_site(s);
 }
 
+static void its_clock_is_far_ahead(void **state)
+{
+    site *s = open_with_door("raft");
+    report(s, 20 * 1000);
+    lose_majority(s, 0);
+    assert_ended(s);
+    assert_doubted(s);
+    close_site(s);
+}
+
+static void add_own_door(site *s, const char *key, int64_t time)
+{
+    char line[100];
+    snprintf(line, sizeof line, "TS.ADD %s %" PRId64 " 1 HOLD CHANGE LABELS __name__ %s device %s", key, time, key,
+             key);
+    say(s, line);
+}
+
+// The outage is entered after the first writes that follow it. Only what was stored before it has been through it.
+static void others_write_before_the_outage_is_entered(void **state)
+{
+    site *s = open_with_door("raft");
+    int64_t cut_ms = group_wall_ms(&s->g);
+    add_own_door(s, "gate", cut_ms + 20 * 1000);
+    add_own_door(s, "lid", cut_ms + 20 * 1000);
+    for (sk_node_id id = SURVIVOR + 1; id <= NODES; id++) group_stop(&s->g, id);
+    pass(s, 100 * SK_S);
+    for (sk_node_id id = SURVIVOR + 1; id <= NODES; id++) group_start(&s->g, id);
+    add_own_door(s, "hatch", cut_ms + 20 * 1000);
+    add_own_door(s, "lid", group_wall_ms(&s->g) + 20 * 1000);
+    pass(s, 40 * SK_S);
+    assert_null(strstr(say(s, "TS.QUERY 'integrate(gate[50s] offset 55s)'"), "gate"));
+    assert_null(strstr(say(s, "TS.QUERY 'integrate(lid[50s] offset 55s)'"), "lid"));
+    assert_non_null(strstr(say(s, "TS.QUERY 'integrate(hatch[50s] offset 55s)'"), "hatch"));
+    assert_non_null(strstr(say(s, "TS.QUERY 'integrate(gate[10s])' NOTES"), "not been reported again"));
+    assert_null(strstr(say(s, "TS.QUERY 'integrate(hatch[10s]) or integrate(lid[10s])' NOTES"), "not been reported"));
+    close_site(s);
+}
+
 // The default space has been idle, so the darkness begins well before the reading.
 static void it_is_mergeable(void **state)
 {
@@ -94,6 +133,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(its_leader_survives),
+        cmocka_unit_test(its_clock_is_far_ahead),
+        cmocka_unit_test(others_write_before_the_outage_is_entered),
         cmocka_unit_test(it_is_mergeable),
         cmocka_unit_test(the_others_return_with_an_old_date),
     };

@@ -15,6 +15,7 @@
 enum { ITEM_SIZE = 1 + 2 * 8, ID_SIZE_MAX = 128 };
 // These decide outcomes. Rows stop growing beyond CROWDED_MAX absences when the table has an eighth of the space's room.
 enum { CROWDED_MAX = 16, TABLE_PART = 8 };
+enum { PAUSE_MS = 10 * 1000 }; // It is the shortest outage, and decides outcomes too.
 
 static size_t count_of(sk_slice row)
 {
@@ -208,11 +209,53 @@ void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event)
     put_unread(keyspace, key, &row);
 }
 
-// A return's entry comes before anything new is stored. But a time without a majority is entered later, and the readings
-// that have waited through it may be there by then. Another space may have run meanwhile, or have been back first.
+// The row's number is the time of the last sample that came ahead of the log, and its bytes are that of the last one
+// before a pause. The second is for a device that writes again after an outage, before that is entered.
+void sk_absence_note_ahead(sk_keyspace *keyspace, const sk_series_event *event)
+{
+    if (event->level < SK_LEVEL_6 || event->kind != SK_SERIES_ADDED || event->step_ms || event->is_history ||
+        event->to <= event->wall_ms + SK_WALL_APART_MS)
+        return;
+    sk_value row = {0};
+    uint8_t bytes[8];
+    (void)sk_series_row_get(keyspace, SK_SERIES_ROW_AHEAD, event->key, &row);
+    sk_reader reader = sk_reader_make(row.bytes);
+    sk_put_u64(bytes, row.meta + PAUSE_MS <= event->from ? row.meta : sk_read_u64(&reader));
+    sk_series_row_put(keyspace, SK_SERIES_ROW_AHEAD, event->key, sk_slice_make(bytes, sizeof bytes), event->to);
+}
+
+static void mark_sample(sk_keyspace *keyspace, sk_slice key, uint64_t time)
+{
+    sk_slice old = sk_absence_unread_row(keyspace, key);
+    if (last_of(old).end == INT64_MAX) return; // its value has ended already
+    sk_buffer row = {0};
+    write_row(keyspace, old, (sk_absence){SK_ABSENCE_DARK, (int64_t)time + 1, (int64_t)time + 2}, &row);
+    put_unread(keyspace, key, &row);
+}
+
+// A time without a majority is entered later, and readings that have waited through it may be there by then. Another
+// space may have run meanwhile, or have been back first. But a sample that came ahead of the log is none of those.
+static void mark_samples_ahead(sk_keyspace *keyspace, sk_time_period dark)
+{
+    sk_buffer key = {0};
+    sk_slice name;
+    sk_value row;
+    for (uint64_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_AHEAD, i, &name, &row); i++) {
+        sk_reader reader = sk_reader_make(row.bytes);
+        uint64_t time = row.meta <= dark.to_ms ? row.meta : sk_read_u64(&reader);
+        keyspace->machine.work++;
+        if (time <= dark.from_ms + SK_WALL_APART_MS || time > dark.to_ms) continue;
+        sk_buffer_set(&key, name);
+        mark_sample(keyspace, sk_buffer_slice(&key), time);
+    }
+    sk_buffer_deinit(&key);
+}
+
+// A return's entry comes before anything new is stored, so there the newest samples tell.
 void sk_absence_mark_last_samples(sk_keyspace *keyspace, const sk_outage *outage)
 {
     bool is_measured = outage->kind == SK_OUTAGE_MEASURED;
+    if (is_measured) mark_samples_ahead(keyspace, outage->dark);
     if (is_measured ? !outage->lost_ms : outage->kind != SK_OUTAGE_GUESSED) return;
     // The darkness reaches so far by itself (reception.h), but a guessed one may be shorter than that.
     uint64_t from_ms = outage->dark.from_ms + (is_measured ? SK_WALL_APART_MS : 0), last_ms = INT64_MAX - 3;
@@ -228,12 +271,7 @@ void sk_absence_mark_last_samples(sk_keyspace *keyspace, const sk_outage *outage
          keyspace->machine.work++) {
         if (!search.matches || !search.series.filled) continue;
         uint64_t time = search.series.newest.time;
-        if (time <= from_ms || time > last_ms) continue;
-        sk_slice old = sk_absence_unread_row(keyspace, search.key);
-        if (last_of(old).end == INT64_MAX) continue; // its value has ended already
-        sk_buffer row = {0};
-        write_row(keyspace, old, (sk_absence){SK_ABSENCE_DARK, (int64_t)time + 1, (int64_t)time + 2}, &row);
-        put_unread(keyspace, search.key, &row);
+        if (from_ms < time && time <= last_ms) mark_sample(keyspace, search.key, time);
     }
 }
 

@@ -43,7 +43,8 @@ void sk_absence_step_back_sites(sk_keyspace *keyspace, uint64_t now_ms);
 // In the series' own space. Only a value with the hold `change` needs it, since any other runs out.
 void sk_absence_begin_unread(sk_keyspace *keyspace, sk_slice key, const sk_series *series, int64_t now_ms);
 void sk_absence_end_unread(sk_keyspace *keyspace, const sk_series_event *event); // of ADDED or LATE
-// At the entry of a return, it marks the series whose newest sample lies beyond the outage's beginning.
+void sk_absence_note_ahead(sk_keyspace *keyspace, const sk_series_event *event); // likewise
+// At an outage's entry, it marks the series whose last sample from before the outage lies beyond its beginning.
 void sk_absence_mark_last_samples(sk_keyspace *keyspace, const sk_outage *outage);
 // After its samples have moved (restamp.h), the times in `window` follow. An open absence ends at `read_ms`. If that is 0,
 // it stays behind the newest sample.

@@ -306,9 +306,9 @@ bool sk_stamp_is_doubted(const sk_keyspace *keyspace, sk_slice key, uint64_t run
 
 void sk_stamp_forget(sk_keyspace *keyspace, sk_slice key)
 {
-    static const enum sk_series_row_kind kinds[] = {SK_SERIES_ROW_STAMP,     SK_SERIES_ROW_DOUBTED,
-                                                    SK_SERIES_ROW_UNORDERED, SK_SERIES_ROW_BEHIND,
-                                                    SK_SERIES_ROW_UNREAD,    SK_SERIES_ROW_LAST_DELETED};
+    static const enum sk_series_row_kind kinds[] = {
+        SK_SERIES_ROW_STAMP,  SK_SERIES_ROW_DOUBTED,      SK_SERIES_ROW_UNORDERED, SK_SERIES_ROW_BEHIND,
+        SK_SERIES_ROW_UNREAD, SK_SERIES_ROW_LAST_DELETED, SK_SERIES_ROW_AHEAD};
     for (size_t i = 0; sk_series_table(keyspace)->count && i < sizeof kinds / sizeof *kinds; i++) {
         if (sk_series_row_get(keyspace, kinds[i], key, &(sk_value){0})) sk_series_row_remove(keyspace, kinds[i], key);
     }

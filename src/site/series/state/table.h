@@ -20,6 +20,7 @@
 //     BEHIND    a series' key                    -> a first time; the last            see wrong_date.h (level 6)
 //     LAST_DELETED  a series' key                -> a reading; the time of its deletion  see last_deleted.h (level 6)
 //     UNREAD    a series' key                    -> see absences.h; from level 6 on
+//     AHEAD     a series' key                    -> see absences.c; from level 6 on
 //     HOLD      a series' key                    -> nothing; that clock               an import suspends RAW
 //     DESCRIPTION  a pattern                     -> the owner's fields for new series (patterns.h); from level 5 on
 //     POLICY    a policy's name                  -> its settings; the series that its scan has found
@@ -31,7 +32,7 @@
 //     DROPPING  nothing                          -> see drop_oldest.c and redis/keyspace/data.h
 //
 // Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
-// fourteen rows for each series.
+// fifteen rows for each series.
 #ifndef SK_SITE_SERIES_STATE_TABLE_H
 #define SK_SITE_SERIES_STATE_TABLE_H
 
@@ -53,6 +54,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_SENDERS = 'S',
     SK_SERIES_ROW_RECEIPT = 'U',
     SK_SERIES_ROW_DELETED = 'X',
+    SK_SERIES_ROW_AHEAD = 'a',
     SK_SERIES_ROW_DESCRIPTION = 'd',
     SK_SERIES_ROW_BUCKETS = 'b',
     SK_SERIES_ROW_ENDING = 'e',

@@ -418,6 +418,7 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     if (!sk_series_is_hidden(event.series)) sk_wrong_date_hear(writer->keyspace, &event);
     sk_last_deleted_hear(writer->keyspace, &event);
     if (event.kind != SK_SERIES_REMOVING) sk_absence_end_unread(writer->keyspace, &event);
+    sk_absence_note_ahead(writer->keyspace, &event);
     sk_series_tell(writer->keyspace, &event);
 }
 
