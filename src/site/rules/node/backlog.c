@@ -71,11 +71,17 @@ void sk_backlog_hear(sk_rule_backlog *self, const sk_condition *condition, sk_wa
 
 // ---- Other spaces ----
 
+bool sk_backlog_is_judged(const sk_rule_backlog *self, const sk_condition *condition, const sk_look *look,
+                          const sk_watched_input *input)
+{
+    if (self->moments) return !sk_moments_are_spared(look->inputs, input);
+    return self->step_ms && window_of(&condition->selectors[input->selector]);
+}
+
 static bool is_followed(const sk_rule_backlog *self, const sk_condition *condition, const sk_look *look,
                         const sk_watched_input *input)
 {
-    if (self->moments) return input->space == look->space->id || !sk_moments_are_spared(look->inputs, input);
-    return self->step_ms && window_of(&condition->selectors[input->selector]);
+    return (self->moments && input->space == look->space->id) || sk_backlog_is_judged(self, condition, look, input);
 }
 
 // Takes samples that a look has found. They are in its snapshot, unless they belong to the rule's own space.
@@ -334,7 +340,7 @@ static void store_place(sk_look *look, sk_watched_input *input, uint64_t step)
     input->owes_place = place.to != 0;
 }
 
-static bool is_behind_result(const sk_condition *condition, const sk_watched_input *input, sk_slice set)
+bool sk_backlog_is_behind(const sk_condition *condition, const sk_watched_input *input, sk_slice set)
 {
     const sk_condition_selector *selector = &condition->selectors[input->selector];
     return sk_condition_may_give(selector, set) &&
@@ -352,7 +358,7 @@ void sk_backlog_before_change(sk_rule_backlog *self, const sk_condition *conditi
     for (sk_watched_input *input;
          sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *)) && input->group == moment.group;) {
         look->work++;
-        if (!input->owes_place || (!self->moments && !is_behind_result(condition, input, set))) continue;
+        if (!input->owes_place || (!self->moments && !sk_backlog_is_behind(condition, input, set))) continue;
         uint64_t time = moment.time == SK_MOMENT_PRESENT ? moment.time : sk_input_own_time(input, moment.time);
         if (self->moments) pass_moments(input, time);
         store_place(look, input, moment.is_late && input->is_replayed && input->backlog_ms ? time : 0);
@@ -446,7 +452,7 @@ void sk_backlog_prolong(sk_rule_backlog *self, const sk_condition *condition, sk
         look->work++;
         if (!input->is_replayed || input->backlog_to || !input->backlog_is_behind) continue;
         uint64_t time = sk_input_own_time(input, step.time);
-        if (time + 1 >= input->memory.newest || !is_behind_result(condition, input, set)) continue;
+        if (time + 1 >= input->memory.newest || !sk_backlog_is_behind(condition, input, set)) continue;
         input->backlog_to = time + self->step_ms;
         self->waits = true;
     }

@@ -34,6 +34,11 @@ typedef struct sk_rule_backlog {
 sk_rule_backlog sk_rule_backlog_of(const sk_condition *condition, uint64_t every_ms);
 void sk_backlog_hear(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                      const sk_series_news *news, uint64_t wall_ms);
+// Whether the query is evaluated for the input's late readings of the last day. Otherwise see passed_over.h.
+bool sk_backlog_is_judged(const sk_rule_backlog *backlog, const sk_condition *condition, const sk_look *look,
+                          const sk_watched_input *input);
+// Whether the input may have a part in the result with these labels.
+bool sk_backlog_is_behind(const sk_condition *condition, const sk_watched_input *input, sk_slice set);
 // For an input of another space, or one that lacks news. `before` is the input as the last look has left it.
 void sk_backlog_find(sk_rule_backlog *backlog, const sk_condition *condition, sk_watched_input *input,
                      const sk_series *series, const sk_watched_input *before, const sk_look *look);

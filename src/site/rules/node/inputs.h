@@ -48,7 +48,9 @@ typedef struct sk_input_zeros {
 // The old upload that was last searched for a missed alarm (passed_over.h). Zeroed: none was.
 typedef struct sk_input_upload {
     uint32_t hash;
-    uint32_t missed; // that alarm's time in minutes; 0: there is none
+    uint32_t missed;  // that alarm's time in minutes; 0: there is none
+    uint8_t kinds;    // of the periods for which a query has yet to be evaluated (upload_search.h)
+    bool is_searched; // that has begun
 } sk_input_upload;
 
 // The input's last reading has been deleted, and no new one has come (deletions.h). Zeroed: that is not so.

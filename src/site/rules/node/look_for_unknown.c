@@ -364,17 +364,25 @@ static uint64_t look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watch
 {
     sk_passed_over warning = {.next_ms = SK_RULE_NEVER};
     if (has_alarm && how->keyspace) warning = sk_passed_over_of(&look->hearing, look->clock_ms, rule, input, how);
+    else input->upload = (sk_input_upload){0};
     look->work += warning.work;
     bool warns = warning.complaint;
-    if (warns && look->is_survey) {
+    bool is_undecided = input->upload.kinds; // an earlier warning stays until the search has ended
+    if ((warns || is_undecided) && look->is_survey) {
         sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
         sk_buffer_append_slice(&look->text, input->key);
         size_t size = look->text.size;
         if (warning.time) sk_buffer_append_text(&look->text, " around ");
         if (warning.time) sk_promql_append_date(&look->text, (int64_t)warning.time);
-        sk_look_complain(look, rule, sk_slice_make(look->text.data, size), warning.complaint,
-                         sk_text_after(sk_buffer_slice(&look->text), sizeof SK_SUBJECT_CLOCK - 1));
+        sk_slice name = sk_slice_make(look->text.data, size);
+        if (!warns) warns = sk_findings_keep(look->findings, keyspace_of(look), SK_FOUND_UNKNOWN, name);
+        else
+            sk_look_complain(look, rule, name, warning.complaint,
+                             sk_text_after(sk_buffer_slice(&look->text), sizeof SK_SUBJECT_CLOCK - 1));
+    } else if (is_undecided) {
+        warns |= input->warns_of_clock;
     }
+    if (is_undecided) sk_look_needs(look, SK_SURVEY_SOON);
     if (warns != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
     input->warns_of_clock = warns;
     return warning.next_ms;

@@ -15,6 +15,19 @@ bool sk_moments_are_spared(const sk_rule_inputs *inputs, const sk_watched_input 
     return inputs->by_group.tree.count > LARGE_GROUP && sk_ordered_count(&inputs->by_group, input->group) > LARGE_GROUP;
 }
 
+bool sk_moments_has_toggle(const sk_watched_input *before, const sk_series *series)
+{
+    sk_sample sample = before->verdict.reading;
+    double other = 1 - sample.value;
+    sk_series_reader reader;
+    if (other != 0 && other != 1) return false;
+    sk_series_reader_init(&reader, series);
+    while (sk_series_first_from(&reader, sample.time + 1, &sample)) {
+        if (sample.value == other) return true;
+    }
+    return false;
+}
+
 void sk_moments_add(sk_ordered *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late)
 {
     sk_ordered_key key = SK_ORDERED_KEY(input->group, from, input->identity);

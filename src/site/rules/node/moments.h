@@ -17,6 +17,8 @@ typedef struct sk_moment {
 
 // Whether the input's group is too large to be evaluated for each reading.
 bool sk_moments_are_spared(const sk_rule_inputs *inputs, const sk_watched_input *input);
+// Whether a contact has changed since the input was as `before`. That is judged even in such a group.
+bool sk_moments_has_toggle(const sk_watched_input *before, const sk_series *series);
 // Adds a moment for each of the input's samples from `from` to `to`.
 void sk_moments_add(sk_ordered *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late);
 void sk_moments_add_present(sk_ordered *moments, uint64_t group);

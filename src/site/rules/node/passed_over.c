@@ -5,8 +5,6 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "promql/syntax.h"
-#include "site/rules/state/late_runs.h"
-#include "site/rules/state/old_uploads.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
@@ -201,56 +199,104 @@ static sk_passed_over ask_of_clock(rule_trial *self)
     return (sk_passed_over){.next_ms = is_suspect && wall_ms < from_ms ? from_ms : SK_RULE_NEVER};
 }
 
-// ---- Old uploads ----
+// ---- Uploads ----
 
-static unsigned kind_of_rule(const rule_trial *self)
+enum { BACKLOGS = SK_BACKLOG_BEHIND | SK_BACKLOG_IN_ORDER };
+
+static unsigned kinds_of_rule(const rule_trial *self)
 {
     const sk_rule *rule = self->rule;
-    if (!sk_rule_is_of_series(rule)) return self->how->hears_each ? SK_PASSED_BY_WOKEN : SK_PASSED_BY_POLLED;
-    return !rule->threshold ? 0 : rule->window_ms ? SK_PASSED_BY_WINDOWS : SK_PASSED_BY_PLAIN;
+    if (sk_rule_is_of_series(rule))
+        return !rule->threshold ? 0 : rule->window_ms ? SK_PASSED_BY_WINDOWS : SK_PASSED_BY_PLAIN;
+    return (self->how->hears_each ? SK_PASSED_BY_WOKEN : SK_PASSED_BY_POLLED) |
+           (self->how->skips_backlog ? BACKLOGS : 0);
+}
+
+// Readings in order may be those of a slow clock, which the rule has seen one by one. Such a clock does not catch up, and
+// its readings span no more time than they take to come.
+static unsigned kind_of_run(const sk_late_runs *runs, const sk_late_run *run, const sk_series *series)
+{
+    if (run->is_behind) return SK_BACKLOG_BEHIND;
+    bool has_caught_up = series->newest.time > runs->list[runs->count - 1].to;
+    return run->to - run->from > MINUTE_MS + (has_caught_up ? 0 : SK_LATE_RUN_OPEN_MS) ? SK_BACKLOG_IN_ORDER : 0;
+}
+
+// An upload is not searched anew for each of its writes. False: it is too young or too old for that.
+static bool is_ripe(sk_upload_periods *out, const sk_rule *rule, uint64_t came_ms, uint64_t wall_ms)
+{
+    uint64_t from_ms = came_ms + SK_STALE_SETTLES_MS, until_ms = came_ms + WARNS_MS + rule->unknown_ms;
+    if (wall_ms >= until_ms || wall_ms + SK_STALE_AGE_MS < came_ms) return false;
+    if (wall_ms < from_ms) out->ripe_ms = sk_min(out->ripe_ms, from_ms);
+    else out->until_ms = sk_min(out->until_ms, until_ms);
+    return from_ms <= wall_ms;
+}
+
+sk_upload_periods sk_passed_over_periods(const sk_hearing *hearing, const sk_rule *rule, const sk_keyspace *keyspace,
+                                         sk_slice key, const sk_series *series, unsigned kinds)
+{
+    sk_upload_periods out = {.ripe_ms = SK_RULE_NEVER, .until_ms = SK_RULE_NEVER};
+    sk_old_upload upload = sk_old_upload_of(keyspace, key);
+    if (upload.count && is_ripe(&out, rule, upload.came_ms, hearing->now_ms)) {
+        for (size_t i = 0; i < upload.count; i++) out.list[out.count++] = upload.periods[i];
+    }
+    out.is_coming = out.ripe_ms != SK_RULE_NEVER;
+    if (kinds & BACKLOGS) {
+        sk_late_runs runs = sk_late_runs_of(keyspace, key, keyspace->clock_ms);
+        for (const sk_late_run *run = runs.list; run < runs.list + runs.count; run++) {
+            sk_old_period period = {run->from, run->to, (uint8_t)kind_of_run(&runs, run, series)};
+            if (period.passed_by && is_ripe(&out, rule, run->number, hearing->now_ms)) out.list[out.count++] = period;
+        }
+    }
+    if (!out.count) return out;
+    uint64_t limited_ms = sk_rule_row_number(hearing->own, SK_RULE_ROW(LIMITED, .id = rule->id));
+    if (limited_ms > hearing->now_ms + SK_RULE_NEAR_MS) limited_ms = 0; // the date was ahead
+    size_t count = 0;
+    for (size_t i = 0; i < out.count; i++) {
+        sk_old_period period = out.list[i];
+        period.from = sk_rule_later(period.from, limited_ms);
+        if (period.from <= period.to && (period.passed_by & kinds)) out.list[count++] = period;
+    }
+    out.count = count;
+    return out;
 }
 
 // Notes in the input where the rule may have missed an alarm. That stands until the periods gain or lose samples.
-static void search_upload(rule_trial *self, sk_old_upload upload)
+static void search_periods(rule_trial *self, const sk_upload_periods *periods)
 {
     sk_input_upload *known = &self->input->upload;
-    uint64_t limited_ms = sk_rule_row_number(self->own, SK_RULE_ROW(LIMITED, .id = self->rule->id)), samples = 0;
-    if (limited_ms > self->wall_ms + SK_RULE_NEAR_MS) limited_ms = 0; // the date was ahead
-    size_t count = 0;
-    for (size_t i = 0; i < upload.count; i++) {
-        sk_old_period period = upload.periods[i];
-        period.from = sk_rule_later(period.from, limited_ms);
-        if (period.from > period.to || !(period.passed_by & kind_of_rule(self))) continue;
-        samples += sk_series_count(self->how->series, period.from, period.to);
-        upload.periods[count++] = period;
+    uint64_t hash = periods->until_ms, samples = 0;
+    for (const sk_old_period *period = periods->list; period < periods->list + periods->count; period++) {
+        samples += sk_series_count(self->how->series, period->from, period->to);
+        hash = sk_hash64(hash + period->from, &samples, sizeof samples);
     }
-    uint32_t hash = (uint32_t)sk_hash64(upload.came_ms, &samples, sizeof samples);
-    if (known->hash == hash) return;
-    *known = (sk_input_upload){.hash = hash};
+    if (known->hash == (uint32_t)hash) return;
+    *known = (sk_input_upload){.hash = (uint32_t)hash};
     if (!samples) return;
     begin_trial(self);
-    for (size_t i = 0; self->plain && !known->missed && i < count; i++)
-        known->missed = (uint32_t)(find_excursion(self, upload.periods[i].from, upload.periods[i].to) / MINUTE_MS);
+    for (const sk_old_period *period = periods->list; !known->missed && period < periods->list + periods->count;
+         period++) {
+        if (self->plain && !(period->passed_by & BACKLOGS))
+            known->missed = (uint32_t)(find_excursion(self, period->from, period->to) / MINUTE_MS);
+        else known->kinds |= (uint8_t)(period->passed_by & kinds_of_rule(self));
+    }
+    if (known->missed) known->kinds = 0;
 }
 
-static sk_passed_over ask_of_upload(rule_trial *self)
+static sk_passed_over ask_of_upload(rule_trial *self, const sk_hearing *hearing)
 {
     sk_watched_input *input = self->input;
-    sk_old_upload upload = sk_old_upload_of(self->how->keyspace, input->key);
-    uint64_t wall_ms = self->wall_ms, from_ms = upload.came_ms + SK_STALE_SETTLES_MS;
-    uint64_t until_ms = upload.came_ms + WARNS_MS + self->rule->unknown_ms;
+    sk_upload_periods periods = sk_passed_over_periods(hearing, self->rule, self->how->keyspace, input->key,
+                                                       self->how->series, kinds_of_rule(self));
     bool is_told = input->is_unknown && input->verdict.reason == SK_IS_LAGGING;
-    if (!upload.count || wall_ms >= until_ms || wall_ms + SK_STALE_AGE_MS < upload.came_ms || is_told) {
-        input->upload = (sk_input_upload){0};
-        return (sk_passed_over){.next_ms = SK_RULE_NEVER};
-    }
-    // It is not searched anew for each of its writes.
-    if (from_ms <= wall_ms) search_upload(self, upload);
+    if (is_told || (!periods.count && !periods.is_coming)) input->upload = (sk_input_upload){0};
+    else if (!periods.is_coming) search_periods(self, &periods);
     uint64_t time = (uint64_t)input->upload.missed * MINUTE_MS;
-    return (sk_passed_over){time ? "has not judged readings that came over a day late. Check " : NULL, .time = time,
-                            .next_ms = wall_ms < from_ms ? from_ms
-                                       : time            ? until_ms
-                                                         : SK_RULE_NEVER};
+    const char *complaint = kinds_of_rule(self) & BACKLOGS
+                                ? "has not judged readings that came late. Check "
+                                : "has not judged readings that came over a day late. Check ";
+    return (sk_passed_over){time ? complaint : NULL, .time = time,
+
+                            .next_ms = sk_min(periods.ripe_ms, time ? periods.until_ms : SK_RULE_NEVER)};
 }
 
 sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, const sk_rule *rule,
@@ -264,7 +310,7 @@ sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, c
     self.own = hearing->own;
     self.input = input;
     self.how = how;
-    sk_passed_over clock = ask_of_clock(&self), upload = ask_of_upload(&self);
+    sk_passed_over clock = ask_of_clock(&self), upload = ask_of_upload(&self, hearing);
     sk_passed_over first = clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
     first.work = self.work;

@@ -8,12 +8,14 @@
 #include "promql/promql.h"
 #include "site/rules/node/stamping.h"
 #include "site/rules/node/backlog.h"
+#include "site/rules/node/input_rows.h"
 #include "site/rules/node/meters.h"
 #include "site/rules/node/presses.h"
 #include "site/rules/node/results.h"
 #include "site/rules/node/survey.h"
 #include "site/rules/node/trust.h"
 #include "site/rules/node/unjudged.h"
+#include "site/rules/node/upload_search.h"
 #include "site/rules/state/delay.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/old_reading.h"
@@ -29,7 +31,6 @@ enum {
     MOMENTS_OF_LOOK = 256,    // for one group, so that a fast sensor keeps no other waiting
     BACKLOG_MAX = 100 * 1000, // of late readings, and of moments that one group takes without catching up
     EVALUATION_WORK = 64,
-    FEW_INPUTS = 16,
     RETIRED_LATELY_MS = 60 * 1000,
     TRIED_BY_STEP = SK_TRIALS_ALL & ~SK_TRIAL_OUTAGE, // the other trials are of the present
 };
@@ -50,12 +51,13 @@ struct sk_rule_query {
     sk_ordered moments;
     sk_rule_backlog replay;
     sk_unjudged unjudged;
+    sk_upload_search uploads;
     sk_ordered troubled; // groups that each survey evaluates again
     uint64_t backlog;    // moments since a look last left none behind
     bool has_skipped;    // readings, and has yet to say so
 
     // Of the look under way.
-    enum { RESTS, SEARCHES, EVALUATES, LOOKS_BACK } phase;
+    enum { RESTS, SEARCHES, EVALUATES, LOOKS_BACK, TRIES_UPLOADS } phase;
     sk_ns began;
     uint64_t began_ms; // by the space's clock
     sk_input_survey *survey;
@@ -81,6 +83,7 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     self->period_ms = rule->every_ms;
     self->selection = sk_departures_selection(rule, level);
     self->results.backlog = &self->replay;
+    self->uploads = (sk_upload_search){&self->values, .limits = &self->limits};
     self->results.for_ms = level >= SK_LEVEL_6 ? rule->for_ms : 0;
     self->values =
         (sk_rule_values){.condition = condition, .inputs = inputs, .gaps = sk_rule_gaps_of(rule, condition, level)};
@@ -110,6 +113,7 @@ static void close_evaluation(sk_rule_query *self)
 static void rest(sk_rule_query *self)
 {
     close_evaluation(self);
+    sk_upload_search_rest(&self->uploads);
     if (self->survey) sk_input_survey_close(self->survey);
     sk_rule_values_clear(&self->values);
     sk_ordered_clear(&self->held_before);
@@ -134,6 +138,7 @@ void sk_rule_query_forget(sk_rule_query *self)
 {
     rest(self);
     sk_rule_results_clear(&self->results);
+    sk_upload_search_clear(&self->uploads);
     sk_ordered_clear(&self->moments);
     sk_ordered_clear(&self->troubled);
 }
@@ -263,7 +268,8 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     how.reads_present = selector->reads_present;
     how.query = self->condition.expr;
     how.selector = selector->expr;
-    how.hears_each = self->is_woken && input->space == look->space->id;
+    how.skips_backlog = !sk_backlog_is_judged(&self->replay, &self->condition, look, input);
+    how.hears_each = self->is_woken && input->space == look->space->id && !how.skips_backlog;
     if (range_ms || !(selector->reads_present || self->compares_newest))
         how.reach_ms = (range_ms ? range_ms : sk_look_lookback(look, input->space)) + selector->extra_reach_ms;
     input->has_veto = sk_gaps_give_veto(&self->values.gaps, rule, selector, series, look->wall_ms);
@@ -301,40 +307,6 @@ static void judge_barred_input(sk_rule_query *self, sk_look *look, const sk_rule
     sk_inputs_plan(self->inputs, input, SK_NEVER);
 }
 
-// The rows of many broad queries would fill the space, which would then refuse readings.
-static bool has_room_for_input(const sk_look *look, const sk_rule *rule, const sk_keyspace *keyspace)
-{
-    uint64_t max = keyspace->limits.memory_max;
-    if (!max || rule->texts[SK_RULE_DEVICE].size || look->inputs->by_group.tree.count <= FEW_INPUTS) return true;
-    return sk_rule_table(keyspace)->bytes < max / 8 && sk_keyspace_bytes(keyspace) < max - max / 4;
-}
-
-// See step/barred.h and departures.h. The first reading of an idle input may trip a cut-out before the next survey.
-static void remember_input(const sk_rule_query *self, sk_look *look, const sk_rule *rule, const sk_watched_input *input,
-                           const sk_watched_input *before)
-{
-    const sk_keyspace *keyspace = sk_keyspace_of(look->space->machine);
-    if (look->space->env->level < SK_LEVEL_6 || input->is_idle || (!look->is_survey && !before->is_idle)) return;
-    sk_departures_remember(look, &self->condition, self->selection, input);
-    if (look->user == SK_USER_NODE) return;
-    if (has_room_for_input(look, rule, keyspace))
-        (void)sk_findings_add(look->findings, keyspace, &(sk_finding){true, input->key, .kind = SK_FOUND_INPUT});
-    else (void)sk_findings_keep(look->findings, keyspace, SK_FOUND_INPUT, input->key);
-}
-
-static bool has_toggled(const sk_watched_input *before, const sk_series *series)
-{
-    sk_sample sample = before->verdict.reading;
-    double other = 1 - sample.value;
-    sk_series_reader reader;
-    if (other != 0 && other != 1) return false;
-    sk_series_reader_init(&reader, series);
-    while (sk_series_first_from(&reader, sample.time + 1, &sample)) {
-        if (sample.value == other) return true;
-    }
-    return false;
-}
-
 // Those that came behind a newer one are found by their late runs.
 static void find_lost_readings(sk_rule_query *self, const sk_look *look, sk_watched_input *input,
                                const sk_series *series, sk_watched_input before)
@@ -343,7 +315,7 @@ static void find_lost_readings(sk_rule_query *self, const sk_look *look, sk_watc
         before.memory.newest = before.idle_to;
         before.verdict.reading.time = sk_minus(before.idle_to, 1);
     }
-    if (self->is_woken && sk_moments_are_spared(self->inputs, input) && !has_toggled(&before, series)) return;
+    if (self->is_woken && sk_moments_are_spared(self->inputs, input) && !sk_moments_has_toggle(&before, series)) return;
     sk_backlog_find(&self->replay, &self->condition, input, series, &before, look);
 }
 
@@ -409,7 +381,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
                                 input);
     }
     sk_deletions_follow(&self->values.gaps, look, rule, retired_ms ? NULL : keyspace, series, input);
-    remember_input(self, look, rule, input, &before);
+    sk_input_rows_keep(look, rule, &self->condition, self->selection, input, &before);
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
     input->losses = self->inputs->losses;
@@ -817,6 +789,14 @@ static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_
     return SK_QUERY_ENDED;
 }
 
+static enum sk_rule_query_state try_uploads(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
+{
+    self->phase = TRIES_UPLOADS;
+    enum sk_upload_step step = sk_upload_search_step(&self->uploads, look, rule, self->survey);
+    if (step == SK_UPLOAD_RESTS) return end_look(self, look, why);
+    return step == SK_UPLOAD_WAITS ? SK_QUERY_WAITS : SK_QUERY_GOES_ON;
+}
+
 // A polled query that has something to tell of its inputs leaves the evaluation to the survey, which then follows at once.
 static enum sk_rule_query_state end_update(sk_rule_query *self, sk_look *look)
 {
@@ -838,10 +818,11 @@ enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, sk_look *look,
     }
     while (state == SK_QUERY_GOES_ON && look->work < SK_LOOK_SLICE_WORK) {
         if (self->phase == SEARCHES) state = update_inputs(self, look, rule) ? state : end_update(self, look);
+        else if (self->phase == TRIES_UPLOADS) state = try_uploads(self, look, rule, why);
         else if (self->promql) state = evaluate(self, look, rule, why);
         else if (self->phase == EVALUATES && find_group(self))
             state = begin_evaluation(self, look, rule, why) ? state : SK_QUERY_FAILED;
-        else if (!find_last_step(self, look, rule)) state = end_look(self, look, why);
+        else if (!find_last_step(self, look, rule)) state = try_uploads(self, look, rule, why);
         else if (!begin_last_step(self, look, rule, why)) state = SK_QUERY_FAILED;
     }
     return state;

@@ -5,6 +5,7 @@
 //     values.h               what an evaluation sees   results.h   what becomes of its results
 //     gaps.h                 what a rule that switches makes of missing inputs
 //     backlog.h              windows over readings that have come late
+//     upload_search.h        late readings that it has not judged
 //     meters.h               answers that leave out some of a meter's use
 //
 // From level 6 on a momentary condition is evaluated for each reading, unless the rule's EVERY is longer than usual. Since that costs as

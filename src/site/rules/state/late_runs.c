@@ -7,8 +7,7 @@
 #include "site/rules/state/track.h"
 #include "wire/codec.h"
 
-// A run grows only for so long. Else that of a backlog would take in all later readings of a clock that is behind.
-enum { RUN_OPEN_MS = 10 * 60 * 1000, RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
+enum { RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
 enum { HAS_DEFERRED = 1, HAS_CLOCK = 2, HAS_STAMPED = 4 }; // the row's number: what is stored before the runs
 enum { HEAD_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + SK_DEVICE_CLOCK_SIZE_MAX + SK_LAST_STAMPED_SIZE_MAX };
 enum { IS_BEHIND = 1, WAS_DEFERRED = 2 };
@@ -71,7 +70,7 @@ static bool continues(const sk_late_run *run, const sk_series_event *event)
 {
     sk_series_reader reader;
     sk_sample next;
-    if (event->from <= run->to || event->wall_ms >= run->number + RUN_OPEN_MS) return false;
+    if (event->from <= run->to || event->wall_ms >= run->number + SK_LATE_RUN_OPEN_MS) return false;
     sk_series_reader_init(&reader, event->series);
     return !sk_series_first_from(&reader, run->to + 1, &next) || next.time >= event->from;
 }
@@ -79,7 +78,7 @@ static bool continues(const sk_late_run *run, const sk_series_event *event)
 // The oldest run is forgotten, unless it may belong to the same upload as the next.
 static void make_room(sk_late_runs *runs)
 {
-    if (runs->list[1].number < runs->list[0].number + RUN_OPEN_MS) join(&runs->list[1], &runs->list[0]);
+    if (runs->list[1].number < runs->list[0].number + SK_LATE_RUN_OPEN_MS) join(&runs->list[1], &runs->list[0]);
     memmove(runs->list, runs->list + 1, --runs->count * sizeof *runs->list);
 }
 

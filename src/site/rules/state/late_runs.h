@@ -13,6 +13,8 @@
 #include "site/rules/state/table.h"
 
 enum { SK_LATE_RUNS_MAX = 4, SK_LATE_MAX_MS = 24 * 60 * 60 * 1000 }; // these decide outcomes
+// So does this. A run grows only for so long, or a backlog's would take in all later readings of a clock that is behind.
+enum { SK_LATE_RUN_OPEN_MS = 10 * 60 * 1000 };
 
 typedef struct sk_late_run {
     uint64_t number;   // the wall time at which it began to arrive, but greater than that of the run before

@@ -140,7 +140,8 @@ typedef struct sk_rule_input {
 
     // Of a query, for node/passed_over.h.
     const struct sk_expr *query, *selector;
-    bool hears_each; // it is evaluated for each reading that comes in order, however old
+    bool hears_each;    // it is evaluated for each reading that comes in order, however old
+    bool skips_backlog; // it is not evaluated for late readings, even within a day
 } sk_rule_input;
 
 enum sk_knowledge { SK_KNOWN, SK_WAITS, SK_UNKNOWN, SK_BEHIND };

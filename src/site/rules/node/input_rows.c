@@ -1,0 +1,27 @@
+#include "site/rules/node/input_rows.h"
+
+#include "base/level.h"
+#include "site/rules/node/departures.h"
+
+enum { FEW_INPUTS = 16 };
+
+// The rows of many broad queries would fill the space, which would then refuse readings.
+static bool has_room_for_input(const sk_look *look, const sk_rule *rule, const sk_keyspace *keyspace)
+{
+    uint64_t max = keyspace->limits.memory_max;
+    if (!max || rule->texts[SK_RULE_DEVICE].size || look->inputs->by_group.tree.count <= FEW_INPUTS) return true;
+    return sk_rule_table(keyspace)->bytes < max / 8 && sk_keyspace_bytes(keyspace) < max - max / 4;
+}
+
+// The first reading of an idle input may trip a cut-out before the next survey.
+void sk_input_rows_keep(sk_look *look, const sk_rule *rule, const sk_condition *condition, uint64_t selection,
+                        const sk_watched_input *input, const sk_watched_input *before)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(look->space->machine);
+    if (look->space->env->level < SK_LEVEL_6 || input->is_idle || (!look->is_survey && !before->is_idle)) return;
+    sk_departures_remember(look, condition, selection, input);
+    if (look->user == SK_USER_NODE) return;
+    if (has_room_for_input(look, rule, keyspace))
+        (void)sk_findings_add(look->findings, keyspace, &(sk_finding){true, input->key, .kind = SK_FOUND_INPUT});
+    else (void)sk_findings_keep(look->findings, keyspace, SK_FOUND_INPUT, input->key);
+}
