@@ -47,11 +47,13 @@ typedef struct sk_input_zeros {
 
 // The old upload that was last searched for a missed alarm (passed_over.h). Zeroed: none was.
 typedef struct sk_input_upload {
-    uint32_t hash;
-    uint32_t missed;  // that alarm's time in minutes; 0: there is none
-    uint8_t kinds;    // of the periods for which a query has yet to be evaluated (upload_search.h)
-    bool is_searched; // that has begun
+    uint32_t missed;          // that alarm's time in minutes; 0: there is none
+    uint32_t kinds : 8;       // of the periods for which a query has yet to be evaluated (upload_search.h)
+    uint32_t is_searched : 1; // that has begun
+    uint32_t hash : 23;
 } sk_input_upload;
+
+enum { SK_UPLOAD_HASH_MASK = (1 << 23) - 1 };
 
 // The input's last reading has been deleted, and no new one has come (deletions.h). Zeroed: that is not so.
 typedef struct sk_input_deletion {

@@ -360,10 +360,11 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
 
 // Returns when to look again.
 static uint64_t look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_input *input,
-                                    const sk_rule_input *how, bool has_alarm)
+                                    const sk_rule_input *how, bool may_tell, bool is_needed)
 {
     sk_passed_over warning = {.next_ms = SK_RULE_NEVER};
-    if (has_alarm && how->keyspace) warning = sk_passed_over_of(&look->hearing, look->clock_ms, rule, input, how);
+    if (may_tell && how->keyspace)
+        warning = sk_passed_over_of(&look->hearing, look->clock_ms, rule, input, how, is_needed);
     else input->upload = (sk_input_upload){0};
     look->work += warning.work;
     bool warns = warning.complaint;
@@ -419,7 +420,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;
 
-    bool has_alarm = name.size && sk_rule_tells_unknown(rule) && !route.is_disabled;
+    bool may_tell = sk_rule_tells_unknown(rule) && !route.is_disabled, has_alarm = may_tell && name.size;
     bool is_unknown = has_alarm && !is_known(&verdict, how.series) &&
                       (verdict.knowledge > SK_WAITS ||
                        sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name)));
@@ -434,7 +435,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     input->is_idle = false;
     bool is_reported = has_alarm && verdict.knowledge == SK_WAITS && is_alarmed(look, rule, name, SK_ALARM_ACTIVE);
     uint64_t next_ms = sk_min(verdict.next_ms, has_alarm ? vouch_for_wait(look, &verdict, is_reported) : SK_RULE_NEVER);
-    next_ms = sk_min(next_ms, look_at_passed_over(look, rule, input, &how, has_alarm));
+    next_ms = sk_min(next_ms, look_at_passed_over(look, rule, input, &how, may_tell, has_alarm));
     note_judged(look, input, sk_min(next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 

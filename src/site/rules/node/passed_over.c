@@ -269,8 +269,9 @@ static void search_periods(rule_trial *self, const sk_upload_periods *periods)
         samples += sk_series_count(self->how->series, period->from, period->to);
         hash = sk_hash64(hash + period->from, &samples, sizeof samples);
     }
-    if (known->hash == (uint32_t)hash) return;
-    *known = (sk_input_upload){.hash = (uint32_t)hash};
+    hash |= 1; // a zeroed input has not been searched
+    if (known->hash == (hash & SK_UPLOAD_HASH_MASK)) return;
+    *known = (sk_input_upload){.hash = hash & SK_UPLOAD_HASH_MASK};
     if (!samples) return;
     begin_trial(self);
     for (const sk_old_period *period = periods->list; !known->missed && period < periods->list + periods->count;
@@ -300,7 +301,7 @@ static sk_passed_over ask_of_upload(rule_trial *self, const sk_hearing *hearing)
 }
 
 sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, const sk_rule *rule,
-                                 sk_watched_input *input, const sk_rule_input *how)
+                                 sk_watched_input *input, const sk_rule_input *how, bool is_needed)
 {
     rule_trial self; // most of it is large, and seldom needed
     self.wall_ms = hearing->now_ms;
@@ -310,7 +311,8 @@ sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, c
     self.own = hearing->own;
     self.input = input;
     self.how = how;
-    sk_passed_over clock = ask_of_clock(&self), upload = ask_of_upload(&self, hearing);
+    sk_passed_over clock = is_needed ? ask_of_clock(&self) : (sk_passed_over){.next_ms = SK_RULE_NEVER};
+    sk_passed_over upload = ask_of_upload(&self, hearing);
     sk_passed_over first = clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
     first.work = self.work;

@@ -27,9 +27,10 @@ typedef struct sk_passed_over {
     uint64_t work;
 } sk_passed_over;
 
-// Call it after the input has been judged. `how` must have its key space.
+// Call it after the input has been judged. `how` must have its key space. An input that is not needed, such as a
+// flag behind `unless`, has no alarm for its silence, and warns only of uploads.
 sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, const sk_rule *rule,
-                                 sk_watched_input *input, const sk_rule_input *how);
+                                 sk_watched_input *input, const sk_rule_input *how, bool is_needed);
 
 enum { SK_BACKLOG_BEHIND = 64, SK_BACKLOG_IN_ORDER = 128 }; // as `passed_by`, for the period of a late run
 

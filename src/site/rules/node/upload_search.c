@@ -6,7 +6,9 @@
 #include "site/rules/node/passed_over.h"
 #include "site/series/format/site_scope.h"
 
-enum { MINUTE_MS = 60 * 1000, EVALUATION_WORK = 64, WORK_OF_LOOK = 64 * SK_LOOK_SLICE_WORK };
+enum { MINUTE_MS = 60 * 1000, EVALUATION_WORK = 64 };
+// The present waits while a look searches. This much is a few days' steps of a small group, or 64 reads of the disk.
+enum { WORK_OF_LOOK = 512 * SK_LOOK_SLICE_WORK, WAIT_WORK = WORK_OF_LOOK / 64 };
 
 // A period of one input's upload.
 typedef struct span {
@@ -47,8 +49,9 @@ static void add_spans(sk_upload_search *self, const sk_look *look, const sk_rule
         const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine);
         periods = sk_passed_over_periods(&look->hearing, rule, keyspace, input->key, &series, input->upload.kinds);
     }
-    input->upload =
-        (sk_input_upload){input->upload.hash, .kinds = periods.count ? input->upload.kinds : 0, .is_searched = true};
+    input->upload.missed = 0;
+    input->upload.is_searched = true;
+    if (!periods.count) input->upload.kinds = 0;
     for (const sk_old_period *period = periods.list; period < periods.list + periods.count; period++) {
         span one = {input->selector,
                     input->identity,
@@ -206,7 +209,7 @@ static enum sk_upload_step take_step(sk_upload_search *self, sk_look *look, cons
         self->promql ? sk_promql_next(self->promql, &look->work, SK_LOOK_SLICE_WORK, &piece) : SK_PROMQL_FAILED;
     if (state == SK_PROMQL_PIECE) take_result(self, rule, piece.text, piece.samples[0].value);
     if (state == SK_PROMQL_PAUSED) look->work = sk_rule_later(look->work, SK_LOOK_SLICE_WORK);
-    if (state == SK_PROMQL_WAITING) self->work += SK_LOOK_SLICE_WORK;
+    if (state == SK_PROMQL_WAITING) self->work += WAIT_WORK;
     if (state == SK_PROMQL_FAILED) take_failure(self);
     if (state == SK_PROMQL_FAILED || state == SK_PROMQL_ENDED) move_on(self, look, rule);
     return state == SK_PROMQL_WAITING ? SK_UPLOAD_WAITS : SK_UPLOAD_GOES_ON;
