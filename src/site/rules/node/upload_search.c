@@ -11,7 +11,7 @@ enum { MINUTE_MS = 60 * 1000, EVALUATION_WORK = 64 };
 enum { WORK_OF_LOOK = 512 * SK_LOOK_SLICE_WORK, WAIT_WORK = WORK_OF_LOOK / 64 };
 
 // A period of one input's upload.
-typedef struct span {
+typedef struct upload_span {
     uint64_t selector, identity;
     uint64_t from, last; // the times of its readings
     uint64_t to;         // until when those count
@@ -19,19 +19,19 @@ typedef struct span {
     bool is_in_order;    // so the rule has seen what held at `last`
     uint64_t missed;     // when the first result began that it is behind; 0: there is none
     uint64_t result;     // that one's hash; 0: there are several
-} span;
+} upload_span;
 
-typedef struct held_result {
+typedef struct tried_result {
     uint64_t began, seen;
     bool has_fired;
-} held_result;
+} tried_result;
 
-static span *span_at(const sk_upload_search *self, size_t index)
+static upload_span *span_at(const sk_upload_search *self, size_t index)
 {
-    return index < self->spans.size / sizeof(span) ? (span *)(void *)self->spans.data + index : NULL;
+    return index < self->spans.size / sizeof(upload_span) ? (upload_span *)(void *)self->spans.data + index : NULL;
 }
 
-static sk_watched_input *input_of(const sk_upload_search *self, const span *one) // NULL: it has gone
+static sk_watched_input *input_of(const sk_upload_search *self, const upload_span *one) // NULL: it has gone
 {
     sk_watched_input *input;
     sk_ordered_key key = SK_ORDERED_KEY(self->group, one->selector, one->identity);
@@ -53,13 +53,13 @@ static void add_spans(sk_upload_search *self, const sk_look *look, const sk_rule
     input->upload.is_searched = true;
     if (!periods.count) input->upload.kinds = 0;
     for (const sk_old_period *period = periods.list; period < periods.list + periods.count; period++) {
-        span one = {input->selector,
-                    input->identity,
-                    period->from,
-                    period->to,
-                    period->to,
-                    period->from,
-                    .is_in_order = period->passed_by == SK_BACKLOG_IN_ORDER};
+        upload_span one = {input->selector,
+                           input->identity,
+                           period->from,
+                           period->to,
+                           period->to,
+                           period->from,
+                           .is_in_order = period->passed_by == SK_BACKLOG_IN_ORDER};
         if (!one.is_in_order) {
             if (input->verdict.holds_on && sk_moments_find_next(look, input, &one.to, look->wall_ms)) one.to--;
             one.to += self->values->condition->selectors[input->selector].look_back_ms + rule->for_ms;
@@ -72,7 +72,7 @@ static void add_spans(sk_upload_search *self, const sk_look *look, const sk_rule
 static uint64_t next_time(sk_upload_search *self, sk_look *look, const sk_rule *rule)
 {
     uint64_t time = self->time, next = SK_RULE_NEVER;
-    span *one;
+    upload_span *one;
     for (size_t i = 0; (one = span_at(self, i)); i++, look->work++) {
         uint64_t entered = sk_minus(one->from, rule->for_ms + 1);
         const sk_watched_input *input = input_of(self, one);
@@ -109,7 +109,7 @@ static bool begin(sk_upload_search *self, sk_look *look, const sk_rule *rule)
 // An input whose upload has changed meanwhile is searched again, but may warn already.
 static void end(sk_upload_search *self, sk_look *look)
 {
-    const span *one;
+    const upload_span *one;
     for (size_t i = 0; (one = span_at(self, i)); i++) {
         sk_watched_input *input = input_of(self, one);
         if (input && input->upload.is_searched) input->upload.kinds = 0;
@@ -122,7 +122,7 @@ static void end(sk_upload_search *self, sk_look *look)
 
 // ---- One evaluation ----
 
-static bool covers(const span *one, uint64_t time)
+static bool covers(const upload_span *one, uint64_t time)
 {
     return one->from <= time && time <= one->to;
 }
@@ -133,12 +133,12 @@ static void take_result(sk_upload_search *self, const sk_rule *rule, sk_slice se
     if (self->values->site.size) sk_label_set_put(&self->text, SK_ORIGIN_LABEL, self->values->site);
     set = sk_buffer_slice(&self->text);
     sk_ordered_key key = SK_ORDERED_KEY(sk_hash64(0, set.data, set.size), 0, 0);
-    held_result result = {.began = self->time};
+    tried_result result = {.began = self->time};
     if (!sk_ordered_get(&self->held, key, &result, sizeof result) && rule->clears_query &&
         !sk_when_holds(self->limits, value))
         return;
     bool fires = !result.has_fired && self->time - result.began >= rule->for_ms;
-    span *one;
+    upload_span *one;
     for (size_t i = 0; (one = span_at(self, i)); i++) {
         const sk_watched_input *input = fires && covers(one, self->time) ? input_of(self, one) : NULL;
         if (input && sk_backlog_is_behind(self->values->condition, input, set)) {
@@ -155,7 +155,7 @@ static void take_result(sk_upload_search *self, const sk_rule *rule, sk_slice se
 // Nobody can say that it would not have fired.
 static void take_failure(sk_upload_search *self)
 {
-    span *one;
+    upload_span *one;
     for (size_t i = 0; (one = span_at(self, i)); i++) {
         if (covers(one, self->time) && !one->missed) one->missed = self->time;
     }
@@ -173,7 +173,7 @@ static void close_evaluation(sk_upload_search *self)
 static void move_on(sk_upload_search *self, sk_look *look, const sk_rule *rule)
 {
     uint64_t next = next_time(self, look, rule);
-    held_result result;
+    tried_result result;
     close_evaluation(self);
     for (sk_ordered_key at = {0}; sk_ordered_from(&self->held, &at, &result, sizeof result);
          at = sk_ordered_after(at)) {
