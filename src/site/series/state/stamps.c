@@ -132,12 +132,28 @@ static bool ends_danger(const stamped *one)
     return has_danger(one) && !says_danger(one);
 }
 
+// The latest of the earlier stamps that is not after the message's. 0: the series does not remember so far back.
+static uint64_t stamp_at_or_before(const stamped *one)
+{
+    uint64_t found_ms = 0;
+    for (sk_reader reader = sk_reader_make(one->row.earlier); !reader.bad && sk_reader_left(&reader);) {
+        uint64_t ms = sk_read_varint(&reader);
+        if (found_ms < ms && ms <= one->stamp.time_ms) found_ms = ms;
+    }
+    return found_ms;
+}
+
 static bool has_earlier_stamp(const stamped *one)
 {
-    for (sk_reader reader = sk_reader_make(one->row.earlier); !reader.bad && sk_reader_left(&reader);) {
-        if (sk_read_varint(&reader) == one->stamp.time_ms) return true;
-    }
-    return false;
+    return stamp_at_or_before(one) == one->stamp.time_ms;
+}
+
+// A message that is sent again has been stored, or was the first of its run. So has one whose state was saved, unless
+// that is from before the series' memory.
+static bool has_never_come(const stamped *one)
+{
+    if (has_earlier_stamp(one) || one->stamp.time_ms == one->row.repeated.time_ms) return false;
+    return !is_of_new_run(one) || stamp_at_or_before(one);
 }
 
 // D5. The message has been stored already, and only its acknowledgement was lost.
@@ -167,10 +183,10 @@ static bool shows_clock_set_back(const stamped *one)
     sk_batch_stamp stamp = one->stamp, last = one->row.last, first = one->row.repeated;
     uint64_t future_ms = one->sample.time + SK_STAMP_AHEAD_MS - one->lead_ms;
     if (last.time_ms > future_ms && stamp.time_ms <= future_ms) return true;
+    bool is_recent = last.time_ms - stamp.time_ms <= SK_STAMP_RESENT_MS;
+    if (is_recent && !stamp.is_danger && has_never_come(one)) return true;
     if (is_of_new_run(one)) return stamp.forgets || (stamp.run == first.run && stamp.time_ms != first.time_ms);
-    if (last.time_ms - stamp.time_ms > SK_STAMP_RESENT_MS) return !ends_danger(one);
-    // A run's messages come in order, so one that is sent again has been stored, or was the run's first.
-    return !stamp.is_danger && !has_earlier_stamp(one) && stamp.time_ms != first.time_ms;
+    return !is_recent && !ends_danger(one);
 }
 
 static bool is_measured(const stamped *one)
@@ -202,14 +218,14 @@ static uint64_t renewal_after(const stamped *one)
     return one->row.renewed_ms < one->sample.time ? one->row.renewed_ms : 0;
 }
 
-// Puts `first_ms` before those of `others` that may still be sent again.
-static sk_slice list_stamps(const stamped *one, uint64_t first_ms, sk_slice others, uint8_t room[EARLIER_SIZE_MAX])
+// The stamps before this reading's, as far as they may come again.
+static sk_slice list_stamps(const stamped *one, uint8_t room[EARLIER_SIZE_MAX])
 {
     uint8_t *end = room;
-    sk_reader reader = sk_reader_make(others);
-    for (uint64_t count = 0, ms = first_ms; ms && count < EARLIER_MAX; count++) {
-        if (count >= EARLIER_MIN && ms + SK_STAMP_RESENT_MS < one->stamp.time_ms) break;
+    sk_reader reader = sk_reader_make(one->row.earlier);
+    for (uint64_t count = 0, ms = one->row.last.time_ms; ms && count < EARLIER_MAX; count++) {
         end = sk_put_varint(end, ms);
+        if (count + 1 >= EARLIER_MIN && ms + SK_STAMP_RESENT_MS < one->stamp.time_ms) break;
         ms = sk_reader_left(&reader) ? sk_read_varint(&reader) : 0;
     }
     return sk_slice_make(room, (size_t)(end - room));
@@ -222,9 +238,7 @@ static stamp_row row_after_reading(const stamped *one, uint8_t room[EARLIER_SIZE
     next.arrival_ms = series->filled && series->newest.time > one->sample.time ? series->newest.time : one->sample.time;
     // The run's first message was passed over, and may be sent again too.
     if (!one->stamp.is_danger && one->stamp.run == one->row.repeated.run) next.repeated = one->row.repeated;
-    if (!one->stamp.is_danger && is_of_new_run(one) && !is_first_of_run(one))
-        next.earlier = list_stamps(one, one->row.repeated.time_ms, (sk_slice){0}, room);
-    else next.earlier = list_stamps(one, one->row.last.time_ms, one->row.earlier, room);
+    next.earlier = list_stamps(one, room);
     return next;
 }
 

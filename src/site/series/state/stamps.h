@@ -10,9 +10,9 @@
 // for equality. A new run may be a restart or just a new connection.
 //
 // A clock may have been set back. So an older stamp counts if the remembered one was in the future and this one is not,
-// or if it is not that of a message sent again: the series remembers all stamps that may come again, and this is none.
-// In a new run it counts unless it is that of a saved state. A gateway that saves states begins each run by repeating
-// them, so any other stamp than the run's first shows that it has heard more.
+// or if it has never come: a series remembers the stamps of its last minutes, and no older message is sent again. But a
+// saved state may be of any age. A gateway that saves states begins each run by repeating them, so there any other stamp
+// than the run's first shows that it has heard more.
 //
 // For a danger, such as a leak, a mistake must fall on the safe side:
 //   D1  Its beginning is a reading, whatever its stamp is.
