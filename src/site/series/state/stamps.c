@@ -5,7 +5,7 @@
 #include "site/series/state/wrong_date.h"
 
 // A series remembers the stamps of SK_STAMP_RESENT_MS, within these bounds. They decide outcomes.
-enum { EARLIER_MIN = 4, EARLIER_MAX = 256, EARLIER_SIZE_MAX = EARLIER_MAX * SK_VARINT_SIZE_MAX };
+enum { STAMP_SIZE = 6, EARLIER_SIZE_MIN = 4 * STAMP_SIZE, EARLIER_SIZE_MAX = 512 * STAMP_SIZE };
 
 // The number of a STAMP row is the stamp of the last reading. Its bytes are varints: that reading's run and time, then
 // the run and the stamp of a message that was passed over (a later run's first, or one of a danger), `renewed_ms`, the
@@ -148,12 +148,11 @@ static bool has_earlier_stamp(const stamped *one)
     return stamp_at_or_before(one) == one->stamp.time_ms;
 }
 
-// A message that is sent again has been stored, or was the first of its run. So has one whose state was saved, unless
-// that is from before the series' memory.
+// A message that is sent again has been stored, or was the first of its run. A full list may have lost its stamp.
 static bool has_never_come(const stamped *one)
 {
     if (has_earlier_stamp(one) || one->stamp.time_ms == one->row.repeated.time_ms) return false;
-    return !is_of_new_run(one) || stamp_at_or_before(one);
+    return one->row.earlier.size + SK_VARINT_SIZE_MAX <= EARLIER_SIZE_MAX || stamp_at_or_before(one);
 }
 
 // D5. The message has been stored already, and only its acknowledgement was lost.
@@ -183,10 +182,10 @@ static bool shows_clock_set_back(const stamped *one)
     sk_batch_stamp stamp = one->stamp, last = one->row.last, first = one->row.repeated;
     uint64_t future_ms = one->sample.time + SK_STAMP_AHEAD_MS - one->lead_ms;
     if (last.time_ms > future_ms && stamp.time_ms <= future_ms) return true;
-    bool is_recent = last.time_ms - stamp.time_ms <= SK_STAMP_RESENT_MS;
-    if (is_recent && !stamp.is_danger && has_never_come(one)) return true;
+    // A saved state may have the stamp of a message that was lost.
     if (is_of_new_run(one)) return stamp.forgets || (stamp.run == first.run && stamp.time_ms != first.time_ms);
-    return !is_recent && !ends_danger(one);
+    if (last.time_ms - stamp.time_ms > SK_STAMP_RESENT_MS) return !ends_danger(one);
+    return !stamp.is_danger && has_never_come(one);
 }
 
 static bool is_measured(const stamped *one)
@@ -218,17 +217,27 @@ static uint64_t renewal_after(const stamped *one)
     return one->row.renewed_ms < one->sample.time ? one->row.renewed_ms : 0;
 }
 
-// The stamps before this reading's, as far as they may come again.
+// Takes the last varint off the list. Only a varint's last byte has no high bit.
+static uint64_t take_oldest(sk_slice *list)
+{
+    size_t end = list->size--;
+    while (list->size && (list->data[list->size - 1] & 0x80)) list->size--;
+    sk_reader reader = sk_reader_make(sk_slice_make(list->data + list->size, end - list->size));
+    return sk_read_varint(&reader);
+}
+
+// The stamps before this reading's, as far as they may come again. Each reading asks, so only the list's end is decoded.
 static sk_slice list_stamps(const stamped *one, uint8_t room[EARLIER_SIZE_MAX])
 {
-    uint8_t *end = room;
-    sk_reader reader = sk_reader_make(one->row.earlier);
-    for (uint64_t count = 0, ms = one->row.last.time_ms; ms && count < EARLIER_MAX; count++) {
-        end = sk_put_varint(end, ms);
-        if (count + 1 >= EARLIER_MIN && ms + SK_STAMP_RESENT_MS < one->stamp.time_ms) break;
-        ms = sk_reader_left(&reader) ? sk_read_varint(&reader) : 0;
+    if (!one->row.last.time_ms) return (sk_slice){0};
+    uint8_t *end = sk_put_varint(room, one->row.last.time_ms);
+    size_t size = (size_t)(end - room);
+    sk_slice kept = one->row.earlier;
+    for (sk_slice rest = kept; rest.size; kept = rest) {
+        bool is_old = take_oldest(&rest) + SK_STAMP_RESENT_MS < one->stamp.time_ms;
+        if (size + kept.size <= EARLIER_SIZE_MAX && (!is_old || size + rest.size < EARLIER_SIZE_MIN)) break;
     }
-    return sk_slice_make(room, (size_t)(end - room));
+    return sk_slice_make(room, (size_t)(sk_slice_put(end, kept) - room));
 }
 
 static stamp_row row_after_reading(const stamped *one, uint8_t room[EARLIER_SIZE_MAX])

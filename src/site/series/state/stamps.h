@@ -11,8 +11,8 @@
 //
 // A clock may have been set back. So an older stamp counts if the remembered one was in the future and this one is not,
 // or if it has never come: a series remembers the stamps of its last minutes, and no older message is sent again. But a
-// saved state may be of any age. A gateway that saves states begins each run by repeating them, so there any other stamp
-// than the run's first shows that it has heard more.
+// saved state may have any stamp. A gateway that saves states begins each run by repeating them, so there only another
+// stamp than the run's first shows that it has heard more.
 //
 // For a danger, such as a leak, a mistake must fall on the safe side:
 //   D1  Its beginning is a reading, whatever its stamp is.
