@@ -212,13 +212,25 @@ static unsigned kinds_of_rule(const rule_trial *self)
            (self->how->skips_backlog ? BACKLOGS : 0);
 }
 
+// Whether a present reading has followed the run so soon that the rule may not have seen the run's last one.
+static bool was_overtaken(const sk_late_run *run, const sk_series *series, const sk_rule *rule)
+{
+    sk_series_reader reader;
+    sk_sample next;
+    sk_series_reader_init(&reader, series);
+    return sk_series_first_from(&reader, run->to + 1, &next) && next.time + SK_SERIES_OLD_MS >= run->number &&
+           next.time <= run->number + rule->every_ms + rule->for_ms;
+}
+
 // Readings in order may be those of a slow clock, which the rule has seen one by one. Such a clock does not catch up, and
 // its readings span no more time than they take to come.
-static unsigned kind_of_run(const sk_late_runs *runs, const sk_late_run *run, const sk_series *series)
+static unsigned kind_of_run(const sk_late_runs *runs, const sk_late_run *run, const sk_series *series,
+                            const sk_rule *rule)
 {
     if (run->is_behind) return SK_BACKLOG_BEHIND;
     bool has_caught_up = series->newest.time > runs->list[runs->count - 1].to;
-    return run->to - run->from > MINUTE_MS + (has_caught_up ? 0 : SK_LATE_RUN_OPEN_MS) ? SK_BACKLOG_IN_ORDER : 0;
+    if (run->to - run->from <= MINUTE_MS + (has_caught_up ? 0 : SK_LATE_RUN_OPEN_MS)) return 0;
+    return was_overtaken(run, series, rule) ? SK_BACKLOG_BEHIND : SK_BACKLOG_IN_ORDER;
 }
 
 // An upload is not searched anew for each of its writes. False: it is too young or too old for that.
@@ -243,7 +255,7 @@ sk_upload_periods sk_passed_over_periods(const sk_hearing *hearing, const sk_rul
     if (kinds & BACKLOGS) {
         sk_late_runs runs = sk_late_runs_of(keyspace, key, keyspace->clock_ms);
         for (const sk_late_run *run = runs.list; run < runs.list + runs.count; run++) {
-            sk_old_period period = {run->from, run->to, (uint8_t)kind_of_run(&runs, run, series)};
+            sk_old_period period = {run->from, run->to, (uint8_t)kind_of_run(&runs, run, series, rule)};
             if (period.passed_by && is_ripe(&out, rule, run->number, hearing->now_ms)) out.list[out.count++] = period;
         }
     }
@@ -296,7 +308,6 @@ static sk_passed_over ask_of_upload(rule_trial *self, const sk_hearing *hearing)
                                 ? "has not judged readings that came late. Check "
                                 : "has not judged readings that came over a day late. Check ";
     return (sk_passed_over){time ? complaint : NULL, .time = time,
-
                             .next_ms = sk_min(periods.ripe_ms, time ? periods.until_ms : SK_RULE_NEVER)};
 }
 

@@ -18,7 +18,8 @@ typedef struct upload_span {
     uint64_t next;       // its next reading; SK_RULE_NEVER: there is none
     bool is_in_order;    // so the rule has seen what held at `last`
     uint64_t missed;     // when the first result began that it is behind; 0: there is none
-    uint64_t result;     // that one's hash; 0: there are several
+    uint64_t result;     // that one's hash
+    bool has_several;    // more have followed
 } upload_span;
 
 typedef struct tried_result {
@@ -68,6 +69,21 @@ static void add_spans(sk_upload_search *self, const sk_look *look, const sk_rule
     }
 }
 
+// The time at which the span's next reading is evaluated. A large group takes all but those of its contacts once in each
+// period, as it does in the present. Otherwise the work would grow with the square of its size.
+static uint64_t next_reading(upload_span *one, const sk_look *look, const sk_rule *rule, const sk_watched_input *input,
+                             uint64_t time)
+{
+    if (one->next <= time) {
+        one->next = time;
+        if (!sk_moments_find_next(look, input, &one->next, one->last + 1)) return one->next = SK_RULE_NEVER;
+        bool is_contact = input->verdict.reading.value == 0 || input->verdict.reading.value == 1;
+        if (!is_contact && sk_moments_are_spared(look->inputs, input))
+            one->next += rule->every_ms - 1 - (one->next - 1) % rule->every_ms;
+    }
+    return one->next;
+}
+
 // The next time to evaluate. What holds for FOR before a span has had its alarm, so a span is entered that much earlier.
 static uint64_t next_time(sk_upload_search *self, sk_look *look, const sk_rule *rule)
 {
@@ -77,24 +93,28 @@ static uint64_t next_time(sk_upload_search *self, sk_look *look, const sk_rule *
         uint64_t entered = sk_minus(one->from, rule->for_ms + 1);
         const sk_watched_input *input = input_of(self, one);
         if (!input || time >= one->to) continue;
-        if (one->next <= time && !sk_moments_find_next(look, input, &one->next, one->last + 1))
-            one->next = SK_RULE_NEVER;
+        uint64_t reading = next_reading(one, look, rule, input, time);
         if (time < entered) next = sk_min(next, entered);
-        else next = sk_min(next, sk_min(sk_min(one->next, one->to), time + MINUTE_MS));
+        else next = sk_min(next, sk_min(sk_min(reading, one->to), time + MINUTE_MS));
         if (time < one->from - 1) next = sk_min(next, one->from - 1);
     }
     return next;
+}
+
+static sk_watched_input *first_waiting(const sk_ordered *inputs, uint64_t group)
+{
+    sk_watched_input *input;
+    sk_ordered_key at = SK_ORDERED_KEY(group, 0, 0);
+    while ((input = sk_inputs_next(inputs, &at)) && (!input->upload.kinds || input->is_idle)) continue;
+    return input;
 }
 
 // The groups take turns. False: no input waits.
 static bool begin(sk_upload_search *self, sk_look *look, const sk_rule *rule)
 {
     const sk_ordered *inputs = &look->inputs->by_group;
-    sk_watched_input *input, *first = NULL;
-    for (sk_ordered_key at = {0}; (input = sk_inputs_next(inputs, &at));) {
-        if (!input->upload.kinds || input->is_idle) continue;
-        if (!first || (first->group <= self->group && input->group > self->group)) first = input;
-    }
+    sk_watched_input *input, *first = first_waiting(inputs, self->group + 1);
+    if (!first) first = first_waiting(inputs, 0);
     if (!first) return false;
     self->group = first->group;
     self->time = 0;
@@ -106,14 +126,31 @@ static bool begin(sk_upload_search *self, sk_look *look, const sk_rule *rule)
     return true;
 }
 
-// An input whose upload has changed meanwhile is searched again, but may warn already.
-static void end(sk_upload_search *self, sk_look *look)
+// One input warns of each result. One whose upload has changed meanwhile is searched again, but may warn already.
+static void choose_warners(sk_upload_search *self, bool has_warned, sk_ordered *told)
 {
     const upload_span *one;
     for (size_t i = 0; (one = span_at(self, i)); i++) {
         sk_watched_input *input = input_of(self, one);
+        sk_ordered_key result = SK_ORDERED_KEY(one->result, one->missed, 0);
+        if (!input || input->warns_of_clock != has_warned || !input->upload.kinds || input->upload.missed ||
+            sk_ordered_get(told, result, NULL, 0))
+            continue;
+        input->upload.missed = (uint32_t)(one->missed / MINUTE_MS);
+        sk_ordered_put(told, result, NULL, 0);
+    }
+}
+
+static void end(sk_upload_search *self, sk_look *look)
+{
+    const upload_span *one;
+    sk_ordered told = {0};
+    choose_warners(self, true, &told); // so that a new leader names the same one
+    choose_warners(self, false, &told);
+    sk_ordered_clear(&told);
+    for (size_t i = 0; (one = span_at(self, i)); i++) {
+        sk_watched_input *input = input_of(self, one);
         if (input && input->upload.is_searched) input->upload.kinds = 0;
-        if (input && !input->upload.missed) input->upload.missed = (uint32_t)(one->missed / MINUTE_MS);
     }
     sk_buffer_deinit(&self->spans);
     sk_ordered_clear(&self->held);
@@ -127,7 +164,20 @@ static bool covers(const upload_span *one, uint64_t time)
     return one->from <= time && time <= one->to;
 }
 
-static void take_result(sk_upload_search *self, const sk_rule *rule, sk_slice set, double value)
+// Whether an earlier search has found this result. The uploads of many loggers do not end together.
+static bool is_told(const sk_upload_search *self, sk_look *look, sk_slice set, uint64_t began)
+{
+    const sk_watched_input *input;
+    for (sk_ordered_key at = SK_ORDERED_KEY(self->group, 0, 0);
+         (input = sk_inputs_next(&look->inputs->by_group, &at)) && input->group == self->group; look->work++) {
+        if (input->upload.missed == began / MINUTE_MS && !input->upload.kinds && input->warns_of_clock &&
+            sk_backlog_is_behind(self->values->condition, input, set))
+            return true;
+    }
+    return false;
+}
+
+static void take_result(sk_upload_search *self, sk_look *look, const sk_rule *rule, sk_slice set, double value)
 {
     sk_buffer_set(&self->text, set);
     if (self->values->site.size) sk_label_set_put(&self->text, SK_ORIGIN_LABEL, self->values->site);
@@ -138,14 +188,17 @@ static void take_result(sk_upload_search *self, const sk_rule *rule, sk_slice se
         !sk_when_holds(self->limits, value))
         return;
     bool fires = !result.has_fired && self->time - result.began >= rule->for_ms;
+    bool is_news = fires && !is_told(self, look, set, result.began);
     upload_span *one;
-    for (size_t i = 0; (one = span_at(self, i)); i++) {
-        const sk_watched_input *input = fires && covers(one, self->time) ? input_of(self, one) : NULL;
+    for (size_t i = 0; (one = span_at(self, i)); i++, look->work++) {
+        const sk_watched_input *input = is_news && covers(one, self->time) ? input_of(self, one) : NULL;
         if (input && sk_backlog_is_behind(self->values->condition, input, set)) {
-            one->result = one->missed ? 0 : key.first;
+            one->has_several = one->missed;
+            if (!one->missed) one->result = key.first;
             if (!one->missed) one->missed = result.began;
         }
-        if (one->is_in_order && self->time == one->last && one->result == key.first) one->missed = 0;
+        if (one->is_in_order && self->time == one->last && one->result == key.first && !one->has_several)
+            one->missed = 0;
     }
     result.seen = self->time;
     result.has_fired |= fires;
@@ -207,7 +260,7 @@ static enum sk_upload_step take_step(sk_upload_search *self, sk_look *look, cons
     if (!self->promql) evaluate(self, look, rule, survey);
     enum sk_promql_state state =
         self->promql ? sk_promql_next(self->promql, &look->work, SK_LOOK_SLICE_WORK, &piece) : SK_PROMQL_FAILED;
-    if (state == SK_PROMQL_PIECE) take_result(self, rule, piece.text, piece.samples[0].value);
+    if (state == SK_PROMQL_PIECE) take_result(self, look, rule, piece.text, piece.samples[0].value);
     if (state == SK_PROMQL_PAUSED) look->work = sk_rule_later(look->work, SK_LOOK_SLICE_WORK);
     if (state == SK_PROMQL_WAITING) self->work += WAIT_WORK;
     if (state == SK_PROMQL_FAILED) take_failure(self);

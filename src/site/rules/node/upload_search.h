@@ -1,6 +1,6 @@
 // Would a query have fired by readings that it has passed over (passed_over.h)? The leader evaluates it for their time,
 // with the values that all its inputs had then: at each such reading, and each minute in between. The results change no
-// alarm. One that begins there and lasts for FOR makes the inputs behind it warn.
+// alarm. One that begins there and lasts for FOR makes one of the inputs behind it warn.
 //
 // A search takes all uploads of one group. It gets a share of each survey, so a long one delays no present reading.
 // Nothing of it is stored: a new leader searches again, and leaves a warning as it is meanwhile.
