@@ -103,6 +103,25 @@ static void others_write_before_the_outage_is_entered(void **state)
     close_site(s);
 }
 
+// A tariff is written in two batches, and the first ends within the outage.
+static void a_forecast_goes_on(void **state)
+{
+    site *s = open_with_door("raft");
+    char line[100];
+    int64_t cut_ms = group_wall_ms(&s->g);
+    say(s, "TS.ADD price * 1 HOLD CHANGE LABELS __name__ price");
+    snprintf(line, sizeof line, "TS.ADD price %" PRId64 " 2", cut_ms + 20 * 1000);
+    say(s, line);
+    snprintf(line, sizeof line, "TS.MADD price %" PRId64 " 3 price %" PRId64 " 4", cut_ms + 40 * 1000,
+             cut_ms + 7 * 24 * 3600 * 1000);
+    say(s, line);
+    lose_majority(s, 0);
+    assert_non_null(strstr(say(s, "TS.QUERY 'integrate(price[30s] offset 50s)'"), "+90\r"));
+    assert_non_null(strstr(say(s, "TS.QUERY 'integrate(price[10s])'"), "+30\r"));
+    assert_null(strstr(say(s, "TS.QUERY 'integrate(price[10s])' NOTES"), "not been reported"));
+    close_site(s);
+}
+
 // The default space has been idle, so the darkness begins well before the reading.
 static void it_is_mergeable(void **state)
 {
@@ -135,6 +154,7 @@ int main(void)
         cmocka_unit_test(its_leader_survives),
         cmocka_unit_test(its_clock_is_far_ahead),
         cmocka_unit_test(others_write_before_the_outage_is_entered),
+        cmocka_unit_test(a_forecast_goes_on),
         cmocka_unit_test(it_is_mergeable),
         cmocka_unit_test(the_others_return_with_an_old_date),
     };
