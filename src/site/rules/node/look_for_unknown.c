@@ -360,21 +360,30 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
 
 // Returns when to look again.
 static uint64_t look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_input *input,
-                                    const sk_rule_input *how, bool has_alarm)
+                                    const sk_rule_input *how, bool may_tell, bool is_needed)
 {
     sk_passed_over warning = {.next_ms = SK_RULE_NEVER};
-    if (has_alarm && how->keyspace) warning = sk_passed_over_of(&look->hearing, look->clock_ms, rule, input, how);
+    if (may_tell && how->keyspace)
+        warning = sk_passed_over_of(&look->hearing, look->clock_ms, rule, input, how, is_needed);
+    else input->upload = (sk_input_upload){0};
     look->work += warning.work;
     bool warns = warning.complaint;
-    if (warns && look->is_survey) {
+    bool is_undecided = input->upload.kinds; // an earlier warning stays until the search has ended
+    if ((warns || is_undecided) && look->is_survey) {
         sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
         sk_buffer_append_slice(&look->text, input->key);
         size_t size = look->text.size;
         if (warning.time) sk_buffer_append_text(&look->text, " around ");
         if (warning.time) sk_promql_append_date(&look->text, (int64_t)warning.time);
-        sk_look_complain(look, rule, sk_slice_make(look->text.data, size), warning.complaint,
-                         sk_text_after(sk_buffer_slice(&look->text), sizeof SK_SUBJECT_CLOCK - 1));
+        sk_slice name = sk_slice_make(look->text.data, size);
+        if (!warns) warns = sk_findings_keep(look->findings, keyspace_of(look), SK_FOUND_UNKNOWN, name);
+        else
+            sk_look_complain(look, rule, name, warning.complaint,
+                             sk_text_after(sk_buffer_slice(&look->text), sizeof SK_SUBJECT_CLOCK - 1));
+    } else if (is_undecided) {
+        warns |= input->warns_of_clock;
     }
+    if (is_undecided) sk_look_needs(look, SK_SURVEY_SOON);
     if (warns != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
     input->warns_of_clock = warns;
     return warning.next_ms;
@@ -411,7 +420,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;
 
-    bool has_alarm = name.size && sk_rule_tells_unknown(rule) && !route.is_disabled;
+    bool may_tell = sk_rule_tells_unknown(rule) && !route.is_disabled, has_alarm = may_tell && name.size;
     bool is_unknown = has_alarm && !is_known(&verdict, how.series) &&
                       (verdict.knowledge > SK_WAITS ||
                        sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name)));
@@ -426,7 +435,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     input->is_idle = false;
     bool is_reported = has_alarm && verdict.knowledge == SK_WAITS && is_alarmed(look, rule, name, SK_ALARM_ACTIVE);
     uint64_t next_ms = sk_min(verdict.next_ms, has_alarm ? vouch_for_wait(look, &verdict, is_reported) : SK_RULE_NEVER);
-    next_ms = sk_min(next_ms, look_at_passed_over(look, rule, input, &how, has_alarm));
+    next_ms = sk_min(next_ms, look_at_passed_over(look, rule, input, &how, may_tell, has_alarm));
     note_judged(look, input, sk_min(next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 
