@@ -233,11 +233,23 @@ static void keep_last_readings(const sk_downtime *self, const sk_series *series,
     stored->lag_ms = (int64_t)self->end_ms - (int64_t)(first.time + self->span_ms - 1);
 }
 
+// H8
+static bool has_recorded_outage(const sk_downtime *self, const sk_series *series, int64_t lag_ms)
+{
+    sk_time_period outage;
+    uint64_t end_ms = self->end_ms, start_ms = sk_minus(end_ms, self->span_ms);
+    if (!self->is_of_past || !find_outage(self->look->hearing.own, start_ms, end_ms, &outage)) return false;
+    // Another space may have gone on for long after the last entry of this one, so early samples prove nothing.
+    uint64_t from_ms = sk_rule_later(outage.from_ms + EDGE_MS, end_ms < outage.to_ms ? end_ms : start_ms);
+    return pause_at(series, lag_ms, from_ms).to_ms < sk_minus(outage.to_ms, EDGE_MS);
+}
+
 void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *stored)
 {
     sk_series series;
     if (!self->back_ms || !sk_input_survey_series(survey, stored, &series)) return;
+    if (has_recorded_outage(self, &series, stored->lag_ms)) return;
     enum sk_lack lack = self->selector->lack;
     uint64_t newest_ms = newest + stored->lag_ms > 0 ? (uint64_t)(newest + stored->lag_ms) : 0;
     sk_listening silence = site_listening(self->look, newest_ms, self->end_ms, 0);
@@ -260,21 +272,7 @@ void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, 
     }
 }
 
-// ---- Backlogs and idle sites ----
-
-bool sk_downtime_has_samples(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
-                             uint64_t time)
-{
-    sk_time_period outage;
-    sk_series_store room;
-    sk_series series;
-    uint64_t start_ms = sk_minus(time, selector->look_back_ms);
-    if (!find_outage(look->hearing.own, start_ms, time, &outage)) return false;
-    // Another space may have gone on for long after the last entry of this one, so early samples prove nothing.
-    uint64_t from_ms = sk_rule_later(outage.from_ms + EDGE_MS, time < outage.to_ms ? time : start_ms);
-    return sk_look_series(look, input, &room, &series) &&
-           pause_at(&series, input->lag_ms, from_ms).to_ms < sk_minus(outage.to_ms, EDGE_MS);
-}
+// ---- Idle sites ----
 
 void sk_downtime_heartbeat(const sk_look *look)
 {

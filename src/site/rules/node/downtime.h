@@ -21,6 +21,7 @@
 //   H6  An excused pause says nothing against its series. Only is_excused decides which pause is, whatever the outage's
 //       length, and whether that is known or not.
 //   H7  Each series has a window of its own, so that one's pause does not hide another's lack.
+//   H8  For a time of the past, a series that has gone on recording through the outage is read as it is. Its lack is its own.
 #ifndef SK_SITE_RULES_NODE_DOWNTIME_H
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 
@@ -34,6 +35,7 @@ typedef struct sk_downtime {
     const sk_condition_selector *selector;
     uint64_t end_ms, span_ms; // of its window, with the subqueries around it
     uint64_t back_ms;         // when the last outage in that has ended
+    bool is_of_past;          // the caller sets this for a step of a backlog or an upload
 } sk_downtime;
 
 sk_downtime sk_downtime_of(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
@@ -43,9 +45,6 @@ bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *i
 // Sets how the trial reads a series. `newest` is its last sample's own time.
 void sk_downtime_adjust(const sk_downtime *downtime, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *stored);
-// For a step of a backlog: whether the input has gone on recording through the outage, so that a lack is its own.
-bool sk_downtime_has_samples(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
-                             uint64_t time);
 // Call this while a result waits. An outage counts from the last entry, so on an idle site the next would undo the wait.
 void sk_downtime_heartbeat(const sk_look *look);
 

@@ -39,6 +39,12 @@ static sk_watched_input *input_of(const sk_upload_search *self, const upload_spa
     return sk_ordered_get(&self->values->inputs->by_group, key, &input, sizeof(sk_watched_input *)) ? input : NULL;
 }
 
+static void forget_trial(sk_upload_search *self)
+{
+    self->is_tried = false;
+    sk_ordered_clear(&self->heard);
+}
+
 // ---- Beginning and end ----
 
 static void add_spans(sk_upload_search *self, const sk_look *look, const sk_rule *rule, sk_watched_input *input)
@@ -154,6 +160,7 @@ static void end(sk_upload_search *self, sk_look *look)
     }
     sk_buffer_deinit(&self->spans);
     sk_ordered_clear(&self->held);
+    forget_trial(self);
     sk_look_needs(look, SK_SURVEY_SOON);
 }
 
@@ -184,9 +191,13 @@ static void take_result(sk_upload_search *self, sk_look *look, const sk_rule *ru
     set = sk_buffer_slice(&self->text);
     sk_ordered_key key = SK_ORDERED_KEY(sk_hash64(0, set.data, set.size), 0, 0);
     tried_result result = {.began = self->time};
-    if (!sk_ordered_get(&self->held, key, &result, sizeof result) && rule->clears_query &&
-        !sk_when_holds(self->limits, value))
+    bool may_begin = !rule->clears_query || sk_when_holds(self->limits, value);
+    if (self->values->trial) {
+        if (may_begin) sk_ordered_put(&self->heard, key, NULL, 0);
         return;
+    }
+    if (self->is_tried && !sk_ordered_get(&self->heard, key, NULL, 0)) may_begin = false;
+    if (!sk_ordered_get(&self->held, key, &result, sizeof result) && !may_begin) return;
     bool fires = !result.has_fired && self->time - result.began >= rule->for_ms;
     bool is_news = fires && !is_told(self, look, set, result.began);
     upload_span *one;
@@ -228,6 +239,7 @@ static void move_on(sk_upload_search *self, sk_look *look, const sk_rule *rule)
     uint64_t next = next_time(self, look, rule);
     tried_result result;
     close_evaluation(self);
+    forget_trial(self);
     for (sk_ordered_key at = {0}; sk_ordered_from(&self->held, &at, &result, sizeof result);
          at = sk_ordered_after(at)) {
         if (result.seen != self->time) sk_ordered_remove(&self->held, at);
@@ -240,9 +252,14 @@ static void move_on(sk_upload_search *self, sk_look *look, const sk_rule *rule)
 static void evaluate(sk_upload_search *self, sk_look *look, const sk_rule *rule, sk_input_survey *survey)
 {
     sk_rule_values *values = self->values;
+    sk_moment moment = {self->group, .time = self->time};
     values->replays = true;
     values->trial = SK_TRIAL_NONE;
-    sk_rule_values_gather(values, look, rule, (sk_moment){self->group, .time = self->time}, survey);
+    sk_rule_values_gather(values, look, rule, moment, survey);
+    if (!self->is_tried && (values->trials & SK_TRIAL_OUTAGE)) {
+        values->trial = SK_TRIAL_OUTAGE;
+        sk_rule_values_gather(values, look, rule, moment, survey);
+    }
     sk_promql_request request = {.texts = &rule->when,
                                  .text_count = 1,
                                  .start = (int64_t)self->time,
@@ -264,7 +281,12 @@ static enum sk_upload_step take_step(sk_upload_search *self, sk_look *look, cons
     if (state == SK_PROMQL_PAUSED) look->work = sk_rule_later(look->work, SK_LOOK_SLICE_WORK);
     if (state == SK_PROMQL_WAITING) self->work += WAIT_WORK;
     if (state == SK_PROMQL_FAILED) take_failure(self);
-    if (state == SK_PROMQL_FAILED || state == SK_PROMQL_ENDED) move_on(self, look, rule);
+    if (state == SK_PROMQL_ENDED && self->values->trial) {
+        self->is_tried = true;
+        close_evaluation(self);
+    } else if (state == SK_PROMQL_FAILED || state == SK_PROMQL_ENDED) {
+        move_on(self, look, rule);
+    }
     return state == SK_PROMQL_WAITING ? SK_UPLOAD_WAITS : SK_UPLOAD_GOES_ON;
 }
 
@@ -290,6 +312,7 @@ void sk_upload_search_rest(sk_upload_search *self)
 void sk_upload_search_clear(sk_upload_search *self)
 {
     sk_upload_search_rest(self);
+    forget_trial(self);
     sk_buffer_deinit(&self->spans);
     sk_ordered_clear(&self->held);
 }

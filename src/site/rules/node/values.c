@@ -486,6 +486,7 @@ static void try_downtime(sk_rule_values *self, const sk_look *look, const sk_rul
     self->awaits_record = false;
     for (size_t i = 0; i < self->condition->count && !self->condition->is_momentary; i++) {
         sk_downtime downtime = sk_downtime_of(look, rule, &self->condition->selectors[i], time);
+        downtime.is_of_past = self->replays;
         sk_buffer_append(&self->downtimes, &downtime, sizeof downtime);
         if (downtime.back_ms) self->trials |= SK_TRIAL_OUTAGE;
         self->awaits_record |= self->condition->selectors[i].lack && !self->replays && sk_downtime_is_unmeasured(look);
@@ -541,9 +542,6 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
         note_absence(self, look, rule, input);
-        if ((self->trials & SK_TRIAL_OUTAGE) && self->replays && input->is_replayed &&
-            sk_downtime_has_samples(look, &self->condition->selectors[input->selector], input, moment.time))
-            self->trials &= ~(unsigned)SK_TRIAL_OUTAGE;
         if (self->trial == SK_TRIAL_OUTAGE) note_downtime(self, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
