@@ -15,7 +15,7 @@
 typedef struct sk_input_guess {
     uint64_t settles_in_ms;
     uint64_t present_time; // of a reading that outranks the newest sample
-    bool has_offset, is_stale, ends_nothing;
+    bool has_offset, is_stale, ends_nothing, may_be_forecast;
     bool is_unordered; // its newest sample is (site/series/state/restamp.h)
     bool has_stamped;  // only in a cut-out, and also after the guess (state/last_stamped.h)
     double stamped_value;

@@ -6,10 +6,12 @@
 #include "base/numbers.h"
 #include "promql/syntax.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/old_reading.h"
 #include "site/rules/state/old_uploads.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/rules/state/stuck_clock.h"
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
@@ -201,6 +203,38 @@ static sk_passed_over ask_of_clock(rule_trial *self)
     return (sk_passed_over){.next_ms = is_suspect && wall_ms < from_ms ? from_ms : SK_RULE_NEVER};
 }
 
+// ---- Forecasts ----
+
+// A plain rule goes by a sample ahead only if it has followed that clock.
+static uint64_t time_gone_by(const rule_trial *self)
+{
+    sk_rule_track track;
+    if (!sk_rule_is_of_series(self->rule)) return self->input->verdict.holds ? self->input->verdict.reading.time : 0;
+    return self->rule->threshold && sk_rule_track_get(self->own, self->rule->id, self->input->key, &track) ? track.seen
+                                                                                                           : 0;
+}
+
+static sk_passed_over ask_of_forecast(const rule_trial *self)
+{
+    const sk_rule *rule = self->rule;
+    const sk_keyspace *keyspace = self->how->keyspace;
+    const sk_series *series = self->how->series;
+    const sk_passed_over none = {.next_ms = SK_RULE_NEVER};
+    if (series->newest.time <= self->wall_ms && !self->input->guess.has_offset) return none;
+    if (!sk_rule_keeps_truth(rule, SK_LEVEL_6) ||
+        !(sk_start_waits(self->own, rule, true, 0) || sk_start_waits(self->own, rule, false, 0)))
+        return none;
+    uint64_t time = time_gone_by(self), ahead_ms = sk_may_be_forecast_ms(keyspace, time, self->wall_ms);
+    sk_passed_over warning = {.next_ms = ahead_ms ? self->wall_ms + ahead_ms : SK_RULE_NEVER};
+    if (self->input->guess.may_be_forecast || sk_forecast_wait_ms(keyspace, series, time, self->wall_ms))
+        warning.complaint =
+            "starts and releases nothing, since it cannot tell a forecast from a clock that is ahead. Check ";
+    else if (ahead_ms)
+        warning.complaint =
+            "switches by samples ahead of their time, which it takes for a wrong clock and not for a forecast. Check ";
+    return warning;
+}
+
 // ---- Old uploads ----
 
 static unsigned kind_of_rule(const rule_trial *self)
@@ -264,7 +298,8 @@ sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, c
     self.own = hearing->own;
     self.input = input;
     self.how = how;
-    sk_passed_over clock = ask_of_clock(&self), upload = ask_of_upload(&self);
+    sk_passed_over clock = ask_of_forecast(&self), upload = ask_of_upload(&self);
+    if (!clock.complaint) clock = ask_of_clock(&self);
     sk_passed_over first = clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
     first.work = self.work;

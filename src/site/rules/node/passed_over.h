@@ -4,6 +4,8 @@
 //     the last one of a suspect series (state/stuck_clock.h), which may be the present value, or
 //     part of an old upload (state/old_uploads.h), and dated after the rule was given its limit. That warning lasts a day.
 //
+// The same alarm tells that a rule which starts or releases goes by a sample which may be a forecast (state/old_reading.h).
+//
 // A query is not evaluated for this. Its *stand-in* is, which is the plain rule that the query is to one input:
 //
 //     max(avg_over_time(t[10m])) > 8 or leak == 1        t > 8 WINDOW 10m AGGREGATION avg

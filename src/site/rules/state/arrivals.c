@@ -357,11 +357,14 @@ static void set_back(const sk_rule_view *view, uint64_t time)
 static bool goes_back_for_delayed(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
     uint64_t work = 0;
-    if (!view->rule->window_ms || (view->track->flags & SK_TRACK_FIRING) || starts(view)) return false;
+    if (!view->rule->window_ms || (view->track->flags & SK_TRACK_FIRING)) return false;
     // The later samples close a window that is yet to be judged at once. After going back, it would wait for silence.
     if (sk_rule_first_end(view->rule, event->to) >= view->track->next) return false;
-    bool goes =
-        may_be_present(view, event, event->to) && sk_missed_window_may_alarm(view, event->from, event->to, &work);
+    if (!may_be_present(view, event, event->to)) return false;
+    bool goes = !starts(view) && sk_missed_window_may_alarm(view, event->from, event->to, &work);
+    sk_rule_arrival window = {.is_late = !sk_rule_cuts_out(view->rule)};
+    if (!goes && sk_missed_window_of_delayed(view, event->from, event->to, &window.sample, &work))
+        (void)enqueue(editor, view, event->key, window);
     editor->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
     return goes;
 }

@@ -15,7 +15,7 @@
 //
 // A delayed reading that is late only because the rule has followed a clock into the future may be older or newer than
 // those samples. It raises an alarm as any late one does, and also trips a cut-out in doubt (W7 of step/wishes.h).
-// Windows begin again at it, if that may raise an alarm and the rule starts nothing.
+// Windows begin again at it, if that may raise an alarm and the rule starts nothing. Otherwise they only raise theirs.
 #ifndef SK_SITE_RULES_STATE_ARRIVALS_H
 #define SK_SITE_RULES_STATE_ARRIVALS_H
 

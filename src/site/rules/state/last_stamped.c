@@ -4,15 +4,6 @@
 #include "site/rules/state/stale.h"
 #include "site/series/state/restamp.h"
 
-uint64_t sk_series_newest_before(const sk_series_event *event)
-{
-    sk_series_reader reader;
-    sk_sample sample;
-    if (event->kind != SK_SERIES_ADDED) return event->series->filled ? event->series->newest.time : 0;
-    sk_series_reader_init(&reader, event->series);
-    return event->from && sk_series_last_until(&reader, event->from - 1, &sample) ? sample.time : 0;
-}
-
 // A stamp in order leaves no row. It shows as a sample of this guess of which no write has told.
 static void find_stamp(sk_last_stamped *stamped, const sk_keyspace *keyspace, const sk_series_event *event,
                        uint64_t heard)

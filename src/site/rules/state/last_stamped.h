@@ -19,9 +19,6 @@ typedef struct sk_last_stamped {
     sk_device_write freshest; // of the writes since the stamp, the one whose time was furthest ahead of its arrival
 } sk_last_stamped;
 
-// The time of the series' newest sample before the event. 0: it had none.
-uint64_t sk_series_newest_before(const sk_series_event *event);
-
 // For each write under a guess. The device's clock had heard of the samples up to `heard` before it, and has now of this.
 void sk_last_stamped_hear(sk_last_stamped *stamped, const sk_keyspace *keyspace, const sk_series_event *event,
                           uint64_t heard, const sk_device_clock *clock);

@@ -9,8 +9,13 @@
 
 // A run grows only for so long. Else that of a backlog would take in all later readings of a clock that is behind.
 enum { RUN_OPEN_MS = 10 * 60 * 1000, RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
-enum { HAS_DEFERRED = 1, HAS_CLOCK = 2, HAS_STAMPED = 4 }; // the row's number: what is stored before the runs
-enum { HEAD_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + SK_DEVICE_CLOCK_SIZE_MAX + SK_LAST_STAMPED_SIZE_MAX };
+enum {
+    HAS_DEFERRED = 1,
+    HAS_CLOCK = 2,
+    HAS_STAMPED = 4,
+    HAS_LAG = 8
+}; // the row's number: what is stored before the runs
+enum { HEAD_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + SK_DEVICE_CLOCK_SIZE_MAX + SK_LAST_STAMPED_SIZE_MAX + SK_LAG_SIZE_MAX };
 enum { IS_BEHIND = 1, WAS_DEFERRED = 2 };
 
 static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
@@ -25,6 +30,7 @@ static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
     }
     if (row.meta & HAS_CLOCK) runs.clock = sk_device_clock_read(&reader);
     if (row.meta & HAS_STAMPED) runs.stamped = sk_last_stamped_read(&reader);
+    if (row.meta & HAS_LAG) runs.lag = sk_lag_read(&reader);
     while (runs.count < SK_LATE_RUNS_MAX && sk_reader_left(&reader)) {
         sk_late_run *run = &runs.list[runs.count];
         run->number = sk_read_varint(&reader);
@@ -44,10 +50,11 @@ static void put(sk_rule_editor *editor, sk_slice key, const sk_late_runs *runs)
 {
     uint8_t bytes[HEAD_SIZE_MAX + SK_LATE_RUNS_MAX * RUN_SIZE_MAX], *end = bytes;
     uint64_t head = (runs->deferred.end ? HAS_DEFERRED : 0) | (runs->clock.newest ? HAS_CLOCK : 0) |
-                    (runs->stamped.time ? HAS_STAMPED : 0);
+                    (runs->stamped.time ? HAS_STAMPED : 0) | (runs->lag.last.came_at ? HAS_LAG : 0);
     if (head & HAS_DEFERRED) end = sk_put_varint(sk_put_varint(end, runs->deferred.from), runs->deferred.end);
     if (head & HAS_CLOCK) end = sk_device_clock_put(end, &runs->clock);
     if (head & HAS_STAMPED) end = sk_last_stamped_put(end, &runs->stamped);
+    if (head & HAS_LAG) end = sk_lag_put(end, &runs->lag);
     for (const sk_late_run *run = runs->list; run < runs->list + runs->count; run++) {
         end = sk_put_varint(sk_put_varint(end, run->number), run->from);
         end = sk_put_varint(sk_put_varint(end, run->to), run->late_ms);
@@ -137,6 +144,12 @@ uint64_t sk_last_stamped_of(const sk_keyspace *keyspace, sk_slice key, uint64_t 
     return sk_last_stamped_time(&stamped, newest);
 }
 
+sk_series_lag sk_lag_of(const sk_keyspace *keyspace, sk_slice key)
+{
+    bool has_lag = sk_rule_row_number(keyspace, SK_RULE_ROW(LATE, .name = key)) & HAS_LAG;
+    return has_lag ? stored_runs(keyspace, key).lag : (sk_series_lag){0};
+}
+
 // A burst has settled without an entry, and the next one must keep what that has shown.
 static void keep_present(sk_rule_editor *editor, sk_slice key, const sk_device_clock *clock)
 {
@@ -183,6 +196,7 @@ void sk_late_runs_follow_outage(sk_keyspace *keyspace, const sk_outage *outage, 
         keep_present(&editor, sk_buffer_slice(&key), &runs.clock);
         if (outage->kind == SK_OUTAGE_GUESSED) sk_device_clock_restart(&runs.clock);
         else runs.clock = (sk_device_clock){0};
+        sk_lag_follow_outage(&runs.lag, outage, keyspace->clock_ms);
         uint64_t newest = runs.stamped.newest;
         if (sk_last_stamped_follow_outage(&runs.stamped, outage)) judge_again(&editor, sk_buffer_slice(&key), newest);
         put(&editor, sk_buffer_slice(&key), &runs);
@@ -221,7 +235,7 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
     bool is_guess = !sk_site_time_is_sure(keyspace), is_too_old = event->to + SK_LATE_MAX_MS < event->wall_ms;
     bool is_ahead = event->to > event->wall_ms + SK_RULE_NEAR_MS;
     bool is_late = is_too_old ? may_be_young(keyspace, event) : event->from + SK_SERIES_OLD_MS < event->wall_ms;
-    if (!is_guess && !is_ahead && !is_late) return;
+    if (!is_guess && !is_ahead && !is_late && !sk_lag_may_change(keyspace, event)) return;
     sk_late_runs runs = sk_late_runs_of(keyspace, event->key, keyspace->clock_ms);
     uint64_t heard = runs.clock.newest;
     if (is_guess) know_sites_clock(keyspace, event, &runs.clock);
@@ -236,6 +250,9 @@ void sk_late_runs_note(sk_keyspace *keyspace, const sk_series_event *event)
     uint64_t now_ms = event->wall_ms + sk_device_clock_lead(&runs.clock);
     if (!only_replaces && is_too_old) defer(&runs, event->from, event->to);
     else if (!only_replaces && event->from + SK_SERIES_OLD_MS < now_ms) note_run(&runs, event, now_ms);
+    sk_lag_hear(&runs.lag, keyspace, event);
+    if (is_guess && runs.clock.present == event->to && event->to < runs.lag.last.time)
+        runs.lag = (sk_series_lag){0}; // its clock has gone back
     put(&editor, event->key, &runs);
     keyspace->machine.work++;
 }

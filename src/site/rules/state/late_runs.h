@@ -5,10 +5,12 @@
 // The site's own time may be wrong (redis/keyspace/site_time.h). So samples that lie ahead of it, or more than a day
 // behind a guess or a leap, are *deferred*. They become a run when a step of the site's time shows how late they were.
 // Under a guess the row also has the clock of the series' device (device_clock.h), whose lead shows that too.
+// It also keeps the series' lag (lag.h).
 #ifndef SK_SITE_RULES_STATE_LATE_RUNS_H
 #define SK_SITE_RULES_STATE_LATE_RUNS_H
 
 #include "redis/keyspace/outage.h"
+#include "site/rules/state/lag.h"
 #include "site/rules/state/last_stamped.h"
 #include "site/rules/state/table.h"
 
@@ -28,6 +30,7 @@ typedef struct sk_late_runs {
     sk_window deferred;
     sk_device_clock clock;
     sk_last_stamped stamped;
+    sk_series_lag lag;
 } sk_late_runs;
 
 typedef struct sk_late_place {
@@ -51,6 +54,7 @@ sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key, uint64_t
 sk_device_clock sk_device_clock_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest, uint64_t clock_ms);
 // The time of the stamped reading, if samples that may be older lie after it (last_stamped.h). Otherwise 0.
 uint64_t sk_last_stamped_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest);
+sk_series_lag sk_lag_of(const sk_keyspace *keyspace, sk_slice key);
 
 // What came before a rule's definition, or during its pause, is not for it to judge.
 void sk_late_places_begin(sk_rule_editor *editor, uint64_t rule, uint64_t wall_ms);

@@ -1,6 +1,7 @@
 #include "site/rules/state/missed_window.h"
 
 #include "base/assert.h"
+#include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/overtaken.h"
@@ -9,13 +10,17 @@
 
 enum { SEARCH_WORK_MAX = 128 * 1024 }; // in samples
 
+// A total or a difference may be small only because its window was cut short.
+static bool needs_whole_window(const sk_rule_view *view)
+{
+    return sk_rule_measure(view->rule) != SK_MEASURE_LEVEL && sk_rule_crosses(view, false, 0);
+}
+
 // The first window with an end from `next` to `last` that begins an alarm by what it holds.
 static bool find_alarm(const sk_rule_view *view, uint64_t next, uint64_t last, sk_sample *out, uint64_t *work)
 {
     const sk_rule *rule = view->rule;
     SK_ASSERT(rule->window_ms && rule->threshold && !(view->track->flags & SK_TRACK_FIRING));
-    // A total or a difference may be small only because its window was cut short.
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL && sk_rule_crosses(view, false, 0)) return false;
     for (out->time = sk_rule_pending(view, next); out->time <= last && *work < SEARCH_WORK_MAX; ++*work) {
         if (sk_rule_judge(view, out->time, SEARCH_WORK_MAX, &out->value, work) == SK_RULE_EVENT) return true;
         out->time = sk_rule_pending(view, out->time + sk_rule_every(rule));
@@ -40,7 +45,7 @@ static uint64_t last_at_wrong_date(const sk_rule_view *view)
 bool sk_missed_window_at_wrong_date(const sk_rule_view *view, sk_sample *out, uint64_t *work)
 {
     uint64_t time = last_at_wrong_date(view);
-    return time &&
+    return time && !needs_whole_window(view) &&
            find_alarm(view, view->track->next, sk_rule_first_end(view->rule, time + SK_RULE_NEAR_MS), out, work);
 }
 
@@ -50,5 +55,18 @@ bool sk_missed_window_may_alarm(const sk_rule_view *view, uint64_t from, uint64_
     sk_sample last;
     bool is_beyond = sk_rule_measure(rule) == SK_MEASURE_LEVEL && sk_series_last_until(view->reader, to, &last) &&
                      sk_rule_crosses(view, false, last.value);
-    return is_beyond || find_alarm(view, sk_rule_first_end(rule, from), sk_rule_first_end(rule, to), &last, work);
+    return is_beyond || (!needs_whole_window(view) && sk_missed_window_of_delayed(view, from, to, &last, work));
+}
+
+bool sk_missed_window_of_delayed(const sk_rule_view *view, uint64_t from, uint64_t to, sk_sample *out, uint64_t *work)
+{
+    const sk_rule *rule = view->rule;
+    sk_sample before;
+    if (!needs_whole_window(view))
+        return find_alarm(view, sk_rule_first_end(rule, from), sk_rule_first_end(rule, to), out, work);
+    // These readings close the windows from that of the one before. A whole one begins after the last wrong time has come in.
+    if (!from || !sk_series_last_until(view->reader, from - 1, &before)) return false;
+    uint64_t whole_from = sk_minus(view->track->seen, view->track->ahead) + rule->window_ms;
+    uint64_t first = sk_rule_first_end(rule, sk_rule_later(sk_minus(before.time, rule->late_ms), whole_from));
+    return find_alarm(view, first, sk_minus(to, rule->late_ms), out, work);
 }

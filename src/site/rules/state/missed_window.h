@@ -11,5 +11,7 @@
 bool sk_missed_window_at_wrong_date(const sk_rule_view *view, sk_sample *out, uint64_t *work);
 // Whether the readings from `from` to `to` may begin an alarm, if they are the series' last.
 bool sk_missed_window_may_alarm(const sk_rule_view *view, uint64_t from, uint64_t to, uint64_t *work);
+// Finds the first that begins an alarm, of those that hold these readings. If too little fires, of those that they close.
+bool sk_missed_window_of_delayed(const sk_rule_view *view, uint64_t from, uint64_t to, sk_sample *out, uint64_t *work);
 
 #endif

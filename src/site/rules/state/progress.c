@@ -306,19 +306,22 @@ static bool has_caught_up(const sk_rule_view *view, uint64_t due)
     return view->track->next + SK_RULE_NEAR_MS > sk_rule_series_now(view) || due > view->wall_ms + SK_RULE_NEAR_MS;
 }
 
+static void wake_in(const sk_rule_view *view, uint64_t wait_ms)
+{
+    sk_rule_track *track = view->track;
+    if (wait_ms != SK_RULE_NEVER && (!track->timer || view->clock_ms + wait_ms < track->timer))
+        track->timer = view->clock_ms + wait_ms;
+}
+
 // Returns whether the rule still waits.
 static bool plan_old_reading(const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
     uint64_t wait_ms =
         sk_old_reading_wait_ms(view->rule, view->reader, sk_rule_series_now(view), view->clock_ms - track->written_at);
-    if (!wait_ms) {
-        track->flags &= ~(uint64_t)SK_TRACK_OLD;
-        return false;
-    }
-    if (wait_ms != SK_RULE_NEVER && (!track->timer || view->clock_ms + wait_ms < track->timer))
-        track->timer = view->clock_ms + wait_ms;
-    return true;
+    if (wait_ms) wake_in(view, wait_ms);
+    else track->flags &= ~(uint64_t)SK_TRACK_OLD;
+    return wait_ms;
 }
 
 // Whether this reading alone would bring the rule to its state. One reading says nothing of a change or a total.
@@ -352,6 +355,11 @@ static bool is_held_back(const sk_rule_view *view)
     if (sk_old_window_waits(view, bears_out))
         waits |= sk_start_waits(keyspace, rule, holds, sk_minus(track->seen, track->backlog_to));
     if (waits || !sk_rule_keeps_truth(rule, view->level)) return waits;
+    uint64_t wait_ms = sk_track_unproven_ms(view, holds);
+    if (wait_ms) {
+        wake_in(view, wait_ms);
+        return true;
+    }
     uint64_t lapsed_ms = has(view, SK_TRACK_LAPSED) ? sk_rule_holds_since(keyspace, rule->id, view->key) : 0;
     if (lapsed_ms && sk_start_waits(keyspace, rule, holds, sk_minus(track->seen, lapsed_ms))) return true;
     return rests_on_deletion(view) && sk_start_waits(keyspace, rule, holds, sk_minus(sk_rule_series_now(view), newest));

@@ -5,13 +5,11 @@
 
 enum {
     SPAN_MIN_MS = 200,
-    BATCH_GAP_MS = 3000, // the longest pause between the requests of one batch
     LONG_SPAN_MS = 60 * 1000,
     DRIFT_MAX_MS = 15 * 1000, // without this bound, any two writes hours apart would agree
 };
 
-// By how much the interval between two writes' times differs from that between their arrivals.
-static uint64_t drift_ms(sk_device_write earlier, sk_device_write later)
+uint64_t sk_writes_drift_ms(sk_device_write earlier, sk_device_write later)
 {
     uint64_t span_ms = later.came_at - earlier.came_at, moved_ms = later.time - earlier.time;
     return moved_ms > span_ms ? moved_ms - span_ms : span_ms - moved_ms;
@@ -21,7 +19,7 @@ static uint64_t drift_ms(sk_device_write earlier, sk_device_write later)
 static bool agree(sk_device_write earlier, sk_device_write later, uint64_t parts)
 {
     if (later.time <= earlier.time || later.came_at < earlier.came_at + SPAN_MIN_MS) return false;
-    return drift_ms(earlier, later) <= sk_min(DRIFT_MAX_MS, (later.came_at - earlier.came_at) / parts);
+    return sk_writes_drift_ms(earlier, later) <= sk_min(DRIFT_MAX_MS, (later.came_at - earlier.came_at) / parts);
 }
 
 // Among many corrections, some two agree closely by chance. So the write or batch before must have agreed too.
@@ -29,7 +27,7 @@ static bool is_long_steady(const sk_old_writes *old, sk_device_write recent, sk_
 {
     if (write.came_at < old->first.came_at + LONG_SPAN_MS) return false;
     if (recent.came_at == old->first.came_at) return agree(old->first, write, 300);
-    return old->agreed_at && recent.came_at < old->agreed_at + BATCH_GAP_MS && agree(old->first, write, 60);
+    return old->agreed_at && recent.came_at < old->agreed_at + SK_BATCH_GAP_MS && agree(old->first, write, 60);
 }
 
 enum sk_steadiness sk_steadiness_of(sk_old_writes *old, sk_device_write recent, sk_device_write write)
@@ -45,7 +43,7 @@ enum sk_steadiness sk_steadiness_of(sk_old_writes *old, sk_device_write recent, 
         *old = (sk_old_writes){recent, 0}; // the first was a correction, or had waited in a queue
     } else {
         steadiness = SK_UNSTEADY;
-        if (write.came_at >= recent.came_at + BATCH_GAP_MS && drift_ms(old->first, write) > DRIFT_MAX_MS)
+        if (write.came_at >= recent.came_at + SK_BATCH_GAP_MS && sk_writes_drift_ms(old->first, write) > DRIFT_MAX_MS)
             *old = (sk_old_writes){write, 0};
     }
     if (agree(old->first, write, 60)) old->agreed_at = write.came_at;

@@ -13,6 +13,11 @@ typedef struct sk_device_write {
     uint64_t time, came_at;
 } sk_device_write;
 
+enum { SK_BATCH_GAP_MS = 3000 }; // the longest pause between the requests of one batch
+
+// By how much the interval between two writes' times differs from that between their arrivals.
+uint64_t sk_writes_drift_ms(sk_device_write earlier, sk_device_write later);
+
 // The caller zeroes it at each write in order.
 typedef struct sk_old_writes {
     sk_device_write first;

@@ -10,9 +10,7 @@
 // These decide outcomes.
 enum {
     SUSPECT_MS = 24 * 60 * 60 * 1000,
-    AHEAD_MS = 5 * 60 * 1000,         // a reading that is less far ahead has its turn before a warning would help
-    UPLOAD_PAUSE_MS = 10 * 60 * 1000, // the longest between two writes of an upload
-    STAMP_MS = 1000,                  // a device may stamp in whole seconds
+    STAMP_MS = 1000, // a device may stamp in whole seconds
 };
 #define RESET_MS ((uint64_t)365 * 24 * 60 * 60 * 1000) // no buffer is so old
 
@@ -85,7 +83,7 @@ static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
     uint64_t passed_ms = sk_minus(event->wall_ms, last.since_ms);
     uint64_t moved_ms = time < last.end ? last.end - 1 - time : time + 1 - last.end;
     if (time - event->from > STAMP_MS) return true;
-    if (passed_ms < UPLOAD_PAUSE_MS && moved_ms > 2 * passed_ms + STAMP_MS) return true;
+    if (passed_ms < SK_UPLOAD_PAUSE_MS && moved_ms > 2 * passed_ms + STAMP_MS) return true;
     if (last.is_stray && !last.until_ms && passed_ms < SK_STALE_SETTLES_MS) return true; // the row goes on
     return time > event->wall_ms &&
            (time < event->series->newest.time ||
@@ -94,7 +92,7 @@ static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
 
 void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    bool is_late = event->kind == SK_SERIES_LATE, is_ahead = event->to > event->wall_ms + AHEAD_MS;
+    bool is_late = event->kind == SK_SERIES_LATE, is_ahead = event->to > event->wall_ms + SK_STUCK_AHEAD_MS;
     if (event->level < SK_LEVEL_6 || !(is_late || is_ahead) || event->is_history || event->step_ms) return;
     // Another space does not know whether a query of the default one reads it.
     if ((keyspace->is_default && !sk_rule_table(keyspace)->count) || !may_hold_on(event->series)) return;

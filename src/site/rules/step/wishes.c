@@ -18,6 +18,7 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/old_reading.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/outdated.h"
 #include "site/rules/state/stale.h"
@@ -482,6 +483,21 @@ static bool is_by_stamped(const sk_rule_step *step, const sk_rule_event *event)
     return stamped && event->time <= stamped + step->rule->for_ms;
 }
 
+// The track learns of that wait only when it is planned, which is after its events.
+static bool awaits_proof(const sk_rule_step *step, const sk_rule_event *event, sk_rule_track *track)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    const sk_command_context *context = &step->run->setup->context;
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    sk_series_reader reader;
+    if (!track->seen || !sk_series_get(&store, event->key, &series)) return false;
+    sk_series_reader_init(&reader, &series);
+    sk_rule_view view = {step->rule,        track,          &reader,  step->now_ms,
+                         context->clock_ms, context->level, keyspace, event->key};
+    return sk_track_unproven_ms(&view, event->patch == SK_RULE_PATCH_FIRING);
+}
+
 static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
@@ -497,7 +513,7 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
     if (begins && !rule->window_ms && sk_rule_latches(rule) && sk_rule_cuts_out(rule) &&
         time + SK_STALE_FOR_GOOD_MS > now_ms)
         return true;
-    if (time + SK_STALE_AGE_MS < now_ms) return false;
+    if (time + SK_STALE_AGE_MS < now_ms || awaits_proof(step, event, &track)) return false;
     if (event->renews) return true; // nothing else would override a hand for a renewed danger
     if (sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key))) return false;
     // If later readings are there already, the truth after them decides. A stop and a latch are meant to outlast them.

@@ -69,3 +69,12 @@ void sk_series_tell_rename(sk_keyspace *keyspace, sk_slice from, sk_slice to, co
         if (hooks->rename) hooks->rename(keyspace, from, to, series);
     }
 }
+
+uint64_t sk_series_newest_before(const sk_series_event *event)
+{
+    sk_series_reader reader;
+    sk_sample sample;
+    if (event->kind != SK_SERIES_ADDED) return event->series->filled ? event->series->newest.time : 0;
+    sk_series_reader_init(&reader, event->series);
+    return event->from && sk_series_last_until(&reader, event->from - 1, &sample) ? sample.time : 0;
+}

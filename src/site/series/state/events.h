@@ -97,4 +97,7 @@ typedef struct sk_series_hooks {
     uint64_t (*retired_since)(const sk_tree *table, sk_slice key, const sk_series *series); // 0: it is not
 } sk_series_hooks;
 
+// The time of the series' newest sample before the event. 0: it had none.
+uint64_t sk_series_newest_before(const sk_series_event *event);
+
 #endif

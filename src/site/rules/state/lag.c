@@ -1,0 +1,103 @@
+#include "site/rules/state/lag.h"
+
+#include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
+#include "site/rules/state/delay.h"
+#include "site/rules/state/device_clock.h"
+#include "site/rules/state/track.h"
+#include "site/series/format/description.h"
+
+enum { INTERVALS = 8, REPEATS = 2 }; // a value that holds until it changes shows a timer by so many repeats
+
+// The median of the last intervals. UINT64_MAX: the series has shown none, or reports only changes.
+static uint64_t interval_of(const sk_series *series)
+{
+    sk_description description = sk_description_of(series->description);
+    sk_series_reader reader;
+    sk_sample later = series->newest, earlier;
+    uint64_t sorted[INTERVALS];
+    size_t count = 0, repeats = 0;
+    bool is_contact = later.value == 0 || later.value == 1;
+    sk_series_reader_init(&reader, series);
+    for (; count < INTERVALS && later.time && sk_series_last_until(&reader, later.time - 1, &earlier);
+         later = earlier) {
+        size_t at = count++;
+        for (; at && sorted[at - 1] > later.time - earlier.time; at--) sorted[at] = sorted[at - 1];
+        sorted[at] = later.time - earlier.time;
+        repeats += earlier.value == later.value;
+        is_contact &= earlier.value == 0 || earlier.value == 1;
+    }
+    bool holds_on = is_contact || sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+    return count && (!holds_on || repeats >= REPEATS) ? sorted[(count - 1) / 2] : UINT64_MAX;
+}
+
+static bool has_same_lag(sk_device_write earlier, sk_device_write later)
+{
+    uint64_t span_ms = later.came_at - earlier.came_at;
+    return earlier.came_at && span_ms >= SK_RULE_PACE_MS && sk_writes_drift_ms(earlier, later) <= span_ms / 10;
+}
+
+// The site's own stamps are as old as they seem, even under a guess.
+static bool knows_age(const sk_keyspace *keyspace, const sk_series_event *event)
+{
+    return event->has_arrival_times || sk_site_time_is_sure(keyspace);
+}
+
+static uint64_t age_of(const sk_keyspace *keyspace, const sk_series_event *event)
+{
+    return sk_minus(event->wall_ms, keyspace->lead_ms + event->to);
+}
+
+bool sk_lag_may_change(const sk_keyspace *keyspace, const sk_series_event *event)
+{
+    return event->kind == SK_SERIES_ADDED && (!knows_age(keyspace, event) || age_of(keyspace, event) > SK_DELAY_MS);
+}
+
+void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_series_event *event)
+{
+    if (!sk_lag_may_change(keyspace, event)) return;
+    const sk_device_write write = {event->to, keyspace->clock_ms ? keyspace->clock_ms : 1};
+    if (lag->last.time != sk_series_newest_before(event)) *lag = (sk_series_lag){0};
+    bool follows_pause = write.came_at >= lag->last.came_at + SK_BATCH_GAP_MS;
+    if (follows_pause) lag->paused = lag->last;
+    // A fast sensor never pauses.
+    if (has_same_lag(lag->paused, write) || has_same_lag(lag->last, write)) lag->usual = write;
+    lag->last = write;
+    uint64_t off_ms = knows_age(keyspace, event) ? age_of(keyspace, event) : UINT64_MAX;
+    if (lag->usual.came_at) off_ms = sk_min(off_ms, sk_writes_drift_ms(lag->usual, write));
+    uint64_t slack_ms = off_ms > SK_DELAY_MS ? sk_rule_later(interval_of(event->series), SK_DELAY_MS) : UINT64_MAX;
+    lag->slack_ms = off_ms > slack_ms ? slack_ms : 0;
+}
+
+// The space's clock does not count an outage, so lags from before one say nothing. A confirmation shows the last one.
+void sk_lag_follow_outage(sk_series_lag *lag, const sk_outage *outage, uint64_t clock_ms)
+{
+    uint64_t came_ms = sk_minus(outage->now_ms, sk_minus(clock_ms, lag->last.came_at));
+    if (outage->kind != SK_OUTAGE_CONFIRMED) lag->paused = lag->usual = (sk_device_write){0};
+    else if (came_ms <= lag->last.time + sk_rule_later(lag->slack_ms, SK_DELAY_MS)) *lag = (sk_series_lag){0};
+}
+
+uint64_t sk_lag_owes_ms(const sk_series_lag *lag, uint64_t time, uint64_t clock_ms)
+{
+    return lag->slack_ms && time <= lag->last.time ? sk_minus(lag->last.came_at + SK_UPLOAD_PAUSE_MS, clock_ms) : 0;
+}
+
+#define FIELDS(X) \
+    X(last.time) X(last.came_at) X(paused.time) X(paused.came_at) X(usual.time) X(usual.came_at) X(slack_ms)
+
+uint8_t *sk_lag_put(uint8_t *at, const sk_series_lag *lag)
+{
+#define X(field) at = sk_put_varint(at, lag->field);
+    FIELDS(X)
+#undef X
+    return at;
+}
+
+sk_series_lag sk_lag_read(sk_reader *reader)
+{
+    sk_series_lag lag;
+#define X(field) lag.field = sk_read_varint(reader);
+    FIELDS(X)
+#undef X
+    return lag;
+}
