@@ -530,13 +530,14 @@ static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_
 }
 
 // Old readings switch nothing, so an end by them would never bring the second word. It waits until the backlog is
-// over and its marks are gone, but not for one that trickles in for hours.
+// over and its marks are gone. Without marks, it does not wait for one that trickles in for hours.
 static bool awaits_present(const sk_result_diff *self, held_result *result, sk_result_doubts doubts)
 {
-    bool goes_on = (doubts.flags & SK_DOUBT_BACKLOG) || (result->backlog_ms && result->is_old);
+    bool is_marked = result->is_old || (doubts.flags & SK_DOUBT_OLD);
+    bool goes_on = (doubts.flags & SK_DOUBT_BACKLOG) || (result->backlog_ms && is_marked);
     if (!goes_on || !self->values->gaps.protects || result->is_late) result->backlog_ms = 0;
     else if (!result->backlog_ms) result->backlog_ms = self->look->wall_ms;
-    return result->backlog_ms && self->look->wall_ms - result->backlog_ms < BACKLOG_WAIT_MS;
+    return result->backlog_ms && (is_marked || self->look->wall_ms - result->backlog_ms < BACKLOG_WAIT_MS);
 }
 
 static uint64_t begin_of(const sk_result_diff *self, const held_result *result)

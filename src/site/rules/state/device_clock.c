@@ -2,7 +2,6 @@
 
 #include "base/numbers.h"
 #include "site/rules/state/stale.h"
-#include "site/rules/state/stuck_clock.h"
 #include "site/series/format/description.h"
 
 enum {
@@ -83,7 +82,7 @@ void sk_device_clock_hear(sk_device_clock *clock, const sk_series_event *event, 
     if (sk_description_hold_ms(&description)) clock->flags |= SK_DEVICE_CLOCK_HOLDS;
     if (!clock->recent.came_at && had_forecast(clock, event)) clock->flags |= SK_DEVICE_CLOCK_FORECAST;
     if (!clock->newest && has(clock, SK_DEVICE_CLOCK_HOLDS) &&
-        sk_series_newest_before(event) > event->wall_ms + SK_STUCK_AHEAD_MS)
+        sk_series_newest_before(event) > event->wall_ms + SK_RULE_AHEAD_MS)
         clock->flags |= SK_DEVICE_CLOCK_WAS_AHEAD;
     clock->newest = event->series->newest.time;
     if (time > SK_TIME_MAX / 2) return; // no clock says that, and sums would overflow

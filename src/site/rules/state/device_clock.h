@@ -21,8 +21,9 @@
 #include "wire/codec.h"
 
 enum {
-    SK_RULE_NEAR_MS = 5000, // times this close are of one clock
-    SK_RULE_PACE_MS = 200,  // writes that are closer show no pace
+    SK_RULE_NEAR_MS = 5000,           // times this close are of one clock
+    SK_RULE_PACE_MS = 200,            // writes that are closer show no pace
+    SK_RULE_AHEAD_MS = 5 * 60 * 1000, // a reading that is less far ahead has its turn before a warning would help
 };
 
 // `written` is the time of an earlier write's sample, and `passed_ms` how long ago that came.

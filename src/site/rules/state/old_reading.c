@@ -7,7 +7,6 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/starts.h"
-#include "site/rules/state/stuck_clock.h"
 #include "site/rules/state/track.h"
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
@@ -75,8 +74,8 @@ uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, u
 
 uint64_t sk_may_be_forecast_ms(const sk_keyspace *keyspace, uint64_t time, uint64_t wall_ms)
 {
-    if (time <= wall_ms + SK_STUCK_AHEAD_MS || time > wall_ms + FORECAST_MAX_MS) return 0;
-    return sk_site_time_is_sure(keyspace) && !sk_is_wrong_date(keyspace, time) ? time - wall_ms - SK_STUCK_AHEAD_MS : 0;
+    if (time <= wall_ms + SK_RULE_AHEAD_MS || time > wall_ms + FORECAST_MAX_MS) return 0;
+    return sk_site_time_is_sure(keyspace) && !sk_is_wrong_date(keyspace, time) ? time - wall_ms - SK_RULE_AHEAD_MS : 0;
 }
 
 uint64_t sk_forecast_wait_ms(const sk_keyspace *keyspace, const sk_series *series, uint64_t time, uint64_t wall_ms)

@@ -92,7 +92,7 @@ static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
 
 void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    bool is_late = event->kind == SK_SERIES_LATE, is_ahead = event->to > event->wall_ms + SK_STUCK_AHEAD_MS;
+    bool is_late = event->kind == SK_SERIES_LATE, is_ahead = event->to > event->wall_ms + SK_RULE_AHEAD_MS;
     if (event->level < SK_LEVEL_6 || !(is_late || is_ahead) || event->is_history || event->step_ms) return;
     // Another space does not know whether a query of the default one reads it.
     if ((keyspace->is_default && !sk_rule_table(keyspace)->count) || !may_hold_on(event->series)) return;

@@ -13,8 +13,6 @@
 
 #include "site/series/state/events.h"
 
-enum { SK_STUCK_AHEAD_MS = 5 * 60 * 1000 }; // a reading that is less far ahead has its turn before a warning would help
-
 typedef struct sk_stuck_clock {
     uint64_t end; // 1 + the time of the last sample that was late or far ahead; 0: there is none
     // The rest is zeroed by a newer sample.
