@@ -37,12 +37,6 @@ static bool has_same_lag(sk_device_write earlier, sk_device_write later)
     return earlier.came_at && span_ms >= SK_RULE_PACE_MS && sk_writes_drift_ms(earlier, later) <= span_ms / 10;
 }
 
-// The site's own stamps are as old as they seem, even under a guess.
-static bool knows_age(const sk_keyspace *keyspace, const sk_series_event *event)
-{
-    return event->has_arrival_times || sk_site_time_is_sure(keyspace);
-}
-
 static uint64_t age_of(const sk_keyspace *keyspace, const sk_series_event *event)
 {
     return sk_minus(event->wall_ms, keyspace->lead_ms + event->to);
@@ -50,7 +44,8 @@ static uint64_t age_of(const sk_keyspace *keyspace, const sk_series_event *event
 
 bool sk_lag_may_change(const sk_keyspace *keyspace, const sk_series_event *event)
 {
-    return event->kind == SK_SERIES_ADDED && (!knows_age(keyspace, event) || age_of(keyspace, event) > SK_DELAY_MS);
+    return event->kind == SK_SERIES_ADDED && !event->has_arrival_times &&
+           (!sk_site_time_is_sure(keyspace) || age_of(keyspace, event) > SK_DELAY_MS);
 }
 
 void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_series_event *event)
@@ -63,7 +58,7 @@ void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_serie
     // A fast sensor never pauses.
     if (has_same_lag(lag->paused, write) || has_same_lag(lag->last, write)) lag->usual = write;
     lag->last = write;
-    uint64_t off_ms = knows_age(keyspace, event) ? age_of(keyspace, event) : UINT64_MAX;
+    uint64_t off_ms = sk_site_time_is_sure(keyspace) ? age_of(keyspace, event) : UINT64_MAX;
     if (lag->usual.came_at) off_ms = sk_min(off_ms, sk_writes_drift_ms(lag->usual, write));
     uint64_t slack_ms = off_ms > SK_DELAY_MS ? sk_rule_later(interval_of(event->series), SK_DELAY_MS) : UINT64_MAX;
     lag->slack_ms = off_ms > slack_ms ? slack_ms : 0;

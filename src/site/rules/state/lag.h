@@ -22,7 +22,7 @@ typedef struct sk_series_lag {
     uint64_t slack_ms;      // the series' interval if it owes readings, and otherwise 0
 } sk_series_lag;
 
-// Whether a write can change the lag.
+// Whether a write can change the lag. The site's own stamps cannot, since its gateways pass a backlog on by themselves (delay.h).
 bool sk_lag_may_change(const sk_keyspace *keyspace, const sk_series_event *event);
 void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_series_event *event);
 void sk_lag_follow_outage(sk_series_lag *lag, const sk_outage *outage, uint64_t clock_ms);
