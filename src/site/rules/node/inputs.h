@@ -15,7 +15,7 @@
 typedef struct sk_input_guess {
     uint64_t settles_in_ms;
     uint64_t present_time; // of a reading that outranks the newest sample
-    bool has_offset, is_stale, ends_nothing, may_be_forecast;
+    bool has_offset, is_stale, ends_nothing;
     bool is_unordered; // its newest sample is (site/series/state/restamp.h)
     bool has_stamped;  // only in a cut-out, and also after the guess (state/last_stamped.h)
     double stamped_value;
@@ -78,6 +78,7 @@ typedef struct sk_watched_input {
     bool is_stale;           // see state/stale.h
     bool is_outdated;        // see state/outdated.h
     bool warns_of_clock;     // see passed_over.h
+    bool warns_of_forecast;  // likewise
     uint64_t stale_since_ms; // by the space's clock
     sk_input_zeros zeros;
     sk_input_upload upload;

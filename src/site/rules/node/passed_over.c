@@ -5,8 +5,8 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "promql/syntax.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/state/late_runs.h"
-#include "site/rules/state/old_reading.h"
 #include "site/rules/state/old_uploads.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
@@ -15,6 +15,7 @@
 #include "site/rules/state/stuck_clock.h"
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
+#define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * MINUTE_MS)
 // In samples. Without a window, a week of readings every five seconds fits.
 enum { WORK_MAX = 512 * 1024, WINDOW_WORK = 2 };
 
@@ -214,25 +215,30 @@ static uint64_t time_gone_by(const rule_trial *self)
                                                                                                            : 0;
 }
 
-static sk_passed_over ask_of_forecast(const rule_trial *self)
+// A forecast that gains one sample with each write looks just like a clock that is ahead, and is followed as one.
+static bool may_go_by_forecast(const rule_trial *self)
 {
     const sk_rule *rule = self->rule;
     const sk_keyspace *keyspace = self->how->keyspace;
-    const sk_series *series = self->how->series;
-    const sk_passed_over none = {.next_ms = SK_RULE_NEVER};
-    if (series->newest.time <= self->wall_ms && !self->input->guess.has_offset) return none;
-    if (!sk_rule_keeps_truth(rule, SK_LEVEL_6) ||
-        !(sk_start_waits(self->own, rule, true, 0) || sk_start_waits(self->own, rule, false, 0)))
-        return none;
-    uint64_t time = time_gone_by(self), ahead_ms = sk_may_be_forecast_ms(keyspace, time, self->wall_ms);
-    sk_passed_over warning = {.next_ms = ahead_ms ? self->wall_ms + ahead_ms : SK_RULE_NEVER};
-    if (self->input->guess.may_be_forecast || sk_forecast_wait_ms(keyspace, series, time, self->wall_ms))
-        warning.complaint =
-            "starts and releases nothing, since it cannot tell a forecast from a clock that is ahead. Check ";
-    else if (ahead_ms)
-        warning.complaint =
-            "switches by samples ahead of their time, which it takes for a wrong clock and not for a forecast. Check ";
-    return warning;
+    if (self->how->series->newest.time <= self->wall_ms || !sk_rule_keeps_truth(rule, SK_LEVEL_6)) return false;
+    uint64_t time = time_gone_by(self);
+    if (time <= self->wall_ms + SK_RULE_AHEAD_MS || time > self->wall_ms + FORECAST_MAX_MS) return false;
+    return sk_site_time_is_sure(keyspace) && !sk_is_wrong_date(keyspace, time) &&
+           (sk_start_waits(self->own, rule, true, UINT64_MAX) || sk_start_waits(self->own, rule, false, UINT64_MAX));
+}
+
+// The warning lasts for as long as samples come ahead. Else that of a slow sensor would end and begin with each one.
+static sk_passed_over ask_of_forecast(const rule_trial *self)
+{
+    sk_watched_input *input = self->input;
+    uint64_t newest = self->how->series->newest.time;
+    bool goes_on =
+        input->warns_of_forecast && newest > input->memory.heard_ms + SK_RULE_NEAR_MS && time_gone_by(self) >= newest;
+    input->warns_of_forecast = goes_on || may_go_by_forecast(self);
+    const char *complaint = "follows a series as a clock that is ahead, and switches by each sample at once. If it is a "
+                            "forecast, give it a hold, add several samples with each write and create the rule again. "
+                            "Otherwise set the clock of ";
+    return (sk_passed_over){input->warns_of_forecast ? complaint : NULL, .next_ms = SK_RULE_NEVER};
 }
 
 // ---- Old uploads ----
@@ -298,9 +304,8 @@ sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, c
     self.own = hearing->own;
     self.input = input;
     self.how = how;
-    sk_passed_over clock = ask_of_forecast(&self), upload = ask_of_upload(&self);
-    if (!clock.complaint) clock = ask_of_clock(&self);
-    sk_passed_over first = clock.complaint ? clock : upload;
+    sk_passed_over clock = ask_of_clock(&self), upload = ask_of_upload(&self), forecast = ask_of_forecast(&self);
+    sk_passed_over first = forecast.complaint ? forecast : clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
     first.work = self.work;
     return first;

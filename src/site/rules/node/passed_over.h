@@ -4,7 +4,7 @@
 //     the last one of a suspect series (state/stuck_clock.h), which may be the present value, or
 //     part of an old upload (state/old_uploads.h), and dated after the rule was given its limit. That warning lasts a day.
 //
-// The same alarm tells that a rule which starts or releases goes by a sample which may be a forecast (state/old_reading.h).
+// The same alarm tells that a rule which starts or releases follows a clock that is ahead, which may be a forecast.
 //
 // A query is not evaluated for this. Its *stand-in* is, which is the plain rule that the query is to one input:
 //

@@ -241,7 +241,7 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
         if (wait_ms && wait_ms <= SK_STALE_AGE_MS)
             sk_inputs_plan(self->inputs, input, sk_earlier(input->due, look->space->env->now + wait_ms * SK_MS));
     }
-    input->is_old |= sk_trust_awaits_proof(look, rule, input, series, !self->values.gaps.releases);
+    input->is_old |= sk_trust_awaits_proof(look, rule, input, !self->values.gaps.releases);
     if (before->is_old && !input->is_old && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 

@@ -54,8 +54,7 @@ static void follow_guess(const sk_space *space, sk_watched_input *input, const s
                                     .has_offset = clock.offset_ms != 0,
                                     .is_unordered = keyspace && sk_restamp_is_unordered(keyspace, input->key, newest),
                                     .is_stale = sk_device_clock_is_stale(&clock),
-                                    .ends_nothing = sk_device_clock_ends_nothing(&clock),
-                                    .may_be_forecast = sk_device_clock_may_be_forecast(&clock)};
+                                    .ends_nothing = sk_device_clock_ends_nothing(&clock)};
     uint64_t left_ms = keyspace ? burst_left_ms(space, input, keyspace, newest) : 0;
     if (left_ms) input->guess = (sk_input_guess){.settles_in_ms = left_ms, .is_stale = true};
 }

@@ -30,15 +30,13 @@ void sk_trust_follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_in
     if (is_trusted_again && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 
-bool sk_trust_awaits_proof(sk_look *look, const sk_rule *rule, sk_watched_input *input, const sk_series *series,
-                           bool holds)
+bool sk_trust_awaits_proof(sk_look *look, const sk_rule *rule, sk_watched_input *input, bool holds)
 {
     const sk_space *space = sk_spaces_find(look->space->all, input->space);
     const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
-    uint64_t time = input->verdict.reading.time;
-    uint64_t wait_ms = keyspace ? sk_unproven_wait_ms(keyspace, rule, input->key, series, time, look->wall_ms,
-                                                      sk_space_clock_now(&space->clock))
-                                : sk_forecast_wait_ms(sk_look_site(look), series, time, look->wall_ms);
+    if (!keyspace) return false;
+    uint64_t wait_ms =
+        sk_unproven_wait_ms(keyspace, rule, input->key, input->verdict.reading.time, sk_space_clock_now(&space->clock));
     if (!wait_ms || !sk_start_waits(sk_look_site(look), rule, holds, 0)) return false;
     sk_inputs_plan(look->inputs, input, sk_earlier(input->due, look->space->env->now + wait_ms * SK_MS));
     return true;

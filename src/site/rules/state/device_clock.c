@@ -81,9 +81,6 @@ void sk_device_clock_hear(sk_device_clock *clock, const sk_series_event *event, 
     clock->flags &= ~(uint64_t)(SK_DEVICE_CLOCK_SETTLED | SK_DEVICE_CLOCK_HOLDS);
     if (sk_description_hold_ms(&description)) clock->flags |= SK_DEVICE_CLOCK_HOLDS;
     if (!clock->recent.came_at && had_forecast(clock, event)) clock->flags |= SK_DEVICE_CLOCK_FORECAST;
-    if (!clock->newest && has(clock, SK_DEVICE_CLOCK_HOLDS) &&
-        sk_series_newest_before(event) > event->wall_ms + SK_RULE_AHEAD_MS)
-        clock->flags |= SK_DEVICE_CLOCK_WAS_AHEAD;
     clock->newest = event->series->newest.time;
     if (time > SK_TIME_MAX / 2) return; // no clock says that, and sums would overflow
 
@@ -175,14 +172,9 @@ void sk_device_clock_restart(sk_device_clock *clock)
     if (clock->undoubted_ms < 0) clock->undoubted_ms = 0;
 }
 
-bool sk_device_clock_may_be_forecast(const sk_device_clock *clock)
-{
-    return has(clock, SK_DEVICE_CLOCK_WAS_AHEAD) && clock->offset_ms > 0 && clock->present == clock->newest;
-}
-
 bool sk_device_clock_is_stale(const sk_device_clock *clock)
 {
-    if (has(clock, SK_DEVICE_CLOCK_DOUBTED) || sk_device_clock_may_be_forecast(clock)) return true;
+    if (has(clock, SK_DEVICE_CLOCK_DOUBTED)) return true;
     if (!clock->settles_at) return false;
     if (!has(clock, SK_DEVICE_CLOCK_KNOWN)) return true;
     return is_burst_ahead(clock, has(clock, SK_DEVICE_CLOCK_PACED) ? SK_STALE_AGE_MS : SK_RULE_NEAR_MS);

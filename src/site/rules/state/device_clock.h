@@ -12,7 +12,6 @@
 //       alarms and trips cut-outs, but the series is stale, so it starts nothing. A lone one ends no alarm either.
 //   C5  A series that has begun the guess with a forecast is read by the guess, also after a renewal of several samples.
 //   C6  Until a clock is known, a burst that ends well behind the guess may be as old as the outage, and is doubted too.
-//   C7  A series with a hold that was ahead before the guess may be a forecast. No pace shows otherwise, so its lead is stale.
 #ifndef SK_SITE_RULES_STATE_DEVICE_CLOCK_H
 #define SK_SITE_RULES_STATE_DEVICE_CLOCK_H
 
@@ -37,8 +36,7 @@ enum {
     SK_DEVICE_CLOCK_LONE = 8,     // the doubted reading ends no alarm (C4)
     SK_DEVICE_CLOCK_SETTLED = 16, // a burst has given the present, and no write has come since
     SK_DEVICE_CLOCK_FORECAST = 32,
-    SK_DEVICE_CLOCK_HOLDS = 64,      // the series has a hold, as a forecast must
-    SK_DEVICE_CLOCK_WAS_AHEAD = 128, // C7
+    SK_DEVICE_CLOCK_HOLDS = 64, // the series has a hold, as a forecast must
 };
 
 // Zeroed: no write has been heard, and the series goes by the site's time. Times that end in `_at` are by the space's clock.
@@ -61,8 +59,7 @@ typedef struct sk_device_clock {
 // A write that brings its own times. The clock has been advanced to `clock_ms`.
 void sk_device_clock_hear(sk_device_clock *clock, const sk_series_event *event, uint64_t clock_ms);
 void sk_device_clock_advance(sk_device_clock *clock, uint64_t clock_ms);
-void sk_device_clock_restart(sk_device_clock *clock);               // another outage has begun another guess
-bool sk_device_clock_may_be_forecast(const sk_device_clock *clock); // C7
+void sk_device_clock_restart(sk_device_clock *clock); // another outage has begun another guess
 bool sk_device_clock_is_stale(const sk_device_clock *clock);
 // The time of a present reading that outranks the newest sample, though outranked.h may have no mark for that. 0: none does.
 uint64_t sk_device_clock_outranking(const sk_device_clock *clock);

@@ -1,7 +1,6 @@
 #include "site/rules/state/old_reading.h"
 
 #include "base/numbers.h"
-#include "redis/keyspace/site_time.h"
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/readings.h"
@@ -13,7 +12,6 @@
 
 enum { CONTACT_SAMPLES = 64 };       // so many of nothing but 0 and 1 show a contact
 enum { EDGES = 8, USUAL_EDGES = 3 }; // see is_usual_pause
-#define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * 60 * 1000)
 
 bool sk_reading_falls_behind(uint64_t age_ms, uint64_t moved_ms, uint64_t passed_ms)
 {
@@ -72,34 +70,18 @@ uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, u
     return is_replaced && !may_sound_siren(rule) ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
 }
 
-uint64_t sk_may_be_forecast_ms(const sk_keyspace *keyspace, uint64_t time, uint64_t wall_ms)
-{
-    if (time <= wall_ms + SK_RULE_AHEAD_MS || time > wall_ms + FORECAST_MAX_MS) return 0;
-    return sk_site_time_is_sure(keyspace) && !sk_is_wrong_date(keyspace, time) ? time - wall_ms - SK_RULE_AHEAD_MS : 0;
-}
-
-uint64_t sk_forecast_wait_ms(const sk_keyspace *keyspace, const sk_series *series, uint64_t time, uint64_t wall_ms)
-{
-    uint64_t wait_ms = sk_may_be_forecast_ms(keyspace, time, wall_ms);
-    if (!wait_ms) return 0;
-    sk_description description = sk_description_of(series->description);
-    return sk_description_hold_ms(&description) ? wait_ms : 0;
-}
-
-uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, const sk_series *series,
-                             uint64_t time, uint64_t wall_ms, uint64_t clock_ms)
+uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, uint64_t time,
+                             uint64_t clock_ms)
 {
     sk_series_lag lag = sk_lag_of(keyspace, key);
-    uint64_t owes_ms = sk_lag_owes_ms(&lag, time, clock_ms);
-    return owes_ms && !may_sound_siren(rule) ? owes_ms : sk_forecast_wait_ms(keyspace, series, time, wall_ms);
+    return may_sound_siren(rule) ? 0 : sk_lag_owes_ms(&lag, time, clock_ms);
 }
 
 uint64_t sk_track_unproven_ms(const sk_rule_view *view, bool holds)
 {
     const sk_rule_track *track = view->track;
     if (!view->rule->threshold || (track->flags & SK_TRACK_SET_BACK)) return 0;
-    uint64_t wait_ms = sk_unproven_wait_ms(view->keyspace, view->rule, view->key, view->reader->series, track->seen,
-                                           view->wall_ms, view->clock_ms);
+    uint64_t wait_ms = sk_unproven_wait_ms(view->keyspace, view->rule, view->key, track->seen, view->clock_ms);
     return wait_ms && sk_start_waits(view->keyspace, view->rule, holds, 0) ? wait_ms : 0;
 }
 

@@ -21,16 +21,11 @@ bool sk_stale_reading_settles(const sk_rule *rule, sk_series_reader *reader, sk_
 // 0: the rule may go by it again. Otherwise, time alone changes nothing for so long, which may be SK_RULE_NEVER.
 uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, uint64_t now_ms, uint64_t quiet_ms);
 
-// For how long a start or release waits although that reading is its series' last, since it may not be the present one.
-// Either the series owes later readings (lag.h), or the reading may be a forecast. `keyspace` has the series.
-uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, const sk_series *series,
-                             uint64_t time, uint64_t wall_ms, uint64_t clock_ms);
+// For how long a start or release waits although the reading with this time is its series' last, since the series owes
+// later ones (lag.h). `keyspace` has the series.
+uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, uint64_t time,
+                             uint64_t clock_ms);
 uint64_t sk_track_unproven_ms(const sk_rule_view *view, bool holds); // likewise, for a plain rule's word for that state
-// A forecast that gains one sample with each write looks just like a clock that is ahead, and is followed as one.
-// Returns for how long the sample with this time may be such a forecast.
-uint64_t sk_may_be_forecast_ms(const sk_keyspace *keyspace, uint64_t time, uint64_t wall_ms);
-// A start waits for so long only if the series has a hold, as a forecast should.
-uint64_t sk_forecast_wait_ms(const sk_keyspace *keyspace, const sk_series *series, uint64_t time, uint64_t wall_ms);
 
 // A write has brought readings with times from `from` to `to`.
 void sk_old_window_note(const sk_rule_view *view, uint64_t from, uint64_t to, uint64_t now_ms);
