@@ -472,6 +472,7 @@ typedef struct sk_replica_detail {
     bool recorded;           // everything it has seen is in its records, up to status.last
     bool catching_up;        // it is part of the way through a peer's state
     uint64_t partial_merges; // pieces of peers' states that became readable before its version vector covered them
+    uint64_t asks;           // for a peer's state. Each ends the transfer before it
 } sk_replica_detail;
 
 // What a cache's replica would do with a key of its own accord.
@@ -547,7 +548,6 @@ typedef struct sk_protocol {
     const char *timed_out;
     const char *restore_note; // what a space needs after a restore; NULL: nothing
     const char *why_leader;   // how its leader comes about, if not by election
-    bool loss_needs_person;   // a sole copy that may have lost data stays stopped until a person forces it
 
     // How it works, for the few files that drive a replica. Other code asks a field or a call above or below, or the
     // row of the space's kind.

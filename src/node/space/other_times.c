@@ -164,14 +164,18 @@ static bool has_leap_ahead(const sk_space *space, uint64_t now_ms, sk_time_perio
     return sk_time_period_after(sk_time_record(sk_keyspace_in(space)), SK_PERIOD_LEAPT, now_ms + SK_LEAP_MIN_MS, leap);
 }
 
-// Whether the site has stepped back from some time of that period, with its readings or without.
-static bool has_left(const sk_space *home, sk_time_period period)
+// The beginning of the first time that the site has stepped back from, with its readings or without, and that overlaps
+// the period. 0: there is none.
+static uint64_t left_since_ms(const sk_space *home, sk_time_period period)
 {
-    const sk_tree *record = sk_time_record(sk_keyspace_in(home));
-    sk_time_period left;
-    if (sk_time_period_after(record, SK_PERIOD_AHEAD, period.from_ms, &left) && left.from_ms < period.to_ms)
-        return true;
-    return sk_time_period_after(record, SK_PERIOD_UNMOVED_AHEAD, period.from_ms, &left) && left.from_ms < period.to_ms;
+    static const enum sk_time_period_kind kinds[] = {SK_PERIOD_AHEAD, SK_PERIOD_UNMOVED_AHEAD};
+    uint64_t since_ms = period.to_ms;
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        sk_time_period left;
+        if (sk_time_period_after(sk_time_record(sk_keyspace_in(home)), kinds[i], period.from_ms, &left))
+            since_ms = sk_min(since_ms, left.from_ms);
+    }
+    return since_ms < period.to_ms ? since_ms : 0;
 }
 
 // The site keeps only its latest outage, so a space that was cut off may have missed a step back. It then has a leap ahead
@@ -190,7 +194,7 @@ static sk_outage find_own_step_back(const sk_space *space, const sk_wall *wall, 
     while (has_leap_ahead(space, end_ms, &next)) end_ms = next.to_ms;
     uint64_t wrong_ms = now_ms + (end_ms - first.from_ms), since_ms = far.to_ms - SK_WALL_APART_MS;
     // A replica that lags may know of neither the leap nor its step back, which will yet move the readings.
-    if (!has_left(home, (sk_time_period){since_ms, wrong_ms})) return (sk_outage){0};
+    if (!left_since_ms(home, (sk_time_period){since_ms, wrong_ms})) return (sk_outage){0};
     sk_outage none = {.dark = {since_ms, since_ms}, .back_clock_ms = sk_space_clock_now(&space->clock)};
     sk_outage outage = sk_confirmation_of(none, wrong_ms, now_ms);
     outage.number = latest->number;
@@ -228,6 +232,21 @@ sk_outage sk_other_times_find_due(sk_space *space, const sk_outage *latest)
     outage.step_ms = 0;
     outage.awake_ms = sk_minus(outage.now_ms, uptime_ms(space));
     return outage;
+}
+
+// Clocks that are set back by less are waited for. A guess and a confirmation record their own periods.
+sk_time_fall sk_other_times_fall_of(const sk_space *space, const sk_envelope *envelope)
+{
+    const sk_space_clock *clock = &space->clock;
+    sk_slice order = envelope->flags & SK_ENVELOPE_CONTROL ? envelope->command : (sk_slice){0};
+    if (space->id <= SK_SPACE_DEFAULT || envelope->level < SK_LEVEL_6 || !(envelope->flags & SK_ENVELOPE_OFFSET) ||
+        !sk_keyspace_in(space) || !sk_part_below(sk_keyspace_in(space), NULL) ||
+        (order.size > 1 && order.data[0] == SK_CONTROL_OUTAGE && order.data[1] != SK_OUTAGE_MEASURED))
+        return (sk_time_fall){0};
+    sk_time_fall fall = {sk_stored_until_ms(space), sk_shifted_ms(envelope->clock_ms, clock->offset.ms),
+                         sk_shifted_ms(envelope->clock_ms, envelope->wall_offset_ms)};
+    bool falls = fall.true_ms >= SK_WALL_BEGIN_MS && fall.true_ms + SK_WALL_SLOW_MAX_MS < fall.wrong_ms;
+    return falls ? fall : (sk_time_fall){0};
 }
 
 // ---- Orders that a gateway proposes ----
@@ -295,8 +314,34 @@ void sk_other_times_note_mergeable_write(sk_space *space)
     note_stamp(space->all->list[SK_SPACE_DEFAULT]);
 }
 
+// The site is sure of its time, has left its own leaps, and has no outage that the space has yet to copy.
+static bool has_followed_site(const sk_space *space)
+{
+    const sk_space *home = home_of(space);
+    if (!sk_keyspace_in(home) || !space->members->wall.is_back || !home->status.leader || is_catching_up(home) ||
+        home->clock.is_guess || space->clock.is_guess)
+        return false;
+    return sk_logged_now_ms(home) <= sk_logged_now_ms(space) + SK_WALL_APART_MS &&
+           sk_outage_latest(sk_keyspace_in(home)).number <= sk_outage_latest(sk_keyspace_in(space)).number;
+}
+
+static bool write_fallen(const sk_space *space, sk_buffer *order)
+{
+    if (!sk_keeps_time(space) || space->closing) return false;
+    const sk_tree *record = sk_time_record(sk_keyspace_in(space));
+    for (sk_time_period one = {0}; sk_time_period_after(record, SK_PERIOD_FALLEN, one.to_ms, &one);) {
+        if (!has_followed_site(space)) return false;
+        // A space whose first series came under the wrong date knows of no leap, and would doubt all times up to that.
+        uint64_t since_ms = one.from_ms <= sk_logged_now_ms(space) ? left_since_ms(home_of(space), one) : 0;
+        sk_time_period period = {since_ms > one.from_ms ? since_ms : one.from_ms, one.to_ms};
+        if (sk_write_guessed_period(space, SK_PERIOD_GUESSED, period, order)) return true;
+    }
+    return false;
+}
+
 bool sk_other_times_write_refuted(sk_space *space, sk_buffer *order)
 {
+    if (write_fallen(space, order)) return true;
     sk_timekeeper *keeper = &space->clock.keeper;
     bool is_mergeable = space->id == SK_SPACE_DEFAULT;
     if (keeper->unchecked.to_ms) (void)check_own_clock(space);

@@ -24,6 +24,7 @@
 #include "site/broker/node/waiting.h"
 #include "site/broker/node/writes.h"
 #include "site/broker/state/apply.h"
+#include "site/broker/state/bypassed.h"
 #include "site/broker/state/readers.h"
 
 enum { SCRATCH_KEPT = 64 * 1024, GARBAGE_A_TURN = 1024 };
@@ -184,7 +185,7 @@ static void on_replaced(sk_broker *broker, const sk_mqtt_record *event)
     if (sk_tree_get(&broker->local.merged, message.topic, &row) && sk_mqtt_message_read(row.bytes, &shown) &&
         shown.arrived_ms && (shown.arrived_ms >= message.arrived_ms || shown.heard >= event->sequence))
         message = shown;
-    sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
+    sk_mqtt_deliver_merged(broker, &message);
 }
 
 static void on_session(sk_broker *broker, const sk_mqtt_record *event)
@@ -280,6 +281,7 @@ static void take_events(sk_broker *broker)
     if (broker->attachment.id && broker->totals.dropped > dropped)
         broker->events.dropping_until = broker->env->now + dropping_shown;
     broker->link_count = broker->totals.qos0_routes ? sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LINK)) : 0;
+    broker->has_former_ways = sk_former_ways_exist(broker->keyspace);
     broker->has_rights = broker->totals.routes && sk_mqtt_rights_version(broker->keyspace);
     if (!broker->attachment.id || routes_version != broker->totals.routes_version || links != broker->link_count)
         broker->engines->spaces->overheard = broker->link_count && links_channels(broker->keyspace);

@@ -11,6 +11,7 @@
 #include "site/broker/node/link_reports.h"
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/waiting.h"
+#include "site/broker/state/bypassed.h"
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
 #include "redis/keyspace/recall.h"
@@ -107,6 +108,20 @@ static bool origin_follows(enum sk_mqtt_route_kind kind, const sk_mqtt_message *
 static bool is_ours(const sk_mqtt_route *route, const sk_mqtt_message *message)
 {
     return origin_follows(route->kind, message) && (!message->arrived_ms || route->number <= message->heard);
+}
+
+enum sk_mqtt_bypass sk_mqtt_bypass_of(sk_broker *broker, const sk_mqtt_message *message)
+{
+    const sk_keyspace *keyspace = broker->keyspace;
+    if (broker->env->level < SK_LEVEL_6) return SK_MQTT_BYPASS_POSSIBLE; // the level may be about to rise
+    if (!broker->link_count && !broker->has_former_ways) return SK_MQTT_BYPASS_NONE;
+    sk_mqtt_routes routes = sk_mqtt_routes_recall(keyspace, message->topic, &broker->last_routes);
+    uint64_t work = 0;
+    bool may = (routes.count || broker->has_former_ways) && sk_bypassed_may_concern(keyspace, message, routes, &work);
+    broker->budget.incurred += work * SK_MQTT_STEPS_OF_UNIT;
+    if (!may) return SK_MQTT_BYPASS_NONE;
+    bool marks = sk_bypassed_would_mark(keyspace, message, routes, sk_wall_look(broker->members).now_ms);
+    return marks ? SK_MQTT_BYPASS_FOUND : SK_MQTT_BYPASS_POSSIBLE;
 }
 
 // ---- Gathering ----
@@ -429,16 +444,22 @@ static bool keeps_order(const admission *in, sk_mqtt_routes routes)
             return sk_mqtt_hold_input(connection, &connection->broker->log);
         if (connection->last_write) return false;
     }
-    // Nothing waits for gathered words (is_only_words), so they must leave now. A late null would end the next value.
+    // Nothing waits for gathered words (words_of), so they must leave now. A late null would end the next value.
     if (foreign && by_log && !links->by_log) sk_mqtt_link_queues_hurry(connection->broker);
     if (foreign) links->by_log = by_log;
     return true;
 }
 
-// A blind link's words are mostly of no series, and may be a command. So their publisher never waits for them.
-static bool is_only_words(const linked *one, sk_link_made made)
+// Its publisher waits for the write only if this says END_VALUE, as it does of any that has more than words.
+static enum sk_link_words words_of(const sk_mqtt_connection *from, const linked *one, sk_link_made made,
+                                   sk_slice command)
 {
-    return sk_link_makes_series(one->write.link.kind) && !made.has_samples;
+    if (!sk_link_makes_series(one->write.link.kind) || made.has_samples) return SK_WORDS_END_VALUE;
+    enum sk_link_words words = sk_mqtt_link_words(one->space, made.is_null, command);
+    // The publisher's earlier writes may yet make the series.
+    if (words == SK_WORDS_END_NOTHING && from && from->links.foreign)
+        return sk_mqtt_link_words(NULL, made.is_null, command);
+    return words;
 }
 
 static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message, const linked *one,
@@ -450,7 +471,8 @@ static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_me
     sk_link_made made = make_write(broker, one, &command);
     sk_mqtt_link_report(broker, id, made.news);
     broker->counts.unread += !made.is_whole;
-    bool is_optional = is_only_words(one, made);
+    enum sk_link_words words = words_of(from, one, made, command);
+    bool is_optional = words != SK_WORDS_END_VALUE;
     if (!command.size || (is_optional && broker->writes.bytes > broker->env->config.origin_bytes_max / 4)) return;
     uint32_t gather_ms = from && from->links.holds && !ahead ? gather_ms_of(broker, one->write.link) : 0;
     if (is_optional) from = NULL;
@@ -465,7 +487,8 @@ static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_me
                                      .needs_ack = message->qos > 0,
                                      .admitted = message->admitted && sk_mqtt_link_copy(one->space),
                                      .pauses = ahead,
-                                     .is_optional = is_optional});
+                                     .is_optional = is_optional,
+                                     .is_unknown = words == SK_WORDS_ARE_UNKNOWN && message->qos});
     if (from && ahead) from->links.written_ahead = id;
 }
 
@@ -479,8 +502,10 @@ static bool write_ahead(const admission *in, sk_mqtt_routes routes)
     for (size_t i = 0; i < routes.count && !connection->links.paused; i++) {
         if (!is_ours(&routes.list[i], in->message) || !row_of(broker, &routes.list[i], &row)) continue;
         linked one = linked_at(broker, in->message, &routes.list[i], &row);
-        if (sk_mqtt_link_is_failing(broker, sk_link_id(one.write.link)) &&
-            !is_only_words(&one, make_write(broker, &one, &(sk_slice){0})))
+        if (!sk_mqtt_link_is_failing(broker, sk_link_id(one.write.link))) continue;
+        sk_slice command;
+        sk_link_made made = make_write(broker, &one, &command);
+        if (words_of(connection, &one, made, command) == SK_WORDS_END_VALUE)
             follow(broker, connection, in->message, &one, true);
     }
     return connection->links.paused;

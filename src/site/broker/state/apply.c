@@ -237,7 +237,7 @@ static void publish(run *in, const sk_mqtt_record *step)
             sk_mqtt_put_number(&in->change, key, in->actor.session.generation, sk_mqtt_message_hash(&message));
         else sk_mqtt_put(&in->change, key, (sk_slice){0}, 0);
     }
-    sk_mqtt_publish_logged(&in->change, step->bytes, false);
+    sk_mqtt_publish_step(&in->change, step);
     // A device's first reading may follow its announcement within this entry.
     if (in->change.for_extension.size && in->change.totals.level >= SK_LEVEL_5)
         sk_mqtt_extension_in(NULL)->take_messages(&in->change);
@@ -296,7 +296,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
     }
     if (step->kind == SK_MQTT_STEP_RIGHTS) sk_mqtt_rights_take(change, step);
     if (step->kind == SK_MQTT_STEP_WRITTEN) sk_mqtt_waiting_written(change, step->queue, step->sequence);
-    if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_bypassed_note(change, step->link, sk_link_take_step(change, step));
+    if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_link_take_step(change, step);
     if (step->kind == SK_MQTT_STEP_LINK_NEWS && step->news_kind == SK_LINK_NEWS_OF_REFUSAL)
         sk_refused_series_take_step(change, step);
     if (!in->attachment) return;

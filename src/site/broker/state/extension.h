@@ -37,10 +37,13 @@ typedef struct sk_mqtt_extension {
     void (*will_withheld)(sk_mqtt_change *change, const sk_mqtt_message *will);
     // From level 6 on. The queues have just got this message from a spool.
     void (*moved)(sk_mqtt_change *change, const sk_mqtt_message *message);
+    // From level 6 on. Appends the payload of each cut-out that has passed this message, sized. The message's node had
+    // heard the log up to `heard`. True: the message is nothing but the start of such a switch. It changes nothing.
+    bool (*find_stops)(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard, sk_buffer *stops);
     // From level 6 on. Whether Modbus polls this device, or a declared reading of it is stored in the series. With
     // `counts_unnamed`, the one for all that no other names is taken to be.
     bool (*feeds)(const sk_keyspace *keyspace, sk_slice id, sk_slice series, bool counts_unnamed, uint64_t *work);
-    // From level 6 on. Appends the sized keys of the series of this topic's declared readings, up to `most`.
+    // From level 6 on. Appends the sized keys of the series of this topic's declared JSON readings, up to `most`.
     void (*list_declared)(const sk_keyspace *keyspace, sk_slice topic, size_t most, sk_buffer *keys, uint64_t *work);
     // It sees each message of the log or the spool, wanted or not, before that is retained. It must not publish.
     void (*overhear)(sk_keyspace *keyspace, const sk_mqtt_message *message);

@@ -47,9 +47,7 @@ static void choose(sk_promql_source *base, const void *expr)
 {
     sk_rule_values *self = (sk_rule_values *)base;
     self->selector = self->at = 0;
-    const sk_label_matcher *matchers = ((const sk_expr *)expr)->matchers; // it may be an extended copy
-    while (self->selector < self->condition->count &&
-           self->condition->selectors[self->selector].expr->matchers != matchers)
+    while (self->selector < self->condition->count && self->condition->selectors[self->selector].expr != expr)
         self->selector++;
     SK_ASSERT(self->selector < self->condition->count);
     while (known_at(self, self->at) && known_at(self, self->at)->input->selector < self->selector) self->at++;
@@ -98,7 +96,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
     const known_value *value = known_at(self, self->at);
     if (!value || value->input->selector != self->selector) return false;
     *out = (sk_promql_found){value->input->labels, value->sample.time,
-                             .stored = {.store = self->at++, .lookback_ms = SK_PROMQL_DURATION_MAX}};
+                             .stored = {.store = (uint32_t)self->at++, .lookback_ms = SK_PROMQL_DURATION_MAX}};
     *work += VALUE_WORK;
     return true;
 }
@@ -470,12 +468,12 @@ static void try_recent(sk_rule_values *self, const sk_watched_input *input, size
 }
 
 // It goes by selectors, since the series in absent() are no inputs.
-static void try_downtime(sk_rule_values *self, const sk_look *look, uint64_t time)
+static void try_downtime(sk_rule_values *self, const sk_look *look, const sk_rule *rule, uint64_t time)
 {
     sk_buffer_clear(&self->downtimes);
     self->awaits_record = false;
     for (size_t i = 0; i < self->condition->count && !self->condition->is_momentary; i++) {
-        sk_downtime downtime = sk_downtime_of(look, &self->condition->selectors[i], time);
+        sk_downtime downtime = sk_downtime_of(look, rule, &self->condition->selectors[i], time);
         sk_buffer_append(&self->downtimes, &downtime, sizeof downtime);
         if (downtime.back_ms) self->trials |= SK_TRIAL_OUTAGE;
         self->awaits_record |= self->condition->selectors[i].lack && !self->replays && sk_downtime_is_unmeasured(look);
@@ -484,9 +482,7 @@ static void try_downtime(sk_rule_values *self, const sk_look *look, uint64_t tim
 
 static void note_downtime(sk_rule_values *self, const sk_watched_input *input)
 {
-    sk_downtime *downtime = downtime_at(self, input->selector);
-    sk_downtime_add_input(downtime, input);
-    if (!self->replays && sk_downtime_has_died(downtime, input))
+    if (!self->replays && sk_downtime_has_died(downtime_at(self, input->selector), input))
         add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_DIED});
 }
 
@@ -517,7 +513,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
-    try_downtime(self, look, self->replays ? moment.time : look->wall_ms);
+    try_downtime(self, look, rule, self->replays ? moment.time : look->wall_ms);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
@@ -539,17 +535,12 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         if (self->trial == SK_TRIAL_OUTAGE) note_downtime(self, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
-    sk_arena_deinit(&self->extended);
-    self->expr = self->condition->expr;
-    if (self->trial == SK_TRIAL_OUTAGE)
-        self->expr = sk_downtime_extend(&self->extended, self->condition, downtime_at(self, 0));
 }
 
 void sk_rule_values_clear(sk_rule_values *self)
 {
     sk_buffer_deinit(&self->known);
     sk_buffer_deinit(&self->downtimes);
-    sk_arena_deinit(&self->extended);
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
     sk_ordered_clear(&self->gapped);
