@@ -112,12 +112,44 @@ static void a_probe_that_is_edited_away_in_a_pause_is_told_and_latches(void **st
     group_close(&g);
 }
 
+// Its clock is half a minute slow and stamps in whole seconds.
+static void report_slowly(group *g, int value, int times)
+{
+    for (int i = 0; i < times; i++) {
+        char line[64];
+        snprintf(line, sizeof line, "TS.ADD x %lld %d", (long long)(group_wall_ms(g) / 1000 - 30) * 1000, value);
+        call(g, line);
+        group_run(g, 1400 * SK_MS);
+    }
+}
+
+static void a_slow_clock_releases_and_a_backlog_does_not(void **state)
+{
+    group g;
+    char line[64];
+    open_site(&g);
+    call(&g, "TS.CREATE x LABELS __name__ x");
+    call(&g, "RULE CREATE cut WHEN 'x > 80' SEVERITY critical TO told " STOPS_BOILER);
+    report_slowly(&g, 90, 40);
+    assert_true(replies(&g, "XRANGE sent - +", "OFF"));
+    snprintf(line, sizeof line, "TS.ADD x %lld 50", (long long)group_wall_ms(&g) - 30000);
+    group_run(&g, 20 * SK_S);
+    call(&g, line);
+    fail_over(&g);
+    group_run(&g, 40 * SK_S);
+    assert_false(replies(&g, "XRANGE sent - +", "ON"));
+    report_slowly(&g, 50, 2);
+    assert_true(replies(&g, "XRANGE sent - +", "ON"));
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pause_of_the_readings_stops_no_pump),
         cmocka_unit_test(a_cool_reading_releases_no_critical_cut_out),
         cmocka_unit_test(a_probe_that_is_edited_away_in_a_pause_is_told_and_latches),
+        cmocka_unit_test(a_slow_clock_releases_and_a_backlog_does_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

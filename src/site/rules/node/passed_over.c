@@ -235,9 +235,10 @@ static sk_passed_over ask_of_forecast(const rule_trial *self)
     bool goes_on =
         input->warns_of_forecast && newest > input->memory.heard_ms + SK_RULE_NEAR_MS && time_gone_by(self) >= newest;
     input->warns_of_forecast = goes_on || may_go_by_forecast(self);
-    const char *complaint = "follows a series as a clock that is ahead, and switches by each sample at once. If it is a "
-                            "forecast, give it a hold, add several samples with each write and create the rule again. "
-                            "Otherwise set the clock of ";
+    const char *complaint =
+        "follows a series as a clock that is ahead, and switches by each sample at once. If it is a "
+        "forecast, give it a hold, add several samples with each write and create the rule again. "
+        "Otherwise set the clock of ";
     return (sk_passed_over){input->warns_of_forecast ? complaint : NULL, .next_ms = SK_RULE_NEVER};
 }
 

@@ -8,6 +8,7 @@
 #include "site/series/format/description.h"
 
 enum { INTERVALS = 8, REPEATS = 2 }; // a value that holds until it changes shows a timer by so many repeats
+enum { LEVEL_INTERVALS = 4, FRESHEST_MS = 20 * 60 * 1000 }; // see has_levelled_off
 
 // The median of the last intervals. UINT64_MAX: the series has shown none, or reports only changes.
 static uint64_t interval_of(const sk_series *series)
@@ -37,6 +38,24 @@ static bool has_same_lag(sk_device_write earlier, sk_device_write later)
     return earlier.came_at && span_ms >= SK_RULE_PACE_MS && sk_writes_drift_ms(earlier, later) <= span_ms / 10;
 }
 
+// By how much the later write's lag is less.
+static uint64_t gain_ms(sk_device_write earlier, sk_device_write later)
+{
+    return sk_minus(later.time + earlier.came_at, earlier.time + later.came_at);
+}
+
+// A backlog gains on the present. A lag that only wavers does not, though no two writes in a row may agree.
+// The freshest write is forgotten in time, since the lag may have grown for good.
+static bool has_levelled_off(sk_series_lag *lag, sk_device_write write)
+{
+    uint64_t span_ms = write.came_at - lag->freshest.came_at, level_ms = LEVEL_INTERVALS * lag->slack_ms;
+    bool is_forgotten = !lag->freshest.came_at || span_ms > FRESHEST_MS + 2 * level_ms;
+    if (!is_forgotten && gain_ms(lag->freshest, write) <= lag->slack_ms)
+        return lag->slack_ms && span_ms >= level_ms && gain_ms(write, lag->freshest) <= lag->slack_ms;
+    lag->freshest = write;
+    return false;
+}
+
 static uint64_t age_of(const sk_keyspace *keyspace, const sk_series_event *event)
 {
     return sk_minus(event->wall_ms, keyspace->lead_ms + event->to);
@@ -62,13 +81,16 @@ void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_serie
     if (lag->usual.came_at) off_ms = sk_min(off_ms, sk_writes_drift_ms(lag->usual, write));
     uint64_t slack_ms = off_ms > SK_DELAY_MS ? sk_rule_later(interval_of(event->series), SK_DELAY_MS) : UINT64_MAX;
     lag->slack_ms = off_ms > slack_ms ? slack_ms : 0;
+    if (!has_levelled_off(lag, write)) return;
+    lag->usual = lag->freshest;
+    lag->slack_ms = 0;
 }
 
 // The space's clock does not count an outage, so lags from before one say nothing. A confirmation shows the last one.
 void sk_lag_follow_outage(sk_series_lag *lag, const sk_outage *outage, uint64_t clock_ms)
 {
     uint64_t came_ms = sk_minus(outage->now_ms, sk_minus(clock_ms, lag->last.came_at));
-    if (outage->kind != SK_OUTAGE_CONFIRMED) lag->paused = lag->usual = (sk_device_write){0};
+    if (outage->kind != SK_OUTAGE_CONFIRMED) lag->paused = lag->usual = lag->freshest = (sk_device_write){0};
     else if (came_ms <= lag->last.time + sk_rule_later(lag->slack_ms, SK_DELAY_MS)) *lag = (sk_series_lag){0};
 }
 
@@ -77,8 +99,10 @@ uint64_t sk_lag_owes_ms(const sk_series_lag *lag, uint64_t time, uint64_t clock_
     return lag->slack_ms && time <= lag->last.time ? sk_minus(lag->last.came_at + SK_UPLOAD_PAUSE_MS, clock_ms) : 0;
 }
 
-#define FIELDS(X) \
-    X(last.time) X(last.came_at) X(paused.time) X(paused.came_at) X(usual.time) X(usual.came_at) X(slack_ms)
+#define FIELDS(X)                                                                                    \
+    X(last.time)                                                                                     \
+    X(last.came_at) X(paused.time) X(paused.came_at) X(usual.time) X(usual.came_at) X(freshest.time) \
+        X(freshest.came_at) X(slack_ms)
 
 uint8_t *sk_lag_put(uint8_t *at, const sk_series_lag *lag)
 {

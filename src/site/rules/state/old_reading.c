@@ -69,7 +69,7 @@ uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, const sk_rule *rule, s
                              uint64_t clock_ms)
 {
     sk_series_lag lag = sk_lag_of(keyspace, key);
-    return may_sound_siren(rule) ? 0 : sk_lag_owes_ms(&lag, time, clock_ms);
+    return sk_rule_may_sound_siren(rule) ? 0 : sk_lag_owes_ms(&lag, time, clock_ms);
 }
 
 uint64_t sk_track_unproven_ms(const sk_rule_view *view, bool holds)
