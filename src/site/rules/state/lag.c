@@ -86,12 +86,17 @@ void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_serie
     lag->slack_ms = 0;
 }
 
-// The space's clock does not count an outage, so lags from before one say nothing. A confirmation shows the last one.
+// The space's clock does not count an outage. The usual lag outlasts a measured one, and a confirmation shows the last lag.
 void sk_lag_follow_outage(sk_series_lag *lag, const sk_outage *outage, uint64_t clock_ms)
 {
-    uint64_t came_ms = sk_minus(outage->now_ms, sk_minus(clock_ms, lag->last.came_at));
-    if (outage->kind != SK_OUTAGE_CONFIRMED) lag->paused = lag->usual = lag->freshest = (sk_device_write){0};
-    else if (came_ms <= lag->last.time + sk_rule_later(lag->slack_ms, SK_DELAY_MS)) *lag = (sk_series_lag){0};
+    if (outage->kind == SK_OUTAGE_CONFIRMED) {
+        uint64_t came_ms = sk_minus(outage->now_ms, sk_minus(clock_ms, lag->last.came_at));
+        if (came_ms <= lag->last.time + sk_rule_later(lag->slack_ms, SK_DELAY_MS)) *lag = (sk_series_lag){0};
+        return;
+    }
+    lag->paused = lag->freshest = (sk_device_write){0};
+    if (outage->kind == SK_OUTAGE_MEASURED) lag->usual.time += outage->lost_ms;
+    else lag->usual = (sk_device_write){0};
 }
 
 uint64_t sk_lag_owes_ms(const sk_series_lag *lag, uint64_t time, uint64_t clock_ms)
