@@ -123,13 +123,13 @@ static void report_slowly(group *g, int value, int times)
     }
 }
 
-static void a_slow_clock_releases_and_a_backlog_does_not(void **state)
+static void follow_slow_clock(const char *rule)
 {
     group g;
     char line[64];
     open_site(&g);
     call(&g, "TS.CREATE x LABELS __name__ x");
-    call(&g, "RULE CREATE cut WHEN 'x > 80' SEVERITY critical TO told " STOPS_BOILER);
+    call(&g, rule);
     report_slowly(&g, 90, 40);
     assert_true(replies(&g, "XRANGE sent - +", "OFF"));
     snprintf(line, sizeof line, "TS.ADD x %lld 50", (long long)group_wall_ms(&g) - 30000);
@@ -141,6 +141,12 @@ static void a_slow_clock_releases_and_a_backlog_does_not(void **state)
     report_slowly(&g, 50, 2);
     assert_true(replies(&g, "XRANGE sent - +", "ON"));
     group_close(&g);
+}
+
+static void a_slow_clock_releases_and_a_backlog_does_not(void **state)
+{
+    follow_slow_clock("RULE CREATE cut WHEN 'x > 80' SEVERITY critical TO told " STOPS_BOILER);
+    follow_slow_clock("RULE CREATE cut WHEN 'max(x) > 80' SEVERITY critical TO told " STOPS_BOILER);
 }
 
 int main(void)

@@ -36,7 +36,7 @@ bool sk_trust_awaits_proof(sk_look *look, const sk_rule *rule, sk_watched_input 
     const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
     if (!keyspace) return false;
     uint64_t wait_ms =
-        sk_unproven_wait_ms(keyspace, rule, input->key, input->verdict.reading.time, sk_space_clock_now(&space->clock));
+        sk_unproven_wait_ms(keyspace, input->key, input->verdict.reading.time, sk_space_clock_now(&space->clock));
     if (!wait_ms || !sk_start_waits(sk_look_site(look), rule, holds, 0)) return false;
     sk_inputs_plan(look->inputs, input, sk_earlier(input->due, look->space->env->now + wait_ms * SK_MS));
     return true;

@@ -104,10 +104,10 @@ uint64_t sk_lag_owes_ms(const sk_series_lag *lag, uint64_t time, uint64_t clock_
     return lag->slack_ms && time <= lag->last.time ? sk_minus(lag->last.came_at + SK_UPLOAD_PAUSE_MS, clock_ms) : 0;
 }
 
-#define FIELDS(X)                                                                                    \
-    X(last.time)                                                                                     \
-    X(last.came_at) X(paused.time) X(paused.came_at) X(usual.time) X(usual.came_at) X(freshest.time) \
-        X(freshest.came_at) X(slack_ms)
+#define FIELDS(X)   \
+    X(last.time)    \
+    X(last.came_at) \
+    X(paused.time) X(paused.came_at) X(usual.time) X(usual.came_at) X(freshest.time) X(freshest.came_at) X(slack_ms)
 
 uint8_t *sk_lag_put(uint8_t *at, const sk_series_lag *lag)
 {

@@ -65,18 +65,17 @@ uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, u
     return is_replaced && !sk_rule_may_sound_siren(rule) ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
 }
 
-uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, uint64_t time,
-                             uint64_t clock_ms)
+uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, sk_slice key, uint64_t time, uint64_t clock_ms)
 {
     sk_series_lag lag = sk_lag_of(keyspace, key);
-    return sk_rule_may_sound_siren(rule) ? 0 : sk_lag_owes_ms(&lag, time, clock_ms);
+    return sk_lag_owes_ms(&lag, time, clock_ms);
 }
 
 uint64_t sk_track_unproven_ms(const sk_rule_view *view, bool holds)
 {
     const sk_rule_track *track = view->track;
     if (!view->rule->threshold || (track->flags & SK_TRACK_SET_BACK)) return 0;
-    uint64_t wait_ms = sk_unproven_wait_ms(view->keyspace, view->rule, view->key, track->seen, view->clock_ms);
+    uint64_t wait_ms = sk_unproven_wait_ms(view->keyspace, view->key, track->seen, view->clock_ms);
     return wait_ms && sk_start_waits(view->keyspace, view->rule, holds, 0) ? wait_ms : 0;
 }
 

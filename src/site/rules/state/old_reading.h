@@ -22,9 +22,8 @@ bool sk_stale_reading_settles(const sk_rule *rule, sk_series_reader *reader, sk_
 uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, uint64_t now_ms, uint64_t quiet_ms);
 
 // For how long a start or release waits although the reading with this time is its series' last, since the series owes
-// later ones (lag.h). `keyspace` has the series.
-uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, uint64_t time,
-                             uint64_t clock_ms);
+// later ones (lag.h). `keyspace` has the series. This doubt has age 0 for sk_start_waits, so no critical start waits.
+uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, sk_slice key, uint64_t time, uint64_t clock_ms);
 uint64_t sk_track_unproven_ms(const sk_rule_view *view, bool holds); // likewise, for a plain rule's word for that state
 
 // A write has brought readings with times from `from` to `to`.
