@@ -6,6 +6,7 @@
 //     part of a late run (state/late_runs.h), if the rule is a query that judges no backlog of this input.
 //
 // The last two must be dated after the rule was given its limit. Their warning lasts a day.
+// The same alarm tells that a rule which starts or releases follows a clock that is ahead, which may be a forecast.
 //
 // Where one series can fire a query alone, its *stand-in* answers at once, and names the very series. That is the plain
 // rule that the query is to this input:
