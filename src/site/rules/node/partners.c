@@ -35,13 +35,23 @@ static uint64_t selection_of(const sk_condition *condition)
     return hash & ~(uint64_t)1;
 }
 
-// A cut-out goes on with the last value of an emptied series (deletions.h).
+// Whether a cut-out goes on with the last value of this emptied series. By D6 of deletions.h, no other pair's series may
+// be behind its results then.
+static bool has_last_value(const sk_condition_selector *selector, const sk_watched_input *input)
+{
+    if (!input->deletion.at_ms || !selector->reads_present) return false;
+    for (sk_slice set = input->labels, name, value; sk_label_set_next(&set, &name, &value);) {
+        if (sk_label_choice_has(&selector->pairing, name) && !sk_label_choice_has(&selector->shared, name)) return false;
+    }
+    return true;
+}
+
 static void find_sides(partners *self, const sk_condition *condition)
 {
     sk_ordered_key at = {0};
     for (const sk_watched_input *input; (input = sk_inputs_next(&self->look->inputs->by_group, &at));) {
         const sk_condition_selector *selector = &condition->selectors[input->selector];
-        if (!is_side(selector) || (input->is_idle && !input->deletion.at_ms)) continue;
+        if (!is_side(selector) || (input->is_idle && !has_last_value(selector, input))) continue;
         uint64_t pair = sk_label_choice_hash(&selector->pairing, input->labels);
         sk_ordered_put(&self->sides, SK_ORDERED_KEY(pair, input->selector, 0), &input, sizeof(sk_watched_input *));
         sk_ordered_put(&self->selectors, SK_ORDERED_KEY(input->selector, 0, 0), NULL, 0);
