@@ -41,7 +41,8 @@ static bool has_last_value(const sk_condition_selector *selector, const sk_watch
 {
     if (!input->deletion.at_ms || !selector->reads_present) return false;
     for (sk_slice set = input->labels, name, value; sk_label_set_next(&set, &name, &value);) {
-        if (sk_label_choice_has(&selector->pairing, name) && !sk_label_choice_has(&selector->shared, name)) return false;
+        if (sk_label_choice_has(&selector->pairing, name) && !sk_label_choice_has(&selector->shared, name))
+            return false;
     }
     return true;
 }

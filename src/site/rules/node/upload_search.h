@@ -18,10 +18,10 @@ typedef struct sk_upload_search {
 
     sk_buffer spans; // empty: no search is under way
     uint64_t group, time;
-    sk_ordered held; // the results at `time`, by their hashes
-    bool is_tried;   // they have been tried without the site's outages (H1 of downtime.h)
+    sk_ordered held;  // the results at `time`, by their hashes
+    bool is_tried;    // they have been tried without the site's outages (H1 of downtime.h)
     sk_ordered heard; // and that has given these
-    uint64_t work;   // in this look
+    uint64_t work;    // in this look
     sk_promql_query *promql;
     sk_buffer text, clashes;
 } sk_upload_search;
