@@ -488,8 +488,41 @@ static void a_resumed_session_ends_on_the_stop(void **state)
         *heard = 0;
         heater->mute = false;
         join(s, heater, 1, true, 0);
-        end_with(is_known ? "OFF " : "1 1 OFF OFF ");
+        end_with(is_known ? "OFF " : "1 OFF ");
     }
+}
+
+static void hear_flags(device *self, const sk_mqtt_publish *message)
+{
+    hear(self, message);
+    size_t size = strlen(heard);
+    snprintf(heard + size, sizeof heard - size, "qos%u%s ", message->qos, message->retain ? "-retained" : "");
+}
+
+// A client may take the first message without that flag for the end of the retained ones.
+static void a_subscriptions_stop_is_flagged_as_retained(void **state)
+{
+    retain_and_cut_out("ON");
+    heater->hear = hear_flags;
+    subscribe_again();
+    end_with("OFF qos1-retained ");
+}
+
+// A client may hold a message of QoS 2 back until its release, so a stop of QoS 1 would overtake it.
+static void a_resumed_stop_has_the_qos_of_its_start(void **state)
+{
+    open_at(0);
+    order("MQTT PUBLISH edge/heater 1 QOS 2 RETAIN");
+    cut_out("off");
+    join(s, heater, 1, true, 0);
+    heater->mute = true;
+    subscribe(s, heater, "edge/heater", 2, 0);
+    pass_seconds(1);
+    *heard = 0;
+    heater->mute = false;
+    heater->hear = hear_flags;
+    join(s, heater, 1, true, 0);
+    end_with("OFF qos2-retained "); // it knows the start by its id
 }
 
 static void the_stop_passes_other_retained_messages(void **state)
@@ -626,6 +659,8 @@ int main(void)
         cmocka_unit_test(a_retained_start_yields_at_each_subscription),
         cmocka_unit_test(a_reconnecting_device_is_not_pulsed),
         cmocka_unit_test(a_resumed_session_ends_on_the_stop),
+        cmocka_unit_test(a_subscriptions_stop_is_flagged_as_retained),
+        cmocka_unit_test(a_resumed_stop_has_the_qos_of_its_start),
         cmocka_unit_test(the_stop_passes_other_retained_messages),
         cmocka_unit_test(each_channel_of_a_topic_gets_its_stop),
         cmocka_unit_test(a_full_queue_takes_the_stop),

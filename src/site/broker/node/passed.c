@@ -18,19 +18,40 @@ sk_mqtt_message sk_mqtt_next_stop(sk_reader *stops, const sk_mqtt_message *passe
     return (sk_mqtt_message){.topic = passed->topic, .payload = sk_read_sized(stops), .qos = passed->qos};
 }
 
+// Whether it is among the copies from `index` on.
+static bool is_queued(const sk_ring *queue, size_t index, const sk_mqtt_item *stop)
+{
+    for (; index < queue->count && sk_mqtt_item_at(queue, index)->kind == SK_MQTT_ITEM_COPY; index++) {
+        const sk_mqtt_item *one = sk_mqtt_item_at(queue, index);
+        if (one->options == stop->options &&
+            sk_slice_equal(sk_mqtt_copy_bytes(one->copy), sk_mqtt_copy_bytes(stop->copy)))
+            return true;
+    }
+    return false;
+}
+
 // They come first and leave at the next steps. So they need no room, and are neither dropped nor close the connection.
+// They have the flag RETAIN, like all that a subscription brings (MQTT 3.1.1, 3.3.1-8), but wait for no commit.
 bool sk_mqtt_queue_stops(sk_mqtt_connection *connection, const sk_mqtt_retained *found, sk_mqtt_options options)
 {
     sk_buffer stops = {0};
-    bool is_start = sk_mqtt_find_stops(connection->broker, &found->message, found->stamp.sequence, &stops);
+    bool leaves_out = sk_mqtt_find_stops(connection->broker, &found->message, found->stamp.sequence, &stops);
     size_t index = connection->sender.cursor != NULL; // a backlog that has begun stays first
-    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&stops)); sk_reader_left(&rest); index++) {
+    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&stops)); sk_reader_left(&rest);) {
         sk_mqtt_outgoing stop = {.message = sk_mqtt_next_stop(&rest, &found->message)};
-        sk_mqtt_item item = {
-            .copy = sk_mqtt_outgoing_copy(&stop), .options = (uint32_t)options, .kind = SK_MQTT_ITEM_COPY};
-        sk_mqtt_item_insert(connection, index, item);
+        stop.message.retain = true;
+        sk_mqtt_item item = {.copy = sk_mqtt_outgoing_copy(&stop),
+                             .options = (uint32_t)options | SK_MQTT_OPTION_KEEP_RETAIN,
+                             .kind = SK_MQTT_ITEM_COPY};
+        // Then another open delivery has just brought the message. Each resumption would double the two.
+        if (is_queued(&connection->sender.queue, index, &item)) {
+            leaves_out = true;
+            sk_mqtt_copy_release(item.copy);
+        } else {
+            sk_mqtt_item_insert(connection, index++, item);
+        }
         sk_mqtt_outgoing_end(&stop);
     }
     sk_buffer_deinit(&stops);
-    return is_start;
+    return leaves_out;
 }

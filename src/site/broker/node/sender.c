@@ -364,8 +364,10 @@ static bool find_message(sk_mqtt_connection *connection, const sk_mqtt_delivery 
     sk_mqtt_retained found;
     if (!sk_mqtt_retained_get(broker->keyspace, &broker->local, sk_mqtt_copy_bytes(one->topic), &found)) return false;
     *out = (sk_mqtt_outgoing){.message = found.message, .retained = true};
+    // A client may hold a message of QoS 2 back until its release, so a stop of a lower QoS would overtake it.
+    found.message.qos = one->await == SK_MQTT_AWAIT_PUBACK ? 1 : 2;
     return !is_newer(&found, connection->sender.loaded, connection->sender.arrivals) &&
-           !sk_mqtt_queue_stops(connection, &found, one->options | 1); // its options lack the QoS
+           !sk_mqtt_queue_stops(connection, &found, one->options | found.message.qos);
 }
 
 // The first unsent delivery. If its message is gone the client may hold its id all the same, so at QoS 2 that is
