@@ -9,6 +9,7 @@
 #include "site/broker/state/extension.h"
 #include "site/broker/state/link_loss.h"
 #include "site/broker/state/sources.h"
+#include "site/broker/state/waiting.h"
 #include "site/series/format/description.h"
 #include "site/series/format/origin.h"
 #include "site/series/format/text.h"
@@ -126,6 +127,22 @@ void sk_former_way_forget(sk_mqtt_change *change, const sk_former_way *way)
     sk_mqtt_key key = key_of_way(way, &name);
     sk_mqtt_remove(change, &key);
     sk_buffer_deinit(&name);
+}
+
+// The former link's last readings may have been gathered, or may have brought a time that is ahead.
+bool sk_was_read_since_edit(const sk_keyspace *keyspace, const sk_series *series, uint64_t edited_ms,
+                            int64_t wall_offset_ms)
+{
+    int64_t time = (int64_t)series->newest.time - wall_offset_ms;
+    return time > (int64_t)edited_ms + SK_LINK_GATHER_MS_MAX && time <= (int64_t)keyspace->clock_ms;
+}
+
+// A link that is only edited may feed the series in one form, and drop a change in another.
+bool sk_former_way_is_replaced(const sk_keyspace *keyspace, const sk_former_way *way, uint64_t edited_ms,
+                               const sk_series *series)
+{
+    return way->link.size && !sk_mqtt_link_exists(keyspace, sk_mqtt_route_parse(way->link)) &&
+           sk_was_read_since_edit(keyspace, series, edited_ms, sk_mqtt_totals_of(keyspace).wall_offset_ms);
 }
 
 bool sk_former_ways_exist(const sk_keyspace *keyspace)
@@ -416,7 +433,7 @@ static bool repeats_value(const message_inquiry *in, sk_slice bytes)
     return sample.value == in->series.newest.value && sk_description_type(&description) != SK_QUANTITY_STATE;
 }
 
-static void find_by_former_link(message_inquiry *in, const sk_former_way *way)
+static void find_by_former_link(message_inquiry *in, const sk_former_way *way, uint64_t edited_ms)
 {
     const sk_mqtt_message *message = in->message;
     sk_mqtt_route_name row = sk_mqtt_route_parse(way->link);
@@ -430,6 +447,7 @@ static void find_by_former_link(message_inquiry *in, const sk_former_way *way)
     for (size_t at = 1; at < readings.argc; at += 2) {
         if (is_reached(in, readings.argv[at]) || !look_at(in, readings.argv[at])) continue;
         in->may_concern = true;
+        if (sk_former_way_is_replaced(in->search.keyspace, way, edited_ms, &in->series)) continue;
         if (!repeats_value(in, readings.argv[at + 1]) && !is_declared(in)) consider(in);
     }
     sk_readings_deinit(&readings);
@@ -448,7 +466,7 @@ static void find_by_former_ways(message_inquiry *in, sk_slice topic)
         way.link = sk_text_after(scan.name, scan.name.size - sk_reader_left(&name));
         in->link = (sk_readings_link){0};
         // A series with a nesting has its newest sample from a link, which has taken the place of the reading.
-        if (way.link.size) find_by_former_link(in, &way);
+        if (way.link.size) find_by_former_link(in, &way, scan.value.meta);
         else if (look_at(in, way.key) && !in->series.nesting && !is_declared(in)) consider(in);
     }
     sk_buffer_deinit(&first);

@@ -48,6 +48,12 @@ void sk_former_way_keep(sk_mqtt_change *change, const sk_former_way *way, uint64
 uint64_t sk_former_way_edited_ms(const sk_keyspace *keyspace, const sk_former_way *way); // 0: it is not kept
 void sk_former_way_forget(sk_mqtt_change *change, const sk_former_way *way);
 bool sk_former_ways_exist(const sk_keyspace *keyspace);
+// `edited_ms` is by the space's clock.
+bool sk_was_read_since_edit(const sk_keyspace *keyspace, const sk_series *series, uint64_t edited_ms,
+                            int64_t wall_offset_ms);
+// Its link is gone, and something else has fed the series since. Its messages then mean nothing to that series.
+bool sk_former_way_is_replaced(const sk_keyspace *keyspace, const sk_former_way *way, uint64_t edited_ms,
+                               const sk_series *series);
 
 // ---- Bypassed values ----
 

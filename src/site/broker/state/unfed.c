@@ -264,13 +264,11 @@ static bool has_lost_reading(inquiry *in, sk_slice labels)
     return !in->is_taken_over;
 }
 
-// Then something else feeds it, such as a program. The former link's last readings may have been gathered, or may have
-// brought a time that is ahead.
+// Then something else feeds it, such as a program. A sensor's own time may be ahead by a few seconds.
 static bool was_read_since(const sk_mqtt_change *change, const inquiry *in, const sk_series *series)
 {
-    int64_t offset_ms = change->totals.wall_offset_ms, time = (int64_t)series->newest.time;
-    return !in->former.time.size && time > (int64_t)in->task->edited_ms + offset_ms + SK_LINK_GATHER_MS_MAX &&
-           time <= (int64_t)change->keyspace->clock_ms + offset_ms;
+    return !in->former.time.size &&
+           sk_was_read_since_edit(change->keyspace, series, in->task->edited_ms, change->totals.wall_offset_ms);
 }
 
 static bool holds_without_links(inquiry *in)
@@ -361,6 +359,7 @@ void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
     inquiry in = {.search.keyspace = change->keyspace, .task = &one};
     if (one.link.size) in.former = sk_readings_link_of(sk_mqtt_route_parse(one.link), 0);
     if (!(one.flags & REVIEWS) && has_waiting_readings(change->keyspace, &one)) one.flags |= REPEATS;
+    const sk_former_way way = way_of(&one);
     sk_filter filter = {one.label.size > 0, {{.name = one.label, .values = one.value}}};
     sk_buffer key = {0};
     bool has_more;
@@ -374,7 +373,9 @@ void sk_unfed_run_task(sk_mqtt_change *change, sk_slice name, int64_t *budget)
         in.search.work = 1 + search.work;
         enum verdict verdict = search.matches ? judge(&in, one.after, &search.series) : FED;
         bool ends = verdict == UNFED && !(one.flags & REVIEWS) && !was_read_since(change, &in, &search.series);
-        if (verdict != FED) one.flags |= DOUBTS;
+        if (ends ||
+            (verdict != FED && !sk_former_way_is_replaced(change->keyspace, &way, one.edited_ms, &search.series)))
+            one.flags |= DOUBTS;
         if (ends && !sk_unfed_end_value(change, one.after)) one.flags |= REPEATS;
         change->keyspace->machine.work += in.search.work;
         *budget -= (int64_t)in.search.work;
