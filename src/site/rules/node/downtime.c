@@ -65,12 +65,11 @@ static bool is_negligible(const sk_look *look, sk_listening listening, uint64_t 
     return listening.down_ms + CONNECT_MS <= length_ms / SPAN_PARTS && sk_site_time_is_sure(look->hearing.own);
 }
 
-sk_downtime sk_downtime_of(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
-                           uint64_t time)
+sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time)
 {
     if (!selector->lack || !look->hearing.is_level_6) return (sk_downtime){0};
     uint64_t span_ms = (uint64_t)selector->expr->range_ms + selector->extra_reach_ms;
-    sk_downtime self = {look, rule, selector, sk_minus(time, selector->look_back_ms - span_ms), .span_ms = span_ms};
+    sk_downtime self = {look, selector, sk_minus(time, selector->look_back_ms - span_ms), .span_ms = span_ms};
     if (!selector->expr->range_ms)
         self.span_ms += selector->lack == SK_LACK_OF_RECENT ? AGE_SPAN_MS : look->lookback_ms;
     // An amount lacks its readings until the longest excused pause has left its window.
@@ -102,7 +101,7 @@ static bool is_flag(const sk_condition_selector *selector, const sk_series *seri
 // The reading that was due may have been lost, or the device's timer has begun anew. One that was overdue has had its turn.
 static uint64_t owed_interval_ms(const sk_downtime *self, const sk_series *series, sk_listening silence)
 {
-    uint64_t interval_ms = sk_min(sk_usual_interval_ms(self->rule, series), self->span_ms);
+    uint64_t interval_ms = sk_min(sk_usual_interval_ms(self->look->rule, series), self->span_ms);
     bool was_overdue = silence.first_ms > interval_ms + interval_ms / 2;
     return was_overdue || is_negligible(self->look, silence, interval_ms) ? 0 : interval_ms;
 }

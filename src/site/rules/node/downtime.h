@@ -31,15 +31,13 @@
 // One selector in one evaluation. Zeroed: the trial leaves it as it is.
 typedef struct sk_downtime {
     const sk_look *look;
-    const sk_rule *rule;
     const sk_condition_selector *selector;
     uint64_t end_ms, span_ms; // of its window, with the subqueries around it
     uint64_t back_ms;         // when the last outage in that has ended
     bool is_of_past;          // the caller sets this for a step of a backlog or an upload
 } sk_downtime;
 
-sk_downtime sk_downtime_of(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
-                           uint64_t time);
+sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time);
 bool sk_downtime_is_unmeasured(const sk_look *look);                                   // H4
 bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *input); // H5
 // Sets how the trial reads a series. `newest` is its last sample's own time.

@@ -66,6 +66,7 @@ static uint64_t lookback_of(const sk_look *look, uint32_t space)
 void sk_look_resume(sk_look *look, const sk_rule *rule)
 {
     const sk_space *space = look->space;
+    look->rule = rule;
     look->work = 0;
     look->clock_ms = sk_space_clock_now(&space->clock);
     look->wall_ms = sk_wall_look(space->members).now_ms;

@@ -28,6 +28,7 @@ typedef struct sk_look {
     uint64_t next_ms;          // of devices: the wall time before which only a write can change what it has found
 
     // These belong to the slice under way.
+    const sk_rule *rule; // each slice has its own copy, so what outlasts one must not point to it
     uint64_t clock_ms, wall_ms, work;
     uint64_t lookback_ms;  // the lookback of `space`
     uint64_t raised_ms;    // see sk_rule_watcher

@@ -480,12 +480,12 @@ static void try_recent(sk_rule_values *self, const sk_watched_input *input, size
 }
 
 // It goes by selectors, since the series in absent() are no inputs.
-static void try_downtime(sk_rule_values *self, const sk_look *look, const sk_rule *rule, uint64_t time)
+static void try_downtime(sk_rule_values *self, const sk_look *look, uint64_t time)
 {
     sk_buffer_clear(&self->downtimes);
     self->awaits_record = false;
     for (size_t i = 0; i < self->condition->count && !self->condition->is_momentary; i++) {
-        sk_downtime downtime = sk_downtime_of(look, rule, &self->condition->selectors[i], time);
+        sk_downtime downtime = sk_downtime_of(look, &self->condition->selectors[i], time);
         downtime.is_of_past = self->replays;
         sk_buffer_append(&self->downtimes, &downtime, sizeof downtime);
         if (downtime.back_ms) self->trials |= SK_TRIAL_OUTAGE;
@@ -526,7 +526,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
-    try_downtime(self, look, rule, self->replays ? moment.time : look->wall_ms);
+    try_downtime(self, look, self->replays ? moment.time : look->wall_ms);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
