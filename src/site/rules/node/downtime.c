@@ -65,12 +65,11 @@ static bool is_negligible(const sk_look *look, sk_listening listening, uint64_t 
     return listening.down_ms + CONNECT_MS <= length_ms / SPAN_PARTS && sk_site_time_is_sure(look->hearing.own);
 }
 
-sk_downtime sk_downtime_of(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
-                           uint64_t time)
+sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time)
 {
     if (!selector->lack || !look->hearing.is_level_6) return (sk_downtime){0};
     uint64_t span_ms = (uint64_t)selector->expr->range_ms + selector->extra_reach_ms;
-    sk_downtime self = {look, rule, selector, sk_minus(time, selector->look_back_ms - span_ms), .span_ms = span_ms};
+    sk_downtime self = {look, selector, sk_minus(time, selector->look_back_ms - span_ms), .span_ms = span_ms};
     if (!selector->expr->range_ms)
         self.span_ms += selector->lack == SK_LACK_OF_RECENT ? AGE_SPAN_MS : look->lookback_ms;
     // An amount lacks its readings until the longest excused pause has left its window.
@@ -102,7 +101,7 @@ static bool is_flag(const sk_condition_selector *selector, const sk_series *seri
 // The reading that was due may have been lost, or the device's timer has begun anew. One that was overdue has had its turn.
 static uint64_t owed_interval_ms(const sk_downtime *self, const sk_series *series, sk_listening silence)
 {
-    uint64_t interval_ms = sk_min(sk_usual_interval_ms(self->rule, series), self->span_ms);
+    uint64_t interval_ms = sk_min(sk_usual_interval_ms(self->look->rule, series), self->span_ms);
     bool was_overdue = silence.first_ms > interval_ms + interval_ms / 2;
     return was_overdue || is_negligible(self->look, silence, interval_ms) ? 0 : interval_ms;
 }
@@ -233,11 +232,23 @@ static void keep_last_readings(const sk_downtime *self, const sk_series *series,
     stored->lag_ms = (int64_t)self->end_ms - (int64_t)(first.time + self->span_ms - 1);
 }
 
+// H8
+static bool has_recorded_outage(const sk_downtime *self, const sk_series *series, int64_t lag_ms)
+{
+    sk_time_period outage;
+    uint64_t end_ms = self->end_ms, start_ms = sk_minus(end_ms, self->span_ms);
+    if (!self->is_of_past || !find_outage(self->look->hearing.own, start_ms, end_ms, &outage)) return false;
+    // Another space may have gone on for long after the last entry of this one, so early samples prove nothing.
+    uint64_t from_ms = sk_rule_later(outage.from_ms + EDGE_MS, end_ms < outage.to_ms ? end_ms : start_ms);
+    return pause_at(series, lag_ms, from_ms).to_ms < sk_minus(outage.to_ms, EDGE_MS);
+}
+
 void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *stored)
 {
     sk_series series;
     if (!self->back_ms || !sk_input_survey_series(survey, stored, &series)) return;
+    if (has_recorded_outage(self, &series, stored->lag_ms)) return;
     enum sk_lack lack = self->selector->lack;
     uint64_t newest_ms = newest + stored->lag_ms > 0 ? (uint64_t)(newest + stored->lag_ms) : 0;
     sk_listening silence = site_listening(self->look, newest_ms, self->end_ms, 0);
@@ -260,21 +271,7 @@ void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, 
     }
 }
 
-// ---- Backlogs and idle sites ----
-
-bool sk_downtime_has_samples(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
-                             uint64_t time)
-{
-    sk_time_period outage;
-    sk_series_store room;
-    sk_series series;
-    uint64_t start_ms = sk_minus(time, selector->look_back_ms);
-    if (!find_outage(look->hearing.own, start_ms, time, &outage)) return false;
-    // Another space may have gone on for long after the last entry of this one, so early samples prove nothing.
-    uint64_t from_ms = sk_rule_later(outage.from_ms + EDGE_MS, time < outage.to_ms ? time : start_ms);
-    return sk_look_series(look, input, &room, &series) &&
-           pause_at(&series, input->lag_ms, from_ms).to_ms < sk_minus(outage.to_ms, EDGE_MS);
-}
+// ---- Idle sites ----
 
 void sk_downtime_heartbeat(const sk_look *look)
 {
