@@ -22,6 +22,13 @@ static bool has_values(const sk_rule_gaps *gaps, const sk_watched_input *input)
     return selector->reads_present || selector->is_input || selector->has_veto;
 }
 
+// A count or a sum misses even a reading that has only repeated the one before.
+static bool would_be_counted(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t time, uint64_t wall_ms)
+{
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    return selector->counts && sk_input_own_time(input, wall_ms) < time + selector->look_back_ms;
+}
+
 // Deleting the reading with which a series was retired revives it. No cut-out has rested on that reading.
 static bool was_retired(const sk_keyspace *keyspace, sk_slice key, sk_sample newest)
 {
@@ -46,7 +53,8 @@ void sk_deletions_follow(const sk_rule_gaps *gaps, const sk_look *look, const sk
     bool is_ahead = !deleted.is_misdated && deleted.reading.time > deleted.at_ms + SK_STALE_AGE_MS;
     // After an undo, the query may read the older samples of the wrong date by their times.
     bool is_changed = !series->filled || is_ahead || series->newest.time >= deleted.reading.time ||
-                      sk_bits_of(series->newest.value) != sk_bits_of(deleted.reading.value);
+                      sk_bits_of(series->newest.value) != sk_bits_of(deleted.reading.value) ||
+                      would_be_counted(gaps, input, deleted.reading.time, look->wall_ms);
     double final_value = series->filled ? NAN : value_of(rule, series, deleted.final);
     input->deletion = (sk_input_deletion){
         deleted.at_ms,       value_of(rule, series, deleted.reading),

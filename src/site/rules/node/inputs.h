@@ -60,7 +60,7 @@ typedef struct sk_input_deletion {
     uint64_t at_ms;
     double value;       // that reading's, calibrated; NaN if it is not valid
     double final_value; // likewise, of its last before it was emptied; NaN if it is not empty
-    bool is_changed;    // the series now ends with another value, or is empty
+    bool is_changed;    // the series now ends with another value or is empty, or a count or a sum lacks that reading
     bool is_misdated;   // see site/series/state/last_deleted.h
     bool is_ahead;      // otherwise, that reading's time had not come
     bool holds_start;   // the rule's first word has to wait (state/starts.h)
