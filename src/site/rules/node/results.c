@@ -522,6 +522,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
     if (is_withheld(self, result, &doubts)) return true;
+    if ((doubts.flags & SK_DOUBT_RUN_OUT) && !(doubts.flags & SK_DOUBT_COUNTED)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
     bool has_all =

@@ -239,6 +239,17 @@ static bool is_cut_off(const sk_look *look, const sk_watched_input *input)
            verdict->since_ms < dark.to_ms && verdict->since_ms + sk_minus(verdict->next_ms, dark.to_ms) > dark.from_ms;
 }
 
+// An empty window gives no count at all, well before its series is missing. One that holds on will never be missing.
+static void note_low_count(const sk_rule_values *self, const sk_watched_input *input, uint64_t wall_ms,
+                           sk_result_doubts *doubts)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (!self->is_level_6 || self->replays || !selector->counts || selector->lack != SK_LACK_IN_AMOUNT) return;
+    uint64_t last_ms = sk_min(input->verdict.since_ms, sk_input_site_time(input, input->verdict.reading.time));
+    if (last_ms + selector->look_back_ms > wall_ms + SK_PRESENT_SLACK_MS) doubts->flags |= SK_DOUBT_COUNTED;
+    else if (!input->verdict.holds_on) doubts->flags |= SK_DOUBT_RUN_OUT;
+}
+
 static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing,
                         const sk_look *look)
 {
@@ -252,6 +263,7 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
                                                         : 0;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
+        else if (!input->is_idle) note_low_count(self, input, wall_ms, &doubts);
     } else if (is_missing && rule->for_ms && selector->is_input && !selector->counts && is_cut_off(look, input)) {
         doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut must not begin FOR anew
     }

@@ -99,6 +99,8 @@ typedef struct sk_result_doubts {
         SK_DOUBT_WAS_AWAY = 262144, // an amount lacks what came while an input was away (B3 of bridges.h)
         SK_DOUBT_DIED = 524288,     // only in SK_TRIAL_OUTAGE: H5 of downtime.h
         SK_DOUBT_UNHEARD = 1048576, // for an outdated rule with FOR: an input has not reported since the outage
+        SK_DOUBT_RUN_OUT = 2097152, // for a rule that only alarms: a window that may count too little is empty
+        SK_DOUBT_COUNTED = 4194304, // likewise: such a window is not
     } flags;
 } sk_result_doubts;
 
