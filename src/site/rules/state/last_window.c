@@ -100,22 +100,32 @@ bool sk_last_window_only_alarms(const sk_rule_view *view)
     if (!sk_rule_protects(rule) &&
         (sk_rule_only_starts(rule) || sk_start_waits(view->keyspace, rule, true, UINT64_MAX)))
         return true;
-    return is_range_or_total(rule) && !(view->track->flags & SK_TRACK_REWOUND);
+    if (is_range_or_total(rule)) return !(view->track->flags & SK_TRACK_REWOUND);
+    return !rule->of_change && !rule->for_ms && (proves_high(view) || proves_low(view)) && !still_holds(view);
+}
+
+// L1. A late alarm has switched nothing, so it must not keep a level's last reading from doing so.
+static bool owes_word(const sk_rule_view *view)
+{
+    const sk_rule *rule = view->rule;
+    return (view->track->flags & SK_TRACK_RAISED_LATE) && sk_rule_keeps_truth(rule, view->level) && !rule->for_ms &&
+           !rule->of_change && !is_range_or_total(rule) && !sk_last_window_only_alarms(view) &&
+           !sk_last_window_is_late(view);
 }
 
 bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
 {
     const sk_rule *rule = view->rule;
     if (view->level < SK_LEVEL_6 || !rule->window_ms || end == SK_RULE_NEVER || rule->word.size) return false;
-    if ((view->track->flags & SK_TRACK_FIRING) || is_last_unsure(view)) return false;
     if (!proves_high(view) && !proves_low(view)) return false;
+    if (((view->track->flags & SK_TRACK_FIRING) && !owes_word(view)) || is_last_unsure(view)) return false;
     bool switches = sk_rule_keeps_truth(rule, view->level);
     if (!rule->severity && (!switches || sk_last_window_only_alarms(view))) return false;
     if (rule->of_change && (rule->every_ms > sk_rule_span_step(rule->window_ms) || sk_rule_counts_rests(view)))
         return false;
     // Only a value that holds until it changes shows by silence that it has lasted.
     if (rule->for_ms) return holds_on(view) && still_holds(view);
-    return !switches || is_range_or_total(rule) || still_holds(view);
+    return !switches || !rule->of_change || still_holds(view);
 }
 
 bool sk_last_window_is_late(const sk_rule_view *view)
@@ -128,6 +138,7 @@ uint64_t sk_last_window_held_end(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;
     if (!rule->window_ms || !view->reader->series->filled || sk_rule_measure(rule) != SK_MEASURE_LEVEL) return 0;
+    if (view->track->flags & SK_TRACK_FIRING) return 0;
     sk_sample last = sk_last_window_reading(view);
     uint64_t end = sk_rule_first_end(rule, last.time + rule->window_ms);
     return sk_last_window_proves(view, last.value) && holds_on(view) && sk_last_window_may_close(view, end) ? end : 0;

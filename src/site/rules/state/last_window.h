@@ -4,12 +4,13 @@
 // may also be a logger that will send the rest of the window later.
 //
 // Invariants
-//   L1  Silence closes windows only to begin an alarm. Any other stays open, and is judged once, when it is whole.
+//   L1  Silence closes windows only to begin an alarm, or to let the word of a late one go. Any other stays open, and is
+//       judged once, when it is whole.
 //   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing. None are
 //       if the series holds until it changes. Its last reading is then also the level of the first window without samples.
 //       That second part ends with the value, as by a null.
 //   L3  Silence starts no device, since it would not stop that device again. A critical rule's siren sounds.
-//   L4  A rule that switches or has FOR needs the last reading to be beyond the limit too. Silence would never end what a
+//   L4  A word, or an alarm with FOR, needs the last reading to be beyond the limit too. Silence would never end what a
 //       peak that is over has begun. So a range or a total switches only if a deletion has opened its window again.
 //   L5  If the word has to wait, the alarm comes as a late one. The window stays open, and switches when it is whole.
 //   L6  A rule without a severity goes on waiting unless it switches at once, since programs read the values of its events.

@@ -155,7 +155,8 @@ static enum sk_rule_verdict judge_open(const sk_rule_view *view, uint64_t end, u
         double value = NAN;
         if (*work >= work_end) return SK_RULE_TOO_LARGE;
         enum sk_rule_verdict verdict = sk_rule_judge(view, end, work_max, &value, work);
-        if (verdict == SK_RULE_TOO_LARGE || sk_last_window_proves(view, value)) return verdict;
+        if (verdict == SK_RULE_TOO_LARGE) return verdict;
+        if (sk_last_window_proves(view, value)) return has(view, SK_TRACK_FIRING) ? SK_RULE_EVENT : verdict;
         if (verdict == SK_RULE_EVENT || end == last) break;
         end = sk_rule_pending(view, end + sk_rule_every(view->rule));
     }
