@@ -5,12 +5,15 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "promql/syntax.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/rules/state/stuck_clock.h"
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
+#define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * MINUTE_MS)
 // In samples. Without a window, a week of readings every five seconds fits.
 enum { WORK_MAX = 512 * 1024, WINDOW_WORK = 2 };
 
@@ -199,6 +202,44 @@ static sk_passed_over ask_of_clock(rule_trial *self)
     return (sk_passed_over){.next_ms = is_suspect && wall_ms < from_ms ? from_ms : SK_RULE_NEVER};
 }
 
+// ---- Forecasts ----
+
+// A plain rule goes by a sample ahead only if it has followed that clock.
+static uint64_t time_gone_by(const rule_trial *self)
+{
+    sk_rule_track track;
+    if (!sk_rule_is_of_series(self->rule)) return self->input->verdict.holds ? self->input->verdict.reading.time : 0;
+    return self->rule->threshold && sk_rule_track_get(self->own, self->rule->id, self->input->key, &track) ? track.seen
+                                                                                                           : 0;
+}
+
+// A forecast that gains one sample with each write looks just like a clock that is ahead, and is followed as one.
+static bool may_go_by_forecast(const rule_trial *self)
+{
+    const sk_rule *rule = self->rule;
+    const sk_keyspace *keyspace = self->how->keyspace;
+    if (self->how->series->newest.time <= self->wall_ms || !sk_rule_keeps_truth(rule, SK_LEVEL_6)) return false;
+    uint64_t time = time_gone_by(self);
+    if (time <= self->wall_ms + SK_RULE_AHEAD_MS || time > self->wall_ms + FORECAST_MAX_MS) return false;
+    return sk_site_time_is_sure(keyspace) && !sk_is_wrong_date(keyspace, time) &&
+           (sk_start_waits(self->own, rule, true, UINT64_MAX) || sk_start_waits(self->own, rule, false, UINT64_MAX));
+}
+
+// The warning lasts for as long as samples come ahead. Else that of a slow sensor would end and begin with each one.
+static sk_passed_over ask_of_forecast(const rule_trial *self)
+{
+    sk_watched_input *input = self->input;
+    uint64_t newest = self->how->series->newest.time;
+    bool goes_on =
+        input->warns_of_forecast && newest > input->memory.heard_ms + SK_RULE_NEAR_MS && time_gone_by(self) >= newest;
+    input->warns_of_forecast = goes_on || may_go_by_forecast(self);
+    const char *complaint =
+        "follows a series as a clock that is ahead, and switches by each sample at once. If it is a "
+        "forecast, give it a hold, add several samples with each write and create the rule again. "
+        "Otherwise set the clock of ";
+    return (sk_passed_over){input->warns_of_forecast ? complaint : NULL, .next_ms = SK_RULE_NEVER};
+}
+
 // ---- Uploads ----
 
 enum { BACKLOGS = SK_BACKLOG_BEHIND | SK_BACKLOG_IN_ORDER };
@@ -323,8 +364,8 @@ sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, c
     self.input = input;
     self.how = how;
     sk_passed_over clock = is_needed ? ask_of_clock(&self) : (sk_passed_over){.next_ms = SK_RULE_NEVER};
-    sk_passed_over upload = ask_of_upload(&self, hearing);
-    sk_passed_over first = clock.complaint ? clock : upload;
+    sk_passed_over upload = ask_of_upload(&self, hearing), forecast = ask_of_forecast(&self);
+    sk_passed_over first = is_needed && forecast.complaint ? forecast : clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
     first.work = self.work;
     return first;
