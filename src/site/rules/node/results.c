@@ -88,6 +88,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->present);
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->heard);
+    sk_ordered_clear(&results->run_out);
     sk_ordered_clear(&results->undeleted);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
@@ -274,6 +275,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
         sk_result_diff_add(self, set, value, may_begin);
     if (self->values->trial == SK_TRIAL_OUTAGE && !may_begin) return;
     if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_RUN_OUT) sk_ordered_put(&results->run_out, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
@@ -521,8 +523,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
 // G1 to G3: what is missing may be all that keeps the query from giving it.
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    if (is_withheld(self, result, &doubts)) return true;
-    if ((doubts.flags & SK_DOUBT_RUN_OUT) && !(doubts.flags & SK_DOUBT_COUNTED)) return true;
+    if (is_withheld(self, result, &doubts) || is_among(self, &self->results->run_out, result)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
     bool has_all =
@@ -642,6 +643,7 @@ void sk_result_diff_end(sk_result_diff *self)
     sk_ordered_clear(&results->present);
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->heard);
+    sk_ordered_clear(&results->run_out);
     results->evaluations++;
 }
 

@@ -5,6 +5,7 @@
 #include "promql/number.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/node/backlog.h"
+#include "site/rules/state/readings.h"
 #include "site/series/format/site_scope.h"
 #include "site/series/state/promql_labels.h"
 
@@ -239,15 +240,27 @@ static bool is_cut_off(const sk_look *look, const sk_watched_input *input)
            verdict->since_ms < dark.to_ms && verdict->since_ms + sk_minus(verdict->next_ms, dark.to_ms) > dark.from_ms;
 }
 
-// An empty window gives no count at all, well before its series is missing. One that holds on will never be missing.
-static void note_low_count(const sk_rule_values *self, const sk_watched_input *input, uint64_t wall_ms,
-                           sk_result_doubts *doubts)
+// An empty window gives no low count, well before its series is missing. So an alarm lasts while the query gives it with the
+// last reading at the window's edge. A series that holds on is never missing, and its silence is an answer.
+static bool try_run_out(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!self->is_level_6 || self->replays || !selector->counts || selector->lack != SK_LACK_IN_AMOUNT) return;
-    uint64_t last_ms = sk_min(input->verdict.since_ms, sk_input_site_time(input, input->verdict.reading.time));
-    if (last_ms + selector->look_back_ms > wall_ms + SK_PRESENT_SLACK_MS) doubts->flags |= SK_DOUBT_COUNTED;
-    else if (!input->verdict.holds_on) doubts->flags |= SK_DOUBT_RUN_OUT;
+    if (!self->is_level_6 || self->gaps.switches || self->replays || !self->has_results) return false;
+    if (!selector->counts || selector->lack != SK_LACK_IN_AMOUNT || selector->extra_reach_ms) return false;
+    sk_series_store store;
+    sk_series series;
+    if (input->is_idle || input->verdict.holds_on || !sk_look_series(look, input, &store, &series)) return false;
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample last;
+    uint64_t now_ms = sk_input_own_time(input, look->wall_ms);
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, &series));
+    if (!sk_rule_last_valid(&reader, rule, now_ms, &last) || last.time + selector->look_back_ms > now_ms) return false;
+    self->trials |= SK_TRIAL_RUN_OUT;
+    sk_input_gap gap = {.lag_ms = (int64_t)look->wall_ms - (int64_t)(last.time + selector->look_back_ms - 1)};
+    if (self->trial == SK_TRIAL_RUN_OUT)
+        sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
+    return true;
 }
 
 static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing,
@@ -258,12 +271,11 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     sk_result_doubts doubts = {
         .renewed_ms = input->renewed_ms, .renewal = input->renewal, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
     if (sk_gaps_matter(&self->gaps, rule, selector)) {
-        doubts.flags |= input->was_just_retired         ? SK_DOUBT_RETIRED
-                        : is_missing && !input->is_idle ? SK_DOUBT_MISSING
-                                                        : 0;
+        bool is_tried = !input->was_just_retired && try_run_out(self, look, rule, input);
+        if (input->was_just_retired) doubts.flags |= SK_DOUBT_RETIRED;
+        else if (is_missing && !input->is_idle && !is_tried) doubts.flags |= SK_DOUBT_MISSING;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
-        else if (!input->is_idle) note_low_count(self, input, wall_ms, &doubts);
     } else if (is_missing && rule->for_ms && selector->is_input && !selector->counts && is_cut_off(look, input)) {
         doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut must not begin FOR anew
     }
@@ -478,7 +490,8 @@ static void note_absence(sk_rule_values *self, const sk_look *look, const sk_rul
 // G7 and G8 of gaps.h. They are of the present, and a replay switches nothing.
 static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
 {
-    if (self->trial == SK_TRIAL_OUTAGE && self->condition->selectors[input->selector].lack) return; // it is extended
+    bool moves_windows = self->trial & (SK_TRIAL_OUTAGE | SK_TRIAL_RUN_OUT);
+    if (moves_windows && self->condition->selectors[input->selector].lack) return;
     if (!(input->gap.resumed_ms || input->gap.counts_from) || input->is_idle || self->replays) return;
     sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &input->gap, sizeof input->gap);
     if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;

@@ -15,17 +15,18 @@
 // switches. These are bits.
 enum sk_values_trial {
     SK_TRIAL_NONE,
-    SK_TRIAL_FILLED,        // each missing input has its last valid value
-    SK_TRIAL_FRESH,         // inputs with old readings are left out
-    SK_TRIAL_RESUMED = 4,   // the readings before the gap of G7 are left out
-    SK_TRIAL_RECENT = 8,    // all that is outdated is left out (state/outdated.h)
-    SK_TRIAL_VETOES = 16,   // each lost input with a veto is as it last was (G9)
-    SK_TRIAL_PRESENT = 32,  // as BRIDGED, but an input of B2 of bridges.h has had its present value all along
-    SK_TRIAL_BRIDGED = 64,  // the values of inputs that are back have held while they were away (bridges.h)
-    SK_TRIAL_STAMPED = 128, // each input has its value of state/last_stamped.h, and each missing one its last
-    SK_TRIAL_OUTAGE = 256,  // where a lack of samples counts, the site's outages are left out (downtime.h)
-    SK_TRIAL_DELETED = 512, // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
-    SK_TRIALS_ALL = 1023
+    SK_TRIAL_FILLED,         // each missing input has its last valid value
+    SK_TRIAL_FRESH,          // inputs with old readings are left out
+    SK_TRIAL_RESUMED = 4,    // the readings before the gap of G7 are left out
+    SK_TRIAL_RECENT = 8,     // all that is outdated is left out (state/outdated.h)
+    SK_TRIAL_VETOES = 16,    // each lost input with a veto is as it last was (G9)
+    SK_TRIAL_PRESENT = 32,   // as BRIDGED, but an input of B2 of bridges.h has had its present value all along
+    SK_TRIAL_BRIDGED = 64,   // the values of inputs that are back have held while they were away (bridges.h)
+    SK_TRIAL_STAMPED = 128,  // each input has its value of state/last_stamped.h, and each missing one its last
+    SK_TRIAL_OUTAGE = 256,   // where a lack of samples counts, the site's outages are left out (downtime.h)
+    SK_TRIAL_DELETED = 512,  // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
+    SK_TRIAL_RUN_OUT = 1024, // if the rule only alarms, each empty window of a low count has its last reading
+    SK_TRIALS_ALL = 2047
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -99,8 +100,6 @@ typedef struct sk_result_doubts {
         SK_DOUBT_WAS_AWAY = 262144, // an amount lacks what came while an input was away (B3 of bridges.h)
         SK_DOUBT_DIED = 524288,     // only in SK_TRIAL_OUTAGE: H5 of downtime.h
         SK_DOUBT_UNHEARD = 1048576, // for an outdated rule with FOR: an input has not reported since the outage
-        SK_DOUBT_RUN_OUT = 2097152, // for a rule that only alarms: a window that may count too little is empty
-        SK_DOUBT_COUNTED = 4194304, // likewise: such a window is not
     } flags;
 } sk_result_doubts;
 
