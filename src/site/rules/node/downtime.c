@@ -99,9 +99,16 @@ static bool is_flag(const sk_condition_selector *selector, const sk_series *seri
     return hold_ms > SENSOR_HOLD_MS || silence.first_ms > hold_ms;
 }
 
+// No event is ever due, so only the time in which the series could not be heard is excused.
+static bool tells_events(const sk_downtime *self, const sk_series *series)
+{
+    return self->selector->lack == SK_LACK_IN_AMOUNT && sk_series_has_only_events(self->rule, series);
+}
+
 // The reading that was due may have been lost, or the device's timer has begun anew. One that was overdue has had its turn.
 static uint64_t owed_interval_ms(const sk_downtime *self, const sk_series *series, sk_listening silence)
 {
+    if (tells_events(self, series)) return 0;
     uint64_t interval_ms = sk_min(sk_usual_interval_ms(self->rule, series), self->span_ms);
     bool was_overdue = silence.first_ms > interval_ms + interval_ms / 2;
     return was_overdue || is_negligible(self->look, silence, interval_ms) ? 0 : interval_ms;
@@ -173,7 +180,11 @@ static uint64_t excused_ms(const sk_downtime *self, const sk_series *series, int
         sk_time_period pause = pause_at(series, lag_ms, back_ms);
         pause.to_ms = sk_min(pause.to_ms, self->end_ms);
         if (!pause.from_ms || uptime_ms(self->look, pause.to_ms, self->end_ms) >= self->span_ms + sum_ms) break;
-        if (is_excused(self, series, pause)) sum_ms += uptime_ms(self->look, pause.from_ms, pause.to_ms);
+        if (is_excused(self, series, pause)) {
+            uint64_t heard_ms =
+                tells_events(self, series) ? site_listening(self->look, pause.from_ms, pause.to_ms, 0).first_ms : 0;
+            sum_ms += sk_minus(uptime_ms(self->look, pause.from_ms, pause.to_ms), heard_ms);
+        }
         back_ms = return_before(self->look, pause.from_ms, back_ms);
     }
     return sum_ms;

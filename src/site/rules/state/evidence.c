@@ -78,6 +78,17 @@ bool sk_series_tells_events(const sk_rule *rule, const sk_series *series, uint64
     return !rhythm.is_regular && (counts || !(rhythm.has_zero || rhythm.has_other));
 }
 
+bool sk_series_has_only_events(const sk_rule *rule, const sk_series *series)
+{
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample last;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    if (!sk_rule_last_valid(&reader, rule, series->newest.time, &last)) return false;
+    series_rhythm rhythm = rhythm_of(&reader, rule, last, BURST_MS);
+    return !rhythm.is_regular && !rhythm.has_zero && !rhythm.has_other;
+}
+
 static bool reports_only_changes(const sk_series *series, uint64_t time, const series_rhythm *rhythm)
 {
     sk_description description = sk_description_of(series->description);

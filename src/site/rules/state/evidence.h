@@ -64,6 +64,8 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
 // Whether the series only says that something has happened, at no fixed pace. Unless a window `counts` it, that takes
 // nothing but ones.
 bool sk_series_tells_events(const sk_rule *rule, const sk_series *series, uint64_t until, bool counts);
+bool sk_series_has_only_events(const sk_rule *rule,
+                               const sk_series *series);                     // ones at no fixed pace, whatever its hold
 uint64_t sk_usual_interval_ms(const sk_rule *rule, const sk_series *series); // few of its recent ones are longer
 
 // The pauses of a series' valid readings, by its own clock. Zeroed: nothing is known.
