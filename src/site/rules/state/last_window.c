@@ -125,7 +125,11 @@ bool sk_last_window_may_close(const sk_rule_view *view, uint64_t end)
         return false;
     // Only a value that holds until it changes shows by silence that it has lasted.
     if (rule->for_ms) return holds_on(view) && still_holds(view);
-    return !switches || !rule->of_change || still_holds(view);
+    if (!switches || is_range_or_total(rule) || still_holds(view)) return true;
+    // Until the next sample, a weighted mean lacks the time after a peak.
+    if (rule->of_change || rule->aggregator == SK_AGGREGATE_TWA) return false;
+    // A short IDLE closes a peak's window while its word can still go. A late alarm would keep that back.
+    return !rule->idle_ms || rule->idle_ms > SK_STALE_AGE_MS;
 }
 
 bool sk_last_window_is_late(const sk_rule_view *view)
@@ -138,7 +142,6 @@ uint64_t sk_last_window_held_end(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;
     if (!rule->window_ms || !view->reader->series->filled || sk_rule_measure(rule) != SK_MEASURE_LEVEL) return 0;
-    if (view->track->flags & SK_TRACK_FIRING) return 0;
     sk_sample last = sk_last_window_reading(view);
     uint64_t end = sk_rule_first_end(rule, last.time + rule->window_ms);
     return sk_last_window_proves(view, last.value) && holds_on(view) && sk_last_window_may_close(view, end) ? end : 0;

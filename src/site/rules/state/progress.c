@@ -252,7 +252,7 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     bool rests = sk_rule_counts_rests(view);
     if (is_empty && end == sk_last_window_held_end(view)) {
         *value = sk_last_window_reading(view).value;
-        return SK_RULE_EVENT;
+        return has(view, SK_TRACK_FIRING) ? SK_RULE_QUIET : SK_RULE_EVENT;
     }
     if (is_empty && (!rests || aggregate.nans || !sk_rest_has_value(view, window))) return SK_RULE_QUIET;
     if (rests && !sk_rest_is_heard(view, window)) return SK_RULE_QUIET;

@@ -321,6 +321,11 @@ static bool ends_late(series_visit *visit, uint64_t end, bool was_redefined)
 {
     uint64_t time = end - !visit->rule->window_ms;
     if (is_of_past(visit, time) || !sk_rule_outdates_late(&visit->view, time)) return false;
+    // No word goes out for a silent sensor, and the reading with which it returns may be its last.
+    const sk_rule *rule = visit->rule;
+    if (rule->window_ms && rule->severity && sk_rule_keeps_truth(rule, visit->view.level) && sk_rule_protects(rule) &&
+        (visit->track.flags & SK_TRACK_ABSENT))
+        return false;
     if (!sk_last_window_only_alarms(&visit->view)) return true;
     bool is_beyond_again = visit->track.flags & SK_TRACK_OVERTAKEN; // by the readings after this window
     if (!is_beyond_again && !is_beyond(visit, end, &(double){0})) return false;
