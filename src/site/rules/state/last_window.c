@@ -3,6 +3,7 @@
 #include <math.h>
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/rules/state/alarm.h"
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/readings.h"
@@ -104,12 +105,21 @@ bool sk_last_window_only_alarms(const sk_rule_view *view)
     return !rule->of_change && !rule->for_ms && (proves_high(view) || proves_low(view)) && !still_holds(view);
 }
 
-// L1. A late alarm has switched nothing, so it must not keep a level's last reading from doing so.
+// A sensor that is back stays unknown to its device until a window with its new readings is judged.
+static bool has_returned(const sk_rule_view *view)
+{
+    uint64_t since_ms = sk_alarm_unknown_since(view->keyspace, view->rule->id, view->key);
+    return since_ms && sk_last_window_reading(view).time > since_ms + SK_RULE_NEAR_MS;
+}
+
+// L1. An alarm that is late, or from before a silence, may have switched nothing. It must not keep a level's last reading
+// from doing so.
 static bool owes_word(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;
-    return (view->track->flags & SK_TRACK_RAISED_LATE) && sk_rule_keeps_truth(rule, view->level) && !rule->for_ms &&
-           !rule->of_change && !is_range_or_total(rule) && !sk_last_window_only_alarms(view) &&
+    if (!sk_rule_keeps_truth(rule, view->level) || rule->for_ms || rule->of_change || is_range_or_total(rule))
+        return false;
+    return ((view->track->flags & SK_TRACK_RAISED_LATE) || has_returned(view)) && !sk_last_window_only_alarms(view) &&
            !sk_last_window_is_late(view);
 }
 
@@ -142,6 +152,8 @@ uint64_t sk_last_window_held_end(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;
     if (!rule->window_ms || !view->reader->series->filled || sk_rule_measure(rule) != SK_MEASURE_LEVEL) return 0;
+    // The windows before that one may end the alarm, and silence must release no cut-out.
+    if ((view->track->flags & (SK_TRACK_FIRING | SK_TRACK_RAISED_LATE)) == SK_TRACK_FIRING) return 0;
     sk_sample last = sk_last_window_reading(view);
     uint64_t end = sk_rule_first_end(rule, last.time + rule->window_ms);
     return sk_last_window_proves(view, last.value) && holds_on(view) && sk_last_window_may_close(view, end) ? end : 0;

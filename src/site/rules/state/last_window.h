@@ -4,7 +4,7 @@
 // may also be a logger that will send the rest of the window later.
 //
 // Invariants
-//   L1  Silence closes windows only to begin an alarm, or to let the word of a late one go. Any other stays open, and is
+//   L1  Silence closes windows only to begin an alarm, or to let an owed word go. Any other stays open, and is
 //       judged once, when it is whole.
 //   L2  The readings so far must prove that alarm. A mean or a sum proves nothing while samples may be missing. None are
 //       if the series holds until it changes. Its last reading is then also the level of the first window without samples.

@@ -132,9 +132,7 @@ static void cover_windows(const sk_rule *rule, const sk_series_event *event, sk_
     if (!(track->flags & SK_TRACK_FIRING)) time = sk_min(time, track->seen); // later windows have not been judged
     track->next = sk_rule_later(track->next, sk_rule_first_end(rule, sk_minus(time, rule->late_ms)));
     track->flags &= ~(uint64_t)SK_TRACK_REWOUND;
-    bool was_silent =
-        track->flags & SK_TRACK_ABSENT; // then the word waits for this reading's window, as one that is owed
-    if (!event->is_history && !was_silent && crosses(event->series, rule, event->series->newest))
+    if (!event->is_history && crosses(event->series, rule, event->series->newest))
         track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
 }
 
