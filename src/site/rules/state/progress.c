@@ -155,7 +155,8 @@ static enum sk_rule_verdict judge_open(const sk_rule_view *view, uint64_t end, u
         double value = NAN;
         if (*work >= work_end) return SK_RULE_TOO_LARGE;
         enum sk_rule_verdict verdict = sk_rule_judge(view, end, work_max, &value, work);
-        if (verdict == SK_RULE_TOO_LARGE || sk_last_window_proves(view, value)) return verdict;
+        if (verdict == SK_RULE_TOO_LARGE) return verdict;
+        if (sk_last_window_proves(view, value)) return has(view, SK_TRACK_FIRING) ? SK_RULE_EVENT : verdict;
         if (verdict == SK_RULE_EVENT || end == last) break;
         end = sk_rule_pending(view, end + sk_rule_every(view->rule));
     }
@@ -251,7 +252,7 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     bool rests = sk_rule_counts_rests(view);
     if (is_empty && end == sk_last_window_held_end(view)) {
         *value = sk_last_window_reading(view).value;
-        return SK_RULE_EVENT;
+        return has(view, SK_TRACK_FIRING) ? SK_RULE_QUIET : SK_RULE_EVENT;
     }
     if (is_empty && (!rests || aggregate.nans || !sk_rest_has_value(view, window))) return SK_RULE_QUIET;
     if (rests && !sk_rest_is_heard(view, window)) return SK_RULE_QUIET;
