@@ -15,6 +15,7 @@
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
 #include "redis/keyspace/recall.h"
+#include "redis/keyspace/site_time.h"
 #include "redis/request.h"
 #include "site/series/state/options.h"
 #include "site/series/state/record.h"
@@ -47,6 +48,14 @@ static uint32_t gather_ms_of(const sk_broker *broker, sk_mqtt_route_name link)
     return sk_readings_link_of(link, 0).gather_ms;
 }
 
+// The site has stepped back from a guess that the link's space still has. That space must not move the stamp as well.
+static bool precedes_guess(const linked *one)
+{
+    if (!one->write.keyspace || !sk_mqtt_takes_link_entries(one->space)) return false;
+    return !sk_site_time_is_sure(one->write.keyspace) &&
+           one->write.time_ms + SK_STEP_MIN_MS < sk_outage_latest(one->write.keyspace).dark.to_ms;
+}
+
 static linked linked_of(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_route_name link, uint64_t bound)
 {
     sk_wall wall = sk_wall_look(broker->members);
@@ -68,6 +77,8 @@ static linked linked_of(sk_broker *broker, const sk_mqtt_message *message, sk_mq
     bool is_guessed = wall.is_guess && wall.is_counted && !broker->home->clock.offsets.count;
     if (is_guessed && one.space && one.space != broker->home && sk_mqtt_takes_link_entries(one.space))
         one.write.timing.basis = SK_ARRIVAL_GUESSED;
+    else if (one.space != broker->home && (wall.is_counted || !wall.is_guess) && precedes_guess(&one))
+        one.write.timing.basis = SK_ARRIVAL_SURE;
     if (one.space && one.space->machine->mergeable && one.write.level >= SK_LEVEL_4) {
         uint64_t step = broker->members->count, own = (uint64_t)(broker->members->self - broker->members->list);
         one.write.timing.step_ms = (uint8_t)step;
