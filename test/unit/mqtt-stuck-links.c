@@ -269,6 +269,35 @@ static void further_stuck_links_add_no_rows(void **state)
     close_site(s);
 }
 
+// The row for one link takes the room that MQTT PUBLISH has found for the next.
+static void an_accepted_command_reaches_all_its_links(void **state)
+{
+    site *s = open_with_ovens(0);
+    char line[KB], expected[16];
+    order(s, "SPACE ALTER default OPTION memory-max 1mb", "");
+    for (int i = 0; i < 8; i++) {
+        snprintf(line, sizeof line, "MQTT LINK t STREAM other/s%d MAXLEN 1000", i);
+        order(s, line, "");
+        snprintf(line, sizeof line, "SET other/s%d text", i);
+        order(s, line, "");
+    }
+    group_run(&s->g, SK_S);
+    snprintf(line, sizeof line, "MQTT PUBLISH t %0900d", 1);
+    int accepted = 0;
+    while (accepted < 1000 && *ask_site(s, line) == '+') accepted++;
+    assert_in_range(accepted, 1, 999);
+    assert_in_range(node_of(s, 2)->broker.totals.waiting_bytes, QUOTA / 4 * 3, QUOTA);
+    snprintf(expected, sizeof expected, ":%d\r\n", accepted);
+    for (int i = 0; i < 8; i++) {
+        snprintf(line, sizeof line, "DEL other/s%d", i);
+        order(s, line, "");
+        group_run(&s->g, 5 * SK_S);
+        snprintf(line, sizeof line, "XLEN other/s%d", i);
+        order(s, line, expected);
+    }
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +309,7 @@ int main(void)
         cmocka_unit_test(a_wrong_type_loses_nothing_for_the_rows_of_another_link),
         cmocka_unit_test(qos_0_is_not_lost_for_the_rows_of_another_link),
         cmocka_unit_test(further_stuck_links_add_no_rows),
+        cmocka_unit_test(an_accepted_command_reaches_all_its_links),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

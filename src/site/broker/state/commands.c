@@ -100,7 +100,7 @@ void sk_run_mqtt_publish(sk_command_call *call)
     sk_buffer bytes = {0};
     sk_mqtt_message_write(&bytes, &message);
     sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
-    sk_mqtt_publish_logged(&change, sk_buffer_slice(&bytes), false);
+    sk_mqtt_publish_accepted(&change, sk_buffer_slice(&bytes));
     sk_mqtt_finish(&change);
     sk_buffer_deinit(&bytes);
     sk_reply_simple(&call->reply, "OK");

@@ -268,18 +268,20 @@ static bool is_replayed(const sk_mqtt_change *change, const sk_mqtt_message *mes
            sk_slice_equal(old.message.payload, message->payload);
 }
 
-enum publishing { LOGGED, CLEARED, MERGED, BEHIND }; // CLEARED is LOGGED, and known to bypass no value
+// ACCEPTED is LOGGED, and owed to its links. CLEARED is LOGGED, and known to bypass no value.
+enum publishing { LOGGED, ACCEPTED, CLEARED, MERGED, BEHIND };
 
 static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, enum publishing way, uint8_t basis)
 {
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
     if (message.arrived_ms) message.basis = basis;
+    message.is_accepted = way == ACCEPTED;
     uint64_t sequence = ++change->totals.sequence;
     bool is_replay = is_replayed(change, &message);
     const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
     if (extension) extension->overhear(change->keyspace, &message);
-    bool is_logged = way == LOGGED || way == CLEARED;
+    bool is_logged = way == LOGGED || way == ACCEPTED || way == CLEARED;
     if (is_logged && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change,
@@ -288,7 +290,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
     if (!(message.qos ? change->totals.routes : change->totals.qos0_routes) && !sk_former_ways_exist(change->keyspace))
         return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
-    if (way == LOGGED || way == MERGED) sk_bypassed_mark(change, &message, routes);
+    if (way != CLEARED && way != BEHIND) sk_bypassed_mark(change, &message, routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
@@ -304,6 +306,11 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool sent_directly)
 {
     publish(change, bytes, sent_directly, LOGGED, SK_ARRIVAL_UNTOLD);
+}
+
+void sk_mqtt_publish_accepted(sk_mqtt_change *change, sk_slice bytes)
+{
+    publish(change, bytes, false, ACCEPTED, SK_ARRIVAL_UNTOLD);
 }
 
 void sk_mqtt_publish_step(sk_mqtt_change *change, const sk_mqtt_record *step)

@@ -7,6 +7,8 @@
 // Retains it, queues it, appends it to linked streams and tells the broker. `message` is not borrowed from the table.
 // `sent_directly`: it has gone directly to the subscribers that need no queue.
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice message, bool sent_directly);
+// The same for a command that sk_mqtt_waiting_refuses has let pass, and that will be answered with OK.
+void sk_mqtt_publish_accepted(sk_mqtt_change *change, sk_slice message);
 // The same for SK_MQTT_STEP_PUBLISH. Its `base` is 0, or from level 6 on the `routes_version` at which its origin has
 // found that the message concerns no held value (bypassed.h).
 void sk_mqtt_publish_step(sk_mqtt_change *change, const sk_mqtt_record *step);

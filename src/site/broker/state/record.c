@@ -74,6 +74,7 @@ bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out)
     bool arrived = bytes.data[0] & ARRIVED_BIT;
     out->admitted = arrived && (bytes.data[0] & ADMITTED_BIT);
     out->gathered = arrived && (bytes.data[0] & GATHERED_BIT);
+    out->is_accepted = false;
     out->basis = 0;
     out->arrived_ms = arrived ? read_number(&reader) : 0;
     out->heard = arrived ? read_number(&reader) : 0;

@@ -15,6 +15,7 @@ typedef struct sk_mqtt_message {
     uint8_t qos;
     bool retain;
     bool may_be_replay; // from level 6 on; see sk_mqtt_may_be_replay
+    bool is_accepted;   // see sk_mqtt_publish_accepted; it is not encoded
     // From level 4 on, its origin says these if it knows a link for the topic, or if a mergeable space has the topic.
     bool admitted;       // it has found room in the default space
     bool gathered;       // it follows the links to that space itself, as it does those to other spaces

@@ -237,6 +237,13 @@ static sk_link_write write_of(const sk_keyspace *keyspace, const sk_mqtt_totals 
                            .present = present_of(keyspace, totals)};
 }
 
+// Whether its publisher is told that it is kept. Room was then sought for the whole message, and is not sought again for
+// each link, since its own earlier rows may have made that short.
+static bool is_owed(const sk_mqtt_message *message, unsigned level)
+{
+    return (message->arrived_ms && message->qos) || (message->is_accepted && level >= SK_LEVEL_6);
+}
+
 void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message,
                          bool is_spooled)
 {
@@ -256,7 +263,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
         write.timing.basis = sk_site_time_is_sure(keyspace) ? SK_ARRIVAL_SURE : SK_ARRIVAL_GUESSED;
     uint32_t queue = queue_for(write.link, message->admitted);
     bool behind = change->totals.waiting_bytes && first_not_stuck(keyspace, queue, &(sk_mqtt_waiting){0});
-    bool owed = message->arrived_ms && message->qos, is_stuck = false;
+    bool owed = is_owed(message, write.level), is_stuck = false;
     if (!behind && !sk_link_is_foreign(route->kind)) {
         enum sk_link_outcome outcome = try_write(change, &write, sk_link_id(write.link), message->admitted, true);
         // Its origin could not push back on a client's QoS 0, and nobody is told that it is kept.
