@@ -445,7 +445,9 @@ static bool is_marked(const sim_world *world, enum sim_place place, uint64_t tim
 static bool is_plausible(const sim_conservation *books, const sim_reading *reading, enum sim_place place,
                          uint64_t time_ms)
 {
-    bool may_be_ahead = reading->guessed || (reading->catching_up && place == SIM_PLACE_EDGE_SERIES);
+    // Only the default space orders a node's stamps behind the entry that takes the site's time back.
+    bool has_own_order = place == SIM_PLACE_EDGE_SERIES || place == SIM_PLACE_FAR_SERIES;
+    bool may_be_ahead = reading->guessed || (reading->catching_up && has_own_order);
     bool is_guess = may_be_ahead && is_marked(books->world, place, time_ms);
     uint64_t slack_ms = books->clock_count ? MISLED_SLACK_MS : TIME_SLACK_MS;
     bool known = reading->acknowledged_ms && reading->sends == 1;
