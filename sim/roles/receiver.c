@@ -16,8 +16,11 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/numbers.h"
+#include "server/command/command.h"
 #include "sim/invariants/conservation.h"
 #include "sim/roles/role.h"
+#include "sim/world/computer.h"
 
 enum { PLANT, WORKER };
 enum { FREEZER, DOOR, BATTERY, LOST, RULES }; // the first two are critical; only the last has several subjects
@@ -83,6 +86,9 @@ typedef struct people_state {
     named_alarm message[NAMED];
     recipient_picture recipients[RECIPIENTS];
     bool agrees;
+    uint64_t clock_ms; // of the space `far`, at `clock_seen_at`
+    sk_ns clock_seen_at;
+    sk_ns leapt; // what the budget has gained by leaps of that clock
 } people_state;
 
 static uint32_t rule_of(uint32_t subject)
@@ -345,12 +351,39 @@ static bool has_critical_beginning(const people_state *state)
     return state->message[0].begins && is_critical(state->message[0].subject);
 }
 
+static uint64_t far_clock_ms(const sim_world *world)
+{
+    uint64_t latest = 0;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        if (!sim_computer_running(&world->computers[id])) continue;
+        const sk_spaces *spaces = &world->computers[id].node->spaces;
+        for (size_t i = 0; i < spaces->count; i++) {
+            const sk_space *space = spaces->list[i];
+            if (!strcmp(space->name, "far") && space->clock.applied_ms > latest) latest = space->clock.applied_ms;
+        }
+    }
+    return latest;
+}
+
+// A site that starts with a date ahead has had a long outage, for all it can know. That fills the budget once.
+static void note_leap(const sim_world *world, people_state *state)
+{
+    uint64_t clock_ms = far_clock_ms(world);
+    if (clock_ms <= state->clock_ms) return;
+    uint64_t leap_ms = sk_minus(clock_ms - state->clock_ms, (world->now - state->clock_seen_at) / SK_MS);
+    if (state->clock_ms && !sim_conservation_clocks_were_right(world->conservation, world->now))
+        state->leapt += sk_min(leap_ms, BURST * refill / SK_MS) * SK_MS;
+    state->clock_ms = clock_ms;
+    state->clock_seen_at = world->now;
+}
+
 static void count_payment(const sim_role_call *call, size_t index)
 {
     people_state *state = call->state;
     recipient_picture *recipient = &state->recipients[index];
+    note_leap(call->world, state);
     if (recipient->is_paid || has_critical_beginning(state)) return;
-    if (++recipient->ordinary_paid > BURST + (call->world->now - state->began_at + slack) / refill)
+    if (++recipient->ordinary_paid > BURST + (call->world->now - state->began_at + state->leapt + slack) / refill)
         sim_world_fail(call->world, SIM_VERDICT_WRONG, "%s gets more messages than the budget has",
                        recipient_names[index]);
 }
