@@ -205,7 +205,7 @@ static void let_stand(sk_engine *engine)
         space->name, (unsigned long long)space->applied);
     sk_mend_installed(engine);
     if (*space->all->listeners) sk_notice_add(&space->notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
-    sk_proposals_installed(&engine->pending.proposals);
+    sk_pending_installed(&engine->pending);
     sk_space_touch(space);
 }
 

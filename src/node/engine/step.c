@@ -222,7 +222,7 @@ static void on_status(sk_engine *engine)
         sk_timekeeper_office(space);
     }
     if (elected || status.role != SK_ROLE_LEADER) sk_engine_refuse_waiting(engine, SK_ENOTLEADER);
-    if (elected) sk_forward_elected(&engine->pending.forwards);
+    if (elected) sk_forward_forget(&engine->pending.forwards);
 }
 
 static void on_answer(sk_engine *engine, const sk_effect *effect)

@@ -383,7 +383,7 @@ static void install(sk_incoming *in)
     drop_incoming(in);
     sk_engine_step(engine, event);
     if (*engine->space.all->listeners) sk_notice_add(&engine->space.notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
-    sk_proposals_installed(&engine->pending.proposals);
+    sk_pending_installed(&engine->pending);
 }
 
 static void on_read_back(void *context, const sk_snapshot_piece *piece)

@@ -88,7 +88,7 @@ void sk_forward_peer_up(sk_forwards *forwards, sk_node_id id)
     forwards->peers[forwards->count++] = (sk_forwarding){.origin = id};
 }
 
-void sk_forward_elected(sk_forwards *forwards)
+void sk_forward_forget(sk_forwards *forwards)
 {
     for (size_t i = 0; i < forwards->count; i++) forwards->peers[i].accept = 0;
 }

@@ -44,7 +44,8 @@ typedef struct sk_forward_frame {
 void sk_forward_init(sk_forwards *forwards, sk_space *space);
 void sk_forward_deinit(sk_forwards *forwards);
 void sk_forward_peer_up(sk_forwards *forwards, sk_node_id peer);
-void sk_forward_elected(sk_forwards *forwards);
+// Every number may be submitted again: this node is newly elected, or has not seen what became of its entries.
+void sk_forward_forget(sk_forwards *forwards);
 
 sk_forward_frame sk_forward_begin(sk_forwards *forwards, const sk_peer *from, sk_slice payload);
 // The frame's next request, which the caller must order before it asks again. False: the rest is refused, or there is

@@ -110,6 +110,12 @@ void sk_pending_applied(sk_pending *pending, const sk_applied *applied, bool ord
                           applied->gap ? SK_EPROTOCOL : 0, applied->reply);
 }
 
+void sk_pending_installed(sk_pending *pending)
+{
+    sk_proposals_installed(&pending->proposals);
+    sk_forward_forget(&pending->forwards); // one of those entries may have followed a gap
+}
+
 void sk_pending_leave(sk_pending *pending)
 {
     sk_proposals_leave(&pending->proposals);

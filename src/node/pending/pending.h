@@ -45,6 +45,8 @@ uint64_t sk_pending_session_needs(sk_pending *pending);
 bool sk_pending_session_ready(const sk_pending *pending); // would a session read run at once?
 // Passes the result of an entry to whoever waits for it. `ordered_here`: this node put the entry in the log.
 void sk_pending_applied(sk_pending *pending, const sk_applied *applied, bool ordered_here);
+// A snapshot has replaced the state, so the entries that it covers will have no result.
+void sk_pending_installed(sk_pending *pending);
 // The space has been dropped. Requests that certainly did not run are parked, the others get UNKNOWN.
 void sk_pending_leave(sk_pending *pending);
 

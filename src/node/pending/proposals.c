@@ -1,6 +1,7 @@
 #include "node/pending/proposals.h"
 
 #include "base/assert.h"
+#include "base/numbers.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/client/prefetch.h"
 #include "node/pending/forward.h"
@@ -339,9 +340,17 @@ static void trace_delivery(const sk_proposals *proposals, const sk_task *task, s
     sk_tracer_deliver(task->client->all->tracer, task->client->id, task->slot, write, proposals->leader);
 }
 
+// Returns its index in `sent`.
+static size_t give_next(sk_proposals *proposals)
+{
+    uint64_t number = number_at(proposals, proposals->sent_count);
+    if (number > proposals->given_max) proposals->given_max = number;
+    return proposals->sent_count++;
+}
+
 bool sk_proposals_next(sk_proposals *proposals, sk_envelope *out)
 {
-    size_t index = proposals->sent_count++;
+    size_t index = give_next(proposals);
     const sk_proposal *item = item_at(&proposals->sent, index);
     if (item->read && proposals->space->protocol->mergeable) {
         run_merging_read(proposals, index);
@@ -370,7 +379,7 @@ void sk_proposals_forward(sk_proposals *proposals)
         sk_write_varint(frame, proposals->life);
         sk_write_varint(frame, proposals->answered_to);
         while (proposals->sent_count < proposals->sent.count && frame->size < FORWARD_BYTES_MAX) {
-            size_t index = proposals->sent_count++;
+            size_t index = give_next(proposals);
             const sk_proposal *item = item_at(&proposals->sent, index);
             if (item->task.client && item->task.client->all->tracer) trace_delivery(proposals, &item->task, index);
             sk_write_varint(frame, number_at(proposals, index));
@@ -517,6 +526,24 @@ static sk_ns waiting_until(const sk_proposals *proposals)
     return is_patient ? proposals->brake.patient_until : first->task.deadline;
 }
 
+// No leader knows their numbers, so later proposals can have them. Otherwise all that timed out behind a full replica
+// would have to pass through the log, empty, before the next write.
+static void drop_expired_not_given(sk_proposals *proposals)
+{
+    sk_ring *sent = &proposals->sent;
+    size_t kept = (size_t)sk_minus(proposals->given_max, proposals->answered_to), end = kept;
+    while (end < proposals->expired_count && !item_at(sent, end)->task.command.data && !item_at(sent, end)->answered)
+        end++;
+    size_t dropped = end - kept;
+    if (!dropped) return;
+    SK_ASSERT(proposals->sent_count <= kept);
+    while (kept--) *item_at(sent, kept + dropped) = *item_at(sent, kept);
+    sk_ring_pop_front(sent, dropped);
+    proposals->expired_count -= dropped;
+    proposals->brake.last -= sk_min(dropped, sk_minus(proposals->brake.last, proposals->given_max));
+    if (!sent->count) pop_answered(proposals);
+}
+
 static void expire(sk_proposals *proposals)
 {
     sk_ns now = proposals->env->now;
@@ -550,6 +577,7 @@ static void expire(sk_proposals *proposals)
         bool harmless = is_read(item) || (leaderless && i >= proposals->sent_count);
         settle(proposals, item, harmless ? undelivered(proposals) : sk_slice_text(maybe_ordered));
     }
+    drop_expired_not_given(proposals);
 }
 
 // The mergeable replica has begun a new life. What it ran in the old one may be lost, and is not run again.
@@ -592,7 +620,7 @@ static void begin_numbers(sk_proposals *proposals)
         if (item->task.command.data) settle(proposals, item, sk_slice_text(maybe_ordered));
     }
     sk_ring_pop_front(&proposals->sent, proposals->sent.count);
-    proposals->answered_to = proposals->answered_max = 0;
+    proposals->answered_to = proposals->answered_max = proposals->given_max = 0;
     proposals->sent_count = proposals->expired_count = 0;
     proposals->life = life;
 }

@@ -7,7 +7,8 @@
 //     CLUSTERDOWN: certainly not applied                    UNKNOWN: stays, without its command, until its number is resolved
 //
 // When the leader changes, all sent proposals are sent again, in order and with the same numbers. The space's dedup
-// table (space/dedup.h) makes sure that each takes effect once.
+// table (space/dedup.h) makes sure that each takes effect once. One that times out before any leader was given it
+// is dropped, and the later ones move up.
 //
 // A read behind unanswered writes of its connection takes a number too, but its entry is empty. The read runs on this
 // node when that entry is applied, so it costs the other nodes nothing.
@@ -52,6 +53,7 @@ typedef struct sk_proposals {
     uint64_t life;         // in which the numbers count (space.h)
     uint64_t answered_max; // the greatest number that has been answered
     uint64_t answered_to;  // all numbers up to here are resolved
+    uint64_t given_max;    // the greatest number that any leader has been given
     size_t sent_count;     // how many of `sent` the current leader has been given
     size_t expired_count;  // how many of `sent` are past their deadline
     sk_slab slab;          // holds the commands
