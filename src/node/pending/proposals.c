@@ -577,7 +577,6 @@ static void expire(sk_proposals *proposals)
         bool harmless = is_read(item) || (leaderless && i >= proposals->sent_count);
         settle(proposals, item, harmless ? undelivered(proposals) : sk_slice_text(maybe_ordered));
     }
-    drop_expired_not_given(proposals);
 }
 
 // The mergeable replica has begun a new life. What it ran in the old one may be lost, and is not run again.
@@ -633,6 +632,7 @@ bool sk_proposals_turn(sk_proposals *proposals)
     if (!proposals->waiting.count && !proposals->sent.count) return false;
     sk_ns now = proposals->env->now;
     expire(proposals);
+    drop_expired_not_given(proposals);
     begin_numbers(proposals);
     sk_node_id leader = reachable_leader(proposals);
     if (!leader) {
