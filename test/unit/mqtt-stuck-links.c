@@ -1,6 +1,9 @@
 // A link whose waiting rows exceed their quota holds up only a spool whose next message would add to them.
+#include <stdlib.h>
 #include "base/level.h"
 #include "site/broker/node/spool.h"
+#include "site/broker/state/waiting.h"
+#include "site/registry/state/table.h"
 #include "test/support/mqtt_site.h"
 
 enum { READING = 4 * KB, BACKLOG = 2 * QUOTA / READING };
@@ -298,6 +301,107 @@ static void an_accepted_command_reaches_all_its_links(void **state)
     close_site(s);
 }
 
+static void die(site *s, const char *topic, const char *payload)
+{
+    device *one = &s->devices[0];
+    dial(s, one, 1,
+         (sk_mqtt_connect){
+             .clean_start = true, .has_will = true, .will = {sk_slice_text(topic), sk_slice_text(payload), .qos = 1}});
+    UNTIL(s, one->accepted);
+    drop(s, one);
+    one->node = 0;
+    group_run(&s->g, 20 * SK_MS);
+}
+
+// Returns how many messages wait behind a key of the wrong type. No further one is accepted.
+static int block_link(site *s, const char *link, const char *blocking)
+{
+    char line[KB];
+    order(s, "SPACE ALTER default OPTION memory-max 1mb", "");
+    order(s, link, "");
+    order(s, blocking, "");
+    group_run(&s->g, SK_S);
+    snprintf(line, sizeof line, "MQTT PUBLISH up/bad %0900d", 1);
+    int accepted = 0;
+    while (accepted < 1000 && *ask_site(s, line) == '+') accepted++;
+    assert_in_range(accepted, 1, 999);
+    return accepted;
+}
+
+static void a_will_outlasts_a_full_quota(void **state)
+{
+    for (int level = SK_LEVEL_5; level <= SK_LEVEL_6; level++) {
+        site *s = open_with_ovens((uint16_t)level);
+        order(s, "TS.ADD other/up{id=pump} * 1", "");
+        block_link(s, "MQTT LINK up/+ SERIES other/up LABELS id", "SET other/up{id=bad} text");
+        die(s, "up/pump", "0");
+        order(s, "DEL other/up{id=bad}", "");
+        group_run(&s->g, 10 * SK_S);
+        order(s, "TS.GET other/up{id=pump}", level == SK_LEVEL_5 ? "+1\r\n" : "+0\r\n");
+        close_site(s);
+    }
+}
+
+static void so_does_the_registrys_word(void **state)
+{
+    site *s = open_with_ovens(0);
+    order(s, "MQTT LINK " SK_DEVICE_TOPICS "# STREAM other/s MAXLEN 1000", "");
+    block_link(s, "MQTT LINK up/+ STREAM other/s MAXLEN 1000", "SET other/s text");
+    order(s, "DEVICE ADD pump", "");
+    order(s, "DEVICE DESIRE pump '{\"mode\":\"eco\"}'", "");
+    order(s, "DEL other/s", "");
+    group_run(&s->g, 10 * SK_S);
+    order(s, "XREVRANGE other/s + - COUNT 1", "eco");
+    close_site(s);
+}
+
+// Its wills take several times the reserve. They are stuck one by one in the default space.
+static void a_flapping_device_leaves_room_for_other_wills(void **state)
+{
+    for (int is_own = 0; is_own < 2; is_own++) {
+        site *s = open_with_ovens(0);
+        char payload[KB];
+        if (is_own) block_link(s, "MQTT LINK up/+ SERIES up LABELS id", "SET up{id=bad} text");
+        else block_link(s, "MQTT LINK up/+ SERIES other/up LABELS id", "SET other/up{id=bad} text");
+        if (is_own) order(s, "MSET up{id=flaps} text up{id=pump} text", "");
+        for (int i = 1; i <= 200; i++) {
+            snprintf(payload, sizeof payload, "%0900d", i);
+            die(s, "up/flaps", payload);
+        }
+        die(s, "up/pump", payload);
+        order(s, is_own ? "DEL up{id=bad} up{id=flaps} up{id=pump}" : "DEL other/up{id=bad}", "");
+        group_run(&s->g, 10 * SK_S);
+        order(s, is_own ? "TS.GET up{id=flaps}" : "TS.GET other/up{id=flaps}", "+200\r\n");
+        order(s, is_own ? "TS.GET up{id=pump}" : "TS.GET other/up{id=pump}", "+200\r\n");
+        assert_int_equal(node_of(s, 2)->broker.totals.waiting_bytes, 0);
+        sk_mqtt_waiting_check(node_of(s, 2)->broker.keyspace);
+        close_site(s);
+    }
+}
+
+// Above the quota, the link would give up what it has acknowledged.
+static void wills_on_ever_new_topics_push_out_nothing(void **state)
+{
+    site *s = open_with_ovens(0);
+    char topic[32], payload[KB];
+    int accepted = block_link(s, "MQTT LINK up/+ STREAM s MAXLEN 1000", "SET s text");
+    snprintf(payload, sizeof payload, "%0900d", 0);
+    for (int i = 0; i < 200; i++) {
+        snprintf(topic, sizeof topic, "up/%d", i);
+        die(s, topic, payload);
+    }
+    assert_in_range(node_of(s, 2)->broker.totals.waiting_bytes, QUOTA / 4 * 3, QUOTA / 4 * 5);
+    sk_mqtt_waiting_check(node_of(s, 2)->broker.keyspace);
+    order(s, "DEL s", "");
+    group_run(&s->g, 10 * SK_S);
+    while (accepted--) {
+        order(s, "XRANGE s - + COUNT 1", "up/bad");
+        snprintf(payload, sizeof payload, "XTRIM s MAXLEN %ld", strtol(ask_site(s, "XLEN s") + 1, NULL, 10) - 1);
+        order(s, payload, "");
+    }
+    close_site(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -310,6 +414,10 @@ int main(void)
         cmocka_unit_test(qos_0_is_not_lost_for_the_rows_of_another_link),
         cmocka_unit_test(further_stuck_links_add_no_rows),
         cmocka_unit_test(an_accepted_command_reaches_all_its_links),
+        cmocka_unit_test(a_will_outlasts_a_full_quota),
+        cmocka_unit_test(so_does_the_registrys_word),
+        cmocka_unit_test(a_flapping_device_leaves_room_for_other_wills),
+        cmocka_unit_test(wills_on_ever_new_topics_push_out_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/level.h"
+#include "base/numbers.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/site_time.h"
 #include "site/series/state/free_time.h"
@@ -11,6 +12,7 @@
 enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
 enum { SHARES = 32, SHARE_BYTES_MAX = 64 * 1024 }; // so do these
 enum { TRIED_BYTES = 4096 };                       // and this: of a stuck payload for each entry, on average
+enum { RESERVE_PART = 4, LOOKED_BACK_MAX = 256 };  // and these: of the quota; rows
 
 uint32_t sk_mqtt_queue_of(sk_mqtt_route_name link)
 {
@@ -27,8 +29,22 @@ static uint32_t queue_for(sk_mqtt_route_name link, bool admitted)
 
 // ---- Rows ----
 
-// A row's flags are a bit for `admitted`, a byte for the basis, and then its distinct time.
-enum { SHARED_SHIFT = 9, LEAD_SHIFT };
+// A row's flags are a bit for `admitted`, seven for the basis, one for the reserve, and then its distinct time.
+enum { BASIS_MASK = 0x7f, RESERVE_SHIFT = 8, SHARED_SHIFT, LEAD_SHIFT };
+
+#define RESERVE_KEY SK_MQTT_NAME(TOTALS, sk_slice_text("reserve"))
+
+static uint64_t reserve_used(const sk_keyspace *keyspace)
+{
+    sk_value row;
+    return sk_mqtt_get(keyspace, RESERVE_KEY, &row) ? row.meta : 0;
+}
+
+static void set_reserve_used(sk_mqtt_change *change, uint64_t bytes)
+{
+    if (bytes) sk_mqtt_put(change, RESERVE_KEY, (sk_slice){0}, bytes);
+    else sk_mqtt_remove(change, RESERVE_KEY);
+}
 
 static void read_row(uint64_t queue, uint64_t sequence, const sk_value *row, sk_mqtt_waiting *out)
 {
@@ -38,7 +54,8 @@ static void read_row(uint64_t queue, uint64_t sequence, const sk_value *row, sk_
     out->write.time_ms = sk_read_varint(&reader);
     uint64_t flags = sk_read_varint(&reader);
     out->admitted = flags & 1;
-    out->write.timing.basis = (uint8_t)(flags >> 1);
+    out->write.timing.basis = flags >> 1 & BASIS_MASK;
+    out->reserve_bytes = flags >> RESERVE_SHIFT & 1 ? row->bytes.size + SK_MQTT_ROW_BYTES : 0;
     out->distinct = (sk_distinct_time){(uint32_t)(flags >> LEAD_SHIFT), flags >> SHARED_SHIFT & 1};
     out->write.link = sk_mqtt_route_parse(sk_read_sized(&reader));
     out->write.topic = sk_read_sized(&reader);
@@ -61,9 +78,11 @@ bool sk_mqtt_waiting_first(const sk_keyspace *keyspace, uint64_t from, sk_mqtt_w
     return true;
 }
 
-static void remove_row(sk_mqtt_change *change, uint32_t queue, uint64_t sequence)
+static void remove_row(sk_mqtt_change *change, const sk_mqtt_waiting *row)
 {
-    change->totals.waiting_bytes -= sk_mqtt_remove(change, SK_MQTT_KEY2(WAITING, queue, sequence)) + SK_MQTT_ROW_BYTES;
+    const sk_mqtt_key *key = SK_MQTT_KEY2(WAITING, row->queue, row->sequence);
+    change->totals.waiting_bytes -= sk_mqtt_remove(change, key) + SK_MQTT_ROW_BYTES;
+    if (row->reserve_bytes) set_reserve_used(change, reserve_used(change->keyspace) - row->reserve_bytes);
 }
 
 // The sequence up to which the queue's rows are stuck, or 0.
@@ -96,18 +115,20 @@ static uint64_t time_in_queue(sk_mqtt_change *change, uint32_t queue, uint64_t t
 }
 
 static void add_row(sk_mqtt_change *change, uint32_t queue, const sk_link_write *write, bool admitted,
-                    sk_distinct_time distinct)
+                    sk_distinct_time distinct, bool in_reserve)
 {
     uint64_t flags = (uint64_t)distinct.lead_ms << LEAD_SHIFT | (uint64_t)distinct.is_shared << SHARED_SHIFT;
     sk_buffer *value = &change->value;
     sk_buffer_clear(value);
     sk_write_varint(value, write->time_ms);
-    sk_write_varint(value, flags | (uint64_t)write->timing.basis << 1 | admitted);
+    sk_write_varint(value,
+                    flags | (uint64_t)in_reserve << RESERVE_SHIFT | (uint64_t)write->timing.basis << 1 | admitted);
     sk_write_sized(value, sk_mqtt_route_spell(&change->key, &write->link));
     sk_write_sized(value, write->topic);
     sk_buffer_append_slice(value, write->payload);
     sk_mqtt_put(change, SK_MQTT_KEY2(WAITING, queue, ++change->totals.sequence), sk_buffer_slice(value), write->bound);
     change->totals.waiting_bytes += value->size + SK_MQTT_ROW_BYTES;
+    if (in_reserve) set_reserve_used(change, reserve_used(change->keyspace) + value->size + SK_MQTT_ROW_BYTES);
 }
 
 static bool find_route(const sk_keyspace *keyspace, sk_mqtt_route_name link, sk_value *out)
@@ -133,14 +154,19 @@ static uint64_t present_id(const sk_keyspace *keyspace, const sk_link_write *wri
     return sk_link_id(found ? sk_mqtt_route_parse(row.bytes) : write->link);
 }
 
+static bool rows_exceed(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, uint64_t bound)
+{
+    return totals->waiting_bytes > bound && sk_minus(totals->waiting_bytes, reserve_used(keyspace)) > bound;
+}
+
 bool sk_mqtt_waiting_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
 {
-    return totals->waiting_bytes > sk_mqtt_bytes_max(keyspace);
+    return rows_exceed(keyspace, totals, sk_mqtt_bytes_max(keyspace));
 }
 
 static bool is_short_of_room(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
 {
-    return totals->waiting_bytes > sk_mqtt_bytes_max(keyspace) / 4 * 3;
+    return rows_exceed(keyspace, totals, sk_mqtt_bytes_max(keyspace) / 4 * 3);
 }
 
 // A link that works has some rows too, for a moment.
@@ -172,6 +198,50 @@ bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *
     sk_buffer_deinit(&found);
     sk_buffer_deinit(&key);
     return refuses;
+}
+
+// ---- The reserve ----
+
+static void note_drop(sk_mqtt_change *change, const sk_link_write *write)
+{
+    sk_slice why = sk_slice_text("too many messages wait for links");
+    sk_link_note(change, write->level, sk_link_id(write->link),
+                 (sk_link_news){SK_LINK_FAILED, write->topic, .reason = why});
+}
+
+static bool previous_row(sk_mqtt_scan *scan, uint32_t queue, sk_mqtt_waiting *out)
+{
+    sk_slice key;
+    if (!sk_tree_previous(&scan->cursor, &key, &scan->value) || key.size != scan->prefix_size + 8 ||
+        memcmp(key.data, scan->prefix, scan->prefix_size) != 0)
+        return false;
+    read_row(queue, sk_mqtt_key_number(key.data + scan->prefix_size), &scan->value, out);
+    return true;
+}
+
+// False: it has no room. Once it is half full, the write replaces the last one of its topic. A device that keeps
+// failing has that among the queue's last rows.
+static bool make_room_in_reserve(sk_mqtt_change *change, uint32_t queue, const sk_link_write *write)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    uint64_t used = reserve_used(keyspace), reserve = sk_mqtt_bytes_max(keyspace) / RESERVE_PART;
+    if (used < reserve / 2) return true;
+    sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY2(WAITING, queue, UINT64_MAX), 1);
+    sk_mqtt_waiting row, before;
+    for (size_t i = 0; i < LOOKED_BACK_MAX && previous_row(&scan, queue, &row); i++) {
+        if (!row.reserve_bytes || !sk_slice_equal(row.write.topic, write->topic) ||
+            sk_link_id(row.write.link) != sk_link_id(write->link))
+            continue;
+        if (used - row.reserve_bytes >= reserve) return false;
+        if (row.sequence == stuck_to(keyspace, queue)) {
+            if (previous_row(&scan, queue, &before)) mark_stuck(change, queue, before.sequence);
+            else sk_mqtt_remove(change, SK_MQTT_KEY1(STUCK, queue));
+        }
+        remove_row(change, &row);
+        note_drop(change, write);
+        return true;
+    }
+    return used < reserve;
 }
 
 // ---- Writing to this space ----
@@ -271,10 +341,10 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
         is_stuck = outcome != SK_LINK_LOCKED && can_be_stuck(write.level, write.link, message->admitted);
     }
     if (sk_link_leaves_out(&write)) return;
-    if (!owed && is_short_of_room(keyspace, &change->totals) && exceeds_share(keyspace, queue, true)) {
-        sk_link_note(
-            change, write.level, sk_link_id(write.link),
-            (sk_link_news){SK_LINK_FAILED, write.topic, .reason = sk_slice_text("too many messages wait for links")});
+    bool lacks_room = !owed && is_short_of_room(keyspace, &change->totals) && exceeds_share(keyspace, queue, true);
+    bool may_use_reserve = !message->arrived_ms && write.level >= SK_LEVEL_6;
+    if (lacks_room && !(may_use_reserve && make_room_in_reserve(change, queue, &write))) {
+        note_drop(change, &write);
         return;
     }
     sk_distinct_time distinct = {0};
@@ -282,7 +352,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
         write.time_ms = time_in_queue(change, queue, write.time_ms);
         if (write.level >= SK_LEVEL_6) distinct = sk_mqtt_distinct_time(change, &write, is_spooled);
     }
-    add_row(change, queue, &write, message->admitted, distinct);
+    add_row(change, queue, &write, message->admitted, distinct, lacks_room);
     // Above the quota it is looked at once more, since it may have to be given up.
     if (is_stuck && !sk_mqtt_waiting_is_full(keyspace, &change->totals))
         mark_stuck(change, queue, change->totals.sequence);
@@ -387,7 +457,7 @@ static bool give_up_row(sk_mqtt_change *change, uint32_t queue, uint64_t after)
     if (sk_mqtt_link_exists(keyspace, row.write.link))
         sk_link_note(change, row.write.level, present_id(keyspace, &row.write),
                      (sk_link_news){SK_LINK_FAILED, row.write.topic, .reason = why});
-    remove_row(change, queue, row.sequence);
+    remove_row(change, &row);
     if (row.sequence == stuck_to(keyspace, queue)) sk_mqtt_remove(change, SK_MQTT_KEY1(STUCK, queue));
     return true;
 }
@@ -420,7 +490,7 @@ static bool try_row(sk_mqtt_change *change, uint32_t queue, uint64_t after)
         mark_stuck(change, queue, row.sequence);
         return true;
     }
-    remove_row(change, queue, row.sequence);
+    remove_row(change, &row);
     if (was_stuck) sk_mqtt_remove(change, SK_MQTT_KEY1(STUCK, queue));
     return true;
 }
@@ -486,15 +556,19 @@ void sk_mqtt_waiting_written(sk_mqtt_change *change, uint64_t queue, uint64_t se
     sk_mqtt_waiting first;
     if (queue > UINT32_MAX || !(queue & SK_MQTT_QUEUE_FOREIGN)) return;
     while (sk_mqtt_waiting_after(change->keyspace, (uint32_t)queue, 0, &first) && first.sequence <= sequence)
-        remove_row(change, first.queue, first.sequence);
+        remove_row(change, &first);
 }
 
 void sk_mqtt_waiting_check(const sk_keyspace *keyspace)
 {
-    uint64_t bytes = 0;
-    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(WAITING), 0); sk_mqtt_scan_next(&scan);)
+    uint64_t bytes = 0, reserve_bytes = 0;
+    sk_mqtt_waiting row;
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(WAITING), 0); sk_mqtt_scan_next(&scan);) {
+        read_row(scan.number, 0, &scan.value, &row);
         bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
-    SK_ASSERT(bytes == sk_mqtt_totals_of(keyspace).waiting_bytes);
+        reserve_bytes += row.reserve_bytes;
+    }
+    SK_ASSERT(bytes == sk_mqtt_totals_of(keyspace).waiting_bytes && reserve_bytes == reserve_used(keyspace));
     for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(STUCK), 0); sk_mqtt_scan_next(&scan);)
         SK_ASSERT(sk_mqtt_get(keyspace, SK_MQTT_KEY2(WAITING, scan.number, scan.value.meta), &(sk_value){0}));
 }

@@ -13,11 +13,15 @@
 //
 //     STUCK     queue -> the sequence of its last stuck row; all rows before that are stuck too
 //     WAITING   queue, sequence -> varints: time, flags; sized: the link's row, the topic; the payload
+//     TOTALS    "reserve" -> the bytes of the rows in the reserve, if there are any
 //
 // The rows' quota is a quarter of memory-max. From three quarters of it on, a queue that has more than a small share
 // refuses those who can be told so (sk_mqtt_waiting_refuses); the rest is for the other queues, and for spools. What has
-// been or will be acknowledged is never dropped for room; a will is. From level 6 on there is one exception: above the
+// been or will be acknowledged is never dropped for room. From level 6 on there is one exception: above the
 // whole quota, such a queue gives up rows that meet a wrong type: its oldest, or new ones if the first waits for room.
+//
+// Nobody can be refused for a will or a message of the registry. From level 6 on, those then wait in the *reserve*, a
+// further quarter of the quota. It does not count towards that, so they hold up no spool and push out no other row.
 #ifndef SK_SITE_BROKER_STATE_WAITING_H
 #define SK_SITE_BROKER_STATE_WAITING_H
 
@@ -31,6 +35,7 @@ typedef struct sk_mqtt_waiting {
     uint32_t queue;
     uint64_t sequence;
     bool admitted;
+    uint64_t reserve_bytes; // 0: it is not in the reserve
     sk_distinct_time distinct;
     sk_link_write write; // borrows from the table
 } sk_mqtt_waiting;
