@@ -410,7 +410,7 @@ static void and_after_the_log_has_caught_up_during_a_voters_restart(void **state
 }
 
 // Another program takes every byte, and also the log's reserve when that is given up.
-static void the_only_copy_keeps_deleted_history_until_a_snapshot_fits(void **state)
+static uint64_t lower_history_max_without_a_free_byte(void)
 {
     open_site((uint64_t[]){20000, 0});
     add(0, 120);
@@ -425,10 +425,35 @@ static void the_only_copy_keeps_deleted_history_until_a_snapshot_fits(void **sta
     MUST(say("SPACE ALTER default OPTION history-max 100kb"));
     pass(100);
     assert_true(*say("SET k 1") == '-' && history->files.bytes == files && !HAS_TROUBLE(1, history_damaged));
+    return files;
+}
+
+static void the_only_copy_keeps_deleted_history_until_a_snapshot_fits(void **state)
+{
+    uint64_t files = lower_history_max_without_a_free_byte();
+    const sk_history *history = engine_of(1)->history;
     leave_room(1, sim_disk_used(site.gateways[1].disk) + sk_next_snapshot_size(&engine_of(1)->space));
     pass(3);
     MUST(say("SET k 1"));
     assert_true(history->files.bytes < files / 4);
+}
+
+static void a_deletion_that_has_freed_nothing_can_be_undone(void **state)
+{
+    for (int restarts = 0; restarts < 2; restarts++) {
+        lower_history_max_without_a_free_byte();
+        assert_string_equal(say("TS.RANGE s 0 0"), "*0\r\n");
+        if (restarts) sim_gateway_power_off(&site.gateways[1]);
+        leave_room(1, 20000 * KIB);
+        if (restarts) sim_gateway_start(&site.gateways[1]);
+        pass(20);
+        MUST(say("SPACE ALTER default OPTION history-max 10mb"));
+        pass(5);
+        MUST(say("TS.UNDO 1"));
+        assert_non_null(strstr(say("TS.INFO s"), ":240000\r\n"));
+        assert_memory_equal(say("TS.RANGE s 0 0"), "*1", 2);
+        close_site(state);
+    }
 }
 
 #define TEST(name) cmocka_unit_test_teardown(name, close_site)
@@ -452,6 +477,7 @@ int main(void)
         TEST(a_full_log_does_not_wait_for_files_that_a_start_has_found_unused),
         TEST(a_start_deletes_an_older_snapshot),
         TEST(the_only_copy_keeps_deleted_history_until_a_snapshot_fits),
+        cmocka_unit_test(a_deletion_that_has_freed_nothing_can_be_undone),
         TEST(the_log_of_a_diverged_replica_leaves_room_for_a_peers_history),
         TEST(so_does_that_of_one_that_has_shed_its_own),
         TEST(but_not_if_the_majority_needs_that_log),

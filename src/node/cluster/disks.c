@@ -192,7 +192,15 @@ static sk_disk_load load_of(const sk_space *space)
     return load;
 }
 
-static void order_bound(sk_space *space, const sk_health *health)
+// The only copy frees files by a snapshot alone. This size is too low on purpose, since dropping may shrink that a lot.
+static bool can_dropping_free(const sk_disks *disks, const sk_space *space, size_t holders)
+{
+    enum { BLOCK = 4096 };
+    uint64_t least = sk_min(space->kind->facts(space->machine).bytes, sk_engine_of(space)->snapshot.size) / 8;
+    return holders > 1 || disks->free >= least + BLOCK;
+}
+
+static void order_bound(const sk_disks *disks, sk_space *space, const sk_health *health)
 {
     sk_history *history = history_of(space);
     sk_env *env = space->env;
@@ -200,8 +208,11 @@ static void order_bound(sk_space *space, const sk_health *health)
     if (space->applied_epoch != space->status.epoch || env->stopping) return;
     const sk_keyspace *keyspace = history->keyspace;
     sk_disk_holder holders[SK_NODES_MAX];
+    size_t count = list_holders(space, health, holders);
+    // A lower bound would empty the trash for nothing.
+    if (!can_dropping_free(disks, space, count)) return;
     sk_disk_bound now = space->controls.disk;
-    sk_disk_bound next = sk_disk_bound_next(now, load_of(space), holders, list_holders(space, health, holders));
+    sk_disk_bound next = sk_disk_bound_next(now, load_of(space), holders, count);
     // Disks with room to spare cause no entries. Files may hold more than history-max, if that was lowered.
     if (next.majority >= keyspace->limits.history_max && next.majority / 2 >= history->files.bytes)
         next.majority = UINT64_MAX;
@@ -410,5 +421,5 @@ void sk_disks_turn(sk_disks *disks, sk_engines *engines, sk_health *health)
     if (is_due || is_tight) keep_last_room(disks, engines, health);
     if (!is_due && !lacks_first_bound(engines->spaces->list[SK_SPACE_DEFAULT], health)) return;
     if (is_due) disks->looked_at = now;
-    for (size_t i = 0; i < engines->spaces->count; i++) order_bound(engines->spaces->list[i], health);
+    for (size_t i = 0; i < engines->spaces->count; i++) order_bound(disks, engines->spaces->list[i], health);
 }
