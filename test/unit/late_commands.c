@@ -451,7 +451,7 @@ static void a_retained_start_yields_at_each_subscription(void **state)
         pass_seconds(10);
         cut_out("off");
         subscribe_again();
-        end_with(is_logged ? "ON 1 OFF 1 OFF " : "ON OFF OFF ");
+        end_with(is_logged ? "ON 1 OFF OFF " : "ON OFF OFF ");
     }
 }
 
@@ -472,15 +472,77 @@ static void retain_and_cut_out(const char *payload)
 
 static void a_reconnecting_device_is_not_pulsed(void **state)
 {
-    retain_and_cut_out("ON");
-    for (int i = 0; i < 3; i++) subscribe_again();
-    end_with("OFF OFF OFF ");
+    static const char *const starts[] = {"ON", "on", "1", "true", "True", "TOGGLE"};
+    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++) {
+        retain_and_cut_out(starts[i]);
+        for (int times = 0; times < 3; times++) subscribe_again();
+        end_with("OFF OFF OFF ");
+    }
+}
+
+static void only_what_says_more_than_a_start_is_delivered(void **state)
+{
+    static const char json[] = "SEND on '{\"s\":\"ON\"}' SEND off '{\"s\":\"OFF\"}'";
+    static const struct {
+        const char *sends, *retained, *expected;
+    } cases[] = {
+        {json, "{ \"s\": true }", "{\"s\":\"OFF\"} "},
+        {json, "ON", "{\"s\":\"OFF\"} "},
+        {json, "{\"fan\":\"ON\"}", "{\"fan\":\"ON\"} {\"s\":\"OFF\"} "},
+        {json, "{\"s\":1,\"fan\":1}", "{\"s\":1,\"fan\":1} {\"s\":\"OFF\"} "},
+        {"SEND on ON SEND off OFF", "{\"fan\":1}", "{\"fan\":1} OFF "},
+        {"SEND on 1 SEND off 0", "ON", "0 "},
+        {"SEND on 3 SEND off 2", "1", "1 2 "}, // it may be another channel's
+        {"SEND off 0 SEND * '{{ value }}'", "40", "0 "},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char line[160];
+        open_at(0);
+        snprintf(line, sizeof line, SWITCH "%s", cases[i].sends);
+        order(line);
+        snprintf(line, sizeof line, "MQTT PUBLISH edge/heater '%s' QOS 1 RETAIN", cases[i].retained);
+        order(line);
+        pass_seconds(1);
+        *heard = 0;
+        cut_out("off");
+        *heard = 0;
+        subscribe_again();
+        end_with(cases[i].expected);
+    }
+}
+
+// The device acknowledges the command, and its connection ends before it has read anything else.
+static void hear_and_leave(device *self, const sk_mqtt_publish *message)
+{
+    hear(self, message);
+    if (message->qos) sk_mqtt_put_ack(&self->c.input, SK_MQTT_5, SK_MQTT_PUBACK, message->id, SK_MQTT_SUCCESS);
+    sk_buffer_append(&self->c.input, "\xe0", 2); // DISCONNECT
+    self->hear = NULL;
+    self->mute = true;
+}
+
+static void a_window_of_one_loses_no_stop(void **state)
+{
+    for (int breaks = 1; breaks <= 2; breaks++) {
+        retain_and_cut_out("go");
+        for (int i = 0; i < breaks; i++) {
+            heater->mute = i == 0 && breaks == 2;
+            heater->hear = heater->mute ? hear : hear_and_leave;
+            join(s, heater, 1, true, 1);
+            if (i == 0) subscribe(s, heater, "edge/heater", 1, 0);
+            pass_seconds(1);
+        }
+        heater->hear = hear;
+        heater->mute = false;
+        join(s, heater, 1, true, 1);
+        end_with(breaks == 1 ? "go OFF " : "go OFF OFF ");
+    }
 }
 
 static void a_resumed_session_ends_on_the_stop(void **state)
 {
     for (int is_known = 0; is_known < 2; is_known++) {
-        retain_and_cut_out(is_known ? "ON" : "1");
+        retain_and_cut_out(is_known ? "ON" : "go");
         join(s, heater, 1, true, 0);
         heater->mute = true;
         subscribe(s, heater, "edge/heater", 1, 0);
@@ -488,7 +550,7 @@ static void a_resumed_session_ends_on_the_stop(void **state)
         *heard = 0;
         heater->mute = false;
         join(s, heater, 1, true, 0);
-        end_with(is_known ? "OFF " : "1 OFF ");
+        end_with(is_known ? "OFF " : "go OFF ");
     }
 }
 
@@ -512,7 +574,7 @@ static void a_subscriptions_stop_is_flagged_as_retained(void **state)
 static void a_resumed_stop_has_the_qos_of_its_start(void **state)
 {
     open_at(0);
-    order("MQTT PUBLISH edge/heater 1 QOS 2 RETAIN");
+    order("MQTT PUBLISH edge/heater go QOS 2 RETAIN");
     cut_out("off");
     join(s, heater, 1, true, 0);
     heater->mute = true;
@@ -527,11 +589,11 @@ static void a_resumed_stop_has_the_qos_of_its_start(void **state)
 
 static void the_stop_passes_other_retained_messages(void **state)
 {
-    retain_and_cut_out("1");
+    retain_and_cut_out("go");
     order("MQTT PUBLISH edge/lamp x QOS 1 RETAIN");
     join(s, heater, 1, false, 1);
     subscribe(s, heater, "edge/#", 1, 0);
-    end_with("1 OFF x ");
+    end_with("go OFF x ");
 }
 
 static void each_channel_of_a_topic_gets_its_stop(void **state)
@@ -550,7 +612,7 @@ static void each_channel_of_a_topic_gets_its_stop(void **state)
 static void a_full_queue_takes_the_stop(void **state)
 {
     static const char ballast[PAYLOAD_MAX];
-    retain_and_cut_out("1");
+    retain_and_cut_out("go");
     join(s, heater, 1, false, 1);
     join(s, panel, 1, false, 0);
     subscribe(s, heater, "bulk", 1, 0);
@@ -570,7 +632,7 @@ static void a_full_queue_takes_the_stop(void **state)
     heater->mute = false;
     sk_mqtt_put_ack(&heater->c.input, SK_MQTT_5, SK_MQTT_PUBACK, sk_mqtt_inflight(sender, 0)->id, SK_MQTT_SUCCESS);
     pass_seconds(5);
-    assert_memory_equal(heard, "1 OFF ", 6);
+    assert_memory_equal(heard, "go OFF ", 7);
     close_site(s);
 }
 
@@ -658,6 +720,8 @@ int main(void)
         cmocka_unit_test(a_timely_start_against_a_cut_out_stands_and_is_told),
         cmocka_unit_test(a_retained_start_yields_at_each_subscription),
         cmocka_unit_test(a_reconnecting_device_is_not_pulsed),
+        cmocka_unit_test(only_what_says_more_than_a_start_is_delivered),
+        cmocka_unit_test(a_window_of_one_loses_no_stop),
         cmocka_unit_test(a_resumed_session_ends_on_the_stop),
         cmocka_unit_test(a_subscriptions_stop_is_flagged_as_retained),
         cmocka_unit_test(a_resumed_stop_has_the_qos_of_its_start),

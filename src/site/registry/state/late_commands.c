@@ -1,9 +1,11 @@
 #include "site/registry/state/late_commands.h"
 
 #include <stdio.h>
+#include "base/json_read.h"
 #include "mqtt/topic.h"
 #include "redis/keyspace/site_time.h"
 #include "site/broker/state/publish.h"
+#include "site/registry/format/wish.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/last_stop.h"
 #include "site/registry/state/motors.h"
@@ -42,6 +44,39 @@ static bool is_start(const sk_keyspace *keyspace, sk_slice id, sk_slice key, con
         if (sk_slice_equal(sent, payload) && !sk_motor_word_halts(keyspace, id, key, text)) return true;
     }
     return false;
+}
+
+// Takes a payload for one word: itself, or the value of its only member. `name` is that member's, or empty.
+static void read_word(sk_slice payload, sk_slice *name, char word[SK_ORDER_VALUE_SIZE])
+{
+    sk_slice json, value;
+    *name = (sk_slice){0};
+    *word = 0;
+    if (sk_json_read(payload, &json) && sk_json_type_of(json) == SK_JSON_OBJECT) {
+        if (sk_json_next(&json, name, &value) && !sk_json_next(&json, NULL, &(sk_slice){0}))
+            sk_switch_word(value, word);
+    } else if (payload.size < SK_ORDER_VALUE_SIZE) {
+        *sk_slice_put((uint8_t *)word, payload) = 0;
+    }
+}
+
+// A device that is stopped by a plain word also takes other spellings of a start, such as 1 or true for ON. Where the
+// stop is a code, such as 2, they may be another channel's.
+static bool is_plain_start(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity,
+                           sk_slice payload, sk_slice stop)
+{
+    char word[SK_ORDER_VALUE_SIZE], stop_word[SK_ORDER_VALUE_SIZE];
+    sk_slice name, stop_name;
+    read_word(payload, &name, word);
+    read_word(stop, &stop_name, stop_word);
+    if (!sk_word_stops(stop_word) || (name.size && !sk_slice_equal(name, stop_name))) return false;
+    sk_buffer command = {0};
+    sk_slice text = sk_slice_text(word);
+    bool starts = sk_words_agree(word, "on") || sk_slice_equal_nocase(text, "true") ||
+                  sk_slice_equal_nocase(text, "toggle") ||
+                  (sk_entity_command(entity, text, &command) && !sk_motor_word_halts(keyspace, id, key, word));
+    sk_buffer_deinit(&command);
+    return starts;
 }
 
 // Something else has started the switch since, such as a hand, so a repeat would undo that.
@@ -132,7 +167,8 @@ bool sk_late_commands_find_stops(const sk_keyspace *keyspace, const sk_mqtt_mess
             sk_slice_equal(message->payload, sk_buffer_slice(&payload)))
             continue;
         sk_write_sized(stops, sk_buffer_slice(&payload));
-        starts |= is_start(keyspace, id, key, &entity, message->payload);
+        starts |= is_start(keyspace, id, key, &entity, message->payload) ||
+                  is_plain_start(keyspace, id, key, &entity, message->payload, sk_buffer_slice(&payload));
     }
     sk_buffer_deinit(&payload);
     return starts;
