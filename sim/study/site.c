@@ -179,6 +179,7 @@ void sim_gateway_start(sim_gateway *gateway)
     gateway->wake_at = SK_NEVER;
     sim_disk_time(gateway->disk, site->now);
     int error = sk_identity_load(sim_disk_face(gateway->disk), &identity);
+    if (sim_disk_file(gateway->disk, "stopped").data) sk_identity_load_stop(sim_disk_face(gateway->disk), &identity);
     if (!error)
         error = sk_node_open(&gateway->node, &gateway->config, &identity, &gateway->host, sim_disk_face(gateway->disk),
                              &site->sink, site->now, problem, sizeof problem);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "base/error.h"
+#include "store/damage_marker.h"
 #include "store/snapshot_format.h"
 
 enum { READ_PIECE = 256 << 10 };
@@ -55,24 +56,9 @@ int sk_snapshot_read(sk_disk *disk, const sk_identity *identity, const sk_snapsh
     return parse_file(disk, identity, info, chunk, context, NULL);
 }
 
-// Creates the damage marker (store/wal.h). Without it a log whose snapshot is gone would look new, and the replica
-// would vote with an empty log (D14).
-static int mark_damaged(sk_disk *disk)
-{
-    int error = run(disk, (sk_disk_request){.op = SK_DISK_MAKE_FOLDER, .name = "wal"});
-    if (!error) error = run(disk, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER});
-    if (error) return error;
-    sk_disk_request request = {.op = SK_DISK_CREATE, .name = "wal/damaged"};
-    error = (int)sk_disk_run(disk, &request);
-    if (error) return error;
-    error = run(disk, (sk_disk_request){.op = SK_DISK_SYNC, .file = request.file});
-    (void)run(disk, (sk_disk_request){.op = SK_DISK_CLOSE, .file = request.file});
-    return error ? error : run(disk, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER, .name = "wal"});
-}
-
 int sk_snapshot_set_aside(sk_disk *disk, const sk_snapshot_info *info, sk_log_sink *sink)
 {
-    int error = mark_damaged(disk);
+    int error = sk_damage_mark_snapshot(disk, info->space);
     if (error) return error;
     sk_log(sink, SK_LOG_ERROR, "msg=\"damaged snapshot set aside under lost/\" space=%" PRIu32 " position=%" PRIu64,
            info->space, info->position);

@@ -146,6 +146,58 @@ static void nor_does_it_make_a_damaged_own_space_look_whole(void **state)
     }
 }
 
+static void spoil_snapshot_of(uint32_t id)
+{
+    char name[SK_DISK_NAME_MAX];
+    MUST(say("SET k kept"));
+    MUST(say("BGSAVE"));
+    pass(5);
+    MUST(say("SET own/k the-first"));
+    pass(1);
+    MUST(say("SET k %03000d", 0));
+    MUST(say("SET k the-last"));
+    const sk_space *space = sk_spaces_find(&site.gateways[1].node->spaces, id);
+    sk_snapshot_name(name, "snap", id, sk_engine_of(space)->snapshot.position, "snap");
+    assert_true(sim_disk_zero_sector(site.gateways[1].disk, name, 0));
+}
+
+static void a_damaged_snapshot_stops_no_other_space(void **state)
+{
+    for (sk_ns after = 0; after < 5 * SK_S; after = 2 * after + SK_MS) {
+        open_site_with_own_space();
+        spoil_snapshot_of(SK_SPACE_DEFAULT);
+        sim_gateway_power_off(&site.gateways[1]);
+        sim_gateway_start(&site.gateways[1]);
+        sim_site_run(&site, after);
+        cut_power_after(0);
+        pass(5);
+        assert_string_equal(say("GET own/k"), "$9\r\nthe-first\r\n");
+        MUST(say("SET own/k later"));
+        assert_true(is_told("loss", "of any age may be lost"));
+        close_site(state);
+    }
+}
+
+static void but_its_own_does_and_so_does_further_damage(void **state)
+{
+    enum { OWN_SNAPSHOT, LOG_TOO, LOG_LATER, OLDER_LOG, KINDS };
+    for (int kind = 0; kind < KINDS; kind++) {
+        sim_gateway *gateway = &site.gateways[1];
+        open_site_with_own_space();
+        spoil_snapshot_of(kind == OWN_SNAPSHOT ? SK_SPACE_FIRST_ID : SK_SPACE_DEFAULT);
+        if (kind != LOG_TOO) {
+            sim_gateway_power_off(gateway);
+            if (kind == OLDER_LOG) assert_int_equal(sk_identity_end_run(sim_disk_face(gateway->disk), 100000), 0);
+            sim_gateway_start(gateway);
+        }
+        if (kind == LOG_TOO || kind == LOG_LATER) start_with_log_spoilt_at("the-first");
+        cut_power_after(0);
+        pass(10);
+        assert_true(is_told("store/own", "force-primary"));
+        close_site(state);
+    }
+}
+
 static void a_full_disk_hides_no_missing_snapshot(void **state)
 {
     open_site_with_own_space();
@@ -183,6 +235,8 @@ int main(void)
         TEST(nor_does_it_hide_a_missing_snapshot),
         cmocka_unit_test(nor_does_it_stop_an_intact_own_space),
         cmocka_unit_test(nor_does_it_make_a_damaged_own_space_look_whole),
+        cmocka_unit_test(a_damaged_snapshot_stops_no_other_space),
+        cmocka_unit_test(but_its_own_does_and_so_does_further_damage),
         TEST(a_full_disk_hides_no_missing_snapshot),
         TEST(a_torn_last_write_is_no_loss),
         TEST(what_peers_refill_is_no_loss),

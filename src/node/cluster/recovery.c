@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include "node/engine/snapshot_job.h"
+#include "store/damage_marker.h"
 
 static const sk_ns telling_time = 60 * SK_S; // by then the alarm of a loss is in the log
 
@@ -31,13 +32,14 @@ static int make_folders(sk_cluster *cluster)
     return 0;
 }
 
-static int restore_spaces(sk_cluster *cluster, bool *lost)
+static int restore_spaces(sk_cluster *cluster, size_t *lost, uint32_t *last_lost)
 {
     for (size_t i = 0; i < cluster->spaces->count; i++) {
         int error = sk_snapshot_job_restore(sk_engine_of(cluster->spaces->list[i]));
         if (error == SK_ECORRUPT) {
             // No intact snapshot is left: start empty, without a vote, and refill.
-            *lost = true;
+            ++*lost;
+            *last_lost = cluster->spaces->list[i]->id;
             sk_log(cluster->env->sink, SK_LOG_ERROR,
                    "msg=\"snapshot damaged and set aside: refilling from peers\" space=%s",
                    cluster->spaces->list[i]->name);
@@ -89,11 +91,30 @@ static void note_loss(sk_cluster *cluster, bool lacks_snapshot)
     if (lacks_snapshot) cluster->lineage.record.loss_boot = cluster->env->identity.boot;
 }
 
+// The very last batch is empty (sk_wal_conclude), so its loss means nothing.
+static bool log_ends_before_last_stop(const sk_cluster *cluster)
+{
+    return cluster->engines->found.last_batch + 1 < cluster->env->identity.stopped_at;
+}
+
+// The one space that damage has reached, or the system space if it may have reached all. A node with peers doubts all
+// its replicas: after damage they cannot tell whether its directory was put back (sk_lineage_start).
+static uint32_t reach_of_damage(const sk_cluster *cluster, size_t lost, uint32_t last_lost)
+{
+    if (cluster->members->peer_count || !cluster->engines->found.damaged) return SK_SPACE_SYSTEM;
+    int64_t only = sk_damage_only_space(cluster->env->disk);
+    if (only < 0 || lost > 1 || (lost && last_lost != only)) return SK_SPACE_SYSTEM;
+    if (!log_ends_before_last_stop(cluster)) return (uint32_t)only;
+    (void)sk_damage_mark_snapshot(cluster->env->disk, SK_SPACE_SYSTEM); // the next start will not know of that stop
+    return SK_SPACE_SYSTEM;
+}
+
 static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
 {
-    bool lost = false;
+    size_t lost = 0;
+    uint32_t last_lost = 0;
     int error = make_folders(cluster);
-    if (!error) error = restore_spaces(cluster, &lost);
+    if (!error) error = restore_spaces(cluster, &lost, &last_lost);
     if (error) {
         snprintf(problem, problem_size, "the directory cannot be used: %s", sk_error_text(error));
         return error;
@@ -117,12 +138,14 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
     cluster->spaces->cache.damaged |= cluster->spaces->cache.absent && cluster->engines->found.damaged;
     sk_unlisted_forget_dropped(cluster);
     sk_unlisted_in_snapshots(cluster, true);
+    uint32_t reach = reach_of_damage(cluster, lost, last_lost);
     bool lacks_snapshot = lost;
     for (size_t i = 0; i < cluster->spaces->count; i++) {
         bool found = cluster->spaces->cache.damaged && cluster->spaces->list[i]->id >= SK_SPACE_FIRST_ID;
         bool gone = misses_snapshot(cluster, cluster->spaces->list[i]);
+        bool is_reached = reach == SK_SPACE_SYSTEM || reach == cluster->spaces->list[i]->id;
         sk_engine_start(sk_engine_of(cluster->spaces->list[i]),
-                        cluster->engines->found.damaged || lost || found || gone);
+                        ((cluster->engines->found.damaged || lost) && is_reached) || found || gone);
         sk_engine_tell_options(sk_engine_of(cluster->spaces->list[i]));
         sk_engine_tell_seats(sk_engine_of(cluster->spaces->list[i]));
         lacks_snapshot |= gone;
@@ -158,13 +181,11 @@ static int start(sk_cluster *cluster, uint64_t boot_seen, char *problem, size_t 
     return recover(cluster, problem, problem_size);
 }
 
-// A log that is intact but ends before the last clean stop was put back from a backup. The very last batch is empty
-// (sk_wal_conclude), so its loss means nothing.
+// A log that is intact but ends before the last clean stop was put back from a backup.
 static bool log_was_put_back(const sk_cluster *cluster)
 {
     if (sk_lineage_needs_new_mark(&cluster->lineage)) return true; // a peer has noticed it
-    const sk_wal_found *found = &cluster->engines->found;
-    return !found->damaged && found->last_batch + 1 < cluster->env->identity.stopped_at;
+    return !cluster->engines->found.damaged && log_ends_before_last_stop(cluster);
 }
 
 int sk_cluster_recover(sk_cluster *cluster, char *problem, size_t problem_size)
