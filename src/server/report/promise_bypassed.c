@@ -76,6 +76,7 @@ static void find_read(const sk_keyspace *keyspace, bypassed_input *list, size_t 
 static const char *cause_text(enum sk_bypass_cause cause)
 {
     if (cause == SK_BYPASS_EDIT) return "was left out after an edit of its link or reading";
+    if (cause == SK_BYPASS_RENAMED) return "had a new field in its place";
     return cause == SK_BYPASS_GARBLED ? "had broken JSON" : "had another form";
 }
 

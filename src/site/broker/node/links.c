@@ -12,6 +12,7 @@
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/waiting.h"
 #include "site/broker/state/bypassed.h"
+#include "site/broker/state/entity_link.h"
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
 #include "redis/keyspace/recall.h"
@@ -121,14 +122,29 @@ static bool is_ours(const sk_mqtt_route *route, const sk_mqtt_message *message)
     return origin_follows(route->kind, message) && (!message->arrived_ms || route->number <= message->heard);
 }
 
-enum sk_mqtt_bypass sk_mqtt_bypass_of(sk_broker *broker, const sk_mqtt_message *message)
+// Admitting needs the write anyway, so the message is not read once more for this.
+static bool may_create_series(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes routes)
+{
+    sk_value row;
+    for (size_t i = 0; i < routes.count; i++) {
+        const sk_mqtt_route *route = &routes.list[i];
+        if (route->kind != SK_MQTT_ROUTE_SERIES || !row_of(broker, route, &row)) continue;
+        linked one = linked_at(broker, message, route, &row);
+        if (!sk_link_is_of_entities(one.write.link) && make_write(broker, &one, &(sk_slice){0}).may_create) return true;
+    }
+    return false;
+}
+
+enum sk_mqtt_bypass sk_mqtt_bypass_of(sk_broker *broker, const sk_mqtt_message *message, bool has_begun)
 {
     const sk_keyspace *keyspace = broker->keyspace;
     if (broker->env->level < SK_LEVEL_6) return SK_MQTT_BYPASS_POSSIBLE; // the level may be about to rise
     if (!broker->link_count && !broker->has_former_ways) return SK_MQTT_BYPASS_NONE;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(keyspace, message->topic, &broker->last_routes);
     uint64_t work = 0;
-    bool may = (routes.count || broker->has_former_ways) && sk_bypassed_may_concern(keyspace, message, routes, &work);
+    bool may_be_new = !has_begun || may_create_series(broker, message, routes);
+    bool may = (routes.count || broker->has_former_ways) &&
+               sk_bypassed_may_concern(keyspace, message, routes, may_be_new, &work);
     broker->budget.incurred += work * SK_MQTT_STEPS_OF_UNIT;
     if (!may) return SK_MQTT_BYPASS_NONE;
     bool marks = sk_bypassed_would_mark(keyspace, message, routes, sk_wall_look(broker->members).now_ms);

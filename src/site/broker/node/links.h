@@ -58,7 +58,8 @@ void sk_mqtt_append(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_m
 void sk_mqtt_links_await(sk_mqtt_connection *connection, const sk_mqtt_message *message, enum sk_mqtt_way way);
 
 // Whether the message bypasses a held value (site/broker/state/bypassed.h). If it does, the log must get it.
+// `has_begun`: it is the message of sk_mqtt_links_begin.
 enum sk_mqtt_bypass { SK_MQTT_BYPASS_NONE, SK_MQTT_BYPASS_POSSIBLE, SK_MQTT_BYPASS_FOUND };
-enum sk_mqtt_bypass sk_mqtt_bypass_of(sk_broker *broker, const sk_mqtt_message *message);
+enum sk_mqtt_bypass sk_mqtt_bypass_of(sk_broker *broker, const sk_mqtt_message *message, bool has_begun);
 
 #endif

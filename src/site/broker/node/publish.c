@@ -347,7 +347,7 @@ static bool publish_ordered(sk_mqtt_connection *connection, const sk_mqtt_publis
     sk_mqtt_routes routes = {0};
     bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id
     sk_mqtt_lane *current = sk_mqtt_lane_of(connection);
-    enum sk_mqtt_bypass bypass = sk_mqtt_bypass_of(broker, &message);
+    enum sk_mqtt_bypass bypass = sk_mqtt_bypass_of(broker, &message, true);
     bool logged = bypass == SK_MQTT_BYPASS_FOUND || needs_entry(connection, &message, &routes) || remembered ||
                   outdates || (current == &broker->log && may_piggyback(connection, &message));
     sk_mqtt_lane *lane = logged ? &broker->log : &broker->direct;

@@ -269,7 +269,7 @@ bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message)
             route->kind == SK_MQTT_ROUTE_GROUP || (foreign && message->arrived_ms && route->number > message->heard);
     }
     wanted |= message->qos && sk_mqtt_added_wants(broker, message->topic);
-    return wanted || sk_mqtt_bypass_of(broker, message) == SK_MQTT_BYPASS_FOUND ||
+    return wanted || sk_mqtt_bypass_of(broker, message, false) == SK_MQTT_BYPASS_FOUND ||
            sk_mqtt_extension_wants(broker->keyspace, message->topic) ||
            (message->retain && sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0}));
 }

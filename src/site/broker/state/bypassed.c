@@ -20,6 +20,7 @@
 
 // These decide outcomes.
 enum { ROWS_MAX = 4096, FORMER_LINKS_MAX = 512, STEPS_MAX = SK_READINGS_KNOWN_MAX, PACE_WORK = 64 };
+enum { RENAMES_WORK_MAX = 16 * STEPS_MAX };
 enum { KEPT_MS = 24 * 3600 * 1000, AHEAD_MS = 60 * 1000 };
 enum { TOGETHER_MS = 2000 }; // so soon after a value, another message belongs to the same report
 
@@ -166,9 +167,14 @@ typedef struct message_inquiry {
     sk_mqtt_route_name row;   // of that link, if it is a present one
     enum sk_bypass_cause cause;
     sk_series series; // at the search's key
+    struct {
+        sk_slice labels; // as its key spells them
+        double value;
+        uint64_t first_ms, last_ms; // between which the series that resemble it have had their newest samples
+    } new_field;                    // for SK_BYPASS_RENAMED
     bool has_source, knows_reached;
-    bool only_looks, may_concern; // for sk_bypassed_may_concern
-    sk_buffer reached;            // the sized keys to which the present links write
+    bool only_looks, has_no_new_field, may_concern; // for sk_bypassed_may_concern
+    sk_buffer reached;                              // the sized keys to which the present links write
     sk_buffer found; // for each new row: the sized key, the id of a link to tell or 0, `since_ms`, the sized bytes
 } message_inquiry;
 
@@ -233,7 +239,7 @@ static uint64_t ending_of(const message_inquiry *in)
     uint64_t newest_ms = in->series.newest.time;
     if (newest_ms > in->now_ms + AHEAD_MS) return newest_ms + 1;
     uint64_t ending_ms = in->cause == SK_BYPASS_GARBLED ? in->time_ms : sk_minus(in->time_ms, TOGETHER_MS);
-    if (newest_ms >= (in->cause == SK_BYPASS_FORM ? ending_ms : in->time_ms)) return 0;
+    if (newest_ms >= (in->cause == SK_BYPASS_EDIT ? in->time_ms : ending_ms)) return 0;
     return in->link.time.size || newest_ms >= ending_ms ? newest_ms + 1 : ending_ms;
 }
 
@@ -274,13 +280,13 @@ static bool look_at(message_inquiry *in, sk_slice key)
 
 // ---- The series for which it may have been meant, by the present links ----
 
-// A series without a nesting may be from before level 6, unless a program has made it or something else feeds it.
+// A series without a nesting may be from before level 6 or from RESTORE, unless a program or something else feeds it.
 static bool may_come_as(message_inquiry *in, const sk_reading_source *source)
 {
     const sk_series *series = &in->series;
     if (series->nesting)
         return series->had_other_nesting || series->nesting == sk_reading_nesting(source->path, source->depth);
-    return series->written_ms && !is_declared(in);
+    return (series->written_ms || series->had_other_nesting) && !is_declared(in);
 }
 
 static bool is_sign_of_life(sk_slice text)
@@ -350,8 +356,42 @@ static bool stands_beside_bare(const message_inquiry *in, const sk_reading_sourc
 static void visit_member(sk_source_search *search, const sk_reading_source *source)
 {
     message_inquiry *in = (message_inquiry *)search;
-    if (!in->has_source && source->depth && sk_slice_equal(source->topic, in->message->topic))
-        in->has_source = may_come_as(in, source) && !stands_beside_bare(in, source);
+    if (in->has_source || !source->depth || !sk_slice_equal(source->topic, in->message->topic)) return;
+    if (in->cause == SK_BYPASS_RENAMED && is_condition(source->path[0])) return;
+    in->has_source = !in->series.filled || (may_come_as(in, source) && !stands_beside_bare(in, source));
+}
+
+// Whether the search's key may be that of a member of the message.
+static bool may_be_member(message_inquiry *in)
+{
+    in->has_source = false;
+    in->search.visit = visit_member;
+    sk_sources_visit(&in->search, &in->link);
+    return in->has_source;
+}
+
+static sk_slice labels_in(sk_slice key)
+{
+    const uint8_t *brace = memchr(key.data, '{', key.size);
+    return sk_text_after(key, brace ? (size_t)(brace - key.data) : key.size);
+}
+
+static bool is_on_or_off(double value)
+{
+    return value == 0 || value == 1;
+}
+
+// Whether the new field may be the search's series under another name. That is then noted.
+static bool resembles_new_field(message_inquiry *in)
+{
+    sk_sample newest = in->series.newest;
+    double value = in->new_field.value;
+    bool is_alike = value == newest.value || (is_on_or_off(value) && is_on_or_off(newest.value));
+    if (!is_alike || !sk_slice_equal(labels_in(in->search.key), in->new_field.labels) || !may_be_member(in))
+        return false;
+    in->new_field.first_ms = sk_min(in->new_field.first_ms, newest.time);
+    if (newest.time > in->new_field.last_ms) in->new_field.last_ms = newest.time;
+    return true;
 }
 
 static void find_members(message_inquiry *in)
@@ -361,7 +401,6 @@ static void find_members(message_inquiry *in)
     sk_series_search search;
     sk_readings_filter_of(&in->link, in->message->topic, &filter);
     sk_series_search_begin(&search, &store, &filter, NULL);
-    in->search.visit = visit_member;
     for (size_t steps = 0; steps < STEPS_MAX && sk_series_search_next(&search); steps++) {
         const sk_series *series = &search.series;
         if (!search.matches || !series->filled ||
@@ -369,11 +408,42 @@ static void find_members(message_inquiry *in)
             continue;
         in->search.key = search.key;
         in->series = *series;
-        in->has_source = false;
-        if (in->only_looks || ending_of(in)) sk_sources_visit(&in->search, &in->link);
-        if (in->has_source) consider(in);
+        if (in->cause == SK_BYPASS_RENAMED ? resembles_new_field(in)
+                                           : (in->only_looks || ending_of(in)) && may_be_member(in))
+            consider(in);
     }
     in->search.work += search.work;
+}
+
+// The key has no sample yet.
+static void find_by_new_field(message_inquiry *in, sk_slice key, double value)
+{
+    in->search.key = key;
+    in->series.filled = false;
+    if (!may_be_member(in)) return;
+    size_t size = in->found.size;
+    in->new_field.labels = labels_in(key);
+    in->new_field.value = value;
+    in->new_field.first_ms = UINT64_MAX;
+    in->new_field.last_ms = 0;
+    find_members(in);
+    // This device sends such values one by one, so the new one is probably a further channel.
+    if (sk_minus(in->new_field.last_ms, in->new_field.first_ms) > TOGETHER_MS) in->found.size = size;
+}
+
+static void find_renamed(message_inquiry *in, const sk_readings *readings)
+{
+    uint64_t work_max = in->search.work + RENAMES_WORK_MAX;
+    sk_batch batch;
+    sk_sample sample;
+    in->cause = SK_BYPASS_RENAMED;
+    for (size_t at = 1; at < readings->argc && in->search.work < work_max; at += 2) {
+        if (look_at(in, readings->argv[at]) || !sk_batch_open(&batch, readings->argv[at + 1]) ||
+            !sk_batch_next(&batch, &sample))
+            continue;
+        in->may_concern = true;
+        if (!in->only_looks) find_by_new_field(in, readings->argv[at], sample.value);
+    }
 }
 
 static void find_declared(message_inquiry *in)
@@ -387,17 +457,6 @@ static void find_declared(message_inquiry *in)
         if (look_at(in, sk_read_sized(&keys))) consider(in);
     }
     sk_buffer_deinit(&all);
-}
-
-// A link mends some faults, such as nan, and a template need not want JSON.
-static bool is_garbled(message_inquiry *in, sk_mqtt_route_name row, sk_slice payload)
-{
-    sk_readings readings;
-    if (sk_json_read(payload, &(sk_slice){0})) return false;
-    read_message(in, row, &readings);
-    bool is_so = sk_slice_equal(readings.news.reason, sk_slice_text(SK_LINK_BROKEN_JSON));
-    sk_readings_deinit(&readings);
-    return is_so;
 }
 
 static bool is_bare(sk_slice payload)
@@ -415,10 +474,18 @@ static void find_by_link(message_inquiry *in, sk_mqtt_route_name row, sk_slice p
         return;
     }
     if (!is_of_entities) find_bare(in, payload);
-    in->cause = SK_BYPASS_GARBLED;
-    if (!is_garbled(in, row, payload)) return;
-    in->may_concern = true;
-    (is_of_entities ? find_declared : find_members)(in);
+    if ((is_of_entities || in->has_no_new_field) && sk_json_read(payload, &(sk_slice){0})) return;
+    // Only the link can say what is broken. It mends some faults, such as nan, and a template need not want JSON.
+    sk_readings readings;
+    read_message(in, row, &readings);
+    if (sk_slice_equal(readings.news.reason, sk_slice_text(SK_LINK_BROKEN_JSON))) {
+        in->cause = SK_BYPASS_GARBLED;
+        in->may_concern = true;
+        (is_of_entities ? find_declared : find_members)(in);
+    } else if (!is_of_entities) {
+        find_renamed(in, &readings);
+    }
+    sk_readings_deinit(&readings);
 }
 
 // ---- And by the former ways ----
@@ -492,9 +559,9 @@ static void inquire(message_inquiry *in)
 }
 
 bool sk_bypassed_may_concern(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
-                             uint64_t *work)
+                             bool may_be_new, uint64_t *work)
 {
-    message_inquiry in = {{.keyspace = keyspace}, message, routes, .only_looks = true};
+    message_inquiry in = {{.keyspace = keyspace}, message, routes, .only_looks = true, .has_no_new_field = !may_be_new};
     inquire(&in);
     *work += in.search.work;
     return in.may_concern;

@@ -6,10 +6,15 @@
 //     {"leak":0}          {"leak":1,"t":}     is broken JSON
 //     0                   {"state":"wet"}     has the other form
 //     {"leak":0}          1                   likewise
+//     {"leak":0}          {"water_leak":1}    lacks it, and has a *new field* that resembles it
 //     in any form         in any form         would have changed it by a *former way*: a link or a declared reading
 //                                             as it was before an edit
 //
 // JSON that merely omits a field bypasses nothing, and neither does a report of the device's own condition.
+//
+// A field is new if its series has no sample yet. It resembles a value with the same labels if both are 0 or 1, or if they
+// are equal. It is taken for a further channel if such values have come one by one, so a device that sends its fields
+// separately causes one false warning at most for each such kind.
 //
 // The message may be a stray one, so the value goes on holding, and people are warned (server/report/promise_bypassed.h).
 // unfed.h does not wait for a message: it ends the values whose known way an edit has cut, and keeps the former way here
@@ -28,8 +33,9 @@
 
 // False for nearly all messages. The answer then stands while `routes_version` does: a series that is made meanwhile is
 // too new to be bypassed, except by broken JSON, for which this is always true.
+// `may_be_new` is false if the caller knows that all of the message's series exist, which saves reading it.
 bool sk_bypassed_may_concern(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
-                             uint64_t *work);
+                             bool may_be_new, uint64_t *work);
 bool sk_bypassed_would_mark(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
                             uint64_t now_ms);
 // Call it before the links store the message, which is what its origin has seen.
@@ -57,7 +63,7 @@ bool sk_former_way_is_replaced(const sk_keyspace *keyspace, const sk_former_way 
 
 // ---- Bypassed values ----
 
-enum sk_bypass_cause { SK_BYPASS_FORM, SK_BYPASS_GARBLED, SK_BYPASS_EDIT }; // stored
+enum sk_bypass_cause { SK_BYPASS_FORM, SK_BYPASS_GARBLED, SK_BYPASS_EDIT, SK_BYPASS_RENAMED }; // stored
 
 // It borrows from the space.
 typedef struct sk_bypassed_value {

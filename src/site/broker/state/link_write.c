@@ -91,8 +91,9 @@ static bool read_message(const sk_link_write *write, sk_mqtt_route_name row, sk_
                    ? sk_mqtt_extension_in(NULL)->read_entities(write->home, readings, &link, &message, write->time_ms)
                    : sk_readings_init(readings, &link, &message, write->time_ms);
     bool has_samples = any && !(link.is_blind && readings->has_only_words);
-    *made = (sk_link_made){readings->news, readings->is_whole, has_samples && !readings->has_own_time,
-                           readings->work, has_samples,        any && !has_samples && readings->has_only_nulls};
+    *made =
+        (sk_link_made){readings->news, readings->is_whole, has_samples && !readings->has_own_time,
+                       readings->work, has_samples,        .is_null = any && !has_samples && readings->has_only_nulls};
     return any;
 }
 
@@ -114,7 +115,8 @@ static sk_link_made make_samples(const sk_link_write *write, sk_mqtt_route_name 
     sk_link_made made;
     sk_buffer first = {0};
     if (read_message(write, row, &readings, &made)) {
-        if (has_maker(write) && may_create(write->keyspace, &readings)) name_maker(write, &readings, &first);
+        made.may_create = may_create(write->keyspace, &readings);
+        if (has_maker(write) && made.may_create) name_maker(write, &readings, &first);
         sk_command_encode(command, readings.argc, readings.argv);
     }
     sk_buffer_deinit(&first);

@@ -46,6 +46,7 @@ typedef struct sk_link_made {
     uint64_t work;
     bool has_samples; // or tells a series that exists of a reading that is no number
     bool is_null;     // it has no samples, and says only null
+    bool may_create;  // some key has no series yet; only sk_link_write_make sets it
 } sk_link_made;
 
 // Replaces `command`. That is empty if the message holds no reading.

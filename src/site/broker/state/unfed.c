@@ -225,7 +225,7 @@ static bool has_lost_link(inquiry *in)
     in->misses_any = in->misses_recorded = in->has_recorded = in->misses_leaf = in->keeps_retained = false;
     sk_sources_visit(&in->search, &in->former);
     if (in->misses_leaf) return true;
-    if (in->series->had_other_nesting) return in->misses_any;
+    if (in->series->nesting && in->series->had_other_nesting) return in->misses_any;
     if (!(in->has_recorded ? in->misses_recorded : in->misses_any)) return false;
     in->search.visit = visit_retained;
     sk_buffer_clear(&in->replayed);

@@ -56,6 +56,15 @@ static void leave(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
     sk_series_index_remove(&keyspace->index, key, value);
 }
 
+static void note_lost_nesting(sk_branch *branch, sk_series *series)
+{
+    sk_sample tail[SK_TAIL_MAX];
+    uint8_t head[SK_SERIES_HEAD_SIZE_MAX];
+    series->had_other_nesting = true;
+    size_t size = sk_series_head_put(head, series, tail, sk_series_tail(series, tail));
+    sk_series_put_part(branch, SK_PART_HEAD, sk_slice_make(head, size));
+}
+
 // An older member cannot read a series that spares samples (retention.h), a tier, a description, buckets, or gaps.
 static sk_branch *restore(sk_keyspace *keyspace, sk_slice body, unsigned level, sk_slice *gaps)
 {
@@ -66,10 +75,13 @@ static sk_branch *restore(sk_keyspace *keyspace, sk_slice body, unsigned level, 
     is_of_level_5 |= branch && sk_series_part(branch, SK_PART_MAKER).size;
     unsigned needed = is_of_level_5 ? SK_LEVEL_5 : series.spared_ms || series.settings.is_tier ? SK_LEVEL_4 : 0;
     if (gaps->size) needed = SK_LEVEL_6;
-    bool is_dumped = !series.written_ms && !series.nesting; // DUMP leaves these out
-    if (level >= needed && level >= sk_description_level(series.description) && is_dumped) return branch;
-    sk_branch_release(branch);
-    return NULL;
+    bool is_dumped = !series.written_ms && !series.nesting && !series.had_other_nesting; // DUMP leaves these out
+    if (level < needed || level < sk_description_level(series.description) || !is_dumped) {
+        sk_branch_release(branch);
+        return NULL;
+    }
+    if (level >= SK_LEVEL_6 && keyspace->is_default && series.filled) note_lost_nesting(branch, &series);
+    return branch;
 }
 
 static void advance(sk_keyspace *keyspace, size_t budget)

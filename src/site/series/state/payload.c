@@ -40,8 +40,8 @@ static void dump_head(sk_slice key, sk_slice stored, sk_buffer *out)
     sk_series series;
     sk_sample tail[SK_TAIL_MAX];
     uint8_t head[SK_SERIES_HEAD_SIZE_MAX];
-    if (sk_series_head_read(stored, &series) && (series.written_ms || series.nesting)) {
-        series.written_ms = series.nesting = 0;
+    if (sk_series_head_read(stored, &series) && (series.written_ms || series.nesting || series.had_other_nesting)) {
+        series.written_ms = series.nesting = series.had_other_nesting = 0;
         stored = sk_slice_make(head, sk_series_head_put(head, &series, tail, sk_series_tail(&series, tail)));
     }
     dump_entry(key, &(sk_value){.bytes = stored}, out);

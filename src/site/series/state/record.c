@@ -46,7 +46,7 @@ size_t sk_series_head_put(uint8_t out[SK_SERIES_HEAD_SIZE_MAX], const sk_series 
         out[0] |= FLAG_ENDS;
         at = sk_put_varint(at, series->written_ms);
     }
-    if (series->nesting) { // only from level 6 on
+    if (series->nesting || series->had_other_nesting) { // only from level 6 on
         out[0] |= FLAG_NESTING;
         *at++ = series->nesting | (series->had_other_nesting ? HAD_OTHER_NESTING : 0);
     }
@@ -86,7 +86,7 @@ bool sk_series_head_read(sk_slice head, sk_series *out)
     out->filled = out->stored && out->newest.time >= out->horizon;
     if ((head.data[0] & FLAG_SPARES) && !out->spared_ms) return false;
     if ((head.data[0] & FLAG_ENDS) && (!out->written_ms || out->written_ms > SK_TIME_MAX / 2)) return false;
-    if ((head.data[0] & FLAG_NESTING) && !out->nesting) return false;
+    if ((head.data[0] & FLAG_NESTING) && !nesting) return false;
     return !in.bad && settings->duplicates < SK_DUPLICATES_KINDS;
 }
 

@@ -47,7 +47,7 @@ struct sk_series {
     bool filled; // it has a sample at or after the horizon
     // Where a link last found its value in a message (sk_reading_nesting). 0: unknown, as always below level 6.
     uint8_t nesting;
-    bool had_other_nesting;
+    bool had_other_nesting; // Without a nesting: its newest sample is from RESTORE, so a link may have made it.
     sk_sample newest;
 
     // The rest is for this folder.

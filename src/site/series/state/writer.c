@@ -667,6 +667,7 @@ bool sk_series_writer_close(sk_series_writer *writer)
     bool is_written = writer->added.count || writer->late.count || writer->is_history;
     if (writer->series.written_ms && writer->wall_ms && is_written)
         sk_ending_renew(writer->keyspace, &writer->series, writer->wall_ms);
+    if (writer->added.count && !writer->series.nesting) writer->series.had_other_nesting = false;
     flush(writer);
     if (writer->added.count) tell(writer, writer->added);
     if (writer->late.count) tell(writer, writer->late);
