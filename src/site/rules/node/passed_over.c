@@ -275,13 +275,27 @@ static unsigned kind_of_run(const sk_late_runs *runs, const sk_late_run *run, co
 }
 
 // An upload is not searched anew for each of its writes. False: it is too young or too old for that.
-static bool is_ripe(sk_upload_periods *out, const sk_rule *rule, uint64_t came_ms, uint64_t wall_ms)
+// One that seems to settle far in the future is from before the clock was set back.
+static bool is_ripe(sk_upload_periods *out, const sk_rule *rule, uint64_t came_ms, uint64_t from_ms, uint64_t wall_ms)
 {
-    uint64_t from_ms = came_ms + SK_STALE_SETTLES_MS, until_ms = came_ms + WARNS_MS + rule->unknown_ms;
-    if (wall_ms >= until_ms || wall_ms + SK_STALE_AGE_MS < came_ms) return false;
-    if (wall_ms < from_ms) out->ripe_ms = sk_min(out->ripe_ms, from_ms);
+    uint64_t until_ms = came_ms + WARNS_MS + rule->unknown_ms;
+    if (wall_ms >= until_ms) return false;
+    bool waits = wall_ms < from_ms && from_ms <= wall_ms + SK_STALE_AGE_MS + SK_STALE_SETTLES_MS;
+    if (waits) out->ripe_ms = sk_min(out->ripe_ms, from_ms);
     else out->until_ms = sk_min(out->until_ms, until_ms);
-    return from_ms <= wall_ms;
+    return !waits;
+}
+
+// A run keeps its number when the clock is set back, and later runs get still greater ones. It must not seem young again
+// when that time comes.
+static bool is_run_ripe(sk_upload_periods *out, const sk_rule *rule, const sk_keyspace *keyspace,
+                        const sk_late_run *run, uint64_t wall_ms)
+{
+    sk_outage latest = sk_outage_latest(keyspace);
+    bool precedes_step =
+        latest.step_ms < 0 && run->from < latest.now_ms && run->number <= latest.now_ms - (uint64_t)latest.step_ms;
+    return is_ripe(out, rule, sk_min(run->number, run->to + SK_LATE_MAX_MS),
+                   precedes_step ? 0 : run->number + SK_STALE_SETTLES_MS, wall_ms);
 }
 
 sk_upload_periods sk_passed_over_periods(const sk_hearing *hearing, const sk_rule *rule, const sk_keyspace *keyspace,
@@ -289,7 +303,7 @@ sk_upload_periods sk_passed_over_periods(const sk_hearing *hearing, const sk_rul
 {
     sk_upload_periods out = {.ripe_ms = SK_RULE_NEVER, .until_ms = SK_RULE_NEVER};
     sk_old_upload upload = sk_old_upload_of(keyspace, key);
-    if (upload.count && is_ripe(&out, rule, upload.came_ms, hearing->now_ms)) {
+    if (upload.count && is_ripe(&out, rule, upload.came_ms, upload.came_ms + SK_STALE_SETTLES_MS, hearing->now_ms)) {
         for (size_t i = 0; i < upload.count; i++) out.list[out.count++] = upload.periods[i];
     }
     out.is_coming = out.ripe_ms != SK_RULE_NEVER;
@@ -297,7 +311,8 @@ sk_upload_periods sk_passed_over_periods(const sk_hearing *hearing, const sk_rul
         sk_late_runs runs = sk_late_runs_of(keyspace, key, keyspace->clock_ms);
         for (const sk_late_run *run = runs.list; run < runs.list + runs.count; run++) {
             sk_old_period period = {run->from, run->to, (uint8_t)kind_of_run(&runs, run, series, rule)};
-            if (period.passed_by && is_ripe(&out, rule, run->number, hearing->now_ms)) out.list[out.count++] = period;
+            if (period.passed_by && is_run_ripe(&out, rule, keyspace, run, hearing->now_ms))
+                out.list[out.count++] = period;
         }
     }
     if (!out.count) return out;

@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/search.h"
+#include "site/rules/state/stale.h"
 #include "wire/codec.h"
 
 // These decide outcomes.
@@ -96,4 +97,28 @@ void sk_old_upload_note(sk_keyspace *keyspace, const sk_series_event *event)
     last->passed_by |= more.passed_by;
     upload.came_ms = event->wall_ms;
     put(keyspace, event->key, &upload);
+}
+
+// A warning lasts for a day from the step back, however far the date was ahead. Under a date that was over a day ahead,
+// even present readings have seemed old. They become a late run now (late_runs.h).
+void sk_old_uploads_follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
+{
+    if (outage->kind != SK_OUTAGE_CONFIRMED || outage->step_ms >= 0) return;
+    uint64_t last = outage->step_ms < -SK_LATE_MAX_MS ? sk_minus(outage->now_ms, SK_LATE_MAX_MS + 1) : SK_TIME_MAX;
+    sk_buffer key = {0};
+    sk_slice name;
+    sk_value row;
+    for (uint64_t i = 0; sk_rule_row_at(keyspace, SK_RULE_ROW(UPLOADED, .id = 0), i, &name, &row); i++) {
+        keyspace->machine.work++;
+        if (row.meta <= outage->now_ms) continue;
+        sk_buffer_set(&key, name);
+        sk_old_upload old = sk_old_upload_of(keyspace, name);
+        sk_old_upload upload = {.came_ms = sk_minus(outage->now_ms, SK_STALE_SETTLES_MS)}; // so that a warning goes on
+        for (sk_old_period *period = old.periods; period < old.periods + old.count; period++) {
+            period->to = sk_min(period->to, last);
+            if (period->from <= period->to) upload.periods[upload.count++] = *period;
+        }
+        put(keyspace, sk_buffer_slice(&key), &upload);
+    }
+    sk_buffer_deinit(&key);
 }

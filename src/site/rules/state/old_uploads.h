@@ -5,6 +5,7 @@
 #ifndef SK_SITE_RULES_STATE_OLD_UPLOADS_H
 #define SK_SITE_RULES_STATE_OLD_UPLOADS_H
 
+#include "redis/keyspace/outage.h"
 #include "site/series/state/events.h"
 
 enum { SK_OLD_PERIODS_MAX = 4 }; // it decides outcomes
@@ -29,6 +30,7 @@ typedef struct sk_old_upload {
 } sk_old_upload;
 
 void sk_old_upload_note(sk_keyspace *keyspace, const sk_series_event *event); // before any rule hears of it
+void sk_old_uploads_follow_outage(sk_keyspace *keyspace, const sk_outage *outage);
 sk_old_upload sk_old_upload_of(const sk_keyspace *keyspace, sk_slice key);
 
 #endif

@@ -403,6 +403,7 @@ static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_silences_follow_outage(keyspace, outage);
     sk_late_runs_follow_outage(keyspace, outage, sk_rules_judge_again);
+    sk_old_uploads_follow_outage(keyspace, outage);
     sk_series_marks_follow_outage(&(sk_rule_editor){.keyspace = keyspace}, outage);
     sk_rules_outdate(keyspace, outage);
     sk_alarm_times_follow_outage(keyspace, outage); // the series are a lower part, and are told later
