@@ -2,6 +2,7 @@
 
 #include "base/json_read.h"
 #include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/switches.h"
 #include "site/registry/state/wanted.h"
@@ -92,6 +93,21 @@ uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *inpu
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms)
 {
     return absence_ms > sk_rule_later(BRIEF_LOSS_MS, look_back_ms / SK_LOOK_BACK_PARTS);
+}
+
+bool sk_outlasts_outage(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
+                        const sk_watched_input *input, uint64_t time)
+{
+    sk_time_period dark;
+    sk_series_store room;
+    sk_series series;
+    if (!input->verdict.holds_on || !selector->is_input || selector->measure != SK_MEASURE_LEVEL || rule->idle_ms ||
+        !sk_time_period_after(sk_time_record(look->hearing.own), SK_PERIOD_DARK, time, &dark) || time < dark.from_ms ||
+        sk_look_is_barred(look, input) || !sk_look_series(look, input, &room, &series))
+        return false;
+    sk_description description = sk_description_of(series.description);
+    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE && !series.nesting &&
+           !sk_labels_own_device(series.labels).size && !sk_labels_are_of_copy(series.labels);
 }
 
 // Returns the call of `integrate` or `sum_over_time` that takes the selector's values as they are, or by way of a subquery.

@@ -42,6 +42,11 @@ void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block);
 uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms); // B3
 
+// For a moment of the past: whether it lies in an outage of the site, and the input's value holds there all the same.
+// That is so for a set-point that only programs write, since none could come. A device may have lost its power too.
+bool sk_outlasts_outage(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
+                        const sk_watched_input *input, uint64_t time);
+
 // Whether G9 of gaps.h applies to this input. Of a critical rule it applies only to an interlock.
 bool sk_gaps_heed_veto(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
                        const sk_watched_input *input);

@@ -360,9 +360,13 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
 {
     sk_sample reading = input->verdict.reading;
     bool is_missing = input->is_missing;
+    bool outlasts = time != SK_MOMENT_PRESENT && (self->replays || self->condition->is_momentary) &&
+                    sk_outlasts_outage(look, rule, &self->condition->selectors[input->selector], input, time);
+    if (outlasts) sk_ordered_put(&self->bridged, series_key(input->key), &(sk_pauses){0}, sizeof(sk_pauses));
     if (time != SK_MOMENT_PRESENT && (sk_input_site_time(input, reading.time) > time || is_missing)) {
         sk_look_shift(look, -input->lag_ms);
         is_missing = !sk_look_back(look, rule, input, sk_input_own_time(input, time), &reading);
+        if (outlasts) is_missing = isnan(reading.value);
         sk_look_shift(look, input->lag_ms);
     }
     if (input->lag_ms) sk_ordered_put(&self->lags, series_key(input->key), &input->lag_ms, sizeof input->lag_ms);
