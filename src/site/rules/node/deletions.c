@@ -110,7 +110,7 @@ double sk_deletions_tried_value(const sk_rule_gaps *gaps, const sk_group_reports
 static uint64_t untried_until(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t deleted_ms)
 {
     const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
-    bool lacks_part = selector->measure == SK_MEASURE_TOTAL && (gaps->protects || selector->lack);
+    bool lacks_part = selector->measure == SK_MEASURE_TOTAL && (gaps->protects || selector->lack > SK_LACK_ON_ONE_SIDE);
     if (!lacks_part || deleted_ms != input->deletion.at_ms) return deleted_ms;
     return deleted_ms + sk_minus(selector->look_back_ms, input->deletion.age_ms);
 }

@@ -73,7 +73,8 @@ sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *sel
     if (!selector->expr->range_ms)
         self.span_ms += selector->lack == SK_LACK_OF_RECENT ? AGE_SPAN_MS : look->lookback_ms;
     // An amount lacks its readings until the longest excused pause has left its window.
-    uint64_t reach_ms = self.span_ms + CONNECT_MS + (selector->lack == SK_LACK_IN_AMOUNT ? self.span_ms : 0);
+    bool is_amount = selector->lack == SK_LACK_IN_AMOUNT || selector->lack == SK_LACK_ON_ONE_SIDE;
+    uint64_t reach_ms = self.span_ms + CONNECT_MS + (is_amount ? self.span_ms : 0);
     sk_listening listening = site_listening(look, 0, self.end_ms, reach_ms);
     self.back_ms = listening.back_ms;
     bool counts = selector->lack == SK_LACK_OF_RECENT || !is_negligible(look, listening, self.span_ms);
@@ -254,12 +255,42 @@ static bool has_recorded_outage(const sk_downtime *self, const sk_series *series
     return pause_at(series, lag_ms, from_ms).to_ms < sk_minus(outage.to_ms, EDGE_MS);
 }
 
+// Whether `time` lies in an excused pause of the series. That is then `out`, up to the end of the window.
+static bool find_excused_pause(const sk_downtime *self, const sk_series *series, int64_t lag_ms, uint64_t time,
+                               sk_time_period *out)
+{
+    *out = pause_at(series, lag_ms, time + 1);
+    out->to_ms = sk_min(out->to_ms, self->end_ms);
+    return out->from_ms && site_listening(self->look, out->from_ms, out->to_ms, 0).down_ms &&
+           is_excused(self, series, *out);
+}
+
+// A meter's next reading brings all the use of a pause, so a pause matters only at the edges of the window.
+bool sk_downtime_skews(const sk_downtime *self, const sk_watched_input *input, uint64_t *first_ms)
+{
+    sk_series_store room;
+    sk_series series;
+    sk_time_period pause, outage;
+    uint64_t start_ms = sk_minus(self->end_ms, self->span_ms);
+    if (!self->back_ms || self->selector->lack != SK_LACK_ON_ONE_SIDE || input->is_idle ||
+        !sk_look_series(self->look, input, &room, &series) || has_recorded_outage(self, &series, input->lag_ms))
+        return false;
+    if (find_excused_pause(self, &series, input->lag_ms, self->end_ms, &pause)) return true;
+    if (!find_excused_pause(self, &series, input->lag_ms, start_ms, &pause)) return false;
+    if (!find_outage(self->look->hearing.own, start_ms + EDGE_MS, sk_minus(start_ms, EDGE_MS), &outage)) return true;
+    // The window begins in the outage itself. Sensors' arithmetic then counts all meters from before it, except in G8 of
+    // gaps.h. Otherwise each counts from its own return, and Prometheus's way adds half an interval.
+    *first_ms = sk_min(*first_ms, pause.to_ms);
+    uint64_t skew_ms = pause.to_ms - *first_ms + sk_usual_interval_ms(self->look->rule, &series) / 2;
+    return (!input->for_sensors || input->gap.counts_from) && self->end_ms - pause.to_ms < SK_LOOK_BACK_PARTS * skew_ms;
+}
+
 void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *stored)
 {
     sk_series series;
-    if (!self->back_ms || !sk_input_survey_series(survey, stored, &series)) return;
-    if (has_recorded_outage(self, &series, stored->lag_ms)) return;
+    if (!self->back_ms || self->selector->lack == SK_LACK_ON_ONE_SIDE) return;
+    if (!sk_input_survey_series(survey, stored, &series) || has_recorded_outage(self, &series, stored->lag_ms)) return;
     enum sk_lack lack = self->selector->lack;
     uint64_t newest_ms = newest + stored->lag_ms > 0 ? (uint64_t)(newest + stored->lag_ms) : 0;
     sk_listening silence = site_listening(self->look, newest_ms, self->end_ms, 0);

@@ -22,6 +22,8 @@
 //       length, and whether that is known or not.
 //   H7  Each series has a window of its own, so that one's pause does not hide another's lack.
 //   H8  For a time of the past, a series that has gone on recording through the outage is read as it is. Its lack is its own.
+//   H9  Two meters that are weighed against each other pause at different times, which no longer window makes up for. So the
+//       trial reads each as it is, but leaves it out while an excused pause *skews* its window.
 #ifndef SK_SITE_RULES_NODE_DOWNTIME_H
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 
@@ -40,6 +42,8 @@ typedef struct sk_downtime {
 sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time);
 bool sk_downtime_is_unmeasured(const sk_look *look);                                   // H4
 bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *input); // H5
+// H9. It lowers `first_ms` to the meter's return, so the answer holds once all meters have been asked about.
+bool sk_downtime_skews(const sk_downtime *downtime, const sk_watched_input *input, uint64_t *first_ms);
 // Sets how the trial reads a series. `newest` is its last sample's own time.
 void sk_downtime_adjust(const sk_downtime *downtime, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *stored);

@@ -21,6 +21,8 @@
 //   G9  A rule that only starts something, or whose safe word stops the machine that it starts, is also tried with each
 //       lost input that has a veto (state/vetoes.h) as it last was. A result begins only if it is given both ways. The rule
 //       tells of such an input, so with UNKNOWN OFF none has one.
+//   G10 An empty window gives no low count. So a result of any rule lasts while the query gives it with the last reading at
+//       the window's edge. A rule that only starts something needs a regular series for that, whose silence it will tell.
 #ifndef SK_SITE_RULES_NODE_GAPS_H
 #define SK_SITE_RULES_NODE_GAPS_H
 

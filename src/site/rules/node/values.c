@@ -42,6 +42,20 @@ static bool is_bridged(const sk_rule_values *self, sk_slice series, sk_pauses *p
     return self->bridged.tree.count && sk_ordered_get(&self->bridged, series_key(series), pauses, sizeof *pauses);
 }
 
+static sk_ordered_key doubts_key(const sk_rule_values *self, size_t selector, sk_slice set)
+{
+    return SK_ORDERED_KEY(selector, sk_label_choice_hash(&self->condition->selectors[selector].shared, set), 0);
+}
+
+// H9 of downtime.h. The other members of a sum are left out with it, since a part of the sum would be skewed too.
+static bool is_skewed(const sk_rule_values *self, sk_slice set)
+{
+    sk_result_doubts doubts;
+    return self->trial == SK_TRIAL_OUTAGE &&
+           sk_ordered_get(&self->doubts, doubts_key(self, self->selector, set), &doubts, sizeof doubts) &&
+           (doubts.flags & SK_DOUBT_SKEWED);
+}
+
 // ---- The source ----
 
 static void choose(sk_promql_source *base, const void *expr)
@@ -67,7 +81,8 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
     const sk_condition_selector *selector = &self->condition->selectors[self->selector];
     if (!selector->reads_present) {
         if (!self->history->next(self->history, out, work)) return false;
-        if (!sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site)) out->labels = (sk_slice){0};
+        if (!sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site) || is_skewed(self, out->labels))
+            out->labels = (sk_slice){0};
         if (self->lags.tree.count && out->labels.size)
             (void)sk_ordered_get(&self->lags, series_key(out->stored.key), &out->stored.lag_ms,
                                  sizeof out->stored.lag_ms);
@@ -180,11 +195,6 @@ static sk_reception find_reception(sk_promql_source *base, int64_t time, double 
 
 // ---- Doubts ----
 
-static sk_ordered_key doubts_key(const sk_rule_values *self, size_t selector, sk_slice set)
-{
-    return SK_ORDERED_KEY(selector, sk_label_choice_hash(&self->condition->selectors[selector].shared, set), 0);
-}
-
 static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_result_doubts *all)
 {
     sk_result_doubts more;
@@ -240,22 +250,34 @@ static bool is_cut_off(const sk_look *look, const sk_watched_input *input)
            verdict->since_ms < dark.to_ms && verdict->since_ms + sk_minus(verdict->next_ms, dark.to_ms) > dark.from_ms;
 }
 
-// An empty window gives no low count, well before its series is missing. So an alarm lasts while the query gives it with the
-// last reading at the window's edge. A series that holds on is never missing, and its silence is an answer.
+// G3 of gaps.h: whether the rule only starts something by a count of this input's events.
+static bool starts_by_events(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
+    sk_series_store store;
+    sk_series series;
+    return self->gaps.switches && self->gaps.only_starts && self->condition->selectors[input->selector].counts &&
+           sk_look_series(look, input, &store, &series) &&
+           sk_series_tells_events(look->rule, &series, series.newest.time, true);
+}
+
+// G10 of gaps.h. Returns whether the input's window is empty, and tried with the last reading at its edge.
 static bool try_run_out(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!self->is_level_6 || self->gaps.switches || self->replays || !self->has_results) return false;
+    if (!self->is_level_6 || self->replays || !self->has_results || !selector->is_input) return false;
     if (!selector->counts || selector->lack != SK_LACK_IN_AMOUNT || selector->extra_reach_ms) return false;
     sk_series_store store;
     sk_series series;
-    if (input->is_idle || input->verdict.holds_on || !sk_look_series(look, input, &store, &series)) return false;
+    if (input->is_idle || !sk_look_series(look, input, &store, &series)) return false;
     sk_rule_readings room;
     sk_series_reader reader;
     sk_sample last;
     uint64_t now_ms = sk_input_own_time(input, look->wall_ms);
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, &series));
     if (!sk_rule_last_valid(&reader, rule, now_ms, &last) || last.time + selector->look_back_ms > now_ms) return false;
+    bool is_untold = input->verdict.holds_on || !sk_rule_tells_unknown(rule);
+    if ((self->gaps.switches && self->gaps.only_starts && is_untold) || starts_by_events(self, look, input))
+        return false;
     self->trials |= SK_TRIAL_RUN_OUT;
     sk_input_gap gap = {.lag_ms = (int64_t)look->wall_ms - (int64_t)(last.time + selector->look_back_ms - 1)};
     if (self->trial == SK_TRIAL_RUN_OUT)
@@ -270,8 +292,9 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     sk_result_doubts doubts = {
         .renewed_ms = input->renewed_ms, .renewal = input->renewal, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
+    // A rule that switches must still go blind when the series is missing.
+    bool is_tried = try_run_out(self, look, rule, input) && !self->gaps.switches;
     if (sk_gaps_matter(&self->gaps, rule, selector)) {
-        bool is_tried = !input->was_just_retired && try_run_out(self, look, rule, input);
         if (input->was_just_retired) doubts.flags |= SK_DOUBT_RETIRED;
         else if (is_missing && !input->is_idle && !is_tried) doubts.flags |= SK_DOUBT_MISSING;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
@@ -491,7 +514,7 @@ static void note_absence(sk_rule_values *self, const sk_look *look, const sk_rul
 static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
 {
     bool moves_windows = self->trial & (SK_TRIAL_OUTAGE | SK_TRIAL_RUN_OUT);
-    if (moves_windows && self->condition->selectors[input->selector].lack) return;
+    if (moves_windows && self->condition->selectors[input->selector].lack > SK_LACK_ON_ONE_SIDE) return;
     if (!(input->gap.resumed_ms || input->gap.counts_from) || input->is_idle || self->replays) return;
     sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &input->gap, sizeof input->gap);
     if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;
@@ -518,10 +541,14 @@ static void try_downtime(sk_rule_values *self, const sk_look *look, uint64_t tim
     }
 }
 
-static void note_downtime(sk_rule_values *self, const sk_watched_input *input)
+static void note_downtime(sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
 {
-    if (!self->replays && sk_downtime_has_died(downtime_at(self, input->selector), input))
+    const sk_downtime *downtime = downtime_at(self, input->selector);
+    bool skews = sk_downtime_skews(downtime, input, &self->first_return_ms);
+    if (self->trial != SK_TRIAL_OUTAGE) return;
+    if (!self->replays && sk_downtime_has_died(downtime, input) && !starts_by_events(self, look, input))
         add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_DIED});
+    if (skews) add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_SKEWED});
 }
 
 void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,
@@ -545,6 +572,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     self->site = (sk_slice){0};
     self->is_abandoned = moment.group != 0;
     if (!self->trial) self->reports = (sk_group_reports){0};
+    if (!self->trial) self->first_return_ms = UINT64_MAX;
     sk_buffer_clear(&self->known);
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
@@ -567,7 +595,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
         note_absence(self, look, rule, input);
-        if (self->trial == SK_TRIAL_OUTAGE) note_downtime(self, input);
+        if (self->trials & SK_TRIAL_OUTAGE) note_downtime(self, look, input);
         if (input->is_outdated) try_recent(self, input, size);
     }
 }

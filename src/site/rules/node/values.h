@@ -11,8 +11,8 @@
 #include "site/rules/node/look_for_unknown.h"
 #include "site/rules/state/condition.h"
 
-// A query is also evaluated with other values than it has (gaps.h), in all cases but BRIDGED and OUTAGE only if it
-// switches. These are bits.
+// A query is also evaluated with other values than it has (gaps.h), in all cases but BRIDGED, OUTAGE and RUN_OUT
+// only if it switches. These are bits.
 enum sk_values_trial {
     SK_TRIAL_NONE,
     SK_TRIAL_FILLED,         // each missing input has its last valid value
@@ -25,7 +25,7 @@ enum sk_values_trial {
     SK_TRIAL_STAMPED = 128,  // each input has its value of state/last_stamped.h, and each missing one its last
     SK_TRIAL_OUTAGE = 256,   // where a lack of samples counts, the site's outages are left out (downtime.h)
     SK_TRIAL_DELETED = 512,  // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
-    SK_TRIAL_RUN_OUT = 1024, // if the rule only alarms, each empty window of a low count has its last reading
+    SK_TRIAL_RUN_OUT = 1024, // each empty window of a low count has its last reading (G10)
     SK_TRIALS_ALL = 2047
 };
 
@@ -63,6 +63,7 @@ typedef struct sk_rule_values {
     bool is_level_6;
     sk_bridges bridges;
     sk_group_reports reports; // a trial has those of the gathering before it
+    uint64_t first_return_ms; // likewise; see sk_downtime_skews
 } sk_rule_values;
 
 // Takes the group's values at the moment. `survey` may be NULL for a momentary condition.
@@ -100,6 +101,7 @@ typedef struct sk_result_doubts {
         SK_DOUBT_WAS_AWAY = 262144, // an amount lacks what came while an input was away (B3 of bridges.h)
         SK_DOUBT_DIED = 524288,     // only in SK_TRIAL_OUTAGE: H5 of downtime.h
         SK_DOUBT_UNHEARD = 1048576, // for an outdated rule with FOR: an input has not reported since the outage
+        SK_DOUBT_SKEWED = 2097152,  // only in SK_TRIAL_OUTAGE: H9 of downtime.h
     } flags;
 } sk_result_doubts;
 

@@ -2,6 +2,7 @@
 
 #include <math.h>
 #include "promql/operator.h"
+#include "promql/walk.h"
 
 // NOLINTBEGIN(misc-no-recursion): the parser bounds the depth
 
@@ -116,6 +117,27 @@ static void mark_emptied(const lack_search *search, const sk_expr *expr, bool by
         for (size_t i = 0; i < expr->argument_count; i++) mark_emptied(search, expr->arguments[i], by_offset);
 }
 
+// Whether `expr` has meters whose windows end at the present. They are marked if there is a `search`.
+static bool visit_meters(const lack_search *search, const sk_expr *expr)
+{
+    bool has = false;
+    if (expr->kind == SK_EXPR_CALL && sk_sample_walk_is_for_meters(expr->function->code)) {
+        const sk_expr *window = series_of(expr);
+        has = window->kind == SK_EXPR_SELECTOR && !window->offset_ms && !window->at;
+        if (has && search) mark(search, window, SK_LACK_ON_ONE_SIDE);
+    } else if (expr->kind != SK_EXPR_SUBQUERY) {
+        for (size_t i = 0; i < expr->argument_count; i++) has |= visit_meters(search, expr->arguments[i]);
+    }
+    return has;
+}
+
+static bool weighs_meters(const sk_expr *expr)
+{
+    if (expr->kind != SK_EXPR_BINARY) return false;
+    return (expr->binary == SK_BINARY_SUBTRACT || expr->binary == SK_BINARY_DIVIDE || is_comparison(expr)) &&
+           visit_meters(NULL, expr->arguments[0]) && visit_meters(NULL, expr->arguments[1]);
+}
+
 // `is_negated`: the query comes nearer to a result if `expr` gives none.
 static void walk(const lack_search *search, const sk_expr *expr, bool is_negated)
 {
@@ -124,6 +146,7 @@ static void walk(const lack_search *search, const sk_expr *expr, bool is_negated
     bool by_offset = is_comparison(expr) && !has_emptied(expr, false);
     if (is_comparison(expr) && compare_without_samples(expr, by_offset, (double[2]){0}) == !is_negated)
         mark_emptied(search, expr, by_offset);
+    if (!is_negated && weighs_meters(expr)) (void)visit_meters(search, expr);
     bool is_absence = is_call(expr, SK_FN_ABSENT) || is_call(expr, SK_FN_ABSENT_OVER_TIME);
     for (size_t i = 0; i < expr->argument_count; i++) {
         if (is_comparison(expr) && sole_selector(expr->arguments[i])) continue; // its value decides
