@@ -216,6 +216,8 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
                                const sk_watched_input *before, const sk_series *series)
 {
     sk_sample reading = input->verdict.reading;
+    const sk_keyspace *site = sk_look_site(look);
+    bool holds = !self->values.gaps.releases; // the state whose word may wait
     if (!self->values.gaps.switches) return;
     if (!before->wall_ms) {
         input->age_ms = greatest_age(look, reading.time);
@@ -232,7 +234,7 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
         uint64_t passed_ms = sk_minus(moved_ms + age_ms, last_age_ms);
         bool lags =
             sk_reading_is_stale(age_ms, moved_ms, passed_ms) || sk_reading_falls_behind(age_ms, moved_ms, passed_ms);
-        input->is_old = lags && sk_start_waits(sk_look_site(look), rule, !self->values.gaps.releases, age_ms);
+        input->is_old = lags && sk_start_waits(site, rule, holds, age_ms);
         input->is_old |= before->is_old && isnan(reading.value); // that makes the reading before it no younger
         input->age_ms = age_ms;
         input->knows_age = true;
@@ -242,13 +244,20 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
         sk_series_reader reader;
         sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
         uint64_t written_ms = sk_rule_later(input->memory.heard_ms, reading.time + input->age_ms);
-        uint64_t wait_ms = sk_old_reading_wait_ms(rule, &reader, sk_rule_later(look->wall_ms, reading.time),
+        uint64_t wait_ms = sk_old_reading_wait_ms(site, rule, &reader, sk_rule_later(look->wall_ms, reading.time),
                                                   sk_minus(look->wall_ms, written_ms));
         input->is_old = wait_ms > 0;
         if (wait_ms && wait_ms <= SK_STALE_AGE_MS)
             sk_inputs_plan(self->inputs, input, sk_earlier(input->due, look->space->env->now + wait_ms * SK_MS));
     }
-    input->is_old |= sk_trust_awaits_proof(look, rule, input, !self->values.gaps.releases);
+    const sk_space *space = sk_spaces_find(look->space->all, input->space);
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    uint64_t owed_ms =
+        keyspace ? sk_series_owes_ms(keyspace, input->key, reading.time, sk_space_clock_now(&space->clock)) : 0;
+    if (owed_ms && sk_start_waits(site, rule, holds, 0)) {
+        input->is_old = true;
+        sk_inputs_plan(self->inputs, input, sk_earlier(input->due, look->space->env->now + owed_ms * SK_MS));
+    }
     if (before->is_old && !input->is_old && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 

@@ -5,7 +5,6 @@
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
-#include "site/rules/state/starts.h"
 
 void sk_trust_follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input,
                                const sk_watched_input *before, const sk_series *series)
@@ -28,18 +27,6 @@ void sk_trust_follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_in
                             (before->guess.is_unordered && !input->guess.is_unordered) ||
                             (before->guess.has_stamped && !input->guess.has_stamped);
     if (is_trusted_again && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
-}
-
-bool sk_trust_awaits_proof(sk_look *look, const sk_rule *rule, sk_watched_input *input, bool holds)
-{
-    const sk_space *space = sk_spaces_find(look->space->all, input->space);
-    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
-    if (!keyspace) return false;
-    uint64_t wait_ms =
-        sk_unproven_wait_ms(keyspace, input->key, input->verdict.reading.time, sk_space_clock_now(&space->clock));
-    if (!wait_ms || !sk_start_waits(sk_look_site(look), rule, holds, 0)) return false;
-    sk_inputs_plan(look->inputs, input, sk_earlier(input->due, look->space->env->now + wait_ms * SK_MS));
-    return true;
 }
 
 void sk_trust_follow_stamped(const sk_keyspace *keyspace, const sk_rule *rule, sk_watched_input *input,

@@ -7,8 +7,6 @@
 // See state/stale.h. `before` is the input as the last look has left it.
 void sk_trust_follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input,
                                const sk_watched_input *before, const sk_series *series);
-// Whether the word for that state waits by sk_unproven_wait_ms. If so, the input is planned for the end of the wait.
-bool sk_trust_awaits_proof(sk_look *look, const sk_rule *rule, sk_watched_input *input, bool holds);
 // See state/last_stamped.h. `keyspace` has the series.
 void sk_trust_follow_stamped(const sk_keyspace *keyspace, const sk_rule *rule, sk_watched_input *input,
                              const sk_series *series);

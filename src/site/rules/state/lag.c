@@ -99,11 +99,6 @@ void sk_lag_follow_outage(sk_series_lag *lag, const sk_outage *outage, uint64_t 
     else lag->usual = (sk_device_write){0};
 }
 
-uint64_t sk_lag_owes_ms(const sk_series_lag *lag, uint64_t time, uint64_t clock_ms)
-{
-    return lag->slack_ms && time <= lag->last.time ? sk_minus(lag->last.came_at + SK_UPLOAD_PAUSE_MS, clock_ms) : 0;
-}
-
 #define FIELDS(X)   \
     X(last.time)    \
     X(last.came_at) \

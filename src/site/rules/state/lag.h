@@ -28,8 +28,6 @@ typedef struct sk_series_lag {
 bool sk_lag_may_change(const sk_keyspace *keyspace, const sk_series_event *event);
 void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_series_event *event);
 void sk_lag_follow_outage(sk_series_lag *lag, const sk_outage *outage, uint64_t clock_ms);
-// For how much longer the series owes readings after the one with this time.
-uint64_t sk_lag_owes_ms(const sk_series_lag *lag, uint64_t time, uint64_t clock_ms);
 
 enum { SK_LAG_SIZE_MAX = 9 * SK_VARINT_SIZE_MAX };
 uint8_t *sk_lag_put(uint8_t *at, const sk_series_lag *lag);

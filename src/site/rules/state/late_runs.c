@@ -139,10 +139,11 @@ uint64_t sk_last_stamped_of(const sk_keyspace *keyspace, sk_slice key, uint64_t 
     return sk_last_stamped_time(&stamped, newest);
 }
 
-sk_series_lag sk_lag_of(const sk_keyspace *keyspace, sk_slice key)
+uint64_t sk_series_owes_ms(const sk_keyspace *keyspace, sk_slice key, uint64_t time, uint64_t clock_ms)
 {
-    bool has_lag = sk_rule_row_number(keyspace, SK_RULE_ROW(LATE, .name = key)) & HAS_LAG;
-    return has_lag ? stored_runs(keyspace, key).lag : (sk_series_lag){0};
+    if (!(sk_rule_row_number(keyspace, SK_RULE_ROW(LATE, .name = key)) & HAS_LAG)) return 0;
+    sk_series_lag lag = stored_runs(keyspace, key).lag;
+    return lag.slack_ms && time <= lag.last.time ? sk_minus(lag.last.came_at + SK_UPLOAD_PAUSE_MS, clock_ms) : 0;
 }
 
 // A burst has settled without an entry, and the next one must keep what that has shown.

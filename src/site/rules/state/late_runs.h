@@ -56,7 +56,8 @@ sk_late_runs sk_late_runs_of(const sk_keyspace *keyspace, sk_slice key, uint64_t
 sk_device_clock sk_device_clock_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest, uint64_t clock_ms);
 // The time of the stamped reading, if samples that may be older lie after it (last_stamped.h). Otherwise 0.
 uint64_t sk_last_stamped_of(const sk_keyspace *keyspace, sk_slice key, uint64_t newest);
-sk_series_lag sk_lag_of(const sk_keyspace *keyspace, sk_slice key);
+// For how much longer the series owes readings (lag.h) after the one with this time.
+uint64_t sk_series_owes_ms(const sk_keyspace *keyspace, sk_slice key, uint64_t time, uint64_t clock_ms);
 
 // What came before a rule's definition, or during its pause, is not for it to judge.
 void sk_late_places_begin(sk_rule_editor *editor, uint64_t rule, uint64_t wall_ms);

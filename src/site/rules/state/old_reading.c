@@ -49,7 +49,8 @@ static bool is_forecast(const sk_series *series, sk_sample last, sk_sample next)
     return (uint64_t)sk_description_hold_ms(&description) >= step_ms || series->newest.time - next.time > step_ms / 2;
 }
 
-uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, uint64_t now_ms, uint64_t quiet_ms)
+uint64_t sk_old_reading_wait_ms(const sk_keyspace *site, const sk_rule *rule, sk_series_reader *reader, uint64_t now_ms,
+                                uint64_t quiet_ms)
 {
     sk_sample last, next;
     uint64_t next_ms = sk_series_first_from(reader, now_ms + 1, &next) ? next.time - now_ms : SK_RULE_NEVER;
@@ -61,22 +62,16 @@ uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, u
     if (has_next && !is_replaced && is_forecast(reader->series, last, next)) return 0;
     bool is_recent = last.time + SK_STALE_FOR_GOOD_MS > now_ms;
     if (!is_recent && !is_state(rule, reader, last)) return next_ms;
-    if (is_recent && sk_rule_may_sound_siren(rule)) return 0;
-    return is_replaced && !sk_rule_may_sound_siren(rule) ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
+    bool is_urgent = !sk_start_waits(site, rule, !sk_rule_releases(rule), 0);
+    if (is_recent && is_urgent) return 0;
+    return is_replaced && !is_urgent ? next_ms : sk_minus(SK_STALE_SETTLES_MS, quiet_ms);
 }
 
-uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, sk_slice key, uint64_t time, uint64_t clock_ms)
+uint64_t sk_track_owes_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, const sk_rule_track *track,
+                          uint64_t clock_ms)
 {
-    sk_series_lag lag = sk_lag_of(keyspace, key);
-    return sk_lag_owes_ms(&lag, time, clock_ms);
-}
-
-uint64_t sk_track_unproven_ms(const sk_rule_view *view, bool holds)
-{
-    const sk_rule_track *track = view->track;
-    if (!view->rule->threshold || (track->flags & SK_TRACK_SET_BACK)) return 0;
-    uint64_t wait_ms = sk_unproven_wait_ms(view->keyspace, view->key, track->seen, view->clock_ms);
-    return wait_ms && sk_start_waits(view->keyspace, view->rule, holds, 0) ? wait_ms : 0;
+    if (!rule->threshold || (track->flags & SK_TRACK_SET_BACK)) return 0;
+    return sk_series_owes_ms(keyspace, key, track->seen, clock_ms);
 }
 
 // ---- Windows ----

@@ -19,12 +19,12 @@ bool sk_stale_reading_settles(const sk_rule *rule, sk_series_reader *reader, sk_
 
 // For a series that has had an old reading, and no write for `quiet_ms`. `reader` is of its readings (readings.h).
 // 0: the rule may go by it again. Otherwise, time alone changes nothing for so long, which may be SK_RULE_NEVER.
-uint64_t sk_old_reading_wait_ms(const sk_rule *rule, sk_series_reader *reader, uint64_t now_ms, uint64_t quiet_ms);
+uint64_t sk_old_reading_wait_ms(const sk_keyspace *site, const sk_rule *rule, sk_series_reader *reader, uint64_t now_ms,
+                                uint64_t quiet_ms);
 
-// For how long a start or release waits although the reading with this time is its series' last, since the series owes
-// later ones (lag.h). `keyspace` has the series. This doubt has age 0 for sk_start_waits, so no critical start waits.
-uint64_t sk_unproven_wait_ms(const sk_keyspace *keyspace, sk_slice key, uint64_t time, uint64_t clock_ms);
-uint64_t sk_track_unproven_ms(const sk_rule_view *view, bool holds); // likewise, for a plain rule's word for that state
+// sk_series_owes_ms, for the last reading that a plain rule has seen.
+uint64_t sk_track_owes_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, const sk_rule_track *track,
+                          uint64_t clock_ms);
 
 // A write has brought readings with times from `from` to `to`.
 void sk_old_window_note(const sk_rule_view *view, uint64_t from, uint64_t to, uint64_t now_ms);

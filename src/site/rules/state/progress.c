@@ -331,8 +331,8 @@ static void wake_in(const sk_rule_view *view, uint64_t wait_ms)
 static bool plan_old_reading(const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
-    uint64_t wait_ms =
-        sk_old_reading_wait_ms(view->rule, view->reader, sk_rule_series_now(view), view->clock_ms - track->written_at);
+    uint64_t wait_ms = sk_old_reading_wait_ms(view->keyspace, view->rule, view->reader, sk_rule_series_now(view),
+                                              view->clock_ms - track->written_at);
     if (wait_ms) wake_in(view, wait_ms);
     else track->flags &= ~(uint64_t)SK_TRACK_OLD;
     return wait_ms;
@@ -371,8 +371,8 @@ static bool is_held_back(const sk_rule_view *view)
     if (sk_old_window_waits(view, bears_out))
         waits |= sk_start_waits(keyspace, rule, holds, sk_minus(track->seen, track->backlog_to));
     if (waits || !sk_rule_keeps_truth(rule, view->level)) return waits;
-    uint64_t wait_ms = sk_track_unproven_ms(view, holds);
-    if (wait_ms) {
+    uint64_t wait_ms = sk_track_owes_ms(keyspace, rule, view->key, track, view->clock_ms);
+    if (wait_ms && sk_start_waits(keyspace, rule, holds, 0)) {
         wake_in(view, wait_ms);
         return true;
     }

@@ -11,11 +11,6 @@ bool sk_rule_releases(const sk_rule *rule)
     return sk_rule_protects(rule) && !sk_rule_latches(rule);
 }
 
-bool sk_rule_may_sound_siren(const sk_rule *rule)
-{
-    return rule->severity == SK_SEVERITY_CRITICAL && !sk_rule_releases(rule);
-}
-
 static bool names_siren(const sk_keyspace *site, const sk_rule *rule)
 {
     sk_slice patch;

@@ -1,5 +1,6 @@
-// Whether a rule's word has to wait when its evidence may not be about the present. Each source of such doubt asks here:
-// a backlog (old_reading.h), a deletion (revalued.h, node/deletions.h) and an outage within FOR (outdated.h).
+// Whether a rule's word has to wait when its evidence may not be about the present. Only sk_start_waits decides that. The
+// sources of such doubt say only for how long it lasts: a backlog (old_reading.h), readings that are
+// owed (lag.h), a deletion (revalued.h, node/deletions.h) and an outage within FOR (outdated.h).
 // Only the word waits, and never the alarm. All of this decides outcomes, from level 6 on.
 //
 //     the word                                  waits
@@ -15,10 +16,9 @@
 
 #include "site/rules/state/definition.h"
 
-bool sk_rule_releases(const sk_rule *rule);        // the word that waits is its second
-bool sk_rule_may_sound_siren(const sk_rule *rule); // none of its words waits for evidence that is under an hour old
-// Whether the word for that state of the rule's condition waits, if its evidence is in doubt and so old. Sirens are
-// looked up in `site`.
+bool sk_rule_releases(const sk_rule *rule); // the word that waits is its second
+// Whether the word for that state of the rule's condition waits, if its evidence is in doubt and so old. Owed readings
+// have the age 0. Sirens are looked up in `site`.
 bool sk_start_waits(const sk_keyspace *site, const sk_rule *rule, bool holds, uint64_t age_ms);
 
 #endif

@@ -483,21 +483,6 @@ static bool is_by_stamped(const sk_rule_step *step, const sk_rule_event *event)
     return stamped && event->time <= stamped + step->rule->for_ms;
 }
 
-// The track learns of that wait only when it is planned, which is after its events.
-static bool awaits_proof(const sk_rule_step *step, const sk_rule_event *event, sk_rule_track *track)
-{
-    const sk_keyspace *keyspace = step->run->keyspace;
-    const sk_command_context *context = &step->run->setup->context;
-    sk_series_store store = sk_series_store_of(keyspace);
-    sk_series series;
-    sk_series_reader reader;
-    if (!track->seen || !sk_series_get(&store, event->key, &series)) return false;
-    sk_series_reader_init(&reader, &series);
-    sk_rule_view view = {step->rule,        track,          &reader,  step->now_ms,
-                         context->clock_ms, context->level, keyspace, event->key};
-    return sk_track_unproven_ms(&view, event->patch == SK_RULE_PATCH_FIRING);
-}
-
 static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
@@ -513,7 +498,11 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
     if (begins && !rule->window_ms && sk_rule_latches(rule) && sk_rule_cuts_out(rule) &&
         time + SK_STALE_FOR_GOOD_MS > now_ms)
         return true;
-    if (time + SK_STALE_AGE_MS < now_ms || awaits_proof(step, event, &track)) return false;
+    if (time + SK_STALE_AGE_MS < now_ms) return false;
+    // The track learns of owed readings only when it is planned, which is after its events.
+    if (track.seen && sk_track_owes_ms(keyspace, rule, event->key, &track, step->run->setup->context.clock_ms) &&
+        sk_start_waits(keyspace, rule, begins, 0))
+        return false;
     if (event->renews) return true; // nothing else would override a hand for a renewed danger
     if (sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key))) return false;
     // If later readings are there already, the truth after them decides. A stop and a latch are meant to outlast them.
