@@ -294,6 +294,8 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         .renewed_ms = input->renewed_ms, .renewal = input->renewal, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
     // A rule that switches must still go blind when the series is missing.
     bool is_tried = try_run_out(self, look, rule, input) && !self->gaps.switches;
+    // No event is due, so their device must not run on while the rule waits for one after an outage.
+    if (is_missing && is_cut_off(look, input) && starts_by_events(self, look, input)) is_missing = false;
     if (sk_gaps_matter(&self->gaps, rule, selector)) {
         if (input->was_just_retired) doubts.flags |= SK_DOUBT_RETIRED;
         else if (is_missing && !input->is_idle && !is_tried) doubts.flags |= SK_DOUBT_MISSING;
