@@ -6,7 +6,9 @@
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer.
 //   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run
-//       out, as that of a motion sensor has to.
+//       out, as that of a motion sensor has to. An empty window gives no low count, so that result lasts, in any rule,
+//       while the query gives it with the last reading at the window's edge. A mere start lasts so only for a regular
+//       series whose silence will be told.
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
 //       (state/truth.h).
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
@@ -21,8 +23,6 @@
 //   G9  A rule that only starts something, or whose safe word stops the machine that it starts, is also tried with each
 //       lost input that has a veto (state/vetoes.h) as it last was. A result begins only if it is given both ways. The rule
 //       tells of such an input, so with UNKNOWN OFF none has one.
-//   G10 An empty window gives no low count. So a result of any rule lasts while the query gives it with the last reading at
-//       the window's edge. A rule that only starts something needs a regular series for that, whose silence it will tell.
 #ifndef SK_SITE_RULES_NODE_GAPS_H
 #define SK_SITE_RULES_NODE_GAPS_H
 

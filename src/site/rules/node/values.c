@@ -260,7 +260,7 @@ static bool starts_by_events(const sk_rule_values *self, const sk_look *look, co
            sk_series_tells_events(look->rule, &series, series.newest.time, true);
 }
 
-// G10 of gaps.h. Returns whether the input's window is empty, and tried with the last reading at its edge.
+// G3 of gaps.h. Returns whether the input's window is empty, and tried with the last reading at its edge.
 static bool try_run_out(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];

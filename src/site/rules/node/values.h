@@ -25,7 +25,7 @@ enum sk_values_trial {
     SK_TRIAL_STAMPED = 128,  // each input has its value of state/last_stamped.h, and each missing one its last
     SK_TRIAL_OUTAGE = 256,   // where a lack of samples counts, the site's outages are left out (downtime.h)
     SK_TRIAL_DELETED = 512,  // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
-    SK_TRIAL_RUN_OUT = 1024, // each empty window of a low count has its last reading (G10)
+    SK_TRIAL_RUN_OUT = 1024, // each empty window of a low count has its last reading (G3)
     SK_TRIALS_ALL = 2047
 };
 

@@ -4,7 +4,7 @@
 //     time() - timestamp(t) > 90          a lack of a recent one
 //     count_over_time(t[1m]) < 6          a lack in an amount
 //     y unless rate(water[5m]) > 0        likewise
-//     increase(a[5m]) / increase(b[5m]) > 2    a lack on one side
+//     rate(a[5m]) / rate(b[5m]) > 2       a lack on one side
 //
 // Each comparison is worked out with zero for its counts, amounts and timestamps. It asks for a lack if it then holds.
 // So increase(water[5m]) > 900 and delta(t[5m]) < -3 do not. Nor does one whose outcome a level decides.
@@ -14,6 +14,7 @@
 
 #include "promql/syntax.h"
 
+// A selector has the last that applies.
 enum sk_lack { SK_NO_LACK, SK_LACK_ON_ONE_SIDE, SK_LACK_OF_ANY, SK_LACK_OF_RECENT, SK_LACK_IN_AMOUNT };
 
 typedef void sk_lack_visitor(void *context, const sk_expr *selector, enum sk_lack lack);
