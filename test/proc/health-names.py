@@ -49,7 +49,7 @@ def check_events(site):
     for user in "monitor", "tenant":
         lines = events(site, user)
         expect([line for line in lines if any(name in line for name in NAMES + ("pit", "home/", "diary"))], [])
-        check(any("id=hidden from=hidden topic=hidden" in line for line in lines), lines)
+        check(any('id=hidden from=hidden topic=hidden why="it may not write this topic"' in line for line in lines), lines)
         check(any(line.startswith('msg="peer linked" peer=') for line in lines), lines)
 
 

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 #include "base/log_history.h"
 #include "server/report/events.h"
+#include "server/report/trouble.h"
 
 static void expect_shown(const char *line, const char *wanted)
 {
@@ -21,13 +22,25 @@ static void lines_about_machines_stay(void **state)
     expect_shown("msg=\"peer link lost\" peer=2 address=10.0.0.2:7380 why=\"it hung up\"", NULL);
     expect_shown("msg=\"snapshot installed\" space=default position=7 from=3", NULL);
     expect_shown("msg=\"trouble: its disk is full: make room\" trouble=disk_full", NULL);
+    expect_shown("msg=\"the certificate is not renewed yet\" why=\"no peer has the authority's key\"", NULL);
+    expect_shown("msg=\"cannot write\" file=/var/lib/skein/moved why=\"No space left on device\"", NULL);
     expect_shown("", NULL);
+}
+
+// A text that fills the line would be taken for a script's.
+static void so_does_each_trouble(void **state)
+{
+    for (enum sk_trouble i = 0; i < SK_TROUBLE_COUNT; i++) {
+        char line[SK_LOG_HISTORY_LINE_SIZE];
+        (void)snprintf(line, sizeof line, "msg=\"trouble: %s\"", sk_trouble_message(i));
+        expect_shown(line, NULL);
+    }
 }
 
 static void what_clients_bring_is_hidden(void **state)
 {
     expect_shown("msg=\"refused\" id=\" peer=1\" from=10.0.0.9:5 topic=\"a b=c\" why=\"no right\" count=2",
-                 "msg=\"refused\" id=hidden from=hidden topic=hidden why=hidden count=2");
+                 "msg=\"refused\" id=hidden from=hidden topic=hidden why=\"no right\" count=2");
     expect_shown("msg=\"taken over\" id=\"1234\" from=[::1]:5 by=node 2",
                  "msg=\"taken over\" id=hidden from=hidden by=hidden");
     expect_shown("msg=\"collapsed\" series=\"air{room=cel", "msg=\"collapsed\" series=hidden");
@@ -70,6 +83,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lines_about_machines_stay),
+        cmocka_unit_test(so_does_each_trouble),
         cmocka_unit_test(what_clients_bring_is_hidden),
         cmocka_unit_test(so_is_a_scripts_text_wherever_its_line_is_cut),
         cmocka_unit_test(a_part_keeps_all_else),

@@ -190,7 +190,8 @@ static void on_failed(user_change *change)
         return;
     }
     char shown[SK_RULE_PROBLEM_SIZE];
-    sk_log(change->access->env->sink, SK_LOG_WARN, "msg=\"the users of the settings are not set yet\" why=\"%s\"",
+    const char *field = *change->edit.problem ? "rule" : "why"; // a rule may name keys, and all users see `why`
+    sk_log(change->access->env->sink, SK_LOG_WARN, "msg=\"the users of the settings are not set yet\" %s=\"%s\"", field,
            sk_log_escape(shown, sizeof shown, sk_buffer_slice(&change->error)));
     sk_buffer_clear(&change->error);
     change->retry_at = change->access->env->now + SK_S;

@@ -22,8 +22,7 @@ static bool is_public(sk_slice line, sk_slice name, sk_slice value)
     // A script writes its own `msg`, and a long one pushes the field that says so off the line's end.
     if (sk_text_is_among(name, "msg"))
         return !has(line, "\" from=script") && value.size + sizeof "msg= from=script" <= SK_LOG_HISTORY_LINE_SIZE;
-    if (sk_text_is_among(name, "why")) return (has(line, "\" peer=") || has(line, "\" space=")) && !has(line, " from=");
-    if (sk_text_begins(value, sk_slice_text("\""))) return sk_text_is_among(name, "reason error found command");
+    if (sk_text_begins(value, sk_slice_text("\""))) return sk_text_is_among(name, "why reason error found command");
     return !sk_text_is_among(name, "client from by") || is_number(value);
 }
 

@@ -1,4 +1,7 @@
 // The member `events` of a node's part of NODE REPORT: its latest log lines.
+//
+// Whoever logs a text decides by the field's name who sees it. `why`, `reason`, `error`, `found` and `command` are for
+// all, so they must name no client, user, key or topic. Any other quoted field is only for those who may read all keys.
 #ifndef SK_SERVER_REPORT_EVENTS_H
 #define SK_SERVER_REPORT_EVENTS_H
 
