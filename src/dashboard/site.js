@@ -45,13 +45,14 @@ function drawCluster(cluster) {
 }
 
 // Each says what to do about it.
-/** @param {SitePromise[]} promises */
-function drawBroken(promises) {
+/** @param {SitePromise[]} promises @param {Advice[]} advice */
+function drawBroken(promises, advice) {
   const broken = promises.filter(({ state }) => state === "broken").sort((a, b) => Number(b.alarm) - Number(a.alarm));
-  /** @param {SitePromise} sitePromise */
+  const notes = [...broken, ...advice.map(({ name, text: words }) => ({ name: `Advice (${name})`, text: words }))];
+  /** @param {Advice} note */
   const drawOne = ({ name, text: words }) => make("p", "note warn", make("b", "", name), `: ${words}`);
-  return broken.length > 0 && make("div", "full troubles", broken.slice(0, BROKEN_SHOWN).map(drawOne),
-    broken.length > BROKEN_SHOWN && nothing([`And ${broken.length - BROKEN_SHOWN} more: `, make("code", "", "skein promise"), " lists all."]));
+  return notes.length > 0 && make("div", "full troubles", notes.slice(0, BROKEN_SHOWN).map(drawOne),
+    notes.length > BROKEN_SHOWN && nothing([`And ${notes.length - BROKEN_SHOWN} more: `, make("code", "", "skein promise"), " lists all."]));
 }
 
 async function readLost() {
@@ -91,7 +92,7 @@ export async function withVerdict(state, drawRest) {
 export const site = (state) => withVerdict(state, async (cluster) => (!cluster ? {} : {
   buttons: [drawPublish("Publish", ""), drawAddDevice()],
   cards: [
-    drawBroken(healthOf(cluster)?.promises ?? []),
+    drawBroken(healthOf(cluster)?.promises ?? [], healthOf(cluster)?.advice ?? []),
     make("div", "tiles full", tile("Devices", "devices", drawDevices(deviceCountsOf(cluster))), tile("Messages", "topics", drawMessages(cluster)),
       tile("History", "series", drawRoom(spacesOf(cluster))), tile("Cluster", "cluster", drawCluster(cluster))),
     make("div", "halves full", await drawLost(deviceCountsOf(cluster)), drawConnectors(cluster)),

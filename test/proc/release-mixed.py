@@ -151,7 +151,7 @@ def gateway_leaves_the_verdict(site):
         reports = [node.get("report", {}).get("health") for node in json.loads(site.call(NEW, "NODE", "REPORT"))["nodes"]]
         return [health for health in reports if "gateways/qos" in str(health)]
     health, = wait_for("the advice", advised)
-    check("Zigbee2MQTT" not in str(health["news"]), health)
+    check("Zigbee2MQTT" not in str(health["news"] + health["promises"]), health)
     expect_equal_digests(site, SPACES, "a gateway has come")
 
 

@@ -82,10 +82,8 @@ static void a_part_keeps_all_else(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lines_about_machines_stay),
-        cmocka_unit_test(so_does_each_trouble),
-        cmocka_unit_test(what_clients_bring_is_hidden),
-        cmocka_unit_test(so_is_a_scripts_text_wherever_its_line_is_cut),
+        cmocka_unit_test(lines_about_machines_stay),    cmocka_unit_test(so_does_each_trouble),
+        cmocka_unit_test(what_clients_bring_is_hidden), cmocka_unit_test(so_is_a_scripts_text_wherever_its_line_is_cut),
         cmocka_unit_test(a_part_keeps_all_else),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -70,6 +70,9 @@ void sk_health_print(const json_t *health)
     if (shelved) sk_buffer_printf(&verdict, "%lld alarm%s shelved.", shelved, shelved > 1 ? "s are" : " is");
     print_paragraph("", "", sk_buffer_slice(&verdict));
     print_broken(json_object_get(health, "promises"));
+    const json_t *advice = json_object_get(health, "advice");
+    for (size_t i = 0; i < json_array_size(advice); i++)
+        print_paragraph("Advice: ", "  ", sk_slice_text(sk_ask_text(json_array_get(advice, i), "text")));
     putchar('\n');
     sk_buffer_deinit(&verdict);
 }

@@ -8,7 +8,7 @@
 #include "kit/ask.h"
 #include "kit/output.h"
 
-static void print_table(const json_t *promises)
+static void print_table(const json_t *promises, const json_t *advice)
 {
     json_t *rows = json_pack("[[sss]]", "promise", "state", "what is so"), *one;
     size_t index;
@@ -17,15 +17,19 @@ static void print_table(const json_t *promises)
         json_array_append_new(
             rows, json_pack("[sss]", sk_ask_text(one, "name"), sk_ask_text(one, "state"), sk_ask_text(one, "text")));
     }
+    json_array_foreach(advice, index, one)
+    {
+        json_array_append_new(rows, json_pack("[sss]", sk_ask_text(one, "name"), "advice", sk_ask_text(one, "text")));
+    }
     sk_output_table(rows);
 }
 
 static int list(sk_server *server, const sk_arguments *arguments)
 {
     json_t *report = sk_connector_ask_report(server);
-    const json_t *promises = json_object_get(sk_health_in(report), "promises");
+    const json_t *health = sk_health_in(report), *promises = json_object_get(health, "promises");
     if (promises && sk_output_wants_json(arguments)) sk_output_json(promises);
-    else if (promises) print_table(promises);
+    else if (promises) print_table(promises, json_object_get(health, "advice"));
     else if (!server->code)
         sk_server_fail(server, SK_EXIT_TRY_LATER, sk_slice_text("no node in reach can judge them: see skein status"));
     json_decref(report);

@@ -31,7 +31,8 @@ interface HistoryReport { bytes: number; limit: number; oldest_ms?: number; dail
 interface AlarmCounts extends Record<Alarm["state"], number> { space: string }
 type DeviceCounts = Record<Presence | "registered", number>;
 
-interface Health { leads: boolean; well: boolean; urgent: boolean; news: string[]; shelved: number; resolved: number; promises: SitePromise[] }
+interface Health { leads: boolean; well: boolean; urgent: boolean; news: string[]; shelved: number; resolved: number; promises: SitePromise[]; advice?: Advice[] }
+interface Advice { name: string; text: string }
 interface SitePromise { name: string; state: string; alarm: boolean; text: string }
 
 interface ConnectorName { name: string; kind: string }

@@ -9,6 +9,7 @@
 enum sk_promise_state {
     SK_PROMISE_KEPT,
     SK_PROMISE_WAIVED,
+    SK_PROMISE_ADVICE, // nothing has failed: it is listed apart, and the site stays well
     SK_PROMISE_NOTED,  // broken, but it wakes nobody: it was never set up, or another row has the cause
     SK_PROMISE_BROKEN, // an alarm of the rule `health`
 };

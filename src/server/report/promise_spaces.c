@@ -149,8 +149,8 @@ static void add_unguarded(const other_space *other, bool is_waived, sk_promises 
               is_waived ? "The site's owner knows"
                         : "Only the default space warns of that. Keep such sensors there, or say skein promise waive "
                           "unguarded");
-    sk_promises_add(out, (sk_promise){is_waived ? SK_PROMISE_WAIVED : SK_PROMISE_NOTED, PRINT("unguarded/%s", space),
-                                      is_waived ? "" : "Rules over another space lack some warnings", text});
+    sk_promises_add(
+        out, (sk_promise){is_waived ? SK_PROMISE_WAIVED : SK_PROMISE_ADVICE, PRINT("unguarded/%s", space), "", text});
 }
 
 // ---- Uplinks ----

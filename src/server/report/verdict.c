@@ -1,7 +1,6 @@
 #include "server/report/verdict.h"
 
 #include <inttypes.h>
-#include "base/level.h"
 #include "node/engine/behind.h"
 #include "node/engine/byzantine.h"
 #include "node/observe/json.h"
@@ -150,11 +149,15 @@ static bool repeats_public_name(const sk_promises *list, size_t index)
 
 static void write_rows(const sk_promises *list, bool is_public, sk_buffer *json)
 {
-    static const char *const states[] = {"kept", "waived", "broken", "broken"};
+    static const char *const states[] = {[SK_PROMISE_KEPT] = "kept",
+                                         [SK_PROMISE_WAIVED] = "waived",
+                                         [SK_PROMISE_NOTED] = "broken",
+                                         [SK_PROMISE_BROKEN] = "broken"};
     sk_json_open(json, is_public ? PUBLIC_ROWS : ALL_ROWS, '[');
     for (size_t i = 0; i < list->rows.count && i < ROWS_MAX; i++) {
         const sk_listed_promise *listed = sk_promises_listed_at(list, i);
         sk_promise row = listed->row;
+        if (row.state == SK_PROMISE_ADVICE) continue;
         if (is_public && listed->public_name) {
             if (repeats_public_name(list, i)) continue;
             row.name = listed->public_name;
@@ -165,6 +168,21 @@ static void write_rows(const sk_promises *list, bool is_public, sk_buffer *json)
         sk_json_text(json, "state", states[row.state]);
         sk_json_flag(json, "alarm", row.state == SK_PROMISE_BROKEN);
         sk_json_text(json, "text", row.text);
+        sk_json_close(json, '}');
+    }
+    sk_json_close(json, ']');
+}
+
+// Not among the promises, where a script may take any state but `kept` and `waived` for a fault.
+static void write_advice(const sk_promises *list, sk_buffer *json)
+{
+    sk_json_open(json, "advice", '[');
+    for (size_t i = 0; i < list->rows.count && i < ROWS_MAX; i++) {
+        const sk_promise *row = sk_promises_at(list, i);
+        if (row->state != SK_PROMISE_ADVICE) continue;
+        sk_json_open(json, NULL, '{');
+        sk_json_text(json, "name", row->name);
+        sk_json_text(json, "text", row->text);
         sk_json_close(json, '}');
     }
     sk_json_close(json, ']');
@@ -202,12 +220,9 @@ void sk_verdict_write_report(sk_node *node, sk_buffer *json)
     alarm_counts counts = {0};
     sk_verdict_tell_peers(node);
     sk_promises_judge(node, 0, &list);
-    // A site that was well with 0.5.0 stays so until its owner raises the level. The rows give their advice anyway.
-    bool gateways_count = node->env.level >= SK_LEVEL_6;
-    if (gateways_count) sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, &list);
+    sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, node->env.level, &list);
     for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) count_alarms(node->spaces.list[i], &counts);
     news all = gather_news(node, &list, &counts);
-    if (!gateways_count) sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, &list);
     sk_json_open(json, "health", '{');
     sk_json_flag(json, "well", !all.count);
     sk_json_flag(json, "urgent", list.no_writes || list.no_room || counts.is_urgent);
@@ -217,6 +232,7 @@ void sk_verdict_write_report(sk_node *node, sk_buffer *json)
     sk_json_close(json, ']');
     sk_json_number(json, "shelved", counts.of[SK_ALARM_SHELVED]);
     sk_json_number(json, "resolved", counts.of[SK_ALARM_RESOLVED]);
+    write_advice(&list, json);
     write_rows(&list, false, json);
     if (has_names(&list)) write_rows(&list, true, json);
     sk_json_close(json, '}');
