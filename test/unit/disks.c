@@ -410,6 +410,19 @@ static void a_disk_is_told_of_at_nine_tenths(void **state)
     }
 }
 
+static void but_not_while_an_upgrade_waits_for_the_node(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    leave_room(1, sim_disk_used(site.gateways[1].disk) + 1900 * KIB);
+    pass(12);
+    sk_node *node = site.gateways[1].node;
+    for (unsigned level = SK_LEVEL_5; level <= SK_LEVEL_6; level++) {
+        node->env.level = level;
+        sk_troubles_look(node);
+        assert_int_equal(HAS_TROUBLE(1, disk_filling), level == SK_LEVEL_6);
+    }
+}
+
 static sk_capacity inodes;
 
 static sk_capacity capacity_with_inodes(sk_node_host *host)
@@ -701,6 +714,7 @@ int main(void)
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(one_small_disk_fills_alone_and_catches_up),
         TEST(a_disk_is_told_of_at_nine_tenths),
+        TEST(but_not_while_an_upgrade_waits_for_the_node),
         TEST(a_lack_of_inodes_is_told_though_bytes_are_free),
         TEST(disk_full_ends_when_room_is_made),
         TEST(history_stops_growing_before_memory_is_full),

@@ -223,7 +223,8 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     sk_wal_stats log = sk_wal_stats_of(node->engines.wal);
     switch (trouble) {
     case SK_TROUBLE_disk_full: return log.full || sk_health_own(&node->health)->disk.is_short;
-    case SK_TROUBLE_disk_filling: return node->disks.is_filling;
+    // Any trouble fails skein status --check, which an upgrade from 0.5.0 waits for after each node.
+    case SK_TROUBLE_disk_filling: return node->disks.is_filling && node->env.level >= SK_LEVEL_6;
     case SK_TROUBLE_disk_small: return node->disks.is_too_small;
     case SK_TROUBLE_disk_failing: return sk_wal_is_failing(node->engines.wal) && !log.full && !log.no_descriptors;
     case SK_TROUBLE_disk_hanging: return disk_hangs(node);
