@@ -40,6 +40,7 @@ static bool has_created_spaces(const sim_computer *other)
 static bool covers(const sim_computer *other, const sim_computer *computer)
 {
     if (!sim_computer_running(other) || other->damaged_boot || sim_disk_under_way(other->drive)) return false;
+    if (sk_node_is_log_failing(other->node)) return false; // its disk is idle, but lacks what it has applied
     size_t count = sk_node_space_count(other->node);
     for (size_t i = 0; i < count; i++) {
         sk_space_facts facts = sk_node_space_facts(other->node, i, false);
