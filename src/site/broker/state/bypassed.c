@@ -168,8 +168,9 @@ typedef struct message_inquiry {
     enum sk_bypass_cause cause;
     sk_series series; // at the search's key
     struct {
-        sk_slice labels; // as its key spells them
+        sk_slice key;
         double value;
+        bool is_alone;              // the message has no other new field
         uint64_t first_ms, last_ms; // between which the series that resemble it have had their newest samples
     } new_field;                    // for SK_BYPASS_RENAMED
     bool has_source, knows_reached;
@@ -357,7 +358,10 @@ static void visit_member(sk_source_search *search, const sk_reading_source *sour
 {
     message_inquiry *in = (message_inquiry *)search;
     if (in->has_source || !source->depth || !sk_slice_equal(source->topic, in->message->topic)) return;
-    if (in->cause == SK_BYPASS_RENAMED && is_condition(source->path[0])) return;
+    sk_slice name = source->path[0];
+    if (in->cause == SK_BYPASS_RENAMED &&
+        (is_condition(name) || is_sign_of_life(name) || sk_slice_equal_nocase(name, "heartbeat")))
+        return;
     in->has_source = !in->series.filled || (may_come_as(in, source) && !stands_beside_bare(in, source));
 }
 
@@ -381,17 +385,41 @@ static bool is_on_or_off(double value)
     return value == 0 || value == 1;
 }
 
-// Whether the new field may be the search's series under another name. That is then noted.
+// Takes from both names what they begin and end with alike, in either case.
+static void keep_difference(sk_slice *a, sk_slice *b)
+{
+    while (a->size && b->size && (a->data[a->size - 1] | 0x20) == (b->data[b->size - 1] | 0x20)) {
+        a->size--;
+        b->size--;
+    }
+    while (a->size && b->size && (a->data[0] | 0x20) == (b->data[0] | 0x20)) {
+        *a = sk_text_after(*a, 1);
+        *b = sk_text_after(*b, 1);
+    }
+}
+
+// Most new fields are of a kind of report that the device had not sent yet. So a name must be the old one, lengthened or
+// shortened, unless nothing else is new and the old value is known to have come in such a message.
+static bool may_be_new_name(const message_inquiry *in)
+{
+    sk_slice old = in->search.key, new = in->new_field.key;
+    keep_difference(&old, &new);
+    if (!old.size || !new.size) return true;
+    bool is_further_channel = sk_text_take_one_of(&old, "0123456789") && sk_text_take_one_of(&new, "0123456789");
+    return in->new_field.is_alone && in->series.nesting && !is_further_channel;
+}
+
+// Whether the new field may be the search's series under another name. One with a like value is noted in any case.
 static bool resembles_new_field(message_inquiry *in)
 {
     sk_sample newest = in->series.newest;
     double value = in->new_field.value;
     bool is_alike = value == newest.value || (is_on_or_off(value) && is_on_or_off(newest.value));
-    if (!is_alike || !sk_slice_equal(labels_in(in->search.key), in->new_field.labels) || !may_be_member(in))
+    if (!is_alike || !sk_slice_equal(labels_in(in->search.key), labels_in(in->new_field.key)) || !may_be_member(in))
         return false;
     in->new_field.first_ms = sk_min(in->new_field.first_ms, newest.time);
     if (newest.time > in->new_field.last_ms) in->new_field.last_ms = newest.time;
-    return true;
+    return may_be_new_name(in);
 }
 
 static void find_members(message_inquiry *in)
@@ -422,7 +450,7 @@ static void find_by_new_field(message_inquiry *in, sk_slice key, double value)
     in->series.filled = false;
     if (!may_be_member(in)) return;
     size_t size = in->found.size;
-    in->new_field.labels = labels_in(key);
+    in->new_field.key = key;
     in->new_field.value = value;
     in->new_field.first_ms = UINT64_MAX;
     in->new_field.last_ms = 0;
@@ -436,8 +464,11 @@ static void find_renamed(message_inquiry *in, const sk_readings *readings)
     uint64_t work_max = in->search.work + RENAMES_WORK_MAX;
     sk_batch batch;
     sk_sample sample;
+    size_t count = 0;
+    for (size_t at = 1; at < readings->argc; at += 2) count += !look_at(in, readings->argv[at]);
+    in->new_field.is_alone = count == 1;
     in->cause = SK_BYPASS_RENAMED;
-    for (size_t at = 1; at < readings->argc && in->search.work < work_max; at += 2) {
+    for (size_t at = 1; count && at < readings->argc && in->search.work < work_max; at += 2) {
         if (look_at(in, readings->argv[at]) || !sk_batch_open(&batch, readings->argv[at + 1]) ||
             !sk_batch_next(&batch, &sample))
             continue;

@@ -13,8 +13,9 @@
 // JSON that merely omits a field bypasses nothing, and neither does a report of the device's own condition.
 //
 // A field is new if its series has no sample yet. It resembles a value with the same labels if both are 0 or 1, or if they
-// are equal. It is taken for a further channel if such values have come one by one, so a device that sends its fields
-// separately causes one false warning at most for each such kind.
+// are equal, and if its name is much the same or it is the message's only new field. It is taken for a further channel if
+// such values have come one by one, so a device that sends its fields separately causes one false warning at most for each
+// such kind.
 //
 // The message may be a stray one, so the value goes on holding, and people are warned (server/report/promise_bypassed.h).
 // unfed.h does not wait for a message: it ends the values whose known way an edit has cut, and keeps the former way here
