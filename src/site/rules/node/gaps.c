@@ -218,12 +218,26 @@ static void follow_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_
     input->is_cycling = is_lost && !pause_ms && changes_twice(&reader, from, input->last_time);
 }
 
+static bool window_holds_values(const sk_rule_gaps *gaps, const sk_condition_selector *selector,
+                                const sk_watched_input *input)
+{
+    return input->for_sensors && is_taken_by(gaps->condition->expr, selector->expr, sk_sample_walk_has);
+}
+
+// Beside a number or behind `and`, a window asks whether something has happened lately, and an empty one is an answer.
+bool sk_gaps_need_sample(const sk_rule_gaps *gaps, const sk_condition_selector *selector, const sk_watched_input *input)
+{
+    if (!selector->is_input || !selector->is_required || !selector->is_evidence || !selector->look_back_ms ||
+        selector->measure != SK_MEASURE_LEVEL || !selector->join || selector->join->binary >= SK_BINARY_AND)
+        return false;
+    return selector->expr->range_ms ? !window_holds_values(gaps, selector, input) : !input->for_sensors;
+}
+
 void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, const sk_rule *rule,
                          const sk_condition_selector *selector, const sk_series *series, sk_outranked outranked,
                          uint64_t online_ms, sk_watched_input *input)
 {
-    bool holds_values = !selector->expr->range_ms ||
-                        (input->for_sensors && is_taken_by(gaps->condition->expr, selector->expr, sk_sample_walk_has));
+    bool holds_values = !selector->expr->range_ms || window_holds_values(gaps, selector, input);
     sk_evidence_question question = {series,
                                      outranked,
                                      .until = input->wall_ms + SK_PRESENT_SLACK_MS,

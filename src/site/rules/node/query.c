@@ -294,6 +294,7 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
                          (is_out_of_reach && (input->for_sensors ? !verdict->holds : !verdict->holds_on));
     input->is_missing = input->is_unknown || (selector->reads_present ? !verdict->holds : lacks_samples);
     if (self->is_woken) return;
+    sk_input_follow_sight(&self->values.gaps, look, input, series->newest.time + how.reach_ms);
     // Time alone changes a window. An input that is not plainly there is judged at each look.
     bool is_plain = !input->is_missing && verdict->holds && series->newest.time <= look->wall_ms;
     uint64_t left_ms = is_plain ? sk_minus(series->newest.time + how.reach_ms, look->wall_ms) : 0;
@@ -506,6 +507,7 @@ static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rul
     recover_readings(self, look, input, &found.series);
     if (judge_input(self, look, rule, input, &found.series) || !self->knows_results)
         sk_moments_add_present(&self->moments, input->group);
+    sk_input_survey_note(self->survey, input);
     bool has_result =
         self->unjudged.to && (!self->knows_results || sk_ordered_count(&self->results.held, input->group));
     sk_unjudged_follow(self->unjudged, look, input, has_result, &self->moments);

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "promql/named.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/retired.h"
 #include "site/series/format/origin.h"
@@ -13,6 +14,8 @@
 #include "site/series/state/retention.h"
 #include "site/series/state/slices.h"
 
+enum { REPEAT_MS = 15 * 60 * 1000 }; // for a device to connect after an outage, and to repeat a held value
+
 typedef struct surveyed_space {
     uint32_t id;
     sk_series_store store;
@@ -20,8 +23,9 @@ typedef struct surveyed_space {
 
 typedef struct selector_tally {
     bool has_series, has_live_series;
-    bool is_cut_short; // one of its series does not keep as much as it looks back on
-    bool has_partner;  // one of its series pairs with a series of the selector before
+    bool is_cut_short;         // one of its series does not keep as much as it looks back on
+    bool has_partner;          // one of its series pairs with a series of the selector before
+    bool has_unseen, has_seen; // one of its inputs `is_out_of_sight`, and one is not
     sk_alternatives alternatives;
 } selector_tally;
 
@@ -247,6 +251,34 @@ static bool makes_remarks(const sk_input_survey *self)
     return self->space->env->level >= SK_LEVEL_6;
 }
 
+// A value that has left the look-back during an outage gets the time to be repeated.
+void sk_input_follow_sight(const sk_rule_gaps *gaps, sk_look *look, sk_watched_input *input, uint64_t leaves_ms)
+{
+    bool is_so = leaves_ms <= look->wall_ms && input->verdict.holds_on && !input->is_unknown &&
+                 sk_gaps_need_sample(gaps, &gaps->condition->selectors[input->selector], input);
+    if (is_so) {
+        sk_time_period dark = sk_outage_latest(sk_look_site(look)).dark;
+        is_so = leaves_ms <= dark.from_ms || look->wall_ms < dark.to_ms || look->wall_ms >= dark.to_ms + REPEAT_MS;
+    }
+    if (is_so != input->is_out_of_sight && !look->is_survey) sk_look_needs(look, SK_SURVEY_SOON);
+    input->is_out_of_sight = is_so;
+}
+
+void sk_input_survey_note(sk_input_survey *self, const sk_watched_input *input)
+{
+    selector_tally *tally = &self->tallies[input->selector];
+    if (!input->is_idle) *(input->is_out_of_sight ? &tally->has_unseen : &tally->has_seen) = true;
+}
+
+// While nothing else has a value either, nothing waits to be compared with it.
+static bool lacks_held_value(const sk_input_survey *self, size_t at)
+{
+    for (size_t i = 0; i < self->condition->count && self->tallies[at].has_unseen; i++) {
+        if (i != at && self->tallies[i].has_seen) return true;
+    }
+    return false;
+}
+
 // See state/remarks.h. A rule that is unmatched as a whole has its alarm already.
 static void find_remarks(const sk_input_survey *self, const sk_rule *rule, bool is_unmatched)
 {
@@ -269,6 +301,10 @@ static void find_remarks(const sk_input_survey *self, const sk_rule *rule, bool 
                                   selector->join->keeps ? " never match" : " never match: say on() for two devices");
         } else if (tally->alternatives.missing) {
             sk_alternatives_append_remark(&tally->alternatives, selector->expr, &text);
+        } else if (lacks_held_value(self, i)) {
+            sk_buffer_append_text(&text, "the last change of ");
+            sk_remark_append_selector(&text, selector->expr);
+            sk_buffer_append_text(&text, " is older than its window: read it without one");
         }
         if (text.size)
             sk_look_remark(self->look, rule, sk_buffer_slice(&text), SK_SUBJECT_PART,

@@ -4,10 +4,11 @@
 //     t < 18 unless window > 0        two sides whose labels never match
 //     leak{name=~"Bath|typo"} > 0     an alternative of a list that matches no series
 //     increase(water[1d]) > 500       a look-back that is longer than a series' retention
+//     t > last_over_time(limit[10m])  a held value that is older than a look-back which sees only samples
 //     DEVICES KIND typo               a kind that no device has
 //     t > -15 VALID -60 -20           a limit that no valid reading passes
 //
-// The leader's survey finds the first four, as rows REMARK. From level 6 on.
+// The leader's survey finds the first five, as rows REMARK. From level 6 on.
 //
 // A remark changes nothing that the rule does. One that keeps the rule from firing as it is written is also an alarm, as a
 // rule that matches nothing is: SK_SUBJECT_RETENTION, or else SK_SUBJECT_PART. These are none:
