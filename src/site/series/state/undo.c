@@ -121,7 +121,9 @@ static void join_gaps(const undoing *self, const sk_branch *copy, const sk_serie
 static void merge_nestings(sk_series *out, const sk_series *old, const sk_series *present)
 {
     bool differ = old->nesting && present->nesting && old->nesting != present->nesting;
-    out->had_other_nesting = differ || old->had_other_nesting || present->had_other_nesting;
+    // The note of RESTORE (series.h) says nothing once a link has shown the form.
+    out->had_other_nesting = differ || (old->had_other_nesting && (old->nesting || !present->nesting)) ||
+                             (present->had_other_nesting && (present->nesting || !old->nesting));
     out->nesting = present->nesting ? present->nesting : old->nesting;
 }
 
