@@ -268,7 +268,11 @@ static void an_uncommitted_entry_does_not_pin_a_small_log(void **state)
     link_all(1, false);
     pass(10);
     assert_true(engine_of(1)->space.status.last > engine_of(1)->space.applied);
-    for (int i = 0; i < 500; i++) MUST(say("SET edge/k %03000d", i));
+    for (int i = 0; i < 500; i++) {
+        MUST(say("SET edge/k %03000d", i));
+        // Five writes lie between a full log and its last room, and making room takes several syncs.
+        sim_site_run(&site, 40 * SK_MS);
+    }
 }
 
 static void a_failed_snapshot_is_tried_again_as_soon_as_there_is_room(void **state)

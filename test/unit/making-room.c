@@ -224,8 +224,10 @@ static void a_copy_of_uncommitted_entries_leaves_the_next_snapshot_its_room(void
     sim_site_run(&site, 30 * SK_S);
     const sk_engine *engine = engine_of(1);
     assert_true(engine->space.status.last > engine->space.applied && !engine->relogged);
+    // Measured once: while a snapshot replaces another, the disk holds both, and the older one's room would be a gift.
+    uint64_t beside_log = sim_disk_used(site.gateways[1].disk) - sk_wal_disk_bytes(engine->all->wal);
     for (int i = 0; i < 300 && !engine->relog_after; i++) {
-        leave_room(1, sim_disk_used(site.gateways[1].disk) + sk_log_room_needed(engine->all) + 16 * KIB);
+        leave_room(1, beside_log + sk_wal_disk_bytes(engine->all->wal) + sk_log_room_needed(engine->all) + 16 * KIB);
         MUST(say("SET edge/k %03000d", i));
     }
     assert_true(engine->relog_after && !engine->relogged);
