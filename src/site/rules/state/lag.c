@@ -67,32 +67,11 @@ bool sk_lag_may_change(const sk_keyspace *keyspace, const sk_series_event *event
            (!sk_site_time_is_sure(keyspace) || age_of(keyspace, event) > SK_DELAY_MS);
 }
 
-// The readings with which a batch ends in time are not heard here. So it is measured when the next begins.
-static void follow_batch(sk_series_lag *lag, uint64_t now_ms, uint64_t before)
-{
-    sk_lag_batch *batch = &lag->batch;
-    if (now_ms >= batch->came_ms + SK_BATCH_GAP_MS) {
-        bool was_whole = before <= batch->came_ms + SK_BATCH_GAP_MS && !(lag->slack_ms && before == lag->last.time);
-        *batch = (sk_lag_batch){.after = before, .span_ms = was_whole ? sk_minus(before, batch->after) : 0};
-    }
-    batch->came_ms = now_ms;
-}
-
-static bool ends_batch(const sk_lag_batch *batch, uint64_t time, uint64_t off_ms, uint64_t interval_ms)
-{
-    uint64_t end = batch->after + batch->span_ms;
-    return off_ms <= sk_minus(batch->span_ms, interval_ms) &&
-           sk_minus(time, end) + sk_minus(end, time) <= interval_ms / 2;
-}
-
 void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_series_event *event)
 {
-    if (event->kind != SK_SERIES_ADDED || event->has_arrival_times) return;
-    uint64_t before = sk_series_newest_before(event);
-    follow_batch(lag, sk_minus(event->wall_ms, keyspace->lead_ms), before);
     if (!sk_lag_may_change(keyspace, event)) return;
     const sk_device_write write = {event->to, keyspace->clock_ms ? keyspace->clock_ms : 1};
-    if (lag->last.time != before) *lag = (sk_series_lag){.batch = lag->batch};
+    if (lag->last.time != sk_series_newest_before(event)) *lag = (sk_series_lag){0};
     bool follows_pause = write.came_at >= lag->last.came_at + SK_BATCH_GAP_MS;
     if (follows_pause) lag->paused = lag->last;
     // A fast sensor never pauses.
@@ -101,7 +80,7 @@ void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_serie
     uint64_t off_ms = sk_site_time_is_sure(keyspace) ? age_of(keyspace, event) : UINT64_MAX;
     if (lag->usual.came_at) off_ms = sk_min(off_ms, sk_writes_drift_ms(lag->usual, write));
     uint64_t slack_ms = off_ms > SK_DELAY_MS ? sk_rule_later(interval_of(event->series), SK_DELAY_MS) : UINT64_MAX;
-    lag->slack_ms = off_ms > slack_ms && !ends_batch(&lag->batch, write.time, off_ms, slack_ms) ? slack_ms : 0;
+    lag->slack_ms = off_ms > slack_ms ? slack_ms : 0;
     if (!has_levelled_off(lag, write)) return;
     lag->usual = lag->freshest;
     lag->slack_ms = 0;
@@ -110,7 +89,6 @@ void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_serie
 // The space's clock does not count an outage. The usual lag outlasts a measured one, and a confirmation shows the last lag.
 void sk_lag_follow_outage(sk_series_lag *lag, const sk_outage *outage, uint64_t clock_ms)
 {
-    lag->batch = (sk_lag_batch){0};
     if (outage->kind == SK_OUTAGE_CONFIRMED) {
         uint64_t came_ms = sk_minus(outage->now_ms, sk_minus(clock_ms, lag->last.came_at));
         if (came_ms <= lag->last.time + sk_rule_later(lag->slack_ms, SK_DELAY_MS)) *lag = (sk_series_lag){0};
@@ -125,25 +103,20 @@ void sk_lag_follow_outage(sk_series_lag *lag, const sk_outage *outage, uint64_t 
     X(last.time)    \
     X(last.came_at) \
     X(paused.time) X(paused.came_at) X(usual.time) X(usual.came_at) X(freshest.time) X(freshest.came_at) X(slack_ms)
-#define BATCH_FIELDS(X) X(batch.came_ms) X(batch.after) X(batch.span_ms)
 
 uint8_t *sk_lag_put(uint8_t *at, const sk_series_lag *lag)
 {
 #define X(field) at = sk_put_varint(at, lag->field);
     FIELDS(X)
-    if (!lag->batch.came_ms) return at;
-    BATCH_FIELDS(X)
 #undef X
     return at;
 }
 
-sk_series_lag sk_lag_read(sk_reader *reader, bool has_batch)
+sk_series_lag sk_lag_read(sk_reader *reader)
 {
-    sk_series_lag lag = {0};
+    sk_series_lag lag;
 #define X(field) lag.field = sk_read_varint(reader);
     FIELDS(X)
-    if (!has_batch) return lag;
-    BATCH_FIELDS(X)
 #undef X
     return lag;
 }

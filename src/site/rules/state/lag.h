@@ -5,7 +5,6 @@
 // back to it and gained no interval on it in four. That is a slow clock, a slow route, or under a guess any clock.
 // A series whose lag is more than an interval from the usual one *owes* readings.
 // It does so until it catches up, or has been quiet for longer than an upload pauses.
-// A *batch* is what comes without a pause. One that is late owes nothing if it is as long as the last, and no next is due.
 #ifndef SK_SITE_RULES_STATE_LAG_H
 #define SK_SITE_RULES_STATE_LAG_H
 
@@ -16,13 +15,6 @@
 
 enum { SK_UPLOAD_PAUSE_MS = 10 * 60 * 1000 }; // the longest between two writes of an upload
 
-// The batch under way.
-typedef struct sk_lag_batch {
-    uint64_t came_ms; // when its last write came, by the site's time; 0: there is none
-    uint64_t after;   // the time of the series' last reading before it
-    uint64_t span_ms; // the time that the batch before it has covered; 0: that one has left readings owed
-} sk_lag_batch;
-
 // Zeroed: the series' readings come in time. Such a reading changes nothing here, but is later than `last`.
 typedef struct sk_series_lag {
     sk_device_write last;     // the last write in order
@@ -30,7 +22,6 @@ typedef struct sk_series_lag {
     sk_device_write usual;    // one that had the usual lag
     sk_device_write freshest; // a recent one with the least lag, to within an interval
     uint64_t slack_ms;        // the series' interval if it owes readings, and otherwise 0
-    sk_lag_batch batch;
 } sk_series_lag;
 
 // Whether a write can change the lag. The site's own stamps cannot, since its gateways pass a backlog on by themselves (delay.h).
@@ -38,8 +29,8 @@ bool sk_lag_may_change(const sk_keyspace *keyspace, const sk_series_event *event
 void sk_lag_hear(sk_series_lag *lag, const sk_keyspace *keyspace, const sk_series_event *event);
 void sk_lag_follow_outage(sk_series_lag *lag, const sk_outage *outage, uint64_t clock_ms);
 
-enum { SK_LAG_SIZE_MAX = 12 * SK_VARINT_SIZE_MAX };
+enum { SK_LAG_SIZE_MAX = 9 * SK_VARINT_SIZE_MAX };
 uint8_t *sk_lag_put(uint8_t *at, const sk_series_lag *lag);
-sk_series_lag sk_lag_read(sk_reader *reader, bool has_batch);
+sk_series_lag sk_lag_read(sk_reader *reader);
 
 #endif

@@ -9,7 +9,7 @@
 
 enum { RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
 // The row's number: what is stored before the runs.
-enum { HAS_DEFERRED = 1, HAS_CLOCK = 2, HAS_STAMPED = 4, HAS_LAG = 8, HAS_BATCH = 16 };
+enum { HAS_DEFERRED = 1, HAS_CLOCK = 2, HAS_STAMPED = 4, HAS_LAG = 8 };
 enum { HEAD_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + SK_DEVICE_CLOCK_SIZE_MAX + SK_LAST_STAMPED_SIZE_MAX + SK_LAG_SIZE_MAX };
 enum { IS_BEHIND = 1, WAS_DEFERRED = 2 };
 
@@ -25,7 +25,7 @@ static sk_late_runs stored_runs(const sk_keyspace *keyspace, sk_slice key)
     }
     if (row.meta & HAS_CLOCK) runs.clock = sk_device_clock_read(&reader);
     if (row.meta & HAS_STAMPED) runs.stamped = sk_last_stamped_read(&reader);
-    if (row.meta & HAS_LAG) runs.lag = sk_lag_read(&reader, row.meta & HAS_BATCH);
+    if (row.meta & HAS_LAG) runs.lag = sk_lag_read(&reader);
     while (runs.count < SK_LATE_RUNS_MAX && sk_reader_left(&reader)) {
         sk_late_run *run = &runs.list[runs.count];
         run->number = sk_read_varint(&reader);
@@ -45,8 +45,7 @@ static void put(sk_rule_editor *editor, sk_slice key, const sk_late_runs *runs)
 {
     uint8_t bytes[HEAD_SIZE_MAX + SK_LATE_RUNS_MAX * RUN_SIZE_MAX], *end = bytes;
     uint64_t head = (runs->deferred.end ? HAS_DEFERRED : 0) | (runs->clock.newest ? HAS_CLOCK : 0) |
-                    (runs->stamped.time ? HAS_STAMPED : 0) | (runs->lag.last.came_at ? HAS_LAG : 0) |
-                    (runs->lag.batch.came_ms ? HAS_LAG | HAS_BATCH : 0);
+                    (runs->stamped.time ? HAS_STAMPED : 0) | (runs->lag.last.came_at ? HAS_LAG : 0);
     if (head & HAS_DEFERRED) end = sk_put_varint(sk_put_varint(end, runs->deferred.from), runs->deferred.end);
     if (head & HAS_CLOCK) end = sk_device_clock_put(end, &runs->clock);
     if (head & HAS_STAMPED) end = sk_last_stamped_put(end, &runs->stamped);
