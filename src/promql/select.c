@@ -305,6 +305,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
         (self->function == SK_FN_SUM_OVER_TIME || self->function == SK_FN_COUNT_OVER_TIME || self->has_lost_start);
     if (self->holds || self->seeks_gaps || sk_sample_walk_has(self->function)) {
         open_hold(self, series->hold_ms, series->lookback_ms);
+        self->walk.setup.may_rest = self->holds && series->hold_ms == SK_HOLD_CHANGE && !series->is_carried;
         self->hold->pace.for_sensors = is_for_sensors(evaluation, series);
         self->hold->pace.holds_on = series->holds_on && is_for_sensors(evaluation, series);
     }

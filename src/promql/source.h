@@ -36,9 +36,17 @@ typedef struct sk_promql_stored {
     bool has_range : 1;     // it has a valid range. A reading outside it is left out,
     bool marks_invalid : 1; // or is NaN, if this is set when it is opened
     bool is_counter : 1;    // as it is declared
+    bool is_carried : 1;    // its hold `change` is only supposed, so its silence says nothing of a flow
     bool
         counts_steps : 1; // when it is opened: it gives readings without offset and scale; the reader scales their steps
 } sk_promql_stored;
+
+// Lets each value hold until the next sample, whatever is declared.
+static inline void sk_promql_stored_carry(sk_promql_stored *stored)
+{
+    stored->is_carried |= stored->hold_ms != SK_HOLD_CHANGE;
+    stored->hold_ms = SK_HOLD_CHANGE;
+}
 
 typedef struct sk_promql_found {
     sk_slice labels; // see labels.h; valid until the next call. Empty: this candidate is to be passed over

@@ -1,6 +1,7 @@
 #include "promql/walk.h"
 
 #include "base/assert.h"
+#include "promql/rest.h"
 
 enum { STEP_WORK = 4, HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
 // An edge is far from its reading if that is older than a day and than the small part of the window. In a window of an hour
@@ -76,6 +77,12 @@ static double round_use(sk_sample_walk *walk, double used)
     return (double)(int64_t)(used * walk->grain + (used < 0 ? -0.5 : 0.5)) / walk->grain;
 }
 
+static void set_rate(sk_sample_walk *walk, double used, int64_t ms)
+{
+    walk->rate = ms > 0 ? used / ((double)ms / 1000) : NAN;
+    walk->rate_ms = ms;
+}
+
 bool sk_sample_walk_value(sk_sample_walk *walk, const sk_window_summary *summary, double *out)
 {
     if (summary->count == 0) return false;
@@ -88,6 +95,12 @@ bool sk_sample_walk_value(sk_sample_walk *walk, const sk_window_summary *summary
     case SK_FN_DELTA: *out = summary->meter.used; return true;
     case SK_FN_RATE:
         if (summary->meter.since >= summary->meter.until) {
+            if (walk->setup.may_rest && !isnan(walk->rate) &&
+                sk_meter_is_at_rest(walk->setup.cursor->evaluation, walk->last.time, walk->rate_ms,
+                                    walk->setup.range_ms, walk->reached)) {
+                *out = 0;
+                return true;
+            }
             if (walk->rate_is_coarse) note(walk, SK_NOTE_COARSE, walk->last.time, walk->reached + 1);
             if (walk->rate_doubt.reason) note_step(walk, &walk->rate_doubt, walk->last.time, walk->reached + 1);
             return !isnan(*out = walk->rate * walk->setup.hold->scale);
@@ -270,7 +283,8 @@ static void read_meter(sk_sample_walk *walk, const sk_rollup *piece, int64_t end
     if (end < piece->last.time && has_reading) return;
 
     bool ends_in_zero = !has_reading || reading.time < piece->last.time;
-    walk->rate = ends_in_zero ? 0 : end > since ? used / ((double)(end - since) / 1000) : NAN;
+    set_rate(walk, used, end - since);
+    if (ends_in_zero) walk->rate = 0;
     walk->rate_is_coarse = !ends_in_zero && length;
     walk->rate_doubt = ends_in_zero ? (sk_doubt){0} : use.doubt;
     if (end < piece->last.time) return;
@@ -379,7 +393,7 @@ static bool begin_at_once(sk_sample_walk *walk)
     walk->counter = (sk_counter_state){is_usual ? last.value : 0, .has_begun = is_usual};
     if (!is_usual) return false;
     walk->reading_time = last.time;
-    walk->rate = walk->use.amount / ((double)(last.time - before.time) / 1000);
+    set_rate(walk, walk->use.amount, last.time - before.time);
     return true;
 }
 
@@ -510,7 +524,7 @@ static void add_run_of_meter(sk_sample_walk *walk, run_result result, sk_window_
         walk->bucket_end = cursor->block.samples[at - 1].time;
         break;
     }
-    walk->rate = (bucket ? bucket->rise : last.value - before.value) / ((double)(last.time - before.time) / 1000);
+    set_rate(walk, bucket ? bucket->rise : last.value - before.value, last.time - before.time);
     walk->rate_is_coarse = bucket && last.value != 0;
     walk->rate_doubt.reason = SK_DOUBT_NONE;
     walk->read_until = last.time;

@@ -31,6 +31,7 @@ typedef struct sk_sample_walk_setup {
     bool is_quiet;         // it adds no notes
     bool is_strict;        // a bucket's mean is that of its samples
     bool seeks_gaps;       // its value is not used, so it notes nothing else
+    bool may_rest;         // it reports only changes, so a long silence has the rate 0
 } sk_sample_walk_setup;
 
 typedef struct sk_sample_walk {
@@ -61,6 +62,7 @@ typedef struct sk_sample_walk {
     int64_t reading_time, recall_at;
     bool must_recall;
     double rate;         // between the last two readings; NaN: unknown
+    int64_t rate_ms;     // the time between those
     bool rate_is_coarse; // it is that of a whole bucket
     sk_doubt rate_doubt;
     int64_t read_until;      // the last time with a number, or within a bucket of numbers

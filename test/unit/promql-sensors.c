@@ -199,7 +199,7 @@ enum function { VALUE, AVG, INTEGRATE, MIN, MAX, INCREASE, RATE, DELTA, SUM, COU
 static double true_meter(const plant *self, enum function function, int64_t start, int64_t end)
 {
     double used = 0, reading = 0, rate = NAN;
-    int64_t reading_time = -1, since = -1, until = -1;
+    int64_t reading_time = -1, since = -1, until = -1, step_ms = 0;
     for (const sk_promql_sample *one = self->samples; one < self->samples + self->count && one->time <= end; one++) {
         if (isnan(one->value)) continue;
         if (one->value == 0 && function != DELTA) {
@@ -209,7 +209,8 @@ static double true_meter(const plant *self, enum function function, int64_t star
         }
         double step = reading_time < 0 ? 0 : one->value - reading;
         if (function != DELTA && one->value < 0.9 * reading) step = one->value;
-        if (reading_time >= 0) rate = step / (double)(one->time - reading_time) * 1000;
+        step_ms = one->time - reading_time;
+        if (reading_time >= 0) rate = step / (double)step_ms * 1000;
         if (one->time > start) {
             used += step;
             if (since < 0) since = reading_time < 0 ? one->time : reading_time;
@@ -218,6 +219,7 @@ static double true_meter(const plant *self, enum function function, int64_t star
         reading = one->value;
         reading_time = one->time;
     }
+    if (self->hold_ms == SK_HOLD_CHANGE && !isnan(rate) && end - reading_time >= step_ms * 5 / 2) rate = 0;
     return function != RATE ? used : until > since ? used / (double)(until - since) * 1000 : rate;
 }
 
