@@ -230,7 +230,7 @@ static void keep_last_readings(const sk_downtime *self, const sk_series *series,
 {
     if (stored->for_sensors && !self->selector->counts) {
         stored->lasts_from = newest;
-        stored->hold_ms = SK_HOLD_CHANGE;
+        sk_promql_stored_carry(stored);
         return;
     }
     sk_series_reader reader;
@@ -255,14 +255,17 @@ static bool has_recorded_outage(const sk_downtime *self, const sk_series *series
     return pause_at(series, lag_ms, from_ms).to_ms < sk_minus(outage.to_ms, EDGE_MS);
 }
 
-// Whether `time` lies in an excused pause of the series. That is then `out`, up to the end of the window.
+// Whether `time` lies in an excused pause of the series that is longer than usual. That is then `out`, up to the end of
+// the window.
 static bool find_excused_pause(const sk_downtime *self, const sk_series *series, int64_t lag_ms, uint64_t time,
                                sk_time_period *out)
 {
     *out = pause_at(series, lag_ms, time + 1);
     out->to_ms = sk_min(out->to_ms, self->end_ms);
-    return out->from_ms && site_listening(self->look, out->from_ms, out->to_ms, 0).down_ms &&
-           is_excused(self, series, *out);
+    if (!out->from_ms || !site_listening(self->look, out->from_ms, out->to_ms, 0).down_ms) return false;
+    uint64_t usual_ms = sk_usual_interval_ms(self->look->rule, series);
+    bool is_usual = out->to_ms <= out->from_ms + usual_ms + usual_ms / SK_LOOK_BACK_PARTS;
+    return !(is_usual && sk_site_time_is_sure(self->look->hearing.own)) && is_excused(self, series, *out);
 }
 
 // A meter's next reading brings all the use of a pause, so a pause matters only at the edges of the window.
@@ -275,7 +278,14 @@ bool sk_downtime_skews(const sk_downtime *self, const sk_watched_input *input, u
     if (!self->back_ms || self->selector->lack != SK_LACK_ON_ONE_SIDE || input->is_idle ||
         !sk_look_series(self->look, input, &room, &series) || has_recorded_outage(self, &series, input->lag_ms))
         return false;
-    if (find_excused_pause(self, &series, input->lag_ms, self->end_ms, &pause)) return true;
+    bool is_awaited = find_excused_pause(self, &series, input->lag_ms, self->end_ms, &pause);
+    // The wait takes no account of a leak's size, so a cut-out or a critical rule only lets the meter connect.
+    if (!sk_rule_only_starts(self->look->rule)) {
+        if (!is_awaited) return false;
+        sk_listening silence = site_listening(self->look, pause.from_ms, pause.to_ms, 0);
+        return silence.between_ms + sk_minus(pause.to_ms, silence.back_ms) < CONNECT_MS;
+    }
+    if (is_awaited) return true;
     if (!find_excused_pause(self, &series, input->lag_ms, start_ms, &pause)) return false;
     if (!find_outage(self->look->hearing.own, start_ms + EDGE_MS, sk_minus(start_ms, EDGE_MS), &outage)) return true;
     // The window begins in the outage itself. Sensors' arithmetic then counts all meters from before it, except in G8 of

@@ -23,7 +23,8 @@
 //   H7  Each series has a window of its own, so that one's pause does not hide another's lack.
 //   H8  For a time of the past, a series that has gone on recording through the outage is read as it is. Its lack is its own.
 //   H9  Two meters that are weighed against each other pause at different times, which no longer window makes up for. So the
-//       trial reads each as it is, but leaves it out while an excused pause *skews* its window.
+//       trial reads each as it is, but leaves it out while an excused pause *skews* its window. A cut-out or a
+//       critical rule would rather be false than late, and waits no longer than a meter takes to connect.
 #ifndef SK_SITE_RULES_NODE_DOWNTIME_H
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 

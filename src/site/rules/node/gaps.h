@@ -6,9 +6,8 @@
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer.
 //   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run
-//       out, as that of a motion sensor has to. An empty window gives no low count, so that result lasts, in any rule,
-//       while the query gives it with the last reading at the window's edge. A mere start lasts so only for a regular
-//       series whose silence will be told.
+//       out, as that of a motion sensor has to. An empty window gives no low count, so that result lasts while the query
+//       gives it with the last reading at the window's edge. A start does not, or a dead sensor would keep a pump running.
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
 //       (state/truth.h).
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.

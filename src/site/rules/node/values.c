@@ -6,6 +6,8 @@
 #include "redis/keyspace/site_time.h"
 #include "site/rules/node/backlog.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/series/format/site_scope.h"
 #include "site/series/state/promql_labels.h"
 
@@ -95,12 +97,12 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             out->stored.read_from = self->trial == SK_TRIAL_RESUMED ? (int64_t)gap.resumed_ms : 0;
             out->stored.counts_from = (int64_t)gap.counts_from;
             out->stored.lasts_from = (int64_t)gap.lasts_from;
-            if (gap.lasts_from) out->stored.hold_ms = SK_HOLD_CHANGE;
+            if (gap.lasts_from) sk_promql_stored_carry(&out->stored);
             if (gap.lag_ms) out->stored.lag_ms = gap.lag_ms;
         }
         sk_pauses pauses;
         if (out->labels.size && is_bridged(self, out->stored.key, &pauses) && pauses.least_ms) {
-            out->stored.hold_ms = SK_HOLD_CHANGE;
+            sk_promql_stored_carry(&out->stored);
             out->stored.every_ms = (uint32_t)pauses.every_ms;
         }
         if (self->trial == SK_TRIAL_OUTAGE && out->labels.size)
@@ -260,6 +262,14 @@ static bool starts_by_events(const sk_rule_values *self, const sk_look *look, co
            sk_series_tells_events(look->rule, &series, series.newest.time, true);
 }
 
+// G3 of gaps.h: whether the end of a result stops a device that the rule has started. A critical rule's siren sounds on.
+static bool runs_device(const sk_rule_values *self, const sk_look *look, const sk_rule *rule)
+{
+    if (!self->gaps.switches || self->gaps.protects) return false;
+    return self->gaps.only_starts ||
+           (sk_rule_rests_stopped(rule) && sk_start_waits(sk_look_site(look), rule, true, SK_STALE_FOR_GOOD_MS));
+}
+
 // G3 of gaps.h. Returns whether the input's window is empty, and tried with the last reading at its edge.
 static bool try_run_out(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
 {
@@ -275,9 +285,7 @@ static bool try_run_out(sk_rule_values *self, const sk_look *look, const sk_rule
     uint64_t now_ms = sk_input_own_time(input, look->wall_ms);
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, &series));
     if (!sk_rule_last_valid(&reader, rule, now_ms, &last) || last.time + selector->look_back_ms > now_ms) return false;
-    bool is_untold = input->verdict.holds_on || !sk_rule_tells_unknown(rule);
-    if ((self->gaps.switches && self->gaps.only_starts && is_untold) || starts_by_events(self, look, input))
-        return false;
+    if (runs_device(self, look, rule)) return false;
     self->trials |= SK_TRIAL_RUN_OUT;
     sk_input_gap gap = {.lag_ms = (int64_t)look->wall_ms - (int64_t)(last.time + selector->look_back_ms - 1)};
     if (self->trial == SK_TRIAL_RUN_OUT)
