@@ -288,8 +288,18 @@ static bool may_hang(const sim_world *world)
     return world->computer_count > 2 && ordered && sim_checks_leader(world->checks) && world->swarm.seed % 4 == 0;
 }
 
+static bool is_any_at_risk(const sim_world *world)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        sk_node *node = world->computers[id].node;
+        if (node && sk_health_own(&node->health)->risk.cause) return true;
+    }
+    return false;
+}
+
 static bool may_narrow(const sim_world *world)
 {
+    if (is_any_at_risk(world)) return false; // the storm has given the leader another reason to hand over
     return world->swarm.preset.failure == SIM_FAILURE_LONG_VALUES && world->computer_count > 1 && !world->merging &&
            sim_checks_leader(world->checks);
 }
