@@ -6,6 +6,7 @@
 #include "site/registry/format/wish.h"
 #include "site/registry/state/switches.h"
 #include "site/registry/state/wanted.h"
+#include "site/rules/state/seam.h"
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 #include "site/series/state/absences.h"
@@ -93,6 +94,38 @@ uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *inpu
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms)
 {
     return absence_ms > sk_rule_later(BRIEF_LOSS_MS, look_back_ms / SK_LOOK_BACK_PARTS);
+}
+
+void sk_bridges_await_rest(const sk_rule_gaps *gaps, const sk_look *look, const sk_series *series, uint64_t online_ms,
+                           sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    sk_evidence *evidence = &input->evidence;
+    if (!gaps->protects || !online_ms || selector->measure != SK_MEASURE_DIFFERENCE) return;
+    sk_description description = sk_description_of(series->description);
+    if (sk_description_hold_ms(&description) != SK_HOLD_CHANGE) return;
+    if (selector->lack == SK_LACK_IN_AMOUNT) return; // a seeming rest does not end what asks for too little
+    sk_series_reader reader;
+    sk_sample first;
+    uint64_t span_ms = selector->look_back_ms, back_ms = sk_input_own_time(input, online_ms), late_ms = 0;
+    // No reading may ever come, so a whole look-back of rest stands for one.
+    if (evidence->heard_ms && !evidence->expected_ms)
+        evidence->heard_ms = sk_rule_later(evidence->heard_ms, back_ms + span_ms);
+    sk_series_reader_init(&reader, series);
+    if (!sk_series_first_from(&reader, back_ms, &first)) {
+        // After the site's return, a device counts as online for a minute before it has connected.
+        late_ms = sk_minus(look->hearing.since_ms + BRIEF_LOSS_MS, online_ms);
+    } else if (!evidence->is_of_events && evidence->whole_ms <= 1) {
+        return; // its regular readings show that no gap is in the way
+    } else if (first.time < back_ms + span_ms) {
+        late_ms = first.time - back_ms; // the step across the absence ends there
+    }
+    uint64_t reach_ms = span_ms + late_ms + 2 * (uint64_t)BRIEF_LOSS_MS; // an outage ends before the device connects
+    bool is_gap = sk_absence_is_gap(sk_longest_absence_ms(look, input, reach_ms), span_ms) ||
+                  sk_seam_of(look->hearing.own, span_ms, 0);
+    // A poor radio link must not keep a long look-back from ever being whole.
+    uint64_t wait_ms = is_gap ? span_ms + late_ms : sk_min(span_ms + late_ms, BRIEF_LOSS_MS);
+    evidence->whole_ms = sk_rule_later(evidence->whole_ms, back_ms + wait_ms + 1);
 }
 
 bool sk_outlasts_outage(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,

@@ -388,10 +388,12 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         if (self->results.held.tree.count || !self->knows_results)
             sk_bridges_follow_pauses(&self->values.gaps, look, rule, series, input);
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
-        if (self->values.gaps.switches && selector->is_evidence && selector->look_back_ms)
+        if (self->values.gaps.switches && selector->is_evidence && selector->look_back_ms) {
+            uint64_t online_ms = sk_series_online_since(&look->hearing, series);
             sk_gaps_weigh_input(&self->values.gaps, sk_keyspace_of(look->space->machine), rule, selector, series,
-                                follow_strays(keyspace, input, &before), sk_series_online_since(&look->hearing, series),
-                                input);
+                                follow_strays(keyspace, input, &before), online_ms, input);
+            sk_bridges_await_rest(&self->values.gaps, look, series, online_ms, input);
+        }
     }
     sk_deletions_follow(&self->values.gaps, look, rule, retired_ms ? NULL : keyspace, series, input);
     sk_input_rows_keep(look, rule, &self->condition, self->selection, input, &before);
