@@ -224,10 +224,13 @@ static void yield_to_device(output_look *look)
     }
     // A restart looks like a press of the button, so the rules take over, and whoever had stopped the device is told.
     output->has_lost_stop |= loses_stop(look);
-    if (*output->person) *output->person = 0;
+    bool had_order = *output->person;
+    if (had_order) *output->person = 0;
     else if (wanted->ruled.reason == SK_WISH_LATCHED && wanted->rule_count == 1 && !wanted->keeps && !is_cut_out(look))
         *output->latch = *output->ruled = 0;
     read_state(look);
+    // note_device has held the report against that order, and not against the rules' result.
+    if (had_order && look->report.shows && !output->is_restored) output->is_passive = false;
 }
 
 // For U5. A plug that has restarted cannot be told from one that a hand has stopped.
