@@ -91,15 +91,26 @@ fast_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/d
                            'src/node/client', 'src/node/router', 'src/node/engine', 'src/node/space', 'src/site/broker',
                            'src/site/series/format', 'src/site/series/state', 'src/promql', check: true).stdout().split()
 fast_sources += run_command(sources, '--depth1', 'src/protocol', 'src/redis', 'src/server', check: true).stdout().split()
+# These lie in those folders, but run seldom or briefly: at a start, a repair, an edit or a change of the time.
+seldom_sources = ['src/node/engine/mend.c', 'src/node/engine/offer.c', 'src/node/engine/open.c', 'src/node/engine/preview.c',
+                  'src/node/engine/transfer.c', 'src/node/space/other_times.c', 'src/node/space/timekeeper.c',
+                  'src/promql/parser.c', 'src/site/broker/node/restate_retained.c', 'src/site/broker/node/status.c',
+                  'src/site/broker/state/unfed.c', 'src/site/series/state/held_level5.c', 'src/site/series/state/restamp.c']
+hot_sources = []
+foreach file : fast_sources
+    if file not in seldom_sources
+        hot_sources += file
+    endif
+endforeach
 small_sources = []
 foreach file : core_sources
-    if file not in fast_sources
+    if file not in hot_sources
         small_sources += file
     endif
 endforeach
 small_objects = static_library('small', small_sources, command_index, c_args: small_args, include_directories: include,
                                dependencies: [xxhash, crypto, lua, lzf]).extract_all_objects(recursive: false)
-core = static_library('core', fast_sources, command_index, objects: [script_objects, small_objects], c_args: compact_args,
+core = static_library('core', hot_sources, command_index, objects: [script_objects, small_objects], c_args: compact_args,
                       include_directories: include, dependencies: [xxhash, math, crypto, lua, lzf])
 core_dep = declare_dependency(link_with: core, include_directories: include, dependencies: [xxhash, math, crypto, lua, lzf])
 
