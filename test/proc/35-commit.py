@@ -12,7 +12,7 @@ import threading
 import time
 
 from harness import ConnectionLost, Resp, RespError, check, expect, figure, run, wait_for
-from nodes import Nodes, skein
+from nodes import Nodes, fields, skein
 
 SPACES = {"r": ("raft",), "x": ("paxos",), "p": ("primary", "OPTION", "nodes", "1,2", "min-copies", 1)}
 
@@ -77,11 +77,20 @@ def check_at_rest(site, bank, numbers):
     wait_for("no lock or decision is left", lambda: not any(counter(site, n, "unfinished") for n in numbers), 60)
 
 
+def wait_for_both_copies(site):
+    """A node answers before its copy of p is in sync again. If the other copy died then, p would rightly wait for it."""
+    def in_sync(number):
+        found = fields(site.call(number, "SPACE", "INFO", "p"))
+        return (found | fields(found["options"]))["in-sync"]
+    wait_for("p has both copies", lambda: in_sync(1) == in_sync(2) == b"1,2", 60)
+
+
 def faults(site, count):
     """No locked account can be read, so the time until all have been read bounds the life of the locks that were left."""
     bank, longest, recoveries = Bank(site, [f"{name}:" for name in SPACES]), {"kill": 0, "pause": 0}, 0
     for i in range(count):
         bank.wait_for_audits((1, 2, 3))
+        wait_for_both_copies(site)
         victim, fault = 1 + i % 3, "pause" if i % 4 == 3 else "kill"
         others = [n for n in (1, 2, 3) if n != victim]
         recoveries -= sum(counter(site, n, "recoveries") for n in others)
