@@ -39,7 +39,9 @@ def bodies(series: int, samples: int) -> list[list[bytes]]:
 def post(port: int, path: str, body: bytes) -> int:
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=120)) as connection:
         connection.request("POST", path, body)
-        return connection.getresponse().status
+        response = connection.getresponse()
+        response.read()  # InfluxDB sends a query's status before it has run the query
+        return response.status
 
 
 def peak_mib(pid: int) -> float:
