@@ -81,6 +81,9 @@ static void send_now(sk_engine *engine, sk_node_id to, sk_slice message, bool ur
     }
     sk_peer *peer = sk_members_peer(engine->members, to);
     if (urgent && peer && peer->linked && !engine->byzantine) sk_space_clock_tell(&engine->space.clock, peer, false);
+    // Without a leader every node needs a majority's wall clocks, and the peer may have lost our frame.
+    if (engine->space.protocol->leaderless && peer && peer->linked)
+        sk_space_clock_tell(&engine->all->spaces->list[SK_SPACE_SYSTEM]->clock, peer, false);
     if (!urgent && message.size >= SK_ENGINE_LARGE_MIN) sk_peers_hurry(engine->members);
     if (urgent) sk_peer_queue(engine->members, to, SK_FRAME_PROTOCOL, engine->space.id, message, true);
     else sk_ahead_queue(&engine->pending.proposals.ahead, to, SK_FRAME_PROTOCOL, message);
