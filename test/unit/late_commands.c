@@ -458,7 +458,7 @@ static void a_retained_start_yields_at_each_subscription(void **state)
 // The heater is silent and has the only subscription.
 static void retain_and_cut_out(const char *payload)
 {
-    char line[80];
+    char line[96];
     open_at(0);
     join(s, heater, 1, false, 0);
     snprintf(line, sizeof line, "MQTT PUBLISH edge/heater %s QOS 1 RETAIN", payload);
@@ -472,7 +472,7 @@ static void retain_and_cut_out(const char *payload)
 
 static void a_reconnecting_device_is_not_pulsed(void **state)
 {
-    static const char *const starts[] = {"ON", "on", "1", "true", "True", "TOGGLE"};
+    static const char *const starts[] = {"ON", "1", "TOGGLE", "go", "'{\"state\":\"ON\",\"brightness\":200}'"};
     for (size_t i = 0; i < sizeof starts / sizeof *starts; i++) {
         retain_and_cut_out(starts[i]);
         for (int times = 0; times < 3; times++) subscribe_again();
@@ -480,35 +480,49 @@ static void a_reconnecting_device_is_not_pulsed(void **state)
     }
 }
 
-static void only_what_says_more_than_a_start_is_delivered(void **state)
+#define SECOND "DEVICE ENTITY heater pump TYPE state COMMAND edge/heater SEND on ON2 SEND off OFF2"
+
+static void only_another_switchs_command_is_delivered(void **state)
 {
-    static const char json[] = "SEND on '{\"s\":\"ON\"}' SEND off '{\"s\":\"OFF\"}'";
     static const struct {
-        const char *sends, *retained, *expected;
+        const char *entity, *retained, *expected;
     } cases[] = {
-        {json, "{ \"s\": true }", "{\"s\":\"OFF\"} "},
-        {json, "ON", "{\"s\":\"OFF\"} "},
-        {json, "{\"fan\":\"ON\"}", "{\"fan\":\"ON\"} {\"s\":\"OFF\"} "},
-        {json, "{\"s\":1,\"fan\":1}", "{\"s\":1,\"fan\":1} {\"s\":\"OFF\"} "},
-        {"SEND on ON SEND off OFF", "{\"fan\":1}", "{\"fan\":1} OFF "},
-        {"SEND on 1 SEND off 0", "ON", "0 "},
-        {"SEND on 3 SEND off 2", "1", "1 2 "}, // it may be another channel's
-        {"SEND off 0 SEND * '{{ value }}'", "40", "0 "},
+        {SECOND, "ON2", "ON2 OFF "},
+        {SECOND, "OFF2", "OFF2 OFF "},
+        {SECOND, "OFF", "OFF "},
+        {SECOND, "ON2,ON", "OFF "},
+        {"DEVICE ENTITY heater pump TYPE state COMMAND edge/pump SEND on ON2 SEND off OFF2", "ON2", "OFF "},
+        {"DEVICE ENTITY heater alias TYPE state COMMAND edge/heater SEND on ON SEND off OFF", "ON", "OFF "},
+        {"DEVICE ENTITY heater button COMMAND edge/heater SEND press TOGGLE", "TOGGLE", "OFF "},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        char line[160];
-        open_at(0);
-        snprintf(line, sizeof line, SWITCH "%s", cases[i].sends);
-        order(line);
-        snprintf(line, sizeof line, "MQTT PUBLISH edge/heater '%s' QOS 1 RETAIN", cases[i].retained);
-        order(line);
-        pass_seconds(1);
-        *heard = 0;
-        cut_out("off");
-        *heard = 0;
+        retain_and_cut_out(cases[i].retained);
+        order(cases[i].entity);
         subscribe_again();
         end_with(cases[i].expected);
     }
+}
+
+static void a_part_of_the_appliance_is_no_other_switch(void **state)
+{
+    retain_and_cut_out("full");
+    order(SWITCH "COMPONENT light NAME light SEND on ON SEND off OFF");
+    order("DEVICE ENTITY heater switch_brightness COMPONENT light NAME brightness COMMAND edge/heater "
+          "SEND 255 full SEND 0 dark");
+    subscribe_again();
+    end_with("OFF ");
+}
+
+static void another_devices_stop_is_delivered(void **state)
+{
+    retain_and_cut_out("HALT");
+    order("DEVICE ADD fan");
+    order("DEVICE ENTITY fan switch TYPE state COMMAND edge/heater SEND on RUN SEND off HALT");
+    order("DEVICE DESIRE fan '{\"switch\":\"off\"}'");
+    pass_seconds(1);
+    *heard = 0;
+    subscribe_again();
+    end_with("HALT OFF ");
 }
 
 // The device acknowledges the command, and its connection ends before it has read anything else.
@@ -535,22 +549,25 @@ static void a_window_of_one_loses_no_stop(void **state)
         heater->hear = hear;
         heater->mute = false;
         join(s, heater, 1, true, 1);
-        end_with(breaks == 1 ? "go OFF " : "go OFF OFF ");
+        end_with(breaks == 1 ? "OFF " : "OFF OFF ");
     }
 }
 
-static void a_resumed_session_ends_on_the_stop(void **state)
+static void a_resumed_session_gets_what_its_subscription_got(void **state)
 {
-    for (int is_known = 0; is_known < 2; is_known++) {
-        retain_and_cut_out(is_known ? "ON" : "go");
-        join(s, heater, 1, true, 0);
+    for (int i = 0; i < 4; i++) {
+        bool is_for_pump = i & 1;
+        uint16_t window = i >= 2;
+        retain_and_cut_out(is_for_pump ? "ON2" : "go");
+        order(SECOND);
+        join(s, heater, 1, true, window);
         heater->mute = true;
         subscribe(s, heater, "edge/heater", 1, 0);
         pass_seconds(1);
         *heard = 0;
         heater->mute = false;
-        join(s, heater, 1, true, 0);
-        end_with(is_known ? "OFF " : "go OFF ");
+        join(s, heater, 1, true, window);
+        end_with(is_for_pump ? "ON2 OFF " : "OFF ");
     }
 }
 
@@ -574,7 +591,8 @@ static void a_subscriptions_stop_is_flagged_as_retained(void **state)
 static void a_resumed_stop_has_the_qos_of_its_start(void **state)
 {
     open_at(0);
-    order("MQTT PUBLISH edge/heater go QOS 2 RETAIN");
+    order(SECOND);
+    order("MQTT PUBLISH edge/heater ON2 QOS 2 RETAIN");
     cut_out("off");
     join(s, heater, 1, true, 0);
     heater->mute = true;
@@ -593,26 +611,29 @@ static void the_stop_passes_other_retained_messages(void **state)
     order("MQTT PUBLISH edge/lamp x QOS 1 RETAIN");
     join(s, heater, 1, false, 1);
     subscribe(s, heater, "edge/#", 1, 0);
-    end_with("go OFF x ");
+    end_with("OFF x ");
 }
 
 static void each_channel_of_a_topic_gets_its_stop(void **state)
 {
-    retain_and_cut_out("ON2");
-    order("DEVICE ENTITY heater switch2 TYPE state COMMAND edge/heater SEND on START2 SEND off OFF2");
-    order("RULE CREATE hot2 WHEN 'casing > 50' DESIRE heater '{\"switch2\":\"off\"}' {} SWITCHONLY SEVERITY critical");
-    order("TS.ADD casing * 96");
-    pass_seconds(10);
-    *heard = 0;
-    subscribe_again();
-    end_with("ON2 OFF OFF2 ");
+    for (int starts = 0; starts < 2; starts++) {
+        retain_and_cut_out(starts ? "ON2" : "OFF2");
+        order(SECOND);
+        order("RULE CREATE dry WHEN 'casing > 50' DESIRE heater '{\"pump\":\"off\"}' {} SWITCHONLY SEVERITY critical");
+        order("TS.ADD casing * 96");
+        pass_seconds(10);
+        *heard = 0;
+        subscribe_again();
+        end_with("OFF2 OFF ");
+    }
 }
 
 // The first delivery is unanswered. So the walk and then the messages wait, until there is room for no further one.
 static void a_full_queue_takes_the_stop(void **state)
 {
     static const char ballast[PAYLOAD_MAX];
-    retain_and_cut_out("go");
+    retain_and_cut_out("ON2");
+    order(SECOND);
     join(s, heater, 1, false, 1);
     join(s, panel, 1, false, 0);
     subscribe(s, heater, "bulk", 1, 0);
@@ -632,7 +653,7 @@ static void a_full_queue_takes_the_stop(void **state)
     heater->mute = false;
     sk_mqtt_put_ack(&heater->c.input, SK_MQTT_5, SK_MQTT_PUBACK, sk_mqtt_inflight(sender, 0)->id, SK_MQTT_SUCCESS);
     pass_seconds(5);
-    assert_memory_equal(heard, "go OFF ", 7);
+    assert_memory_equal(heard, "ON2 OFF ", 8);
     close_site(s);
 }
 
@@ -720,9 +741,11 @@ int main(void)
         cmocka_unit_test(a_timely_start_against_a_cut_out_stands_and_is_told),
         cmocka_unit_test(a_retained_start_yields_at_each_subscription),
         cmocka_unit_test(a_reconnecting_device_is_not_pulsed),
-        cmocka_unit_test(only_what_says_more_than_a_start_is_delivered),
+        cmocka_unit_test(only_another_switchs_command_is_delivered),
+        cmocka_unit_test(a_part_of_the_appliance_is_no_other_switch),
+        cmocka_unit_test(another_devices_stop_is_delivered),
         cmocka_unit_test(a_window_of_one_loses_no_stop),
-        cmocka_unit_test(a_resumed_session_ends_on_the_stop),
+        cmocka_unit_test(a_resumed_session_gets_what_its_subscription_got),
         cmocka_unit_test(a_subscriptions_stop_is_flagged_as_retained),
         cmocka_unit_test(a_resumed_stop_has_the_qos_of_its_start),
         cmocka_unit_test(the_stop_passes_other_retained_messages),

@@ -32,12 +32,11 @@ static bool is_queued(const sk_ring *queue, size_t index, const sk_mqtt_item *st
 
 // They come first and leave at the next steps. So they need no room, and are neither dropped nor close the connection.
 // They have the flag RETAIN, like all that a subscription brings (MQTT 3.1.1, 3.3.1-8), but wait for no commit.
-enum sk_mqtt_passed sk_mqtt_queue_stops(sk_mqtt_connection *connection, const sk_mqtt_retained *found,
-                                        sk_mqtt_options options)
+bool sk_mqtt_queue_stops(sk_mqtt_connection *connection, const sk_mqtt_retained *found, sk_mqtt_options options)
 {
     sk_buffer stops = {0};
     bool leaves_out = sk_mqtt_find_stops(connection->broker, &found->message, found->stamp.sequence, &stops);
-    size_t first = connection->sender.cursor != NULL, index = first; // a backlog that has begun stays first
+    size_t index = connection->sender.cursor != NULL; // a backlog that has begun stays first
     for (sk_reader rest = sk_reader_make(sk_buffer_slice(&stops)); sk_reader_left(&rest);) {
         sk_mqtt_outgoing stop = {.message = sk_mqtt_next_stop(&rest, &found->message)};
         stop.message.retain = true;
@@ -54,7 +53,5 @@ enum sk_mqtt_passed sk_mqtt_queue_stops(sk_mqtt_connection *connection, const sk
         sk_mqtt_outgoing_end(&stop);
     }
     sk_buffer_deinit(&stops);
-    if (leaves_out) return SK_MQTT_PASSED_LEAVE_OUT;
-    bool fit = index == first || connection->sender.used + (index - first) < connection->sender.window;
-    return fit ? SK_MQTT_PASSED_SEND : SK_MQTT_PASSED_SEND_AT_QOS_0;
+    return leaves_out;
 }

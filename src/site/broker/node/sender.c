@@ -367,7 +367,7 @@ static bool find_message(sk_mqtt_connection *connection, const sk_mqtt_delivery 
     // A client may hold a message of QoS 2 back until its release, so a stop of a lower QoS would overtake it.
     found.message.qos = one->await == SK_MQTT_AWAIT_PUBACK ? 1 : 2;
     return !is_newer(&found, connection->sender.loaded, connection->sender.arrivals) &&
-           sk_mqtt_queue_stops(connection, &found, one->options | found.message.qos) == SK_MQTT_PASSED_SEND;
+           !sk_mqtt_queue_stops(connection, &found, one->options | found.message.qos);
 }
 
 // The first unsent delivery. If its message is gone the client may hold its id all the same, so at QoS 2 that is
@@ -565,9 +565,7 @@ static bool step_walk(sk_mqtt_connection *connection, const sk_mqtt_item *first)
     sk_mqtt_publish packet = packet_of(&outgoing, first->options, &identifier);
     // A bridge gets back what it has brought, as from Mosquitto: its own broker may have lost that.
     if (!connection->bridge && !is_wanted(connection, &outgoing, first->options)) return true;
-    enum sk_mqtt_passed passed = sk_mqtt_queue_stops(connection, &found, first->options);
-    if (passed == SK_MQTT_PASSED_SEND_AT_QOS_0) packet.qos = 0;
-    if (passed != SK_MQTT_PASSED_LEAVE_OUT) send_new(connection, &outgoing, 0, &packet);
+    if (!sk_mqtt_queue_stops(connection, &found, first->options)) send_new(connection, &outgoing, 0, &packet);
     return true;
 }
 

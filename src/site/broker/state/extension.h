@@ -38,7 +38,7 @@ typedef struct sk_mqtt_extension {
     // From level 6 on. The queues have just got this message from a spool.
     void (*moved)(sk_mqtt_change *change, const sk_mqtt_message *message);
     // From level 6 on. Appends the payload of each cut-out that has passed this message, sized. The message's node had
-    // heard the log up to `heard`. True: the message is nothing but the start of such a switch. It changes nothing.
+    // heard the log up to `heard`. True: the message may start such a switch. It changes nothing.
     bool (*find_stops)(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t heard, sk_buffer *stops);
     // From level 6 on. Whether Modbus polls this device, or a declared reading of it is stored in the series. With
     // `counts_unnamed`, the one for all that no other names is taken to be.

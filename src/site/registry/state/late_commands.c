@@ -1,10 +1,10 @@
 #include "site/registry/state/late_commands.h"
 
 #include <stdio.h>
-#include "base/json_read.h"
 #include "mqtt/topic.h"
 #include "redis/keyspace/site_time.h"
 #include "site/broker/state/publish.h"
+#include "site/registry/format/appliance.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/last_stop.h"
@@ -46,37 +46,29 @@ static bool is_start(const sk_keyspace *keyspace, sk_slice id, sk_slice key, con
     return false;
 }
 
-// Takes a payload for one word: itself, or the value of its only member. `name` is that member's, or empty.
-static void read_word(sk_slice payload, sk_slice *name, char word[SK_ORDER_VALUE_SIZE])
+// Whether the device lists the message only for another switch, such as a second relay. What has no stop of its own,
+// such as a button or a preset, may work this one.
+static bool is_for_another(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity,
+                           const sk_mqtt_message *message)
 {
-    sk_slice json, value;
-    *name = (sk_slice){0};
-    *word = 0;
-    if (sk_json_read(payload, &json) && sk_json_type_of(json) == SK_JSON_OBJECT) {
-        if (sk_json_next(&json, name, &value) && !sk_json_next(&json, NULL, &(sk_slice){0}))
-            sk_switch_word(value, word);
-    } else if (payload.size < SK_ORDER_VALUE_SIZE) {
-        *sk_slice_put((uint8_t *)word, payload) = 0;
+    char text[SK_ORDER_VALUE_SIZE];
+    sk_slice appliance = sk_appliance_of(key, entity).key;
+    sk_entity other;
+    bool is_found = false;
+    for (sk_slice name = {0}; sk_entity_after(keyspace, id, &name, &other);) {
+        if (!sk_slice_equal(other.fields[SK_ENTITY_COMMAND], message->topic)) continue;
+        bool is_listed = false, has_stop = false;
+        for (sk_slice rest = other.items, word, sent; sk_entity_next(&rest, SK_ENTITY_SEND, &word, &sent);) {
+            snprintf(text, sizeof text, "%.*s", (int)word.size, (const char *)word.data);
+            has_stop |= sk_word_stops(text);
+            is_listed |= sk_slice_equal(sent, message->payload);
+        }
+        if (!is_listed) continue;
+        if (appliance.size ? sk_slice_equal(sk_appliance_of(name, &other).key, appliance) : sk_slice_equal(name, key))
+            return false;
+        is_found |= has_stop;
     }
-}
-
-// A device that is stopped by a plain word also takes other spellings of a start, such as 1 or true for ON. Where the
-// stop is a code, such as 2, they may be another channel's.
-static bool is_plain_start(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity,
-                           sk_slice payload, sk_slice stop)
-{
-    char word[SK_ORDER_VALUE_SIZE], stop_word[SK_ORDER_VALUE_SIZE];
-    sk_slice name, stop_name;
-    read_word(payload, &name, word);
-    read_word(stop, &stop_name, stop_word);
-    if (!sk_word_stops(stop_word) || (name.size && !sk_slice_equal(name, stop_name))) return false;
-    sk_buffer command = {0};
-    sk_slice text = sk_slice_text(word);
-    bool starts = sk_words_agree(word, "on") || sk_slice_equal_nocase(text, "true") ||
-                  sk_slice_equal_nocase(text, "toggle") ||
-                  (sk_entity_command(entity, text, &command) && !sk_motor_word_halts(keyspace, id, key, word));
-    sk_buffer_deinit(&command);
-    return starts;
+    return is_found;
 }
 
 // Something else has started the switch since, such as a hand, so a repeat would undo that.
@@ -155,21 +147,21 @@ bool sk_late_commands_find_stops(const sk_keyspace *keyspace, const sk_mqtt_mess
 {
     sk_buffer payload = {0};
     sk_value row;
-    bool starts = false;
+    bool may_start = false, is_stop = false;
     for (sk_slice name = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(STOP, message->topic, name), &name, &row);) {
         sk_slice id, key = name;
         sk_mqtt_level_take(&key, &id);
         sk_last_stop stop = sk_last_stop_read(&row);
         sk_entity entity;
         sk_buffer_clear(&payload);
-        if (heard >= stop.sequence || stop.is_lifted || !is_cut_out(keyspace, id, key) ||
-            !spell_stop(keyspace, id, key, &stop, &entity, &payload) ||
-            sk_slice_equal(message->payload, sk_buffer_slice(&payload)))
-            continue;
-        sk_write_sized(stops, sk_buffer_slice(&payload));
-        starts |= is_start(keyspace, id, key, &entity, message->payload) ||
-                  is_plain_start(keyspace, id, key, &entity, message->payload, sk_buffer_slice(&payload));
+        if (!spell_stop(keyspace, id, key, &stop, &entity, &payload)) continue;
+        if (sk_slice_equal(message->payload, sk_buffer_slice(&payload))) {
+            is_stop = true;
+        } else if (heard < stop.sequence && !stop.is_lifted && is_cut_out(keyspace, id, key)) {
+            sk_write_sized(stops, sk_buffer_slice(&payload));
+            may_start = may_start || !is_for_another(keyspace, id, key, &entity, message);
+        }
     }
     sk_buffer_deinit(&payload);
-    return starts;
+    return may_start && !is_stop;
 }
