@@ -114,6 +114,13 @@ static bool has_overslept(output_look *look)
 
 // ---- What has happened ----
 
+// A result that has come without a cause is enforced once the device has shown it. A report from before a restore must
+// not begin the refreshing.
+static void enforce_if_shown(output_look *look)
+{
+    if (look->report.shows && !look->output->is_restored) look->output->is_passive = false;
+}
+
 static void note_device(output_look *look)
 {
     sk_device_output *output = look->output;
@@ -122,8 +129,7 @@ static void note_device(output_look *look)
     look->has_returned = online_since_ms && online_since_ms != output->online_since_ms;
     output->online_since_ms = online_since_ms;
     if (output->mark && output->mark != look->report.mark) output->changed_ms = look->now_ms;
-    // A report from before a restore must not begin the refreshing.
-    if (output->mark != look->report.mark && look->report.shows && !output->is_restored) output->is_passive = false;
+    if (output->mark != look->report.mark) enforce_if_shown(look);
     output->mark = look->report.mark;
     output->series = look->report.series;
 }
@@ -229,8 +235,7 @@ static void yield_to_device(output_look *look)
     else if (wanted->ruled.reason == SK_WISH_LATCHED && wanted->rule_count == 1 && !wanted->keeps && !is_cut_out(look))
         *output->latch = *output->ruled = 0;
     read_state(look);
-    // note_device has held the report against that order, and not against the rules' result.
-    if (had_order && look->report.shows && !output->is_restored) output->is_passive = false;
+    if (had_order) enforce_if_shown(look); // so far, the report was compared with that order
 }
 
 // For U5. A plug that has restarted cannot be told from one that a hand has stopped.
