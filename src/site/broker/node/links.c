@@ -13,6 +13,7 @@
 #include "site/broker/node/waiting.h"
 #include "site/broker/state/bypassed.h"
 #include "site/broker/state/entity_link.h"
+#include "site/broker/state/link_loss.h"
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
 #include "redis/keyspace/recall.h"
@@ -123,14 +124,16 @@ static bool is_ours(const sk_mqtt_route *route, const sk_mqtt_message *message)
 }
 
 // Admitting needs the write anyway, so the message is not read once more for this.
-static bool may_create_series(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes routes)
+static bool is_new_or_broken(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes routes)
 {
     sk_value row;
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
         if (route->kind != SK_MQTT_ROUTE_SERIES || !row_of(broker, route, &row)) continue;
         linked one = linked_at(broker, message, route, &row);
-        if (!sk_link_is_of_entities(one.write.link) && make_write(broker, &one, &(sk_slice){0}).may_create) return true;
+        if (sk_link_is_of_entities(one.write.link)) continue;
+        sk_link_made made = make_write(broker, &one, &(sk_slice){0});
+        if (made.may_create || sk_slice_equal(made.news.reason, sk_slice_text(SK_LINK_BROKEN_JSON))) return true;
     }
     return false;
 }
@@ -142,9 +145,9 @@ enum sk_mqtt_bypass sk_mqtt_bypass_of(sk_broker *broker, const sk_mqtt_message *
     if (!broker->link_count && !broker->has_former_ways) return SK_MQTT_BYPASS_NONE;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(keyspace, message->topic, &broker->last_routes);
     uint64_t work = 0;
-    bool may_be_new = !has_begun || may_create_series(broker, message, routes);
+    bool is_usual = has_begun && !is_new_or_broken(broker, message, routes);
     bool may = (routes.count || broker->has_former_ways) &&
-               sk_bypassed_may_concern(keyspace, message, routes, may_be_new, &work);
+               sk_bypassed_may_concern(keyspace, message, routes, is_usual, &work);
     broker->budget.incurred += work * SK_MQTT_STEPS_OF_UNIT;
     if (!may) return SK_MQTT_BYPASS_NONE;
     bool marks = sk_bypassed_would_mark(keyspace, message, routes, sk_wall_look(broker->members).now_ms);

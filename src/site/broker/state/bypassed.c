@@ -174,8 +174,8 @@ typedef struct message_inquiry {
         uint64_t first_ms, last_ms; // between which the series that resemble it have had their newest samples
     } new_field;                    // for SK_BYPASS_RENAMED
     bool has_source, knows_reached;
-    bool only_looks, has_no_new_field, may_concern; // for sk_bypassed_may_concern
-    sk_buffer reached;                              // the sized keys to which the present links write
+    bool only_looks, is_usual, may_concern; // for sk_bypassed_may_concern
+    sk_buffer reached;                      // the sized keys to which the present links write
     sk_buffer found; // for each new row: the sized key, the id of a link to tell or 0, `since_ms`, the sized bytes
 } message_inquiry;
 
@@ -505,7 +505,7 @@ static void find_by_link(message_inquiry *in, sk_mqtt_route_name row, sk_slice p
         return;
     }
     if (!is_of_entities) find_bare(in, payload);
-    if ((is_of_entities || in->has_no_new_field) && sk_json_read(payload, &(sk_slice){0})) return;
+    if (is_of_entities ? sk_json_read(payload, &(sk_slice){0}) : in->is_usual) return;
     // Only the link can say what is broken. It mends some faults, such as nan, and a template need not want JSON.
     sk_readings readings;
     read_message(in, row, &readings);
@@ -590,9 +590,9 @@ static void inquire(message_inquiry *in)
 }
 
 bool sk_bypassed_may_concern(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
-                             bool may_be_new, uint64_t *work)
+                             bool is_usual, uint64_t *work)
 {
-    message_inquiry in = {{.keyspace = keyspace}, message, routes, .only_looks = true, .has_no_new_field = !may_be_new};
+    message_inquiry in = {{.keyspace = keyspace}, message, routes, .only_looks = true, .is_usual = is_usual};
     inquire(&in);
     *work += in.search.work;
     return in.may_concern;

@@ -34,9 +34,9 @@
 
 // False for nearly all messages. The answer then stands while `routes_version` does: a series that is made meanwhile is
 // too new to be bypassed, except by broken JSON, for which this is always true.
-// `may_be_new` is false if the caller knows that all of the message's series exist, which saves reading it.
+// `is_usual`: the caller knows that its JSON is not broken and that all of its series exist, which saves reading it.
 bool sk_bypassed_may_concern(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
-                             bool may_be_new, uint64_t *work);
+                             bool is_usual, uint64_t *work);
 bool sk_bypassed_would_mark(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_mqtt_routes routes,
                             uint64_t now_ms);
 // Call it before the links store the message, which is what its origin has seen.
