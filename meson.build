@@ -95,7 +95,8 @@ fast_sources += run_command(sources, '--depth1', 'src/protocol', 'src/redis', 's
 seldom_sources = ['src/node/engine/mend.c', 'src/node/engine/offer.c', 'src/node/engine/open.c', 'src/node/engine/preview.c',
                   'src/node/engine/transfer.c', 'src/node/space/other_times.c', 'src/node/space/timekeeper.c',
                   'src/promql/parser.c', 'src/site/broker/node/restate_retained.c', 'src/site/broker/node/status.c',
-                  'src/site/broker/state/unfed.c', 'src/site/series/state/held_level5.c', 'src/site/series/state/restamp.c']
+                  'src/site/broker/state/revoke.c', 'src/site/broker/state/sources.c', 'src/site/broker/state/unfed.c',
+                  'src/site/series/state/held_level5.c', 'src/site/series/state/restamp.c']
 hot_sources = []
 foreach file : fast_sources
     if file not in seldom_sources
