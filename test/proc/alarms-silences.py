@@ -51,6 +51,7 @@ def in_another_space(site):
     for condition in 't{device="a"} > 50', "t + 0 > 50":
         check("leaves out" not in site.skein("rule", "set", "hot", condition), f"{condition} sees all that it selects")
     says(site, "over the space far it lacks some warnings", "rule", "show", "hot")
+    site.ask("MQTT", "LINK", "far/+", "SERIES", "far:")
     says(site, "Advice: Rules on the space far can miss an alarm", "status")
     says(site, "unguarded/far", "promise")
     check("unguarded" not in site.skein("promise", "--json"), "advice is listed as a promise")

@@ -37,9 +37,7 @@ static bool is_on_all_members(const sk_resp_value *info, size_t members)
 
 static void say_unguarded(const char *space)
 {
-    fprintf(stderr,
-            "skein rule: over the space %s it lacks some warnings, as of a renamed device or of an old value that "
-            "goes on holding\n",
+    fprintf(stderr, "skein rule: over the space %s it lacks some warnings, as of an old value that goes on holding\n",
             space);
 }
 

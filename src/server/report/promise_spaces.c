@@ -2,7 +2,6 @@
 
 #include "base/level.h"
 #include "node/catalogue/kind.h"
-#include "promql/named.h"
 #include "site/broker/node/link_space.h"
 #include "site/broker/state/link_write.h"
 #include "site/rules/node/survey.h"
@@ -108,31 +107,11 @@ static bool query_reads(const other_space *other, const sk_rule *rule)
     return reads;
 }
 
-static void note_device_label(void *context, sk_slice name)
-{
-    *(bool *)context |= sk_device_label_bit(name) != 0;
-}
-
-// Outside the default space only a query has those labels.
-static bool names_device_label(const sk_rule *rule)
-{
-    sk_syntax syntax = {0};
-    sk_buffer why = {0};
-    bool names = false;
-    const sk_expr *expr = rule->watches == SK_RULE_QUERY ? sk_promql_parse(&syntax, rule->when, &why) : NULL;
-    if (expr) sk_expr_visit_labels(expr, note_device_label, &names);
-    sk_arena_deinit(&syntax.arena);
-    sk_buffer_deinit(&why);
-    return names;
-}
-
 static bool lacks_guards(const sk_node *node, const other_space *other)
 {
-    bool is_fed = is_fed_by_link(&node->broker, other->space);
+    if (other->keyspace && !is_fed_by_link(&node->broker, other->space)) return false;
     sk_rule rule;
-    for (size_t i = 0; other->keyspace && sk_rule_at(other->keyspace, i, &rule); i++) {
-        if (is_fed || (!sk_device_labels_are_empty(&other->scope.devices) && names_device_label(&rule))) return true;
-    }
+    if (other->keyspace && sk_rule_at(other->keyspace, 0, &rule)) return true;
     for (size_t i = 0; other->store.postings.count && sk_rule_at(sk_keyspace_of(other->home->machine), i, &rule); i++) {
         if (query_reads(other, &rule)) return true;
     }
@@ -143,8 +122,8 @@ static void add_unguarded(const other_space *other, bool is_waived, sk_promises 
 {
     const char *space = other->space->name;
     const char *text =
-        PRINT("Rules on the space %s can miss an alarm unnoticed: if a sensor gets another name or other labels, or if "
-              "its last value stays after its link is edited or its messages change their form%s. %s",
+        PRINT("Rules on the space %s can miss an alarm unnoticed, if a sensor's last value stays after its link is "
+              "edited or its messages change their form%s. %s",
               space, other->space->machine->mergeable ? ", or because of its wrong clock" : "",
               is_waived ? "The site's owner knows"
                         : "Only the default space warns of that. Keep such sensors there, or say skein promise waive "

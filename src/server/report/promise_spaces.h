@@ -2,9 +2,9 @@
 // escape those of the default space unnoticed. From level 6 on unwatched/SPACE/RULE and unsent/SPACE/UPLINK have
 // rows while it does.
 //
-// Some guards of a rule's inputs decide in the default space's log, from its links and devices: unfed.h, bypassed.h and
-// left.h. They cannot see another space's series, and a mergeable space has no stuck_clock.h either. They are not built
-// twice. Instead the advice unguarded/SPACE says so while a rule may depend on them, until the owner waives it.
+// Some guards of a rule's inputs decide in the default space's log, from its links: unfed.h and bypassed.h. They cannot
+// see another space's series, and a mergeable space has no stuck_clock.h either. They are not built twice. Instead
+// the advice unguarded/SPACE says so while a rule may depend on them, until the owner waives it.
 #ifndef SK_SERVER_REPORT_PROMISE_SPACES_H
 #define SK_SERVER_REPORT_PROMISE_SPACES_H
 

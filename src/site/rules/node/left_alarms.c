@@ -1,10 +1,15 @@
 #include "site/rules/node/left_alarms.h"
 
+#include "base/hash.h"
 #include "base/json_write.h"
 #include "base/numbers.h"
 #include "base/words.h"
 #include "site/rules/state/left.h"
+#include "site/rules/state/retired.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/device_labels.h"
+#include "site/series/state/removed_devices.h"
+#include "wire/codec.h"
 
 // What a survey has found of the rows that share an alarm.
 typedef struct left_group {
@@ -27,6 +32,14 @@ static void append_loss(sk_buffer *text, sk_slice label, sk_slice former, sk_sli
     if (!former.size || sk_slice_equal(former, now)) return;
     sk_buffer_printf(text, ", whose %.*s was ", (int)label.size, (const char *)label.data);
     sk_json_append_string(text, former, SK_JSON_SHORTEST);
+}
+
+static void append_series(sk_buffer *text, sk_slice prefix, sk_slice key, sk_slice former, sk_slice present)
+{
+    sk_buffer_printf(text, "series %.*s%.*s", (int)prefix.size, (const char *)prefix.data, (int)key.size,
+                     (const char *)key.data);
+    for (sk_slice label, value, now; sk_labels_next(&former, &label, &value);)
+        append_loss(text, label, value, sk_labels_get(present, label, &now) ? now : (sk_slice){0});
 }
 
 // These two return whether the rule still misses it. Then `text` says what it was.
@@ -53,9 +66,7 @@ static bool misses_series(sk_look *look, const sk_rule *rule, sk_slice key, sk_s
         !sk_left_by_edit(look->hearing.own, rule, key, former, &look->work) ||
         !sk_series_get(&look->store, key, &series))
         return false;
-    sk_buffer_printf(text, "series %.*s", (int)key.size, (const char *)key.data);
-    for (sk_slice label, value, now; sk_labels_next(&former, &label, &value);)
-        append_loss(text, label, value, sk_labels_get(series.labels, label, &now) ? now : (sk_slice){0});
+    append_series(text, sk_slice_text(""), key, former, series.labels);
     return true;
 }
 
@@ -136,4 +147,89 @@ void sk_left_alarms_find(sk_look *look, const sk_rule *rule)
         if (!number) end_group(look, rule, group);
     }
     for (size_t i = 1; i <= SK_LEFT_GROUPS_MAX; i++) end_group(look, rule, &groups[i]);
+}
+
+// ---- Inputs whose labels change in another space's log ----
+
+static void put_labels(sk_look *look, const sk_rule *rule, const sk_watched_input *input, sk_slice labels)
+{
+    sk_buffer name = {0};
+    sk_write_u64(&name, 0);
+    sk_write_u64(&name, sk_hash64(0, labels.data, labels.size));
+    sk_write_varint(&name, input->space);
+    sk_buffer_append_slice(&name, input->key);
+    sk_finding row = {true, sk_buffer_slice(&name), labels, .kind = SK_FOUND_SENSOR};
+    if (!sk_findings_keep(look->findings, look->hearing.own, row.kind, row.name) &&
+        sk_look_has_room_for_rows(look, rule))
+        (void)sk_findings_add(look->findings, look->hearing.own, &row);
+    sk_buffer_deinit(&name);
+}
+
+void sk_left_alarms_remember(sk_look *look, const sk_rule *rule, const sk_watched_input *input, sk_slice stored)
+{
+    if (input->space == SK_SPACE_DEFAULT || !sk_rule_tells_unknown(rule)) return;
+    sk_device_labels devices = sk_device_labels_of(sk_look_site(look));
+    sk_buffer room = {0};
+    sk_slice labels = sk_device_labels_add(&devices, SK_DEVICE_LABELS_ALL, stored, &room);
+    if ((input->space != look->space->id || labels.size > stored.size) &&
+        input->key.size + labels.size <= SK_LEFT_NAME_MAX)
+        put_labels(look, rule, input, labels);
+    sk_buffer_deinit(&room);
+}
+
+// False: the row has done its job, unless its series is still an input. The caller frees the two buffers.
+static bool follow_labels(sk_look *look, const sk_rule *rule, const sk_condition *condition,
+                          const sk_watched_input *input, sk_slice former, sk_buffer room[2])
+{
+    sk_series_store store;
+    sk_series series;
+    if (!sk_look_series(look, input, &store, &series)) return false;
+    const sk_space *space = sk_spaces_find(look->space->all, input->space);
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    const sk_selector_scope scope = {sk_slice_text(space->name), sk_buffer_slice(&space->prefix),
+                                     sk_device_labels_of(sk_look_site(look))};
+    sk_slice device = sk_labels_own_device(former), key = input->key, last[SK_DEVICE_LABEL_COUNT];
+    sk_slice present = sk_device_labels_add(&scope.devices, SK_DEVICE_LABELS_ALL, series.labels, &room[0]);
+    if (sk_device_was_removed_by_user(&scope.devices.removed, device)) return false;
+    // A withdrawn device keeps its labels, and its gateway may announce it again with others.
+    if (sk_slice_equal(former, present)) return sk_removed_device_find(&scope.devices.removed, device, last);
+    sk_series before = series;
+    before.labels = former;
+    if (!sk_left_query(&scope, condition, key, &before, &series, &look->work) ||
+        (keyspace && sk_series_retired_since(keyspace, key, &series)) ||
+        !sk_rule_user_may_read(look->space, look->user, input->space, key) ||
+        (present.size > series.labels.size && !look->hearing.may_see(&look->hearing, device)))
+        return false;
+    sk_buffer_set(&room[1], sk_slice_text(SK_LEFT_SERIES));
+    sk_buffer_append_slice(&room[1], key);
+    sk_slice name = sk_buffer_slice(&room[1]);
+    if (space == look->space && sk_rule_row_exists(keyspace, SK_RULE_ROW(LEFT, .id = rule->id, .name = name)))
+        return false; // TS.ALTER has told the rule itself
+    left_group group = {.is_series = true};
+    begin_group(look, rule, 0, name, &group);
+    bool stays = !group.is_acknowledged;
+    bool is_told = look->has_complained_of_rule && !look->inputs->by_group.tree.count && !group.is_active;
+    if (stays && !is_told && !sk_reading_route_of_series(&look->hearing, &series).is_disabled)
+        append_series(&group.first, scope.prefix, key, former, present);
+    end_group(look, rule, &group);
+    return stays;
+}
+
+void sk_left_alarms_follow_inputs(sk_look *look, const sk_rule *rule, const sk_condition *condition)
+{
+    if (!sk_rule_tells_unknown(rule)) return;
+    sk_buffer room[2] = {0};
+    sk_slice name;
+    sk_value row;
+    for (uint64_t i = 0; sk_rule_row_at(look->hearing.own, SK_RULE_ROW(SENSOR, .id = rule->id), i, &name, &row); i++) {
+        sk_reader reader = sk_reader_make(name);
+        if (sk_read_u64(&reader)) break; // ours sort first
+        (void)sk_read_u64(&reader);
+        sk_watched_input input = {.space = (uint32_t)sk_read_varint(&reader)};
+        input.key = sk_text_after(name, name.size - sk_reader_left(&reader));
+        if (follow_labels(look, rule, condition, &input, row.bytes, room))
+            (void)sk_findings_keep(look->findings, look->hearing.own, SK_FOUND_SENSOR, name);
+    }
+    sk_buffer_deinit(&room[0]);
+    sk_buffer_deinit(&room[1]);
 }

@@ -9,6 +9,7 @@
 #include "site/rules/node/stamping.h"
 #include "site/rules/node/backlog.h"
 #include "site/rules/node/input_rows.h"
+#include "site/rules/node/left_alarms.h"
 #include "site/rules/node/meters.h"
 #include "site/rules/node/partners.h"
 #include "site/rules/node/presses.h"
@@ -396,7 +397,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         }
     }
     sk_deletions_follow(&self->values.gaps, look, rule, retired_ms ? NULL : keyspace, series, input);
-    sk_input_rows_keep(look, rule, &self->condition, self->selection, input, &before);
+    sk_input_rows_keep(look, rule, &self->condition, self->selection, input, &before, series);
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
     input->losses = self->inputs->losses;
@@ -484,6 +485,7 @@ static void end_search(sk_rule_query *self, sk_look *look, const sk_rule *rule)
     }
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
     sk_partners_follow(look, rule, &self->condition);
+    sk_left_alarms_follow_inputs(look, rule, &self->condition);
     self->knows_results = true;
     sk_rule_results_wake(&self->results, &self->moments);
     for (sk_ordered_key at = {0}; sk_ordered_from(&self->troubled, &at, NULL, 0); at = sk_ordered_after(at))

@@ -12,23 +12,29 @@
 
 // A series may go over to another selector. One that the query can do without, as behind `unless`, may only make an
 // exception, so leaving that counts only if no selector is left.
-static bool query_loses(const sk_keyspace *keyspace, const sk_condition *condition, sk_slice key,
-                        const sk_series *before, const sk_series *now, uint64_t *work)
+bool sk_left_query(const sk_selector_scope *scope, const sk_condition *condition, sk_slice key, const sk_series *before,
+                   const sk_series *now, uint64_t *work)
 {
-    const sk_selector_scope scope = {.devices = sk_device_labels_of_registered(keyspace)};
     bool was_read = false, is_read = false;
     int gained = 0;
     for (size_t i = 0; i < condition->count; i++) {
-        if (!sk_selector_matches(condition->selectors[i].expr, &scope, key, before, work)) continue;
+        if (!sk_selector_matches(condition->selectors[i].expr, scope, key, before, work)) continue;
         was_read = true;
         gained -= !condition->selectors[i].may_be_missing;
     }
     for (size_t i = 0; was_read && i < condition->count; i++) {
-        if (!sk_selector_matches(condition->selectors[i].expr, &scope, key, now, work)) continue;
+        if (!sk_selector_matches(condition->selectors[i].expr, scope, key, now, work)) continue;
         is_read = true;
         gained += !condition->selectors[i].may_be_missing;
     }
     return gained < 0 || (was_read && !is_read);
+}
+
+static bool query_loses(const sk_keyspace *keyspace, const sk_condition *condition, sk_slice key,
+                        const sk_series *before, const sk_series *now, uint64_t *work)
+{
+    const sk_selector_scope scope = {.devices = sk_device_labels_of_registered(keyspace)};
+    return sk_left_query(&scope, condition, key, before, now, work);
 }
 
 // Each change of a device asks each rule, so this spares most queries the parser.

@@ -7,10 +7,10 @@
 // A gateway renames a device by withdrawing it and announcing it again, so a row outlasts that. A removal by a person
 // retires the series, which ends it.
 //
-// A label that was empty takes nothing away: a new device is only being described. Only the default space is looked at.
+// A label that was empty takes nothing away: a new device is only being described.
 //
 // A series leaves in the same way if TS.ALTER replaces its stored labels. Its row is named SK_LEFT_SERIES and its key, and
-// has all its former labels. A rule of any space gets that for the series of its own space.
+// has all its former labels. An entry sees only its own space, so the leader looks after the rest (node/left_alarms.h).
 //
 // A rule's first rows have an alarm each. Further ones share the alarm of a *group*. Once that has fired, later rows begin
 // another group, so that its acknowledgement dismisses nothing new. What gets no row, for want of room, is stood for by a
@@ -19,7 +19,9 @@
 #define SK_SITE_RULES_STATE_LEFT_H
 
 #include "site/rules/state/concerns.h"
+#include "site/rules/state/condition.h"
 #include "site/series/state/events.h"
+#include "site/series/state/selection.h"
 
 // These decide what is stored. All are for one rule.
 enum { SK_LEFT_MAX = 1024, SK_LEFT_ALONE_MAX = 3, SK_LEFT_GROUPS_MAX = 64, SK_LEFT_NAME_MAX = 8200 };
@@ -32,6 +34,9 @@ enum { SK_LEFT_GROUP_BITS = 0xff, SK_LEFT_AFTER_COMPLAINT = 0x100 };
 void sk_left_subject(unsigned group, sk_slice name, sk_buffer *out);
 bool sk_left_alarm_has(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject, unsigned flags);
 
+// Whether the query has chosen the series as it was `before`, and misses it now.
+bool sk_left_query(const sk_selector_scope *scope, const sk_condition *condition, sk_slice key, const sk_series *before,
+                   const sk_series *now, uint64_t *work);
 // Visits the series that the rule has lost. Retired ones count unless the device is removed, since the reading that
 // revives one may be a leak's. False: the visitor has stopped it.
 bool sk_left_visit(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice device,
