@@ -33,6 +33,7 @@ typedef struct transfers_state {
     uint32_t count, spaces;
     uint64_t time;             // counts replies
     bool transferred, audited; // after all was healed
+    sk_ns numbered_at;         // when the last transfer was asked for
     teller tellers[SIM_AGENTS];
     sk_ns crowded[SK_NODES_MAX + 1]; // by node: since when it has had an old transaction; 0: it has not
 } transfers_state;
@@ -58,6 +59,7 @@ static void ask_transfer(const sim_role_call *call, teller *me, sk_buffer *out)
 {
     transfers_state *state = call->state;
     transfer *one = &state->list[me->number = ++state->count];
+    state->numbered_at = call->world->now;
     if (me->task == WATCHED_TRANSFER) {
         me->account %= 4; // not every protocol can watch
         write_request(call, "WATCH", me->account, 0, out);
@@ -85,12 +87,21 @@ static void ask_deposits(const sim_role_call *call, teller *me, sk_buffer *out)
     }
 }
 
+// Quick refusals could use up all numbers in seconds. The last ones must last for the minute in which one has to pass.
+static bool has_number(const sim_role_call *call)
+{
+    enum { SPARED = 250 };
+    const transfers_state *state = call->state;
+    if (state->count < TRANSFERS_MAX - SPARED) return true;
+    return state->count < TRANSFERS_MAX && call->world->now >= state->numbered_at + 60 * SK_S / SPARED;
+}
+
 static enum teller_task choose(const sim_role_call *call)
 {
     static const enum teller_task tasks[] = {TRANSFER, TRANSFER, WATCHED_TRANSFER, DEPOSITS, READ, READ, AUDIT};
     const transfers_state *state = call->state;
     if (state->spaces < (has_data_space(call) ? 1u : 2u)) return CREATE;
-    if (call->world->healed) return state->transferred || state->count == TRANSFERS_MAX ? AUDIT : TRANSFER;
+    if (call->world->healed) return state->transferred || !has_number(call) ? AUDIT : TRANSFER;
     return state->count < TRANSFERS_MAX / 2 ? tasks[sk_prng_below(call->prng, sizeof tasks / sizeof *tasks)] : READ;
 }
 
