@@ -90,21 +90,15 @@ typedef struct sk_part {
 
 const sk_part *sk_part_for(const sk_command *command); // a row of zeros for Redis's own
 
-// The next lower part that has state in the key space; of all, without one. Inline, since it is asked for each entry.
-static inline const sk_part *sk_part_below(const sk_keyspace *keyspace, const sk_part *above)
-{
-    const sk_part *found = NULL;
-#define TABLE(name) keyspace->metadata.tables[SK_TABLE_##name]
-#define PART(name, has_state, ...)              \
-    if (above == &sk_part_##name) return found; \
-    if (!keyspace || (has_state)) found = &sk_part_##name;
-#include "redis/parts.def"
-    return found;
-}
+// The next lower part that has state in the key space; of all, without one.
+const sk_part *sk_part_below(const sk_keyspace *keyspace, const sk_part *above);
+// The hooks for `lower` of the highest such part that has some, or NULL.
+const void *sk_part_hooks(const sk_keyspace *keyspace, enum sk_part_id lower);
 
 static inline uint64_t sk_parts_bytes(const sk_keyspace *keyspace)
 {
     uint64_t sum = 0;
+#define TABLE(name) keyspace->metadata.tables[SK_TABLE_##name]
 #define PART(name, has_state, bytes, ...) sum += (bytes);
 #include "redis/parts.def"
 #undef TABLE

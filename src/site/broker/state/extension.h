@@ -52,8 +52,7 @@ typedef struct sk_mqtt_extension {
 // NULL: it has no state in this key space. Without one, never.
 static inline const sk_mqtt_extension *sk_mqtt_extension_in(const sk_keyspace *keyspace)
 {
-    SK_EACH_PART (part, keyspace, hooks[SK_PART_broker]) return part->hooks[SK_PART_broker];
-    return NULL;
+    return sk_part_hooks(keyspace, SK_PART_broker);
 }
 
 static inline bool sk_mqtt_extension_wants(const sk_keyspace *keyspace, sk_slice topic)
