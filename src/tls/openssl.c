@@ -1,20 +1,26 @@
 #include "tls/openssl.h"
 
 #include <dlfcn.h>
+#include <string.h>
 
 sk_openssl sk_ssl;
+
+// In the order of the fields of sk_ssl. An empty name ends them.
+static const char names[] =
+#define SYMBOL(name) #name "\0"
+#include "tls/openssl.def"
+#undef SYMBOL
+    ;
 
 bool sk_openssl_load(void)
 {
     if (sk_ssl.SSL_new) return true;
     void *handle = dlopen("libssl.so.3", RTLD_NOW | RTLD_LOCAL);
     if (!handle) return false;
-    sk_openssl found;
-#define SYMBOL(name) \
-    if (!(found.name = (__typeof__(name) *)dlsym(handle, #name))) return false;
-#include "tls/openssl.def"
-#undef SYMBOL
-    sk_ssl = found;
+    void *found[sizeof sk_ssl / sizeof(void *)], **next = found;
+    for (const char *name = names; *name; name += strlen(name) + 1)
+        if (!(*next++ = dlsym(handle, name))) return false;
+    memcpy(&sk_ssl, found, sizeof sk_ssl);
     return true;
 }
 

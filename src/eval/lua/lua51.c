@@ -6,6 +6,11 @@ sk_lua51 sk_lua;
 
 static const char library[] = "libluajit-5.1.so.2";
 
+// In the order of the fields of sk_lua. An empty name ends them.
+#define X(field, symbol, result, arguments) #symbol "\0"
+static const char names[] = SK_LUA_SYMBOLS(X);
+#undef X
+
 bool sk_lua_load(sk_buffer *why)
 {
     if (sk_lua.L_newstate) return true;
@@ -17,17 +22,13 @@ bool sk_lua_load(sk_buffer *why)
             library);
         return false;
     }
-    sk_lua51 found;
-    bool complete = true;
-#define X(field, symbol, result, arguments) \
-    complete = (found.field = (result(*) arguments)dlsym(handle, #symbol)) && complete;
-    SK_LUA_SYMBOLS(X)
-#undef X
-    if (!complete) {
+    void *found[sizeof sk_lua / sizeof(void *)], **next = found;
+    for (const char *name = names; *name; name += strlen(name) + 1) {
+        if ((*next++ = dlsym(handle, name))) continue;
         dlclose(handle);
         sk_buffer_printf(why, "scripts need LuaJIT 2.1; %s is something else", library);
         return false;
     }
-    sk_lua = found;
+    memcpy(&sk_lua, found, sizeof sk_lua);
     return true;
 }
