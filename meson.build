@@ -36,7 +36,7 @@ if get_option('b_sanitize') == 'none'
         add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'c')
     endif
     add_project_link_arguments('-Wl,-z,relro', '-Wl,-z,now', '-Wl,--as-needed', language: 'c')
-    add_project_arguments('-ffunction-sections', language: 'c')
+    add_project_arguments('-ffunction-sections', '-fdata-sections', language: 'c')
     add_project_link_arguments('-Wl,--gc-sections', language: 'c')
     # An older musl ignores packed relocations, and Debian 12's mold writes them so that glibc refuses the program.
     if cc.get_define('__GLIBC__', prefix: '#include <features.h>') != '' and cc.get_linker_id() == 'ld.bfd'
@@ -93,9 +93,13 @@ fast_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/d
 fast_sources += run_command(sources, '--depth1', 'src/protocol', 'src/redis', 'src/server', check: true).stdout().split()
 # These lie in those folders, but run seldom or briefly: at a start, a repair, an edit or a change of the time.
 seldom_sources = ['src/node/engine/mend.c', 'src/node/engine/offer.c', 'src/node/engine/open.c', 'src/node/engine/preview.c',
-                  'src/node/engine/transfer.c', 'src/node/space/other_times.c', 'src/node/space/timekeeper.c',
-                  'src/promql/parser.c', 'src/site/broker/node/restate_retained.c', 'src/site/broker/node/status.c',
-                  'src/site/broker/state/unfed.c', 'src/site/series/state/held_level5.c', 'src/site/series/state/restamp.c']
+                  'src/node/engine/transfer.c', 'src/node/space/other_times.c', 'src/node/space/timekeeper.c', 'src/promql/parser.c',
+                  'src/protocol/raft/check.c', 'src/site/broker/node/link_status.c', 'src/site/broker/node/restate_retained.c',
+                  'src/site/broker/node/status.c', 'src/site/broker/state/addition.c', 'src/site/broker/state/restore.c',
+                  'src/site/broker/state/revoke.c', 'src/site/broker/state/unfed.c', 'src/site/series/state/held_level5.c',
+                  'src/site/series/state/increase_level5.c', 'src/site/series/state/migration.c', 'src/site/series/state/policy_commands.c',
+                  'src/site/series/state/policy_loss.c', 'src/site/series/state/restamp.c', 'src/site/series/state/trash_commands.c',
+                  'src/site/series/state/undo.c']
 hot_sources = []
 foreach file : fast_sources
     if file not in seldom_sources
