@@ -98,7 +98,7 @@ const void *sk_part_hooks(const sk_keyspace *keyspace, enum sk_part_id lower);
 static inline uint64_t sk_parts_bytes(const sk_keyspace *keyspace)
 {
     uint64_t sum = 0;
-#define TABLE(name) keyspace->metadata.tables[SK_TABLE_##name]
+#define TABLE(name)                       keyspace->metadata.tables[SK_TABLE_##name]
 #define PART(name, has_state, bytes, ...) sum += (bytes);
 #include "redis/parts.def"
 #undef TABLE
