@@ -100,15 +100,25 @@ seldom_sources = ['src/node/engine/mend.c', 'src/node/engine/offer.c', 'src/node
                   'src/site/series/state/increase_level5.c', 'src/site/series/state/migration.c', 'src/site/series/state/policy_commands.c',
                   'src/site/series/state/policy_loss.c', 'src/site/series/state/restamp.c', 'src/site/series/state/trash_commands.c',
                   'src/site/series/state/undo.c']
-hot_sources = []
-foreach file : fast_sources
-    if file not in seldom_sources
-        hot_sources += file
+# An idle node asks these whether work is due. They are linked first, or each would keep the 64 KiB around it in memory.
+polled_sources = ['src/site/broker/state/readers.c', 'src/site/broker/state/table.c', 'src/site/broker/state/waiting.c',
+                  'src/site/registry/state/rollout.c', 'src/site/registry/state/table.c', 'src/site/rules/state/definition.c',
+                  'src/site/series/state/drop_oldest.c', 'src/site/series/state/excess.c', 'src/site/series/state/policy.c',
+                  'src/site/series/state/table.c', 'src/site/uplinks/state/table.c']
+polled_sources += run_command(sources, 'src/site/broker/node', 'src/site/registry/node', 'src/site/rules/node', 'src/site/series/node',
+                              'src/site/uplinks/node', check: true).stdout().split()
+linked_sources = polled_sources
+foreach file : core_sources
+    if file not in polled_sources
+        linked_sources += file
     endif
 endforeach
+hot_sources = []
 small_sources = []
-foreach file : core_sources
-    if file not in hot_sources
+foreach file : linked_sources
+    if file in fast_sources and file not in seldom_sources
+        hot_sources += file
+    else
         small_sources += file
     endif
 endforeach
