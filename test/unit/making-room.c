@@ -458,6 +458,48 @@ static void a_deletion_that_has_freed_nothing_can_be_undone(void **state)
     }
 }
 
+// The snapshot has 600 KiB of keys, and another program leaves this much room.
+static uint64_t lower_history_max_with_room(uint64_t room)
+{
+    open_site((uint64_t[]){20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    add(0, 120);
+    for (int i = 0; i < 400; i++) MUST(say("SET k%d %03000d", i % 200, i));
+    for (int refusals = 0; refusals < 5; refusals += *say("SET k %03000d", refusals) == '-') {
+        fill_up(1);
+        pass(refusals > 0);
+    }
+    uint64_t files = engine_of(1)->history->files.bytes;
+    leave_room(1, sim_disk_used(site.gateways[1].disk) + room);
+    if (room < 600 * KIB) {
+        pass(20);
+        assert_non_null(strstr(say("TS.INFO s"), ":240000\r\n")); // nor does the disk's own bound drop any in vain
+    }
+    MUST(say("SPACE ALTER default OPTION history-max 100kb"));
+    pass(100);
+    return files;
+}
+
+static void with_any_room_a_deletion_frees_the_disk_or_can_be_undone(void **state)
+{
+    static const uint64_t rooms_kib[] = {100, 300, 580, 590, 600, 605, 610, 615, 620, 630, 650, 900};
+    for (size_t i = 0; i < sizeof rooms_kib / sizeof *rooms_kib; i++) {
+        uint64_t files = lower_history_max_with_room(rooms_kib[i] * KIB);
+        bool has_freed = engine_of(1)->history->files.bytes < files / 4;
+        assert_true(has_freed || rooms_kib[i] < 630);
+        if (!has_freed) {
+            leave_room(1, 20000 * KIB);
+            pass(20);
+            MUST(say("SPACE ALTER default OPTION history-max 10mb"));
+            pass(5);
+            MUST(say("TS.UNDO 1"));
+            assert_non_null(strstr(say("TS.INFO s"), ":240000\r\n"));
+        }
+        MUST(say("SET k 1"));
+        close_site(state);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, close_site)
 
 int main(void)
@@ -480,6 +522,7 @@ int main(void)
         TEST(a_start_deletes_an_older_snapshot),
         TEST(the_only_copy_keeps_deleted_history_until_a_snapshot_fits),
         cmocka_unit_test(a_deletion_that_has_freed_nothing_can_be_undone),
+        cmocka_unit_test(with_any_room_a_deletion_frees_the_disk_or_can_be_undone),
         TEST(the_log_of_a_diverged_replica_leaves_room_for_a_peers_history),
         TEST(so_does_that_of_one_that_has_shed_its_own),
         TEST(but_not_if_the_majority_needs_that_log),

@@ -192,12 +192,15 @@ static sk_disk_load load_of(const sk_space *space)
     return load;
 }
 
-// The only copy frees files by a snapshot alone. This size is too low on purpose, since dropping may shrink that a lot.
-static bool can_dropping_free(const sk_disks *disks, const sk_space *space, size_t holders)
+// A lower bound drops samples and empties the trash. The only copy frees files by a snapshot alone, so that must fit.
+static bool can_dropping_free(const sk_disks *disks, sk_space *space, size_t holders)
 {
     enum { BLOCK = 4096 };
-    uint64_t least = sk_min(space->kind->facts(space->machine).bytes, sk_engine_of(space)->snapshot.size) / 8;
-    return holders > 1 || disks->free >= least + BLOCK;
+    sk_weighing *weighing = &history_of(space)->weighing;
+    uint64_t room = sk_minus(disks->free, BLOCK);
+    if (holders <= 1 && room / 2 < sk_next_snapshot_size(space)) return room >= sk_weighing_ask(weighing, space);
+    sk_weighing_reset(weighing);
+    return true;
 }
 
 static void order_bound(const sk_disks *disks, sk_space *space, const sk_health *health)
@@ -209,7 +212,6 @@ static void order_bound(const sk_disks *disks, sk_space *space, const sk_health 
     const sk_keyspace *keyspace = history->keyspace;
     sk_disk_holder holders[SK_NODES_MAX];
     size_t count = list_holders(space, health, holders);
-    // A lower bound would empty the trash for nothing.
     if (!can_dropping_free(disks, space, count)) return;
     sk_disk_bound now = space->controls.disk;
     sk_disk_bound next = sk_disk_bound_next(now, load_of(space), holders, count);

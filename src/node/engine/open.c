@@ -201,6 +201,7 @@ void sk_engine_close(sk_engine *engine)
     if (engine->job.writer) sk_snapshot_writer_drop(engine->job.writer);
     if (engine->job.image) space->machine->ops->image_close(engine->job.image);
     if (engine->exported) space->machine->ops->image_close(engine->exported);
+    if (engine->history) sk_weighing_reset(&engine->history->weighing);
     if (space->replica) space->protocol->close(space->replica);
     if (engine->byzantine) sk_byzantine_close(engine);
     sk_engine_step_deinit(engine);

@@ -267,6 +267,7 @@ bool sk_history_work(sk_history *history)
     bool more = sk_exchange_work(&history->exchange);
     if (!history->gives_way || history->pager.pass) more |= sk_pager_work(&history->pager);
     bool was_active = history->compactor.active;
+    more |= sk_weighing_work(&history->weighing, history->files.space);
     more |= sk_compactor_work(&history->compactor);
     history->files.changed |= was_active && !history->compactor.active;
     was_active = history->compactor.active;

@@ -18,6 +18,7 @@
 #include "node/history/exchange.h"
 #include "node/history/outlook.h"
 #include "node/history/pager.h"
+#include "node/history/weighing.h"
 
 typedef struct sk_history {
     sk_history_files files;
@@ -28,6 +29,7 @@ typedef struct sk_history {
     sk_exchange exchange;
     sk_history_check check;
     sk_history_outlook outlook;
+    sk_weighing weighing;
     bool noting_needs;       // marks come from a snapshot that is being received
     uint32_t surveyed_floor; // the lowest floor at the last survey
     sk_ns tidy_from;         // no file is deleted before: one that seems unused after a start may save a transfer
