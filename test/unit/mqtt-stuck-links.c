@@ -379,6 +379,53 @@ static void a_flapping_device_leaves_room_for_other_wills(void **state)
     }
 }
 
+// A stuck link disconnects its publishers, so all its devices flap in turn.
+static void so_do_hundreds_of_them(void **state)
+{
+    enum { FLAPPING = 300 };
+    site *s = open_with_ovens(0);
+    char topic[32], payload[KB];
+    block_link(s, "MQTT LINK up/+ SERIES other/up LABELS id", "SET other/up{id=bad} text");
+    order(s, "SPACE ALTER default OPTION memory-max 4mb", "");
+    group_run(&s->g, SK_S);
+    snprintf(payload, sizeof payload, "MQTT PUBLISH up/bad %0900d", 1);
+    UNTIL(s, *ask_site(s, payload) == '-');
+    snprintf(payload, sizeof payload, "%0300d", 7);
+    for (int i = 0; i < 3 * FLAPPING; i++) {
+        snprintf(topic, sizeof topic, "up/%d", i % FLAPPING);
+        die(s, topic, payload);
+    }
+    die(s, "up/pump", payload);
+    sk_mqtt_waiting_check(node_of(s, 2)->broker.keyspace);
+    order(s, "DEL other/up{id=bad}", "");
+    group_run(&s->g, 30 * SK_S);
+    order(s, "TS.GET other/up{id=pump}", "+7\r\n");
+    assert_int_equal(node_of(s, 2)->broker.totals.waiting_bytes, 0);
+    sk_mqtt_waiting_check(node_of(s, 2)->broker.keyspace);
+    close_site(s);
+}
+
+static void a_will_of_qos_0_from_a_cut_off_node_waits_too(void **state)
+{
+    for (int level = SK_LEVEL_5; level <= SK_LEVEL_6; level++) {
+        site *s = open_with_ovens((uint16_t)level);
+        device *one = &s->devices[0];
+        order(s, "SET oven{id=4} text", "");
+        cut(s);
+        sk_mqtt_publish will = {sk_slice_text("edge/oven/4"), sk_slice_text("0"), .qos = 0};
+        dial(s, one, 3, (sk_mqtt_connect){.clean_start = true, .has_will = true, .will = will});
+        UNTIL(s, one->accepted);
+        drop(s, one);
+        one->node = 0;
+        group_run(&s->g, SK_S);
+        heal(s);
+        order(s, "DEL oven{id=4}", "");
+        group_run(&s->g, 10 * SK_S);
+        order(s, "EXISTS oven{id=4}", level == SK_LEVEL_5 ? ":0" : ":1");
+        close_site(s);
+    }
+}
+
 // Above the quota, the link would give up what it has acknowledged.
 static void wills_on_ever_new_topics_push_out_nothing(void **state)
 {
@@ -417,6 +464,8 @@ int main(void)
         cmocka_unit_test(a_will_outlasts_a_full_quota),
         cmocka_unit_test(so_does_the_registrys_word),
         cmocka_unit_test(a_flapping_device_leaves_room_for_other_wills),
+        cmocka_unit_test(so_do_hundreds_of_them),
+        cmocka_unit_test(a_will_of_qos_0_from_a_cut_off_node_waits_too),
         cmocka_unit_test(wills_on_ever_new_topics_push_out_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -466,6 +466,9 @@ static bool log_step(sk_broker *broker, moved *one, move *all)
     enum sk_mqtt_record_kind kind = settle_time(broker, one, &step, &message);
     sk_buffer *bytes = &broker->encoded;
     sk_buffer_clear(bytes);
+    sk_mqtt_message_write(bytes, &message);
+    if (origin.will.size && broker->env->level >= SK_LEVEL_6) sk_mqtt_message_mark_will(bytes);
+    size_t size = bytes->size;
     if (all->is_ahead) {
         sk_write_u8(bytes, (uint8_t)kind);
         kind = SK_MQTT_STEP_AHEAD;
@@ -473,11 +476,9 @@ static bool log_step(sk_broker *broker, moved *one, move *all)
         sk_mqtt_received_restamp(broker, &spooled, message.arrived_ms);
     }
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
-    size_t named = bytes->size;
-    sk_mqtt_message_write(bytes, &message);
     sk_mqtt_log_add(broker, &(sk_mqtt_record){kind, .heard = step.heard, .number = one->reusable ? step.number : 0,
-                                              .name = sk_buffer_part(bytes, 0, named),
-                                              .bytes = sk_buffer_part(bytes, named, bytes->size - named)});
+                                              .name = sk_buffer_part(bytes, size, bytes->size - size),
+                                              .bytes = sk_buffer_part(bytes, 0, size)});
     broker->counts.logged += !all->is_ahead;
     all->bytes += bytes->size + (uint64_t)2 * SK_MQTT_ROW_BYTES;
     return true;

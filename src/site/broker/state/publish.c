@@ -276,7 +276,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
     if (message.arrived_ms) message.basis = basis;
-    message.is_accepted = way == ACCEPTED;
+    message.is_accepted = way == ACCEPTED || (way == MERGED && sk_mqtt_message_is_marked_will(bytes));
     uint64_t sequence = ++change->totals.sequence;
     bool is_replay = is_replayed(change, &message);
     const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
@@ -361,6 +361,7 @@ void sk_mqtt_publish_ahead(sk_mqtt_change *change, sk_slice bytes, uint64_t hear
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
     if (message.arrived_ms) message.basis = basis;
+    message.is_accepted = sk_mqtt_message_is_marked_will(bytes);
     replace_retained(change, &message, bytes, heard);
     tell_extension(change, &message, is_replayed(change, &message));
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);

@@ -30,8 +30,8 @@ uint64_t sk_mqtt_message_hash(const sk_mqtt_message *message); // of its topic a
 void sk_mqtt_message_write(sk_buffer *out, const sk_mqtt_message *message);
 bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out); // borrows from them
 
-// The key of a retained message in a mergeable space says whether that is a will. Reading drops the mark, so it reaches
-// no log, and earlier releases pass over it.
+// The key of a retained message in a mergeable space says whether that is a will. From level 6 on, so does the step that
+// moves a spooled one, whose links then take it as accepted. Reading drops the mark, and earlier releases pass over it.
 void sk_mqtt_message_mark_will(sk_buffer *encoded);
 bool sk_mqtt_message_is_marked_will(sk_slice bytes);
 

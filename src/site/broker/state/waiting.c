@@ -12,7 +12,7 @@
 enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
 enum { SHARES = 32, SHARE_BYTES_MAX = 64 * 1024 }; // so do these
 enum { TRIED_BYTES = 4096 };                       // and this: of a stuck payload for each entry, on average
-enum { RESERVE_PART = 4, LOOKED_BACK_MAX = 256 };  // and these: of the quota; rows
+enum { RESERVE_PART = 4 };                         // and this: of the quota
 
 uint32_t sk_mqtt_queue_of(sk_mqtt_route_name link)
 {
@@ -34,7 +34,21 @@ enum { BASIS_MASK = 0x7f, RESERVE_SHIFT = 8, SHARED_SHIFT, LEAD_SHIFT };
 
 #define RESERVE_KEY SK_MQTT_NAME(TOTALS, sk_slice_text("reserve"))
 
-static uint64_t reserve_used(const sk_keyspace *keyspace)
+#define LAST_KEY(id) SK_MQTT_KEY1(TOTALS, id)
+
+static __attribute__((noinline)) uint64_t topic_id(uint32_t queue, const sk_link_write *write)
+{
+    return sk_hash64(sk_hash_mix(sk_link_id(write->link), queue), write->topic.data, write->topic.size);
+}
+
+// The sequence of that topic's last row in the reserve, or 0.
+static __attribute__((noinline)) uint64_t last_in_reserve(const sk_keyspace *keyspace, uint64_t id)
+{
+    sk_value row;
+    return sk_mqtt_get(keyspace, LAST_KEY(id), &row) ? row.meta : 0;
+}
+
+static __attribute__((noinline)) uint64_t reserve_used(const sk_keyspace *keyspace)
 {
     sk_value row;
     return sk_mqtt_get(keyspace, RESERVE_KEY, &row) ? row.meta : 0;
@@ -60,6 +74,7 @@ static void read_row(uint64_t queue, uint64_t sequence, const sk_value *row, sk_
     out->write.link = sk_mqtt_route_parse(sk_read_sized(&reader));
     out->write.topic = sk_read_sized(&reader);
     out->write.payload = sk_read_bytes(&reader, sk_reader_left(&reader));
+    if (out->reserve_bytes) out->topic_id = topic_id(out->queue, &out->write);
 }
 
 bool sk_mqtt_waiting_after(const sk_keyspace *keyspace, uint32_t queue, uint64_t sequence, sk_mqtt_waiting *out)
@@ -82,7 +97,10 @@ static void remove_row(sk_mqtt_change *change, const sk_mqtt_waiting *row)
 {
     const sk_mqtt_key *key = SK_MQTT_KEY2(WAITING, row->queue, row->sequence);
     change->totals.waiting_bytes -= sk_mqtt_remove(change, key) + SK_MQTT_ROW_BYTES;
-    if (row->reserve_bytes) set_reserve_used(change, reserve_used(change->keyspace) - row->reserve_bytes);
+    if (!row->reserve_bytes) return;
+    set_reserve_used(change, reserve_used(change->keyspace) - row->reserve_bytes);
+    if (last_in_reserve(change->keyspace, row->topic_id) == row->sequence)
+        sk_mqtt_remove(change, LAST_KEY(row->topic_id));
 }
 
 // The sequence up to which the queue's rows are stuck, or 0.
@@ -128,7 +146,9 @@ static void add_row(sk_mqtt_change *change, uint32_t queue, const sk_link_write 
     sk_buffer_append_slice(value, write->payload);
     sk_mqtt_put(change, SK_MQTT_KEY2(WAITING, queue, ++change->totals.sequence), sk_buffer_slice(value), write->bound);
     change->totals.waiting_bytes += value->size + SK_MQTT_ROW_BYTES;
-    if (in_reserve) set_reserve_used(change, reserve_used(change->keyspace) + value->size + SK_MQTT_ROW_BYTES);
+    if (!in_reserve) return;
+    set_reserve_used(change, reserve_used(change->keyspace) + value->size + SK_MQTT_ROW_BYTES);
+    sk_mqtt_put(change, LAST_KEY(topic_id(queue, write)), (sk_slice){0}, change->totals.sequence);
 }
 
 static bool find_route(const sk_keyspace *keyspace, sk_mqtt_route_name link, sk_value *out)
@@ -209,39 +229,32 @@ static void note_drop(sk_mqtt_change *change, const sk_link_write *write)
                  (sk_link_news){SK_LINK_FAILED, write->topic, .reason = why});
 }
 
-static bool previous_row(sk_mqtt_scan *scan, uint32_t queue, sk_mqtt_waiting *out)
+// The mark moves to the row before this one, which is about to go.
+static void unmark_stuck(sk_mqtt_change *change, const sk_mqtt_waiting *row)
 {
+    sk_mqtt_scan scan = sk_mqtt_rows(change->keyspace, SK_MQTT_KEY2(WAITING, row->queue, row->sequence), 1);
     sk_slice key;
-    if (!sk_tree_previous(&scan->cursor, &key, &scan->value) || key.size != scan->prefix_size + 8 ||
-        memcmp(key.data, scan->prefix, scan->prefix_size) != 0)
-        return false;
-    read_row(queue, sk_mqtt_key_number(key.data + scan->prefix_size), &scan->value, out);
-    return true;
+    if (sk_tree_previous(&scan.cursor, &key, &scan.value) && key.size == scan.prefix_size + 8 &&
+        !memcmp(key.data, scan.prefix, scan.prefix_size))
+        mark_stuck(change, row->queue, sk_mqtt_key_number(key.data + scan.prefix_size));
+    else sk_mqtt_remove(change, SK_MQTT_KEY1(STUCK, row->queue));
 }
 
-// False: it has no room. Once it is half full, the write replaces the last one of its topic. A device that keeps
-// failing has that among the queue's last rows.
+// False: it has no room. Once it is half full, the write replaces the last one of its topic.
 static bool make_room_in_reserve(sk_mqtt_change *change, uint32_t queue, const sk_link_write *write)
 {
     const sk_keyspace *keyspace = change->keyspace;
     uint64_t used = reserve_used(keyspace), reserve = sk_mqtt_bytes_max(keyspace) / RESERVE_PART;
-    if (used < reserve / 2) return true;
-    sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY2(WAITING, queue, UINT64_MAX), 1);
-    sk_mqtt_waiting row, before;
-    for (size_t i = 0; i < LOOKED_BACK_MAX && previous_row(&scan, queue, &row); i++) {
-        if (!row.reserve_bytes || !sk_slice_equal(row.write.topic, write->topic) ||
-            sk_link_id(row.write.link) != sk_link_id(write->link))
-            continue;
-        if (used - row.reserve_bytes >= reserve) return false;
-        if (row.sequence == stuck_to(keyspace, queue)) {
-            if (previous_row(&scan, queue, &before)) mark_stuck(change, queue, before.sequence);
-            else sk_mqtt_remove(change, SK_MQTT_KEY1(STUCK, queue));
-        }
-        remove_row(change, &row);
-        note_drop(change, write);
-        return true;
-    }
-    return used < reserve;
+    uint64_t last = used < reserve / 2 ? 0 : last_in_reserve(keyspace, topic_id(queue, write));
+    sk_mqtt_waiting row;
+    if (!last || !sk_mqtt_waiting_after(keyspace, queue, last - 1, &row) || row.sequence != last ||
+        !sk_slice_equal(row.write.topic, write->topic))
+        return used < reserve;
+    if (used - row.reserve_bytes >= reserve) return false;
+    if (last == stuck_to(keyspace, queue)) unmark_stuck(change, &row);
+    remove_row(change, &row);
+    note_drop(change, write);
+    return true;
 }
 
 // ---- Writing to this space ----
@@ -307,8 +320,8 @@ static sk_link_write write_of(const sk_keyspace *keyspace, const sk_mqtt_totals 
                            .present = present_of(keyspace, totals)};
 }
 
-// Whether its publisher is told that it is kept. Room was then sought for the whole message, and is not sought again for
-// each link, since its own earlier rows may have made that short.
+// Whether its publisher is told that it is kept, or it is a will from a spool. Room was then sought for the whole message,
+// and is not sought again for each link, since its own earlier rows may have made that short.
 static bool is_owed(const sk_mqtt_message *message, unsigned level)
 {
     return (message->arrived_ms && message->qos) || (message->is_accepted && level >= SK_LEVEL_6);

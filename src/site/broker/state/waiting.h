@@ -14,6 +14,7 @@
 //     STUCK     queue -> the sequence of its last stuck row; all rows before that are stuck too
 //     WAITING   queue, sequence -> varints: time, flags; sized: the link's row, the topic; the payload
 //     TOTALS    "reserve" -> the bytes of the rows in the reserve, if there are any
+//               a hash of queue, link and topic -> the sequence of their last row in the reserve
 //
 // The rows' quota is a quarter of memory-max. From three quarters of it on, a queue that has more than a small share
 // refuses those who can be told so (sk_mqtt_waiting_refuses); the rest is for the other queues, and for spools. What has
@@ -22,6 +23,7 @@
 //
 // Nobody can be refused for a will or a message of the registry. From level 6 on, those then wait in the *reserve*, a
 // further quarter of the quota. It does not count towards that, so they hold up no spool and push out no other row.
+// The will of a cut-off connection needs no reserve, since its spool keeps it until there is room.
 #ifndef SK_SITE_BROKER_STATE_WAITING_H
 #define SK_SITE_BROKER_STATE_WAITING_H
 
@@ -36,6 +38,7 @@ typedef struct sk_mqtt_waiting {
     uint64_t sequence;
     bool admitted;
     uint64_t reserve_bytes; // 0: it is not in the reserve
+    uint64_t topic_id;      // if it is: that hash
     sk_distinct_time distinct;
     sk_link_write write; // borrows from the table
 } sk_mqtt_waiting;
