@@ -7,7 +7,7 @@ import threading
 
 from harness import Resp, check, expect, run, wait_for
 from nodes import skein
-from owners import MEMBERS, Owners
+from owners import MEMBERS, Owners, expect_no_key_missed
 
 
 def refused(nodes, number, text, *words):
@@ -105,6 +105,7 @@ def restore(nodes, number):
         nodes.end(other)
     shutil.rmtree(nodes.path(number))
     skein("restore", nodes.path("backup"), "--dir", nodes.path(number))
+    expect_no_key_missed(nodes, number)
     nodes.start(number)
     expect(nodes.pipeline(number, [("READMODE", "local"), ("GET", "l:last")])[1], b"kept")
     refused(nodes, number, "restored without its other members", "SET", "l:last", "changed")

@@ -1,7 +1,7 @@
 """Daemons with signing keys and a pbft space `ledger`. Nodes 1 to 4 are its members."""
 from genesis import Keys
-from harness import Resp, wait_for
-from nodes import Nodes, fields
+from harness import Resp, check, wait_for
+from nodes import Nodes, fields, skein
 
 MEMBERS = (1, 2, 3, 4)
 
@@ -31,3 +31,12 @@ class Owners(Nodes):
 
     def wait_serving(self, number):
         wait_for(f"node {number} serves the space", lambda: self.info(number)["writable"], 60)
+
+
+def expect_no_key_missed(nodes, number):
+    """No backup has the signing key, and a restored space would not run with it either."""
+    Nodes.start(nodes, number)
+    nodes.call(number, "DBSIZE")
+    status = skein("status", "--addr", nodes.address(number))
+    check("restored without its other members" in status and "signing key" not in status, status)
+    nodes.end(number)

@@ -7,6 +7,7 @@ import signal
 from genesis import Keys
 from harness import check, expect, run, wait_for
 from nodes import Nodes, fields, skein
+from owners import expect_no_key_missed
 
 MEMBERS = (1, 2, 3)
 TERMS = ("block-ms", "50")
@@ -119,6 +120,7 @@ def restore(nodes):
         nodes.end(number)
     shutil.rmtree(nodes.path(3))
     skein("restore", nodes.path("backup"), "--dir", nodes.path(3))
+    expect_no_key_missed(nodes, 3)
     nodes.start(3)
     expect(nodes.pipeline(3, [("READMODE", "local"), ("GET", "t:count")])[1], b"6")
     check(b"restored without its other members" in nodes.chain(3)["why"], nodes.chain(3))

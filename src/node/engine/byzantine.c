@@ -167,9 +167,11 @@ bool sk_byzantine_is_outsider(const sk_engine *engine)
     return trust && trust->count && sk_trust_index(trust, engine->env->identity.node) == trust->count;
 }
 
-// Such a node cannot accept the genesis. Its other faults were refused when the space was made.
+// Such a node cannot accept the genesis. Its other faults were refused when the space was made. A restored replica
+// gives another reason, since it would not run with the key either.
 bool sk_byzantine_lacks_key(const sk_engine *engine)
 {
     const sk_trust *trust = engine->byzantine ? &engine->byzantine->trust : NULL;
-    return trust && trust->count && trust->problem && !sk_byzantine_is_outsider(engine);
+    return trust && trust->count && trust->problem && !sk_byzantine_is_outsider(engine) &&
+           engine->space.protocol->status(engine->space.replica).why == trust->problem;
 }
