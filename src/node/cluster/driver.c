@@ -17,6 +17,7 @@
 #include "node/cluster/cluster.h"
 
 #include "node/catalogue/catalogue_machine.h"
+#include "node/catalogue/older_spaces.h"
 #include "node/members/level.h"
 #include "node/catalogue/protection.h"
 
@@ -229,6 +230,8 @@ static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
     bool asked = cluster->env->level > catalogue->level;
     if (asked) { // ahead of INIT, so that a new cluster is founded at its level
         sk_buffer what = {0};
+        if (sk_older_spaces_write(&what, catalogue, cluster->env->level)) change(cluster, &what);
+        sk_buffer_clear(&what);
         sk_catalogue_write_level(&what, cluster->env->level);
         change(cluster, &what);
         sk_buffer_deinit(&what);

@@ -31,14 +31,15 @@ static const struct {
                                 ", see that its login has the right topic=homeassistant/#"},
 };
 
-// The recipe of 0.5.0 lacks these settings, so its sites get time to add them (P4).
-static void add_setting(unsigned level, const char *name, const char *text, sk_promises *out)
+// The recipe of 0.5.0 lacks these settings, so a site that began with it stays well without them (P4).
+static void add_setting(unsigned founded_level, const char *name, const char *text, sk_promises *out)
 {
-    if (level < SK_LEVEL_6) sk_promises_add(out, (sk_promise){SK_PROMISE_ADVICE, name, "", text});
+    if (founded_level < SK_LEVEL_6) sk_promises_add(out, (sk_promise){SK_PROMISE_ADVICE, name, "", text});
     else sk_promises_add(out, (sk_promise){SK_PROMISE_NOTED, name, "Zigbee2MQTT's settings can lose alarms", text});
 }
 
-static void judge_settings(const sk_keyspace *keyspace, const sk_mqtt_local *local, unsigned level, sk_promises *out)
+static void judge_settings(const sk_keyspace *keyspace, const sk_mqtt_local *local, unsigned founded_level,
+                           sk_promises *out)
 {
     size_t count = 0, lacking[SK_ZIGBEE_SETTINGS] = {0};
     sk_zigbee_settings settings;
@@ -53,12 +54,13 @@ static void judge_settings(const sk_keyspace *keyspace, const sk_mqtt_local *loc
         const char *text = sk_promises_print(
             out, "Zigbee2MQTT%s %s: stop it, put \"%s\" under \"%s:\" in its configuration.yaml%s, and start it", which,
             advice[i].harm, advice[i].line, advice[i].section, advice[i].also);
-        add_setting(level, sk_promises_print(out, "gateways/%s", advice[i].name), text, out);
+        add_setting(founded_level, sk_promises_print(out, "gateways/%s", advice[i].name), text, out);
     }
 }
 
 // Without its settings, the site does not ask a gateway for its states. One that retains nothing shows that by its "online".
-static void judge_retention(const sk_keyspace *keyspace, const sk_mqtt_local *local, unsigned level, sk_promises *out)
+static void judge_retention(const sk_keyspace *keyspace, const sk_mqtt_local *local, unsigned founded_level,
+                            sk_promises *out)
 {
     bool is_unretained = false, is_unknown = false;
     sk_buffer topic = {0};
@@ -72,21 +74,21 @@ static void judge_retention(const sk_keyspace *keyspace, const sk_mqtt_local *lo
     }
     sk_buffer_deinit(&topic);
     if (is_unretained)
-        add_setting(level, "gateways/force_disable_retain",
+        add_setting(founded_level, "gateways/force_disable_retain",
                     "Zigbee2MQTT retains nothing, so the site does not know its settings: "
                     "stop it, take \"force_disable_retain\" out of its configuration.yaml, and start it",
                     out);
     else if (is_unknown)
-        add_setting(level, "gateways/settings",
+        add_setting(founded_level, "gateways/settings",
                     "Zigbee2MQTT " CANNOT_BE_ASKED ", since its settings are no longer retained: restart it", out);
 }
 
-void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local *local, unsigned level,
+void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local *local, unsigned founded_level,
                                 sk_promises *out)
 {
     if (!keyspace) return;
-    judge_settings(keyspace, local, level, out);
-    judge_retention(keyspace, local, level, out);
+    judge_settings(keyspace, local, founded_level, out);
+    judge_retention(keyspace, local, founded_level, out);
 }
 
 static void add_held_dangers(const sk_keyspace *keyspace, sk_promises *out)

@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "node/catalogue/kind.h"
+#include "node/catalogue/older_spaces.h"
 #include "promql/named.h"
 #include "site/broker/node/link_space.h"
 #include "site/broker/state/link_write.h"
@@ -25,6 +26,18 @@ typedef struct other_space {
     sk_series_store store;
     sk_selector_scope scope;
 } other_space;
+
+// Skein cannot know whether that is meant. If the space was there before level 6, the site counted as well with it (P4).
+static void add_left_out(const other_space *other, const char *name, const char *who, const char *text,
+                         sk_promises *out)
+{
+    const sk_space *space = other->space;
+    if (sk_older_spaces_have(space->all->list[SK_SPACE_SYSTEM]->machine, space->id))
+        sk_promises_add(out, (sk_promise){SK_PROMISE_ADVICE, name, "", text});
+    else
+        sk_promises_add(
+            out, (sk_promise){SK_PROMISE_BROKEN, name, PRINT("%s leaves out the space %s", who, space->name), text});
+}
 
 // ---- Rules ----
 
@@ -75,8 +88,7 @@ static void judge_rules(const other_space *other, sk_promises *out)
         const char *text = PRINT("The rule %s does not watch the matching series of the space %s. %s, or narrow "
                                  "its selector if it is not meant to",
                                  name, space, remedy);
-        sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, PRINT("unwatched/%s/%s", space, name),
-                                          PRINT("A rule leaves out the space %s", space), text});
+        add_left_out(other, PRINT("unwatched/%s/%s", space, name), "A rule", text, out);
     }
 }
 
@@ -195,8 +207,7 @@ static void judge_uplinks(const other_space *other, sk_promises *out)
         const char *text = PRINT("The uplink %s does not send the matching series of the space %s. Add another with "
                                  "--space %s, or replace it by one with --keys '*' if it is not meant to",
                                  uplink.name, space, space);
-        sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, PRINT("unsent/%s/%s", space, uplink.name),
-                                          PRINT("An uplink leaves out the space %s", space), text});
+        add_left_out(other, PRINT("unsent/%s/%s", space, uplink.name), "An uplink", text, out);
     }
 }
 

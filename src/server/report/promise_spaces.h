@@ -1,6 +1,6 @@
 // A plain rule and an uplink each cover one space, while queries show all. So a space that a client makes later would
 // escape those of the default space unnoticed. From level 6 on unwatched/SPACE/RULE and unsent/SPACE/UPLINK have
-// rows while it does.
+// rows while it does. For a space from before that level, they are advice.
 //
 // Some guards of a rule's inputs decide in the default space's log, from its links and devices: unfed.h, bypassed.h and
 // left.h. They cannot see another space's series, and a mergeable space has no stuck_clock.h either. They are not built

@@ -20,8 +20,9 @@
 //   P1  What cannot be judged is not kept.
 //   P2  A row's name does not depend on which machine judges, or on which one does the work.
 //   P3  Below level 5 a member of an older release may lead next, so only the rows that it knows are alarms.
-//   P4  Scripts go by the verdict, so new programs alone spoil it only where something has failed or was lost. A new
-//       demand on the owner counts from the next level on, and a limit of Skein's own is never more than advice.
+//   P4  Scripts go by the verdict, so an upgrade alone spoils it only where something has failed or was lost. A new
+//       demand on the owner counts on new sites, or for what changes after the level has risen.
+//       A limit of Skein's own is never more than advice.
 #ifndef SK_SERVER_REPORT_PROMISES_H
 #define SK_SERVER_REPORT_PROMISES_H
 

@@ -220,7 +220,8 @@ void sk_verdict_write_report(sk_node *node, sk_buffer *json)
     alarm_counts counts = {0};
     sk_verdict_tell_peers(node);
     sk_promises_judge(node, 0, &list);
-    sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, node->env.level, &list);
+    sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, node->spaces.cache.known.founded_level,
+                               &list);
     for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) count_alarms(node->spaces.list[i], &counts);
     news all = gather_news(node, &list, &counts);
     sk_json_open(json, "health", '{');
