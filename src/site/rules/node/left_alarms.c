@@ -151,7 +151,17 @@ void sk_left_alarms_find(sk_look *look, const sk_rule *rule)
 
 // ---- Inputs whose labels change in another space's log ----
 
-static void put_labels(sk_look *look, const sk_rule *rule, const sk_watched_input *input, sk_slice labels)
+// Labels may be long, so those that this survey has yet to write count too. They leave room for the other rows about
+// inputs (sk_look_has_room_for_rows).
+static bool has_room_for_labels(const sk_look *look)
+{
+    const sk_keyspace *keyspace = look->hearing.own;
+    uint64_t max = keyspace->limits.memory_max, coming = look->findings->changes.size;
+    if (!max || look->inputs->by_group.tree.count <= SK_LOOK_FEW_INPUTS) return true;
+    return sk_rule_table(keyspace)->bytes + coming < max / 16 && sk_keyspace_bytes(keyspace) < max - max / 4;
+}
+
+static void put_labels(sk_look *look, const sk_watched_input *input, sk_slice labels)
 {
     sk_buffer name = {0};
     sk_write_u64(&name, 0);
@@ -159,8 +169,7 @@ static void put_labels(sk_look *look, const sk_rule *rule, const sk_watched_inpu
     sk_write_varint(&name, input->space);
     sk_buffer_append_slice(&name, input->key);
     sk_finding row = {true, sk_buffer_slice(&name), labels, .kind = SK_FOUND_SENSOR};
-    if (!sk_findings_keep(look->findings, look->hearing.own, row.kind, row.name) &&
-        sk_look_has_room_for_rows(look, rule))
+    if (!sk_findings_keep(look->findings, look->hearing.own, row.kind, row.name) && has_room_for_labels(look))
         (void)sk_findings_add(look->findings, look->hearing.own, &row);
     sk_buffer_deinit(&name);
 }
@@ -173,7 +182,7 @@ void sk_left_alarms_remember(sk_look *look, const sk_rule *rule, const sk_watche
     sk_slice labels = sk_device_labels_add(&devices, SK_DEVICE_LABELS_ALL, stored, &room);
     if ((input->space != look->space->id || labels.size > stored.size) &&
         input->key.size + labels.size <= SK_LEFT_NAME_MAX)
-        put_labels(look, rule, input, labels);
+        put_labels(look, input, labels);
     sk_buffer_deinit(&room);
 }
 

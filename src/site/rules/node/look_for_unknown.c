@@ -516,10 +516,10 @@ bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_serie
 
 bool sk_look_has_room_for_rows(const sk_look *look, const sk_rule *rule)
 {
-    enum { FEW_INPUTS = 16 };
     const sk_keyspace *keyspace = keyspace_of(look);
     uint64_t max = keyspace->limits.memory_max;
-    if (!max || rule->texts[SK_RULE_DEVICE].size || look->inputs->by_group.tree.count <= FEW_INPUTS) return true;
+    if (!max || rule->texts[SK_RULE_DEVICE].size || look->inputs->by_group.tree.count <= SK_LOOK_FEW_INPUTS)
+        return true;
     return sk_rule_table(keyspace)->bytes < max / 8 && sk_keyspace_bytes(keyspace) < max - max / 4;
 }
 

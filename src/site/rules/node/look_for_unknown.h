@@ -14,7 +14,7 @@
 #include "site/rules/state/findings.h"
 #include "site/rules/state/outdated.h"
 
-enum { SK_LOOK_SLICE_WORK = 8192 };
+enum { SK_LOOK_SLICE_WORK = 8192, SK_LOOK_FEW_INPUTS = 16 };
 enum sk_survey_need { SK_SURVEY_UNNEEDED, SK_SURVEY_SOON, SK_SURVEY_NOW };
 
 typedef struct sk_look {
