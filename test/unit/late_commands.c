@@ -480,6 +480,16 @@ static void a_reconnecting_device_is_not_pulsed(void **state)
     }
 }
 
+static void an_imported_start_is_older_than_the_cut_out(void **state)
+{
+    open_at(0);
+    cut_out("off");
+    *heard = 0;
+    order("MQTT RESTORE \"\\x31\\x10\\x00\\x0bedge/heater\\x00ON\""); // a retained PUBLISH
+    subscribe_again();
+    end_with("OFF ");
+}
+
 #define SECOND "DEVICE ENTITY heater pump TYPE state COMMAND edge/heater SEND on ON2 SEND off OFF2"
 
 static void only_another_switchs_command_is_delivered(void **state)
@@ -741,6 +751,7 @@ int main(void)
         cmocka_unit_test(a_timely_start_against_a_cut_out_stands_and_is_told),
         cmocka_unit_test(a_retained_start_yields_at_each_subscription),
         cmocka_unit_test(a_reconnecting_device_is_not_pulsed),
+        cmocka_unit_test(an_imported_start_is_older_than_the_cut_out),
         cmocka_unit_test(only_another_switchs_command_is_delivered),
         cmocka_unit_test(a_part_of_the_appliance_is_no_other_switch),
         cmocka_unit_test(another_devices_stop_is_delivered),

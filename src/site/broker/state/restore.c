@@ -1,8 +1,10 @@
 #include "site/broker/state/restore.h"
 
+#include "base/level.h"
 #include "base/words.h"
 #include "mqtt/packet.h"
 #include "mqtt/topic.h"
+#include "site/broker/state/extension.h"
 
 enum { PACKET_MAX = 8 * 1024 * 1024, SUBSCRIPTIONS_MAX = 16 * 1024 }; // they decide outcomes
 
@@ -53,6 +55,18 @@ static void write_message(const sk_keyspace *keyspace, const sk_mqtt_publish *pu
     sk_buffer_deinit(&properties);
 }
 
+static bool is_cut_out(const sk_mqtt_change *change, const sk_mqtt_publish *publish)
+{
+    const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
+    const sk_mqtt_message message = {.topic = publish->topic, .payload = publish->payload};
+    sk_buffer stops = {0};
+    if (extension && change->totals.level >= SK_LEVEL_6)
+        (void)extension->find_stops(change->keyspace, &message, 0, &stops);
+    bool has_stops = stops.size;
+    sk_buffer_deinit(&stops);
+    return has_stops;
+}
+
 bool sk_mqtt_restore_retained(sk_mqtt_change *change, sk_slice packets)
 {
     sk_mqtt_packet packet;
@@ -62,7 +76,10 @@ bool sk_mqtt_restore_retained(sk_mqtt_change *change, sk_slice packets)
         return false;
     packet.publish.retain = true;
     write_message(change->keyspace, &packet.publish, &bytes);
-    sk_mqtt_retained_add(change, sk_buffer_slice(&bytes));
+    // Its publisher knew nothing of the cut-out, so it gets the oldest stamp.
+    if (is_cut_out(change, &packet.publish))
+        sk_mqtt_retained_rewrite(change, (sk_mqtt_stamp){0}, sk_buffer_slice(&bytes));
+    else sk_mqtt_retained_add(change, sk_buffer_slice(&bytes));
     sk_buffer_deinit(&bytes);
     return true;
 }
