@@ -33,6 +33,7 @@ typedef struct sk_device_output {
     uint64_t repeats_closing;         // the repeated start closes a door or a blind
     uint64_t is_vetoed;               // a person has stopped what that program keeps starting
     uint64_t missed_is_late;          // a bridge has brought that order, which may be old
+    uint64_t missed_stands_in;        // that order stood in for a blind rule, so it ends when the rule sees
 
     char latch[SK_ORDER_VALUE_SIZE], latch_rule[SK_WISH_RULE_SIZE];
     uint64_t latch_severity;

@@ -226,7 +226,7 @@ static void yield_to_device(output_look *look)
         !look->report.is_toggle) {
         memcpy(output->missed, output->person, sizeof output->missed); // the alarm outlasts the order
         output->missed_is_late = false;
-        output->is_owed = true;
+        output->missed_stands_in = output->is_owed = true;
     }
     // A restart looks like a press of the button, so the rules take over, and whoever had stopped the device is told.
     output->has_lost_stop |= loses_stop(look);

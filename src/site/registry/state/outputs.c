@@ -322,9 +322,11 @@ static void tell_missed(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_de
     if (sk_motor_word_halts(change->keyspace, id, key, output->missed))
         is_over = !sk_words_agree(order.value, output->missed) ||
                   (report.mark && !report.shows && !sk_order_is_under_way(&order));
+    is_over |= output->missed_stands_in && !(output->troubles & 1U << SK_OUTPUT_BLIND);
     if (is_over || !sk_actuator_exists(change->keyspace, id, key) ||
         (sk_words_agree(output->ruled, output->missed) && !output->is_passive)) {
         *output->missed = 0;
+        output->missed_stands_in = false;
         return;
     }
     output->series = report.series;
@@ -616,6 +618,7 @@ static void follow_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_s
         verdict == SK_VERDICT_MISSED && !is_in_repair && (order.stopped_ms || sk_motor_is_part(change, id, key));
     if (!has_time || !is_in_repair || verdict == SK_VERDICT_MISSED) *output.missed = 0; // U9
     if (is_told && !is_null) memcpy(output.missed, word, sizeof word);
+    output.missed_stands_in &= *output.missed && !is_told;
     output.missed_is_late = is_told && giving.is_late && !is_in_repair;
     if (verdict == SK_VERDICT_TAKEN && !keeps_time) replace_order(change, id, key, &output, word, giving);
     else if (giving.giver == SK_GIVER_PERSON && sk_word_stops(word) && output.is_automatic)
