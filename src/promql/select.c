@@ -28,6 +28,7 @@ typedef struct selector_state {
     uint32_t every_ms;        // of the row under way, if its sum is taken from its area; else 0
     sk_promql_stored *stored; // by a row's source
     sk_sorter found;
+    bool counts_zero;        // see sk_promql_source
     bool is_counted;         // a subquery takes the steps between its values for use
     sk_promql_sample *inner; // the subquery's values
     size_t inner_count;
@@ -564,9 +565,10 @@ static bool take_summaries(selector_state *self)
         if (self->is_filling) return false;
         double value = 0;
         bool has_value = find_value(self, &window, &value);
+        if (!has_value) value = 0;
         if (self->skipped_ms && self->function == SK_FN_RATE)
             value *= (double)self->range_ms / (double)base->expr->range_ms;
-        put(self, has_value, self->every_ms ? value * 1000 / self->every_ms : value);
+        put(self, has_value || self->counts_zero, self->every_ms ? value * 1000 / self->every_ms : value);
         base->evaluation->work += STEP_WORK;
     }
     return true;
@@ -729,6 +731,7 @@ sk_promql_operator *sk_operator_select(sk_evaluation *evaluation, const sk_expr 
     selector_state *self = (selector_state *)sk_operator_open(evaluation, &kind, sizeof *self, expr, steps);
     self->asked = self->function = function;
     self->base.inputs[0] = inner;
+    self->counts_zero = evaluation->source->counts_zero && evaluation->source->counts_zero(evaluation->source, expr);
     if (sk_sample_walk_is_for_meters(function)) mark_counted(inner);
     return &self->base;
 }

@@ -82,6 +82,8 @@ struct sk_promql_source {
     void (*name)(sk_promql_source *source, sk_slice label);
     // May be NULL. It is told for which selector the next search is, by that one's address in the parsed query.
     void (*choose)(sk_promql_source *source, const void *selector);
+    // May be NULL. Whether this selector or subquery, likewise by its address, gives 0 for an empty window.
+    bool (*counts_zero)(sk_promql_source *source, const void *window);
     // The guides may be ignored. They stay valid until the search has ended.
     void (*search)(sk_promql_source *source, const sk_promql_guide *guides, size_t count);
     bool (*next)(sk_promql_source *source, sk_promql_found *out, uint64_t *work); // false: there are no more

@@ -224,12 +224,9 @@ static bool window_holds_values(const sk_rule_gaps *gaps, const sk_condition_sel
     return input->for_sensors && is_taken_by(gaps->condition->expr, selector->expr, sk_sample_walk_has);
 }
 
-// Beside a number or behind `and`, a window asks whether something has happened lately, and an empty one is an answer.
 bool sk_gaps_need_sample(const sk_rule_gaps *gaps, const sk_condition_selector *selector, const sk_watched_input *input)
 {
-    if (!selector->is_input || !selector->is_required || !selector->is_evidence || !selector->look_back_ms ||
-        selector->measure != SK_MEASURE_LEVEL || !selector->join || selector->join->binary >= SK_BINARY_AND)
-        return false;
+    if (!selector->is_input || !selector->is_operand || !selector->is_evidence) return false;
     return selector->expr->range_ms ? !window_holds_values(gaps, selector, input) : !input->for_sensors;
 }
 

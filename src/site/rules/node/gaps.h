@@ -6,8 +6,9 @@
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer.
 //   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run
-//       out, as that of a motion sensor has to. An empty window gives no low count, so that result lasts while the query
-//       gives it with the last reading at the window's edge. A start does not, or a dead sensor would keep a pump running.
+//       out, as that of a motion sensor has to. An empty window gives no count, so a result lasts while the query gives it
+//       with zero for that (state/empty_windows.h). If it has started a device, it has *run out* and is only an alarm, or
+//       a dead sensor would keep a pump running. Once the query gives it again it ends, so that a start begins anew.
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
 //       (state/truth.h).
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.

@@ -18,6 +18,7 @@
 #include "site/rules/node/unjudged.h"
 #include "site/rules/node/upload_search.h"
 #include "site/rules/state/delay.h"
+#include "site/rules/state/empty_windows.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
@@ -89,6 +90,7 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     self->values =
         (sk_rule_values){.condition = condition, .inputs = inputs, .gaps = sk_rule_gaps_of(rule, condition, level)};
     if (!sk_condition_init(condition, rule->when, &self->name)) return self;
+    sk_empty_windows_find(condition);
     if (!condition->is_momentary) condition->group = (sk_label_choice){.keeps = true};
     self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;
     if (level >= SK_LEVEL_6) self->period_ms = sk_condition_period_ms(condition, rule->every_ms);

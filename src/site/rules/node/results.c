@@ -34,6 +34,7 @@ typedef struct held_result {
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
     bool awaits_upload;           // it began during an upload (G6) or by a deletion, and starts nothing yet
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
+    bool has_run_out;             // G3 of gaps.h
     bool keeps_stop;              // its return from that lapse makes no edge (B4 of bridges.h)
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
     enum sk_departure departure;  // of its inputs, since it was last given
@@ -111,8 +112,10 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
         uint64_t its_group = is_whole ? sk_label_choice_hash(group, sk_buffer_slice(&set)) : LAST_GROUP;
         held_result *result = hold(results, its_group, subject, sk_buffer_slice(&set));
         // A mark may outlast its reason until the next survey, and must not release a cut-out then.
-        if (start_waits && sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row))
-            result->awaits_upload = row.bytes.size;
+        if (sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row)) {
+            result->awaits_upload = start_waits && row.bytes.size;
+            result->has_run_out = row.meta;
+        }
         result->is_inherited = sk_alarm_is_inherited(keyspace, rule, subject);
         result->is_late = sk_rule_row_exists(keyspace, SK_RULE_ROW(BEGUN_LATE, .id = rule, .name = subject));
     }
@@ -192,8 +195,9 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE};
     bool switches = self->values->gaps.switches;
     bool is_given = result->evaluation == self->results->evaluations, is_live = doubts.flags & SK_DOUBT_LIVE;
-    bool is_late = result->is_late || result->awaits_upload;
+    bool is_late = result->is_late || result->awaits_upload || result->has_run_out;
     mark.bytes = sk_slice_text(is_late ? "late" : "");
+    mark.value = result->has_run_out;
     bool ends_by_old = ends && self->moment.input && self->moment.input->is_stale;
     bool is_fresh = result->is_fresh && (doubts.flags & SK_DOUBT_FRESH) && !ends_by_old; // G5
     bool is_stale = (doubts.flags & SK_DOUBT_STALE) && !is_fresh;
@@ -446,6 +450,8 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (has_clash(self, set)) return;
     sk_ordered_key key = key_of(self->moment.group, finding.name);
     bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(held_result *));
+    bool restarts = !begins && result->has_run_out && !self->values->replays; // G3
+    begins |= restarts;
     bool is_tried = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED);
     if (self->is_last_step && (!begins || sk_ordered_get(&results->ended, key, NULL, 0))) return;
     // The present takes over from the last step only if it would switch the device by itself.
@@ -464,6 +470,10 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (!begins) extend_late_row(self, result, value, may_begin);
     if (!begins && self->values->replays) result->replayed = results->evaluations;
     if (begins ? !may_begin : self->values->replays && !result->is_late) return;
+    if (restarts) {
+        add_change(self, set, &(sk_finding){.name = finding.name, .time = finding.time});
+        release(results, key);
+    }
     if (begins && !sk_findings_have_room(keyspace_of(self), finding.name, results->held.tree.count)) {
         self->is_cut = true;
         return;
@@ -498,6 +508,8 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool is_taken_over = (was_late || was_awaiting) && !result->is_late && !result->awaits_upload;
     if (is_taken_over && (result->is_old || (self->values->gaps.switches && self->values->gaps.protects)))
         sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
+    if (restarts && !result->is_old)
+        sk_findings_change(self->look->findings, &(sk_finding){.name = finding.name, .kind = SK_FOUND_STALE});
     if (begins) unmark_doubts(self, result, doubts);
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
@@ -523,7 +535,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
 // G1 to G3: what is missing may be all that keeps the query from giving it.
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    if (is_withheld(self, result, &doubts) || is_among(self, &self->results->run_out, result)) return true;
+    if (is_withheld(self, result, &doubts)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
     bool has_all =
@@ -575,6 +587,15 @@ static bool may_end(const sk_result_diff *self, const held_result *result, sk_re
            !(awaits_reading || (doubts.flags & SK_DOUBT_BACKLOG));
 }
 
+// G3 of gaps.h. `cause` is that of the end which the result has for its device.
+static void mark_run_out(const sk_result_diff *self, held_result *result, enum sk_truth_cause cause)
+{
+    if (!self->values->runs_device || result->has_run_out) return;
+    result->has_run_out = true;
+    sk_findings_change(self->look->findings, &(sk_finding){true, sk_buffer_slice(&result->name), sk_slice_text("late"),
+                                                           .value = 1, .kind = SK_FOUND_STALE, .cause = cause});
+}
+
 // One input's backlog may lead through times before another input has begun the result.
 static bool precedes(const sk_result_diff *self, const held_result *result)
 {
@@ -615,6 +636,13 @@ void sk_result_diff_end(sk_result_diff *self)
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);
         bool ends = !awaits_present(self, result, doubts) && may_end(self, result, doubts);
+        enum sk_truth_cause cause = ends && !result->has_run_out ? cause_of_end(self, result, doubts) : SK_BY_READING;
+        if (is_among(self, &results->run_out, result)) {
+            if (ends) mark_run_out(self, result, cause);
+            // The rest of the query still ends such an alarm once its sensor is missing.
+            if (result->has_run_out) result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
+            ends = false;
+        }
         mark_doubts(self, result, doubts, ends);
         // A rise dips just before each reading. Only a longer lapse makes the condition's return a new beginning.
         bool is_long =
@@ -630,7 +658,7 @@ void sk_result_diff_end(sk_result_diff *self)
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = (doubts.flags & SK_DOUBT_RETIRED) || result->departure,
                           .is_edited = result->departure == SK_DEPARTURE_BY_EDIT,
-                          .cause = cause_of_end(self, result, doubts),
+                          .cause = cause,
                           .time = time_of(self)};
         if (results->backlog->moments || (results->backlog->step_ms && !has_ended))
             sk_unjudged_note_end(self->look, self->moment);

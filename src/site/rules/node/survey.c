@@ -23,9 +23,10 @@ typedef struct surveyed_space {
 
 typedef struct selector_tally {
     bool has_series, has_live_series;
-    bool is_cut_short;         // one of its series does not keep as much as it looks back on
-    bool has_partner;          // one of its series pairs with a series of the selector before
-    bool has_unseen, has_seen; // one of its inputs `is_out_of_sight`, and one is not
+    bool is_cut_short; // one of its series does not keep as much as it looks back on
+    bool has_partner;  // one of its series pairs with a series of the selector before
+    bool has_seen;     // one of its inputs is not `is_out_of_sight`
+    size_t unseen;     // operands of which all inputs are
     sk_alternatives alternatives;
 } selector_tally;
 
@@ -46,6 +47,7 @@ struct sk_input_survey {
     selector_tally *tallies;
     size_t selector_count;
     sk_ordered join_keys; // selector, hash of the labels by which its join pairs a series
+    sk_ordered operands; // selector, hash of the labels that an aggregation keeps: whether an input of that is in sight
 };
 
 // ---- Spaces and rights ----
@@ -191,6 +193,7 @@ void sk_input_survey_close(sk_input_survey *self)
         sk_space_touch(sk_spaces_find(self->space->all, self->held[i].id)); // it may have memory to give back
     }
     sk_ordered_clear(&self->join_keys);
+    sk_ordered_clear(&self->operands);
     for (size_t i = 0; i < self->selector_count; i++) sk_alternatives_deinit(&self->tallies[i].alternatives);
     sk_free(self->tallies);
     sk_free(self->held);
@@ -264,16 +267,27 @@ void sk_input_follow_sight(const sk_rule_gaps *gaps, sk_look *look, sk_watched_i
     input->is_out_of_sight = is_so;
 }
 
+// The members of an aggregation stand in for each other.
 void sk_input_survey_note(sk_input_survey *self, const sk_watched_input *input)
 {
     selector_tally *tally = &self->tallies[input->selector];
-    if (!input->is_idle) *(input->is_out_of_sight ? &tally->has_unseen : &tally->has_seen) = true;
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    bool is_seen = !input->is_out_of_sight, was_seen = true;
+    if (input->is_idle) return;
+    tally->has_seen |= is_seen;
+    if (selector->is_operand && !selector->join) {
+        sk_ordered_key key =
+            SK_ORDERED_KEY(input->selector, sk_label_choice_hash(&selector->pairing, input->labels), 0);
+        if (sk_ordered_get(&self->operands, key, &was_seen, sizeof was_seen)) is_seen |= was_seen;
+        sk_ordered_put(&self->operands, key, &is_seen, sizeof is_seen);
+    }
+    tally->unseen = tally->unseen + was_seen - is_seen;
 }
 
 // While nothing else has a value either, nothing waits to be compared with it.
 static bool lacks_held_value(const sk_input_survey *self, size_t at)
 {
-    for (size_t i = 0; i < self->condition->count && self->tallies[at].has_unseen; i++) {
+    for (size_t i = 0; i < self->condition->count && self->tallies[at].unseen; i++) {
         if (i != at && self->tallies[i].has_seen) return true;
     }
     return false;

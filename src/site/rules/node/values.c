@@ -70,6 +70,16 @@ static void choose(sk_promql_source *base, const void *expr)
     while (known_at(self, self->at) && known_at(self, self->at)->input->selector < self->selector) self->at++;
 }
 
+static bool counts_zero(sk_promql_source *base, const void *window)
+{
+    const sk_rule_values *self = (sk_rule_values *)base;
+    const sk_buffer *counted = &self->condition->counted;
+    for (size_t at = 0; self->trial == SK_TRIAL_RUN_OUT && at < counted->size; at += sizeof window) {
+        if (!memcmp(counted->data + at, &window, sizeof window)) return true;
+    }
+    return false;
+}
+
 static void search(sk_promql_source *base, const sk_promql_guide *guides, size_t count)
 {
     sk_rule_values *self = (sk_rule_values *)base;
@@ -112,6 +122,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             sk_ordered_get(&self->flat, series_key(out->stored.key), &flat, sizeof flat))
             out->newest = flat.time;
         out->newest += out->stored.lag_ms;
+        if (self->trial == SK_TRIAL_RUN_OUT && selector->is_counted) out->newest = INT64_MAX; // however old, it counts
         if (self->trial == SK_TRIAL_RECENT) out->stored.read_from = self->back_ms;
         return true;
     }
@@ -270,27 +281,12 @@ static bool runs_device(const sk_rule_values *self, const sk_look *look, const s
            (sk_rule_rests_stopped(rule) && sk_start_waits(sk_look_site(look), rule, true, SK_STALE_FOR_GOOD_MS));
 }
 
-// G3 of gaps.h. Returns whether the input's window is empty, and tried with the last reading at its edge.
-static bool try_run_out(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
+// G3 of gaps.h. A rule that only switches has no alarm that could outlast its start.
+static void try_run_out(sk_rule_values *self, const sk_look *look, const sk_rule *rule)
 {
-    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!self->is_level_6 || self->replays || !self->has_results || !selector->is_input) return false;
-    if (!selector->counts || selector->lack != SK_LACK_IN_AMOUNT || selector->extra_reach_ms) return false;
-    sk_series_store store;
-    sk_series series;
-    if (input->is_idle || !sk_look_series(look, input, &store, &series)) return false;
-    sk_rule_readings room;
-    sk_series_reader reader;
-    sk_sample last;
-    uint64_t now_ms = sk_input_own_time(input, look->wall_ms);
-    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, &series));
-    if (!sk_rule_last_valid(&reader, rule, now_ms, &last) || last.time + selector->look_back_ms > now_ms) return false;
-    if (runs_device(self, look, rule)) return false;
-    self->trials |= SK_TRIAL_RUN_OUT;
-    sk_input_gap gap = {.lag_ms = (int64_t)look->wall_ms - (int64_t)(last.time + selector->look_back_ms - 1)};
-    if (self->trial == SK_TRIAL_RUN_OUT)
-        sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
-    return true;
+    if (!self->is_level_6 || self->replays || !self->has_results || !self->condition->counted.size) return;
+    self->runs_device = runs_device(self, look, rule);
+    if (!self->runs_device || !rule->extras.only_switches) self->trials |= SK_TRIAL_RUN_OUT;
 }
 
 static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing,
@@ -300,8 +296,11 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     sk_result_doubts doubts = {
         .renewed_ms = input->renewed_ms, .renewal = input->renewal, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
-    // A rule that switches must still go blind when the series is missing.
-    bool is_tried = try_run_out(self, look, rule, input) && !self->gaps.switches;
+    // The trial says whether a low count lasts. A rule that switches must still go blind when the series is missing, and
+    // a subquery may have lost the labels of its result.
+    bool is_tried = is_missing && (self->trials & SK_TRIAL_RUN_OUT) && selector->is_counted &&
+                    !selector->extra_reach_ms && selector->lack == SK_LACK_IN_AMOUNT && !self->gaps.switches &&
+                    !sk_look_is_barred(look, input);
     // No event is due, so their device must not run on while the rule waits for one after an outage.
     if (is_missing && is_cut_off(look, input) && starts_by_events(self, look, input)) is_missing = false;
     if (sk_gaps_matter(&self->gaps, rule, selector)) {
@@ -527,8 +526,8 @@ static void note_absence(sk_rule_values *self, const sk_look *look, const sk_rul
 // G7 and G8 of gaps.h. They are of the present, and a replay switches nothing.
 static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
 {
-    bool moves_windows = self->trial & (SK_TRIAL_OUTAGE | SK_TRIAL_RUN_OUT);
-    if (moves_windows && self->condition->selectors[input->selector].lack > SK_LACK_ON_ONE_SIDE) return;
+    if (self->trial == SK_TRIAL_OUTAGE && self->condition->selectors[input->selector].lack > SK_LACK_ON_ONE_SIDE)
+        return;
     if (!(input->gap.resumed_ms || input->gap.counts_from) || input->is_idle || self->replays) return;
     sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &input->gap, sizeof input->gap);
     if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;
@@ -571,6 +570,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     SK_ASSERT(survey || self->condition->is_momentary);
     sk_promql_source *history = survey ? sk_input_survey_history(survey) : NULL;
     self->base = (sk_promql_source){.choose = choose,
+                                    .counts_zero = counts_zero,
                                     .search = search,
                                     .next = next,
                                     .open = open_series,
@@ -594,6 +594,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
     try_downtime(self, look, self->replays ? moment.time : look->wall_ms);
+    try_run_out(self, look, rule);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;

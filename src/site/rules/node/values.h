@@ -25,7 +25,7 @@ enum sk_values_trial {
     SK_TRIAL_STAMPED = 128,  // each input has its value of state/last_stamped.h, and each missing one its last
     SK_TRIAL_OUTAGE = 256,   // where a lack of samples counts, the site's outages are left out (downtime.h)
     SK_TRIAL_DELETED = 512,  // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
-    SK_TRIAL_RUN_OUT = 1024, // each empty window of a low count has its last reading (G3)
+    SK_TRIAL_RUN_OUT = 1024, // a count over an empty window is zero (G3)
     SK_TRIALS_ALL = 2047
 };
 
@@ -39,6 +39,7 @@ typedef struct sk_rule_values {
     bool has_results;   // the group has some that may end
     bool replays;       // the moment is a step of a backlog (backlog.h)
     bool awaits_record; // H4 of downtime.h
+    bool runs_device;   // with SK_TRIAL_RUN_OUT: the end of a result stops a device that the rule has started
     enum sk_values_trial trial;
     unsigned trials; // a bit for each trial that would change the values
 

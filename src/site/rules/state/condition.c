@@ -87,12 +87,6 @@ static void relabel(sk_condition *self, sk_condition_selector *role, sk_label_ch
     role->is_renamed = true;
 }
 
-static bool counts_samples(enum sk_function_code code)
-{
-    return code == SK_FN_COUNT_OVER_TIME || code == SK_FN_SUM_OVER_TIME || code == SK_FN_PRESENT_OVER_TIME ||
-           code == SK_FN_CHANGES || code == SK_FN_RESETS;
-}
-
 static bool needs_only_newest(const sk_expr *expr)
 {
     if (expr->kind != SK_EXPR_CALL) return false;
@@ -105,7 +99,7 @@ static void enter_call(sk_condition *self, const sk_expr *call, sk_condition_sel
     enum sk_function_code code = call->function->code;
     const sk_label_choice grouping = {call->grouping, call->keeps};
     const sk_slice bound = sk_slice_text("le");
-    role->counts |= counts_samples(code);
+    role->counts |= sk_function_counts_samples(code);
     if (code >= SK_FN_SUM) role->join = NULL;
     if (code == SK_FN_ABSENT || code == SK_FN_ABSENT_OVER_TIME) {
         role->is_input = role->is_evidence = false;
@@ -125,15 +119,6 @@ static void enter_call(sk_condition *self, const sk_expr *call, sk_condition_sel
     if (code == SK_FN_TIMESTAMP || (!call->argument_count && code != SK_FN_PI)) self->is_momentary = false;
 }
 
-static enum sk_measure measure_of(enum sk_function_code code)
-{
-    if (code == SK_FN_AVG_OVER_TIME || code == SK_FN_MIN_OVER_TIME || code == SK_FN_MAX_OVER_TIME ||
-        code == SK_FN_LAST_OVER_TIME || code == SK_FN_QUANTILE_OVER_TIME)
-        return SK_MEASURE_LEVEL;
-    bool is_difference = code == SK_FN_RATE || code == SK_FN_INCREASE || code == SK_FN_DELTA || code == SK_FN_DERIV;
-    return is_difference ? SK_MEASURE_DIFFERENCE : SK_MEASURE_TOTAL;
-}
-
 // The edges of a look-back within another are not those of the whole.
 static void look_further_back(sk_condition_selector *role, uint64_t ms, enum sk_measure measure)
 {
@@ -142,7 +127,7 @@ static void look_further_back(sk_condition_selector *role, uint64_t ms, enum sk_
     role->look_back_ms += ms;
 }
 
-static bool may_be_namesakes(const sk_expr *one, const sk_expr *other)
+bool sk_selectors_may_be_namesakes(const sk_expr *one, const sk_expr *other)
 {
     for (size_t i = 0; i < one->matcher_count; i++) {
         for (size_t j = 0; j < other->matcher_count; j++) {
@@ -160,7 +145,8 @@ static void find_differences(sk_condition *self)
     for (sk_condition_selector *one = self->selectors; one && one < self->selectors + self->count; one++) {
         for (size_t i = 0; i < self->count && one->measure == SK_MEASURE_LEVEL; i++) {
             const sk_condition_selector *other = &self->selectors[i];
-            if (other != one && may_be_namesakes(one->expr, other->expr)) one->measure = SK_MEASURE_DIFFERENCE;
+            if (other != one && sk_selectors_may_be_namesakes(one->expr, other->expr))
+                one->measure = SK_MEASURE_DIFFERENCE;
         }
     }
 }
@@ -229,7 +215,8 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
         if (joins) enter_join(self, expr, i == 1, &its);
         if (expr->arguments[i]->range_ms)
             look_further_back(&its, (uint64_t)expr->arguments[i]->range_ms,
-                              expr->kind == SK_EXPR_CALL ? measure_of(expr->function->code) : SK_MEASURE_TOTAL);
+                              expr->kind == SK_EXPR_CALL ? sk_function_measure(expr->function->code)
+                                                         : SK_MEASURE_TOTAL);
         its.needs_history |= expr->arguments[i]->range_ms && !needs_only_newest(expr);
         if (asks_for_existence(expr, i)) its.reads_present = its.is_evidence = false;
         collect(self, expr->arguments[i], its);
@@ -274,5 +261,6 @@ void sk_condition_deinit(sk_condition *self)
 {
     sk_arena_deinit(&self->syntax.arena);
     sk_free(self->selectors);
+    sk_buffer_deinit(&self->counted);
     *self = (sk_condition){0};
 }

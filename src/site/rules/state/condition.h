@@ -35,6 +35,8 @@ typedef struct sk_condition_selector {
         may_be_missing; // the query provides for having no such series: behind `unless`, in absent(), before `or vector`
     bool needs_history;      // its look-back needs more than a series' newest sample, which no retention takes
     bool counts;             // a window without samples is an answer
+    bool is_counted;         // it is in a count that the query compares (empty_windows.h)
+    bool is_operand;         // the query weighs the level of its look-back against other series, with no fallback
     bool is_evidence;        // its values count, and not only whether there are any
     bool has_veto;           // the query may give a result only because such a series is missing (vetoes.h)
     const sk_expr *join;     // the join that takes it as one side, with unchanged labels; NULL: none
@@ -49,9 +51,27 @@ typedef struct sk_condition {
     const sk_expr *expr;
     sk_condition_selector *selectors;
     size_t count;
+    sk_buffer counted; // the addresses of the windows of those counts
     sk_label_choice group;
     bool is_momentary; // it depends on present values alone, so time does not change it
 } sk_condition;
+
+static inline bool sk_function_counts_samples(enum sk_function_code code)
+{
+    return code == SK_FN_COUNT_OVER_TIME || code == SK_FN_SUM_OVER_TIME || code == SK_FN_PRESENT_OVER_TIME ||
+           code == SK_FN_CHANGES || code == SK_FN_RESETS;
+}
+
+static inline enum sk_measure sk_function_measure(enum sk_function_code code)
+{
+    if (code == SK_FN_AVG_OVER_TIME || code == SK_FN_MIN_OVER_TIME || code == SK_FN_MAX_OVER_TIME ||
+        code == SK_FN_LAST_OVER_TIME || code == SK_FN_QUANTILE_OVER_TIME)
+        return SK_MEASURE_LEVEL;
+    bool is_difference = code == SK_FN_RATE || code == SK_FN_INCREASE || code == SK_FN_DELTA || code == SK_FN_DERIV;
+    return is_difference ? SK_MEASURE_DIFFERENCE : SK_MEASURE_TOTAL;
+}
+
+bool sk_selectors_may_be_namesakes(const sk_expr *one, const sk_expr *other);
 
 // False: `why` has gained what is wrong. It must be deinitialised either way.
 bool sk_condition_init(sk_condition *condition, sk_slice text, sk_buffer *why);

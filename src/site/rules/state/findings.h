@@ -17,8 +17,8 @@ enum sk_finding_kind {
     SK_FOUND_UNKNOWN, // `bytes` are a sentence. `value` is the time of the last valid reading, or 0 if the alarm must wait
     SK_FOUND_UNSEEN,   // the subject's condition held when it was last known, at the time `value`. With `bytes`,
                        // some input behind it is live
-    SK_FOUND_STALE,    // it rests on an old reading (stale.h), or with `bytes` on a late one.
-                       // This and the next are for truth.h
+    SK_FOUND_STALE,    // it rests on an old reading (stale.h), or with `bytes` on a late one. With a `value` too,
+                       // it has run out (G3 of node/gaps.h). This and the next are for truth.h
     SK_FOUND_JUDGED,   // it has no name, and says that the findings before it are all
     SK_FOUND_REPLAYED, // `bytes` are an input's place (late_runs.h)
     SK_FOUND_INPUT,    // the name is the key of a series that a query reads (step/barred.h)

@@ -126,6 +126,7 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     // A later reading has said otherwise.
     bool is_late = ((track.flags & SK_TRACK_RAISED_LATE) && !is_tripped) || stale.bytes.size;
     unsigned truth = is_late ? 0 : truth_of_value(keyspace, rule, subject);
+    if (stale.bytes.size && stale.meta) truth = SK_TRUTH_ACKED; // it has run out
     unsigned tripped = is_tripped && truth == SK_TRUTH_HELD ? SK_TRUTH_TRIPPED : 0;
     // Old readings release no cut-out, and a blind one least of all.
     if (is_absent)

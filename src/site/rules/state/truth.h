@@ -17,7 +17,7 @@ enum {
     SK_TRUTH_PENDING = 8,   // there is nothing to judge, a value is missing, or old readings are coming in
     SK_TRUTH_UNKNOWN = 16,  // a value is missing, and the rule's grace for that is over
     SK_TRUTH_UNJUDGED = 32, // the rule has work to do on its subjects; that passes by itself
-    SK_TRUTH_ACKED = 64,    // UNTILACK has ended it. This alone is as good as the empty set
+    SK_TRUTH_ACKED = 64,    // UNTILACK or an empty window has ended it. This alone is as good as the empty set
     SK_TRUTH_TRIPS = 128,   // a cut-out's condition holds by a reading that may be live or old
     SK_TRUTH_TRIPPED = 256  // beside HELD: such a reading trips it, though its value has run out
 };
