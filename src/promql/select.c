@@ -565,11 +565,15 @@ static bool take_summaries(selector_state *self)
         if (self->is_filling) return false;
         double value = 0;
         bool has_value = find_value(self, &window, &value);
-        if (!has_value) value = 0;
         if (self->skipped_ms && self->function == SK_FN_RATE)
             value *= (double)self->range_ms / (double)base->expr->range_ms;
-        put(self, has_value || self->counts_zero, self->every_ms ? value * 1000 / self->every_ms : value);
+        put(self, has_value, self->every_ms ? value * 1000 / self->every_ms : value);
         base->evaluation->work += STEP_WORK;
+    }
+    // An empty window that samples have followed was only a pause.
+    for (size_t i = self->base.steps.count; self->counts_zero && i && !sk_is_value(self->base.out[i - 1]); i--) {
+        self->base.out[i - 1] = 0;
+        self->base.filled = true;
     }
     return true;
 }

@@ -7,6 +7,7 @@ typedef struct value_use {
     const sk_expr *partner; // the nearest other series that it is weighed against
     bool is_compared;
     bool is_counted; // it is within a count that is compared
+    bool is_merged;  // a zero of one series could outweigh the counts of others
 } value_use;
 
 // `namesake` may be NULL.
@@ -21,7 +22,11 @@ static value_use use_of_operand(const sk_expr *expr, bool is_right, value_use us
 {
     if (expr->binary >= SK_BINARY_AND) {
         bool gives_value = is_right == (expr->binary == SK_BINARY_OR);
-        return gives_value ? use : (value_use){.is_counted = use.is_counted};
+        if (gives_value) return use;
+        // An arm with other labels is no fallback, and only `on ()` rules that out.
+        bool is_union = expr->binary == SK_BINARY_OR && has_selector(expr->arguments[1], NULL) &&
+                        (!expr->keeps || expr->grouping.count);
+        return (value_use){NULL, is_union && use.is_compared, use.is_counted, is_union || use.is_merged};
     }
     use.is_compared |= sk_binary_compares(expr->binary) && !expr->gives_bool;
     if (has_selector(expr->arguments[!is_right], NULL)) use.partner = expr->arguments[!is_right];
@@ -32,11 +37,17 @@ static value_use use_of_argument(sk_condition *condition, const sk_expr *call, c
 {
     enum sk_function_code code = call->function->code;
     bool is_total = sk_function_counts_samples(code);
-    if (is_total && code != SK_FN_PRESENT_OVER_TIME && use.is_compared) {
+    // A filter may empty the subquery of a healthy series for good, and nobody could retire that.
+    bool may_outweigh = use.is_merged && argument->kind == SK_EXPR_SUBQUERY;
+    if (is_total && code != SK_FN_PRESENT_OVER_TIME && use.is_compared && !may_outweigh) {
         sk_buffer_append(&condition->counted, &argument, sizeof(sk_expr *));
         use.is_counted = true;
     }
-    if (is_total || code == SK_FN_COUNT || code == SK_FN_GROUP) return (value_use){.is_counted = use.is_counted};
+    bool adds_counts =
+        code == SK_FN_SUM && argument->kind == SK_EXPR_CALL && sk_function_counts_samples(argument->function->code);
+    use.is_merged |= sk_function_aggregates(code) && !adds_counts;
+    if (is_total || code == SK_FN_COUNT || code == SK_FN_GROUP)
+        return (value_use){.is_counted = use.is_counted, .is_merged = use.is_merged};
     if (argument->range_ms && sk_function_measure(code) != SK_MEASURE_LEVEL) use.partner = NULL;
     return use;
 }
