@@ -78,7 +78,7 @@ static inline bool sk_sample_hold_follow_presence(sk_sample_hold *hold, int64_t 
 // False: the sample holds as its pace says, and needs no note for the reception.
 static inline bool sk_sample_hold_is_lost(const sk_sample_hold *hold, int64_t sample_time)
 {
-    return sample_time <= hold->reception.affected;
+    return sample_time <= hold->reception.affected || hold->reception.is_time_guessed;
 }
 
 static inline sk_value_span sk_sample_hold_span(const sk_sample_hold *hold, int64_t sample_time, sk_held held)

@@ -40,7 +40,7 @@ typedef struct sk_reception {
     int64_t end;
     int64_t since[SK_ABSENCE_KINDS]; // when each ongoing absence began
     int64_t doubted;                 // samples up to this time have been through an absence
-    int64_t affected;                // nothing here concerns a later sample
+    int64_t affected;                // no absence concerns a later sample
     bool is_time_guessed;            // the site was not sure of its clock
 } sk_reception;
 

@@ -1,8 +1,8 @@
 // When the flow through a meter that reports only changes has stopped.
 //
 // It is *at rest* once it has been silent for the window, and for 2.5 times its last interval. A steady flow, however slow,
-// would have brought a reading by then, even if one was lost. Absences (reception.h) do not count as silence, or an outage
-// would release a cut-out on too much flow.
+// would have brought a reading by then, even if one was lost. Absences (reception.h) count for neither time. As silence, an
+// outage would release a cut-out on too much flow. In the interval, it would hide a dry pump for 2.5 times its length.
 #ifndef SK_PROMQL_REST_H
 #define SK_PROMQL_REST_H
 

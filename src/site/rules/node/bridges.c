@@ -96,8 +96,8 @@ bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms)
     return absence_ms > sk_rule_later(BRIEF_LOSS_MS, look_back_ms / SK_LOOK_BACK_PARTS);
 }
 
-void sk_bridges_await_rest(const sk_rule_gaps *gaps, const sk_look *look, const sk_series *series, uint64_t online_ms,
-                           sk_watched_input *input)
+void sk_bridges_await_window(const sk_rule_gaps *gaps, const sk_look *look, const sk_series *series, uint64_t online_ms,
+                             sk_watched_input *input)
 {
     const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
     sk_evidence *evidence = &input->evidence;

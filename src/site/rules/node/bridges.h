@@ -21,6 +21,7 @@
 //   B4  A result that has outlasted a gap by B2 returns without an edge, so a pump that a person has stopped stays off.
 //   B5  A meter that is bridged seems to rest. So for a rule that protects, its look-back is not whole (state/evidence.h)
 //       until the site and the device have been back for that long, or for a minute if the absence was no gap.
+//       That is about the window, whatever is taken from it. When a `rate` falls to 0 is up to promql/rest.h.
 #ifndef SK_SITE_RULES_NODE_BRIDGES_H
 #define SK_SITE_RULES_NODE_BRIDGES_H
 
@@ -44,8 +45,8 @@ void sk_bridges_amend_presence(sk_bridges *bridges, sk_promql_block *block);
 uint64_t sk_longest_absence_ms(const sk_look *look, const sk_watched_input *input, uint64_t span_ms);
 bool sk_absence_is_gap(uint64_t absence_ms, uint64_t look_back_ms); // B3
 // B5, after sk_gaps_weigh_input. `online_ms` is that of sk_series_online_since.
-void sk_bridges_await_rest(const sk_rule_gaps *gaps, const sk_look *look, const sk_series *series, uint64_t online_ms,
-                           sk_watched_input *input);
+void sk_bridges_await_window(const sk_rule_gaps *gaps, const sk_look *look, const sk_series *series, uint64_t online_ms,
+                             sk_watched_input *input);
 
 // For a moment of the past: whether it lies in an outage of the site, and the input's value holds there all the same.
 // That is so for a set-point that only programs write, since none could come. A device may have lost its power too.

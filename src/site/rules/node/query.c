@@ -392,7 +392,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
             uint64_t online_ms = sk_series_online_since(&look->hearing, series);
             sk_gaps_weigh_input(&self->values.gaps, sk_keyspace_of(look->space->machine), rule, selector, series,
                                 follow_strays(keyspace, input, &before), online_ms, input);
-            sk_bridges_await_rest(&self->values.gaps, look, series, online_ms, input);
+            sk_bridges_await_window(&self->values.gaps, look, series, online_ms, input);
         }
     }
     sk_deletions_follow(&self->values.gaps, look, rule, retired_ms ? NULL : keyspace, series, input);

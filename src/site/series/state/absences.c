@@ -609,7 +609,6 @@ static void take_site_time(const sk_series_absences *absences, int64_t time, sk_
     sk_absence guessed = absence_of(period);
     if (absences->count) take_marks(absences, guessed, 0, time, out); // nobody knows yet how long it was dark
     out->is_time_guessed = guessed.from <= time;
-    if (out->is_time_guessed) out->affected = INT64_MAX;
     sk_reception_limit(out, out->is_time_guessed ? guessed.end : guessed.from);
 }
 

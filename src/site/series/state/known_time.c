@@ -71,6 +71,7 @@ static size_t count_plain(sk_known_time *known, const sk_rollup *bucket, const s
     int64_t from = bucket->count ? bucket->last.time : samples->time;
     const sk_reception *reception = reception_at(known, from);
     size_t plain = 0;
+    if (reception->is_time_guessed) return 0;
     while (from > reception->affected && plain < count && samples[plain].time <= reception->end &&
            sk_calibration_accepts(&known->calibration, samples[plain].value))
         plain++;
