@@ -24,7 +24,7 @@ typedef struct sk_promql_stored {
     int64_t skipped_ms;  // each of its windows begins so much earlier, and `rate` does not count that time
     int64_t read_from;   // the source's own: earlier samples are left out
     int64_t counts_from; // likewise; see sk_promql_source
-    int64_t lasts_from;  // likewise: the sample at this time holds, whatever has followed it
+    int64_t lasts_from;  // likewise: the sample at this time holds, whatever has followed it, until any `read_from`
     uint32_t every_ms;   // unless it is 0, sum_over_time counts a reading this often for as long as a value holds
     uint16_t unused;     // when it is opened: fields of its buckets (enum sk_rollup_field) that may be left as NaN
     uint8_t word;        // the source's own: 0, or which word of a state this series stands for

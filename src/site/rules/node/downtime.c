@@ -255,6 +255,16 @@ static bool has_recorded_outage(const sk_downtime *self, const sk_series *series
     return pause_at(series, lag_ms, from_ms).to_ms < sk_minus(outage.to_ms, EDGE_MS);
 }
 
+// ---- Meters that are weighed against each other (H9) ----
+
+// A pause that ends at such a time may have had any length.
+static bool is_guessed(const sk_look *look, uint64_t time)
+{
+    sk_time_period guess;
+    return sk_time_period_after(sk_time_record(look->hearing.own), SK_PERIOD_GUESSED, time, &guess) &&
+           guess.from_ms <= time;
+}
+
 // Whether `time` lies in an excused pause of the series that is longer than usual. That is then `out`, up to the end of
 // the window.
 static bool find_excused_pause(const sk_downtime *self, const sk_series *series, int64_t lag_ms, uint64_t time,
@@ -265,41 +275,68 @@ static bool find_excused_pause(const sk_downtime *self, const sk_series *series,
     if (!out->from_ms || !site_listening(self->look, out->from_ms, out->to_ms, 0).down_ms) return false;
     uint64_t usual_ms = sk_usual_interval_ms(self->look->rule, series);
     bool is_usual = out->to_ms <= out->from_ms + usual_ms + usual_ms / SK_LOOK_BACK_PARTS;
-    return !(is_usual && sk_site_time_is_sure(self->look->hearing.own)) && is_excused(self, series, *out);
+    return (!is_usual || is_guessed(self->look, out->to_ms)) && is_excused(self, series, *out);
 }
 
-// A meter's next reading brings all the use of a pause, so a pause matters only at the edges of the window.
-bool sk_downtime_skews(const sk_downtime *self, const sk_watched_input *input, uint64_t *first_ms)
+// A meter's next reading brings all the use of a pause. So a pause matters only at the edges of the window, or if G8 of
+// gaps.h leaves its use out.
+bool sk_downtime_weigh_meter(const sk_downtime *self, const sk_watched_input *input, sk_time_period first,
+                             sk_time_period *gap)
 {
     sk_series_store room;
     sk_series series;
-    sk_time_period pause, outage;
-    uint64_t start_ms = sk_minus(self->end_ms, self->span_ms);
-    if (!self->back_ms || self->selector->lack != SK_LACK_ON_ONE_SIDE || input->is_idle ||
-        !sk_look_series(self->look, input, &room, &series) || has_recorded_outage(self, &series, input->lag_ms))
+    sk_time_period pause;
+    int64_t lag_ms = input->lag_ms;
+    uint64_t start_ms = sk_minus(self->end_ms, self->span_ms), time = first.to_ms;
+    if (input->is_idle || !sk_look_series(self->look, input, &room, &series) ||
+        has_recorded_outage(self, &series, lag_ms))
         return false;
-    bool is_awaited = find_excused_pause(self, &series, input->lag_ms, self->end_ms, &pause);
-    // The wait takes no account of a leak's size, so a cut-out or a critical rule only lets the meter connect.
-    if (!sk_rule_only_starts(self->look->rule)) {
-        if (!is_awaited) return false;
-        sk_listening silence = site_listening(self->look, pause.from_ms, pause.to_ms, 0);
-        return silence.between_ms + sk_minus(pause.to_ms, silence.back_ms) < CONNECT_MS;
+    if (!time && input->gap.counts_from && !self->is_of_past) time = shifted(input->gap.counts_from - 1, lag_ms);
+    // If this meter has no step left before the gap, no other may have one, or their rates would span different times.
+    if (first.from_ms > start_ms && pause_at(&series, lag_ms, first.from_ms + 1).from_ms <= start_ms)
+        gap->from_ms = sk_min(gap->from_ms, start_ms);
+    if (find_excused_pause(self, &series, lag_ms, sk_rule_later(time, start_ms), &pause) &&
+        pause.to_ms < self->end_ms) {
+        if (!gap->to_ms || pause.from_ms < gap->from_ms) gap->from_ms = pause.from_ms;
+        gap->to_ms = sk_rule_later(gap->to_ms, pause.to_ms);
     }
-    if (is_awaited) return true;
-    if (!find_excused_pause(self, &series, input->lag_ms, start_ms, &pause)) return false;
-    if (!find_outage(self->look->hearing.own, start_ms + EDGE_MS, sk_minus(start_ms, EDGE_MS), &outage)) return true;
-    // The window begins in the outage itself. Sensors' arithmetic then counts all meters from before it, except in G8 of
-    // gaps.h. Otherwise each counts from its own return, and Prometheus's way adds half an interval.
-    *first_ms = sk_min(*first_ms, pause.to_ms);
-    uint64_t skew_ms = pause.to_ms - *first_ms + sk_usual_interval_ms(self->look->rule, &series) / 2;
-    return (!input->for_sensors || input->gap.counts_from) && self->end_ms - pause.to_ms < SK_LOOK_BACK_PARTS * skew_ms;
+    if (!find_excused_pause(self, &series, lag_ms, self->end_ms, &pause)) return false;
+    if (sk_rule_only_starts(self->look->rule)) return true;
+    // The wait takes no account of a leak's size, so a cut-out or a critical rule only lets the meter connect.
+    sk_listening silence = site_listening(self->look, pause.from_ms, pause.to_ms, 0);
+    return silence.between_ms + sk_minus(pause.to_ms, silence.back_ms) < CONNECT_MS;
 }
+
+void sk_downtime_share_gap(const sk_downtime *self, const sk_input_survey *survey, sk_time_period gap, bool takes_share,
+                           sk_promql_stored *stored)
+{
+    sk_series series;
+    sk_time_period outage;
+    uint64_t start_ms = sk_minus(self->end_ms, self->span_ms);
+    if (!stored->for_sensors) { // it extrapolates to the window's edge, so all meters begin at the very same time
+        stored->skipped_ms = -(int64_t)sk_minus(gap.to_ms, start_ms + 1);
+        return;
+    }
+    // While the gap's first outage lies in the window, all meters count from before it.
+    if (!takes_share && find_outage(self->look->hearing.own, gap.from_ms, gap.to_ms, &outage) &&
+        outage.to_ms > start_ms + EDGE_MS)
+        return;
+    if (!sk_input_survey_series(survey, stored, &series)) return;
+    uint64_t before_ms = pause_at(&series, stored->lag_ms, gap.from_ms + 1).from_ms;
+    uint64_t after_ms = pause_at(&series, stored->lag_ms, gap.to_ms + 1).from_ms;
+    if (!before_ms || after_ms == before_ms) return;
+    stored->lasts_from = (int64_t)before_ms - stored->lag_ms;
+    stored->read_from = (int64_t)after_ms - stored->lag_ms;
+    stored->counts_from = is_guessed(self->look, gap.to_ms) ? stored->read_from : (int64_t)start_ms - stored->lag_ms;
+}
+
+// ---- Other windows ----
 
 void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *stored)
 {
     sk_series series;
-    if (!self->back_ms || self->selector->lack == SK_LACK_ON_ONE_SIDE) return;
+    if (!self->back_ms) return;
     if (!sk_input_survey_series(survey, stored, &series) || has_recorded_outage(self, &series, stored->lag_ms)) return;
     enum sk_lack lack = self->selector->lack;
     uint64_t newest_ms = newest + stored->lag_ms > 0 ? (uint64_t)(newest + stored->lag_ms) : 0;

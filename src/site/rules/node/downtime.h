@@ -22,9 +22,12 @@
 //       length, and whether that is known or not.
 //   H7  Each series has a window of its own, so that one's pause does not hide another's lack.
 //   H8  For a time of the past, a series that has gone on recording through the outage is read as it is. Its lack is its own.
-//   H9  Two meters that are weighed against each other pause at different times, which no longer window makes up for. So the
-//       trial reads each as it is, but leaves it out while an excused pause *skews* its window. A cut-out or a
-//       critical rule would rather be false than late, and waits no longer than a meter takes to connect.
+//   H9  Of a meter's pause only the total is known, so meters that are weighed against each other must have the same one.
+//       The trial gives them their *common gap*, from the first to fall silent until the last is back, and leaves a meter
+//       out until it is back. A cut-out or a critical rule would rather be false than late, and waits for that no longer
+//       than a meter takes to connect.
+//       A long outage would water down their rates for a whole window. So for a rate even an alarm takes only the window's
+//       share of the gap (G8 of gaps.h). An amount keeps all, since a leak may lie in the outage.
 #ifndef SK_SITE_RULES_NODE_DOWNTIME_H
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 
@@ -43,9 +46,16 @@ typedef struct sk_downtime {
 sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *selector, uint64_t time);
 bool sk_downtime_is_unmeasured(const sk_look *look);                                   // H4
 bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *input); // H5
-// H9. It lowers `first_ms` to the meter's return, so the answer holds once all meters have been asked about.
-bool sk_downtime_skews(const sk_downtime *downtime, const sk_watched_input *input, uint64_t *first_ms);
-// Sets how the trial reads a series. `newest` is its last sample's own time.
+
+// H9, for a selector with SK_LACK_ON_ONE_SIDE and an outage. Returns whether the meter is awaited, and adds its pause to
+// `gap`, which begins zeroed. Ask about all meters with `first` zeroed, and then again with the gap that they have given.
+bool sk_downtime_weigh_meter(const sk_downtime *downtime, const sk_watched_input *input, sk_time_period first,
+                             sk_time_period *gap);
+// Lets a meter be read as if it had paused for the whole gap. `takes_share`: G8 of gaps.h applies.
+void sk_downtime_share_gap(const sk_downtime *downtime, const sk_input_survey *survey, sk_time_period gap,
+                           bool takes_share, sk_promql_stored *stored);
+
+// Sets how the trial reads any other series. `newest` is its last sample's own time.
 void sk_downtime_adjust(const sk_downtime *downtime, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *stored);
 // Call this while a result waits. An outage counts from the last entry, so on an idle site the next would undo the wait.

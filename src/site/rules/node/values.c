@@ -58,6 +58,11 @@ static bool is_skewed(const sk_rule_values *self, sk_slice set)
            (doubts.flags & SK_DOUBT_SKEWED);
 }
 
+static bool is_weighed(const sk_downtime *downtime)
+{
+    return downtime->back_ms && downtime->selector->lack == SK_LACK_ON_ONE_SIDE;
+}
+
 // ---- The source ----
 
 static void choose(sk_promql_source *base, const void *expr)
@@ -74,6 +79,16 @@ static void search(sk_promql_source *base, const sk_promql_guide *guides, size_t
 {
     sk_rule_values *self = (sk_rule_values *)base;
     if (!self->condition->selectors[self->selector].reads_present) self->history->search(self->history, guides, count);
+}
+
+// H9 of downtime.h
+static void share_gap(const sk_rule_values *self, const sk_downtime *downtime, sk_promql_stored *stored)
+{
+    bool is_tried = self->trial == SK_TRIAL_OUTAGE, has_share = self->gaps.switches && !self->replays;
+    sk_time_period gap;
+    if (!sk_ordered_get(&self->common_gaps, SK_ORDERED_KEY(downtime->span_ms, is_tried, 0), &gap, sizeof gap)) return;
+    bool needs_share = !has_share && stored->for_sensors && sk_gaps_take_rate(&self->gaps, downtime->selector);
+    if (is_tried || needs_share) sk_downtime_share_gap(downtime, self->survey, gap, has_share || needs_share, stored);
 }
 
 // A present value has no key, and its `store` is its index.
@@ -105,8 +120,12 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             sk_promql_stored_carry(&out->stored);
             out->stored.every_ms = (uint32_t)pauses.every_ms;
         }
-        if (self->trial == SK_TRIAL_OUTAGE && out->labels.size)
-            sk_downtime_adjust(downtime_at(self, self->selector), self->survey, out->newest, &out->stored);
+        if (out->labels.size && (self->trials & SK_TRIAL_OUTAGE)) {
+            const sk_downtime *downtime = downtime_at(self, self->selector);
+            if (is_weighed(downtime)) share_gap(self, downtime, &out->stored);
+            else if (self->trial == SK_TRIAL_OUTAGE)
+                sk_downtime_adjust(downtime, self->survey, out->newest, &out->stored);
+        }
         sk_promql_sample flat;
         if (self->trial == SK_TRIAL_DELETED && out->labels.size &&
             sk_ordered_get(&self->flat, series_key(out->stored.key), &flat, sizeof flat))
@@ -129,7 +148,8 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     self->opened = series->key.data ? NULL : &known_at(self, series->store)->sample;
     if (self->opened) return false;
     self->read_from = series->read_from;
-    self->lasts_from = series->lasts_from;
+    self->read_until = series->read_from ? series->lasts_from : 0;
+    self->lasts_from = series->read_from ? 0 : series->lasts_from;
     self->bridges.over_null = !series->shows_unread;
     self->bridges.over_brief_loss = self->is_level_6 && series->hold_ms == SK_HOLD_CHANGE;
     sk_pauses pauses = {0};
@@ -173,14 +193,16 @@ static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_tra
         *out = (sk_promql_block){self->opened, .count = back ? self->opened->time <= time : self->opened->time >= time};
         return SK_PROMQL_READ;
     }
-    if (self->lasts_from) {
-        bool is_after = time > self->lasts_from;
+    bool is_cut = self->read_from && track == SK_TRACK_VALUES, is_before = is_cut && time < self->read_from;
+    int64_t last =
+        is_before && self->read_until && (back || time <= self->read_until) ? self->read_until : self->lasts_from;
+    if (last) {
+        bool is_after = time > last;
         enum sk_promql_read result =
-            self->history->read(self->history, track, is_after ? self->lasts_from : time, back, out, work, why);
-        if (result == SK_PROMQL_READ) leave_out_after(out, is_after && !back ? INT64_MIN : self->lasts_from);
+            self->history->read(self->history, track, is_after ? last : time, back, out, work, why);
+        if (result == SK_PROMQL_READ) leave_out_after(out, is_after && !back ? INT64_MIN : last);
         return result;
     }
-    bool is_cut = self->read_from && track == SK_TRACK_VALUES, is_before = is_cut && time < self->read_from;
     enum sk_promql_read result =
         self->history->read(self->history, track, is_before ? self->read_from : time, back, out, work, why);
     if (result == SK_PROMQL_READ && is_cut) leave_out_before(out, is_before && back ? INT64_MAX : self->read_from);
@@ -555,14 +577,30 @@ static void try_downtime(sk_rule_values *self, const sk_look *look, uint64_t tim
     }
 }
 
+// H9. The gathering before the trial finds the pauses in which the windows begin. The trial's own adds those in which
+// that gap ends, as when one meter has reported later than the other both before the outage and after it.
+static void weigh_meter(sk_rule_values *self, const sk_downtime *downtime, const sk_watched_input *input)
+{
+    sk_ordered_key key = SK_ORDERED_KEY(downtime->span_ms, false, 0);
+    sk_time_period gap = {0}, first = {0};
+    (void)sk_ordered_get(&self->common_gaps, key, &gap, sizeof gap);
+    if (self->trial == SK_TRIAL_OUTAGE) {
+        first = gap;
+        key.second = true;
+        (void)sk_ordered_get(&self->common_gaps, key, &gap, sizeof gap);
+    }
+    if (sk_downtime_weigh_meter(downtime, input, first, &gap) && key.second)
+        add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_SKEWED});
+    if (gap.to_ms) sk_ordered_put(&self->common_gaps, key, &gap, sizeof gap);
+}
+
 static void note_downtime(sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
 {
     const sk_downtime *downtime = downtime_at(self, input->selector);
-    bool skews = sk_downtime_skews(downtime, input, &self->first_return_ms);
+    if (is_weighed(downtime)) weigh_meter(self, downtime, input);
     if (self->trial != SK_TRIAL_OUTAGE) return;
     if (!self->replays && sk_downtime_has_died(downtime, input) && !starts_by_events(self, look, input))
         add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_DIED});
-    if (skews) add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_SKEWED});
 }
 
 void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,
@@ -586,7 +624,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     self->site = (sk_slice){0};
     self->is_abandoned = moment.group != 0;
     if (!self->trial) self->reports = (sk_group_reports){0};
-    if (!self->trial) self->first_return_ms = UINT64_MAX;
+    if (!self->trial) sk_ordered_clear(&self->common_gaps);
     sk_buffer_clear(&self->known);
     sk_ordered_clear(&self->doubts);
     sk_ordered_clear(&self->lags);
@@ -623,5 +661,6 @@ void sk_rule_values_clear(sk_rule_values *self)
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
+    sk_ordered_clear(&self->common_gaps);
     sk_buffer_deinit(&self->bridges.presence);
 }

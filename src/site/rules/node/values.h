@@ -59,11 +59,13 @@ typedef struct sk_rule_values {
     const sk_promql_sample *opened; // NULL: the open series is one of `history`
     sk_promql_sample flat_sample;   // `opened` points here for a series of `flat`
     int64_t read_from;              // the open series' samples before this time are left out
+    int64_t read_until;             // unless it is 0, those up to this time are kept all the same
     int64_t lasts_from;             // unless it is 0, so are its absences, and its samples after this time
     bool is_level_6;
     sk_bridges bridges;
     sk_group_reports reports; // a trial has those of the gathering before it
-    uint64_t first_return_ms; // likewise; see sk_downtime_skews
+    sk_ordered
+        common_gaps; // likewise. A window's length, whether the trial has widened it: the gap of H9 of downtime.h
 } sk_rule_values;
 
 // Takes the group's values at the moment. `survey` may be NULL for a momentary condition.
