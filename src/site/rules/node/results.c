@@ -638,7 +638,8 @@ void sk_result_diff_end(sk_result_diff *self)
         bool ends = !awaits_present(self, result, doubts) && may_end(self, result, doubts);
         enum sk_truth_cause cause = ends && !result->has_run_out ? cause_of_end(self, result, doubts) : SK_BY_READING;
         if (is_among(self, &results->run_out, result)) {
-            if (ends) mark_run_out(self, result, cause);
+            // A long window empties only after its sensor has been missed.
+            if (ends || (doubts.flags & SK_DOUBT_MISSING)) mark_run_out(self, result, cause);
             // The rest of the query still ends such an alarm once its sensor is missing.
             if (result->has_run_out) result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
             ends = false;
