@@ -103,15 +103,15 @@ static void a_gateway_with_the_former_recipe_gets_advice(void **state)
     group_close(&g);
 }
 
-static void a_tight_disk_is_told_of_when_it_gets_worse(void **state)
+static void a_disk_that_fills_a_little_between_restarts_is_told_of(void **state)
 {
-    open_site(SK_LEVEL_5, 3 * GIB);
+    open_site(SK_LEVEL_5, 4 * GIB);
     upgrade_and_stay_well();
-    disk_free = 2 * GIB;
-    expect_report("\"well\":true");
-    disk_free = GIB;
+    disk_free = 3 * GIB;
     expect_report("node/1/disk_filling");
-    disk_free = 2 * GIB;
+    start_all();
+    expect_report("node/1/disk_filling");
+    disk_free = 5 * GIB;
     expect_report("\"well\":true");
     group_close(&g);
 }
@@ -137,7 +137,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_space_that_was_left_out_gets_advice_and_a_later_one_an_alarm),
         cmocka_unit_test(a_gateway_with_the_former_recipe_gets_advice),
-        cmocka_unit_test(a_tight_disk_is_told_of_when_it_gets_worse),
+        cmocka_unit_test(a_disk_that_fills_a_little_between_restarts_is_told_of),
         cmocka_unit_test(a_roomy_one_at_nine_tenths),
         cmocka_unit_test(a_new_site_is_told_of_a_tight_disk_at_once),
     };

@@ -93,18 +93,10 @@ static bool is_scarce(const sk_disks *disks, uint64_t left, uint64_t total, uint
     return left < wanted + (disks->is_filling ? wanted / 4 : 0);
 }
 
-// A site from before level 6 may have been well with a tight disk for years. There, half of the room must have gone too.
-static bool is_filling(sk_disks *disks, const sk_engines *engines, sk_capacity has)
+static bool is_filling(const sk_disks *disks, sk_capacity has)
 {
-    uint64_t bytes = UINT64_C(8) << 30, inodes = 10000;
-    disks->most_bytes += sk_minus(has.disk_free, disks->most_bytes);
-    disks->most_inodes += sk_minus(has.inodes_free, disks->most_inodes);
-    if (engines->spaces->cache.known.founded_level < SK_LEVEL_6) {
-        bytes = sk_min(bytes, disks->most_bytes / 2);
-        inodes = sk_min(inodes, disks->most_inodes / 2);
-    }
-    return is_scarce(disks, has.disk_free, has.disk_total, bytes) ||
-           is_scarce(disks, has.inodes_free, has.inodes_total, inodes);
+    return is_scarce(disks, has.disk_free, has.disk_total, UINT64_C(8) << 30) ||
+           is_scarce(disks, has.inodes_free, has.inodes_total, 10000);
 }
 
 // Enough for the log's reserve too. Only the change counts, since a disk with free bytes may still refuse a file.
@@ -132,7 +124,7 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health, boo
     if (disks->was_full && has_gained_room(disks, engines, has)) sk_wal_room_made(engines->wal);
     disks->free = has.disk_total ? has.disk_free : UINT64_MAX;
     disks->measurements++;
-    disks->is_filling = is_filling(disks, engines, has);
+    disks->is_filling = is_filling(disks, has);
     if (!has.disk_total || env->identity.witness) return;
     bool was_low = sk_health_own(health)->disk.is_low;
     sk_health_own(health)->disk.is_low = is_low(engines, has);

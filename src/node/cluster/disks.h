@@ -22,7 +22,6 @@ enum { SK_DISKS_HISTORY_DAMAGED = 1 << 6 }; // among the troubles in a node's vi
 typedef struct sk_disks {
     uint64_t rooms[3]; // the last measurements. The greatest counts, since a file that is being written spoils one
     uint64_t free;     // bytes; UINT64_MAX: unknown
-    uint64_t most_bytes, most_inodes; // that have been free since the start
     uint64_t measurements;
     uint64_t durable; // of the log, at the last one
     sk_ns measured_at, looked_at;

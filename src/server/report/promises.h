@@ -20,8 +20,8 @@
 //   P1  What cannot be judged is not kept.
 //   P2  A row's name does not depend on which machine judges, or on which one does the work.
 //   P3  Below level 5 a member of an older release may lead next, so only the rows that it knows are alarms.
-//   P4  Scripts go by the verdict, so an upgrade alone spoils it only where something has failed or was lost. A new
-//       demand on the owner counts on new sites, or for what changes after the level has risen.
+//   P4  Scripts go by the verdict, so an upgrade alone spoils it only where something has failed or was lost, or where a
+//       disk is nearly full. A new demand on the owner counts on new sites, or for a space that is made at the new level.
 //       A limit of Skein's own is never more than advice.
 #ifndef SK_SERVER_REPORT_PROMISES_H
 #define SK_SERVER_REPORT_PROMISES_H
