@@ -500,6 +500,21 @@ static void with_any_room_a_deletion_frees_the_disk_or_can_be_undone(void **stat
     }
 }
 
+static void a_tight_disk_that_needs_no_new_bound_is_not_weighed(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    MUST(say("SPACE ALTER default OPTION memory-max 100mb"));
+    add(0, 10);
+    for (int i = 0; i < 400; i++) MUST(say("SET k%d %03000d", i % 200, i));
+    leave_room(1, sim_disk_used(site.gateways[1].disk) + 1100 * KIB);
+    pass(30);
+    for (int i = 0; i < 30; i++) {
+        MUST(say("SET k %d", i));
+        pass(1);
+        assert_int_equal(engine_of(1)->history->weighing.position, 0);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, close_site)
 
 int main(void)
@@ -523,6 +538,7 @@ int main(void)
         TEST(the_only_copy_keeps_deleted_history_until_a_snapshot_fits),
         cmocka_unit_test(a_deletion_that_has_freed_nothing_can_be_undone),
         cmocka_unit_test(with_any_room_a_deletion_frees_the_disk_or_can_be_undone),
+        TEST(a_tight_disk_that_needs_no_new_bound_is_not_weighed),
         TEST(the_log_of_a_diverged_replica_leaves_room_for_a_peers_history),
         TEST(so_does_that_of_one_that_has_shed_its_own),
         TEST(but_not_if_the_majority_needs_that_log),

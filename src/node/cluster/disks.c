@@ -212,7 +212,6 @@ static void order_bound(const sk_disks *disks, sk_space *space, const sk_health 
     const sk_keyspace *keyspace = history->keyspace;
     sk_disk_holder holders[SK_NODES_MAX];
     size_t count = list_holders(space, health, holders);
-    if (!can_dropping_free(disks, space, count)) return;
     sk_disk_bound now = space->controls.disk;
     sk_disk_bound next = sk_disk_bound_next(now, load_of(space), holders, count);
     // Disks with room to spare cause no entries. Files may hold more than history-max, if that was lowered.
@@ -223,12 +222,14 @@ static void order_bound(const sk_disks *disks, sk_space *space, const sk_health 
     // A full disk has no room to keep what a lower history-max has deleted.
     if (sk_engine_of(space)->pending.proposals.only_frees)
         next.smallest = sk_min(next.smallest, keyspace->limits.history_max);
-    if (!now.smallest && next.smallest == UINT64_MAX && keyspace->history.bytes <= sk_history_limit(keyspace) / 2)
-        return;
+    bool needs_none =
+        !now.smallest && next.smallest == UINT64_MAX && keyspace->history.bytes <= sk_history_limit(keyspace) / 2;
     bool lacks_level = env->level >= SK_LEVEL_6 && sk_history_level(keyspace) < env->level;
-    if ((!sk_disk_bounds_differ(now, next) && !lacks_level) ||
-        sk_proposals_full(&sk_engine_of(space)->pending.proposals))
+    if (needs_none || (!sk_disk_bounds_differ(now, next) && !lacks_level)) {
+        sk_weighing_reset(&history->weighing); // the next order must not go by an old result
         return;
+    }
+    if (!can_dropping_free(disks, space, count) || sk_proposals_full(&sk_engine_of(space)->pending.proposals)) return;
     history->bound_from = env->now + busy_pause;
     sk_buffer order = {0};
     sk_controls_write_disk(&order, next);
