@@ -307,6 +307,19 @@ bool sk_downtime_weigh_meter(const sk_downtime *self, const sk_watched_input *in
     return silence.between_ms + sk_minus(pause.to_ms, silence.back_ms) < CONNECT_MS;
 }
 
+bool sk_downtime_is_too_soon(const sk_downtime *self, const sk_watched_input *input, sk_time_period gap, bool switches)
+{
+    sk_series_store room;
+    sk_series series;
+    uint64_t start_ms = sk_minus(self->end_ms, self->span_ms);
+    if (gap.to_ms <= start_ms || !sk_rule_only_starts(self->look->rule)) return false;
+    if (input->for_sensors && !input->gap.counts_from && !is_guessed(self->look, gap.to_ms)) return false;
+    if (input->is_idle || !sk_look_series(self->look, input, &room, &series)) return false;
+    uint64_t skew_ms = sk_usual_interval_ms(self->look->rule, &series) / 2;
+    if (switches) skew_ms += sk_minus(gap.to_ms, pause_at(&series, input->lag_ms, gap.from_ms + 1).to_ms);
+    return self->end_ms - gap.to_ms < SK_LOOK_BACK_PARTS * skew_ms;
+}
+
 void sk_downtime_share_gap(const sk_downtime *self, const sk_input_survey *survey, sk_time_period gap, bool takes_share,
                            sk_promql_stored *stored)
 {

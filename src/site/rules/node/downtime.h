@@ -51,6 +51,10 @@ bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *i
 // `gap`, which begins zeroed. Ask about all meters with `first` zeroed, and then again with the gap that they have given.
 bool sk_downtime_weigh_meter(const sk_downtime *downtime, const sk_watched_input *input, sk_time_period first,
                              sk_time_period *gap);
+// Whether the few readings since the gap could differ by chance, as whole pulses do. A cut-out or a critical rule never
+// waits for more. A start waits longer, until the time by which the meters came back apart hardly counts.
+bool sk_downtime_is_too_soon(const sk_downtime *downtime, const sk_watched_input *input, sk_time_period gap,
+                             bool switches);
 // Lets a meter be read as if it had paused for the whole gap. `takes_share`: G8 of gaps.h applies.
 void sk_downtime_share_gap(const sk_downtime *downtime, const sk_input_survey *survey, sk_time_period gap,
                            bool takes_share, sk_promql_stored *stored);

@@ -63,6 +63,12 @@ static bool is_weighed(const sk_downtime *downtime)
     return downtime->back_ms && downtime->selector->lack == SK_LACK_ON_ONE_SIDE;
 }
 
+// A slow meter must not lengthen the gap of those that it is not weighed against.
+static sk_ordered_key gap_key(const sk_rule_values *self, const sk_downtime *downtime, sk_slice set, bool is_tried)
+{
+    return SK_ORDERED_KEY(downtime->span_ms, is_tried, sk_label_choice_hash(&self->condition->meeting, set));
+}
+
 // ---- The source ----
 
 static void choose(sk_promql_source *base, const void *expr)
@@ -92,11 +98,11 @@ static void search(sk_promql_source *base, const sk_promql_guide *guides, size_t
 }
 
 // H9 of downtime.h
-static void share_gap(const sk_rule_values *self, const sk_downtime *downtime, sk_promql_stored *stored)
+static void share_gap(const sk_rule_values *self, const sk_downtime *downtime, sk_slice set, sk_promql_stored *stored)
 {
     bool is_tried = self->trial == SK_TRIAL_OUTAGE, has_share = self->gaps.switches && !self->replays;
     sk_time_period gap;
-    if (!sk_ordered_get(&self->common_gaps, SK_ORDERED_KEY(downtime->span_ms, is_tried, 0), &gap, sizeof gap)) return;
+    if (!sk_ordered_get(&self->common_gaps, gap_key(self, downtime, set, is_tried), &gap, sizeof gap)) return;
     bool needs_share = !has_share && stored->for_sensors && sk_gaps_take_rate(&self->gaps, downtime->selector);
     if (is_tried || needs_share) sk_downtime_share_gap(downtime, self->survey, gap, has_share || needs_share, stored);
 }
@@ -132,7 +138,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
         }
         if (out->labels.size && (self->trials & SK_TRIAL_OUTAGE)) {
             const sk_downtime *downtime = downtime_at(self, self->selector);
-            if (is_weighed(downtime)) share_gap(self, downtime, &out->stored);
+            if (is_weighed(downtime)) share_gap(self, downtime, out->labels, &out->stored);
             else if (self->trial == SK_TRIAL_OUTAGE)
                 sk_downtime_adjust(downtime, self->survey, out->newest, &out->stored);
         }
@@ -580,7 +586,7 @@ static void try_downtime(sk_rule_values *self, const sk_look *look, uint64_t tim
 // that gap ends, as when one meter has reported later than the other both before the outage and after it.
 static void weigh_meter(sk_rule_values *self, const sk_downtime *downtime, const sk_watched_input *input)
 {
-    sk_ordered_key key = SK_ORDERED_KEY(downtime->span_ms, false, 0);
+    sk_ordered_key key = gap_key(self, downtime, input->labels, false);
     sk_time_period gap = {0}, first = {0};
     (void)sk_ordered_get(&self->common_gaps, key, &gap, sizeof gap);
     if (self->trial == SK_TRIAL_OUTAGE) {
@@ -588,7 +594,8 @@ static void weigh_meter(sk_rule_values *self, const sk_downtime *downtime, const
         key.second = true;
         (void)sk_ordered_get(&self->common_gaps, key, &gap, sizeof gap);
     }
-    if (sk_downtime_weigh_meter(downtime, input, first, &gap) && key.second)
+    bool is_awaited = sk_downtime_weigh_meter(downtime, input, first, &gap);
+    if (key.second && (is_awaited || sk_downtime_is_too_soon(downtime, input, first, self->gaps.switches)))
         add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_SKEWED});
     if (gap.to_ms) sk_ordered_put(&self->common_gaps, key, &gap, sizeof gap);
 }

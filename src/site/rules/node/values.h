@@ -65,8 +65,7 @@ typedef struct sk_rule_values {
     bool is_level_6;
     sk_bridges bridges;
     sk_group_reports reports; // a trial has those of the gathering before it
-    sk_ordered
-        common_gaps; // likewise. A window's length, whether the trial has widened it: the gap of H9 of downtime.h
+    sk_ordered common_gaps;   // likewise; the gaps of H9 of downtime.h, by gap_key
 } sk_rule_values;
 
 // Takes the group's values at the moment. `survey` may be NULL for a momentary condition.
