@@ -278,6 +278,12 @@ static bool find_excused_pause(const sk_downtime *self, const sk_series *series,
     return (!is_usual || is_guessed(self->look, out->to_ms)) && is_excused(self, series, *out);
 }
 
+static bool is_connecting(const sk_downtime *self, sk_time_period pause)
+{
+    sk_listening silence = site_listening(self->look, pause.from_ms, pause.to_ms, 0);
+    return silence.between_ms + sk_minus(pause.to_ms, silence.back_ms) < CONNECT_MS;
+}
+
 // A meter's next reading brings all the use of a pause. So a pause matters only at the edges of the window, or if G8 of
 // gaps.h leaves its use out.
 bool sk_downtime_weigh_meter(const sk_downtime *self, const sk_watched_input *input, sk_time_period first,
@@ -295,16 +301,15 @@ bool sk_downtime_weigh_meter(const sk_downtime *self, const sk_watched_input *in
     // If this meter has no step left before the gap, no other may have one, or their rates would span different times.
     if (first.from_ms > start_ms && pause_at(&series, lag_ms, first.from_ms + 1).from_ms <= start_ms)
         gap->from_ms = sk_min(gap->from_ms, start_ms);
+    // A leak within the gap is watered down, so a cut-out's gap does not grow for a meter that it has not waited for.
     if (find_excused_pause(self, &series, lag_ms, sk_rule_later(time, start_ms), &pause) &&
-        pause.to_ms < self->end_ms) {
+        pause.to_ms < self->end_ms && (!sk_rule_cuts_out(self->look->rule) || is_connecting(self, pause))) {
         if (!gap->to_ms || pause.from_ms < gap->from_ms) gap->from_ms = pause.from_ms;
         gap->to_ms = sk_rule_later(gap->to_ms, pause.to_ms);
     }
     if (!find_excused_pause(self, &series, lag_ms, self->end_ms, &pause)) return false;
-    if (sk_rule_only_starts(self->look->rule)) return true;
     // The wait takes no account of a leak's size, so a cut-out or a critical rule only lets the meter connect.
-    sk_listening silence = site_listening(self->look, pause.from_ms, pause.to_ms, 0);
-    return silence.between_ms + sk_minus(pause.to_ms, silence.back_ms) < CONNECT_MS;
+    return sk_rule_only_starts(self->look->rule) || is_connecting(self, pause);
 }
 
 bool sk_downtime_is_too_soon(const sk_downtime *self, const sk_watched_input *input, sk_time_period gap, bool switches)
