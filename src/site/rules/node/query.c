@@ -92,7 +92,6 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
         (sk_rule_values){.condition = condition, .inputs = inputs, .gaps = sk_rule_gaps_of(rule, condition, level)};
     if (!sk_condition_init(condition, rule->when, &self->name)) return self;
     sk_empty_windows_find(condition);
-    condition->meeting = condition->group;
     if (!condition->is_momentary) condition->group = (sk_label_choice){.keeps = true};
     self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;
     if (level >= SK_LEVEL_6) self->period_ms = sk_condition_period_ms(condition, rule->every_ms);

@@ -251,6 +251,7 @@ bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
         collect(
             self, self->expr,
             (sk_condition_selector){.reads_present = true, .is_input = true, .is_required = true, .is_evidence = true});
+    self->meeting = self->group;
     find_differences(self);
     if (self->expr) sk_vetoes_visit(self->expr, mark_veto, self);
     if (self->expr) sk_lacks_visit(self->expr, mark_lack, self);

@@ -54,7 +54,7 @@ typedef struct sk_condition {
     sk_buffer counted; // the addresses of the windows of those counts
     sk_label_choice group;
     sk_label_choice meeting; // series meet only if these are equal. It stays if a query puts all into one group
-    bool is_momentary; // it depends on present values alone, so time does not change it
+    bool is_momentary;       // it depends on present values alone, so time does not change it
 } sk_condition;
 
 static inline bool sk_function_counts_samples(enum sk_function_code code)
