@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -62,6 +63,25 @@ def a_small_machine_is_told(site: Nodes) -> None:
     wait_for("the same token is taken once the history fits", lambda: os.path.exists(site.path(2, "identity")), 60)
 
 
+def an_idle_node_follows_a_lower_history_max(site: Nodes) -> None:
+    """Its history is in memory, so the snapshot fits only without the trash. Nothing talks to the node meanwhile."""
+    (command, key, packed), _ = packed_batch("s", 0)
+    for first in range(0, 6000, 500):
+        site.pipeline(1, [(command, key, shifted(packed, number)) for number in range(first, first + 500)])
+    other, room = site.path(1, "other"), 3 << 20
+    with site.client(1, 60) as client:
+        def is_refused() -> bool:
+            fill(other)
+            os.truncate(other, os.path.getsize(other) - room)
+            reply, = client.pipeline([("SET", "k", os.urandom(10000))])
+            return isinstance(reply, RespError) and "the disk is full" in str(reply)
+        wait_for("writes are refused", is_refused, 60, 0.001)
+    wait_for("no snapshot fits", lambda: b"snapshot_failing" in site.call(1, "INFO", "skein"), 60)
+    site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "200kb")
+    wait_for("the disk has room", lambda: shutil.disk_usage(site.path(1)).free > 3 * room, 15)
+    site.call(1, "SET", "k", "again")
+
+
 def main() -> None:
     if sys.argv[1:] != ["inside"]:
         if subprocess.run(["unshare", "-rm", "mount", "-t", "tmpfs", "none", tempfile.gettempdir()], capture_output=True).returncode:
@@ -71,6 +91,9 @@ def main() -> None:
         site.start(1)
         a_full_node_starts_and_reads(site)
         a_small_machine_is_told(site)
+    with Nodes(0, SETTINGS) as site, disk(site.path(1), "200m"):
+        site.start(1, "--history-memory-max", "32mb")
+        an_idle_node_follows_a_lower_history_max(site)
 
 
 run(main)

@@ -279,6 +279,7 @@ sk_ns sk_history_deadline(const sk_history *history)
 {
     sk_ns at = sk_earlier(sk_history_cache_deadline(&history->cache), sk_exchange_deadline(&history->exchange));
     if (history->files.count && !history->pager.pass) at = sk_earlier(at, history->snapshot_at);
+    if (history->weighing.wake_at) at = sk_earlier(at, history->weighing.wake_at);
     if (history->tidy_from) at = sk_earlier(at, history->tidy_from);
     else if (history->compactor.retry_at) at = sk_earlier(at, history->compactor.retry_at);
     return sk_earlier(at, sk_pager_deadline(&history->pager));

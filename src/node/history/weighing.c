@@ -7,9 +7,8 @@
 enum { SLICE_BYTES = 64 * 1024 };
 enum { PAUSE_S = 10, BYTES_A_SECOND = 1024 * 1024 }; // a large space is weighed less often
 
-static void begin(sk_weighing *weighing, sk_space *space)
+static void begin(sk_weighing *weighing, sk_space *space, sk_keyspace *keyspace)
 {
-    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
     sk_keyspace *fork = sk_keyspace_fork(keyspace, keyspace->garbage);
     sk_trash_empty(fork);
     weighing->image = sk_keyspace_image_open(&fork->machine);
@@ -20,18 +19,22 @@ static void begin(sk_weighing *weighing, sk_space *space)
     sk_dedup_write(&space->dedup, head); // the rest of it is small
     weighing->counted = head->size;
     weighing->position = space->applied;
-    sk_space_touch(space);
+    weighing->history_bytes = keyspace->history.bytes;
 }
 
 uint64_t sk_weighing_ask(sk_weighing *weighing, sk_space *space)
 {
-    if (!weighing->image && weighing->position != space->applied && space->env->now >= weighing->again_at)
-        begin(weighing, space);
+    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
+    bool is_due = space->env->now >= weighing->again_at || keyspace->history.bytes < weighing->history_bytes / 8 * 7;
+    if (!weighing->image && weighing->position != space->applied && is_due) begin(weighing, space, keyspace);
+    weighing->wake_at = space->env->now + SK_S;
+    sk_space_touch(space);
     return weighing->size ? weighing->size : UINT64_MAX;
 }
 
 bool sk_weighing_work(sk_weighing *weighing, sk_space *space)
 {
+    if (space->env->now >= weighing->wake_at) weighing->wake_at = 0;
     if (!weighing->image) return false;
     sk_buffer *slice = &space->env->scratch;
     sk_buffer_clear(slice);

@@ -10,10 +10,13 @@ typedef struct sk_weighing {
     sk_machine_image *image; // under way
     uint64_t counted;
     uint64_t size, position; // the last result, and the state that it is of
+    uint64_t history_bytes;  // of that state
     sk_ns again_at;
+    sk_ns wake_at; // 0: never
 } sk_weighing;
 
-// The last result, or UINT64_MAX. It begins another weighing now and then, if the state has changed.
+// The last result, or UINT64_MAX. It begins another weighing now and then if the state has changed, and at once if the
+// history has shrunk. It brings a turn a second later, since an idle node would not ask again.
 uint64_t sk_weighing_ask(sk_weighing *weighing, sk_space *space);
 bool sk_weighing_work(sk_weighing *weighing, sk_space *space); // a slice; true: there is more to do at once
 void sk_weighing_reset(sk_weighing *weighing);                 // also before the space's machine is closed
