@@ -41,7 +41,8 @@ static sk_tree *tree_at(sk_broker *broker, size_t index)
                         &broker->restate.told,       &broker->restate.mismatches,
                         &broker->received.sessions,  &broker->received.messages,
                         &broker->added.all,          &broker->spool.ahead.cursors,
-                        &broker->restate_ahead.told, &broker->restate_ahead.mismatches};
+                        &broker->restate_ahead.told, &broker->restate_ahead.mismatches,
+                        &broker->held_back};
     return index < sizeof trees / sizeof *trees ? trees[index] : NULL;
 }
 

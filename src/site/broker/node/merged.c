@@ -8,6 +8,7 @@
 #include "site/broker/node/added_subscriptions.h"
 #include "site/broker/node/deliver.h"
 #include "site/broker/node/expiry.h"
+#include "site/broker/node/held_back.h"
 #include "site/broker/node/last_word.h"
 #include "site/broker/node/links.h"
 #include "site/broker/node/replay.h"
@@ -369,6 +370,7 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_
     if (message.retain) {
         sent.heard = broker->totals.sequence; // no link follows this copy, but on_replaced goes by it
         if (from) sk_mqtt_last_word_note(from, &sent);
+        sk_mqtt_held_back_note_retained(broker, &sent);
         retain(broker, spec, sent);
     } else {
         sk_broadcast_tell(&sk_engine_of(space)->pending.broadcast,

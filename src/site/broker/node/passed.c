@@ -1,7 +1,9 @@
 #include "site/broker/node/passed.h"
 
 #include "base/level.h"
+#include "site/broker/node/held_back.h"
 #include "site/broker/node/items.h"
+#include "site/broker/node/refusal.h"
 #include "site/broker/state/extension.h"
 
 bool sk_mqtt_find_stops(const sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, sk_buffer *stops)
@@ -53,5 +55,8 @@ bool sk_mqtt_queue_stops(sk_mqtt_connection *connection, const sk_mqtt_retained 
         sk_mqtt_outgoing_end(&stop);
     }
     sk_buffer_deinit(&stops);
-    return leaves_out;
+    if (leaves_out || !sk_mqtt_is_held_back(connection->broker, &found->message)) return leaves_out;
+    sk_mqtt_refused(connection, SK_MQTT_ACT_DELIVERY, found->message.topic,
+                    "a retained command waits until this node has a majority");
+    return true;
 }

@@ -13,7 +13,7 @@
 bool sk_mqtt_find_stops(const sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, sk_buffer *stops);
 sk_mqtt_message sk_mqtt_next_stop(sk_reader *stops, const sk_mqtt_message *passed); // it borrows from both
 // Queues those of a retained message, which the caller is about to send from the connection's queue. `options` are its
-// subscription's. True: the caller must leave the message out.
+// subscription's. True: the caller must leave the message out, because of those or of held_back.h.
 bool sk_mqtt_queue_stops(sk_mqtt_connection *connection, const sk_mqtt_retained *found, sk_mqtt_options options);
 
 #endif

@@ -3,15 +3,19 @@
 #include "base/crc.h"
 #include "base/error.h"
 #include "base/hash.h"
+#include "site/broker/node/held_back.h"
 #include "site/broker/node/merged.h"
+#include "site/registry/state/entities.h"
+#include "site/registry/state/late_commands.h"
 #include "redis/mergespace/mergespace.h"
 #include "store/small_file.h"
 
 #define FILE_NAME "logins"
 #define MAGIC     "SKEINLI\n"
+#define SWITCH    "/" // no id begins so, and older programs pass such a row over
 
 enum { VERSION = 1, OWNER_SIZE = 8 + 4 + SK_CLUSTER_ID_SIZE, HEAD_SIZE = OWNER_SIZE + 8, CRC_SIZE = 4 };
-enum { FILE_SIZE_MAX = 1 << 30, BYTES_A_SECOND = 256 * 1024 };
+enum { FILE_SIZE_MAX = 1 << 30, BYTES_A_SECOND = 256 * 1024, ENTITIES_A_SECOND = 16 * 1024 };
 
 static void write_owner(const sk_devices *devices, sk_buffer *out)
 {
@@ -57,7 +61,9 @@ static bool decode(sk_devices *devices, sk_slice file)
     devices->kept.hash = hash_of_rows(rows.data, rows.size);
     for (sk_reader reader = sk_reader_make(rows); !reader.bad && sk_reader_left(&reader);) {
         sk_slice id = sk_read_sized(&reader), fields = sk_read_sized(&reader);
-        if (!reader.bad && sk_device_is_word(id)) sk_tree_put(&devices->kept.rows, id, (sk_value){.bytes = fields});
+        if (reader.bad) break;
+        if (sk_device_is_word(id)) sk_tree_put(&devices->kept.rows, id, (sk_value){.bytes = fields});
+        else if (sk_text_take(&id, SWITCH)) sk_mqtt_hold_back(devices->broker, id, fields);
     }
     return true;
 }
@@ -99,6 +105,31 @@ static void write_rows(const sk_keyspace *keyspace, sk_buffer *out)
     sk_buffer_deinit(&fields);
 }
 
+static void write_switch(sk_buffer *out, sk_slice topic, sk_slice stops)
+{
+    sk_write_varint(out, sizeof SWITCH - 1 + topic.size);
+    sk_buffer_append_text(out, SWITCH);
+    sk_buffer_append_slice(out, topic);
+    sk_write_sized(out, stops);
+}
+
+static void write_switches(const sk_broker *broker, sk_buffer *out)
+{
+    const sk_keyspace *keyspace = broker->keyspace;
+    sk_buffer stops = {0};
+    sk_entity entity;
+    for (sk_slice id = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(RECORD, id), &id, NULL);) {
+        for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
+            sk_slice topic = entity.fields[SK_ENTITY_COMMAND];
+            if (!sk_mqtt_merged_space(broker, topic)) continue;
+            sk_buffer_clear(&stops);
+            sk_late_commands_list_stops(keyspace, id, key, &entity, &stops);
+            if (stops.size) write_switch(out, topic, sk_buffer_slice(&stops));
+        }
+    }
+    sk_buffer_deinit(&stops);
+}
+
 static void encode(const sk_devices *devices, sk_buffer *out)
 {
     bool ahead = file_is_ahead(devices);
@@ -106,6 +137,7 @@ static void encode(const sk_devices *devices, sk_buffer *out)
     sk_write_u64(out, ahead ? devices->kept.position : devices->broker->home->applied);
     if (!ahead) {
         write_rows(devices->broker->keyspace, out);
+        write_switches(devices->broker, out);
         return;
     }
     sk_tree_cursor cursor;
@@ -115,6 +147,8 @@ static void encode(const sk_devices *devices, sk_buffer *out)
         sk_write_sized(out, id);
         sk_write_sized(out, row.bytes);
     }
+    sk_tree_seek_at(&cursor, &devices->broker->held_back, 0);
+    for (sk_value row; sk_tree_next(&cursor, &id, &row);) write_switch(out, id, row.bytes);
 }
 
 void sk_kept_logins_write_anew(sk_devices *devices, sk_buffer *out)
@@ -136,13 +170,19 @@ static void on_written(sk_replacement *file, int error)
     sk_buffer_deinit(&file->bytes);
 }
 
+// A new space may take the topics of switches that exist.
+static uint64_t content_of(const sk_broker *broker)
+{
+    return broker->keyspace->metadata.content[SK_TABLE_DEVICES] + broker->merged.layout;
+}
+
 sk_ns sk_kept_logins_deadline(const sk_devices *devices)
 {
     const sk_broker *broker = devices->broker;
     const sk_kept_logins *kept = &devices->kept;
     if (!broker->merged.spaces.size || kept->writing || (!kept->hash && !sk_devices_exist(devices))) return SK_NEVER;
     if (sk_mqtt_is_outdated(broker) || file_is_ahead(devices) || broker->env->stopping) return SK_NEVER;
-    if (kept->looked && kept->content == broker->keyspace->metadata.content[SK_TABLE_DEVICES]) return SK_NEVER;
+    if (kept->looked && kept->content == content_of(broker)) return SK_NEVER;
     return broker->stopping && !kept->looked_last ? 0 : kept->look_at;
 }
 
@@ -159,8 +199,9 @@ void sk_kept_logins_turn(sk_devices *devices)
     encode(devices, &bytes);
     kept->looked = true;
     kept->looked_last = broker->stopping;
-    kept->content = broker->keyspace->metadata.content[SK_TABLE_DEVICES];
-    kept->look_at = broker->env->now + (1 + bytes.size / BYTES_A_SECOND) * SK_S;
+    kept->content = content_of(broker);
+    uint64_t entities = sk_entities_count(broker->keyspace);
+    kept->look_at = broker->env->now + (1 + bytes.size / BYTES_A_SECOND + entities / ENTITIES_A_SECOND) * SK_S;
     uint64_t hash = hash_of_rows(bytes.data + HEAD_SIZE, bytes.size - HEAD_SIZE);
     if (hash == kept->hash) {
         sk_buffer_deinit(&bytes);

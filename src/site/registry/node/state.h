@@ -13,7 +13,7 @@ typedef struct sk_kept_logins {
     sk_tree rows;           // id -> fields, from the file as it was at the start,
     uint64_t position;      // until the space has got this far; then 0
     uint64_t hash, writing; // of the rows in the file, and of those on their way there; 0: none
-    uint64_t content;       // the hash of the table,
+    uint64_t content;       // the hash of the table and the spaces,
     bool looked;            // if the file has been compared with that
     bool looked_last;       // since the node was told to stop
     sk_ns look_at;

@@ -47,6 +47,11 @@ static uint64_t rows_of(const sk_keyspace *keyspace, enum sk_device_row letter)
            sk_device_row_rank(keyspace, &(sk_device_key){.row = letter});
 }
 
+uint64_t sk_entities_count(const sk_keyspace *keyspace)
+{
+    return rows_of(keyspace, SK_DEVICE_ROW_ENTITY);
+}
+
 bool sk_entities_have_topics(const sk_keyspace *keyspace)
 {
     return rows_of(keyspace, SK_DEVICE_ROW_FEED) > 0;

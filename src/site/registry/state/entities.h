@@ -15,6 +15,7 @@ bool sk_entity_after(const sk_keyspace *keyspace, sk_slice id, sk_slice *key, sk
 // By its owner's choice, or else by its declaration.
 bool sk_entity_is_enabled(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity);
 bool sk_entity_has_valid_topics(const sk_entity *entity); // by all of MQTT's rules, of which its format knows some
+uint64_t sk_entities_count(const sk_keyspace *keyspace);
 bool sk_entities_have_topics(const sk_keyspace *keyspace);
 sk_slice sk_entity_path(sk_buffer *out, sk_slice id, sk_slice key); // ID/KEY, as rows under a topic name it
 

@@ -46,6 +46,21 @@ static bool is_start(const sk_keyspace *keyspace, sk_slice id, sk_slice key, con
     return false;
 }
 
+void sk_late_commands_list_stops(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity,
+                                 sk_buffer *stops)
+{
+    char text[SK_ORDER_VALUE_SIZE];
+    sk_buffer payload = {0};
+    for (sk_slice rest = entity->items, word, sent; sk_entity_next(&rest, SK_ENTITY_SEND, &word, &sent);) {
+        if (sk_slice_equal(word, sk_slice_text("*"))) word = sk_slice_text("0");
+        snprintf(text, sizeof text, "%.*s", (int)word.size, (const char *)word.data);
+        if (sk_motor_word_halts(keyspace, id, key, text) && sk_entity_command(entity, word, &payload) &&
+            !is_start(keyspace, id, key, entity, sk_buffer_slice(&payload)))
+            sk_write_sized(stops, sk_buffer_slice(&payload));
+    }
+    sk_buffer_deinit(&payload);
+}
+
 // Whether the device lists the message only for another switch, such as a second relay. What has no stop of its own,
 // such as a button or a preset, may work this one.
 static bool is_for_another(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity,

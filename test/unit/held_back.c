@@ -1,0 +1,135 @@
+// Which retained commands a node serves when it has restarted without a majority.
+#include "test/support/heater_site.h"
+
+static void retain_at_panel(const char *topic, const char *payload)
+{
+    publish(panel, (sk_mqtt_publish){sk_slice_text(topic), sk_slice_text(payload), .qos = 1, .retain = true});
+    pass_seconds(2);
+}
+
+// No snapshot has the switch.
+static void begin_with_retained(const char *payload)
+{
+    open_at(0);
+    join(s, heater, 1, false, 0);
+    join(s, panel, 1, false, 0);
+    retain_at_panel("edge/heater", payload);
+    retain_at_panel("edge/note", "x");
+    subscribe(s, heater, "edge/heater", 1, 0);
+    pass_seconds(1);
+    *heard = 0;
+}
+
+static void restart_alone(void)
+{
+    drop(s, heater);
+    s->g.post = cut_off_3;
+    restart_3(0);
+}
+
+static void expect_at_3(const char *expected)
+{
+    *heard = 0;
+    join(s, heater, 3, false, 0);
+    subscribe(s, heater, "edge/#", 1, 0);
+    pass_seconds(1);
+    assert_string_equal(heard, expected);
+}
+
+static void heal_and_attach(void)
+{
+    heal();
+    UNTIL(s, sk_mqtt_is_ready(&node_of(s, 3)->broker));
+}
+
+static void a_lone_restart_starts_nothing(void **state)
+{
+    for (int has_heard = 0; has_heard < 2; has_heard++) {
+        begin_with_retained("ON");
+        if (!has_heard) cut();
+        cut_out("off");
+        for (int times = 0; times < 2; times++) {
+            restart_alone();
+            expect_at_3("x ");
+        }
+        heal_and_attach();
+        expect_at_3("OFF x ");
+        close_site(s);
+    }
+}
+
+static void a_start_is_held_back_only_until_the_first_majority(void **state)
+{
+    begin_with_retained("ON");
+    restart_alone();
+    expect_at_3("x ");
+    heal_and_attach();
+    expect_at_3("ON x ");
+    cut();
+    expect_at_3("ON x ");
+    close_site(s);
+}
+
+static void a_lone_restart_holds_back_only_what_may_start(void **state)
+{
+    static const struct {
+        const char *change, *retained, *expected;
+    } cases[] = {
+        {SECOND, "OFF", "OFF x "},
+        {SECOND, "OFF2", "OFF2 x "},
+        {SECOND, "ON2", "x "},
+        {SECOND, "go", "x "},
+        {SWITCH "SEND * '{{ value }}'", "0", "0 x "},
+        {SWITCH "SEND * '{{ value }}'", "50", "x "},
+        {SWITCH "SEND eco ECO SEND boost BOOST", "ECO", "ECO x "},
+        {"DEVICE DEL heater", "ON", "ON x "},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        begin_with_retained(cases[i].retained);
+        order(cases[i].change);
+        pass_seconds(2);
+        restart_alone();
+        expect_at_3(cases[i].expected);
+        close_site(s);
+    }
+}
+
+static void a_start_that_is_retained_after_a_lone_restart_is_served(void **state)
+{
+    begin_with_retained("ON");
+    restart_alone();
+    retain_at_panel("edge/heater", "ON");
+    expect_at_3("ON x ");
+    restart_alone();
+    expect_at_3("x ");
+    close_site(s);
+}
+
+static void a_switch_may_be_older_than_its_space(void **state)
+{
+    begin_with_retained("ON");
+    order("DEVICE ENTITY heater pump TYPE state COMMAND hall/pump SEND on ON SEND off OFF");
+    pass_seconds(10);
+    order("SPACE CREATE hall PREFIX hall/ PROTOCOL causal OPTION mqtt yes");
+    pass_seconds(2);
+    retain_at_panel("hall/pump", "ON");
+    retain_at_panel("hall/note", "y");
+    restart_alone();
+    expect_at_3("x ");
+    subscribe(s, heater, "hall/#", 1, 0);
+    pass_seconds(1);
+    assert_string_equal(heard, "x y ");
+    close_site(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_lone_restart_starts_nothing),
+        cmocka_unit_test(a_start_is_held_back_only_until_the_first_majority),
+        cmocka_unit_test(a_lone_restart_holds_back_only_what_may_start),
+        cmocka_unit_test(a_start_that_is_retained_after_a_lone_restart_is_served),
+        cmocka_unit_test(a_switch_may_be_older_than_its_space),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
