@@ -404,16 +404,17 @@ static void an_imported_start_is_older_than_the_cut_out(void **state)
     end_with("OFF ");
 }
 
-static void only_another_switchs_command_is_delivered(void **state)
+static void only_another_switchs_stop_is_delivered(void **state)
 {
     static const struct {
         const char *entity, *retained, *expected;
     } cases[] = {
-        {SECOND, "ON2", "ON2 OFF "},
+        {SECOND, "ON2", "OFF "}, // it may be a master switch
+        {"DEVICE ENTITY heater pump TYPE state COMMAND edge/heater SEND on PUSH SEND off PUSH", "PUSH", "OFF "},
         {SECOND, "OFF2", "OFF2 OFF "},
         {SECOND, "OFF", "OFF "},
         {SECOND, "ON2,ON", "OFF "},
-        {"DEVICE ENTITY heater pump TYPE state COMMAND edge/pump SEND on ON2 SEND off OFF2", "ON2", "OFF "},
+        {"DEVICE ENTITY heater pump TYPE state COMMAND edge/pump SEND on ON2 SEND off OFF2", "OFF2", "OFF "},
         {"DEVICE ENTITY heater alias TYPE state COMMAND edge/heater SEND on ON SEND off OFF", "ON", "OFF "},
         {"DEVICE ENTITY heater button COMMAND edge/heater SEND press TOGGLE", "TOGGLE", "OFF "},
     };
@@ -427,7 +428,7 @@ static void only_another_switchs_command_is_delivered(void **state)
 
 static void a_part_of_the_appliance_is_no_other_switch(void **state)
 {
-    retain_and_cut_out("full");
+    retain_and_cut_out("dark");
     order(SWITCH "COMPONENT light NAME light SEND on ON SEND off OFF");
     order("DEVICE ENTITY heater switch_brightness COMPONENT light NAME brightness COMMAND edge/heater "
           "SEND 255 full SEND 0 dark");
@@ -480,7 +481,7 @@ static void a_resumed_session_gets_what_its_subscription_got(void **state)
     for (int i = 0; i < 4; i++) {
         bool is_for_pump = i & 1;
         uint16_t window = i >= 2;
-        retain_and_cut_out(is_for_pump ? "ON2" : "go");
+        retain_and_cut_out(is_for_pump ? "OFF2" : "go");
         order(SECOND);
         join(s, heater, 1, true, window);
         heater->mute = true;
@@ -489,7 +490,7 @@ static void a_resumed_session_gets_what_its_subscription_got(void **state)
         *heard = 0;
         heater->mute = false;
         join(s, heater, 1, true, window);
-        end_with(is_for_pump ? "ON2 OFF " : "OFF ");
+        end_with(is_for_pump ? "OFF2 OFF " : "OFF ");
     }
 }
 
@@ -510,11 +511,11 @@ static void a_subscriptions_stop_is_flagged_as_retained(void **state)
 }
 
 // A client may hold a message of QoS 2 back until its release, so a stop of QoS 1 would overtake it.
-static void a_resumed_stop_has_the_qos_of_its_start(void **state)
+static void a_resumed_stop_has_the_qos_of_its_message(void **state)
 {
     open_at(0);
     order(SECOND);
-    order("MQTT PUBLISH edge/heater ON2 QOS 2 RETAIN");
+    order("MQTT PUBLISH edge/heater OFF2 QOS 2 RETAIN");
     cut_out("off");
     join(s, heater, 1, true, 0);
     heater->mute = true;
@@ -524,7 +525,7 @@ static void a_resumed_stop_has_the_qos_of_its_start(void **state)
     heater->mute = false;
     heater->hear = hear_flags;
     join(s, heater, 1, true, 0);
-    end_with("OFF qos2-retained "); // it knows the start by its id
+    end_with("OFF qos2-retained "); // it knows the message by its id
 }
 
 static void the_stop_passes_other_retained_messages(void **state)
@@ -554,7 +555,7 @@ static void each_channel_of_a_topic_gets_its_stop(void **state)
 static void a_full_queue_takes_the_stop(void **state)
 {
     static const char ballast[PAYLOAD_MAX];
-    retain_and_cut_out("ON2");
+    retain_and_cut_out("OFF2");
     order(SECOND);
     join(s, heater, 1, false, 1);
     join(s, panel, 1, false, 0);
@@ -575,7 +576,7 @@ static void a_full_queue_takes_the_stop(void **state)
     heater->mute = false;
     sk_mqtt_put_ack(&heater->c.input, SK_MQTT_5, SK_MQTT_PUBACK, sk_mqtt_inflight(sender, 0)->id, SK_MQTT_SUCCESS);
     pass_seconds(5);
-    assert_memory_equal(heard, "ON2 OFF ", 8);
+    assert_memory_equal(heard, "OFF2 OFF ", 9);
     close_site(s);
 }
 
@@ -664,13 +665,13 @@ int main(void)
         cmocka_unit_test(a_retained_start_yields_at_each_subscription),
         cmocka_unit_test(a_reconnecting_device_is_not_pulsed),
         cmocka_unit_test(an_imported_start_is_older_than_the_cut_out),
-        cmocka_unit_test(only_another_switchs_command_is_delivered),
+        cmocka_unit_test(only_another_switchs_stop_is_delivered),
         cmocka_unit_test(a_part_of_the_appliance_is_no_other_switch),
         cmocka_unit_test(another_devices_stop_is_delivered),
         cmocka_unit_test(a_window_of_one_loses_no_stop),
         cmocka_unit_test(a_resumed_session_gets_what_its_subscription_got),
         cmocka_unit_test(a_subscriptions_stop_is_flagged_as_retained),
-        cmocka_unit_test(a_resumed_stop_has_the_qos_of_its_start),
+        cmocka_unit_test(a_resumed_stop_has_the_qos_of_its_message),
         cmocka_unit_test(the_stop_passes_other_retained_messages),
         cmocka_unit_test(each_channel_of_a_topic_gets_its_stop),
         cmocka_unit_test(a_full_queue_takes_the_stop),

@@ -3,7 +3,7 @@
 // the node that delivers such a command sends the stops right behind it, to the same subscribers.
 //
 // A subscription gets only the stops, since a device may subscribe every few seconds, and may lose its connection
-// between the two. The message is delivered before them only if it is known to be for another switch of the topic.
+// between the two. The message is delivered before them only if it is known to stop another switch of the topic.
 #ifndef SK_SITE_BROKER_NODE_PASSED_H
 #define SK_SITE_BROKER_NODE_PASSED_H
 

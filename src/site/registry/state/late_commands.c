@@ -61,10 +61,10 @@ void sk_late_commands_list_stops(const sk_keyspace *keyspace, sk_slice id, sk_sl
     sk_buffer_deinit(&payload);
 }
 
-// Whether the device lists the message only for another switch, such as a second relay. What has no stop of its own,
-// such as a button or a preset, may work this one.
-static bool is_for_another(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity,
-                           const sk_mqtt_message *message)
+// Whether the device lists the message only as a stop, and of another switch, such as a second relay. Another's start
+// may work this one too, as a master switch does.
+static bool stops_another(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity,
+                          const sk_mqtt_message *message)
 {
     char text[SK_ORDER_VALUE_SIZE];
     sk_slice appliance = sk_appliance_of(key, entity).key;
@@ -72,16 +72,14 @@ static bool is_for_another(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
     bool is_found = false;
     for (sk_slice name = {0}; sk_entity_after(keyspace, id, &name, &other);) {
         if (!sk_slice_equal(other.fields[SK_ENTITY_COMMAND], message->topic)) continue;
-        bool is_listed = false, has_stop = false;
+        bool is_same =
+            appliance.size ? sk_slice_equal(sk_appliance_of(name, &other).key, appliance) : sk_slice_equal(name, key);
         for (sk_slice rest = other.items, word, sent; sk_entity_next(&rest, SK_ENTITY_SEND, &word, &sent);) {
+            if (!sk_slice_equal(sent, message->payload)) continue;
             snprintf(text, sizeof text, "%.*s", (int)word.size, (const char *)word.data);
-            has_stop |= sk_word_stops(text);
-            is_listed |= sk_slice_equal(sent, message->payload);
+            if (is_same || !sk_word_stops(text)) return false;
+            is_found = true;
         }
-        if (!is_listed) continue;
-        if (appliance.size ? sk_slice_equal(sk_appliance_of(name, &other).key, appliance) : sk_slice_equal(name, key))
-            return false;
-        is_found |= has_stop;
     }
     return is_found;
 }
@@ -174,7 +172,7 @@ bool sk_late_commands_find_stops(const sk_keyspace *keyspace, const sk_mqtt_mess
             is_stop = true;
         } else if (heard < stop.sequence && !stop.is_lifted && is_cut_out(keyspace, id, key)) {
             sk_write_sized(stops, sk_buffer_slice(&payload));
-            may_start = may_start || !is_for_another(keyspace, id, key, &entity, message);
+            may_start = may_start || !stops_another(keyspace, id, key, &entity, message);
         }
     }
     sk_buffer_deinit(&payload);
