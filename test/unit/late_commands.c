@@ -404,6 +404,24 @@ static void an_imported_start_is_older_than_the_cut_out(void **state)
     end_with("OFF ");
 }
 
+static void an_imported_queue_ends_on_the_stop(void **state)
+{
+    for (int is_cut_out = 0; is_cut_out < 2; is_cut_out++) {
+        open_at(0);
+        if (is_cut_out) cut_out("off");
+        else order(OFF);
+        pass_seconds(1);
+        drop(s, heater);
+        *heard = 0;
+        // A PUBLISH of QoS 1 and one of QoS 2.
+        order("MQTT RESTORE \"\\x32\\x12\\x00\\x0bedge/heater\\x00\\x01\\x00ON"
+              "\\x34\\x12\\x00\\x0bedge/heater\\x00\\x02\\x00go\" SESSION device2 3600");
+        s->devices[2].hear = hear;
+        join(s, &s->devices[2], 1, true, 1);
+        end_with(is_cut_out ? "ON OFF go OFF " : "ON go ");
+    }
+}
+
 static void only_another_switchs_stop_is_delivered(void **state)
 {
     static const struct {
@@ -665,6 +683,7 @@ int main(void)
         cmocka_unit_test(a_retained_start_yields_at_each_subscription),
         cmocka_unit_test(a_reconnecting_device_is_not_pulsed),
         cmocka_unit_test(an_imported_start_is_older_than_the_cut_out),
+        cmocka_unit_test(an_imported_queue_ends_on_the_stop),
         cmocka_unit_test(only_another_switchs_stop_is_delivered),
         cmocka_unit_test(a_part_of_the_appliance_is_no_other_switch),
         cmocka_unit_test(another_devices_stop_is_delivered),

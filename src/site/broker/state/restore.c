@@ -1,6 +1,7 @@
 #include "site/broker/state/restore.h"
 
 #include "base/level.h"
+#include "base/numbers.h"
 #include "base/words.h"
 #include "mqtt/packet.h"
 #include "mqtt/topic.h"
@@ -55,31 +56,51 @@ static void write_message(const sk_keyspace *keyspace, const sk_mqtt_publish *pu
     sk_buffer_deinit(&properties);
 }
 
-static bool is_cut_out(const sk_mqtt_change *change, const sk_mqtt_publish *publish)
+// Its publisher knew nothing of the cut-outs. False: there are none on its topic.
+static bool find_stops(const sk_mqtt_change *change, const sk_mqtt_publish *publish, sk_buffer *stops)
 {
     const sk_mqtt_extension *extension = sk_mqtt_extension_in(change->keyspace);
     const sk_mqtt_message message = {.topic = publish->topic, .payload = publish->payload};
-    sk_buffer stops = {0};
+    sk_buffer_clear(stops);
     if (extension && change->totals.level >= SK_LEVEL_6)
-        (void)extension->find_stops(change->keyspace, &message, 0, &stops);
-    bool has_stops = stops.size;
+        (void)extension->find_stops(change->keyspace, &message, 0, stops);
+    return stops->size;
+}
+
+// The stops of cut-outs follow it, at the same QoS so that they cannot overtake it.
+static void enqueue(sk_mqtt_change *change, uint64_t session, sk_mqtt_options options, sk_mqtt_publish publish)
+{
+    enum { OUTLIVE_S = 60 }; // a device that gets the message at its last moment must get the stop too
+    sk_buffer bytes = {0}, stops = {0};
+    write_message(change->keyspace, &publish, &bytes);
+    sk_mqtt_enqueue_own(change, session, options, sk_buffer_slice(&bytes));
+    (void)find_stops(change, &publish, &stops);
+    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&stops)); sk_reader_left(&rest);) {
+        sk_mqtt_publish stop = {.topic = publish.topic,
+                                .payload = sk_read_sized(&rest),
+                                .qos = publish.qos,
+                                .expires = publish.expires,
+                                .expiry_s = (uint32_t)sk_min((uint64_t)publish.expiry_s + OUTLIVE_S, UINT32_MAX)};
+        write_message(change->keyspace, &stop, &bytes);
+        sk_mqtt_enqueue_own(change, session, options, sk_buffer_slice(&bytes));
+    }
+    sk_buffer_deinit(&bytes);
     sk_buffer_deinit(&stops);
-    return has_stops;
 }
 
 bool sk_mqtt_restore_retained(sk_mqtt_change *change, sk_slice packets)
 {
     sk_mqtt_packet packet;
-    sk_buffer bytes = {0};
+    sk_buffer bytes = {0}, stops = {0};
     if (!next_packet(&packets, &packet) ||
         sk_mqtt_get(change->keyspace, SK_MQTT_NAME(RETAINED, packet.publish.topic), &(sk_value){0}))
         return false;
     packet.publish.retain = true;
     write_message(change->keyspace, &packet.publish, &bytes);
-    // Its publisher knew nothing of the cut-out, so it gets the oldest stamp.
-    if (is_cut_out(change, &packet.publish))
+    if (find_stops(change, &packet.publish, &stops)) // it gets the oldest stamp
         sk_mqtt_retained_rewrite(change, (sk_mqtt_stamp){0}, sk_buffer_slice(&bytes));
     else sk_mqtt_retained_add(change, sk_buffer_slice(&bytes));
+    sk_buffer_deinit(&stops);
     sk_buffer_deinit(&bytes);
     return true;
 }
@@ -88,15 +109,13 @@ bool sk_mqtt_restore_session(sk_mqtt_change *change, sk_slice packets, sk_slice 
 {
     if (sk_mqtt_get(change->keyspace, SK_MQTT_NAME(SESSION, id), &(sk_value){0})) return false;
     sk_mqtt_loaded loaded = {.id = id, .session.expiry_s = expiry_s};
-    sk_buffer bytes = {0};
     sk_mqtt_session_add(change, &loaded);
     for (sk_mqtt_packet packet; next_packet(&packets, &packet);) {
         sk_mqtt_options identifier = sk_mqtt_property_number(packet.properties, SK_MQTT_SUBSCRIPTION_ID, 0);
         identifier <<= SK_MQTT_OPTION_ID_SHIFT;
         if (packet.type == SK_MQTT_PUBLISH) {
-            write_message(change->keyspace, &packet.publish, &bytes);
-            sk_mqtt_enqueue_own(change, loaded.session.number,
-                                identifier | packet.publish.qos | SK_MQTT_OPTION_KEEP_RETAIN, sk_buffer_slice(&bytes));
+            enqueue(change, loaded.session.number, identifier | packet.publish.qos | SK_MQTT_OPTION_KEEP_RETAIN,
+                    packet.publish);
             continue;
         }
         for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one);) {
@@ -105,6 +124,5 @@ bool sk_mqtt_restore_session(sk_mqtt_change *change, sk_slice packets, sk_slice 
             sk_mqtt_session_subscribe(change, &loaded, one.text, identifier | one.qos | flags);
         }
     }
-    sk_buffer_deinit(&bytes);
     return true;
 }
