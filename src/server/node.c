@@ -28,6 +28,7 @@
 #include "site/broker/node/broker.h"
 #include "site/broker/node/mqtt.h"
 #include "site/broker/node/peers.h"
+#include "site/rules/node/cut_outs.h"
 #include "node/query/ask.h"
 #include "node/query/serve.h"
 
@@ -85,7 +86,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     node->access.is_command = is_command;
     node->access.copier = &sk_mqtt_copier;
     sk_broker_init(&node->broker, &node->engines, &node->access, &node->notifier.subscribers);
-    sk_devices_init(&node->devices, &node->broker);
+    sk_devices_init(&node->devices, &node->broker, &sk_rules_cut_outs);
     node->login_snapshots = (sk_login_snapshots){.devices = &node->devices, .users = &node->users.table};
     sk_rules_init(&node->rules, &node->engines, (sk_health_finder){sk_health_alarms_find});
     sk_policy_makers_init(&node->policy_makers, &node->spaces);

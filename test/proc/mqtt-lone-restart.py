@@ -49,30 +49,32 @@ def main():
         call(1, "SPACE", "CREATE", "edge", "PREFIX", "edge/", "PROTOCOL", "crdt", "OPTION", "mqtt", "yes")
         call(1, "DEVICE", "ADD", "heater")
         call(1, *"DEVICE ENTITY heater switch TYPE state COMMAND edge/heater SEND on ON SEND off OFF".split())
+        call(1, *"DEVICE ENTITY heater frost TYPE state COMMAND edge/frost SEND on WARM SEND off COLD".split())
+        call(1, "TS.CREATE", "casing", "LABELS", "__name__", "casing")
+        call(1, "RULE", "CREATE", "hot", "WHEN", "casing > 50", "SEVERITY", "critical", "DESIRE", "heater", '{"switch":"off"}', "{}", "SWITCHONLY")
         wait_for("node 3 has kept the switch", is_kept, 60)
         wait_for("node 3 attaches", attached, 60)
         panel = connect("panel")
         panel.publish("edge/heater", "ON", retain=True)
+        panel.publish("edge/frost", "WARM", retain=True)
         panel.publish("edge/note", "note", retain=True)
-        expect(retained(), ["ON", "note"])
+        expect(retained(), ["WARM", "ON", "note"])
 
-        call(1, "TS.CREATE", "casing", "LABELS", "__name__", "casing")
-        call(1, "RULE", "CREATE", "hot", "WHEN", "casing > 50", "SEVERITY", "critical", "DESIRE", "heater", '{"switch":"off"}', "{}", "SWITCHONLY")
         call(1, "TS.ADD", "casing", "*", 95)
-        wait_for("the cut-out stands", lambda: retained()[0] == "OFF", 60)
+        wait_for("the cut-out stands", lambda: "OFF" in retained(), 60)
 
         ground.act("cut", 3)
         for is_deleted in True, False:
             ground.act("kill", 3)
             ground.act("start", 3)
-            expect(retained(), ["note"])
+            expect(retained(), ["WARM", "note"])
             check(not attached(), "node 3 is not cut off")
             if is_deleted:
                 os.unlink(os.path.join(ground.directory, "node-3", "logins"))
                 wait_for("a deleted file is put back", is_kept, 60)
         ground.act("heal")
         wait_for("node 3 attaches again", attached, 60)
-        expect(retained(), ["OFF", "note"])
+        expect(retained(), ["WARM", "OFF", "note"])
 
 
 run(main)

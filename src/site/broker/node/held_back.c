@@ -12,12 +12,7 @@ static uint64_t mark_of(sk_slice payload)
 void sk_mqtt_hold_back(sk_broker *broker, sk_slice topic, sk_slice stops)
 {
     SK_ASSERT(!broker->attachment.id);
-    sk_buffer all = {0};
-    sk_value row;
-    if (sk_tree_get(&broker->held_back, topic, &row)) sk_buffer_append_slice(&all, row.bytes);
-    sk_buffer_append_slice(&all, stops);
-    sk_tree_put(&broker->held_back, topic, (sk_value){.bytes = sk_buffer_slice(&all)});
-    sk_buffer_deinit(&all);
+    sk_tree_put(&broker->held_back, topic, (sk_value){.bytes = stops});
 }
 
 void sk_mqtt_held_back_note_retained(sk_broker *broker, const sk_mqtt_message *message)

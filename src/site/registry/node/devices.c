@@ -194,9 +194,9 @@ static bool wants(void *owner, const sk_mqtt_message *message)
            (broker->env->level >= SK_LEVEL_6 && sk_fahrenheit_needs_log(broker->keyspace, message->topic));
 }
 
-void sk_devices_init(sk_devices *devices, sk_broker *broker)
+void sk_devices_init(sk_devices *devices, sk_broker *broker, const sk_cut_out_finder *cut_outs)
 {
-    *devices = (sk_devices){.broker = broker};
+    *devices = (sk_devices){.broker = broker, .cut_outs = cut_outs};
     sk_tree_init(&devices->notes, &devices->garbage);
     sk_tree_init(&devices->due, &devices->garbage);
     sk_tree_init(&devices->kept.rows, &devices->garbage);

@@ -4,6 +4,7 @@
 //   devices.c    the hooks; which messages need an entry; INFO and metrics
 //   login.h      who a device is, and which topics are its own
 //   kept.h       logins for a node that restarts while it is cut off
+//   guarded.h    the switches whose retained commands such a node holds back
 //   login_snapshots.h  keeps an ended login out when the only log is damaged
 //   presence.h   which changes of presence to log, and when
 //   wills.h      which connection with a shared login is a device's
@@ -16,7 +17,7 @@
 
 #include "site/registry/node/state.h"
 
-void sk_devices_init(sk_devices *devices, sk_broker *broker);
+void sk_devices_init(sk_devices *devices, sk_broker *broker, const sk_cut_out_finder *cut_outs);
 void sk_devices_start(sk_devices *devices);  // after the broker
 void sk_devices_deinit(sk_devices *devices); // after the broker
 void sk_devices_turn(sk_devices *devices);   // before the broker's

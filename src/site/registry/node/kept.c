@@ -6,7 +6,6 @@
 #include "site/broker/node/held_back.h"
 #include "site/broker/node/merged.h"
 #include "site/registry/state/entities.h"
-#include "site/registry/state/late_commands.h"
 #include "redis/mergespace/mergespace.h"
 #include "store/small_file.h"
 
@@ -105,29 +104,31 @@ static void write_rows(const sk_keyspace *keyspace, sk_buffer *out)
     sk_buffer_deinit(&fields);
 }
 
-static void write_switch(sk_buffer *out, sk_slice topic, sk_slice stops)
+static void write_topics(const sk_tree *topics, sk_buffer *out)
 {
-    sk_write_varint(out, sizeof SWITCH - 1 + topic.size);
-    sk_buffer_append_text(out, SWITCH);
-    sk_buffer_append_slice(out, topic);
-    sk_write_sized(out, stops);
+    sk_tree_cursor cursor;
+    sk_slice topic;
+    sk_tree_seek_at(&cursor, topics, 0);
+    for (sk_value stops; sk_tree_next(&cursor, &topic, &stops);) {
+        sk_write_varint(out, sizeof SWITCH - 1 + topic.size);
+        sk_buffer_append_text(out, SWITCH);
+        sk_buffer_append_slice(out, topic);
+        sk_write_sized(out, stops.bytes);
+    }
 }
 
-static void write_switches(const sk_broker *broker, sk_buffer *out)
+static void write_guarded(const sk_devices *devices, sk_buffer *out)
 {
-    const sk_keyspace *keyspace = broker->keyspace;
-    sk_buffer stops = {0};
-    sk_entity entity;
-    for (sk_slice id = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(RECORD, id), &id, NULL);) {
-        for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
-            sk_slice topic = entity.fields[SK_ENTITY_COMMAND];
-            if (!sk_mqtt_merged_space(broker, topic)) continue;
-            sk_buffer_clear(&stops);
-            sk_late_commands_list_stops(keyspace, id, key, &entity, &stops);
-            if (stops.size) write_switch(out, topic, sk_buffer_slice(&stops));
-        }
-    }
-    sk_buffer_deinit(&stops);
+    sk_tree_garbage garbage = {0};
+    sk_tree targets, topics;
+    sk_tree_init(&targets, &garbage);
+    sk_tree_init(&topics, &garbage);
+    devices->cut_outs->list(devices->broker->engines->spaces, &targets);
+    sk_guarded_topics(devices->broker, &targets, &topics);
+    write_topics(&topics, out);
+    sk_tree_drop(&targets);
+    sk_tree_drop(&topics);
+    sk_tree_garbage_deinit(&garbage);
 }
 
 static void encode(const sk_devices *devices, sk_buffer *out)
@@ -137,7 +138,7 @@ static void encode(const sk_devices *devices, sk_buffer *out)
     sk_write_u64(out, ahead ? devices->kept.position : devices->broker->home->applied);
     if (!ahead) {
         write_rows(devices->broker->keyspace, out);
-        write_switches(devices->broker, out);
+        write_guarded(devices, out);
         return;
     }
     sk_tree_cursor cursor;
@@ -147,8 +148,7 @@ static void encode(const sk_devices *devices, sk_buffer *out)
         sk_write_sized(out, id);
         sk_write_sized(out, row.bytes);
     }
-    sk_tree_seek_at(&cursor, &devices->broker->held_back, 0);
-    for (sk_value row; sk_tree_next(&cursor, &id, &row);) write_switch(out, id, row.bytes);
+    write_topics(&devices->broker->held_back, out);
 }
 
 void sk_kept_logins_write_anew(sk_devices *devices, sk_buffer *out)
@@ -176,14 +176,28 @@ static uint64_t content_of(const sk_broker *broker)
     return broker->keyspace->metadata.content[SK_TABLE_DEVICES] + broker->merged.layout;
 }
 
+static uint64_t hash_of_targets(const sk_devices *devices)
+{
+    sk_tree_garbage garbage = {0};
+    sk_tree targets;
+    sk_tree_init(&targets, &garbage);
+    devices->cut_outs->list(devices->broker->engines->spaces, &targets);
+    uint64_t hash = sk_tree_digest(&targets);
+    sk_tree_drop(&targets);
+    sk_tree_garbage_deinit(&garbage);
+    return hash;
+}
+
 sk_ns sk_kept_logins_deadline(const sk_devices *devices)
 {
     const sk_broker *broker = devices->broker;
     const sk_kept_logins *kept = &devices->kept;
     if (!broker->merged.spaces.size || kept->writing || (!kept->hash && !sk_devices_exist(devices))) return SK_NEVER;
     if (sk_mqtt_is_outdated(broker) || file_is_ahead(devices) || broker->env->stopping) return SK_NEVER;
-    if (kept->looked && kept->content == content_of(broker)) return SK_NEVER;
-    return broker->stopping && !kept->looked_last ? 0 : kept->look_at;
+    bool is_same = kept->looked && kept->content == content_of(broker);
+    if (is_same && kept->stamp == devices->cut_outs->stamp(broker->engines->spaces)) return SK_NEVER;
+    if (broker->stopping && !kept->looked_last) return 0;
+    return is_same && kept->list_at > kept->look_at ? kept->list_at : kept->look_at;
 }
 
 void sk_kept_logins_turn(sk_devices *devices)
@@ -195,10 +209,15 @@ void sk_kept_logins_turn(sk_devices *devices)
         sk_tree_drop(&kept->rows);
     }
     if (broker->env->now < sk_kept_logins_deadline(devices)) return;
+    uint64_t targets = hash_of_targets(devices);
+    kept->stamp = devices->cut_outs->stamp(broker->engines->spaces);
+    kept->list_at = broker->env->now + SK_S;
+    if (kept->looked && kept->content == content_of(broker) && kept->targets == targets) return; // rules have only run
     sk_buffer bytes = {0};
     encode(devices, &bytes);
     kept->looked = true;
     kept->looked_last = broker->stopping;
+    kept->targets = targets;
     kept->content = content_of(broker);
     uint64_t entities = sk_entities_count(broker->keyspace);
     kept->look_at = broker->env->now + (1 + bytes.size / BYTES_A_SECOND + entities / ENTITIES_A_SECOND) * SK_S;

@@ -2,8 +2,8 @@
 // been revoked since. So while a mergeable space has topics (site/broker/node/merged.h), each node keeps the logins in a file:
 //
 //   logins   magic, format version u32, cluster 16, position u64 in the default space; for each device with a login or
-//            a gateway its id and those fields (site/registry/state/record.h), both sized; for each switch in such a space
-//            "/" with its command topic, and its stops (site/broker/node/held_back.h), likewise; CRC-32C
+//            a gateway its id and those fields (site/registry/state/record.h), both sized; for each topic of guarded.h
+//            "/" with that topic, and its stops (site/broker/node/held_back.h), likewise; CRC-32C
 //
 // Of the file and the space, the one at the later position counts. An outdated space without a file has no devices.
 // The file is written only when a row has changed. It is looked at once a second, and a second more for each 256 KiB

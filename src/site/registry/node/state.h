@@ -3,6 +3,7 @@
 #define SK_SITE_REGISTRY_NODE_STATE_H
 
 #include "site/broker/node/state.h"
+#include "site/registry/node/guarded.h"
 #include "site/registry/state/table.h"
 #include "store/replace.h"
 
@@ -14,14 +15,17 @@ typedef struct sk_kept_logins {
     uint64_t position;      // until the space has got this far; then 0
     uint64_t hash, writing; // of the rows in the file, and of those on their way there; 0: none
     uint64_t content;       // the hash of the table and the spaces,
-    bool looked;            // if the file has been compared with that
+    uint64_t stamp;         // that of the rules,
+    uint64_t targets;       // and that of what they could cut out,
+    bool looked;            // if the file has been compared with those
     bool looked_last;       // since the node was told to stop
-    sk_ns look_at;
+    sk_ns look_at, list_at; // no comparison before the first, and none for the rules alone before the second
     sk_replacement file;
 } sk_kept_logins;
 
 typedef struct sk_devices {
     sk_broker *broker;
+    const sk_cut_out_finder *cut_outs;
     sk_kept_logins kept;
     uint64_t attachment; // of the broker, to which all below belongs
 
