@@ -182,7 +182,7 @@ enum sk_level_answer sk_level_need(sk_members *members, unsigned level, char *wh
     else
         (void)snprintf(why, why_size,
                        "TRYAGAIN" SK_PHRASE_NEEDS_LEVEL "%u, but node %u has not written that to its disk: "
-                       "certainly not applied",
+                       "certainly not applied, though the level will rise by itself once it has",
                        level, unpledged(members, level));
     return SK_LEVEL_REFUSED;
 }

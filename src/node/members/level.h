@@ -22,7 +22,8 @@ enum sk_level_answer { SK_LEVEL_REACHED, SK_LEVEL_WAIT, SK_LEVEL_REFUSED };
 enum { SK_LEVEL_WHY_MAX = 240 };
 
 // Begins to raise the level if it is lower. WAIT: ask again in a later turn, which will come; it lasts at most
-// request-timeout. REFUSED: `why` is an error reply that names the member in the way, and nothing was changed.
+// request-timeout. REFUSED: `why` is an error reply that names the member in the way. A pledge is never taken back, so
+// a rise that has begun goes on after a refusal.
 enum sk_level_answer sk_level_need(sk_members *members, unsigned level, char *why, size_t why_size);
 // The same for an ordinary command, which raises the level no further than SK_LEVEL_AUTOMATIC_MAX.
 enum sk_level_answer sk_level_admit(sk_members *members, unsigned level, char *why, size_t why_size);
