@@ -26,7 +26,9 @@ static value_use use_of_operand(const sk_expr *expr, bool is_right, value_use us
         // An arm with other labels is no fallback, and only `on ()` rules that out.
         bool is_union = expr->binary == SK_BINARY_OR && has_selector(expr->arguments[1], NULL) &&
                         (!expr->keeps || expr->grouping.count);
-        return (value_use){NULL, is_union && use.is_compared, use.is_counted, is_union || use.is_merged};
+        // A zero that is compared within its arm takes the place of no other count.
+        bool is_shared = is_union && use.is_compared;
+        return (value_use){NULL, is_shared, use.is_counted, is_shared || use.is_merged};
     }
     use.is_compared |= sk_binary_compares(expr->binary) && !expr->gives_bool;
     if (has_selector(expr->arguments[!is_right], NULL)) use.partner = expr->arguments[!is_right];
@@ -43,9 +45,9 @@ static value_use use_of_argument(sk_condition *condition, const sk_expr *call, c
         sk_buffer_append(&condition->counted, &argument, sizeof(sk_expr *));
         use.is_counted = true;
     }
-    bool adds_counts =
-        code == SK_FN_SUM && argument->kind == SK_EXPR_CALL && sk_function_counts_samples(argument->function->code);
-    use.is_merged |= sk_function_aggregates(code) && !adds_counts;
+    bool ignores_zero = (code == SK_FN_SUM || code == SK_FN_MAX) && argument->kind == SK_EXPR_CALL &&
+                        sk_function_counts_samples(argument->function->code);
+    use.is_merged |= sk_function_aggregates(code) && !ignores_zero;
     if (is_total || code == SK_FN_COUNT || code == SK_FN_GROUP)
         return (value_use){.is_counted = use.is_counted, .is_merged = use.is_merged};
     if (argument->range_ms && sk_function_measure(code) != SK_MEASURE_LEVEL) use.partner = NULL;
