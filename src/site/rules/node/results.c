@@ -4,8 +4,11 @@
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "promql/clashes.h"
+#include "site/rules/node/low_counts.h"
 #include "site/rules/node/unjudged.h"
 #include "site/rules/state/inherited.h"
+#include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 
 enum { RESULT_WORK = 64, BACKLOG_WAIT_MS = 5 * 60 * 1000 };
 // The group of rows whose labels were too long to store. Such a row ends last, unless another group gives it again.
@@ -188,6 +191,21 @@ static bool starts_by_old(const sk_result_diff *self, sk_result_doubts doubts, b
     return !ends && (doubts.flags & (is_given ? SK_DOUBT_OLD : SK_DOUBT_OLD | SK_DOUBT_WAS_OLD));
 }
 
+static sk_low_counts low_counts_of(sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+{
+    if (!(doubts.flags & SK_DOUBT_MISSING) || self->values->gaps.protects) return (sk_low_counts){0};
+    return sk_low_counts_behind(&self->low_counts, self->values, self->look, self->moment.group,
+                                sk_buffer_slice(&result->set));
+}
+
+// Whether the first word starts something that a dead sensor must not keep running. A siren must sound.
+static bool starts_machine(const sk_result_diff *self)
+{
+    const sk_rule *rule = self->look->rule;
+    return (self->values->gaps.only_starts || sk_rule_rests_stopped(rule)) &&
+           sk_start_waits(sk_look_site(self->look), rule, true, SK_STALE_FOR_GOOD_MS);
+}
+
 // The marks come before the result's own finding, so that no step sees the finding without them.
 static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
 {
@@ -205,6 +223,9 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     is_stale |= !is_fresh && starts_by_old(self, doubts, is_given, ends);
     result->is_old = (self->is_past || is_late || is_stale) && switches;
     if (result->is_old) (void)sk_findings_add(findings, keyspace_of(self), &mark);
+    // A count sinks when its sensor has died, and a safe word says what to do then.
+    if (is_given && self->look->rule->extras.safe.size && low_counts_of(self, result, doubts).need_the_dead)
+        is_live &= !starts_machine(self);
     // What the known inputs give is true. Otherwise one dead probe would blind a cut-out on the hottest of several.
     if ((ends && switches) || (is_given && !self->values->is_lasting && (is_live || !switches))) return;
     mark.bytes = sk_slice_text(is_given && is_live ? "live" : "");
@@ -252,11 +273,12 @@ static bool awaits_for(const sk_result_diff *self, sk_slice name)
     return self->results->for_ms && !sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, name);
 }
 
-// H5 of downtime.h. A result whose end is withheld has told of it already, and must not be renewed.
+// H5 of downtime.h. A result that has lapsed or run out has told of it already, and must not be renewed.
 static bool tells_death(const sk_result_diff *self, sk_ordered_key key, sk_slice set)
 {
     held_result *result;
-    if (sk_ordered_get(&self->results->held, key, &result, sizeof(held_result *)) && result->has_lapsed) return false;
+    bool is_held = sk_ordered_get(&self->results->held, key, &result, sizeof(held_result *));
+    if (is_held && (result->has_lapsed || result->has_run_out)) return false;
     return sk_rule_values_doubts(self->values, set).flags & SK_DOUBT_DIED;
 }
 
@@ -590,10 +612,23 @@ static bool may_end(const sk_result_diff *self, const held_result *result, sk_re
 // G3 of gaps.h. `cause` is that of the end which the result has for its device.
 static void mark_run_out(const sk_result_diff *self, held_result *result, enum sk_truth_cause cause)
 {
-    if (!self->values->runs_device || result->has_run_out) return;
+    if (result->has_run_out) return;
     result->has_run_out = true;
     sk_findings_change(self->look->findings, &(sk_finding){true, sk_buffer_slice(&result->name), sk_slice_text("late"),
                                                            .value = 1, .kind = SK_FOUND_STALE, .cause = cause});
+}
+
+// The site's own outage empties a window too, so a sensor first has its time to return.
+static bool is_missed(const sk_result_diff *self, sk_result_doubts doubts)
+{
+    return (doubts.flags & SK_DOUBT_MISSING) && (doubts.overdue_since_ms || !(self->trials & SK_TRIAL_OUTAGE));
+}
+
+// Further samples would only raise a low count. So if zero does not give the result, their lack hides nothing.
+static sk_result_doubts without_low_counts(const sk_result_diff *self, sk_low_counts counts, sk_result_doubts doubts)
+{
+    if (counts.alone_are_missing && (self->trials & SK_TRIAL_RUN_OUT)) doubts.flags &= ~(unsigned)SK_DOUBT_MISSING;
+    return doubts;
 }
 
 // One input's backlog may lead through times before another input has begun the result.
@@ -635,14 +670,20 @@ void sk_result_diff_end(sk_result_diff *self)
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);
-        bool ends = !awaits_present(self, result, doubts) && may_end(self, result, doubts);
+        bool is_given_by_zero = is_among(self, &results->run_out, result);
+        sk_low_counts counts = is_given_by_zero ? (sk_low_counts){0} : low_counts_of(self, result, doubts);
+        bool ends =
+            !awaits_present(self, result, doubts) && may_end(self, result, without_low_counts(self, counts, doubts));
         enum sk_truth_cause cause = ends && !result->has_run_out ? cause_of_end(self, result, doubts) : SK_BY_READING;
-        if (is_among(self, &results->run_out, result)) {
+        if (is_given_by_zero) {
             // A long window empties only after its sensor has been missed.
-            if (ends || (doubts.flags & SK_DOUBT_MISSING)) mark_run_out(self, result, cause);
+            if (self->values->runs_device && (ends || is_missed(self, doubts)))
+                mark_run_out(self, result, ends ? cause : SK_BY_GAP);
             // The rest of the query still ends such an alarm once its sensor is missing.
             if (result->has_run_out) result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
             ends = false;
+        } else if (!ends && counts.need_the_dead && !is_among(self, &results->filled, result) && starts_machine(self)) {
+            mark_run_out(self, result, SK_BY_GAP); // also without a trial, as for a rule that only switches
         }
         mark_doubts(self, result, doubts, ends);
         // A rise dips just before each reading. Only a longer lapse makes the condition's return a new beginning.
@@ -678,6 +719,7 @@ void sk_result_diff_end(sk_result_diff *self)
 
 void sk_result_diff_deinit(sk_result_diff *self)
 {
+    sk_ordered_clear(&self->low_counts);
     sk_buffer_deinit(&self->clashes);
     sk_buffer_deinit(&self->name);
     sk_buffer_deinit(&self->labels);

@@ -43,6 +43,7 @@ typedef struct sk_result_diff {
     sk_buffer clashes; // see promql/clashes.h
     bool is_cut;       // a result has found no room
     sk_buffer name, labels;
+    sk_ordered low_counts; // the index of low_counts.h
 } sk_result_diff;
 
 // The query gives this label set. Without `may_begin` that only keeps a result which holds already.
