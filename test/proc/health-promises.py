@@ -236,6 +236,18 @@ def power_cut():
         check("between {:%F %R} IST and {:%F %R} IST: readings".format(*period) in message.decode(), message)
 
 
+def first_one_back():
+    """It has not applied the log that has the site's connectors, and must not say that there are none."""
+    with Site(3, QUICK) as site, Hook() as hook:
+        site.notify("duty", "--to", hook.url("duty"))
+        site.holder("duty")
+        for number in 1, 2, 3:
+            site.kill(number)
+        site.start(1)
+        said = wait_for("it answers", lambda: "cannot be stored" in (said := site.skein("status", code=None)) and said, 90, 0.3)
+        check("reach nobody yet" not in said and "No backup yet" not in said, said)
+
+
 def idle_restart():
     with Site(1) as site:
         site.skein("rule", "add", "health", "--health", "--for", "100ms")
@@ -252,8 +264,9 @@ def idle_restart():
 
 
 def main():
-    parts = [one for one in (one_machine, three_machines, one_full_disk, power_cut, idle_restart) if one.__name__ in sys.argv[1:] or not sys.argv[1:]]
-    with concurrent.futures.ThreadPoolExecutor(5) as pool:
+    parts = [one for one in (one_machine, three_machines, one_full_disk, power_cut, first_one_back, idle_restart)
+             if one.__name__ in sys.argv[1:] or not sys.argv[1:]]
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
         list(pool.map(lambda part: part(), parts))
 
 

@@ -37,6 +37,14 @@ static void add(const connector_judgement *self, enum sk_promise_state state, co
     sk_promises_add(self->list, (sk_promise){state, name, title, text});
 }
 
+// A node that has just started may not have applied the entry that adds a connector, and cannot without a majority.
+static void add_lack(const connector_judgement *self, const char *name, const char *title, const char *text)
+{
+    bool is_known = !self->node->health.list->vitals.catching_up;
+    add(self, SK_PROMISE_NOTED, name, is_known ? title : "Backups and receivers are not judged yet",
+        is_known ? text : PRINT("The promise %s is judged once this node has caught up with the site", name));
+}
+
 static const sk_keyspace *system_keys(const sk_node *node)
 {
     return sk_catalogue_machine_keyspace(node->spaces.list[SK_SPACE_SYSTEM]->machine);
@@ -172,8 +180,8 @@ static void judge_backup(const connector_judgement *self)
     else if (self->waived & SK_WAIVED_BACKUP)
         add(self, SK_PROMISE_WAIVED, "backup", "", "The site makes no backups, and its owner knows");
     else
-        add(self, SK_PROMISE_NOTED, "backup", "No backup yet",
-            "The site makes no backups: see skein connector add NAME backup, or say skein promise waive backup");
+        add_lack(self, "backup", "No backup yet",
+                 "The site makes no backups: see skein connector add NAME backup, or say skein promise waive backup");
 }
 
 // The site does not retire on this evidence: a file cannot say that the successor still runs.
@@ -338,8 +346,8 @@ static void judge_delivery(const connector_judgement *self)
                   rules_named(self, found.first_cut_off, found.cut_off)));
     else if (is_waived) add(self, SK_PROMISE_WAIVED, name, "", "Not all alarms are sent, and the site's owner knows");
     else if (!self->receiver_count)
-        add(self, SK_PROMISE_NOTED, name, "Alarms reach nobody yet",
-            "Alarms are sent to nobody: see skein connector add NAME notify, or say skein promise waive delivery");
+        add_lack(self, name, "Alarms reach nobody yet",
+                 "Alarms are sent to nobody: see skein connector add NAME notify, or say skein promise waive delivery");
     else if (!found.has_health)
         add(self, SK_PROMISE_NOTED, name, "Nobody is told of the site's health",
             "No rule on health runs, so nobody is told of a broken promise, and heartbeats stop: see skein rule add "
