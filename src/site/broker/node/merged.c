@@ -11,7 +11,6 @@
 #include "site/broker/node/held_back.h"
 #include "site/broker/node/last_word.h"
 #include "site/broker/node/links.h"
-#include "site/broker/node/owed_will.h"
 #include "site/broker/node/replay.h"
 #include "site/broker/node/restate_retained.h"
 #include "site/broker/node/spool.h"
@@ -344,12 +343,6 @@ static bool knows_routes(const sk_broker *broker)
     return broker->attachment.id || broker->attachment.since;
 }
 
-static bool will_is_owed(sk_broker *broker, sk_space *space, sk_slice topic)
-{
-    sk_slice copy = sk_mergespace_register(space->machine, sk_slice_text(LINKS)).value;
-    return sk_mqtt_will_is_owed(broker, topic, knows_routes(broker) ? NULL : &copy);
-}
-
 void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_message message)
 {
     sk_mqtt_connection *from = spec.from;
@@ -364,8 +357,6 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_
     uint64_t deadline_ms = message.expires_ms ? wall_ms + sk_minus(message.expires_ms, now_ms) : 0;
     sk_mqtt_message sent = message;
     sent.expires_ms = sk_mqtt_expiry_to_send(broker, deadline_ms);
-    bool is_owed = spec.will.size && will_is_owed(broker, space, message.topic);
-    if (is_owed) sent.heard = 0;
     sk_buffer bytes = {0};
     sk_mqtt_message_write(&bytes, &sent);
     bool wanted = sk_mqtt_spool_wants(broker, &message);
@@ -375,7 +366,7 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_write_spec spec, sk_mqtt_
     else wanted |= follow_copied_links(broker, from, space, &message);
     sk_mqtt_unrouted_sort_out(broker, 0);
     if (wanted) sk_mqtt_spool_add(broker, spec, sk_buffer_slice(&bytes));
-    else if (message.qos || is_owed) sk_mqtt_unrouted_add(broker, spec, sk_buffer_slice(&bytes));
+    else if (message.qos) sk_mqtt_unrouted_add(broker, spec, sk_buffer_slice(&bytes));
     if (message.retain) {
         sent.heard = broker->totals.sequence; // no link follows this copy, but on_replaced goes by it
         if (from) sk_mqtt_last_word_note(from, &sent);

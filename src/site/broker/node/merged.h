@@ -14,7 +14,6 @@
 //   added_subscriptions.h  what they subscribe to there
 //   restate_retained.h     a retained message that has lost by the time it is logged
 //   last_word.h            a retained will that has won although its client is back
-//   owed_will.h            a will whose series lie in a space that is out of reach
 //   passed.h               a command that a cut-out has passed; held_back.h, while this node cannot know of one
 //   pace.h                 more than the queues can hold
 //   expiry.h               a message that has waited through an outage

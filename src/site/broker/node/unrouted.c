@@ -11,8 +11,7 @@ static void spool_if_room(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice m
     sk_mqtt_unrouted *unrouted = &broker->unrouted;
     sk_mergespace_facts facts = sk_mergespace_facts_of(spec.space->machine);
     uint64_t bound = facts.bytes_max ? facts.bytes_max : UNBOUNDED_BYTES, size = message.size + KEY_BYTES;
-    uint64_t share = spec.will.size ? bound / 4 : bound / 8;
-    if (unrouted->spooled_bytes + size > share || (facts.bytes_max && facts.bytes + size > bound / 2)) return;
+    if (unrouted->spooled_bytes + size > bound / 8 || (facts.bytes_max && facts.bytes + size > bound / 2)) return;
     unrouted->spooled_bytes += size;
     sk_mqtt_spool_add(broker, spec, message);
 }

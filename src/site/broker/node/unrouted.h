@@ -4,9 +4,6 @@
 // An attached node keeps them in memory until a read has shown that it knows all routes. They go to the spool if one
 // turns out to want them, or if the node is detached first. A detached node spools them at once, but gives them
 // only an eighth of the space, so that they do not keep wanted messages out.
-//
-// Owed wills (owed_will.h) come this way too, and wills have a further eighth. They need a bound, since a publisher whose
-// link is out of reach is disconnected, and leaves one every few seconds.
 #ifndef SK_SITE_BROKER_NODE_UNROUTED_H
 #define SK_SITE_BROKER_NODE_UNROUTED_H
 
