@@ -260,6 +260,11 @@ static uint64_t whole_wait_ms(const sk_rule_gaps *gaps, const sk_look *look, con
     return longest_look_back_ms(gaps->condition, level_ms_max);
 }
 
+bool sk_gaps_are_waited_out(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule)
+{
+    return whole_wait_ms(gaps, look, rule) != 0;
+}
+
 enum sk_gap_trial sk_gap_trial_of(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
                                   const sk_watched_input *input)
 {

@@ -348,6 +348,66 @@ void sk_downtime_share_gap(const sk_downtime *self, const sk_input_survey *surve
     stored->counts_from = is_guessed(self->look, gap.to_ms) ? stored->read_from : (int64_t)start_ms - stored->lag_ms;
 }
 
+// ---- Results that rest on a meter's use (B6 of bridges.h) ----
+
+// How much the window that ends at `end_ms` lacks by the meter's pauses around outages. The last return was at `back_ms`.
+// Of a pause that goes on, or has more uptime than `patience_ms`, only the downtime counts.
+static uint64_t lacking_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms, uint64_t usual_ms,
+                           uint64_t patience_ms)
+{
+    uint64_t sum_ms = 0, back_ms = self->back_ms;
+    for (int i = 0; i < PAUSES_MAX && back_ms; i++) {
+        sk_time_period pause = pause_at(series, lag_ms, back_ms);
+        if (!pause.from_ms) break;
+        uint64_t length_ms = sk_minus(sk_min(pause.to_ms, self->end_ms), pause.from_ms);
+        uint64_t down_ms = site_listening(self->look, pause.from_ms, pause.from_ms + length_ms, 0).down_ms;
+        bool is_left_out = pause.to_ms <= self->end_ms && sk_minus(length_ms, down_ms) <= patience_ms;
+        if (sk_minus(self->end_ms, is_left_out ? pause.to_ms : back_ms) >= self->span_ms + sum_ms) break;
+        sum_ms += sk_rule_later(down_ms, is_left_out ? sk_minus(length_ms, usual_ms) : 0);
+        back_ms = return_before(self->look, pause.from_ms, back_ms);
+    }
+    return sum_ms;
+}
+
+bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
+                              sk_meter_bridge *out)
+{
+    sk_series_store room;
+    sk_series series;
+    uint64_t span_ms = (uint64_t)selector->expr->range_ms, now_ms = look->wall_ms;
+    if (selector->measure != SK_MEASURE_DIFFERENCE || selector->lack > SK_LACK_ON_ONE_SIDE ||
+        selector->look_back_ms != span_ms || selector->expr->at || !look->hearing.is_level_6)
+        return false;
+    sk_listening listening = site_listening(look, 0, now_ms, span_ms + CONNECT_MS + 2 * (uint64_t)SENSOR_HOLD_MS);
+    bool is_unmeasured = sk_downtime_is_unmeasured(look); // H4
+    if (!is_unmeasured && (!listening.down_ms || is_negligible(look, listening, span_ms))) return false;
+    if (!sk_look_series(look, input, &room, &series)) return false;
+
+    sk_downtime window = {look, selector, now_ms, span_ms, .back_ms = listening.back_ms};
+    if (is_unmeasured) window.back_ms = look->hearing.since_ms;
+    sk_time_period pause = pause_at(&series, input->lag_ms, window.back_ms);
+    if (!pause.from_ms) return false;
+    uint64_t usual_ms = sk_usual_interval_ms(look->rule, &series), hold_ms = sk_min(usual_ms / 2 * 5, SENSOR_HOLD_MS);
+    sk_listening silence = site_listening(look, pause.from_ms, sk_min(pause.to_ms, now_ms), 0);
+    bool is_awaited;
+    if (pause.to_ms > now_ms) {
+        uint64_t silent_ms = silence.first_ms + sk_min(silence.between_ms, now_ms) + sk_minus(now_ms, window.back_ms);
+        is_awaited = silent_ms < CONNECT_MS + hold_ms;
+    } else { // a short window has only the step across the outage, until the second reading
+        bool is_spoilt = silence.down_ms > usual_ms / SK_LOOK_BACK_PARTS || is_guessed(look, pause.to_ms);
+        is_awaited = is_spoilt && span_ms <= hold_ms && now_ms < pause.to_ms + hold_ms &&
+                     pause_at(&series, input->lag_ms, pause.to_ms + 1).to_ms > now_ms;
+    }
+    if (is_awaited || is_unmeasured) {
+        window.end_ms = pause.from_ms;
+        window.back_ms = return_before(look, pause.from_ms, window.back_ms);
+    }
+    uint64_t patience_ms = input->verdict.holds_on ? CONNECT_MS + hold_ms : UINT64_MAX; // it may have rested
+    *out = (sk_meter_bridge){sk_minus(now_ms, window.end_ms),
+                             lacking_ms(&window, &series, input->lag_ms, usual_ms, patience_ms)};
+    return out->lag_ms || out->skipped_ms;
+}
+
 // ---- Other windows ----
 
 void sk_downtime_adjust(const sk_downtime *self, const sk_input_survey *survey, int64_t newest,

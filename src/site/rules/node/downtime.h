@@ -59,6 +59,15 @@ bool sk_downtime_is_too_soon(const sk_downtime *downtime, const sk_watched_input
 void sk_downtime_share_gap(const sk_downtime *downtime, const sk_input_survey *survey, sk_time_period gap,
                            bool takes_share, sk_promql_stored *stored);
 
+// B6 of bridges.h: by how much a meter's window ends earlier, and is longer.
+typedef struct sk_meter_bridge {
+    uint64_t lag_ms, skipped_ms;
+} sk_meter_bridge;
+
+// For the present, and an input of that selector. False: it is no such meter, or its window lacks nothing.
+bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
+                              sk_meter_bridge *out);
+
 // Sets how the trial reads any other series. `newest` is its last sample's own time.
 void sk_downtime_adjust(const sk_downtime *downtime, const sk_input_survey *survey, int64_t newest,
                         sk_promql_stored *stored);

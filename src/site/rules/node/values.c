@@ -69,6 +69,14 @@ static sk_ordered_key gap_key(const sk_rule_values *self, const sk_downtime *dow
     return SK_ORDERED_KEY(downtime->span_ms, is_tried, sk_label_choice_hash(&self->condition->meeting, set));
 }
 
+// B6 of bridges.h. Meters that are weighed against each other have one key.
+static sk_ordered_key meter_key(const sk_rule_values *self, size_t selector, sk_slice series, sk_slice set)
+{
+    const sk_condition_selector *one = &self->condition->selectors[selector];
+    if (one->lack != SK_LACK_ON_ONE_SIDE) return gapped_key(series, selector);
+    return SK_ORDERED_KEY(one->look_back_ms, sk_label_choice_hash(&self->condition->meeting, set), true);
+}
+
 // ---- The source ----
 
 static void choose(sk_promql_source *base, const void *expr)
@@ -136,7 +144,13 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
             sk_promql_stored_carry(&out->stored);
             out->stored.every_ms = (uint32_t)pauses.every_ms;
         }
-        if (out->labels.size && (self->trials & SK_TRIAL_OUTAGE)) {
+        sk_meter_bridge bridge;
+        if (self->meter_bridges.tree.count && out->labels.size &&
+            sk_ordered_get(&self->meter_bridges, meter_key(self, self->selector, out->stored.key, out->labels), &bridge,
+                           sizeof bridge)) {
+            out->stored.lag_ms += (int64_t)bridge.lag_ms;
+            out->stored.skipped_ms = (int64_t)bridge.skipped_ms;
+        } else if (out->labels.size && (self->trials & SK_TRIAL_OUTAGE)) {
             const sk_downtime *downtime = downtime_at(self, self->selector);
             if (is_weighed(downtime)) share_gap(self, downtime, out->labels, &out->stored);
             else if (self->trial == SK_TRIAL_OUTAGE)
@@ -540,6 +554,28 @@ static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_rule
     if (self->trial == SK_TRIAL_PRESENT) sk_ordered_put(&self->flat, series_key(input->key), &present, sizeof present);
 }
 
+// B6 of bridges.h. Of meters with one key, the one that is awaited longest decides, and then the one that lacks most.
+static void try_meter_bridge(sk_rule_values *self, const sk_look *look, const sk_rule *rule,
+                             const sk_watched_input *input)
+{
+    sk_meter_bridge bridge, other;
+    if (!self->has_results || self->replays || input->is_idle || !sk_gaps_are_waited_out(&self->gaps, look, rule) ||
+        !sk_downtime_bridge_meter(look, &self->condition->selectors[input->selector], input, &bridge))
+        return;
+    // The trial makes each dip repeat a cut-out's stop. That is not needed for an ordinary loss (E2 of state/evidence.h),
+    // nor while it waits for a whole window anyway.
+    uint64_t span_ms = self->condition->selectors[input->selector].look_back_ms;
+    bool is_ordinary = !bridge.lag_ms && bridge.skipped_ms <= span_ms / SK_LOOK_BACK_PARTS;
+    if (self->gaps.protects && (is_ordinary || input->evidence.whole_ms > sk_input_own_time(input, look->wall_ms)))
+        return;
+    self->trials |= SK_TRIAL_BRIDGED;
+    if (self->trial != SK_TRIAL_BRIDGED) return;
+    sk_ordered_key key = meter_key(self, input->selector, input->key, input->labels);
+    if (!sk_ordered_get(&self->meter_bridges, key, &other, sizeof other) || bridge.lag_ms > other.lag_ms ||
+        (bridge.lag_ms == other.lag_ms && bridge.skipped_ms > other.skipped_ms))
+        sk_ordered_put(&self->meter_bridges, key, &bridge, sizeof bridge);
+}
+
 // B3 of bridges.h. The evaluation before this one must have been without the gap too. A siren must sound.
 static void note_absence(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
 {
@@ -638,6 +674,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
+    sk_ordered_clear(&self->meter_bridges);
     try_downtime(self, look, self->replays ? moment.time : look->wall_ms);
     try_run_out(self, look, rule);
     sk_tree_cursor cursor;
@@ -654,6 +691,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         note_resumption(self, input);
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
+        try_meter_bridge(self, look, rule, input);
         note_absence(self, look, rule, input);
         if (self->trials & SK_TRIAL_OUTAGE) note_downtime(self, look, input);
         if (input->is_outdated) try_recent(self, input, size);
@@ -670,5 +708,6 @@ void sk_rule_values_clear(sk_rule_values *self)
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
     sk_ordered_clear(&self->common_gaps);
+    sk_ordered_clear(&self->meter_bridges);
     sk_buffer_deinit(&self->bridges.presence);
 }

@@ -66,6 +66,7 @@ typedef struct sk_rule_values {
     sk_bridges bridges;
     sk_group_reports reports; // a trial has those of the gathering before it
     sk_ordered common_gaps;   // likewise; the gaps of H9 of downtime.h, by gap_key
+    sk_ordered meter_bridges; // B6 of bridges.h, by meter_key
 } sk_rule_values;
 
 // Takes the group's values at the moment. `survey` may be NULL for a momentary condition.
