@@ -4,36 +4,11 @@
 #include "site/broker/node/items.h"
 #include "site/broker/node/sender.h"
 #include "site/registry/state/output_rows.h"
-#include "test/support/mqtt_site.h"
+#include "test/support/heater_site.h"
 
-#define SWITCH "DEVICE ENTITY heater switch TYPE state COMMAND edge/heater "
-#define OFF    "DEVICE DESIRE heater '{\"switch\":\"off\"}'"
+#define OFF "DEVICE DESIRE heater '{\"switch\":\"off\"}'"
 
 enum { NO_BATTERY_MS = -3600000 };
-
-static site *s;
-static device *heater, *panel;
-static char heard[64];
-
-static void order(const char *line)
-{
-    connection owner = {0};
-    group_connect(&s->g, 1, &owner);
-    const char *reply = group_ask(&s->g, 1, &owner, line);
-    if (reply[0] == '-') fail_msg("%s: %s", line, reply);
-    group_disconnect(&s->g, 1, &owner);
-}
-
-static void pass_seconds(int seconds)
-{
-    run_site(s, (sk_ns)seconds * SK_S);
-}
-
-static void hear(device *self, const sk_mqtt_publish *message)
-{
-    size_t size = strlen(heard);
-    snprintf(heard + size, sizeof heard - size, "%.*s ", (int)message->payload.size, message->payload.data);
-}
 
 static void say(device *who, const char *payload)
 {
@@ -42,46 +17,11 @@ static void say(device *who, const char *payload)
     UNTIL(s, who->pubacks > before);
 }
 
-static enum post cut_off_3(group *g, const letter *l)
-{
-    return l->from == 3 || l->to == 3 ? POST_LOSE : POST_DELIVER;
-}
-
-static void open_at(uint16_t level)
-{
-    s = open_site_at(8, level);
-    heater = &s->devices[0];
-    panel = &s->devices[1];
-    *heard = 0;
-    order("SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes");
-    order("DEVICE ADD heater");
-    order(SWITCH "SEND on ON SEND off OFF");
-    join(s, heater, 1, true, 0);
-    subscribe(s, heater, "edge/heater", 1, 0);
-    heater->hear = hear;
-    pass_seconds(1);
-}
-
-static void cut(void)
-{
-    s->g.post = cut_off_3;
-    pass_seconds(6);
-    join(s, panel, 3, false, 0);
-}
-
 static void begin_at(uint16_t level)
 {
     open_at(level);
     cut();
     say(panel, "ON");
-}
-
-static void heal(void)
-{
-    pass_seconds(1);
-    s->g.post = NULL;
-    UNTIL(s, !node_of(s, 3)->broker.spool.messages.count);
-    pass_seconds(1);
 }
 
 static void end_with(const char *expected)
@@ -173,15 +113,6 @@ static void level_5_repeats_nothing(void **state)
     end_with("OFF ON ");
 }
 
-static void restart_3(int64_t wall_error_ms)
-{
-    drop(s, panel);
-    group_stop(&s->g, 3);
-    s->g.nodes[3].wall_error_ms = wall_error_ms;
-    group_start(&s->g, 3);
-    cut();
-}
-
 static void a_start_after_a_lone_restart_stands(void **state)
 {
     open_at(0);
@@ -248,23 +179,6 @@ static void begin_reporting(const char *state)
     pass_seconds(1);
     report(sk_slice_text(state));
     cut();
-}
-
-static void cut_out_with(const char *word, const char *terms)
-{
-    char line[160];
-    snprintf(line, sizeof line,
-             "RULE CREATE hot WHEN 'casing > 50' DESIRE heater '{\"switch\":\"%s\"}' {} SWITCHONLY %s", word, terms);
-    order("TS.CREATE casing LABELS __name__ casing");
-    order(line);
-    order("TS.ADD casing * 95");
-    UNTIL(s, *heard);
-    pass_seconds(6);
-}
-
-static void cut_out(const char *word)
-{
-    cut_out_with(word, "SEVERITY critical");
 }
 
 static void a_start_by_hand_stands(void **state)
@@ -490,18 +404,35 @@ static void an_imported_start_is_older_than_the_cut_out(void **state)
     end_with("OFF ");
 }
 
-#define SECOND "DEVICE ENTITY heater pump TYPE state COMMAND edge/heater SEND on ON2 SEND off OFF2"
+static void an_imported_queue_ends_on_the_stop(void **state)
+{
+    for (int is_cut_out = 0; is_cut_out < 2; is_cut_out++) {
+        open_at(0);
+        if (is_cut_out) cut_out("off");
+        else order(OFF);
+        pass_seconds(1);
+        drop(s, heater);
+        *heard = 0;
+        // A PUBLISH of QoS 1 and one of QoS 2.
+        order("MQTT RESTORE \"\\x32\\x12\\x00\\x0bedge/heater\\x00\\x01\\x00ON"
+              "\\x34\\x12\\x00\\x0bedge/heater\\x00\\x02\\x00go\" SESSION device2 3600");
+        s->devices[2].hear = hear;
+        join(s, &s->devices[2], 1, true, 1);
+        end_with(is_cut_out ? "ON OFF go OFF " : "ON go ");
+    }
+}
 
-static void only_another_switchs_command_is_delivered(void **state)
+static void only_another_switchs_stop_is_delivered(void **state)
 {
     static const struct {
         const char *entity, *retained, *expected;
     } cases[] = {
-        {SECOND, "ON2", "ON2 OFF "},
+        {SECOND, "ON2", "OFF "}, // it may be a master switch
+        {"DEVICE ENTITY heater pump TYPE state COMMAND edge/heater SEND on PUSH SEND off PUSH", "PUSH", "OFF "},
         {SECOND, "OFF2", "OFF2 OFF "},
         {SECOND, "OFF", "OFF "},
         {SECOND, "ON2,ON", "OFF "},
-        {"DEVICE ENTITY heater pump TYPE state COMMAND edge/pump SEND on ON2 SEND off OFF2", "ON2", "OFF "},
+        {"DEVICE ENTITY heater pump TYPE state COMMAND edge/pump SEND on ON2 SEND off OFF2", "OFF2", "OFF "},
         {"DEVICE ENTITY heater alias TYPE state COMMAND edge/heater SEND on ON SEND off OFF", "ON", "OFF "},
         {"DEVICE ENTITY heater button COMMAND edge/heater SEND press TOGGLE", "TOGGLE", "OFF "},
     };
@@ -515,7 +446,7 @@ static void only_another_switchs_command_is_delivered(void **state)
 
 static void a_part_of_the_appliance_is_no_other_switch(void **state)
 {
-    retain_and_cut_out("full");
+    retain_and_cut_out("dark");
     order(SWITCH "COMPONENT light NAME light SEND on ON SEND off OFF");
     order("DEVICE ENTITY heater switch_brightness COMPONENT light NAME brightness COMMAND edge/heater "
           "SEND 255 full SEND 0 dark");
@@ -568,7 +499,7 @@ static void a_resumed_session_gets_what_its_subscription_got(void **state)
     for (int i = 0; i < 4; i++) {
         bool is_for_pump = i & 1;
         uint16_t window = i >= 2;
-        retain_and_cut_out(is_for_pump ? "ON2" : "go");
+        retain_and_cut_out(is_for_pump ? "OFF2" : "go");
         order(SECOND);
         join(s, heater, 1, true, window);
         heater->mute = true;
@@ -577,7 +508,7 @@ static void a_resumed_session_gets_what_its_subscription_got(void **state)
         *heard = 0;
         heater->mute = false;
         join(s, heater, 1, true, window);
-        end_with(is_for_pump ? "ON2 OFF " : "OFF ");
+        end_with(is_for_pump ? "OFF2 OFF " : "OFF ");
     }
 }
 
@@ -598,11 +529,11 @@ static void a_subscriptions_stop_is_flagged_as_retained(void **state)
 }
 
 // A client may hold a message of QoS 2 back until its release, so a stop of QoS 1 would overtake it.
-static void a_resumed_stop_has_the_qos_of_its_start(void **state)
+static void a_resumed_stop_has_the_qos_of_its_message(void **state)
 {
     open_at(0);
     order(SECOND);
-    order("MQTT PUBLISH edge/heater ON2 QOS 2 RETAIN");
+    order("MQTT PUBLISH edge/heater OFF2 QOS 2 RETAIN");
     cut_out("off");
     join(s, heater, 1, true, 0);
     heater->mute = true;
@@ -612,7 +543,7 @@ static void a_resumed_stop_has_the_qos_of_its_start(void **state)
     heater->mute = false;
     heater->hear = hear_flags;
     join(s, heater, 1, true, 0);
-    end_with("OFF qos2-retained "); // it knows the start by its id
+    end_with("OFF qos2-retained "); // it knows the message by its id
 }
 
 static void the_stop_passes_other_retained_messages(void **state)
@@ -642,7 +573,7 @@ static void each_channel_of_a_topic_gets_its_stop(void **state)
 static void a_full_queue_takes_the_stop(void **state)
 {
     static const char ballast[PAYLOAD_MAX];
-    retain_and_cut_out("ON2");
+    retain_and_cut_out("OFF2");
     order(SECOND);
     join(s, heater, 1, false, 1);
     join(s, panel, 1, false, 0);
@@ -663,7 +594,7 @@ static void a_full_queue_takes_the_stop(void **state)
     heater->mute = false;
     sk_mqtt_put_ack(&heater->c.input, SK_MQTT_5, SK_MQTT_PUBACK, sk_mqtt_inflight(sender, 0)->id, SK_MQTT_SUCCESS);
     pass_seconds(5);
-    assert_memory_equal(heard, "ON2 OFF ", 8);
+    assert_memory_equal(heard, "OFF2 OFF ", 9);
     close_site(s);
 }
 
@@ -752,13 +683,14 @@ int main(void)
         cmocka_unit_test(a_retained_start_yields_at_each_subscription),
         cmocka_unit_test(a_reconnecting_device_is_not_pulsed),
         cmocka_unit_test(an_imported_start_is_older_than_the_cut_out),
-        cmocka_unit_test(only_another_switchs_command_is_delivered),
+        cmocka_unit_test(an_imported_queue_ends_on_the_stop),
+        cmocka_unit_test(only_another_switchs_stop_is_delivered),
         cmocka_unit_test(a_part_of_the_appliance_is_no_other_switch),
         cmocka_unit_test(another_devices_stop_is_delivered),
         cmocka_unit_test(a_window_of_one_loses_no_stop),
         cmocka_unit_test(a_resumed_session_gets_what_its_subscription_got),
         cmocka_unit_test(a_subscriptions_stop_is_flagged_as_retained),
-        cmocka_unit_test(a_resumed_stop_has_the_qos_of_its_start),
+        cmocka_unit_test(a_resumed_stop_has_the_qos_of_its_message),
         cmocka_unit_test(the_stop_passes_other_retained_messages),
         cmocka_unit_test(each_channel_of_a_topic_gets_its_stop),
         cmocka_unit_test(a_full_queue_takes_the_stop),

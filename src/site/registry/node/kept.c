@@ -3,15 +3,18 @@
 #include "base/crc.h"
 #include "base/error.h"
 #include "base/hash.h"
+#include "site/broker/node/held_back.h"
 #include "site/broker/node/merged.h"
+#include "site/registry/state/entities.h"
 #include "redis/mergespace/mergespace.h"
 #include "store/small_file.h"
 
 #define FILE_NAME "logins"
 #define MAGIC     "SKEINLI\n"
+#define SWITCH    "/" // no id begins so, and older programs pass such a row over
 
 enum { VERSION = 1, OWNER_SIZE = 8 + 4 + SK_CLUSTER_ID_SIZE, HEAD_SIZE = OWNER_SIZE + 8, CRC_SIZE = 4 };
-enum { FILE_SIZE_MAX = 1 << 30, BYTES_A_SECOND = 256 * 1024 };
+enum { FILE_SIZE_MAX = 1 << 30, BYTES_A_SECOND = 256 * 1024, ENTITIES_A_SECOND = 16 * 1024 };
 
 static void write_owner(const sk_devices *devices, sk_buffer *out)
 {
@@ -57,7 +60,9 @@ static bool decode(sk_devices *devices, sk_slice file)
     devices->kept.hash = hash_of_rows(rows.data, rows.size);
     for (sk_reader reader = sk_reader_make(rows); !reader.bad && sk_reader_left(&reader);) {
         sk_slice id = sk_read_sized(&reader), fields = sk_read_sized(&reader);
-        if (!reader.bad && sk_device_is_word(id)) sk_tree_put(&devices->kept.rows, id, (sk_value){.bytes = fields});
+        if (reader.bad) break;
+        if (sk_device_is_word(id)) sk_tree_put(&devices->kept.rows, id, (sk_value){.bytes = fields});
+        else if (sk_text_take(&id, SWITCH)) sk_mqtt_hold_back(devices->broker, id, fields);
     }
     return true;
 }
@@ -99,6 +104,33 @@ static void write_rows(const sk_keyspace *keyspace, sk_buffer *out)
     sk_buffer_deinit(&fields);
 }
 
+static void write_topics(const sk_tree *topics, sk_buffer *out)
+{
+    sk_tree_cursor cursor;
+    sk_slice topic;
+    sk_tree_seek_at(&cursor, topics, 0);
+    for (sk_value stops; sk_tree_next(&cursor, &topic, &stops);) {
+        sk_write_varint(out, sizeof SWITCH - 1 + topic.size);
+        sk_buffer_append_text(out, SWITCH);
+        sk_buffer_append_slice(out, topic);
+        sk_write_sized(out, stops.bytes);
+    }
+}
+
+static void write_guarded(const sk_devices *devices, sk_buffer *out)
+{
+    sk_tree_garbage garbage = {0};
+    sk_tree targets, topics;
+    sk_tree_init(&targets, &garbage);
+    sk_tree_init(&topics, &garbage);
+    devices->cut_outs->list(devices->broker->engines->spaces, &targets);
+    sk_guarded_topics(devices->broker, &targets, &topics);
+    write_topics(&topics, out);
+    sk_tree_drop(&targets);
+    sk_tree_drop(&topics);
+    sk_tree_garbage_deinit(&garbage);
+}
+
 static void encode(const sk_devices *devices, sk_buffer *out)
 {
     bool ahead = file_is_ahead(devices);
@@ -106,6 +138,7 @@ static void encode(const sk_devices *devices, sk_buffer *out)
     sk_write_u64(out, ahead ? devices->kept.position : devices->broker->home->applied);
     if (!ahead) {
         write_rows(devices->broker->keyspace, out);
+        write_guarded(devices, out);
         return;
     }
     sk_tree_cursor cursor;
@@ -115,6 +148,7 @@ static void encode(const sk_devices *devices, sk_buffer *out)
         sk_write_sized(out, id);
         sk_write_sized(out, row.bytes);
     }
+    write_topics(&devices->broker->held_back, out);
 }
 
 void sk_kept_logins_write_anew(sk_devices *devices, sk_buffer *out)
@@ -136,14 +170,34 @@ static void on_written(sk_replacement *file, int error)
     sk_buffer_deinit(&file->bytes);
 }
 
+// A new space may take the topics of switches that exist.
+static uint64_t content_of(const sk_broker *broker)
+{
+    return broker->keyspace->metadata.content[SK_TABLE_DEVICES] + broker->merged.layout;
+}
+
+static uint64_t hash_of_targets(const sk_devices *devices)
+{
+    sk_tree_garbage garbage = {0};
+    sk_tree targets;
+    sk_tree_init(&targets, &garbage);
+    devices->cut_outs->list(devices->broker->engines->spaces, &targets);
+    uint64_t hash = sk_tree_digest(&targets);
+    sk_tree_drop(&targets);
+    sk_tree_garbage_deinit(&garbage);
+    return hash;
+}
+
 sk_ns sk_kept_logins_deadline(const sk_devices *devices)
 {
     const sk_broker *broker = devices->broker;
     const sk_kept_logins *kept = &devices->kept;
     if (!broker->merged.spaces.size || kept->writing || (!kept->hash && !sk_devices_exist(devices))) return SK_NEVER;
     if (sk_mqtt_is_outdated(broker) || file_is_ahead(devices) || broker->env->stopping) return SK_NEVER;
-    if (kept->looked && kept->content == broker->keyspace->metadata.content[SK_TABLE_DEVICES]) return SK_NEVER;
-    return broker->stopping && !kept->looked_last ? 0 : kept->look_at;
+    bool is_same = kept->looked && kept->content == content_of(broker);
+    if (is_same && kept->stamp == devices->cut_outs->stamp(broker->engines->spaces)) return SK_NEVER;
+    if (broker->stopping && !kept->looked_last) return 0;
+    return is_same && kept->list_at > kept->look_at ? kept->list_at : kept->look_at;
 }
 
 void sk_kept_logins_turn(sk_devices *devices)
@@ -155,12 +209,18 @@ void sk_kept_logins_turn(sk_devices *devices)
         sk_tree_drop(&kept->rows);
     }
     if (broker->env->now < sk_kept_logins_deadline(devices)) return;
+    uint64_t targets = hash_of_targets(devices);
+    kept->stamp = devices->cut_outs->stamp(broker->engines->spaces);
+    kept->list_at = broker->env->now + SK_S;
+    if (kept->looked && kept->content == content_of(broker) && kept->targets == targets) return; // rules have only run
     sk_buffer bytes = {0};
     encode(devices, &bytes);
     kept->looked = true;
     kept->looked_last = broker->stopping;
-    kept->content = broker->keyspace->metadata.content[SK_TABLE_DEVICES];
-    kept->look_at = broker->env->now + (1 + bytes.size / BYTES_A_SECOND) * SK_S;
+    kept->targets = targets;
+    kept->content = content_of(broker);
+    uint64_t entities = sk_entities_count(broker->keyspace);
+    kept->look_at = broker->env->now + (1 + bytes.size / BYTES_A_SECOND + entities / ENTITIES_A_SECOND) * SK_S;
     uint64_t hash = hash_of_rows(bytes.data + HEAD_SIZE, bytes.size - HEAD_SIZE);
     if (hash == kept->hash) {
         sk_buffer_deinit(&bytes);
