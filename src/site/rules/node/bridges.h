@@ -24,7 +24,8 @@
 //       That is about the window, whatever is taken from it. When a `rate` falls to 0 is up to promql/rest.h.
 //   B6  An outage of the site takes from a meter's use, which is no value that could hold. So for B1 its window is made
 //       longer by what it lacks, and is read as it was at the last reading while the meter is awaited (downtime.h). Meters
-//       that are weighed against each other get the same window. A rule with B2 has no such trial.
+//       that are weighed against each other get the same window. A rule with B2 has no such trial. Nor has a window of more
+//       than an hour: if the meter has counted through the outage, ordinary use may keep a result up for a whole window.
 #ifndef SK_SITE_RULES_NODE_BRIDGES_H
 #define SK_SITE_RULES_NODE_BRIDGES_H
 

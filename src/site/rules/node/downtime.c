@@ -13,6 +13,7 @@ enum {
     EDGE_MS = 10 * 1000,               // by so much the ends of a recorded outage may be off
     HEARTBEAT_MS = 30 * 1000,          // the next outage takes at most this much from a wait
     SENSOR_HOLD_MS = 50 * 60 * 1000,   // that of a reading every 20 minutes; what comes less often may be a flag
+    BRIDGED_MS_MAX = 60 * 60 * 1000,   // B6 of bridges.h applies to windows of up to this length
 };
 
 // ---- The site's outages ----
@@ -376,11 +377,12 @@ bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *
     sk_series series;
     uint64_t span_ms = (uint64_t)selector->expr->range_ms, now_ms = look->wall_ms;
     if (selector->measure != SK_MEASURE_DIFFERENCE || selector->lack > SK_LACK_ON_ONE_SIDE ||
-        selector->look_back_ms != span_ms || selector->expr->at || !look->hearing.is_level_6)
+        selector->look_back_ms != span_ms || span_ms > BRIDGED_MS_MAX || selector->expr->at ||
+        !look->hearing.is_level_6)
         return false;
     sk_listening listening = site_listening(look, 0, now_ms, span_ms + CONNECT_MS + 2 * (uint64_t)SENSOR_HOLD_MS);
     bool is_unmeasured = sk_downtime_is_unmeasured(look); // H4
-    if (!is_unmeasured && (!listening.down_ms || is_negligible(look, listening, span_ms))) return false;
+    if (!is_unmeasured && !listening.down_ms) return false;
     if (!sk_look_series(look, input, &room, &series)) return false;
 
     sk_downtime window = {look, selector, now_ms, span_ms, .back_ms = listening.back_ms};
