@@ -118,6 +118,24 @@ void sk_rule_warn_of_remarks(const json_t *rule, const char *name)
     print_remarks(stderr, rule, before);
 }
 
+void sk_rules_warn_of_ranges(sk_server *server, const char *prefix)
+{
+    (void)fflush(stdout);
+    bool has_rules = !sk_server_ask(server, (const char *const[]){"RULE", "LIST", *prefix ? prefix : NULL, NULL});
+    server->code = 0; // the user may lack the right, or the space can have no rules
+    for (size_t i = 0; has_rules && i < server->reply->count; i++) {
+        const sk_resp_value *rule = sk_resp_item(server->reply, i), *remarks = sk_resp_field(rule, "remarks");
+        for (size_t k = 0; k < remarks->count; k++) {
+            char name[REMARK_SIZE], text[REMARK_SIZE];
+            sk_slice remark = sk_resp_item(remarks, k)->text;
+            if (!sk_text_begins(remark, sk_slice_text("the valid range of "))) continue;
+            fprintf(stderr, "skein series: warning: in the rule %s%s, %s\n", prefix,
+                    sk_terminal_copy(name, sizeof name, sk_resp_field(rule, "name")->text),
+                    sk_terminal_copy(text, sizeof text, remark));
+        }
+    }
+}
+
 // ---- Tables ----
 
 static size_t count_alarms(const json_t *rule, const json_t *alarms)

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "cli/rule/show.h"
 #include "cli/series/copies.h"
 #include "cli/series/descriptions.h"
 #include "cli/series/list.h"
@@ -381,6 +382,9 @@ static void set(setting *job, const sk_arguments *arguments, int64_t from)
     if (strpbrk(job->pattern, "*?")) find_restated(job);
     store_pattern(job);
     if (!job->server->code) set_present(job, arguments);
+    const bool *has = job->change.has;
+    if (!job->server->code && (has[SK_FIELD_VALID] || has[SK_FIELD_OFFSET] || has[SK_FIELD_SCALE]))
+        sk_rules_warn_of_ranges(job->server, job->prefix);
 }
 
 int sk_series_set(sk_series_session *session)

@@ -5,12 +5,15 @@
 #include "promql/syntax.h"
 #include "redis/arguments.h"
 #include "site/registry/state/table.h"
+#include "site/rules/state/narrow_range.h"
 #include "site/rules/state/progress.h"
 #include "site/series/format/text.h"
 
 typedef struct remark_list {
     const sk_rule *rule;
     sk_reply *reply; // NULL: only the first limit that keeps the rule from firing is wanted, and stays in `text`
+    const sk_keyspace *guarded; // the rule's space, where narrow ranges matter; else NULL
+    bool knows_all;
     sk_buffer text;
     size_t count;
 } remark_list;
@@ -32,47 +35,63 @@ static void append_number(remark_list *self, const char *before, double number)
     sk_buffer_append(&self->text, text, sk_sample_format(text, number));
 }
 
-// `is_turned`: the limit stands to the left of the sign.
-static void check_limit(remark_list *self, enum sk_binary sign, double limit, bool is_turned)
+static bool tell_if_excluded(remark_list *self, enum sk_binary sign, double limit, bool is_above)
 {
     double low = self->rule->valid_low, high = self->rule->valid_high;
-    bool is_above = (sign == SK_BINARY_GREATER || sign == SK_BINARY_AT_LEAST) != is_turned;
     bool is_strict = sign == SK_BINARY_GREATER || sign == SK_BINARY_LESS;
-    if (!self->reply && self->count) return;
-    if (sign == SK_BINARY_UNEQUAL || (!is_strict && low <= limit && limit <= high)) return;
-    if (sign != SK_BINARY_EQUAL && (is_above ? high > limit : low < limit)) return;
+    if (!self->rule->has_range || (!self->reply && self->count)) return false;
+    if (sign == SK_BINARY_UNEQUAL || (!is_strict && low <= limit && limit <= high)) return false;
+    if (sign != SK_BINARY_EQUAL && (is_above ? high > limit : low < limit)) return false;
     append_number(self, "no valid reading, from ", low);
     append_number(self, " to ", high);
     sk_buffer_append_text(&self->text, sign == SK_BINARY_EQUAL ? ", is =" : is_above ? ", is >" : ", is <");
     append_number(self, is_strict ? " " : "= ", limit);
     end_remark(self);
+    return true;
 }
 
-// Its values lie between the least and the greatest reading. Those of a state's word are only 0 and 1.
-static bool stays_among_readings(const sk_expr *expr)
+// `is_turned`: the limit stands to the left of the sign.
+static void check_limit(remark_list *self, const sk_expr *selector, enum sk_binary sign, double number, bool is_turned)
+{
+    sk_guarded_limit limit = {selector, number, (sign == SK_BINARY_GREATER || sign == SK_BINARY_AT_LEAST) != is_turned};
+    if (tell_if_excluded(self, sign, number, limit.is_above)) return;
+    if (!self->guarded || sign == SK_BINARY_EQUAL || sign == SK_BINARY_UNEQUAL) return;
+    if (sk_find_narrow_range_of_rule(self->rule, limit, &self->text)) end_remark(self);
+    if (sk_find_narrow_range_of_series(self->guarded, self->rule, limit, self->knows_all, &self->text))
+        end_remark(self);
+}
+
+// The selector between whose least and greatest reading its values lie, or NULL. Those of a state's word are only 0 and 1.
+static const sk_expr *readings_behind(const sk_expr *expr)
 {
     for (; expr->kind == SK_EXPR_CALL; expr = expr->arguments[0]) {
         enum sk_function_code code = expr->function->code;
         if (code != SK_FN_MIN && code != SK_FN_MAX && code != SK_FN_AVG && code != SK_FN_MIN_OVER_TIME &&
             code != SK_FN_MAX_OVER_TIME && code != SK_FN_AVG_OVER_TIME && code != SK_FN_LAST_OVER_TIME)
-            return false;
+            return NULL;
     }
     for (size_t i = 0; i < expr->matcher_count; i++) {
-        if (sk_slice_equal(expr->matchers[i].name, SK_STATE_LABEL)) return false;
+        if (sk_slice_equal(expr->matchers[i].name, SK_STATE_LABEL)) return NULL;
     }
-    return expr->kind == SK_EXPR_SELECTOR;
+    return expr->kind == SK_EXPR_SELECTOR ? expr : NULL;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
 static void check_comparisons(remark_list *self, const sk_expr *expr)
 {
     bool compares = expr->kind == SK_EXPR_BINARY && sk_binary_compares(expr->binary);
+    const sk_keyspace *guarded = self->guarded;
     for (size_t i = 0; i < expr->argument_count; i++) {
-        if (!self->reply && i == 1 && expr->kind == SK_EXPR_BINARY && expr->binary == SK_BINARY_UNLESS) return;
+        if (i == 1 && expr->kind == SK_EXPR_BINARY && expr->binary == SK_BINARY_UNLESS) {
+            if (!self->reply) return;
+            self->guarded = NULL; // what is hidden here keeps no rule from firing
+        }
         check_comparisons(self, expr->arguments[i]);
-        if (compares && expr->arguments[1 - i]->kind == SK_EXPR_NUMBER && stays_among_readings(expr->arguments[i]))
-            check_limit(self, expr->binary, expr->arguments[1 - i]->number, i == 1);
+        const sk_expr *selector = compares ? readings_behind(expr->arguments[i]) : NULL;
+        if (selector && expr->arguments[1 - i]->kind == SK_EXPR_NUMBER)
+            check_limit(self, selector, expr->binary, expr->arguments[1 - i]->number, i == 1);
     }
+    self->guarded = guarded;
 }
 
 static void check_limits(remark_list *self)
@@ -87,8 +106,8 @@ static void check_limits(remark_list *self)
     } else if (!rule->word.size) {
         bool is_band = rule->threshold == SK_RULE_OUTSIDE;
         if (is_band || rule->threshold == SK_RULE_BELOW)
-            check_limit(self, SK_BINARY_LESS, is_band ? rule->low : rule->limit, false);
-        if (is_band || rule->threshold == SK_RULE_ABOVE) check_limit(self, SK_BINARY_GREATER, rule->limit, false);
+            check_limit(self, NULL, SK_BINARY_LESS, is_band ? rule->low : rule->limit, false);
+        if (is_band || rule->threshold == SK_RULE_ABOVE) check_limit(self, NULL, SK_BINARY_GREATER, rule->limit, false);
     }
     sk_buffer_deinit(&why);
     sk_arena_deinit(&syntax.arena);
@@ -151,18 +170,19 @@ static void add_surveyed(remark_list *self, const sk_keyspace *keyspace)
     }
 }
 
-void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool tells_of_kind)
+void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool knows_all)
 {
     if (sk_rule_gets_remark_rows(rule) && !is_surveyed(keyspace, rule)) {
         sk_reply_null(reply);
         return;
     }
-    remark_list self = {.rule = rule, .reply = reply};
+    remark_list self = {.rule = rule, .reply = reply, .knows_all = knows_all};
+    if (sk_rule_needs_wide_ranges(rule)) self.guarded = keyspace;
     size_t begin = reply->out->size;
     sk_slice source = rule->texts[SK_RULE_SOURCE];
     if (sk_rule_gets_remark_rows(rule)) add_surveyed(&self, keyspace);
-    if (rule->watches == SK_RULE_DEVICES && source.size && tells_of_kind) check_kind(&self, keyspace, source);
-    if (rule->has_range) check_limits(&self);
+    if (rule->watches == SK_RULE_DEVICES && source.size && knows_all) check_kind(&self, keyspace, source);
+    if (rule->has_range || self.guarded) check_limits(&self);
     sk_reply_insert_head(reply, begin, sk_reply_array, self.count);
     sk_buffer_deinit(&self.text);
 }

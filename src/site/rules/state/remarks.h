@@ -7,6 +7,7 @@
 //     t > last_over_time(limit[10m])  a held value that is older than a look-back which sees only samples
 //     DEVICES KIND typo               a kind that no device has
 //     t > -15 VALID -60 -20           a limit that no valid reading passes
+//     t > 80 VALID -55 84             a range that hides most of what should trip a cut-out (narrow_range.h)
 //
 // The leader's survey finds the first five, as rows REMARK. From level 6 on.
 //
@@ -15,6 +16,7 @@
 //
 //   - What the query allows to be missing, such as a flag behind `unless` that nobody has written yet.
 //   - A kind, since the site is not well while any device is lost.
+//   - A narrow range, since it may be all that the sensor can send.
 #ifndef SK_SITE_RULES_STATE_REMARKS_H
 #define SK_SITE_RULES_STATE_REMARKS_H
 
@@ -27,7 +29,7 @@ void sk_rule_remarks_mark(const sk_rule *rule, sk_buffer *out);
 // Appends the remark on the first limit that VALID keeps the rule from firing by. False: there is none.
 bool sk_rule_find_excluded_limit(const sk_rule *rule, sk_buffer *out);
 // An array of texts. Null: the leader has not yet surveyed the present condition. Replicas know no rights, so
-// `tells_of_kind` is false for the rule of a named user, who could else learn of devices that it may not see.
-void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool tells_of_kind);
+// `knows_all` is false for the rule of a named user, who could else learn of devices or series that it may not see.
+void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const sk_rule *rule, bool knows_all);
 
 #endif
