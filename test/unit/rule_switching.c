@@ -50,6 +50,7 @@ typedef struct history {
     bool is_forced;   // a person or a hand has started it, and no rule has stopped it since
     bool is_ordered;  // a person's order may stand
     bool may_be_latched;
+    bool is_latched; // it has stood while a cut-out of one word held, and nobody has asked for it since
 
     // Of the last mishap.
     bool was_asked; // a person has started it, or handed it back
@@ -200,6 +201,7 @@ static const char *broken_promise(const history *self)
             return "it was started without a live cause";
         if (hot.holding && !self->is_hasty) return "it was started against the cut-out";
         if (hot.known_holding && !self->is_hasty) return "the cut-out has ended without a reading";
+        if (self->is_latched) return "it was started against a latch";
         if (self->is_repaired) return "it was started during a repair";
         if (self->is_stopped) return "it was started though somebody had stopped it";
     }
@@ -359,6 +361,7 @@ static void change_rule(history *self, int which)
         command(self, "RULE DROP %s", name);
         one->deletion = ++self->deletions;
         one->exists = false;
+        self->is_latched &= self->rules[FILL].exists || self->rules[HOT].exists; // a latch goes with the last rule
     }
 }
 
@@ -498,6 +501,8 @@ static void promises_are_kept(void **state)
         let_time_pass(self);
         broken = broken_promise(self);
         note_holding(self);
+        self->is_latched &= !self->was_asked;
+        self->is_latched |= self->latches && census_of(self, HOT).holding && !self->runs;
     }
     // As a case of test/script/alarms.
     if (broken) fprintf(stderr, "%.*s", (int)self->story.size, (const char *)self->story.data);

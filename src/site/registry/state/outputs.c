@@ -100,6 +100,20 @@ static void review_latch(sk_device_output *output, sk_slice key, const wish_news
         *output->latch = 0;
 }
 
+// U10. An order clears the latch even while its cause lasts, and that cause does not begin again.
+static void renew_latch(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_device_output *output)
+{
+    if (*output->person && !sk_words_agree(output->person, output->ruled)) return;
+    sk_wish wish;
+    sk_wished_word said;
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL);) {
+        wish.is_blind = false; // a safe word does not hide that the rule holds
+        if (sk_wish_word(&wish, key, &said) && said.latches && said.is_cut_out &&
+            sk_words_agree(said.word, output->ruled) && (!*output->latch || output->latch_severity < said.severity))
+            follow_latch(output, rule, &said);
+    }
+}
+
 // Nothing starts what somebody has stopped for a repair, but a cut-out stops what somebody has started. Any rule stops
 // what was started at the device during the repair.
 static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool ends_stop, bool is_shown)
@@ -441,6 +455,7 @@ static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_ou
     follow_rules(change, id, key, output, news);
     if (output->person_ends_ms && output->person_ends_ms <= keyspace->clock_ms) end_time(change, id, key, output);
     sk_output_steer(change, id, key, output);
+    renew_latch(keyspace, id, key, output); // steering may have ended a person's order
     tell_missed(change, id, key, output);
     sk_output_put(change, id, key, output);
 }

@@ -31,6 +31,8 @@
 //   U9  A program's start that an order with a time has dropped is told once that is over, unless a later word has
 //       replaced it. It is not given then, since its cause may be gone, and a program need not say so. One that a
 //       person's stop without a time has dropped is told at once. So is a late stop that may be older than what it ends.
+//   U10 A cut-out of one word that holds, and whose word is wanted, has a latch behind it of at least its severity. So
+//       an order ends a latch for good only if it outlasts the cause, or comes after it.
 //
 // No argument may be borrowed from the table.
 #ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H
