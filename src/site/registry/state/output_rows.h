@@ -19,6 +19,8 @@ enum sk_output_trouble {
     SK_OUTPUT_TROUBLES
 };
 
+enum { SK_OUTPUT_RECONNECT_MS = 10 * 60 * 1000 }; // after a power cut, a plug has reported by then. It decides outcomes
+
 // Times are by the space's clock, so setting the time of day moves none. Words may be empty.
 typedef struct sk_device_output {
     char ruled[SK_ORDER_VALUE_SIZE];  // the rules' result at the last look
@@ -55,6 +57,7 @@ typedef struct sk_device_output {
     uint64_t mark;             // identifies the last report
     uint64_t awaits_report;    // any report wakes the output, even a repeated one
     uint64_t online_since_ms;  // when its device came online, to notice a return
+    uint64_t returned_ms;      // when the device or the site last came back; 0: a stop has been repeated since
     uint64_t changed_ms;       // when it last switched, or was told to
     uint64_t differs_since_ms; // since when the report differs from what is wanted; 0: it agrees
     uint64_t lacks_member;     // it is a Zigbee group that shows its start, but one of its members does not

@@ -14,6 +14,7 @@ enum {
     SETTLE_MS = 3000,       // a report may have crossed a command, and a device that has restarted has yet to subscribe
     CONFLICT_MS = 300000,   // longer than the rule `health` waits
     RETRY_MS = 600000,      // when a failed order that protects or is kept is retried without a sign of life
+    PRESENCE_MS = 60000,    // a device's first report may come so long before its return is known
     MEMBERS_MS = 30000,     // between looks at a group's members; shorter than the rule `health` waits
     SIREN_PAUSE_MS = 10000, // before the first repetition
     SIREN_REPEATS_MS = 120000, // a gateway whose node has died may take a minute to find another
@@ -128,6 +129,7 @@ static void note_device(output_look *look)
     uint64_t online_since_ms = presence.state == SK_PRESENCE_ONLINE ? presence.since_ms : 0;
     look->has_returned = online_since_ms && online_since_ms != output->online_since_ms;
     output->online_since_ms = online_since_ms;
+    if (look->has_returned) output->returned_ms = look->now_ms;
     if (output->mark && output->mark != look->report.mark) output->changed_ms = look->now_ms;
     if (output->mark != look->report.mark) enforce_if_shown(look);
     output->mark = look->report.mark;
@@ -299,6 +301,23 @@ static bool writes_back(output_look *look)
     return true;
 }
 
+// U3. A device that comes on around its return has most likely restarted. One that was on before was started by a hand,
+// which only a critical rule with a present cause overrules. Each return is good for one stop, so no button is fought.
+static bool stops_after_restart(output_look *look)
+{
+    sk_device_output *output = look->output;
+    const sk_wanted *wanted = &look->wanted;
+    if (!output->returned_ms || !wanted->ruled.is_cut_out || !sk_words_agree(wanted->word, wanted->ruled.word) ||
+        !sk_motor_word_halts(look->change->keyspace, look->id, look->key, wanted->word) || output->is_passive ||
+        look->report.is_toggle || !differs(look))
+        return false;
+    bool is_by_hand = output->is_overridden || output->differs_since_ms + PRESENCE_MS < output->returned_ms;
+    if (output->differs_since_ms > output->returned_ms + SK_OUTPUT_RECONNECT_MS || (is_by_hand && !is_critical(look)))
+        return false;
+    output->returned_ms = 0;
+    return true;
+}
+
 // U7. A repair's stop is due for as long as the repair lasts, unless it would move a door or a blind.
 static bool halts_for_repair(const output_look *look)
 {
@@ -318,7 +337,7 @@ static bool is_unwritten(const output_look *look)
 static bool is_due_again(output_look *look)
 {
     sk_device_output *output = look->output;
-    if (!has_failed(look)) return writes_back(look);
+    if (!has_failed(look)) return writes_back(look) || stops_after_restart(look);
     if (look->is_set_point) return is_unwritten(look) && has_come(look, output->sent_ms + RETRY_MS);
     bool lasts = look->order.is_wished || halts_for_repair(look);
     if (!is_kept(look) && (!lasts || look->order.is_spent)) return false; // U3

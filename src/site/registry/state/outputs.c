@@ -13,11 +13,8 @@
 #include "site/registry/state/output_steering.h"
 #include "site/registry/state/siblings.h"
 
-// These decide outcomes.
-enum {
-    WISH_WORK = 8,
-    RECONNECT_MS = 10 * 60 * 1000, // after a power cut, a plug has reported within this time
-};
+// It decides outcomes.
+enum { WISH_WORK = 8 };
 
 // Why a device's outputs are looked at. Zeroed: no wish has changed.
 typedef struct wish_news {
@@ -180,7 +177,7 @@ static bool has_only_restarted(const sk_keyspace *keyspace, sk_slice id, sk_slic
     uint64_t back_ms = sk_outage_last_return(keyspace).back_clock_ms;
     sk_order_get(keyspace, id, key, &order);
     return !sk_site_time_is_sure(keyspace) && !sk_word_stops(output->person) && !sk_word_stops(order.value) &&
-           output->differs_since_ms >= back_ms && output->differs_since_ms < back_ms + RECONNECT_MS;
+           output->differs_since_ms >= back_ms && output->differs_since_ms < back_ms + SK_OUTPUT_RECONNECT_MS;
 }
 
 // U5, for an output that a trip starts. Silence protects nobody, so for a siren the trip is an edge. On a plug, only
@@ -804,7 +801,10 @@ static void amend_for_outage(sk_mqtt_change *change, sk_slice id, sk_slice key, 
 {
     const sk_outage *outage = cause;
     // The device has probably lost power too, and switching it back after that is no fight with anybody.
-    if (outage->kind != SK_OUTAGE_CONFIRMED) output->write_backs = sk_minus(output->write_backs, 1);
+    if (outage->kind != SK_OUTAGE_CONFIRMED) {
+        output->write_backs = sk_minus(output->write_backs, 1);
+        output->returned_ms = change->keyspace->clock_ms;
+    }
     if (sk_outage_may_outdate(outage)) {
         outdate_wishes(change->keyspace, id);
         output->is_vouched_for = false;
