@@ -54,6 +54,12 @@ def sharing(site):
     check("a person until" in shell(site, "device", "orders"), "the order has no end")
     shell(site, "device", "switch", "heater", "--resume")
     is_sent(site, "ON", "OFF", "OFF", "ON")
+    shell(site, "rule", "add", "hot", "air < 4", "--severity", "critical", "--switch", "heater=off")
+    wait_for("it trips", lambda: wishes(site).get("hot") == "off")
+    check("overrides the rule hot" in shell(site, "device", "switch", "heater", "on", "--for", "8h"), "it overrides a cut-out silently")
+    check("latched it again" in shell(site, "device", "switch", "heater", "--resume"), "the latch seems to be over")
+    shell(site, "rule", "remove", "hot")
+    shell(site, "device", "switch", "heater", "--resume")
 
 
 def restoring(site):
