@@ -97,7 +97,7 @@ static void review_latch(sk_device_output *output, sk_slice key, const wish_news
         *output->latch = 0;
 }
 
-// U10. An order clears the latch even while its cause lasts, and that cause does not begin again.
+// U5. An order clears the latch even while its cause lasts, and that cause does not begin again.
 static void renew_latch(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_device_output *output)
 {
     if (*output->person && !sk_words_agree(output->person, output->ruled)) return;

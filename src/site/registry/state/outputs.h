@@ -22,6 +22,8 @@
 //       look, unless the site waits since a restore.
 //   U5  Only an *edge* starts what somebody has stopped, or ends another rule's latch. That is a condition which begins
 //       or ends by a reading, or a new rule. A sensor that fails is none. Whatever stops something needs none.
+//       A cut-out of one word that holds, and whose word is wanted, has a latch behind it of at least its severity. So
+//       an order ends a latch for good only if it outlasts the cause, or comes after it.
 //   U6  A rule that has gone blind while it held switches nothing on, except by its safe word. Nor does a wish that
 //       a power cut has *outdated*, and it neither repairs nor refreshes a start. It waits for its rule to be judged anew
 //       (site/rules/state/outdated.h), or for a person. What is put off meanwhile is told.
@@ -32,8 +34,6 @@
 //   U9  A program's start that an order with a time has dropped is told once that is over, unless a later word has
 //       replaced it. It is not given then, since its cause may be gone, and a program need not say so. One that a
 //       person's stop without a time has dropped is told at once. So is a late stop that may be older than what it ends.
-//   U10 A cut-out of one word that holds, and whose word is wanted, has a latch behind it of at least its severity. So
-//       an order ends a latch for good only if it outlasts the cause, or comes after it.
 //
 // No argument may be borrowed from the table.
 #ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H
