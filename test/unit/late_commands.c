@@ -293,7 +293,7 @@ static void a_start_by_hand_yields_to_a_cut_out(void **state)
     cut_out("off");
     report(sk_slice_text("ON"));
     pass_seconds(20);
-    end_with("OFF ON OFF ");
+    end_with("OFF OFF ON OFF ");
 }
 
 static void a_cut_out_trusts_no_clock(void **state)
@@ -338,14 +338,16 @@ static void a_persons_start_ends_the_repeating_of_a_cut_out(void **state)
     end_with("OFF ON ON ");
 }
 
-static void a_timely_start_against_a_cut_out_stands_and_is_told(void **state)
+static void a_sixth_start_against_a_cut_out_stands_and_is_told(void **state)
 {
     begin_reporting("ON");
     cut_out("off");
     join(s, &s->devices[2], 1, false, 0);
-    say(&s->devices[2], "ON");
-    pass_seconds(20);
-    assert_string_equal(heard, "OFF ON ");
+    for (int i = 0; i < 6; i++) {
+        say(&s->devices[2], "ON");
+        pass_seconds(20);
+    }
+    assert_string_equal(heard, "OFF ON OFF ON OFF ON OFF ON OFF ON OFF ON ");
     end_with_alarm();
 }
 
@@ -679,7 +681,7 @@ int main(void)
         cmocka_unit_test(a_later_start_in_the_cut_yields_to_a_cut_out),
         cmocka_unit_test(a_cut_out_counts_for_a_switch_that_is_off_already),
         cmocka_unit_test(a_persons_start_ends_the_repeating_of_a_cut_out),
-        cmocka_unit_test(a_timely_start_against_a_cut_out_stands_and_is_told),
+        cmocka_unit_test(a_sixth_start_against_a_cut_out_stands_and_is_told),
         cmocka_unit_test(a_retained_start_yields_at_each_subscription),
         cmocka_unit_test(a_reconnecting_device_is_not_pulsed),
         cmocka_unit_test(an_imported_start_is_older_than_the_cut_out),

@@ -301,21 +301,32 @@ static bool writes_back(output_look *look)
     return true;
 }
 
-// U3. A device that comes on around its return has most likely restarted. One that was on before was started by a hand,
-// which only a critical rule with a present cause overrules. Each return is good for one stop, so no button is fought.
-static bool stops_after_restart(output_look *look)
+// A device that comes on around its return has most likely restarted. One that was on before was started by a hand,
+// which only a critical rule with a present cause overrules.
+static bool seems_restarted(const output_look *look)
+{
+    const sk_device_output *output = look->output;
+    bool is_by_hand = output->is_overridden || output->differs_since_ms + PRESENCE_MS < output->returned_ms;
+    return output->returned_ms && output->differs_since_ms <= output->returned_ms + SK_OUTPUT_RECONNECT_MS &&
+           (!is_by_hand || is_critical(look));
+}
+
+// U3, without KEEP. A quick restart, or one behind a gateway, shows no return. So while a critical rule has its cause,
+// any start is taken for one, until the budget is spent and the button wins.
+static bool repeats_stop(output_look *look)
 {
     sk_device_output *output = look->output;
     const sk_wanted *wanted = &look->wanted;
-    if (!output->returned_ms || !wanted->ruled.is_cut_out || !sk_words_agree(wanted->word, wanted->ruled.word) ||
-        !sk_motor_word_halts(look->change->keyspace, look->id, look->key, wanted->word) || output->is_passive ||
-        look->report.is_toggle || !differs(look))
+    if (!wanted->ruled.is_cut_out || !sk_words_agree(wanted->word, wanted->ruled.word) || output->is_passive ||
+        !sk_motor_word_halts(look->change->keyspace, look->id, look->key, wanted->word) || look->report.is_toggle ||
+        !differs(look))
         return false;
-    bool is_by_hand = output->is_overridden || output->differs_since_ms + PRESENCE_MS < output->returned_ms;
-    if (output->differs_since_ms > output->returned_ms + SK_OUTPUT_RECONNECT_MS || (is_by_hand && !is_critical(look)))
-        return false;
-    output->returned_ms = 0;
-    return true;
+    if (seems_restarted(look)) {
+        output->returned_ms = 0;
+        return true;
+    }
+    bool has_budget = output->write_backs < SK_ORDER_BUDGET || output->differs_since_ms >= output->budget_ends_ms;
+    return is_critical(look) && has_budget && !output->is_overridden && pays(look);
 }
 
 // U7. A repair's stop is due for as long as the repair lasts, unless it would move a door or a blind.
@@ -337,7 +348,7 @@ static bool is_unwritten(const output_look *look)
 static bool is_due_again(output_look *look)
 {
     sk_device_output *output = look->output;
-    if (!has_failed(look)) return writes_back(look) || stops_after_restart(look);
+    if (!has_failed(look)) return writes_back(look) || repeats_stop(look);
     if (look->is_set_point) return is_unwritten(look) && has_come(look, output->sent_ms + RETRY_MS);
     bool lasts = look->order.is_wished || halts_for_repair(look);
     if (!is_kept(look) && (!lasts || look->order.is_spent)) return false; // U3
