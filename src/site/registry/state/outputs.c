@@ -13,11 +13,8 @@
 #include "site/registry/state/output_steering.h"
 #include "site/registry/state/siblings.h"
 
-// These decide outcomes.
-enum {
-    WISH_WORK = 8,
-    RECONNECT_MS = 10 * 60 * 1000, // after a power cut, a plug has reported within this time
-};
+// It decides outcomes.
+enum { WISH_WORK = 8 };
 
 // Why a device's outputs are looked at. Zeroed: no wish has changed.
 typedef struct wish_news {
@@ -100,6 +97,20 @@ static void review_latch(sk_device_output *output, sk_slice key, const wish_news
         *output->latch = 0;
 }
 
+// U5. An order clears the latch even while its cause lasts, and that cause does not begin again.
+static void renew_latch(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_device_output *output)
+{
+    if (*output->person && !sk_words_agree(output->person, output->ruled)) return;
+    sk_wish wish;
+    sk_wished_word said;
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL);) {
+        wish.is_blind = false; // a safe word does not hide that the rule holds
+        if (sk_wish_word(&wish, key, &said) && said.latches && said.is_cut_out &&
+            sk_words_agree(said.word, output->ruled) && (!*output->latch || output->latch_severity < said.severity))
+            follow_latch(output, rule, &said);
+    }
+}
+
 // Nothing starts what somebody has stopped for a repair, but a cut-out stops what somebody has started. Any rule stops
 // what was started at the device during the repair.
 static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool ends_stop, bool is_shown)
@@ -166,7 +177,7 @@ static bool has_only_restarted(const sk_keyspace *keyspace, sk_slice id, sk_slic
     uint64_t back_ms = sk_outage_last_return(keyspace).back_clock_ms;
     sk_order_get(keyspace, id, key, &order);
     return !sk_site_time_is_sure(keyspace) && !sk_word_stops(output->person) && !sk_word_stops(order.value) &&
-           output->differs_since_ms >= back_ms && output->differs_since_ms < back_ms + RECONNECT_MS;
+           output->differs_since_ms >= back_ms && output->differs_since_ms < back_ms + SK_OUTPUT_RECONNECT_MS;
 }
 
 // U5, for an output that a trip starts. Silence protects nobody, so for a siren the trip is an edge. On a plug, only
@@ -441,6 +452,7 @@ static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_ou
     follow_rules(change, id, key, output, news);
     if (output->person_ends_ms && output->person_ends_ms <= keyspace->clock_ms) end_time(change, id, key, output);
     sk_output_steer(change, id, key, output);
+    renew_latch(keyspace, id, key, output); // steering may have ended a person's order
     tell_missed(change, id, key, output);
     sk_output_put(change, id, key, output);
 }
@@ -789,7 +801,10 @@ static void amend_for_outage(sk_mqtt_change *change, sk_slice id, sk_slice key, 
 {
     const sk_outage *outage = cause;
     // The device has probably lost power too, and switching it back after that is no fight with anybody.
-    if (outage->kind != SK_OUTAGE_CONFIRMED) output->write_backs = sk_minus(output->write_backs, 1);
+    if (outage->kind != SK_OUTAGE_CONFIRMED) {
+        output->write_backs = sk_minus(output->write_backs, 1);
+        output->returned_ms = change->keyspace->clock_ms;
+    }
     if (sk_outage_may_outdate(outage)) {
         outdate_wishes(change->keyspace, id);
         output->is_vouched_for = false;

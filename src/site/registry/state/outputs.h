@@ -16,11 +16,15 @@
 //   U2  A wish that comes QUIETLY causes no command. Neither does a site that waits since a restore, but for a
 //       critical or latching rule's stop with a new cause. A wish that is withdrawn starts nothing, and stops only what
 //       it was about to stop or what the other rules want stopped.
-//   U3  A command that the device has followed is repeated only for a new cause, or because a rule has KEEP.
+//   U3  A command that the device has followed is repeated only for a new cause, or because a rule has KEEP. A
+//       cut-out's stop that moves no door or blind is also repeated once for each return of the device or the site,
+//       and within the day's budget while a critical rule has its cause.
 //   U4  An output that reports another state than is wanted has an order under way, a trouble or a time for its next
 //       look, unless the site waits since a restore.
 //   U5  Only an *edge* starts what somebody has stopped, or ends another rule's latch. That is a condition which begins
 //       or ends by a reading, or a new rule. A sensor that fails is none. Whatever stops something needs none.
+//       A cut-out of one word that holds, and whose word is wanted, has a latch behind it of at least its severity. So
+//       an order ends a latch for good only if it outlasts the cause, or comes after it.
 //   U6  A rule that has gone blind while it held switches nothing on, except by its safe word. Nor does a wish that
 //       a power cut has *outdated*, and it neither repairs nor refreshes a start. It waits for its rule to be judged anew
 //       (site/rules/state/outdated.h), or for a person. What is put off meanwhile is told.
