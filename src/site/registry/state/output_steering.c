@@ -292,41 +292,55 @@ static bool is_critical(const output_look *look)
 }
 
 // A cut-out never gives up, so without an alarm it could fight another program for ever.
+static void note_conflict(output_look *look)
+{
+    if (is_critical(look) || look->output->write_backs > SK_ORDER_BUDGET)
+        look->output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
+}
+
 static bool writes_back(output_look *look)
 {
-    sk_device_output *output = look->output;
     if (!differs(look) || !is_kept(look) || !pays(look)) return false;
-    if (is_critical(look) || output->write_backs > SK_ORDER_BUDGET)
-        output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
+    note_conflict(look);
     return true;
 }
 
-// A device that comes on around its return has most likely restarted. One that was on before was started by a hand,
-// which only a critical rule with a present cause overrules.
+// A dead sensor alone is no cause to fight the button, which may be the only way left to run a pump.
+static bool overrules_hand(const output_look *look)
+{
+    return is_critical(look) && (look->wanted.ruled.reason == SK_WISH_HOLDS || *look->output->latch);
+}
+
+// A device that comes on around its return has most likely restarted. One that was on before was started by a hand.
 static bool seems_restarted(const output_look *look)
 {
     const sk_device_output *output = look->output;
     bool is_by_hand = output->is_overridden || output->differs_since_ms + PRESENCE_MS < output->returned_ms;
     return output->returned_ms && output->differs_since_ms <= output->returned_ms + SK_OUTPUT_RECONNECT_MS &&
-           (!is_by_hand || is_critical(look));
+           (!is_by_hand || overrules_hand(look));
 }
 
-// U3, without KEEP. A quick restart, or one behind a gateway, shows no return. So while a critical rule has its cause,
-// any start is taken for one, until the budget is spent and the button wins.
+// U3, without KEEP. A lesser rule may work a lamp, which restarts whenever it is switched on at the wall. A quick
+// restart, or one behind a gateway, shows no return. So while the rule has its cause, any start is taken for one, until
+// the budget is spent and the button wins.
 static bool repeats_stop(output_look *look)
 {
     sk_device_output *output = look->output;
     const sk_wanted *wanted = &look->wanted;
-    if (!wanted->ruled.is_cut_out || !sk_words_agree(wanted->word, wanted->ruled.word) || output->is_passive ||
+    if (wanted->ruled.severity != SK_WISH_CRITICAL || !wanted->ruled.is_cut_out ||
+        !sk_words_agree(wanted->word, wanted->ruled.word) || output->is_passive ||
         !sk_motor_word_halts(look->change->keyspace, look->id, look->key, wanted->word) || look->report.is_toggle ||
         !differs(look))
         return false;
+    bool has_budget = output->write_backs < SK_ORDER_BUDGET || output->differs_since_ms >= output->budget_ends_ms;
     if (seems_restarted(look)) {
         output->returned_ms = 0;
-        return true;
+        if (!is_critical(look)) (void)pays(look); // only counted, so that endless restarts are told under a latch too
+    } else if (!overrules_hand(look) || !has_budget || output->is_overridden || !pays(look)) {
+        return false;
     }
-    bool has_budget = output->write_backs < SK_ORDER_BUDGET || output->differs_since_ms >= output->budget_ends_ms;
-    return is_critical(look) && has_budget && !output->is_overridden && pays(look);
+    note_conflict(look);
+    return true;
 }
 
 // U7. A repair's stop is due for as long as the repair lasts, unless it would move a door or a blind.
