@@ -212,6 +212,13 @@ static bool loses_stop(const output_look *look)
     return true;
 }
 
+void sk_output_miss_stand_in(sk_device_output *output)
+{
+    memcpy(output->missed, output->person, sizeof output->missed);
+    output->missed_is_late = false;
+    output->missed_stands_in = true;
+}
+
 // The device's own timer may end what a person has started, or what a lone rule has started and left. That is no fault.
 static void yield_to_device(output_look *look)
 {
@@ -226,9 +233,8 @@ static void yield_to_device(output_look *look)
     if (!has_ended || output->person_ends_ms) return;
     if (stands_in && wanted->ruled.reason == SK_WISH_SAFE && sk_word_stops(wanted->ruled.word) && !output->is_passive &&
         !look->report.is_toggle) {
-        memcpy(output->missed, output->person, sizeof output->missed); // the alarm outlasts the order
-        output->missed_is_late = false;
-        output->missed_stands_in = output->is_owed = true;
+        sk_output_miss_stand_in(output);
+        output->is_owed = true;
     }
     // A restart looks like a press of the button, so the rules take over, and whoever had stopped the device is told.
     output->has_lost_stop |= loses_stop(look);

@@ -8,5 +8,7 @@
 void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output);
 // False: it cannot take some word of its rules, and `why` says so.
 bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE]);
+// A safe word is about to end the order of a person who stands in for a blind rule. The alarm outlasts that order.
+void sk_output_miss_stand_in(sk_device_output *output);
 
 #endif

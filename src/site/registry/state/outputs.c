@@ -116,6 +116,10 @@ static void renew_latch(const sk_keyspace *keyspace, sk_slice id, sk_slice key, 
 static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool ends_stop, bool is_shown)
 {
     bool is_timed = output->person_ends_ms;
+    // A second probe that drops out for a moment ends the order of whoever stands in for a blind rule, for good.
+    if (is_timed && !sk_word_stops(output->person) && output->troubles & 1U << SK_OUTPUT_BLIND &&
+        wanted->ruled.reason == SK_WISH_SAFE && sk_word_opposes_cut_out(&wanted->ruled, output->person))
+        sk_output_miss_stand_in(output);
     if (ends_stop) output->hides_stop = output->is_stopped = output->has_lost_stop = false;
     if (sk_word_stops(output->person) ? !is_timed && ends_stop : !is_timed || wanted->ruled.is_cut_out)
         end_person(output);
