@@ -298,16 +298,12 @@ static bool is_critical(const output_look *look)
 }
 
 // A cut-out never gives up, so without an alarm it could fight another program for ever.
-static void note_conflict(output_look *look)
-{
-    if (is_critical(look) || look->output->write_backs > SK_ORDER_BUDGET)
-        look->output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
-}
-
 static bool writes_back(output_look *look)
 {
+    sk_device_output *output = look->output;
     if (!differs(look) || !is_kept(look) || !pays(look)) return false;
-    note_conflict(look);
+    if (is_critical(look) || output->write_backs > SK_ORDER_BUDGET)
+        output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
     return true;
 }
 
@@ -328,7 +324,7 @@ static bool seems_restarted(const output_look *look)
 
 // U3, without KEEP. A lesser rule may work a lamp, which restarts whenever it is switched on at the wall. A quick
 // restart, or one behind a gateway, shows no return. So while the rule has its cause, any start is taken for one, until
-// the budget is spent and the button wins.
+// the budget is spent and the button wins. A return is stopped beyond the budget too, and that is told.
 static bool repeats_stop(output_look *look)
 {
     sk_device_output *output = look->output;
@@ -339,13 +335,10 @@ static bool repeats_stop(output_look *look)
         !differs(look))
         return false;
     bool has_budget = output->write_backs < SK_ORDER_BUDGET || output->differs_since_ms >= output->budget_ends_ms;
-    if (seems_restarted(look)) {
-        output->returned_ms = 0;
-        if (!is_critical(look)) (void)pays(look); // only counted, so that endless restarts are told under a latch too
-    } else if (!overrules_hand(look) || !has_budget || output->is_overridden || !pays(look)) {
-        return false;
-    }
-    note_conflict(look);
+    if (seems_restarted(look)) output->returned_ms = 0;
+    else if (!overrules_hand(look) || !has_budget || output->is_overridden) return false;
+    if (!pays(look)) return false;
+    if (output->write_backs > SK_ORDER_BUDGET) output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
     return true;
 }
 
