@@ -33,6 +33,7 @@ typedef struct wish_news {
     bool is_borne_out; // the first reading since a restore confirms the condition
     bool is_first;     // the rule has had no wish that said anything
     bool is_unknown;   // an old rule had no wish at all, so nobody knows what was done while it was away
+    bool is_newcomer;  // a label names the device only now, though the rule may be older than its last order
 } wish_news;
 
 static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
@@ -170,6 +171,14 @@ static bool is_stopped_by_rules(const sk_keyspace *keyspace, sk_slice id, sk_sli
            sk_words_agree(order.value, output->ruled);
 }
 
+// U5. While no rule has a word for the output, only its order may remember a person's stop.
+static bool was_stopped_before(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
+{
+    sk_device_order order;
+    return !*output->ruled && sk_order_get(keyspace, id, key, &order) && !order.is_wished &&
+           sk_word_stops(order.value) && order.stopped_ms > SK_STOPPED_LONG_AGO_MS;
+}
+
 // U5. A plug that has come up off after the power cut was stopped by nobody, and its rules may never make another edge.
 static bool has_only_restarted(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
 {
@@ -239,6 +248,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     if (news->wish && news->is_edited) latch_cut_out(output, key, news);
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
     bool is_unknown = news->is_unknown && !is_stopped_by_rules(change->keyspace, id, key, output);
+    is_unknown |= news->is_newcomer && was_stopped_before(change->keyspace, id, key, output);
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
     // While a machine's repair hides the device's state, nothing would show again that it was stopped.
@@ -508,6 +518,7 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
     news.is_restated = is_redefined || (manner == SK_WISH_AGAIN && (news.begins || !wish.is_blind));
     news.is_unknown =
         json.size && !row.bytes.size && (manner == SK_WISH_AGAIN || (news.is_quiet && !wish.holds && !wish.rests));
+    news.is_newcomer = json.size && !row.bytes.size && !wish.needs_device;
     sk_wish_put(keyspace, id, rule, json, news.begins || news.ends ? keyspace->clock_ms : row.meta);
     look_at_device(change, id, &news);
 }
