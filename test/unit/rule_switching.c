@@ -221,7 +221,9 @@ static const char *broken_promise(const history *self)
     if (self->is_ordered || self->is_repaired) return NULL;
     // A label names its device only once the rule has held.
     if (self->runs && is_clear(fill) && !self->is_by_label) return "nobody is told that it runs on";
-    return !self->runs && fill.holding && !hot.holding ? "nobody is told that it stands" : NULL;
+    // A cut-out goes on by a dead sensor's last reading, and UNKNOWN OFF asks not to be told of that death.
+    bool is_held_off = hot.holding || (hot.dead_holding && self->rules[HOT].tells_nothing);
+    return !self->runs && fill.holding && !is_held_off ? "nobody is told that it stands" : NULL;
 }
 
 // ---- Mishaps ----
@@ -268,6 +270,8 @@ static void read_sensor(history *self, int which, int index, enum level level)
     census before = census_of(self, which);
     bool has_met = meets(one, its), was_alive = !its->is_dead;
     command(self, "TS.ADD %s%d * %d", kinds[which].metric, index, kinds[which].values[level] - its->offset);
+    // A longer hold also fills the gap with the old value, so the gap must first have left the window.
+    if (its->is_dead && one->spelling == WINDOW) wait_for(self, 21000);
     if (its->is_dead) command(self, "TS.ALTER %s%d HOLD 10d", kinds[which].metric, index);
     its->level = level;
     its->is_dead = false;
