@@ -148,7 +148,8 @@ static void encode(const sk_devices *devices, sk_buffer *out)
         sk_write_sized(out, id);
         sk_write_sized(out, row.bytes);
     }
-    write_topics(&devices->broker->held_back, out);
+    const sk_tree *held_back = &devices->broker->held_back;
+    write_topics(held_back, out);
 }
 
 void sk_kept_logins_write_anew(sk_devices *devices, sk_buffer *out)
