@@ -329,6 +329,7 @@ static bool repeats_stop(output_look *look)
 {
     sk_device_output *output = look->output;
     const sk_wanted *wanted = &look->wanted;
+    if (look->is_set_point) return false; // its map says whether it is written back
     if (wanted->ruled.severity != SK_WISH_CRITICAL || !wanted->ruled.is_cut_out ||
         !sk_words_agree(wanted->word, wanted->ruled.word) || output->is_passive ||
         !sk_motor_word_halts(look->change->keyspace, look->id, look->key, wanted->word) || look->report.is_toggle ||
