@@ -420,11 +420,12 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
 {
     sk_slice content;
     sk_context_trim(&head->context, &state->base);
-    if (sk_context_empty(&head->context)) {
+    // A key's context comes with its last piece. Until then an empty one does not mean that all is settled.
+    if (sk_context_empty(&head->context) && !(state->cut_place && state->cut_place == sk_place(key))) {
         sk_counter_drop_dead(&head->scalar.counter);
         drop_dead_parts(state, key, head);
         // All members have seen the removal, so no late write needs the deadline.
-        if (!tag_of(head) && !state->cut) {
+        if (!tag_of(head)) {
             if (sk_head_deadline(head) > state->dropped_ms) state->dropped_ms = sk_head_deadline(head);
             sk_register_clear(&head->expiry);
         }
@@ -448,7 +449,8 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
     state->loaded.fresh = false;
     sk_value old = {.bytes = state->loaded.value, .tag = state->loaded.tag};
     if (old.tag & SK_TAG_MARKED) note_marked(state, key, &old, state->loaded.due != 0, false);
-    if (!tag && !deadline && sk_context_empty(&head->context)) {
+    bool has_resets = head->parts || head->scalar.counter.count;
+    if (!tag && !deadline && !has_resets && sk_context_empty(&head->context)) {
         if (state->loaded.place.found) sk_tree_remove(&state->keys, entry);
         return;
     }

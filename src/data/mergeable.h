@@ -98,7 +98,6 @@ typedef struct sk_mergeable {
     } loaded;
     void *watcher; // with it `changed` is called when a head's content changes. It must not touch the state
     void (*changed)(void *watcher, sk_slice key, const sk_head *head);
-    bool cut;     // more pieces of this key follow; its context is joined with the last one
     sk_head head; // this and all fields below are scratch
     sk_piece piece;
     sk_scalar scalar, other_scalar;

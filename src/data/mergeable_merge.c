@@ -173,9 +173,7 @@ void sk_piece_merge(sk_mergeable *state, const sk_vector *base, sk_dot dot, uint
         sk_context_join(&head->context, &piece->context);
         if (dot.actor) sk_vector_raise(&head->context.vector, dot.actor, dot.counter);
     }
-    state->cut = full && !(piece->flags & SK_PIECE_LAST);
     sk_head_store(state, piece->key, head);
-    state->cut = false;
 }
 
 // ---- Operations ----
@@ -341,8 +339,8 @@ static int merge_pieces(sk_mergeable *state, sk_reader *reader, const range *bou
             sk_buffer_deinit(&entry);
             from_start = false;
         }
-        sk_piece_merge(state, base, (sk_dot){0}, wall_ms);
         state->cut_place = state->piece.flags & SK_PIECE_LAST ? 0 : sk_place(key);
+        sk_piece_merge(state, base, (sk_dot){0}, wall_ms);
     }
     if (reader->bad) return SK_EPROTOCOL;
     if (bounds->complete) merge_gap(state, at, &from_start, bounds->to_end ? NULL : &bounds->to, true, base, wall_ms);
