@@ -13,13 +13,4 @@ typedef struct sk_used_spaces {
     bool more; // the list has overflowed: there can be no token, and WAIT covers all spaces
 } sk_used_spaces;
 
-static inline void sk_used_spaces_add(sk_used_spaces *spaces, uint32_t id)
-{
-    for (uint32_t i = 0; i < spaces->count; i++) {
-        if (spaces->list[i] == id) return;
-    }
-    if (spaces->count == SK_USED_SPACES_MAX) spaces->more = true;
-    else spaces->list[spaces->count++] = id;
-}
-
 #endif

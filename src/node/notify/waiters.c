@@ -5,6 +5,7 @@
 #include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/space/rights.h"
+#include "node/space/note_use.h"
 #include "redis/commit/prepared.h"
 #include "redis/commit/step.h"
 #include "redis/reply_prefix.h"
@@ -544,8 +545,8 @@ static void begin(sk_waiters *waiters, sk_client *client, uint64_t slot, sk_spac
     if (!is_reader(one)) sk_adverts_set(waiters->adverts, sk_slice_make(&(uint8_t){SK_ADVERT_QUEUE}, 1), one->ticket);
     add_interests(one);
     client->exclusive = true;
-    if (space->protocol->token) sk_used_spaces_add(&client->used, space->id);
-    if (!is_reader(one)) sk_used_spaces_add(&client->written, space->id);
+    if (space->protocol->token) sk_used_spaces_add(&client->used, space);
+    if (!is_reader(one)) sk_used_spaces_add(&client->written, space);
     sk_wait_begin(&one->wait, client, slot);
     // XREADGROUP registers its consumer even if there is nothing to read; an owner gets the lock that it holds.
     if (blocking->kind == SK_BLOCKING_GROUP || blocking->kind == SK_BLOCKING_LOCK) submit(one, space, TAKING);

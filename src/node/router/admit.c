@@ -15,6 +15,7 @@
 #include "node/members/level.h"
 #include "node/client/rights.h"
 #include "node/pending/last_room.h"
+#include "node/space/note_use.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
 
@@ -187,8 +188,8 @@ static void start(sk_client *client, uint64_t slot, const sk_request *request, c
     sk_buffer_clear(prefix);
     sk_buffer_append_slice(prefix, route->reply_prefix);
     client->space = space->id;
-    if (space->protocol->token) sk_used_spaces_add(&client->used, space->id);
-    else if (request->command->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&client->written, space->id);
+    if (space->protocol->token) sk_used_spaces_add(&client->used, space);
+    else if (request->command->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&client->written, space);
     if ((space->protocol->failover_may_lose || engine->sync_every_ms) && (request->command->flags & SK_COMMAND_WRITE))
         sk_client_may_lose_write(client);
     bool submitted = is_submitted(space, request->command);

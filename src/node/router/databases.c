@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/words.h"
 #include "node/members/level.h"
+#include "node/space/note_use.h"
 #include "redis/keyspace/data.h"
 #include "resp/number.h"
 
@@ -295,7 +296,7 @@ static enum sk_wait_result poll_flush(sk_wait *wait, sk_reply *reply, bool late)
     const sk_slice words[] = {sk_slice_text("FLUSHALL"), sk_slice_text(SK_FLUSH_SITE)};
     sk_command_encode(&command, flush->with_site ? 2 : 1, words);
     flush->id = space->id;
-    sk_used_spaces_add(&wait->client->written, space->id);
+    sk_used_spaces_add(&wait->client->written, space);
     sk_subrequest_submit(&flush->subrequest, space, sk_buffer_slice(&command));
     sk_buffer_deinit(&command);
     return SK_WAIT_ON;

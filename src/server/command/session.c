@@ -5,6 +5,7 @@
 #include "node/client/wait.h"
 #include "server/command/token.h"
 #include "node/engine/durability.h"
+#include "node/space/note_use.h"
 #include "resp/number.h"
 
 typedef struct session_wait {
@@ -145,7 +146,8 @@ static enum sk_wait_result poll_use(sk_wait *wait, sk_reply *reply, bool late)
     for (size_t i = 0; i < token->count; i++) here &= is_here(session->node, &token->parts[i]);
     if (!here && !late) return SK_WAIT_ON;
     if (here) {
-        for (size_t i = 0; i < token->count; i++) sk_used_spaces_add(&wait->client->used, token->parts[i].space);
+        for (size_t i = 0; i < token->count; i++)
+            sk_used_spaces_add(&wait->client->used, sk_spaces_find(&session->node->spaces, token->parts[i].space));
         sk_reply_simple(reply, "OK");
     } else {
         sk_reply_error(reply,

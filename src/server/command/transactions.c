@@ -12,6 +12,7 @@
 #include "base/hash.h"
 #include "node/client/rights.h"
 #include "node/users/audited.h"
+#include "node/space/note_use.h"
 #include "resp/number.h"
 #include "redis/reply_prefix.h"
 #include "redis/transaction.h"
@@ -343,14 +344,14 @@ static bool add_routed(entry *made, transaction *multi, multi_item *one, sk_node
     enum sk_route_result result =
         sk_route_find(&call->node->router, call->client, one->row, read.request.argc, read.argv, &route, &call->reply);
     if (result == SK_ROUTE_GO && route.space->protocol->token == SK_TOKEN_POSITION)
-        sk_used_spaces_add(&call->client->used, route.space->id);
+        sk_used_spaces_add(&call->client->used, route.space);
     if (result == SK_ROUTE_WAIT)
         sk_reply_error(&call->reply,
                        "TRYAGAIN the space is not open on this node yet: certainly not applied, try again");
     sk_request routed = {.command = one->row, .argc = read.request.argc, .argv = route.argv};
     bool good = result == SK_ROUTE_GO && add_request(made, route.space, &routed, one, &call->reply);
     if (good) {
-        if (one->row->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&call->client->written, route.space->id);
+        if (one->row->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&call->client->written, route.space);
         if ((one->row->flags & SK_COMMAND_WRITE) && route.space->protocol->failover_may_lose)
             sk_client_may_lose_write(call->client);
         made->space = route.space;

@@ -22,6 +22,7 @@
 #include "site/series/state/slices.h"
 #include "site/series/state/answer.h"
 #include "node/members/wall.h"
+#include "node/space/note_use.h"
 
 enum { BUDGET = 1000 };
 static const sk_ns look_again = 5 * SK_MS, optional_patience = 500 * SK_MS;
@@ -117,7 +118,7 @@ static bool hold_spaces(series_search *self, sk_reply *reply)
         }
         sk_space_context(space, client->resp, &context);
         if (!sk_machine_series(space->machine, &context, &store) || !store.postings.count) continue;
-        if (space->protocol->token) sk_used_spaces_add(&client->used, space->id);
+        if (space->protocol->token) sk_used_spaces_add(&client->used, space);
         sk_series_source *source =
             self->promql ? sk_promql_answer_source(self->promql) : sk_series_answer_source(self->answer);
         if (source) sk_promql_add_space(source, self->spaces, space, &store, client->bound);
