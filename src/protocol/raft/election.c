@@ -315,10 +315,13 @@ static bool elections_fail(const sk_raft_replica *raft)
 }
 
 // Two syncs do not fit into the longest timeout. So it starts anew when our vote leaves, after time for the others'
-// disks. That time is bounded, because ours may have stalled only once.
+// disks. That time is bounded, because ours may have stalled only once. If their votes came too late in the last term,
+// our own disk is no measure, and they get all of it.
 static void allow_for_slow_disks(sk_raft_replica *raft)
 {
     sk_ns took = raft->now - raft->disk_since, longest = raft->timing.election_max;
+    if (raft->role == SK_RAFT_CANDIDATE && raft->late_vote_term && raft->late_vote_term + 1 == raft->term)
+        took = 2 * longest;
     if (!elections_fail(raft) || 2 * took <= longest) return;
     sk_ns wait = sk_raft_earlier(2 * took, 4 * longest) + sk_raft_election_timeout_random(raft);
     raft->election_at = sk_raft_later(raft->election_at, raft->now + wait);
@@ -446,7 +449,7 @@ void sk_raft_on_vote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_
     SK_ASSERT(message->term == raft->term);
     if (raft->role != SK_RAFT_CANDIDATE) {
         // We gave up too early, on a disk that is slower than ours.
-        if (elections_fail(raft) && message->flags & SK_RAFT_GRANTED) wait_longer(raft);
+        if (elections_fail(raft) && message->flags & SK_RAFT_GRANTED) raft->late_vote_term = raft->term;
         sk_raft_ignore(raft, SK_RAFT_IGNORE_wrong_role);
         return;
     }

@@ -235,6 +235,7 @@ typedef struct sk_raft_replica {
     sk_ns disk;           // from a record to its being durable
     uint64_t disk_record; // the record that is being measured; 0: none
     sk_ns disk_since;
+    uint64_t late_vote_term; // the last in which a vote came after we had given up; 0: none
 
     // Follower, candidate
     sk_ns election_at;
