@@ -206,6 +206,8 @@ static void votes_may_take_longer_than_the_longest_timeout(void **state)
 static void a_quick_candidate_learns_to_wait_for_a_slow_voter(void **state)
 {
     elect_with_disks(2 * SK_S, SK_MS, 800 * SK_MS);
+    elect_with_disks(400 * SK_MS, SK_MS, 600 * SK_MS); // slower than the longest timeout
+    elect_with_disks(400 * SK_MS, SK_MS, 1200 * SK_MS);
 }
 
 // Only a leader measures round trips, so a cluster that has just started knows none.

@@ -320,11 +320,10 @@ static bool elections_fail(const sk_raft_replica *raft)
 static void allow_for_slow_disks(sk_raft_replica *raft)
 {
     sk_ns took = raft->now - raft->disk_since, longest = raft->timing.election_max;
-    if (raft->role == SK_RAFT_CANDIDATE && raft->late_vote_term && raft->late_vote_term + 1 == raft->term)
-        took = 2 * longest;
-    if (!elections_fail(raft) || 2 * took <= longest) return;
-    sk_ns wait = sk_raft_earlier(2 * took, 4 * longest) + sk_raft_election_timeout_random(raft);
-    raft->election_at = sk_raft_later(raft->election_at, raft->now + wait);
+    bool were_late = raft->role == SK_RAFT_CANDIDATE && raft->late_vote_term && raft->late_vote_term + 1 == raft->term;
+    sk_ns wait = were_late ? 4 * longest : sk_raft_earlier(2 * took, 4 * longest);
+    if (!elections_fail(raft) || wait <= longest) return;
+    raft->election_at = sk_raft_later(raft->election_at, raft->now + wait + sk_raft_election_timeout_random(raft));
 }
 
 void sk_raft_election_tick(sk_raft_replica *raft)
