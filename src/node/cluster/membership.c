@@ -223,10 +223,23 @@ static void release_votes(sk_cluster *cluster)
     for (size_t i = 0; i < cluster->spaces->count; i++) sk_engine_tell_members(sk_engine_of(cluster->spaces->list[i]));
 }
 
+// A voter can die just as another begins to leave. The log then goes on with the old voters, and so must the site.
+static void note_leaving_voters(sk_cluster *cluster, const sk_space *system)
+{
+    sk_members *members = cluster->members;
+    members->still_voting = 0;
+    for (uint32_t i = 0; i < members->count; i++) {
+        const sk_member_record *member = &members->list[i];
+        if (member->state == SK_STATE_LEAVING && system->protocol->peer_status(system->replica, member->id).votes)
+            members->still_voting |= 1u << i;
+    }
+}
+
 void sk_membership_turn(sk_cluster *cluster)
 {
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
     const sk_member_record *self = cluster->members->self;
+    note_leaving_voters(cluster, system);
     if (cluster->own_step_at <= cluster->env->now) cluster->own_step_at = SK_NEVER;
     if (!system->status.leader || !sk_space_is_seated(system) || cluster->members->removed || cluster->env->stopping)
         return;

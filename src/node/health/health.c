@@ -76,6 +76,7 @@ static void follow_members(sk_health *health)
     for (sk_member_health *member = health->list; member < health->list + health->count; member++) {
         const sk_member_record *record = sk_member_table_find(&members->table, member->id);
         member->votes = sk_members_is_voter(members, member->id);
+        member->still_votes = sk_members_still_votes(members, record);
         member->witness = record->role == SK_MEMBER_WITNESS;
         member->leaving = record->state == SK_STATE_LEAVING;
     }

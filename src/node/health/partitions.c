@@ -26,8 +26,9 @@ static bool has_majority(const sk_member_health *member, const sk_member_health 
 {
     size_t voters = 0, linked = 0;
     for (size_t i = 0; i < count; i++) {
-        voters += members[i].votes;
-        linked += members[i].votes && are_linked(member, &members[i]);
+        bool votes = members[i].votes || members[i].still_votes;
+        voters += votes;
+        linked += votes && are_linked(member, &members[i]);
     }
     return member->on_our_side && member->votes && !member->witness && sk_quorum_granted(linked, voters);
 }

@@ -107,6 +107,13 @@ static bool is_urgent(enum sk_handover reason)
     return reason == SK_HANDOVER_STOP || reason == SK_HANDOVER_BATTERY || reason == SK_HANDOVER_RISK;
 }
 
+// A leaving node serves nobody, so it must not wait with its hand-over until the others have taken its vote.
+static enum sk_handover reason_for(const sk_health *health, const sk_vitals *leader, const sk_vitals *other)
+{
+    const sk_member_health *member = sk_health_member(health, leader->id);
+    return member && member->leaving ? SK_HANDOVER_STOP : sk_handover_reason(leader, other, health->count);
+}
+
 // The best of the nodes that `leader` has a reason to hand over to; NULL: none. `failed` is the last choice.
 static const sk_vitals *find_successor(const sk_lead *lead, const sk_space *space, const sk_vitals *leader,
                                        sk_node_id failed)
@@ -116,7 +123,7 @@ static const sk_vitals *find_successor(const sk_lead *lead, const sk_space *spac
     for (size_t i = 0; i < health->count; i++) {
         const sk_vitals *other = &health->list[i].vitals;
         if (!health->list[i].known || other == leader) continue;
-        enum sk_handover reason = sk_handover_reason(leader, other, health->count);
+        enum sk_handover reason = reason_for(health, leader, other);
         if (!reason || sk_lead_obstacle(lead, space, other->id)) continue;
         if (!is_urgent(reason) && sk_health_link(health, other->id).flapping) continue;
         if (!best || best->id == failed || (other->id != failed && sk_ranks_above(other, best, health->count)))
@@ -155,7 +162,7 @@ static bool consider_handover(sk_lead *lead, sk_space *space, sk_tenure *tenure)
         tenure->unrivalled_at = now;
         return false;
     }
-    enum sk_handover reason = sk_handover_reason(own, successor, lead->health->count);
+    enum sk_handover reason = reason_for(lead->health, own, successor);
     bool due =
         is_urgent(reason) ? lead->draining || now >= tenure->retry_at : dwell && now >= tenure->unrivalled_at + dwell;
     if (!due || space->status.transferring) return true;
@@ -191,7 +198,7 @@ void sk_lead_why(const sk_lead *lead, const sk_space *space, char *out, size_t s
                  leader ? "no available node is clearly better" : "it has not reported its health");
         return;
     }
-    enum sk_handover reason = sk_handover_reason(leader, successor, health->count);
+    enum sk_handover reason = reason_for(health, leader, successor);
     snprintf(out, size, "%s; node %u is preferred (%s)%s", origin, successor->id, reasons[reason],
              is_urgent(reason)                    ? " and is taking over"
              : lead->env->config.leadership.dwell ? " and takes over if that lasts for leader-dwell"

@@ -41,8 +41,20 @@ static void note_replaced(sk_members *members, const sk_member_table *table)
     }
 }
 
+static uint32_t still_voting_in(const sk_members *members, const sk_member_table *table)
+{
+    uint32_t bits = 0;
+    for (uint32_t i = 0; i < table->count; i++) {
+        const sk_member_record *was = sk_member_table_find(&members->table, table->list[i].id);
+        if (was && table->list[i].state == SK_STATE_LEAVING)
+            bits |= (uint32_t)(sk_member_is_voting(was) || sk_members_still_votes(members, was)) << i;
+    }
+    return bits;
+}
+
 static void set_table(sk_members *members, const sk_member_table *table)
 {
+    members->still_voting = still_voting_in(members, table);
     members->table = *table;
     members->list = members->table.list;
     members->count = table->count;
@@ -177,7 +189,15 @@ bool sk_members_reach_majority(const sk_members *members)
     uint32_t reached = sk_member_is_voting(members->self);
     for (size_t i = 0; i < members->peer_count; i++) reached += members->peers[i].linked && members->peers[i].votes;
     if (2 * reached > members->count) return true; // however many of the others vote
-    return reached >= sk_members_majority(members) || wins_tie(members);
+    if (reached >= sk_members_majority(members) || wins_tie(members)) return true;
+    if (!members->still_voting) return false;
+    size_t all = 0;
+    for (const sk_member_record *member = members->list; member < members->list + members->count; member++) {
+        bool still_votes = sk_members_still_votes(members, member);
+        all += still_votes || sk_member_is_voting(member);
+        reached += still_votes && (member == members->self || sk_peer_linked(members, member->id));
+    }
+    return sk_quorum_granted(reached, all);
 }
 
 sk_voter_count sk_members_count_voters(const sk_members *members, sk_node_id without, bool with_witnesses)

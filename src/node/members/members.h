@@ -117,6 +117,7 @@ typedef struct sk_members {
     uint32_t slot_end;                         // above every peer's slot
     sk_peer peers[SK_NODES_MAX - 1];
     size_t peer_count;
+    uint32_t still_voting; // a bit for each leaving member in `list` that votes until those that stay have taken over
     sk_own_wall wall;
     sk_pledge pledge;
     enum sk_standing standing;
@@ -135,7 +136,7 @@ void sk_members_take(sk_members *members, const sk_member_table *table);
 void sk_members_announce(sk_members *members);                // tells the host about changes; once a turn
 sk_peer *sk_members_peer(sk_members *members, sk_node_id id); // NULL: not a peer
 uint32_t sk_members_majority(const sk_members *members);      // of the voters
-bool sk_members_reach_majority(const sk_members *members);
+bool sk_members_reach_majority(const sk_members *members);    // of the voters, or of those and `still_voting`
 // The voters other than `without` (0: nobody), and how many of them are this node or linked to it.
 sk_voter_count sk_members_count_voters(const sk_members *members, sk_node_id without, bool with_witnesses);
 bool sk_members_is_voter(const sk_members *members, sk_node_id id);
@@ -144,6 +145,11 @@ uint32_t sk_members_linked(const sk_members *members); // the number of peers wi
 static inline bool sk_members_are_behind(const sk_members *members, const sk_member_table *table)
 {
     return table->version > members->table.version && !members->removed;
+}
+
+static inline bool sk_members_still_votes(const sk_members *members, const sk_member_record *member)
+{
+    return members->still_voting >> (member - members->list) & 1;
 }
 
 static inline bool sk_members_is_retired(const sk_members *members)

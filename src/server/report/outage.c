@@ -35,15 +35,6 @@ static bool explain_disks(const sk_health *health, sk_buffer *why)
     return true;
 }
 
-// A member that is leaving votes until those that stay have a majority. The log goes on then, but devices are refused.
-static bool removal_is_stuck(const sk_members *members)
-{
-    for (const sk_member_record *member = members->list; member < members->list + members->count; member++) {
-        if (member->state == SK_STATE_LEAVING) return !sk_members_reach_majority(members);
-    }
-    return false;
-}
-
 // A node passes writes on to the leader, and does not hear when that one's disk refuses them.
 static const char *why_not(const sk_node *node, size_t index)
 {
@@ -52,8 +43,6 @@ static const char *why_not(const sk_node *node, size_t index)
     if (facts.only_behind) facts.why_not = NULL; // the leader stores readings meanwhile
     const sk_vitals *leader = sk_health_vitals(&node->health, facts.status.leader);
     if (leader && leader->disk_fails) return "its leader's disk takes no writes";
-    if (index == SK_SPACE_DEFAULT && !facts.why_not && sk_space_leads(space) && removal_is_stuck(&node->members))
-        return "the nodes that stay have no majority";
     if (facts.status.role != SK_ROLE_WITNESS) return facts.why_not;
     bool is_led = facts.status.leader && sk_peer_linked(&node->members, facts.status.leader);
     return is_led && !sk_voters_disks_prevent_commit(&node->health, space) ? NULL : "no leader takes writes";
