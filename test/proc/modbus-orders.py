@@ -9,6 +9,7 @@ import os
 import random
 import shutil
 import signal
+import threading
 
 from connectors import family
 from harness import LONG, SEED, check, expect, figure, run, wait_for
@@ -221,6 +222,36 @@ def under_rules(site: Site) -> None:
     wait_pump(1, 60)
 
 
+def restarts_running():
+    """A critical cut-out stops a pump with `once` again when it has been away, and otherwise the panel wins."""
+    with Site(1) as site:
+        away = threading.Event()
+        pump = Scripted(lambda request: 11 if away.is_set() else None)
+
+        def start():
+            pump.written[1, COIL, 0] = 1
+
+        def wait_stop(count):
+            wait_for(f"stop {count}", lambda: len(pump.writes()) == count and not pump.value(1, COIL, 0), 90)
+            wait_order(site, "well", "run", "confirmed")
+
+        start()
+        site.add("well", pump.url, ["run,coil,0,bit,,,0..1 once"], *PATIENT)
+        wait_for("its set-points are known", lambda: site.call(1, "DEVICE", "CHECK", "well", '{"run":2}'), 90)
+        site.call(1, "TS.ADD", "casing", "*", 95, "HOLD", "1d", "LABELS", "__name__", "casing")
+        site.skein("rule", "add", "overheat", "casing > 80", "--severity", "critical", "--switch", "well/run=off")
+        wait_stop(1)
+        away.set()
+        wait_for("it is lost", lambda: fields(site.call(1, "DEVICE", "GET", "well"))["presence"] == b"lost", 90, 0.2)
+        start()
+        away.clear()
+        wait_stop(2)
+        start()
+        wait_for("the panel is told of", lambda: "against" in str(site.call(1, "DEVICE", "ORDERS", "well")), 90, 0.2)
+        let_rounds_pass(pump)
+        expect(len(pump.writes()), 2)
+
+
 def through_a_power_cut():
     """With sync-every. Then the connector is removed, which must leave the twin."""
     with Site(1) as site:
@@ -240,8 +271,9 @@ def main():
     """A takeover takes seconds, so the steps are dealt out to sites that run side by side."""
     steps = [Plant.is_busy, Plant.is_overruled, Plant.dies_in_a_write, Plant.wakes_with_an_old_order] * (5 if LONG else 1)
     random.Random(SEED).shuffle(steps)
-    with concurrent.futures.ThreadPoolExecutor(3) as pool:
-        others = [pool.submit(on_one_machine), pool.submit(through_a_power_cut), pool.submit(through_faults, *steps[::2])]
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        others = [pool.submit(on_one_machine), pool.submit(through_a_power_cut), pool.submit(restarts_running),
+                  pool.submit(through_faults, *steps[::2])]
         through_faults(*steps[1::2], Plant.is_restored)
         for other in others:
             other.result()

@@ -56,7 +56,7 @@ typedef struct sk_device_output {
     uint64_t series;           // a hash of its series' key; 0: it has no series
     uint64_t mark;             // identifies the last report
     uint64_t awaits_report;    // any report wakes the output, even a repeated one
-    uint64_t online_since_ms;  // when its device came online, to notice a return
+    uint64_t online_since_ms;  // when its device came online, to notice a return; 1: it is away
     uint64_t returned_ms;      // when the device or the site last came back; 0: a stop has been repeated since
     uint64_t changed_ms;       // when it last switched, or was told to
     uint64_t differs_since_ms; // since when the report differs from what is wanted; 0: it agrees

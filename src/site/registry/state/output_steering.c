@@ -122,14 +122,23 @@ static void enforce_if_shown(output_look *look)
     if (look->report.shows && !look->output->is_restored) look->output->is_passive = false;
 }
 
-static void note_device(output_look *look)
+// A device that is polled is never online. It returns by being heard again after it was away.
+static void note_return(output_look *look)
 {
+    enum { AWAY = 1 };
     sk_device_output *output = look->output;
     sk_presence presence = sk_presence_of(look->change->keyspace, look->id);
-    uint64_t online_since_ms = presence.state == SK_PRESENCE_ONLINE ? presence.since_ms : 0;
-    look->has_returned = online_since_ms && online_since_ms != output->online_since_ms;
-    output->online_since_ms = online_since_ms;
+    bool is_online = presence.state == SK_PRESENCE_ONLINE;
+    look->has_returned = is_online ? presence.since_ms != output->online_since_ms
+                                   : presence.state == SK_PRESENCE_SLEEPING && output->online_since_ms == AWAY;
+    output->online_since_ms = sk_switch_is_away(look->change->keyspace, look->id) ? AWAY : 0;
+    if (is_online) output->online_since_ms = presence.since_ms;
     if (look->has_returned) output->returned_ms = look->now_ms;
+}
+
+static void note_report(output_look *look)
+{
+    sk_device_output *output = look->output;
     if (output->mark && output->mark != look->report.mark) output->changed_ms = look->now_ms;
     if (output->mark != look->report.mark) enforce_if_shown(look);
     output->mark = look->report.mark;
@@ -324,12 +333,12 @@ static bool seems_restarted(const output_look *look)
 
 // U3, without KEEP. A lesser rule may work a lamp, which restarts whenever it is switched on at the wall. A quick
 // restart, or one behind a gateway, shows no return. So while the rule has its cause, any start is taken for one, until
-// the budget is spent and the button wins. A return is stopped beyond the budget too, and that is told.
+// the budget is spent and the button wins. A set-point's map decides that instead. A return is stopped beyond the budget
+// too, and that is told.
 static bool repeats_stop(output_look *look)
 {
     sk_device_output *output = look->output;
     const sk_wanted *wanted = &look->wanted;
-    if (look->is_set_point) return false; // its map says whether it is written back
     if (wanted->ruled.severity != SK_WISH_CRITICAL || !wanted->ruled.is_cut_out ||
         !sk_words_agree(wanted->word, wanted->ruled.word) || output->is_passive ||
         !sk_motor_word_halts(look->change->keyspace, look->id, look->key, wanted->word) || look->report.is_toggle ||
@@ -337,7 +346,7 @@ static bool repeats_stop(output_look *look)
         return false;
     bool has_budget = output->write_backs < SK_ORDER_BUDGET || output->differs_since_ms >= output->budget_ends_ms;
     if (seems_restarted(look)) output->returned_ms = 0;
-    else if (!overrules_hand(look) || !has_budget || output->is_overridden) return false;
+    else if (look->is_set_point || !overrules_hand(look) || !has_budget || output->is_overridden) return false;
     if (!pays(look)) return false;
     if (output->write_backs > SK_ORDER_BUDGET) output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
     return true;
@@ -351,7 +360,7 @@ static bool halts_for_repair(const output_look *look)
            sk_motor_word_halts(keyspace, look->id, look->key, look->wanted.word);
 }
 
-// A set-point's map bounds the writes, so only an order that has never reached the device is given again.
+// A set-point's map bounds the writes, so without a return only an order that has never arrived is given again.
 static bool is_unwritten(const output_look *look)
 {
     return look->order.state == SK_ORDER_EXPIRED && !look->order.writes && !look->output->is_passive &&
@@ -363,7 +372,8 @@ static bool is_due_again(output_look *look)
 {
     sk_device_output *output = look->output;
     if (!has_failed(look)) return writes_back(look) || repeats_stop(look);
-    if (look->is_set_point) return is_unwritten(look) && has_come(look, output->sent_ms + RETRY_MS);
+    if (look->is_set_point)
+        return repeats_stop(look) || (is_unwritten(look) && has_come(look, output->sent_ms + RETRY_MS));
     bool lasts = look->order.is_wished || halts_for_repair(look);
     if (!is_kept(look) && (!lasts || look->order.is_spent)) return false; // U3
     if (opens_without_cause(look)) return false;
@@ -508,7 +518,8 @@ void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
     output->due_ms = output->person_ends_ms;
     output->awaits_report = false;
     read_state(&look);
-    note_device(&look);
+    note_return(&look);
+    note_report(&look);
     adopt_order(&look);
     follow_order(&look);
     yield_to_device(&look);
