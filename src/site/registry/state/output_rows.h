@@ -28,6 +28,7 @@ typedef struct sk_device_output {
     uint64_t person_began_ms;
     uint64_t person_ends_ms;          // 0: when the rules' result changes
     uint64_t is_automatic;            // that order is a machine's
+    uint64_t stands_in;               // it is a person's start with a time, given while a rule was blind
     uint64_t hides_stop;              // it is a machine's repair, and a person's stop without a time stands too
     uint64_t owes_stop;               // a start's time is over, and the stop that ends it has yet to arrive
     char missed[SK_ORDER_VALUE_SIZE]; // the last word of a program or a stand-in, which a stop has kept from the device

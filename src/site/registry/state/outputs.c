@@ -24,7 +24,7 @@ typedef struct wish_news {
     bool is_edge;        // U5: a reading has done that, or the rule is new
     bool is_trip;        // it would be an edge, but the reading may be old, so it ends nobody's stop
     uint64_t tripped_ms; // when the trip began that a live reading now bears out; 0: this is no such news
-    bool goes_blind;
+    bool goes_blind, sees_again;
     bool is_restated; // the wish has other terms or another subject, though nothing need have happened
     bool ends_doubt;  // a doubt is over, so a word that protects has gone out already
     bool is_quiet, is_gentle;
@@ -44,7 +44,7 @@ static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const
 static void end_person(sk_device_output *output)
 {
     *output->person = 0;
-    output->person_ends_ms = output->is_automatic = output->hides_stop = 0;
+    output->person_ends_ms = output->is_automatic = output->hides_stop = output->stands_in = 0;
 }
 
 static bool is_stopped_by_machine(const sk_device_output *output) // the stop's time may just have run out
@@ -239,6 +239,14 @@ static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice k
     sk_actuator_give(change, id, key, said->word, true);
 }
 
+// U7. A cut-out that sees its cause again does not wait for the other rules to see.
+static bool relieves_stand_in(const sk_device_output *output, const sk_wanted *wanted, const wish_news *news,
+                              const sk_wished_word *said)
+{
+    return output->stands_in && *output->ruled && !sk_words_agree(output->ruled, output->person) &&
+           (!*wanted->blind_rule || (news->sees_again && said->is_cut_out));
+}
+
 static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                          const wish_news *told)
 {
@@ -287,6 +295,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     } else if (news->ends_doubt) {
         stop_despite_restore(change, id, key, output, news, &said);
     }
+    if (relieves_stand_in(output, &wanted, news, &said)) output->person_ends_ms = change->keyspace->clock_ms;
 }
 
 // ---- Which outputs there are ----
@@ -508,6 +517,7 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .ends = old.holds && (!wish.holds || (wish.rests && !old.rests)),
                       .ends_doubt = old.is_doubted && !wish.is_doubted && !is_redefined,
                       .goes_blind = wish.is_blind && !old.is_blind,
+                      .sees_again = old.is_blind && !wish.is_blind,
                       .is_quiet = !json.size || manner == SK_WISH_QUIETLY || manner == SK_WISH_RESTORED ||
                                   manner == SK_WISH_LATCHES,
                       .is_edited = manner == SK_WISH_LATCHES,
@@ -538,6 +548,8 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
     if (*output->person && !shows(change, id, key, output->person)) output->changed_ms = now_ms;
     output->person_ends_ms = for_ms == SK_OUTPUT_UNTIL_CHANGE ? 0 : now_ms + for_ms;
+    output->stands_in =
+        *wanted.blind_rule && output->person_ends_ms && !output->is_automatic && !sk_word_stops(output->person);
     output->is_passive = !*output->person;
     output->is_restored = false;
     output->is_stopped = for_ms == SK_OUTPUT_UNTIL_CHANGE && sk_word_stops(output->person);

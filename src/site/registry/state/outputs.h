@@ -30,7 +30,8 @@
 //       (site/rules/state/outdated.h), or for a person. What is put off meanwhile is told.
 //   U7  A *repair* is a stop with a time. Only that time or resuming ends it. No other order shortens it, or starts the
 //       output meanwhile, since nobody can tell whether an unmarked order is a person's or a program's. A start
-//       with a time ends with it: in the rules' result, and in a stop if they have none.
+//       with a time ends with it: in the rules' result, and in a stop if they have none. One that a person has given
+//       while a rule was blind *stands in* for that rule, so its time is over once the rules see, and want otherwise.
 //   U8  What a restore brings may stop a device, but starts none until a reading has borne it out.
 //   U9  A program's start that an order with a time has dropped is told once that is over, unless a later word has
 //       replaced it. It is not given then, since its cause may be gone, and a program need not say so. One that a
