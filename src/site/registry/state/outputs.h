@@ -18,7 +18,7 @@
 //       it was about to stop or what the other rules want stopped.
 //   U3  A command that the device has followed is repeated only for a new cause, or because a rule has KEEP. A
 //       critical cut-out's stop that moves no door or blind is also repeated once for each return of the device or the
-//       site, and within the day's budget while its condition holds. A set-point follows its map instead.
+//       site. While its condition holds, a switch also gets it within the day's budget, and a set-point as its map says.
 //   U4  An output that reports another state than is wanted has an order under way, a trouble or a time for its next
 //       look, unless the site waits since a restore.
 //   U5  Only an *edge* starts what somebody has stopped, or ends another rule's latch. That is a condition which begins
@@ -30,7 +30,8 @@
 //       (site/rules/state/outdated.h), or for a person. What is put off meanwhile is told.
 //   U7  A *repair* is a stop with a time. Only that time or resuming ends it. No other order shortens it, or starts the
 //       output meanwhile, since nobody can tell whether an unmarked order is a person's or a program's. A start
-//       with a time ends with it: in the rules' result, and in a stop if they have none.
+//       with a time ends with it: in the rules' result, and in a stop if they have none. One that a person has given
+//       while a rule was blind *stands in* for that rule, so its time is over once the rules see, and want otherwise.
 //   U8  What a restore brings may stop a device, but starts none until a reading has borne it out.
 //   U9  A program's start that an order with a time has dropped is told once that is over, unless a later word has
 //       replaced it. It is not given then, since its cause may be gone, and a program need not say so. One that a
