@@ -9,7 +9,7 @@ typedef struct sk_member_health {
     sk_node_id id;
     bool votes, witness, leaving;
     bool still_votes; // it is leaving, and the others have not taken over yet
-    bool known; // `vitals` has arrived. It stays when the member is lost
+    bool known;       // `vitals` has arrived. It stays when the member is lost
     sk_vitals vitals;
     // Set by sk_partitions_update:
     bool on_our_side;  // there is a chain of two-way links to it
