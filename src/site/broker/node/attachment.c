@@ -143,6 +143,11 @@ static bool another_serves(const sk_broker *broker)
     return false;
 }
 
+bool sk_mqtt_must_leave(const sk_broker *broker)
+{
+    return broker->stopping || sk_members_is_leaving(broker->members);
+}
+
 // The ends of its connections are logged first, with their progress.
 static void leave(sk_broker *broker)
 {
@@ -212,7 +217,7 @@ const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_siz
         sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
     if (own->id && broker->stall.stalled) sk_mqtt_detach(broker, "this node cannot apply the log");
     if (led && (broker->stall.stalled || cannot_attach(broker))) withdraw(broker);
-    if (broker->stopping || sk_members_is_leaving(broker->members)) leave(broker);
+    if (sk_mqtt_must_leave(broker)) leave(broker);
     else own->leaving = false;
     if (own->leaving) {
         if (own->given_up && led && !own->controlling)

@@ -17,6 +17,8 @@ void sk_mqtt_on_expelled(sk_broker *broker, uint64_t attachment);
 // Attaches or leaves. Returns why this node will not serve soon, which may lie in `why`; or NULL.
 const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_size);
 bool sk_mqtt_is_ready(const sk_broker *broker);
+// True from before the turn in which it begins to leave. What is logged by then precedes the end of the attachment.
+bool sk_mqtt_must_leave(const sk_broker *broker);
 void sk_mqtt_expel_absent(sk_broker *broker); // also on a leader that serves no MQTT
 sk_ns sk_mqtt_attachment_deadline(const sk_broker *broker);
 

@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/broker/node/attachment.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/registry/node/deadlines.h"
@@ -86,6 +87,8 @@ void sk_presence_follow_attachment(sk_devices *devices)
 
 // ---- What happens ----
 
+static void look(sk_devices *devices, sk_slice id);
+
 void sk_presence_heard(sk_devices *devices, sk_slice id, bool here)
 {
     sk_broker *broker = devices->broker;
@@ -137,6 +140,7 @@ static void note_connection(sk_devices *devices, sk_slice id, const sk_mqtt_conn
     kept.left = connected ? 0 : broker->env->now;
     kept.clean_disconnect = connection->clean_disconnect;
     look_soon(devices, id, &kept);
+    if (connected) look(devices, id); // it may be gone before the next turn
 }
 
 void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *connection, bool connected)
@@ -177,15 +181,12 @@ static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence pr
         if (!here) log_notice(devices, id, SK_DEVICE_CONNECTED);
         return SK_NEVER;
     }
-    if (kept->left && now < kept->left + grace && (here || !every)) return kept->left + grace;
+    bool is_settled = kept->clean_disconnect && sk_mqtt_must_leave(devices->broker);
+    if (kept->left && now < kept->left + grace && (here || !every) && !is_settled) return kept->left + grace;
     if (here && connection) return now + grace; // it is on its way in
-    // Its CONNECTED may still be under way.
-    bool under_way = kept->left && !every && !presence.attachment;
-    // Or it came and went between two looks. It must not stay unknown, nor lost after a goodbye.
-    if (under_way &&
-        (presence.state == SK_PRESENCE_UNKNOWN || (presence.state == SK_PRESENCE_LOST && kept->clean_disconnect)))
-        log_notice(devices, id, SK_DEVICE_CONNECTED);
-    if (here || under_way) log_notice(devices, id, kept->clean_disconnect ? SK_DEVICE_LEFT : SK_DEVICE_BROKEN);
+    // Its CONNECTED may still be under way, whatever the presence says now.
+    if (here || (kept->left && !every))
+        log_notice(devices, id, kept->clean_disconnect ? SK_DEVICE_LEFT : SK_DEVICE_BROKEN);
     kept->left = 0;
     return SK_NEVER;
 }
@@ -308,9 +309,23 @@ static void scan(sk_devices *devices)
     if (devices->scanning) sk_buffer_append_slice(&devices->cursor, id);
 }
 
+// The end of the attachment makes all its devices lost, so the goodbyes that are in their grace go before that.
+static void look_before_leaving(sk_devices *devices)
+{
+    sk_buffer ids = {0};
+    sk_slice key;
+    sk_value row;
+    for (size_t i = 0; sk_tree_at(&devices->due, i, &key, &row) && row.meta <= devices->broker->env->now + grace; i++)
+        sk_write_sized(&ids, sk_text_after(key, 8));
+    for (sk_reader reader = sk_reader_make(sk_buffer_slice(&ids)); sk_reader_left(&reader);)
+        look(devices, sk_read_sized(&reader));
+    sk_buffer_deinit(&ids);
+}
+
 void sk_presence_turn(sk_devices *devices)
 {
     sk_tree_collect(&devices->garbage, GARBAGE_A_TURN);
+    if (sk_mqtt_must_leave(devices->broker) && !devices->broker->attachment.leaving) look_before_leaving(devices);
     for (size_t i = 0; i < LOOKS_A_TURN && sk_presence_deadline(devices) <= devices->broker->env->now; i++) {
         if (devices->scanning && i == 0) scan(devices);
         sk_slice key;
