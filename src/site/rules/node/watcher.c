@@ -16,6 +16,7 @@ enum { TURNS_OF_CALL = 16, MARKS_HASHED_MAX = 256, SLEEP_MAX_MS = 24 * 60 * 60 *
 static const sk_ns health_pause = 1 * SK_S, look_pause = 5 * SK_S, retry_pause = 1 * SK_S, urgent_pause = 1 * SK_S;
 static const sk_ns disk_pause = 2 * SK_MS, loading_pause = 100 * SK_MS;
 static const sk_ns packed_pause = 10 * SK_S, refused_pause = 60 * SK_S;
+static const sk_ns health_delay_max = 60 * SK_S; // a node without peers may have no busy moment
 enum { NEWS_MAX = 64 * 1024 };
 enum { PACKED_BYTES = 96 }; // of an input, until that is known. It is ample, so that a new rule displaces no equal one
 
@@ -70,6 +71,7 @@ static sk_watched_rule *find_earliest(sk_rule_watcher *self)
     sk_watched_rule *health = next_rule(&self->agenda, &SK_ORDERED_KEY(1, 0, 0));
     self->wakes = first && first != health ? first->due : SK_NEVER;
     if (health && health->due < self->wakes) first = health;
+    if (health) self->wakes = sk_earlier(self->wakes, health->due + health_delay_max);
     self->due = first ? first->due : SK_NEVER;
     return first;
 }
