@@ -10,6 +10,7 @@
 #include "kit/action_words.h"
 #include "cli/help/help.h"
 #include "kit/json_lines.h"
+#include "kit/login.h"
 #include "kit/spelling.h"
 
 static int run_help(int argc, char **argv)
@@ -81,6 +82,7 @@ int main(int argc, char **argv)
     bool as_lines = arguments.wants_json && !sk_help_has_own_json(&arguments);
     if (!code) code = as_lines ? sk_json_lines_run(&arguments) : verb->run(&arguments);
     if (arguments.count && (code == SK_EXIT_USAGE || code == SK_EXIT_FAILED)) sk_action_suggest(verb, list[0]);
+    sk_login_advise(&arguments, code);
     sk_arena_deinit(&respelled);
     sk_free(password);
     sk_tls_close(arguments.credentials.tls);

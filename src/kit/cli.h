@@ -46,6 +46,7 @@ typedef struct sk_arguments {
     sk_credentials credentials;          // from SK_FLAGS_SERVER
     sk_tls_files tls_files;              // of the credentials
     char saved[SK_LOGIN_VARIABLES][512]; // login.h
+    bool needs_root;                     // to read the saved login that it would have used
     // Of a verb with SK_FLAGS_SERVER, at least one: --addr, or -h and -p, or SKEIN_ADDR, or 127.0.0.1:7379.
     sk_endpoint nodes[SK_ADDRESSES_MAX];
     size_t node_count;

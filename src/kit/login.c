@@ -75,6 +75,7 @@ int sk_login_load(sk_arguments *arguments)
     const char *why = sk_text_file_read(path, 16 * 1024, &file);
     if (why && !given && (errno == ENOENT || errno == EACCES || errno == ENOTDIR)) {
         why = sk_text_file_read(path = "/etc/skein/login", 16 * 1024, &file);
+        arguments->needs_root = why && errno == EACCES;
         if (why && (errno == ENOENT || errno == EACCES)) return 0;
     }
     if (why) return sk_cli_usage(arguments->verb, "%s: %s", path, why);
@@ -89,4 +90,10 @@ int sk_login_load(sk_arguments *arguments)
     }
     sk_buffer_deinit(&file);
     return code;
+}
+
+void sk_login_advise(const sk_arguments *arguments, int code)
+{
+    if (code == SK_EXIT_NO_PERMISSION && arguments->needs_root)
+        fputs("Only root may read this machine's login. Put sudo before the command.\n", stderr);
 }

@@ -12,5 +12,6 @@ int sk_login_load(sk_arguments *arguments);
 // From the environment, or else from the saved login; NULL if it is empty or not set.
 const char *sk_login_variable(const sk_arguments *arguments, const char *name);
 const char *sk_login_saved(const sk_arguments *arguments, const char *name); // the same without the environment
+void sk_login_advise(const sk_arguments *arguments, int code); // after the verb has ended with that exit code
 
 #endif

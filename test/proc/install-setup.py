@@ -70,6 +70,15 @@ def mends_a_login(site):
     site.type(2, "mv /run/ca.key /var/lib/skein/tls; skein device show pump")  # no new login could be made, and the old one is kept
 
 
+def hints_at_sudo(site):
+    as_user = "setpriv --bounding-set -dac_override,-dac_read_search skein"
+    site.type(2, "chmod 0 /etc/skein/login")
+    for words in "status", "device list", "get a":
+        check("sudo" in site.type(2, f"{as_user} {words}", 77), f"skein {words} gives no hint")
+    check("sudo" not in site.type(2, f"{as_user} status --user admin --pass wrong", 77), "sudo would not help")
+    site.type(2, "chmod 600 /etc/skein/login")
+
+
 def publishes_beside_a_foreign_certificate(site):
     other = "/var/lib/skein/other"
     site.type(2, f"skein pki init --dir {other} && skein-setup --listeners 'mqtts://:8883 cert={other}/node.crt key={other}/node.key'")
@@ -221,6 +230,7 @@ def main():
         login = "--user pump --pass " + site.type(2, "skein device add pump").strip()
         stores_readings(site, login)
         mends_a_login(site)
+        hints_at_sudo(site)
         changes_options(site)
         publishes_beside_a_foreign_certificate(site)
         makes_no_second_site(site)
