@@ -287,6 +287,20 @@ def a_pattern_keeps_no_old_list_of_exchanges(site, space):
     site.call(1, "DEL", key)
 
 
+def an_exchange_beside_the_jump_gets_a_warning(site, space):
+    key, start = f"{space}water", 1770000000000
+    for i in range(12):
+        site.call(1, "TS.ADD", key, start + i * 600000, 800 + i if i < 6 else i - 6)
+    for minutes, is_beside in (35, True), (50, True), (55, False), (60, False), (65, True), (500, True):
+        at = "--at", start + minutes * 60000
+        said = shell(site, "series", "exchange", key, *at)
+        check(("from 805 to 0" in said) == is_beside, f"{minutes}: {said}")
+        check("jump" not in shell(site, "series", "exchange", key, *at, "--drop"), "a warning for --drop")
+    shell(site, "series", "exchange", key, "--at", start + 55 * 60000)
+    check("jump" not in shell(site, "series", "exchange", key, "--at", start + 500 * 60000), "that jump is explained")
+    site.call(1, "DEL", key)
+
+
 def main():
     with Site(3) as site:
         site.wait_all_serve()
@@ -301,6 +315,7 @@ def main():
         an_export_passes_on_only_the_owners_restart(site)
         for space in "", "far:":
             a_pattern_keeps_no_old_list_of_exchanges(site, space)
+            an_exchange_beside_the_jump_gets_a_warning(site, space)
         presence_is_a_series(site)
         queries_know_words(site)
         a_change_holds_while_the_device_is_there(site)

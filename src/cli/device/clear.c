@@ -39,7 +39,8 @@ static void refuse_if_reported(sk_server *server, const sk_resp_value *entities)
         if (sk_resp_field(&entities->items[i], "doubted")->integer || !is_on(server, &entities->items[i])) continue;
         sk_server_fail(server, SK_EXIT_FAILED,
                        sk_slice_text("the device still reports the danger, so nothing is cleared. If you have looked "
-                                     "and it is over, say --yes: the rules then switch back"));
+                                     "and it is over, say --yes: the rules then switch back. A gateway may repeat the "
+                                     "danger until you have set the sensor off once and it has reported the end"));
     }
 }
 

@@ -73,6 +73,60 @@ static int record(sk_series_session *session, sk_slice key, const sk_meter_excha
     return code;
 }
 
+enum { NEAR = 100 }; // readings on each side of an exchange
+
+// Appends the readings next to `time` in their order. Those at that very time count as after it.
+static void read_near(sk_series_session *session, sk_slice key, uint64_t time, bool after, sk_sample *out,
+                      size_t *count)
+{
+    char texts[2][SK_TIME_TEXT_MAX];
+    const sk_slice argv[] = {sk_slice_text(after ? "TS.RANGE" : "TS.REVRANGE"),
+                             key,
+                             after ? sk_series_number(texts[0], time) : sk_slice_text("-"),
+                             after ? sk_slice_text("+") : sk_series_number(texts[0], time - 1),
+                             sk_slice_text("COUNT"),
+                             sk_series_number(texts[1], NEAR)};
+    if (sk_server_call(&session->server, sizeof argv / sizeof *argv, argv)) return;
+    const sk_resp_value *rows = session->server.reply;
+    for (size_t i = 0; i < rows->count && i < NEAR; i++)
+        out[(*count)++] = sk_series_row(&rows->items[after ? i : rows->count - 1 - i], 1);
+}
+
+static bool has_exchange(const sk_meter_terms *terms, sk_sample before, sk_sample after)
+{
+    for (size_t i = 0; i < terms->exchange_count; i++) {
+        if ((int64_t)before.time < terms->exchanges[i].time && terms->exchanges[i].time <= (int64_t)after.time)
+            return true;
+    }
+    return false;
+}
+
+// A fitter's slip may be minutes off, and the whole jump would then be billed.
+static void warn_of_other_jump(sk_series_session *session, sk_slice key, uint64_t time, const sk_meter_terms *terms)
+{
+    sk_sample near[2 * NEAR];
+    size_t count = 0, jump = 0;
+    read_near(session, key, time, false, near, &count);
+    size_t first_after = count;
+    read_near(session, key, time, true, near, &count);
+    double largest = 0, second = 0;
+    for (size_t i = 1; i < count; i++) {
+        if (i != first_after && has_exchange(terms, near[i - 1], near[i])) continue;
+        double step = fabs(near[i].value - near[i - 1].value);
+        second = fmax(second, fmin(step, largest));
+        if (step > largest) jump = i;
+        largest = fmax(largest, step);
+    }
+    if (jump == first_after || !jump || largest <= 10 * second) return;
+    sk_buffer when = {0};
+    sk_period_append_time(&when, near[jump].time);
+    fprintf(stderr,
+            "skein series: the readings do not jump at that time, but from %.15g to %.15g at %.*s. If that is the "
+            "exchange, take this one back with --drop and give that time, or totals will be wrong\n",
+            near[jump - 1].value, near[jump].value, (int)when.size, (const char *)when.data);
+    sk_buffer_deinit(&when);
+}
+
 int sk_series_exchange(sk_series_session *session)
 {
     const sk_arguments *arguments = session->arguments;
@@ -91,6 +145,7 @@ int sk_series_exchange(sk_series_session *session)
     if (code) return code;
     (void)sk_meter_exchanges_read(sk_resp_field(info, "exchanges")->text, &terms);
     if (has_time && (code = record(session, key, &given, &terms))) return code;
+    if (has_time && !sk_cli_value(arguments, "--drop")) warn_of_other_jump(session, key, session->from, &terms);
     for (size_t i = 0; i < terms.exchange_count; i++)
         print_exchange(&terms.exchanges[i], sk_output_wants_json(arguments));
     if (!terms.exchange_count && !sk_output_wants_json(arguments)) puts("no exchange is recorded");
