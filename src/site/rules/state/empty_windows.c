@@ -7,7 +7,6 @@ typedef struct value_use {
     const sk_expr *partner; // the nearest other series that it is weighed against
     bool is_compared;
     bool is_counted; // it is within a count that is compared
-    bool is_merged;  // a zero of one series could outweigh the counts of others
 } value_use;
 
 // `namesake` may be NULL.
@@ -26,9 +25,7 @@ static value_use use_of_operand(const sk_expr *expr, bool is_right, value_use us
         // An arm with other labels is no fallback, and only `on ()` rules that out.
         bool is_union = expr->binary == SK_BINARY_OR && has_selector(expr->arguments[1], NULL) &&
                         (!expr->keeps || expr->grouping.count);
-        // A zero that is compared within its arm takes the place of no other count.
-        bool is_shared = is_union && use.is_compared;
-        return (value_use){NULL, is_shared, use.is_counted, is_shared || use.is_merged};
+        return (value_use){NULL, is_union && use.is_compared, use.is_counted};
     }
     use.is_compared |= sk_binary_compares(expr->binary) && !expr->gives_bool;
     if (has_selector(expr->arguments[!is_right], NULL)) use.partner = expr->arguments[!is_right];
@@ -39,17 +36,11 @@ static value_use use_of_argument(sk_condition *condition, const sk_expr *call, c
 {
     enum sk_function_code code = call->function->code;
     bool is_total = sk_function_counts_samples(code);
-    // A filter may empty the subquery of a healthy series for good, and nobody could retire that.
-    bool may_outweigh = use.is_merged && argument->kind == SK_EXPR_SUBQUERY;
-    if (is_total && code != SK_FN_PRESENT_OVER_TIME && use.is_compared && !may_outweigh) {
+    if (is_total && code != SK_FN_PRESENT_OVER_TIME && use.is_compared) {
         sk_buffer_append(&condition->counted, &argument, sizeof(sk_expr *));
         use.is_counted = true;
     }
-    bool ignores_zero = (code == SK_FN_SUM || code == SK_FN_MAX) && argument->kind == SK_EXPR_CALL &&
-                        sk_function_counts_samples(argument->function->code);
-    use.is_merged |= sk_function_aggregates(code) && !ignores_zero;
-    if (is_total || code == SK_FN_COUNT || code == SK_FN_GROUP)
-        return (value_use){.is_counted = use.is_counted, .is_merged = use.is_merged};
+    if (is_total || code == SK_FN_COUNT || code == SK_FN_GROUP) return (value_use){.is_counted = use.is_counted};
     if (argument->range_ms && sk_function_measure(code) != SK_MEASURE_LEVEL) use.partner = NULL;
     return use;
 }
