@@ -12,8 +12,8 @@
 #include "site/series/state/absences.h"
 #include "site/series/state/presence.h"
 
-enum { BRIEF_LOSS_MS = SK_RULE_UNKNOWN_MS }; // as long as a rule usually waits before it tells of a silence
-enum { SHORT_LEVEL_MS = 60 * 60 * 1000 };    // bounds how long an old value may keep a heater off
+enum { BRIEF_LOSS_MS = SK_RULE_UNKNOWN_MS };  // as long as a rule usually waits before it tells of a silence
+enum { SHORT_LOOK_BACK_MS = 60 * 60 * 1000 }; // bounds how long an old value may keep a heater off
 enum { PAUSES_WORK = 128, DUE_INTERVALS_MAX = 6 };
 
 // Returns the loss that remains if the one at `since` is brief. An earlier one may outlast it, such as that of a removed
@@ -256,13 +256,8 @@ static uint64_t whole_wait_ms(const sk_rule_gaps *gaps, const sk_look *look, con
     if (gaps->switches && !gaps->protects && (gaps->only_starts || end_stops_machine(look, rule))) return 0;
     // The cut-out of an amount has itself made the present reading low. A rule on a level may be a thermostat.
     bool may_be_thermostat = gaps->switches && rule->severity != SK_SEVERITY_CRITICAL;
-    uint64_t level_ms_max = !may_be_thermostat ? UINT64_MAX : rule->extras.only_switches ? 0 : SHORT_LEVEL_MS;
+    uint64_t level_ms_max = !may_be_thermostat ? UINT64_MAX : rule->extras.only_switches ? 0 : SHORT_LOOK_BACK_MS;
     return longest_look_back_ms(gaps->condition, level_ms_max);
-}
-
-bool sk_gaps_are_waited_out(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule)
-{
-    return whole_wait_ms(gaps, look, rule) != 0;
 }
 
 enum sk_gap_trial sk_gap_trial_of(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
@@ -274,4 +269,13 @@ enum sk_gap_trial sk_gap_trial_of(const sk_rule_gaps *gaps, const sk_look *look,
     if (!span_ms || !(has_pause(look, input, span_ms) || sk_longest_absence_ms(look, input, span_ms)))
         return SK_GAP_TRIAL_NONE;
     return whole_ms ? SK_GAP_TRIAL_WHOLE : SK_GAP_TRIAL_PRESENT;
+}
+
+bool sk_gaps_bridge_outage(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
+                           const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    if (!whole_wait_ms(gaps, look, rule) || (gaps->protects && selector->look_back_ms > SHORT_LOOK_BACK_MS))
+        return false;
+    return selector->measure == SK_MEASURE_DIFFERENCE || !sk_gap_trial_of(gaps, look, rule, input);
 }

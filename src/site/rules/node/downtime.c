@@ -13,7 +13,6 @@ enum {
     EDGE_MS = 10 * 1000,               // by so much the ends of a recorded outage may be off
     HEARTBEAT_MS = 30 * 1000,          // the next outage takes at most this much from a wait
     SENSOR_HOLD_MS = 50 * 60 * 1000,   // that of a reading every 20 minutes; what comes less often may be a flag
-    BRIDGED_MS_MAX = 60 * 60 * 1000,   // B6 of bridges.h applies to windows of up to this length
 };
 
 // ---- The site's outages ----
@@ -349,7 +348,7 @@ void sk_downtime_share_gap(const sk_downtime *self, const sk_input_survey *surve
     stored->counts_from = is_guessed(self->look, gap.to_ms) ? stored->read_from : (int64_t)start_ms - stored->lag_ms;
 }
 
-// ---- Results that rest on a meter's use (B6 of bridges.h) ----
+// ---- Results that rest on an amount (B6 of bridges.h) ----
 
 // How much the window that ends at `end_ms` lacks by the meter's pauses around outages. The last return was at `back_ms`.
 // Of a pause that goes on, or has more uptime than `patience_ms`, only the downtime counts.
@@ -376,14 +375,15 @@ bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *
     sk_series_store room;
     sk_series series;
     uint64_t span_ms = (uint64_t)selector->expr->range_ms, now_ms = look->wall_ms;
-    if (selector->measure != SK_MEASURE_DIFFERENCE || selector->lack > SK_LACK_ON_ONE_SIDE ||
-        selector->look_back_ms != span_ms || span_ms > BRIDGED_MS_MAX || selector->expr->at ||
-        !look->hearing.is_level_6)
+    if (selector->measure == SK_MEASURE_LEVEL || selector->lack > SK_LACK_ON_ONE_SIDE ||
+        selector->look_back_ms != span_ms || selector->expr->at || !look->hearing.is_level_6)
         return false;
     sk_listening listening = site_listening(look, 0, now_ms, span_ms + CONNECT_MS + 2 * (uint64_t)SENSOR_HOLD_MS);
     bool is_unmeasured = sk_downtime_is_unmeasured(look); // H4
     if (!is_unmeasured && !listening.down_ms) return false;
-    if (!sk_look_series(look, input, &room, &series)) return false;
+    if (!sk_look_series(look, input, &room, &series) ||
+        sk_series_tells_events(look->rule, &series, series.newest.time, selector->counts))
+        return false;
 
     sk_downtime window = {look, selector, now_ms, span_ms, .back_ms = listening.back_ms};
     if (is_unmeasured) window.back_ms = look->hearing.since_ms;

@@ -350,8 +350,8 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         else if (is_missing && !input->is_idle && !is_tried) doubts.flags |= SK_DOUBT_MISSING;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
-    } else if (is_missing && rule->for_ms && selector->is_input && !selector->counts && is_cut_off(look, input)) {
-        doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut must not begin FOR anew
+    } else if (is_missing && selector->is_input && !selector->counts && is_cut_off(look, input)) {
+        doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut ends no alarm, nor begins FOR anew
     }
     // Its window may be full of readings whose wrong date has come.
     if (input->memory.stranding.is_stranded && self->gaps.only_starts && !selector->reads_present && !input->is_idle &&
@@ -559,13 +559,14 @@ static void try_meter_bridge(sk_rule_values *self, const sk_look *look, const sk
                              const sk_watched_input *input)
 {
     sk_meter_bridge bridge, other;
-    if (!self->has_results || self->replays || input->is_idle || !sk_gaps_are_waited_out(&self->gaps, look, rule) ||
-        !sk_downtime_bridge_meter(look, &self->condition->selectors[input->selector], input, &bridge))
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (!self->has_results || self->replays || input->is_idle ||
+        !sk_gaps_bridge_outage(&self->gaps, look, rule, input) ||
+        !sk_downtime_bridge_meter(look, selector, input, &bridge))
         return;
     // The trial makes each dip repeat a cut-out's stop. That is not needed for an ordinary loss (E2 of state/evidence.h),
     // nor while it waits for a whole window anyway.
-    uint64_t span_ms = self->condition->selectors[input->selector].look_back_ms;
-    bool is_ordinary = !bridge.lag_ms && bridge.skipped_ms <= span_ms / SK_LOOK_BACK_PARTS;
+    bool is_ordinary = !bridge.lag_ms && bridge.skipped_ms <= selector->look_back_ms / SK_LOOK_BACK_PARTS;
     if (self->gaps.protects && (is_ordinary || input->evidence.whole_ms > sk_input_own_time(input, look->wall_ms)))
         return;
     self->trials |= SK_TRIAL_BRIDGED;
