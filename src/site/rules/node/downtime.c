@@ -317,8 +317,10 @@ bool sk_downtime_is_too_soon(const sk_downtime *self, const sk_watched_input *in
     sk_series_store room;
     sk_series series;
     uint64_t start_ms = sk_minus(self->end_ms, self->span_ms);
-    if (gap.to_ms <= start_ms || !sk_rule_only_starts(self->look->rule)) return false;
-    if (input->for_sensors && !input->gap.counts_from && !is_guessed(self->look, gap.to_ms)) return false;
+    // The share of an outage may be next to nothing, and one step then makes any ratio.
+    bool is_ratio = !switches && input->for_sensors && self->selector->divisor == SK_DIVIDED_BY_METER;
+    bool counts_all = input->for_sensors && !input->gap.counts_from && !is_guessed(self->look, gap.to_ms);
+    if (gap.to_ms <= start_ms || (!is_ratio && (counts_all || !sk_rule_only_starts(self->look->rule)))) return false;
     if (input->is_idle || !sk_look_series(self->look, input, &room, &series)) return false;
     uint64_t skew_ms = sk_usual_interval_ms(self->look->rule, &series) / 2;
     if (switches) skew_ms += sk_minus(gap.to_ms, pause_at(&series, input->lag_ms, gap.from_ms + 1).to_ms);
@@ -346,6 +348,21 @@ void sk_downtime_share_gap(const sk_downtime *self, const sk_input_survey *surve
     stored->lasts_from = (int64_t)before_ms - stored->lag_ms;
     stored->read_from = (int64_t)after_ms - stored->lag_ms;
     stored->counts_from = is_guessed(self->look, gap.to_ms) ? stored->read_from : (int64_t)start_ms - stored->lag_ms;
+}
+
+// ---- A single meter's share ----
+
+uint64_t sk_downtime_share_from(const sk_look *look, uint64_t span_ms, const sk_watched_input *input)
+{
+    sk_series_store room;
+    sk_series series;
+    uint64_t start_ms = sk_minus(look->wall_ms, span_ms);
+    if (!look->hearing.is_level_6 || !site_listening(look, 0, look->wall_ms, 2 * span_ms + CONNECT_MS).down_ms ||
+        input->is_idle || !sk_look_series(look, input, &room, &series))
+        return 0;
+    sk_time_period pause = pause_at(&series, input->lag_ms, start_ms + 1);
+    bool has_outage = pause.to_ms <= look->wall_ms && site_listening(look, pause.from_ms, pause.to_ms, 0).down_ms;
+    return pause.from_ms && has_outage ? sk_input_own_time(input, start_ms) : 0;
 }
 
 // ---- Results that rest on an amount (B6 of bridges.h) ----

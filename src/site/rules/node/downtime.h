@@ -26,8 +26,9 @@
 //       The trial gives them their *common gap*, from the first to fall silent until the last is back, and leaves a meter
 //       out until it is back. A cut-out or a critical rule would rather be false than late, and waits for that no longer
 //       than a meter takes to connect.
-//       A long outage would water down their rates for a whole window. So for a rate even an alarm takes only the window's
-//       share of the gap (G8 of gaps.h). An amount keeps all, since a leak may lie in the outage.
+//
+// The use of a long outage would water down a rate or a ratio for a whole window. So for these even an alarm takes only the
+// window's *share* of it (G8 of gaps.h). An amount keeps all, since a leak may lie in the outage.
 #ifndef SK_SITE_RULES_NODE_DOWNTIME_H
 #define SK_SITE_RULES_NODE_DOWNTIME_H
 
@@ -51,13 +52,17 @@ bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *i
 // `gap`, which begins zeroed. Ask about all meters with `first` zeroed, and then again with the gap that they have given.
 bool sk_downtime_weigh_meter(const sk_downtime *downtime, const sk_watched_input *input, sk_time_period first,
                              sk_time_period *gap);
-// Whether the few readings since the gap could differ by chance, as whole pulses do. A cut-out or a critical rule never
-// waits for more. A start waits longer, until the time by which the meters came back apart hardly counts.
+// Whether the few readings since the gap could differ by chance, as whole pulses do. A cut-out never waits for more, and
+// a critical alarm only for a ratio of shares. A start waits longer, until the time by which the meters came back apart
+// hardly counts.
 bool sk_downtime_is_too_soon(const sk_downtime *downtime, const sk_watched_input *input, sk_time_period gap,
                              bool switches);
 // Lets a meter be read as if it had paused for the whole gap. `takes_share`: G8 of gaps.h applies.
 void sk_downtime_share_gap(const sk_downtime *downtime, const sk_input_survey *survey, sk_time_period gap,
                            bool takes_share, sk_promql_stored *stored);
+
+// Returns where a meter's share begins by its own clock. 0: the present window begins in no pause around an outage.
+uint64_t sk_downtime_share_from(const sk_look *look, uint64_t span_ms, const sk_watched_input *input);
 
 // B6 of bridges.h: by how much a meter's window ends earlier, and is longer.
 typedef struct sk_meter_bridge {

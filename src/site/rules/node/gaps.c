@@ -103,16 +103,6 @@ static bool is_taken_by(const sk_expr *expr, const sk_expr *window, bool (*is_su
     return false;
 }
 
-static bool is_rate(enum sk_function_code code)
-{
-    return code == SK_FN_RATE;
-}
-
-bool sk_gaps_take_rate(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
-{
-    return is_taken_by(gaps->condition->expr, selector->expr, is_rate);
-}
-
 // Returns 0 if there is no valid sample.
 static uint64_t last_valid_time(sk_series_reader *reader, const sk_rule *rule, uint64_t until)
 {

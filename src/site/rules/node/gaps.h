@@ -62,7 +62,6 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
                          uint64_t online_ms,
                          sk_watched_input *input); // likewise; G3
 
-bool sk_gaps_take_rate(const sk_rule_gaps *gaps, const sk_condition_selector *selector); // of that selector
 // Whether the query calculates with this input or compares another with it, in a look-back that does not see a held value.
 bool sk_gaps_need_sample(const sk_rule_gaps *gaps, const sk_condition_selector *selector,
                          const sk_watched_input *input);

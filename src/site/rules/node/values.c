@@ -111,7 +111,7 @@ static void share_gap(const sk_rule_values *self, const sk_downtime *downtime, s
     bool is_tried = self->trial == SK_TRIAL_OUTAGE, has_share = self->gaps.switches && !self->replays;
     sk_time_period gap;
     if (!sk_ordered_get(&self->common_gaps, gap_key(self, downtime, set, is_tried), &gap, sizeof gap)) return;
-    bool needs_share = !has_share && stored->for_sensors && sk_gaps_take_rate(&self->gaps, downtime->selector);
+    bool needs_share = !has_share && stored->for_sensors && downtime->selector->divisor;
     if (is_tried || needs_share) sk_downtime_share_gap(downtime, self->survey, gap, has_share || needs_share, stored);
 }
 
@@ -598,6 +598,17 @@ static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
     if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;
 }
 
+// The share of downtime.h. A rule that switches has G8, and meters that are weighed against each other have share_gap.
+static void note_share(sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (self->gaps.switches || self->replays || !selector->divisor || selector->lack || selector->expr->at ||
+        !input->for_sensors)
+        return;
+    sk_input_gap gap = {.counts_from = sk_downtime_share_from(look, selector->look_back_ms, input)};
+    if (gap.counts_from) sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
+}
+
 static void try_recent(sk_rule_values *self, const sk_watched_input *input, size_t size)
 {
     add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_OUTDATED});
@@ -690,6 +701,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         try_stamped(self, look, input, size);
         try_deleted(self, look, input, size);
         note_resumption(self, input);
+        note_share(self, look, input);
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
         try_meter_bridge(self, look, rule, input);

@@ -255,6 +255,10 @@ bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
     find_differences(self);
     if (self->expr) sk_vetoes_visit(self->expr, mark_veto, self);
     if (self->expr) sk_lacks_visit(self->expr, mark_lack, self);
+    for (sk_condition_selector *one = self->selectors; one && one < self->selectors + self->count; one++) {
+        if (one->measure == SK_MEASURE_DIFFERENCE && one->look_back_ms == (uint64_t)one->expr->range_ms)
+            one->divisor = sk_divisor_of(self->expr, one->expr);
+    }
     return self->expr != NULL;
 }
 

@@ -155,7 +155,25 @@ static void walk(const lack_search *search, const sk_expr *expr, bool is_negated
     }
 }
 
+// Returns whether `selector` is in `expr`.
+static bool find_divisor(const sk_expr *expr, const sk_expr *selector, enum sk_divisor *out)
+{
+    bool has = expr == selector;
+    for (size_t i = 0; !has && i < expr->argument_count; i++) has = find_divisor(expr->arguments[i], selector, out);
+    if (has && is_call(expr, SK_FN_RATE) && !*out) *out = SK_DIVIDED_BY_TIME;
+    if (has && expr->kind == SK_EXPR_BINARY && expr->binary == SK_BINARY_DIVIDE && weighs_meters(expr))
+        *out = SK_DIVIDED_BY_METER;
+    return has;
+}
+
 // NOLINTEND(misc-no-recursion)
+
+enum sk_divisor sk_divisor_of(const sk_expr *query, const sk_expr *selector)
+{
+    enum sk_divisor divisor = SK_UNDIVIDED;
+    (void)find_divisor(query, selector, &divisor);
+    return divisor;
+}
 
 void sk_lacks_visit(const sk_expr *query, sk_lack_visitor *visit, void *context)
 {

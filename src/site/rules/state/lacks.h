@@ -22,4 +22,9 @@ void sk_lacks_visit(const sk_expr *query, sk_lack_visitor *visit, void *context)
 // Whether `selector` stands bare behind the `unless` of a condition, unlike the x of `y unless x`. `join` may be NULL.
 bool sk_lacks_may_be_flag(const sk_expr *join, const sk_expr *selector);
 
+// What the query divides a meter's use by. Further use can water down a rate or a ratio, but no amount.
+enum sk_divisor { SK_UNDIVIDED, SK_DIVIDED_BY_TIME, SK_DIVIDED_BY_METER };
+
+enum sk_divisor sk_divisor_of(const sk_expr *query, const sk_expr *selector);
+
 #endif
