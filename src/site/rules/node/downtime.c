@@ -13,7 +13,6 @@ enum {
     EDGE_MS = 10 * 1000,               // by so much the ends of a recorded outage may be off
     HEARTBEAT_MS = 30 * 1000,          // the next outage takes at most this much from a wait
     SENSOR_HOLD_MS = 50 * 60 * 1000,   // that of a reading every 20 minutes; what comes less often may be a flag
-    BRIDGED_MS_MAX = 60 * 60 * 1000,   // B6 of bridges.h applies to windows of up to this length
 };
 
 // ---- The site's outages ----
@@ -318,8 +317,10 @@ bool sk_downtime_is_too_soon(const sk_downtime *self, const sk_watched_input *in
     sk_series_store room;
     sk_series series;
     uint64_t start_ms = sk_minus(self->end_ms, self->span_ms);
-    if (gap.to_ms <= start_ms || !sk_rule_only_starts(self->look->rule)) return false;
-    if (input->for_sensors && !input->gap.counts_from && !is_guessed(self->look, gap.to_ms)) return false;
+    // The share of an outage may be next to nothing, and one step then makes any ratio.
+    bool is_ratio = !switches && input->for_sensors && self->selector->divisor == SK_DIVIDED_BY_METER;
+    bool counts_all = input->for_sensors && !input->gap.counts_from && !is_guessed(self->look, gap.to_ms);
+    if (gap.to_ms <= start_ms || (!is_ratio && (counts_all || !sk_rule_only_starts(self->look->rule)))) return false;
     if (input->is_idle || !sk_look_series(self->look, input, &room, &series)) return false;
     uint64_t skew_ms = sk_usual_interval_ms(self->look->rule, &series) / 2;
     if (switches) skew_ms += sk_minus(gap.to_ms, pause_at(&series, input->lag_ms, gap.from_ms + 1).to_ms);
@@ -349,7 +350,22 @@ void sk_downtime_share_gap(const sk_downtime *self, const sk_input_survey *surve
     stored->counts_from = is_guessed(self->look, gap.to_ms) ? stored->read_from : (int64_t)start_ms - stored->lag_ms;
 }
 
-// ---- Results that rest on a meter's use (B6 of bridges.h) ----
+// ---- A single meter's share ----
+
+uint64_t sk_downtime_share_from(const sk_look *look, uint64_t span_ms, const sk_watched_input *input)
+{
+    sk_series_store room;
+    sk_series series;
+    uint64_t start_ms = sk_minus(look->wall_ms, span_ms);
+    if (!look->hearing.is_level_6 || !site_listening(look, 0, look->wall_ms, 2 * span_ms + CONNECT_MS).down_ms ||
+        input->is_idle || !sk_look_series(look, input, &room, &series))
+        return 0;
+    sk_time_period pause = pause_at(&series, input->lag_ms, start_ms + 1);
+    bool has_outage = pause.to_ms <= look->wall_ms && site_listening(look, pause.from_ms, pause.to_ms, 0).down_ms;
+    return pause.from_ms && has_outage ? sk_input_own_time(input, start_ms) : 0;
+}
+
+// ---- Results that rest on an amount (B6 of bridges.h) ----
 
 // How much the window that ends at `end_ms` lacks by the meter's pauses around outages. The last return was at `back_ms`.
 // Of a pause that goes on, or has more uptime than `patience_ms`, only the downtime counts.
@@ -376,14 +392,15 @@ bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *
     sk_series_store room;
     sk_series series;
     uint64_t span_ms = (uint64_t)selector->expr->range_ms, now_ms = look->wall_ms;
-    if (selector->measure != SK_MEASURE_DIFFERENCE || selector->lack > SK_LACK_ON_ONE_SIDE ||
-        selector->look_back_ms != span_ms || span_ms > BRIDGED_MS_MAX || selector->expr->at ||
-        !look->hearing.is_level_6)
+    if (selector->measure == SK_MEASURE_LEVEL || selector->lack > SK_LACK_ON_ONE_SIDE ||
+        selector->look_back_ms != span_ms || selector->expr->at || !look->hearing.is_level_6)
         return false;
     sk_listening listening = site_listening(look, 0, now_ms, span_ms + CONNECT_MS + 2 * (uint64_t)SENSOR_HOLD_MS);
     bool is_unmeasured = sk_downtime_is_unmeasured(look); // H4
     if (!is_unmeasured && !listening.down_ms) return false;
-    if (!sk_look_series(look, input, &room, &series)) return false;
+    if (!sk_look_series(look, input, &room, &series) ||
+        sk_series_tells_events(look->rule, &series, series.newest.time, selector->counts))
+        return false;
 
     sk_downtime window = {look, selector, now_ms, span_ms, .back_ms = listening.back_ms};
     if (is_unmeasured) window.back_ms = look->hearing.since_ms;

@@ -111,7 +111,7 @@ static void share_gap(const sk_rule_values *self, const sk_downtime *downtime, s
     bool is_tried = self->trial == SK_TRIAL_OUTAGE, has_share = self->gaps.switches && !self->replays;
     sk_time_period gap;
     if (!sk_ordered_get(&self->common_gaps, gap_key(self, downtime, set, is_tried), &gap, sizeof gap)) return;
-    bool needs_share = !has_share && stored->for_sensors && sk_gaps_take_rate(&self->gaps, downtime->selector);
+    bool needs_share = !has_share && stored->for_sensors && downtime->selector->divisor;
     if (is_tried || needs_share) sk_downtime_share_gap(downtime, self->survey, gap, has_share || needs_share, stored);
 }
 
@@ -350,8 +350,8 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         else if (is_missing && !input->is_idle && !is_tried) doubts.flags |= SK_DOUBT_MISSING;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
         if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
-    } else if (is_missing && rule->for_ms && selector->is_input && !selector->counts && is_cut_off(look, input)) {
-        doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut must not begin FOR anew
+    } else if (is_missing && selector->is_input && !selector->counts && is_cut_off(look, input)) {
+        doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut ends no alarm, nor begins FOR anew
     }
     // Its window may be full of readings whose wrong date has come.
     if (input->memory.stranding.is_stranded && self->gaps.only_starts && !selector->reads_present && !input->is_idle &&
@@ -559,13 +559,14 @@ static void try_meter_bridge(sk_rule_values *self, const sk_look *look, const sk
                              const sk_watched_input *input)
 {
     sk_meter_bridge bridge, other;
-    if (!self->has_results || self->replays || input->is_idle || !sk_gaps_are_waited_out(&self->gaps, look, rule) ||
-        !sk_downtime_bridge_meter(look, &self->condition->selectors[input->selector], input, &bridge))
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (!self->has_results || self->replays || input->is_idle ||
+        !sk_gaps_bridge_outage(&self->gaps, look, rule, input) ||
+        !sk_downtime_bridge_meter(look, selector, input, &bridge))
         return;
     // The trial makes each dip repeat a cut-out's stop. That is not needed for an ordinary loss (E2 of state/evidence.h),
     // nor while it waits for a whole window anyway.
-    uint64_t span_ms = self->condition->selectors[input->selector].look_back_ms;
-    bool is_ordinary = !bridge.lag_ms && bridge.skipped_ms <= span_ms / SK_LOOK_BACK_PARTS;
+    bool is_ordinary = !bridge.lag_ms && bridge.skipped_ms <= selector->look_back_ms / SK_LOOK_BACK_PARTS;
     if (self->gaps.protects && (is_ordinary || input->evidence.whole_ms > sk_input_own_time(input, look->wall_ms)))
         return;
     self->trials |= SK_TRIAL_BRIDGED;
@@ -595,6 +596,17 @@ static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
     if (!(input->gap.resumed_ms || input->gap.counts_from) || input->is_idle || self->replays) return;
     sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &input->gap, sizeof input->gap);
     if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;
+}
+
+// The share of downtime.h. A rule that switches has G8, and meters that are weighed against each other have share_gap.
+static void note_share(sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (self->gaps.switches || self->replays || !selector->divisor || selector->lack || selector->expr->at ||
+        !input->for_sensors)
+        return;
+    sk_input_gap gap = {.counts_from = sk_downtime_share_from(look, selector->look_back_ms, input)};
+    if (gap.counts_from) sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
 }
 
 static void try_recent(sk_rule_values *self, const sk_watched_input *input, size_t size)
@@ -689,6 +701,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         try_stamped(self, look, input, size);
         try_deleted(self, look, input, size);
         note_resumption(self, input);
+        note_share(self, look, input);
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
         try_meter_bridge(self, look, rule, input);
