@@ -421,6 +421,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
     message.may_be_replay = sk_mqtt_may_be_replay(connection, &message, merged != NULL);
+    if (broker->hooks.hears) broker->hooks.hears(broker->hooks.owner, connection, &message);
     if (merged) return publish_merged(connection, publish, merged, &message);
     if (connection->cut_off) return refuse_cut_off(connection, publish);
     if (message.topic.data[0] == '$') sk_mqtt_mark_bridged(connection, &message);

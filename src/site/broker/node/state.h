@@ -421,7 +421,9 @@ typedef struct sk_mqtt_hooks {
     void (*closes)(void *owner, const sk_mqtt_connection *connection, sk_mqtt_reason reason, const char *why);
     bool (*owns)(void *owner, const sk_mqtt_connection *device, bool writes, sk_slice topic);
     bool (*wants)(void *owner, const sk_mqtt_message *message); // in the log
-    void (*record)(void *owner, const sk_mqtt_record *record);  // SK_MQTT_EVENT_DEVICE, SK_MQTT_DIRECT_HEARD, _VISIT
+    // A client has published it, in whatever space. It is not retained yet.
+    void (*hears)(void *owner, const sk_mqtt_connection *connection, const sk_mqtt_message *message);
+    void (*record)(void *owner, const sk_mqtt_record *record); // SK_MQTT_EVENT_DEVICE, SK_MQTT_DIRECT_HEARD, _VISIT
 } sk_mqtt_hooks;
 
 struct sk_broker {

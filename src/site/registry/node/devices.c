@@ -10,6 +10,7 @@
 #include "site/registry/node/deadlines.h"
 #include "site/registry/node/gateways.h"
 #include "site/registry/node/kept.h"
+#include "site/registry/node/life_signs.h"
 #include "site/registry/node/login.h"
 #include "site/registry/node/presence.h"
 #include "site/registry/node/roll_calls.h"
@@ -194,6 +195,21 @@ static bool wants(void *owner, const sk_mqtt_message *message)
            (broker->env->level >= SK_LEVEL_6 && sk_fahrenheit_needs_log(broker->keyspace, message->topic));
 }
 
+static void hears(void *owner, const sk_mqtt_connection *connection, const sk_mqtt_message *message)
+{
+    sk_devices *devices = owner;
+    sk_slice id;
+    if (!(devices->awaits_messages || devices->scanning) || devices->broker->env->level < SK_LEVEL_6 ||
+        !attached(devices))
+        return;
+    if (sk_life_sign_is_word(devices, connection, message, &id)) sk_presence_heard(devices, id, true);
+    for (sk_slice feed = {0}; sk_life_sign_next(devices, connection, message, &feed, &id);) {
+        sk_presence_heard(devices, id, true);
+        if (sk_presence_of(devices->broker->keyspace, id).state == SK_PRESENCE_SLEEPING)
+            notice_reading(devices, message);
+    }
+}
+
 void sk_devices_init(sk_devices *devices, sk_broker *broker, const sk_cut_out_finder *cut_outs)
 {
     *devices = (sk_devices){.broker = broker, .cut_outs = cut_outs};
@@ -203,6 +219,7 @@ void sk_devices_init(sk_devices *devices, sk_broker *broker, const sk_cut_out_fi
     sk_tree_init(&devices->visits, &devices->garbage);
     sk_tree_init(&devices->gateways, &devices->garbage);
     sk_tree_init(&devices->signs, &devices->garbage);
+    sk_tree_init(&devices->sleepers, &devices->garbage);
     broker->local.visits = &devices->visits;
     broker->local.seen = &devices->notes;
     broker->hooks = (sk_mqtt_hooks){.owner = devices,
@@ -212,6 +229,7 @@ void sk_devices_init(sk_devices *devices, sk_broker *broker, const sk_cut_out_fi
                                     .closes = on_close,
                                     .owns = owns,
                                     .wants = wants,
+                                    .hears = hears,
                                     .record = on_record};
 }
 
@@ -229,6 +247,7 @@ void sk_devices_deinit(sk_devices *devices)
     sk_tree_drop(&devices->visits);
     sk_tree_drop(&devices->gateways);
     sk_tree_drop(&devices->signs);
+    sk_tree_drop(&devices->sleepers);
     sk_tree_garbage_deinit(&devices->garbage);
     sk_buffer_deinit(&devices->cursor);
 }

@@ -7,6 +7,7 @@
 //   guarded.h    the switches whose retained commands such a node holds back
 //   login_snapshots.h  keeps an ended login out when the only log is damaged
 //   presence.h   which changes of presence to log, and when
+//   life_signs.h  which messages show that an announced device is alive
 //   wills.h      which connection with a shared login is a device's
 //   gateways.h   the Zigbee2MQTT gateways here, and asking them for their states
 //   roll_calls.h  the entities that an ESPHome device no longer announces

@@ -6,6 +6,7 @@
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/registry/node/deadlines.h"
+#include "site/registry/node/life_signs.h"
 #include "site/registry/node/wills.h"
 #include "site/registry/state/apply.h"
 #include "site/registry/state/silence.h"
@@ -27,7 +28,10 @@ typedef struct note {
     sk_ns due;
     sk_ns left;      // its connection here has ended, and that is not logged yet
     sk_ns heard;     // of a sleeper
-    sk_ns listening; // since it has known it to be asleep
+    sk_ns began;     // since it has known it to be asleep
+    sk_ns listening; // the same, but later by each pause
+    sk_ns paused;    // since its messages have said that it is away
+    sk_ns resumed;   // the end of the last pause, or `began`
     sk_ns saved;     // its silence was last due to be saved
     sk_ns learned;   // the saved silence became `silence_ms`
     uint64_t silence_ms;
@@ -63,7 +67,7 @@ static void keep(sk_devices *devices, sk_slice id, note *kept, sk_ns due)
     if (due != kept->due) set_due(devices, id, kept->due, false);
     if (due != kept->due) set_due(devices, id, due, true);
     kept->due = due;
-    if (!due && !kept->heard) sk_tree_remove(&devices->notes, id);
+    if (!due && !kept->heard && !kept->paused) sk_tree_remove(&devices->notes, id);
     else
         sk_tree_put(&devices->notes, id, (sk_value){.bytes = sk_slice_make(kept, sizeof *kept), .meta = kept->seen_ms});
 }
@@ -73,15 +77,22 @@ static void look_soon(sk_devices *devices, sk_slice id, note *kept)
     keep(devices, id, kept, 1);
 }
 
+static void begin_scan(sk_devices *devices)
+{
+    sk_buffer_deinit(&devices->cursor);
+    devices->scanning = devices->attachment && sk_devices_exist(devices);
+    devices->scanned_level = devices->broker->totals.level;
+}
+
 void sk_presence_follow_attachment(sk_devices *devices)
 {
+    if (devices->scanned_level != devices->broker->totals.level) begin_scan(devices);
     if (devices->attachment == devices->broker->attachment.id) return;
     devices->attachment = devices->broker->attachment.id;
     sk_tree_drop(&devices->notes);
     sk_tree_drop(&devices->due);
     sk_tree_drop(&devices->gateways);
-    sk_buffer_deinit(&devices->cursor);
-    devices->scanning = devices->attachment && sk_devices_exist(devices);
+    begin_scan(devices);
     memset(devices->under_way, 0, sizeof devices->under_way);
 }
 
@@ -155,10 +166,21 @@ void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *conne
     sk_buffer_deinit(&named);
 }
 
+// Its wait goes on through changes of presence, since those may be its gateway's.
+static bool keeps_waiting(const sk_broker *broker, sk_slice id)
+{
+    return sk_device_is_told_sleeper(broker->keyspace, id, broker->totals.level) &&
+           !sk_presence_of(broker->keyspace, id).overruled;
+}
+
 void sk_presence_changed(sk_devices *devices, sk_slice id)
 {
     note kept = note_of(devices, id);
-    if (sk_presence_of(devices->broker->keyspace, id).state != SK_PRESENCE_SLEEPING) kept.listening = 0;
+    sk_device device;
+    sk_device_get(devices->broker->keyspace, id, &device);
+    sk_presence presence = sk_presence_of(devices->broker->keyspace, id);
+    devices->awaits_messages |= device.fields[SK_DEVICE_ADOPTED].size && sk_device_every_s(&device);
+    if (presence.state != SK_PRESENCE_SLEEPING && !keeps_waiting(devices->broker, id)) kept.listening = kept.paused = 0;
     look_soon(devices, id, &kept);
 }
 
@@ -225,7 +247,7 @@ static sk_ns wait_left(const note *kept, sk_ns every, sk_ns now)
 {
     sk_ns wait = every * 5 / 2, silence = silence_of(kept, now), left = sk_minus(wait, silence);
     sk_ns to_return =
-        sk_min(sk_minus(kept->listening + sk_min(wait, return_max), now), sk_minus(wait + returns_max, silence));
+        sk_min(sk_minus(kept->resumed + sk_min(wait, return_max), now), sk_minus(wait + returns_max, silence));
     return left > to_return ? left : to_return;
 }
 
@@ -235,7 +257,7 @@ static sk_ns next_save(const sk_devices *devices, const note *kept, sk_ns every)
 {
     sk_ns since = silent_since(kept), missed = every * 5 / 4, listened = sk_minus(kept->saved, since);
     if (listened) return kept->saved + (listened < start_max / 2 ? listened : listened / 4);
-    if (!kept->heard && since < devices->broker->attachment.since + start_max) return since + grace;
+    if (!kept->heard && kept->began < devices->broker->attachment.since + start_max) return since + grace;
     return since + (missed > missed_min ? missed : missed_min);
 }
 
@@ -246,17 +268,32 @@ static void log_silence(sk_devices *devices, sk_slice id, sk_ns silence)
                     SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_SILENT, .number = silence / SK_MS, .name = id));
 }
 
-static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_presence presence, sk_ns every, note *kept)
+static void resume(note *kept, sk_ns now)
 {
-    sk_ns now = devices->broker->env->now;
-    if (presence.state != SK_PRESENCE_SLEEPING) return SK_NEVER;
+    sk_ns pause = now - kept->paused;
+    kept->listening = sk_earlier(silent_since(kept) + pause, now);
+    kept->learned = sk_earlier(kept->learned + pause, now);
+    if (kept->saved) kept->saved += pause;
+    kept->resumed = now;
+    kept->paused = 0;
+}
+
+static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_ns every, note *kept)
+{
+    const sk_broker *broker = devices->broker;
+    sk_ns now = broker->env->now;
+    bool counts = sk_device_silence_counts(broker->keyspace, id, broker->totals.level);
+    if (!counts && !keeps_waiting(broker, id)) return SK_NEVER;
     uint64_t saved_ms = sk_saved_silence_ms(devices->broker->keyspace, id);
     if (!kept->listening || saved_ms != kept->silence_ms) {
         kept->silence_ms = saved_ms;
         kept->learned = now;
         kept->is_clearing = false;
     }
-    if (!kept->listening) kept->listening = now;
+    if (!kept->listening) kept->began = kept->listening = kept->resumed = now;
+    if (!counts && !kept->paused) kept->paused = now;
+    if (!counts) return SK_NEVER;
+    if (kept->paused) resume(kept, now);
     if (saved_ms && !kept->is_clearing && kept->heard && now < kept->heard + every) {
         kept->is_clearing = true;
         log_silence(devices, id, 0);
@@ -273,25 +310,38 @@ static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_presence prese
     return sk_earlier(now + left, next_save(devices, kept, every));
 }
 
+// No presence names such a device's connection, so this node vouches for it once a period.
+static sk_ns look_at_told_connection(sk_devices *devices, sk_slice id, sk_ns every)
+{
+    if (devices->broker->totals.level < SK_LEVEL_6 || !sk_life_sign_is_connected(devices, id)) return SK_NEVER;
+    sk_ns heard = note_of(devices, id).heard, now = devices->broker->env->now;
+    if (heard && now < heard + every) return heard + every;
+    sk_presence_heard(devices, id, true);
+    return now + every;
+}
+
 static void look(sk_devices *devices, sk_slice id)
 {
     const sk_keyspace *keyspace = devices->broker->keyspace;
-    note kept = note_of(devices, id);
     sk_device device;
     bool exists = sk_device_get(keyspace, id, &device), told = device.fields[SK_DEVICE_TOLD].size > 0;
     sk_presence presence = sk_presence_of(keyspace, id);
-    sk_ns every = (sk_ns)sk_device_every_s(&device) * SK_S, due = SK_NEVER;
+    sk_ns every = (sk_ns)sk_device_every_s(&device) * SK_S;
+    sk_ns due = told && every ? look_at_told_connection(devices, id, every) : SK_NEVER;
+    note kept = note_of(devices, id);
     bool is_named = false;
     const sk_mqtt_connection *by_will = exists && !told ? sk_wills_find(devices, id, &is_named) : NULL;
     if (exists && !told) due = look_at_connection(devices, id, presence, every, &kept, by_will);
-    else due = sk_deadlines_look(devices, id);
+    else due = sk_earlier(due, sk_deadlines_look(devices, id));
     due = sk_earlier(due, look_at_loop(devices, id, by_will));
     if (is_named && !by_will) due = sk_earlier(due, devices->broker->env->now + ask_again);
     bool lately = kept.heard && devices->broker->env->now < kept.heard + 2 * every;
-    if (lately && !told && !presence.attachment && presence.state != SK_PRESENCE_SLEEPING)
-        log_notice(devices, id, SK_DEVICE_HEARD);
-    if (every) due = sk_earlier(due, look_at_sleeper(devices, id, presence, every, &kept));
+    bool is_missed = told ? presence.overruled || (!presence.state && keeps_waiting(devices->broker, id))
+                          : !presence.attachment && presence.state != SK_PRESENCE_SLEEPING;
+    if (lately && is_missed) log_notice(devices, id, SK_DEVICE_HEARD);
+    if (every) due = sk_earlier(due, look_at_sleeper(devices, id, every, &kept));
     else kept.heard = 0;
+    if (!every) sk_life_sign_forget(devices, id);
     keep(devices, id, &kept, due == SK_NEVER ? 0 : due);
 }
 
@@ -301,9 +351,11 @@ static void scan(sk_devices *devices)
 {
     sk_slice id = sk_buffer_slice(&devices->cursor);
     for (size_t i = 0; i < LOOKS_A_TURN && devices->scanning; i++) {
-        devices->scanning = sk_device_row_after(
-            devices->broker->keyspace, SK_DEVICE_IN(INDEX, sk_presence_term(SK_PRESENCE_SLEEPING), id), &id, NULL);
-        if (devices->scanning) look(devices, id);
+        sk_value row;
+        devices->scanning = sk_device_row_after(devices->broker->keyspace, SK_DEVICE_KEY(RECORD, id), &id, &row);
+        if (!devices->scanning) break;
+        sk_device device = sk_device_read(row.bytes);
+        if (sk_device_every_s(&device)) sk_presence_changed(devices, id);
     }
     sk_buffer_deinit(&devices->cursor);
     if (devices->scanning) sk_buffer_append_slice(&devices->cursor, id);

@@ -10,6 +10,9 @@
 // direct lane and are never logged. The oldest attached node logs that it is lost after 2.5 periods without one. A
 // node that has had one within 2 periods objects.
 //
+// The same holds for a device whose messages tell its presence, also while they say "online". life_signs.h says which
+// of them are signs of life. Its wait pauses while they say that it is away, as when its gateway is.
+//
 // The wait outlasts restarts (state/silence.h). The oldest node saves it now and then for a device that it has not heard
 // since it began to listen, or that has missed a wake. The next sign of life clears it. So a device that keeps its
 // schedule costs no write while the site runs.

@@ -33,13 +33,16 @@ typedef struct sk_devices {
     sk_tree notes;    // id -> what presence.c remembers, with its last sign of life in `meta`; and wills.c's rows
     sk_tree due;      // time, id: when to look at it again
     sk_tree gateways; // state topic -> a gateway that is connected here
-    bool scanning;    // for devices that were asleep when this attachment began,
+    bool scanning;    // for devices that had EVERY when this attachment began, or the level was raised,
     sk_buffer cursor; // behind this id
+    uint64_t scanned_level;
+    bool awaits_messages; // some device with EVERY has announced itself
 
     // These outlast an attachment.
     sk_tree visits;   // id -> its last connections (visits.h)
     uint64_t visited; // the attachment in which the last one began here
     sk_tree signs;    // id -> the last sign of life of a device behind a gateway (deadlines.h)
+    sk_tree sleepers; // id -> what life_signs.c remembers
 
     uint64_t under_way[SK_DEVICES_UNDER_WAY]; // by a topic's hash: the last entry with a message for the registry
     uint64_t content;                         // the hash of the table when it last looked

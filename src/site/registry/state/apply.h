@@ -18,7 +18,7 @@ enum sk_device_notice {
     SK_DEVICE_GIVEN_UP = 9,     // it is online, yet the gateway with that account has given it up; level 6
     SK_DEVICE_SAVED = 10,       // its gateway saves no states, yet has sent a saved one; level 6
     SK_DEVICE_UNANNOUNCED = 11, // the name is a gateway's state topic, and no entity reads the step's topic; level 6
-    SK_DEVICE_SILENT = 12,      // it sleeps, and the step's number is its silence in milliseconds (silence.h); level 6
+    SK_DEVICE_SILENT = 12,      // it has EVERY, and the step's number is its silence in ms (silence.h); level 6
     SK_DEVICE_BY_WILL = 13,     // its connection has a shared login (node/wills.h); level 6
     SK_DEVICE_BY_LOGIN = 14,    // it has its own again; level 6
     SK_DEVICE_LACKS = 15,       // it no longer feeds the step's series, unless it has since the step's number; level 6

@@ -2,9 +2,12 @@
 
 #include "base/hash.h"
 #include "base/json_read.h"
+#include "base/text.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/format/danger.h"
 #include "site/registry/state/entities.h"
+#include "site/registry/state/gateway.h"
+#include "site/registry/state/silence.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/account.h"
 #include "site/series/state/stamps.h"
@@ -259,14 +262,40 @@ void sk_availability_note_gaps(sk_keyspace *keyspace, sk_slice id)
     tell_dangers(keyspace, id, sk_stamp_note_gap);
 }
 
+bool sk_availability_find_speaker(const sk_keyspace *keyspace, sk_slice topic, sk_slice *id)
+{
+    static const char homie[] = "/$state";
+    sk_value row;
+    sk_device device;
+    if (topic.size > strlen(homie) &&
+        sk_slice_equal(sk_text_after(topic, topic.size - strlen(homie)), sk_slice_text(homie)) &&
+        sk_device_row_get(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), &row)) {
+        *id = row.bytes;
+        return true;
+    }
+    if (!sk_device_row_from(keyspace, SK_DEVICE_GROUP(WATCHER, topic), id, &row)) return false;
+    sk_availability how = sk_availability_read(row.bytes);
+    return how.up.size && !how.other.size && sk_device_row_count(keyspace, SK_DEVICE_GROUP(WATCHER, topic)) == 1 &&
+           !sk_zigbee_is_state_topic(keyspace, topic) && sk_device_get(keyspace, *id, &device) &&
+           !sk_gateway_of(keyspace, *id, &device).size;
+}
+
+static bool sleeps_when_offline(const sk_keyspace *keyspace, sk_slice id, const witness *own)
+{
+    sk_device device;
+    return own->how.up.size && sk_device_get(keyspace, id, &device) && sk_device_every_s(&device) &&
+           sk_availability_find_speaker(keyspace, own->topic, &(sk_slice){0});
+}
+
 void sk_availability_follow(sk_mqtt_change *change, sk_slice id)
 {
     witness all[SK_AVAILABILITY_TOPICS_MAX];
     size_t count = find_witnesses(change->keyspace, id, all);
     enum sk_presence_state state = presence_by(all, count);
+    if (state == SK_PRESENCE_LOST && sleeps_when_offline(change->keyspace, id, all)) state = SK_PRESENCE_SLEEPING;
     if (count > 1 && all[0].says == SK_PRESENCE_LOST) sk_availability_note_gaps(change->keyspace, id);
     if (state == SK_PRESENCE_LOST) tell_dangers(change->keyspace, id, sk_stamp_stop_awaiting);
-    if (state) sk_presence_set(change, id, state, 0);
+    if (state) sk_presence_tell(change, id, state);
 }
 
 static sk_slice spell_watcher(sk_buffer *out, const sk_announcement *said, size_t index)
@@ -382,11 +411,12 @@ void sk_availability_hear_withheld(sk_mqtt_change *change, const sk_mqtt_message
         sk_availability_hear(change, will);
 }
 
-// A topic that keeps the device lost, and that its reading from this account outweighs.
+// A topic that keeps the device away, and that its reading from this account outweighs.
 static bool find_belied(const sk_keyspace *keyspace, sk_slice id, sk_slice account, bool is_measured, witness *out)
 {
     witness all[SK_AVAILABILITY_TOPICS_MAX];
-    if (sk_presence_of(keyspace, id).state != SK_PRESENCE_LOST) return false;
+    enum sk_presence_state state = sk_presence_of(keyspace, id).state;
+    if (state != SK_PRESENCE_LOST && state != SK_PRESENCE_SLEEPING) return false;
     size_t count = find_witnesses(keyspace, id, all);
     for (size_t i = 0; i < count; i++) {
         *out = all[i];

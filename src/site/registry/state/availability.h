@@ -9,6 +9,9 @@
 // the states of dead ones, unless its stamp shows that it was just *measured*: the gateway's "online" may have been lost.
 // So may its "offline". Then a node finds that the gateway has *given up* the device (node/deadlines.h), which stands
 // for that word until the topic's next message.
+//
+// A device that has one topic to itself, and no gateway, is that topic's *speaker*. If it has EVERY, its "offline" only
+// means that it sleeps. Whatever the topics say, such a device is lost when it has been silent for too long (silence.h).
 #ifndef SK_SITE_REGISTRY_STATE_AVAILABILITY_H
 #define SK_SITE_REGISTRY_STATE_AVAILABILITY_H
 
@@ -21,6 +24,8 @@ sk_slice sk_retained_payload(const sk_keyspace *keyspace, sk_slice topic);
 // Takes the topics of an announcement. True: they are new, and the device is to follow them once it is saved.
 bool sk_availability_watch(sk_keyspace *keyspace, const sk_announcement *said, sk_device_draft *draft);
 void sk_availability_follow(sk_mqtt_change *change, sk_slice id);
+// It also finds a Homie device by its $state. `id` is borrowed from the table.
+bool sk_availability_find_speaker(const sk_keyspace *keyspace, sk_slice topic, sk_slice *id);
 // A device that its gateway does not hear, or whose announcement is withdrawn, may report the end of a danger to nobody.
 void sk_availability_note_gaps(sk_keyspace *keyspace, sk_slice id);
 void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message);
@@ -29,7 +34,7 @@ void sk_availability_hear_withheld(sk_mqtt_change *change, const sk_mqtt_message
 // Updates those devices of a topic that one entry could not reach. Returns false if the task is unfinished.
 bool sk_availability_run_task(sk_mqtt_change *change, sk_slice topic, int64_t *budget);
 
-// For a node: the lost device whose reading this is, if that would outweigh a word. `id` is borrowed from the table.
+// For a node: the absent device whose reading this is, if that would outweigh a word. `id` is borrowed from the table.
 bool sk_availability_is_belied(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t now_ms,
                                sk_slice *id, bool *is_measured);
 void sk_availability_outweigh(sk_mqtt_change *change, sk_slice id, sk_slice account, bool is_measured);

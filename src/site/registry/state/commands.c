@@ -5,11 +5,13 @@
 #include "redis/arguments.h"
 #include "resp/pairs.h"
 #include "site/registry/state/adopt.h"
+#include "site/registry/state/availability.h"
 #include "site/registry/state/gateway.h"
 #include "site/registry/state/output_commands.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/removed.h"
 #include "site/registry/state/restored.h"
+#include "site/registry/state/silence.h"
 #include "site/registry/state/twin_patch.h"
 #include "site/registry/state/visit.h"
 #include "site/broker/state/apply.h"
@@ -78,7 +80,12 @@ static void edit(sk_command_call *call, bool adds)
         sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
         bool had_credential = sk_device_has_credential(&old);
         bool is_missed = call->context->level >= SK_LEVEL_6 && succeeds_gateway(call->keyspace, id, &draft);
+        bool was_awaited = sk_device_is_told_sleeper(call->keyspace, id, change.totals.level);
         sk_device_save(&change, id, &draft);
+        if (was_awaited && !sk_device_is_told_sleeper(call->keyspace, id, change.totals.level)) {
+            sk_device_silence_end(&change, id);
+            sk_availability_follow(&change, id);
+        }
         if (is_missed) sk_presence_set(&change, id, SK_PRESENCE_LOST, 0);
         if (!had_credential) sk_adoption_review(&change, id);
         sk_mqtt_finish(&change);

@@ -128,10 +128,12 @@ static void note_return(output_look *look)
     enum { AWAY = 1 };
     sk_device_output *output = look->output;
     sk_presence presence = sk_presence_of(look->change->keyspace, look->id);
-    bool is_online = presence.state == SK_PRESENCE_ONLINE;
-    look->has_returned = is_online ? presence.since_ms != output->online_since_ms
-                                   : presence.state == SK_PRESENCE_SLEEPING && output->online_since_ms == AWAY;
-    output->online_since_ms = sk_switch_is_away(look->change->keyspace, look->id) ? AWAY : 0;
+    bool is_online = presence.state == SK_PRESENCE_ONLINE,
+         is_away = sk_switch_is_away(look->change->keyspace, look->id);
+    look->has_returned = is_online
+                             ? presence.since_ms != output->online_since_ms
+                             : presence.state == SK_PRESENCE_SLEEPING && !is_away && output->online_since_ms == AWAY;
+    output->online_since_ms = is_away ? AWAY : 0;
     if (is_online) output->online_since_ms = presence.since_ms;
     if (look->has_returned) output->returned_ms = look->now_ms;
 }

@@ -42,8 +42,10 @@ static void notice(sk_mqtt_change *change, uint64_t attachment, sk_slice id, uin
         sk_presence_set(change, id, away, 0);
     else if (what == SK_DEVICE_HEARD && sleeps && !told && !presence.attachment)
         sk_presence_set(change, id, SK_PRESENCE_SLEEPING, 0);
-    else if (what == SK_DEVICE_OVERDUE && sleeps && presence.state == SK_PRESENCE_SLEEPING)
-        sk_presence_set(change, id, SK_PRESENCE_LOST, 0);
+    else if (what == SK_DEVICE_HEARD && presence.overruled) sk_device_silence_end(change, id);
+    else if (what == SK_DEVICE_HEARD && sleeps && !presence.state && change->totals.level >= SK_LEVEL_6)
+        sk_presence_set(change, id, SK_PRESENCE_ONLINE, 0); // its topics have said nothing yet
+    else if (what == SK_DEVICE_OVERDUE && sleeps) sk_device_silence_expire(change, id);
 }
 
 static void enrol(sk_mqtt_change *change, sk_slice id, sk_slice hashes)

@@ -199,21 +199,33 @@ static void visit_presence(const listing *in, sk_presence presence)
         in->visit(in->context, SK_DEVICE_IN(CONNECTED, sk_device_digits(digits, presence.attachment), in->id), 0);
 }
 
-static void put_presence(sk_mqtt_change *change, sk_slice id, sk_presence presence)
+static void put_presence(sk_mqtt_change *change, sk_slice id, sk_presence presence, uint64_t silence_ms)
 {
     if (!presence.since_ms) presence.since_ms = change->keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
-    sk_presence_put_row(change->keyspace, id, presence, 0);
+    sk_presence_put_row(change->keyspace, id, presence, silence_ms);
     visit_presence(&(listing){put_row, change->keyspace, id}, presence);
+}
+
+bool sk_device_is_told_sleeper(const sk_keyspace *keyspace, sk_slice id, uint64_t level)
+{
+    sk_device device;
+    return level >= SK_LEVEL_6 && sk_device_get(keyspace, id, &device) && device.fields[SK_DEVICE_TOLD].size &&
+           sk_device_every_s(&device);
 }
 
 void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t attachment)
 {
     sk_presence old = sk_presence_of(change->keyspace, id);
-    if (old.state == state && old.attachment == attachment) return;
+    if (old.state == state && old.attachment == attachment && !old.overruled) return;
     visit_presence(&(listing){remove_row, change->keyspace, id}, old);
     sk_unheard_follow_presence(change, id, old, state);
     if (old.state != state) sk_absence_presence_ends(change, id, old);
-    put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, attachment, old.by_will});
+    sk_presence presence = {state, old.state == state ? old.since_ms : 0, attachment, .by_will = old.by_will};
+    // A gateway's will and its return follow each power cut, and say nothing of the device's silence.
+    sk_value row = {0};
+    if (sk_device_is_told_sleeper(change->keyspace, id, change->totals.level))
+        (void)sk_device_row_get(change->keyspace, SK_DEVICE_KEY(PRESENCE, id), &row);
+    put_presence(change, id, presence, row.meta);
     if ((old.state == SK_PRESENCE_LOST) != (state == SK_PRESENCE_LOST)) tell_parts(change->keyspace, id);
     sk_presence_series_follow(change, id, state == SK_PRESENCE_LOST);
     if (old.state != state) sk_device_publish(change, id, "presence", sk_slice_text(sk_presence_name(state)), true);
@@ -269,7 +281,7 @@ static void replace(sk_mqtt_change *change, sk_slice id, sk_slice old_bytes, sk_
     visit_rows(&(listing){remove_row, keyspace, id}, &old);
     visit_rows(&(listing){put_row, keyspace, id}, &device);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(RECORD, id), bytes, 0);
-    if (!old_bytes.size) put_presence(change, id, (sk_presence){0});
+    if (!old_bytes.size) put_presence(change, id, (sk_presence){0}, 0);
     if (!old_bytes.size) sk_absence_device_comes(change, id);
     tell_labels(change, id, &old, &device);
     sk_former_rights_of_device(change, id, if_replaced(&old, &device, SK_DEVICE_USER),

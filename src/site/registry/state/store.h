@@ -16,6 +16,8 @@ bool sk_device_remove(sk_mqtt_change *change, sk_slice id);                     
 void sk_device_withdraw(sk_mqtt_change *change, sk_slice id);
 void sk_device_retire_if_gone(sk_mqtt_change *change, sk_slice id);
 void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic);
+// It has EVERY, and its messages tell its presence (silence.h). False below level 6.
+bool sk_device_is_told_sleeper(const sk_keyspace *keyspace, sk_slice id, uint64_t level);
 void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t attachment);
 void sk_presence_set_by_will(sk_mqtt_change *change, sk_slice id, bool by_will);
 // After its twin, presence or record has changed: has its rollout look at it, if that waits for something of it.

@@ -255,7 +255,10 @@ bool sk_switch_is_away(const sk_keyspace *keyspace, sk_slice id)
     sk_device_get(keyspace, id, &device);
     bool has_never_come =
         state == SK_PRESENCE_UNKNOWN && sk_device_has_credential(&device) && !device.fields[SK_DEVICE_VIA].size;
-    return has_never_come || state == SK_PRESENCE_LOST || state == SK_PRESENCE_OFFLINE;
+    // It has said that it is asleep. Other sleepers may be awake, or polled.
+    bool is_asleep = state == SK_PRESENCE_SLEEPING && device.fields[SK_DEVICE_TOLD].size &&
+                     sk_mqtt_totals_of(keyspace).level >= SK_LEVEL_6;
+    return has_never_come || is_asleep || state == SK_PRESENCE_LOST || state == SK_PRESENCE_OFFLINE;
 }
 
 // ---- Zigbee groups ----

@@ -175,14 +175,16 @@ sk_presence sk_presence_in(const sk_tree *table, sk_slice id)
                             .by_will = state >= SK_PRESENCE_STATES};
     presence.since_ms = sk_read_varint(&reader);
     presence.attachment = sk_read_varint(&reader);
+    if (sk_reader_left(&reader)) presence.overruled = (enum sk_presence_state)sk_read_u8(&reader);
     return presence;
 }
 
 void sk_presence_put_row(sk_keyspace *keyspace, sk_slice id, sk_presence presence, uint64_t silence_ms)
 {
-    uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
+    uint8_t bytes[3 * SK_VARINT_SIZE_MAX + 1];
     uint64_t state = presence.state + (presence.by_will ? SK_PRESENCE_STATES : 0);
     uint8_t *end = sk_put_varint(sk_put_varint(sk_put_varint(bytes, state), presence.since_ms), presence.attachment);
+    if (presence.overruled) *end++ = (uint8_t)presence.overruled;
     sk_device_row_put(keyspace, SK_DEVICE_KEY(PRESENCE, id), sk_slice_make(bytes, (size_t)(end - bytes)), silence_ms);
 }
 

@@ -5,7 +5,7 @@
 //   table.h         the rows, and which topics concern them
 //   store.h         adding, changing and removing devices; the index; presence; invitations
 //   presence_series.h  the history of losses, as a series; absence.h tells the readers of series
-//   silence.h       how long a sleeping device has been waited for
+//   silence.h       how long a device with EVERY has been waited for, and its loss by that
 //   unheard.h       devices that have readings, and have not been heard yet or are in a boot loop
 //   twin.h          desired and reported state
 //   orders.h        what becomes of desired set-points; order_rows.h stores that
@@ -138,6 +138,8 @@ typedef struct sk_presence {
     uint64_t since_ms;   // wall time
     uint64_t attachment; // of the node to which it is connected, or 0
     bool by_will;        // it was last seen with a shared login (node/wills.h); level 6
+    // It is lost by its silence alone, and this is what its messages tell (silence.h). Otherwise UNKNOWN; level 6.
+    enum sk_presence_state overruled;
 } sk_presence;
 
 // Another client's will must not hide the loss of a device that uses its own login.
