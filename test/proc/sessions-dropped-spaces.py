@@ -1,4 +1,4 @@
-"""A session token covers eight spaces. Those that were dropped after the connection had used them do not count."""
+"""A session token covers eight spaces. Those that were dropped after the connection had used them do not count, nor are they waited for."""
 from harness import Playground, RespError, check, expect, run
 
 
@@ -18,6 +18,12 @@ def main():
             client.call("SET", "lasting/key", "latest")
             expect(other.call("SESSION", "USE", client.call("SESSION", "TOKEN")), "OK")
             expect(other.call("GET", "lasting/key"), b"latest")
+
+            create_and_use(client, "scratch")
+            token = client.call("SESSION", "TOKEN")
+            expect(client.call("SPACE", "DROP", "scratch", "FORCE"), "OK")
+            for one in client, other:
+                expect(one.call("SESSION", "USE", token), "OK")
 
             for number in range(8):
                 create_and_use(client, f"more{number}")

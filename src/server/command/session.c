@@ -132,6 +132,7 @@ static bool has_reached(const sk_space *space, const sk_vector *seen)
 
 static bool is_here(sk_node *node, const sk_token_part *part)
 {
+    if (sk_catalogue_has_dropped(&node->spaces.cache.known, part->space)) return true;
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
     if (space && space->protocol->token == SK_TOKEN_POSITION) return has_reached(space, &part->seen);
     if (!space || space->closing || !space->machine->mergeable || space->status.loading) return false;
@@ -146,8 +147,10 @@ static enum sk_wait_result poll_use(sk_wait *wait, sk_reply *reply, bool late)
     for (size_t i = 0; i < token->count; i++) here &= is_here(session->node, &token->parts[i]);
     if (!here && !late) return SK_WAIT_ON;
     if (here) {
-        for (size_t i = 0; i < token->count; i++)
-            sk_used_spaces_add(&wait->client->used, sk_spaces_find(&session->node->spaces, token->parts[i].space));
+        for (size_t i = 0; i < token->count; i++) {
+            const sk_space *space = sk_spaces_find(&session->node->spaces, token->parts[i].space);
+            if (space) sk_used_spaces_add(&wait->client->used, space);
+        }
         sk_reply_simple(reply, "OK");
     } else {
         sk_reply_error(reply,
