@@ -69,6 +69,8 @@ def editing(site):
     expect((get("a", "place", "disabled"), site.connect(1, "b", login=login).code), ([b"hall", 1], 0))
     device(site, "remove", "c")
     check("c: is added with the file's login" in load(old), "a removed device's login is back, unnamed")
+    device(site, "remove", "c")
+    check("c: is added with the file's login" in load("id,secret\na\nc,the-one-that-its-firmware-has"), "so is one with a plain secret")
     check("invitation" not in device(site, "remove", "c"), "it warns without an invitation")
     device(site, "invite", 1, "1h")
     check("an invitation is open" in device(site, "remove", "b"), "it can register again, untold")

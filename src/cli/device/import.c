@@ -393,7 +393,9 @@ static void name_brought_logins(const device_import *job)
     {
         const char *id = json_object_iter_key(at);
         sk_slice device = sk_device_slice(json_object_get(job->devices, id));
-        if ((type_at(device, "sha256") || type_at(device, "fingerprint")) && count++ < BAD_LINES_SHOWN)
+        bool has_login =
+            type_at(device, "sha256") || type_at(device, "fingerprint") || type_at(device, "secret") == SK_JSON_STRING;
+        if (has_login && count++ < BAD_LINES_SHOWN)
             fprintf(stderr, "%s: is added with the file's login. If it was stolen, remove it again\n", id);
     }
     if (count > BAD_LINES_SHOWN) fprintf(stderr, "and %zu more\n", count - BAD_LINES_SHOWN);
