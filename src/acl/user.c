@@ -7,7 +7,7 @@
 #include "wire/codec.h"
 
 // A table has the lowest format that can hold it.
-enum { FORMAT = 1, FORMAT_MQTT = 2, FORMAT_ENDINGS = 3 };
+enum { FORMAT = 1, FORMAT_MQTT = 2, FORMAT_ENDINGS = 3, FORMAT_PASSWORDS = 4 };
 enum { FLAG_ON = 1, FLAG_NOPASS = 2, FLAG_TOPICS = 4, FLAG_HASH_KIND = 8, FLAG_ENDINGS = 16 };
 
 // ---- One user ----
@@ -88,6 +88,7 @@ void sk_user_table_deinit(sk_user_table *table)
 {
     while (table->count) sk_user_remove(table, &table->users[table->count - 1], 0);
     sk_free(table->former);
+    sk_buffer_deinit(&table->ended);
     sk_free(table->users);
     *table = (sk_user_table){0};
 }
@@ -202,16 +203,43 @@ static void write_former(const sk_user_table *table, sk_buffer *out)
     }
 }
 
+static void write_head(const sk_user_table *table, uint8_t format, sk_buffer *out)
+{
+    sk_write_u32(out, table->version);
+    sk_write_u8(out, format);
+    sk_write_u32(out, table->next_id);
+    if (format >= FORMAT_ENDINGS) write_former(table, out);
+}
+
+// The latest that fit. The others give way to the users, so that ending a password never fails for want of room.
+static size_t ended_count(const sk_user_table *table, size_t users_size)
+{
+    sk_buffer head = {0};
+    write_head(table, FORMAT_PASSWORDS, &head);
+    size_t taken = head.size + sizeof(uint32_t) + users_size;
+    sk_buffer_deinit(&head);
+    size_t room = taken < SK_USER_TABLE_SIZE_MAX ? SK_USER_TABLE_SIZE_MAX - taken : 0;
+    return (table->ended.size < room ? table->ended.size : room) / SK_ENDED_SIZE;
+}
+
 void sk_user_table_write(const sk_user_table *table, sk_buffer *out)
 {
+    sk_buffer users = {0};
     uint8_t flags = 0;
-    for (size_t i = 0; i < table->count; i++) flags |= flags_of(&table->users[i]);
-    sk_write_u32(out, table->version);
-    bool has_endings = (flags & FLAG_ENDINGS) || table->former_count || table->forgotten_ms;
-    sk_write_u8(out, has_endings ? FORMAT_ENDINGS : flags & (FLAG_TOPICS | FLAG_HASH_KIND) ? FORMAT_MQTT : FORMAT);
-    sk_write_u32(out, table->next_id);
-    if (has_endings) write_former(table, out);
-    for (size_t i = 0; i < table->count; i++) write_user(&table->users[i], out);
+    for (size_t i = 0; i < table->count; i++) {
+        flags |= flags_of(&table->users[i]);
+        write_user(&table->users[i], &users);
+    }
+    size_t count = ended_count(table, users.size);
+    uint8_t format = flags & (FLAG_TOPICS | FLAG_HASH_KIND) ? FORMAT_MQTT : FORMAT;
+    if ((flags & FLAG_ENDINGS) || table->former_count || table->forgotten_ms) format = FORMAT_ENDINGS;
+    write_head(table, count ? FORMAT_PASSWORDS : format, out);
+    if (count) {
+        sk_write_u32(out, (uint32_t)count);
+        sk_buffer_append(out, table->ended.data + table->ended.size - count * SK_ENDED_SIZE, count * SK_ENDED_SIZE);
+    }
+    sk_buffer_append_slice(out, sk_buffer_slice(&users));
+    sk_buffer_deinit(&users);
 }
 
 static bool read_passwords(sk_user *user, sk_reader *reader)
@@ -276,14 +304,23 @@ static bool read_former(sk_user_table *table, sk_reader *reader)
     return !reader->bad;
 }
 
+static bool read_ended(sk_user_table *table, sk_reader *reader)
+{
+    size_t count = sk_read_u32(reader);
+    if (count > SK_ENDED_MAX) return false;
+    sk_buffer_set(&table->ended, sk_read_bytes(reader, count * SK_ENDED_SIZE));
+    return !reader->bad;
+}
+
 int sk_user_table_read(sk_user_table *table, sk_slice bytes)
 {
     sk_reader reader = sk_reader_make(bytes);
     sk_user_table fresh = {.version = sk_read_u32(&reader)};
     uint8_t format = sk_read_u8(&reader);
-    bool good = format >= FORMAT && format <= FORMAT_ENDINGS && bytes.size <= SK_USER_TABLE_SIZE_MAX;
+    bool good = format >= FORMAT && format <= FORMAT_PASSWORDS && bytes.size <= SK_USER_TABLE_SIZE_MAX;
     uint32_t next_id = sk_read_u32(&reader);
-    if (good && format == FORMAT_ENDINGS) good = read_former(&fresh, &reader);
+    if (good && format >= FORMAT_ENDINGS) good = read_former(&fresh, &reader);
+    if (good && format == FORMAT_PASSWORDS) good = read_ended(&fresh, &reader);
     while (good && sk_reader_left(&reader)) good = read_user(&fresh, &reader);
     if (!good || !fresh.count || fresh.users->id != SK_USER_DEFAULT || next_id < fresh.next_id) {
         sk_user_table_deinit(&fresh);
@@ -305,5 +342,10 @@ bool sk_user_table_has_mqtt(sk_slice bytes)
 {
     sk_reader reader = sk_reader_make(bytes);
     sk_read_u32(&reader);
-    return sk_read_u8(&reader) == FORMAT_MQTT;
+    uint8_t format = sk_read_u8(&reader), flags = 0;
+    sk_user_table table = {0};
+    if (format <= FORMAT_MQTT || sk_user_table_read(&table, bytes)) return format == FORMAT_MQTT;
+    for (size_t i = 0; i < table.count; i++) flags |= flags_of(&table.users[i]);
+    sk_user_table_deinit(&table);
+    return flags & (FLAG_TOPICS | FLAG_HASH_KIND);
 }

@@ -2,6 +2,7 @@
 //
 //   user.h       users, the table of all of them, and its encoding
 //   rules.h      the rules of ACL SETUSER and of ACL files: parsing and printing
+//   ended.h      the passwords that users have had
 //   check.h      whether a user may run a request
 //   topics.h     which MQTT topics a user may read and write
 //   category.h   which command is in which category
@@ -20,6 +21,8 @@ enum {
     SK_USER_TABLE_SIZE_MAX = 256 * 1024, // encoded
     SK_SELECTOR_ROWS_MAX = 512,
     SK_FORMER_USERS_MAX = 512,
+    SK_ENDED_MAX = 1024, // records of ended passwords
+    SK_ENDED_SIZE = 36,  // of each
 };
 
 // Ids. They are never reused.
@@ -77,6 +80,7 @@ typedef struct sk_user_table {
     sk_former_user *former; // the oldest first
     size_t former_count;
     uint64_t forgotten_ms; // the latest removal that `former` has had no room for. It counts for every new user
+    sk_buffer ended;       // passwords (ended.h)
 } sk_user_table;
 
 sk_selector *sk_user_add_selector(sk_user *user); // without any rights

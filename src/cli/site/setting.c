@@ -184,6 +184,14 @@ bool sk_setting_lacks_limit(const sk_site_setting *present, const sk_site_settin
     return false;
 }
 
+sk_site_user sk_setting_plan_user(sk_server *server, sk_user_table *users, const sk_site_setting *wanted, bool revives)
+{
+    sk_verb_room room;
+    sk_arguments arguments;
+    if (parse(&wanted->line, &room, &arguments)) return (sk_site_user){0};
+    return sk_site_user_plan(server, users, &arguments, revives, wanted->line.arena);
+}
+
 static const char *address_of(const sk_site_setting *setting)
 {
     enum { KIND_AT = 3 };

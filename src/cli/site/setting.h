@@ -4,6 +4,7 @@
 #define SK_CLI_SITE_SETTING_H
 
 #include "cli/site/export.h"
+#include "cli/site/users.h"
 
 typedef struct sk_site_setting {
     enum sk_site_kind kind;
@@ -22,6 +23,8 @@ const char *sk_setting_read(sk_site_setting *out, const sk_word_list *line);
 const char *sk_setting_obstacle(const sk_site_setting *present, const sk_site_setting *wanted);
 bool sk_setting_is_met(const sk_site_setting *present, const sk_site_setting *wanted);
 bool sk_setting_lacks_limit(const sk_site_setting *present, const sk_site_setting *wanted); // a space's memory-max
+// As sk_site_user_plan.
+sk_site_user sk_setting_plan_user(sk_server *server, sk_user_table *users, const sk_site_setting *wanted, bool revives);
 
 // These use the addresses and the login of `site`. They complain, and return an exit code.
 // `password` gets that of a new user, and is empty otherwise.

@@ -32,6 +32,7 @@ static const sk_flag flags[] = {
     SK_FLAG_YES,
     {"--prune", NULL, NULL, "apply: also remove what the file does not have"},
     {"--reload", NULL, NULL, "apply: define the file's connectors anew, so that they read their files again"},
+    {SK_REVIVE_LOGINS, NULL, NULL, "apply: also set passwords that have ended, and switch users on that are off"},
     {"--json", NULL, NULL, "print JSON"},
 };
 
@@ -147,6 +148,7 @@ typedef struct application {
     bool is_dry, wants_json, has_mark;
     sk_arena arena;
     sk_ring wanted, present; // of sk_site_setting
+    sk_user_table users;     // read when a line first needs them
     json_t *changes;
     size_t changed;
     bool kept[STAY_REASONS];
@@ -246,6 +248,26 @@ static void warn_of_rule(const application *job, const sk_site_setting *wanted)
     job->server->code = 0;
 }
 
+static const char line_has_failed[] = "this line has failed. Mend it and apply the file again";
+
+static sk_site_user plan_user(application *job, const sk_site_setting *wanted)
+{
+    if (!job->users.count) {
+        sk_user_table_init(&job->users);
+        sk_declared_read_users(job->server, &job->users);
+    }
+    if (job->server->code) return (sk_site_user){0};
+    sk_site_user user =
+        sk_setting_plan_user(job->server, &job->users, wanted, sk_cli_value(job->arguments, SK_REVIVE_LOGINS));
+    if (user.login.has_ended)
+        fprintf(stderr, "skein site: %s, line %zu: this password of %s has ended, and stays ended (%s sets it again)\n",
+                job->path, wanted->number, wanted->key, SK_REVIVE_LOGINS);
+    if (user.login.stays_off)
+        fprintf(stderr, "skein site: %s, line %zu: %s is switched off, and stays off (%s switches it on)\n", job->path,
+                wanted->number, wanted->key, SK_REVIVE_LOGINS);
+    return user;
+}
+
 // What a line has changed is read back from the site, since a line that people wrote may only be spelled in another way.
 static int make(application *job, const sk_site_setting *wanted)
 {
@@ -256,19 +278,31 @@ static int make(application *job, const sk_site_setting *wanted)
         warn_of_rule(job, wanted);
         return 0;
     }
+    sk_site_user user = wanted->kind == SK_SETTING_USER ? plan_user(job, wanted) : (sk_site_user){0};
+    // A dry run may come before the file of a password does.
+    if (job->server->code && !job->is_dry) {
+        int code = sk_server_complain(job->server);
+        job->server->code = 0;
+        (void)refuse(job, wanted->number, line_has_failed);
+        return code;
+    }
+    if (user.is_met) return 0;
+    sk_site_setting amended = *wanted;
+    if (user.line.count) amended.line = user.line;
     sk_buffer password = {0};
     sk_arena arena = {0};
     sk_ring now;
     sk_ring_init(&now, sizeof(sk_site_setting));
-    int code = job->is_dry ? 0 : sk_setting_make(job->arguments, before, wanted, &password);
-    if (code) (void)refuse(job, wanted->number, "this line has failed. Mend it and apply the file again");
+    int code = job->is_dry ? 0 : sk_setting_make(job->arguments, before, &amended, &password);
+    if (code) (void)refuse(job, wanted->number, line_has_failed);
     if (!code && !job->is_dry) read_back(job->server, wanted, &arena, &now);
     job->server->code = 0; // the line may have ended our login
     if (!code && !job->is_dry && !strcmp(wanted->line.list[0], "call")) warn_of_rule(job, wanted);
     if (find(&now, wanted)) after = find(&now, wanted);
-    bool is_same = before && !strcmp(before->text, after->text) && !password.size;
+    bool is_same = before && !strcmp(before->text, after->text) && !password.size && !user.login.replaces_password;
     if (!code && (!is_same || wanted->kind == SK_SETTING_CONNECTOR))
         report(job, before ? "change" : "add", before, after, sk_buffer_slice(&password));
+    if (!code && user.login.replaces_password && !job->wants_json) puts("  with the password that its line gives");
     sk_ring_deinit(&now);
     sk_arena_deinit(&arena);
     sk_buffer_deinit(&password);
@@ -417,6 +451,7 @@ static int apply(sk_server *server, const sk_arguments *arguments)
     if (job.wants_json && (!code || job.changed)) sk_output_json(job.changes);
     else if (!code) print_summary(&job);
     json_decref(job.changes);
+    sk_user_table_deinit(&job.users);
     sk_ring_deinit(&job.wanted);
     sk_ring_deinit(&job.present);
     sk_arena_deinit(&job.arena);

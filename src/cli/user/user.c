@@ -150,8 +150,7 @@ static int show(sk_server *server, const sk_arguments *arguments)
 
 // ---- Changing ----
 
-// Appends the rules for a new password. Returns it if it was made here, so that the user must be told.
-static const char *add_password(sk_server *server, const sk_arguments *arguments, sk_word_list *request)
+const char *sk_user_add_password(sk_server *server, const sk_arguments *arguments, sk_word_list *request)
 {
     const char *path = sk_cli_value(arguments, "--password-file"), *problem = NULL;
     sk_buffer text = {0};
@@ -223,7 +222,7 @@ static void send_change(sk_server *server, const sk_arguments *arguments, const 
     json_decref(done);
 }
 
-static bool rules_give_login(const sk_arguments *arguments)
+bool sk_user_rules_give_login(const sk_arguments *arguments)
 {
     for (int i = 2; i < arguments->count; i++) {
         const char *rule = arguments->list[i];
@@ -275,18 +274,32 @@ static void warn_of_own_demotion(sk_server *server, const sk_word_list *request)
               stderr);
 }
 
-static int add(sk_server *server, const sk_arguments *arguments)
+const char *sk_user_add_problem(const sk_arguments *arguments)
 {
     bool none = sk_cli_value(arguments, "--no-password"), from_file = sk_cli_value(arguments, "--password-file");
-    if (none + from_file + rules_give_login(arguments) > 1)
-        return sk_cli_usage(arguments->verb,
-                            "give one of --password-file, --no-password and a password among the rules");
+    if (none + from_file + sk_user_rules_give_login(arguments) > 1)
+        return "give one of --password-file, --no-password and a password among the rules";
     const char *prefix = sk_cli_value(arguments, "--program");
     if (prefix && (!*prefix || strpbrk(prefix, "* \t\r\n")))
-        return sk_cli_usage(arguments->verb,
-                            "--program takes the beginning of its keys, such as heating:, without * or blanks");
-    if (prefix && sk_cli_value(arguments, "--admin"))
-        return sk_cli_usage(arguments->verb, "give one of --admin and --program");
+        return "--program takes the beginning of its keys, such as heating:, without * or blanks";
+    return prefix && sk_cli_value(arguments, "--admin") ? "give one of --admin and --program" : NULL;
+}
+
+void sk_user_add_rights(const sk_arguments *arguments, sk_word_list *request)
+{
+    const char *prefix = sk_cli_value(arguments, "--program");
+    sk_words_add_each(request, "on resetkeys resetchannels -@all clearselectors resettopics alldbs");
+    if (prefix) add_program_rights(request, prefix);
+    if (sk_cli_value(arguments, "--admin")) sk_words_add_each(request, "~* &* +@all");
+    if (sk_cli_value(arguments, "--viewer")) sk_words_add_each(request, viewer_rights);
+    sk_words_add_list(request, arguments->list + 2, (size_t)arguments->count - 2);
+}
+
+static int add(sk_server *server, const sk_arguments *arguments)
+{
+    const char *problem = sk_user_add_problem(arguments);
+    if (problem) return sk_cli_usage(arguments->verb, "%s", problem);
+    bool none = sk_cli_value(arguments, "--no-password"), from_file = sk_cli_value(arguments, "--password-file");
     sk_arena arena = {0};
     sk_listed_user old;
     bool exists = find(server, &arena, arguments->list[1], &old);
@@ -295,14 +308,10 @@ static int add(sk_server *server, const sk_arguments *arguments)
     sk_word_list request = {.arena = &arena};
     sk_words_add_each(&request, "ACL SETUSER");
     sk_words_add(&request, arguments->list[1]);
-    sk_words_add_each(&request, "on resetkeys resetchannels -@all clearselectors resettopics alldbs");
     const char *password = NULL;
-    if (none || rules_give_login(arguments)) sk_words_add(&request, "resetpass");
-    else if (from_file || !exists || !old.has_password) password = add_password(server, arguments, &request);
-    if (prefix) add_program_rights(&request, prefix);
-    if (sk_cli_value(arguments, "--admin")) sk_words_add_each(&request, "~* &* +@all");
-    if (sk_cli_value(arguments, "--viewer")) sk_words_add_each(&request, viewer_rights);
-    sk_words_add_list(&request, arguments->list + 2, (size_t)arguments->count - 2);
+    if (none || sk_user_rules_give_login(arguments)) sk_words_add(&request, "resetpass");
+    else if (from_file || !exists || !old.has_password) password = sk_user_add_password(server, arguments, &request);
+    sk_user_add_rights(arguments, &request);
     if (exists) add_disconnect(server, &old, &request);
     bool changes_self = false, is_default = !strcmp(arguments->list[1], "default"); // which is meant to be switched off
     if (exists && !is_default && !server->code && !sk_cli_value(arguments, "--json")) {
@@ -326,7 +335,7 @@ static int change_password(sk_server *server, const sk_arguments *arguments)
     sk_word_list request = {.arena = &arena};
     sk_words_add_each(&request, "ACL SETUSER");
     sk_words_add(&request, arguments->list[1]);
-    const char *password = add_password(server, arguments, &request);
+    const char *password = sk_user_add_password(server, arguments, &request);
     add_disconnect(server, &old, &request);
     send_change(server, arguments, &request, password);
     sk_arena_deinit(&arena);

@@ -27,4 +27,11 @@ sk_listed_user sk_listed_user_read(sk_arena *arena, sk_slice line); // of ACL LI
 // Of the user as whom `server` is logged in. It asks, since a certificate or no login at all chooses one too.
 const char *sk_user_own_name(sk_server *server, sk_arena *arena);
 
+// The parts of `user add`, which a site's file needs too.
+const char *sk_user_add_problem(const sk_arguments *arguments); // NULL, or what is wrong with its flags
+bool sk_user_rules_give_login(const sk_arguments *arguments);
+// Appends the rules for a new password. Returns it if it was made here, so that the user must be told.
+const char *sk_user_add_password(sk_server *server, const sk_arguments *arguments, sk_word_list *request);
+void sk_user_add_rights(const sk_arguments *arguments, sk_word_list *request); // and the rules of the command line
+
 #endif

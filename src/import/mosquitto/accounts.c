@@ -2,10 +2,10 @@
 // the listeners differ, each names its own with users=.
 #include <stdio.h>
 
-#include "acl/rules.h"
 #include "base/alloc.h"
 #include "base/text.h"
 #include "import/mosquitto/takeover.h"
+#include "kit/declared_login.h"
 #include "mqtt/rights.h"
 
 enum { USERS_OPTION_MAX = 1022 }; // of a listener's patterns, with a blank each
@@ -263,8 +263,7 @@ typedef struct setuser_request {
 static setuser_request request_for(const sk_takeover_account *user)
 {
     setuser_request out = {.argc = 3};
-    sk_buffer_append_text(&out.text, user->hash.size > 0 ? "reset on #" : "reset on");
-    sk_buffer_append_slice(&out.text, user->hash);
+    sk_buffer_append_slice(&out.text, user->login);
     sk_buffer_append_slice(&out.text, sk_buffer_slice(&user->topics));
     out.argv = sk_alloc((out.text.size / 2 + 5) * sizeof *out.argv);
     out.argv[0] = sk_slice_text("ACL");
@@ -278,33 +277,6 @@ static void forget_request(setuser_request *request)
 {
     sk_buffer_deinit(&request->text);
     sk_free(request->argv);
-}
-
-static bool is_any_command(sk_user_edit *edit, sk_slice name)
-{
-    (void)edit, (void)name;
-    return true;
-}
-
-// This table is only measured, so a digest of the right size stands in for the slow hash.
-static sk_password_hash derive_nothing(sk_user_edit *edit, const sk_salt *salt, const sk_password_hash *digest)
-{
-    (void)edit, (void)salt;
-    return *digest;
-}
-
-static void copy_table(sk_takeover *job, sk_user_edit *edit)
-{
-    sk_buffer text = {0};
-    sk_server_send(&job->skein, "ACL LIST");
-    const sk_resp_value *list = sk_server_needed_reply(&job->skein);
-    for (size_t i = 0; i < list->count; i++) {
-        sk_buffer_append_slice(&text, list->items[i].text);
-        sk_buffer_append_byte(&text, '\n');
-    }
-    if (!job->skein.code && !sk_rules_load(edit, sk_buffer_slice(&text)))
-        sk_server_fail(&job->skein, SK_EXIT_FAILED, sk_slice_text("this program cannot read the cluster's users"));
-    sk_buffer_deinit(&text);
 }
 
 // An import must not take over an administrator.
@@ -337,22 +309,53 @@ static void refuse(sk_takeover *job, sk_takeover_account *user, const char *why)
     sk_remark(&job->remarks, SK_REMARK_NOT_TAKEN, user->place, user->name, why);
 }
 
+static void note(sk_takeover *job, const sk_takeover_account *user, const char *what)
+{
+    sk_remark(&job->remarks, SK_REMARK_NOTE, user->place, user->name, what);
+}
+
+// False: the user stays removed.
+static bool plan_login(sk_takeover *job, const sk_user_table *site, sk_takeover_account *user)
+{
+    sk_arena arena = {0};
+    sk_word_list name = {.arena = &arena}, declared = {.arena = &arena}, rules = {.arena = &arena};
+    sk_words_add_slice(&name, user->name);
+    sk_words_add_each(&declared, "reset on");
+    if (user->hash.size > 0) sk_words_add_joined(&declared, "#", user->hash);
+    sk_declared_login login = sk_declared_amend(site, name.list[0], &declared, job->revives, &rules);
+    sk_buffer text = {0};
+    for (size_t i = 0; i < rules.count; i++) sk_buffer_printf(&text, "%s%s", i ? " " : "", rules.list[i]);
+    user->login = sk_takeover_keep(job, text);
+    bool is_removed = !job->revives && sk_ended_was_removed(site, name.list[0]);
+    sk_arena_deinit(&arena);
+    if (runs_commands(sk_user_by_name(site, user->name))) return true; // it is refused
+    if (is_removed) note(job, user, "it was removed, and stays out (" SK_REVIVE_LOGINS " adds it again)");
+    else if (login.has_ended)
+        note(job, user, "this password has ended, and stays ended (" SK_REVIVE_LOGINS " sets it again)");
+    if (login.stays_off) note(job, user, "it is switched off, and stays off (" SK_REVIVE_LOGINS " switches it on)");
+    if (login.replaces_password) note(job, user, "its password here is replaced by this one");
+    return !is_removed;
+}
+
 void sk_takeover_check_users(sk_takeover *job)
 {
-    sk_user_table table;
+    sk_user_table site, table;
+    sk_user_table_init(&site);
     sk_user_table_init(&table);
-    table.version = 1;
-    sk_user_edit edit = {.table = &table, .salt.rounds = 1, .is_command = is_any_command, .derive = derive_nothing};
-    if (!job->offline && job->accounts.count > 0) copy_table(job, &edit);
+    if (!job->offline && job->accounts.count > 0) sk_declared_read_users(&job->skein, &site);
     sk_buffer good = {0};
-    sk_user_table_write(&table, &good);
+    sk_user_table_write(&site, &good);
+    (void)sk_user_table_read(&table, sk_buffer_slice(&good));
+    sk_user_edit edit = sk_declared_edit(&table);
     for (size_t i = 0; i < job->accounts.count && !job->skein.code; i++) {
         sk_takeover_account *user = sk_ring_at(&job->accounts, i);
-        const char *why = try_user(&edit, user, &good);
+        user->refused = !plan_login(job, &site, user);
+        const char *why = user->refused ? NULL : try_user(&edit, user, &good);
         if (why) refuse(job, user, why);
     }
     sk_buffer_deinit(&good);
     sk_user_table_deinit(&table);
+    sk_user_table_deinit(&site);
 }
 
 // ---- Writing ----

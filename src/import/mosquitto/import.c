@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "import/mosquitto/takeover.h"
+#include "kit/declared_login.h"
 
 enum { SETTING_SIZE_MAX = 4095 }; // of mqtt-listeners
 
@@ -160,6 +161,7 @@ static void forget(sk_takeover *job)
 int sk_mosquitto_import(const sk_arguments *arguments, const char *path, bool dry)
 {
     sk_takeover job = {.path = path, .dry = dry, .bridge_file = sk_cli_value(arguments, "--bridges")};
+    job.revives = sk_cli_value(arguments, SK_REVIVE_LOGINS);
     if (!job.bridge_file) job.bridge_file = "bridges.conf";
     sk_server_init_cluster(&job.skein, arguments, 0);
     sk_ring_init(&job.kept, sizeof(sk_buffer));

@@ -17,6 +17,7 @@
 typedef struct sk_takeover_account {
     sk_place place;
     sk_slice name, hash;
+    sk_slice login;    // once it is checked: the rules that come before its topics
     sk_buffer topics;  // its rules, each after a blank
     uint8_t listeners; // a bit for each of sk_takeover.taken at which it logs in
     bool refused;
@@ -31,7 +32,7 @@ typedef struct sk_takeover_output {
 typedef struct sk_takeover {
     const char *path, *bridge_file;
     const char *database; // NULL: there is none
-    bool dry;
+    bool dry, revives;
     bool has_config; // else only a database
     bool offline;    // a rehearsal that has found no cluster
     sk_ring kept;    // of sk_buffer: files and their names

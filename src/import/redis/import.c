@@ -165,6 +165,8 @@ static int run(const sk_arguments *arguments)
     if (arguments->count > 0 && !strcmp(arguments->list[0], "mosquitto")) return run_mosquitto(arguments);
     if (sk_cli_value(arguments, "--dry-run")) return sk_cli_usage(arguments->verb, "--dry-run is for mosquitto");
     if (sk_cli_value(arguments, "--bridges")) return sk_cli_usage(arguments->verb, "--bridges is for mosquitto");
+    if (sk_cli_value(arguments, "--revive-logins"))
+        return sk_cli_usage(arguments->verb, "--revive-logins is for mosquitto");
     importing job = {0};
     const char *resume = sk_cli_value(arguments, "--resume");
     sk_slice text = sk_slice_text(resume ? resume : "0");
@@ -194,6 +196,7 @@ static const sk_flag flags[] = {
     {"--resume", NULL, "POSITION", "go on from a position that an earlier run printed"},
     {"--compare-only", NULL, NULL, "write nothing"},
     {"--bridges", NULL, "FILE", "mosquitto: where its bridges are written, for skein bridge (default bridges.conf)"},
+    {"--revive-logins", NULL, NULL, "mosquitto: also bring back the users and passwords that have ended here"},
     {"--dry-run", NULL, NULL, "mosquitto: make every check and say what would be taken, but write nothing"},
 };
 

@@ -1,6 +1,7 @@
 #include "node/access/change.h"
 
 #include <stdio.h>
+#include "acl/ended.h"
 #include "acl/rules.h"
 #include "base/alloc.h"
 #include "node/access/spread.h"
@@ -139,6 +140,7 @@ static bool compute(user_change *change, sk_buffer *out, bool *closes)
     sk_request_read_begin(&read, sk_buffer_slice(&change->arguments));
     bool good = apply_arguments(change, read.request.argc, read.argv);
     sk_request_read_end(&read);
+    if (good && change->edit.now_ms) sk_ended_note(&table, sk_buffer_slice(&users->bytes));
     *closes = is_open(&users->table) && !is_open(&table);
     sk_user_table_write(&table, out);
     sk_user_table_deinit(&table);

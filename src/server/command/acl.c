@@ -98,6 +98,11 @@ void sk_node_run_acl_list(sk_node_call *call)
     }
 }
 
+void sk_node_run_acl_ended(sk_node_call *call)
+{
+    sk_reply_bulk(&call->reply, sk_buffer_slice(&call->node->users.table.ended));
+}
+
 // Without a file there is nothing to do: every change is durable already.
 void sk_node_run_acl_save(sk_node_call *call)
 {

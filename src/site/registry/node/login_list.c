@@ -1,5 +1,6 @@
 #include "site/registry/node/login_list.h"
 
+#include "acl/ended.h"
 #include "acl/generation.h"
 #include "base/hash.h"
 #include "base/log.h"
@@ -183,7 +184,11 @@ void sk_login_list(sk_user_table *users, sk_keyspace *keyspace, sk_buffer *set)
 
 void sk_login_list_end_users(sk_user_table *users, sk_slice set, uint64_t now_ms, sk_buffer *report)
 {
+    sk_buffer before = {0};
+    sk_user_table_write(users, &before);
     visit_users(&(login_walk){.ended = set, .report = report}, users, now_ms);
+    if (now_ms) sk_ended_note(users, sk_buffer_slice(&before));
+    sk_buffer_deinit(&before);
 }
 
 void sk_login_list_end_absent_users(sk_user_table *users, uint64_t now_ms)
