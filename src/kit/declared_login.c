@@ -1,7 +1,5 @@
 #include "kit/declared_login.h"
 
-#include <strings.h>
-
 #include "base/level.h"
 #include "kit/optional.h"
 
@@ -60,7 +58,7 @@ sk_declared_login sk_declared_amend(const sk_user_table *table, const char *name
 {
     const sk_user *user = sk_user_by_name(table, sk_slice_text(name));
     sk_declared_login found = {0};
-    bool gives_password = false, says_off = false;
+    bool gives_password = false;
     for (size_t i = 0; i < rules->count; i++) {
         const char *rule = rules->list[i];
         enum sk_password_age age = sk_password_age(table, name, sk_slice_text(rule));
@@ -70,11 +68,8 @@ sk_declared_login sk_declared_amend(const sk_user_table *table, const char *name
         }
         gives_password |= age != SK_PASSWORD_NONE;
         found.replaces_password |= user && age != SK_PASSWORD_NONE && age != SK_PASSWORD_CURRENT;
-        if (!strcasecmp(rule, "on") || !strcasecmp(rule, "off")) says_off = !strcasecmp(rule, "off");
         sk_words_add(out, rule);
     }
     if (user && found.has_ended && !gives_password) add_present_passwords(user, out);
-    found.stays_off = user && !user->on && !says_off && !revives;
-    if (found.stays_off) sk_words_add(out, "off");
     return found;
 }

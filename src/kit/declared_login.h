@@ -1,5 +1,5 @@
 // A file that declares users, such as a site's or Mosquitto's, may be older than what the owner has done since. So it
-// neither brings back a password that has ended (acl/ended.h), nor switches a user on. A password that is new counts.
+// brings back no password that has ended (acl/ended.h). A password that is new counts.
 #ifndef SK_KIT_DECLARED_LOGIN_H
 #define SK_KIT_DECLARED_LOGIN_H
 
@@ -11,7 +11,6 @@
 
 typedef struct sk_declared_login {
     bool has_ended;         // a password was left out
-    bool stays_off;         // although the rules do not say so
     bool replaces_password; // the user exists, and gets another one
 } sk_declared_login;
 

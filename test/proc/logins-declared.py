@@ -54,15 +54,15 @@ def a_sites_file(site):
     site.nodes.call(1, "SET", "ready", 1)
     site.write("site.txt", "".join(lines).replace("+ping", "+ping +echo"))
     said = site.skein(*apply)
-    expect(site.inside(users, "old"), ["kept"])
+    expect(site.inside(users, "old"), ["carl", "kept"])
     check(all(site.admits(*login) for login in own.items()), "the owner's passwords have not stayed")
-    check(said.count("stays ended") == 4 and "carl is switched off" in said and "the password of bob, shown only now" in said, said)
+    check(said.count("stays ended") == 4 and "user add carl" in said and "the password of bob, shown only now" in said, said)
     check(site.skein(*apply).startswith("Nothing to change.\n"), "it does not come to rest")
 
     site.write("secret", "new\n")
     for flags in ("--dry-run",), ():
         expect(site.skein(*apply, *flags).count("with the password that its line gives"), 4)
-    expect(site.inside(users, "new"), ["anna", "bob", "kept"])
+    expect(site.inside(users, "new"), ["anna", "bob", "carl", "kept"])
     site.write("secret", "old\n")
     site.skein(*apply, "--revive-logins")
     expect(site.inside(users, "old"), list(users))

@@ -32,7 +32,7 @@ static const sk_flag flags[] = {
     SK_FLAG_YES,
     {"--prune", NULL, NULL, "apply: also remove what the file does not have"},
     {"--reload", NULL, NULL, "apply: define the file's connectors anew, so that they read their files again"},
-    {SK_REVIVE_LOGINS, NULL, NULL, "apply: also set passwords that have ended, and switch users on that are off"},
+    {SK_REVIVE_LOGINS, NULL, NULL, "apply: also set passwords that have ended"},
     {"--json", NULL, NULL, "print JSON"},
 };
 
@@ -262,9 +262,6 @@ static sk_site_user plan_user(application *job, const sk_site_setting *wanted)
     if (user.login.has_ended)
         fprintf(stderr, "skein site: %s, line %zu: this password of %s has ended, and stays ended (%s sets it again)\n",
                 job->path, wanted->number, wanted->key, SK_REVIVE_LOGINS);
-    if (user.login.stays_off)
-        fprintf(stderr, "skein site: %s, line %zu: %s is switched off, and stays off (%s switches it on)\n", job->path,
-                wanted->number, wanted->key, SK_REVIVE_LOGINS);
     return user;
 }
 

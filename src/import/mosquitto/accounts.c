@@ -320,7 +320,10 @@ static bool plan_login(sk_takeover *job, const sk_user_table *site, sk_takeover_
     sk_arena arena = {0};
     sk_word_list name = {.arena = &arena}, declared = {.arena = &arena}, rules = {.arena = &arena};
     sk_words_add_slice(&name, user->name);
-    sk_words_add_each(&declared, "reset on");
+    // Mosquitto's files cannot switch a user off, so they do not switch one on either.
+    const sk_user *present = sk_user_by_name(site, user->name);
+    bool stays_off = present && !present->on && !job->revives;
+    sk_words_add_each(&declared, stays_off ? "reset off" : "reset on");
     if (user->hash.size > 0) sk_words_add_joined(&declared, "#", user->hash);
     sk_declared_login login = sk_declared_amend(site, name.list[0], &declared, job->revives, &rules);
     sk_buffer text = {0};
@@ -328,11 +331,11 @@ static bool plan_login(sk_takeover *job, const sk_user_table *site, sk_takeover_
     user->login = sk_takeover_keep(job, text);
     bool is_removed = !job->revives && sk_ended_was_removed(site, name.list[0]);
     sk_arena_deinit(&arena);
-    if (runs_commands(sk_user_by_name(site, user->name))) return true; // it is refused
+    if (runs_commands(present)) return true; // it is refused
     if (is_removed) note(job, user, "it was removed, and stays out (" SK_REVIVE_LOGINS " adds it again)");
     else if (login.has_ended)
         note(job, user, "this password has ended, and stays ended (" SK_REVIVE_LOGINS " sets it again)");
-    if (login.stays_off) note(job, user, "it is switched off, and stays off (" SK_REVIVE_LOGINS " switches it on)");
+    if (stays_off) note(job, user, "it is switched off, and stays off (" SK_REVIVE_LOGINS " switches it on)");
     if (login.replaces_password) note(job, user, "its password here is replaced by this one");
     return !is_removed;
 }
