@@ -77,36 +77,48 @@ static void on_key(sk_renewal *renewal, sk_node_id peer, sk_slice key)
 
 // ---- This node's certificate ----
 
-static void list_if_missing(const sk_security *security, const char *host, sk_buffer *out)
+static bool may_have(const sk_renewal *renewal, const char *host)
 {
-    const char *dir = security->config.tls_dir;
-    if (*host && !sk_pki_names_host(dir, host) && sk_pki_permits(dir, host, &(sk_tls_problem){0}))
+    return sk_pki_permits(renewal->security->config.tls_dir, host, renewal->hurries, &(sk_tls_problem){0});
+}
+
+static void list_if_missing(const sk_renewal *renewal, const char *host, sk_buffer *out)
+{
+    if (*host && !sk_pki_names_host(renewal->security->config.tls_dir, host) && may_have(renewal, host))
         sk_buffer_printf(out, "%s,", host);
 }
 
 // Appends those of this node's hosts that its certificate lacks and may have, each with a comma.
-static void list_missing(const sk_security *security, sk_buffer *out)
+static void list_missing(const sk_renewal *renewal, sk_buffer *out)
 {
-    for (size_t i = 0; i < SK_SECURITY_HOSTS; i++) list_if_missing(security, security->config.hosts[i], out);
-    list_if_missing(security, security->reached_at, out);
+    const sk_security *security = renewal->security;
+    for (size_t i = 0; i < SK_SECURITY_HOSTS; i++) list_if_missing(renewal, security->config.hosts[i], out);
+    list_if_missing(renewal, security->reached_at, out);
     const char *floating = (const char *)security->floating.data;
     for (size_t at = 0; at < security->floating.size; at += strlen(floating + at) + 1)
-        list_if_missing(security, floating + at, out);
+        list_if_missing(renewal, floating + at, out);
 }
 
 // Likewise those that it has. A new authority may be limited to other names, and would refuse the whole certificate.
-static void list_kept(const char *dir, sk_buffer *out)
+static void list_kept(const sk_renewal *renewal, sk_buffer *out)
 {
     sk_buffer all = {0};
-    sk_pki_list_hosts(dir, &all);
+    sk_pki_list_hosts(renewal->security->config.tls_dir, &all);
     for (size_t at = 0, start = 0; at < all.size; at++) {
         if (all.data[at] != ',') continue;
         all.data[at] = 0;
         const char *host = (const char *)all.data + start;
-        if (sk_pki_permits(dir, host, &(sk_tls_problem){0})) sk_buffer_printf(out, "%s,", host);
+        if (may_have(renewal, host)) sk_buffer_printf(out, "%s,", host);
         start = at + 1;
     }
     sk_buffer_deinit(&all);
+}
+
+static bool is_from_newest(const sk_security *security)
+{
+    char path[SK_TLS_PATH_MAX + 16];
+    snprintf(path, sizeof path, "%s/" SK_TLS_NODE_CERT, security->config.tls_dir);
+    return sk_pki_is_from_newest(security->config.tls_dir, path);
 }
 
 // It is about to end, or was made by a time that has been taken back since.
@@ -165,11 +177,11 @@ static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
     // Peers whose clocks have that date keep their certificates, which would then seem to have ended.
     if (sk_pki_is_absurd(own, site_s(renewal->security))) return false;
     if (renewal->renewed_at && sk_clock_boot() < renewal->renewed_at + renewal_pause) return false;
-    list_missing(renewal->security, hosts);
+    list_missing(renewal, hosts);
     bool misfits_clock = sk_pki_is_aging(own, now) || now < own->not_before || life > LIFE_MAX_S;
     bool misfits = stretches(renewal->security) ? misfits_site(renewal->security) : misfits_clock;
     bool due = renewal->hurries || hosts->size || misfits;
-    list_kept(renewal->security->config.tls_dir, hosts);
+    list_kept(renewal, hosts);
     sk_buffer_append_byte(hosts, 0);
     return due;
 }
@@ -206,8 +218,10 @@ static void sign_own(sk_renewal *renewal, const sk_buffer *hosts)
 {
     const sk_security *security = renewal->security;
     const char *dir = security->config.tls_dir;
-    sk_pki_subject subject = {
-        .node = security->self, .hosts = (const char *)hosts->data, .days = (int)next_days(security)};
+    sk_pki_subject subject = {.node = security->self,
+                              .hosts = (const char *)hosts->data,
+                              .days = (int)next_days(security),
+                              .wants_newest = renewal->hurries};
     if (stretches(security)) stretch(&subject, first_day_kept(security), site_s(security));
     sk_pki_bundle bundle = {0};
     sk_tls_problem problem;
@@ -229,6 +243,7 @@ static void ask(sk_renewal *renewal, sk_node_id peer, const sk_buffer *hosts)
         sk_write_sized(&body, sk_buffer_slice(&bundle.public_key));
         sk_write_sized(&body, sk_slice_make(hosts->data, hosts->size - 1));
         if (by_site) sk_write_u64(&body, (uint64_t)first_day_kept(renewal->security));
+        sk_write_u8(&body, renewal->hurries || is_from_newest(renewal->security));
         send_message(renewal, peer, by_site ? STRETCH : ASK, sk_buffer_slice(&body));
     } else {
         say_failed(renewal->security, &problem);
@@ -244,6 +259,7 @@ static void on_ask(sk_renewal *renewal, sk_node_id peer, bool by_site, sk_reader
     sk_slice public_key = sk_read_sized(reader), hosts = sk_read_sized(reader);
     sk_pki_subject subject = {.node = peer, .days = (int)days};
     if (by_site) stretch(&subject, (int64_t)sk_read_u64(reader), (int64_t)ours);
+    subject.wants_newest = sk_reader_left(reader) && sk_read_u8(reader); // 0.5.0 does not say
     if (reader->bad || !days || days > SK_PKI_NODE_DAYS) return;
     if ((theirs > ours ? theirs - ours : ours - theirs) > CLOCKS_APART_MAX_S) return;
     // A node that has just joined does not know the site's time yet, and would swap a good one for one that has ended.
@@ -327,8 +343,6 @@ bool sk_renewal_trust(sk_renewal *renewal, sk_slice authorities, sk_buffer *why)
 
 void sk_renewal_hurry(sk_renewal *renewal)
 {
-    char path[SK_TLS_PATH_MAX + 16];
-    snprintf(path, sizeof path, "%s/" SK_TLS_NODE_CERT, renewal->security->config.tls_dir);
-    renewal->hurries = !sk_pki_is_from_newest(renewal->security->config.tls_dir, path);
+    renewal->hurries = !is_from_newest(renewal->security);
     renewal->ops->reload(renewal); // a look follows, from the loop
 }

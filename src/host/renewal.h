@@ -3,10 +3,12 @@
 //
 //     OFFER                          I have the key
 //     WANT    rank                   send it, if it is of a newer authority than mine
-//     KEY     PEM
+//     KEY     PEM                    with the old authority's, while that is trusted
 //     ASK     time, public key, hosts    my certificate is due. Ignored unless our clocks agree
 //     STRETCH the same, and a first day  likewise, but the time is the site's. Ignored unless we agree on that
 //     ANSWER  PEM, or nothing            nothing: your clock is right, but I have no key
+//
+// ASK and STRETCH end with a byte that says whether the newest authority is to sign. A node that has moved to it stays.
 //
 // A certificate is due when it is aging (tls/pki.h), if it lasts too long or has not begun, and if it lacks an address
 // of this node. The node's key stays, so one rename replaces it. A node that has peers signs for itself only once one

@@ -28,6 +28,7 @@ void sk_security_find_key(sk_security *security)
     sk_tls_problem problem;
     security->key_rank = sk_pki_key_rank(security->config.tls_dir, &problem);
     security->issues = security->key_rank >= 0 && security->key_rank != SK_PKI_NO_KEY;
+    security->strands_clients = sk_pki_strands_clients(security->config.tls_dir);
     if (security->key_rank < 0)
         sk_log(security->sink, SK_LOG_WARN,
                "msg=\"this node cannot issue certificates: remove that file and reload, to get a peer's\" why=\"%s\"",
@@ -258,6 +259,7 @@ void sk_security_describe(const sk_security *security, sk_tls_facts *out)
     bool lacks_file = security->lacks && !sk_pki_has(security->config.tls_dir, security->lacks);
     *out = (sk_tls_facts){.on = true,
                           .issues = security->issues,
+                          .strands_clients = security->strands_clients,
                           .reload_failed = security->reload_failed || lacks_file,
                           .certificate_expires = tls->own.not_after,
                           .authority_expires = tls->authority.not_after,

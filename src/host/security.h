@@ -39,6 +39,7 @@ typedef struct sk_security {
     sk_log_sink *sink;
     sk_tls *tls; // NULL: off
     bool reload_failed, issues, ports_have_tls;
+    bool strands_clients;                // sk_pki_strands_clients
     sk_buffer copies[SK_SECURITY_FILES]; // of the files that a start needs, as they were loaded
     const char *lacks;                   // the name of a deleted file that could not be put back; NULL: none
     int64_t site_ahead_s; // the site's time minus this machine's clock; 0 from a day less to a minute more

@@ -4,19 +4,13 @@
 
 enum { CHAIN_LENGTH_MAX = 10 };
 
-static bool has_signed(X509 *issuer, X509 *certificate)
-{
-    EVP_PKEY *key = sk_ssl.X509_get0_pubkey(issuer);
-    return key && sk_ssl.X509_verify(certificate, key) == 1;
-}
-
 // NULL: there is none, or only a root.
 static X509 *intermediate_above(X509 *certificate, const sk_x509_list *authorities)
 {
-    if (has_signed(certificate, certificate)) return NULL;
+    if (sk_x509_has_signed(certificate, certificate)) return NULL;
     X509 *one;
     for (int i = 0; (one = sk_x509_at(authorities, i)); i++)
-        if (has_signed(one, certificate) && !has_signed(one, one)) break;
+        if (sk_x509_has_signed(one, certificate) && !sk_x509_has_signed(one, one)) break;
     return one;
 }
 

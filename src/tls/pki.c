@@ -8,10 +8,13 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "tls/issuers.h"
 #include "tls/names.h"
 
 enum { PUBLIC_KEY_MAX = 2048, PEM_SIZE_MAX = 16 * 1024, SPREAD_DAYS = 7, URGENT_DAYS = 30 };
 enum { GENERATIONS_SIZE_MAX = 128 * 1024, COPY_SIZE_MAX = 1024 * 1024 };
+
+_Static_assert((int)SK_ISSUERS_MAX <= (int)SK_PKI_NO_KEY, "no rank means that there is no key");
 
 // ---- Files ----
 
@@ -125,14 +128,28 @@ static bool put_list(const sk_x509_list *list, sk_buffer *out, sk_tls_problem *p
     return true;
 }
 
+static bool put_key(const EVP_PKEY *key, sk_buffer *out, sk_tls_problem *problem)
+{
+    BIO *bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
+    return take_text(bio, bio && key && sk_ssl.PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL), out,
+                     problem);
+}
+
+static bool put_keys(const sk_issuers *issuers, sk_buffer *out, sk_tls_problem *problem)
+{
+    sk_buffer_reserve(out, PEM_SIZE_MAX); // growing would leave a copy in freed memory
+    for (int i = 0; i < issuers->count; i++) {
+        if (issuers->keys[i] && !put_key(issuers->keys[i], out, problem)) return false;
+    }
+    return true;
+}
+
 static EVP_PKEY *make_key(sk_pki_bundle *bundle, sk_tls_problem *problem)
 {
     if (!sk_x509_ready(problem)) return NULL;
     EVP_PKEY *key = sk_ssl.EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
-    BIO *bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
-    if (take_text(bio, key && bio && sk_ssl.PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL), &bundle->key,
-                  problem)) {
-        bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
+    if (put_key(key, &bundle->key, problem)) {
+        BIO *bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
         if (take_text(bio, bio && sk_ssl.PEM_write_bio_PUBKEY(bio, key), &bundle->public_key, problem)) return key;
     }
     sk_ssl.EVP_PKEY_free(key);
@@ -151,9 +168,7 @@ static EVP_PKEY *parse_public_key(const sk_buffer *text, sk_tls_problem *problem
 // ---- Certificates ----
 
 typedef struct authority {
-    sk_x509_list *trusted;
-    X509 *issuer; // the one of them that `key` belongs to
-    int rank;     // its place among them
+    X509 *issuer;
     EVP_PKEY *key;
 } authority;
 
@@ -217,66 +232,63 @@ static bool check_user(const char *user, sk_tls_problem *problem)
 
 // ---- The authority ----
 
-static void authority_deinit(authority *by)
-{
-    sk_x509_list_free(by->trusted);
-    if (by->key) sk_ssl.EVP_PKEY_free(by->key);
-}
-
-// -1: it is none of theirs.
-static int rank_of(const sk_x509_list *authorities, const EVP_PKEY *key)
-{
-    for (int i = 0; i < SK_PKI_NO_KEY && sk_x509_at(authorities, i); i++) {
-        if (sk_ssl.X509_check_private_key(sk_x509_at(authorities, i), key)) return i;
-        sk_ssl.ERR_clear_error();
-    }
-    return -1;
-}
-
-static bool has_signed(X509 *issuer, X509 *certificate)
-{
-    bool has = sk_ssl.X509_verify(certificate, sk_ssl.X509_get0_pubkey(issuer)) == 1;
-    sk_ssl.ERR_clear_error();
-    return has;
-}
-
 static sk_x509_list *read_list(const char *dir, const char *name, sk_tls_problem *problem)
 {
     char path[PATH_MAX];
     return sk_x509_read(path_of(dir, name, path), problem);
 }
 
-// Deinit it after a failure too.
-static bool authority_init(authority *by, const char *dir, sk_tls_problem *problem)
+// Fails without a key. Deinit it after a failure too.
+static bool load_issuers(sk_issuers *issuers, const char *dir, sk_tls_problem *problem)
 {
-    char path[PATH_MAX];
-    *by = (authority){0};
+    *issuers = (sk_issuers){0};
     if (!sk_pki_has(dir, SK_TLS_AUTHORITY_KEY))
         return sk_tls_fail(problem,
                            "%s has no " SK_TLS_AUTHORITY_KEY
                            ": certificates are issued in the tls directory of a voter with data",
                            dir);
-    if (!(by->trusted = sk_x509_read(path_of(dir, SK_TLS_AUTHORITIES, path), problem))) return false;
-    if (!(by->key = sk_x509_read_key(path_of(dir, SK_TLS_AUTHORITY_KEY, path), problem))) return false;
-    by->rank = rank_of(by->trusted, by->key);
-    if (by->rank >= 0) by->issuer = sk_x509_at(by->trusted, by->rank);
-    if (by->issuer) return true;
-    return sk_tls_fail(problem, "%s belongs to none of the certificates in " SK_TLS_AUTHORITIES, path);
+    return sk_issuers_init(issuers, dir, problem) && sk_issuers_read_keys(issuers, dir, problem);
+}
+
+static bool write_keys(const char *dir, const sk_issuers *issuers, sk_tls_problem *problem)
+{
+    sk_pki_bundle file = {0};
+    bool ok = put_keys(issuers, &file.key, problem) && write_file(dir, SK_TLS_AUTHORITY_KEY, &file.key, 0600, problem);
+    sk_pki_bundle_deinit(&file);
+    return ok;
+}
+
+// An authority's key goes with it.
+static bool write_authorities(const char *dir, const sk_buffer *text, sk_tls_problem *problem)
+{
+    if (!write_file(dir, SK_TLS_AUTHORITIES, text, 0644, problem)) return false;
+    sk_issuers left;
+    bool ok = !load_issuers(&left, dir, &(sk_tls_problem){0}) || !left.has_stray_key || write_keys(dir, &left, problem);
+    sk_issuers_deinit(&left);
+    return ok;
 }
 
 int sk_pki_key_rank(const char *dir, sk_tls_problem *problem)
 {
-    authority by;
-    int rank = authority_init(&by, dir, problem) ? by.rank : sk_pki_has(dir, SK_TLS_AUTHORITY_KEY) ? -1 : SK_PKI_NO_KEY;
-    authority_deinit(&by);
+    sk_issuers issuers;
+    int rank = load_issuers(&issuers, dir, problem)    ? sk_issuers_for_clients(&issuers)
+               : sk_pki_has(dir, SK_TLS_AUTHORITY_KEY) ? -1
+                                                       : SK_PKI_NO_KEY;
+    sk_issuers_deinit(&issuers);
     return rank;
 }
 
-bool sk_pki_permits(const char *dir, const char *hosts, sk_tls_problem *problem)
+bool sk_pki_permits(const char *dir, const char *hosts, bool wants_newest, sk_tls_problem *problem)
 {
-    sk_x509_list *list = read_list(dir, SK_TLS_AUTHORITIES, problem);
-    bool ok = list && sk_pki_check_hosts(hosts, problem) && sk_names_permitted(sk_x509_at(list, 0), hosts, problem);
-    sk_x509_list_free(list);
+    sk_issuers issuers;
+    bool ok = sk_issuers_init(&issuers, dir, problem) && sk_pki_check_hosts(hosts, problem) &&
+              sk_names_permitted(sk_x509_at(issuers.trusted, 0), hosts, problem) &&
+              (wants_newest || sk_names_permitted(sk_x509_at(issuers.trusted, issuers.shown), hosts, problem) ||
+               sk_tls_fail(problem,
+                           "the old authority is limited to other names than %.300s: first end it, with skein ca "
+                           "replace --now",
+                           hosts));
+    sk_issuers_deinit(&issuers);
     return ok;
 }
 
@@ -291,8 +303,9 @@ bool sk_pki_would_permit(const char *limits, const char *host)
 
 bool sk_pki_add_authority(const char *dir, const char *limits, sk_tls_problem *problem)
 {
-    char path[PATH_MAX], name[SK_TLS_NAME_MAX];
+    char name[SK_TLS_NAME_MAX];
     sk_pki_bundle made = {0};
+    sk_buffer_reserve(&made.key, 2 * (size_t)PEM_SIZE_MAX); // so that put_keys does not move it
     authority by = {.key = make_key(&made, problem)};
     if (!by.key) {
         sk_pki_bundle_deinit(&made);
@@ -305,31 +318,33 @@ bool sk_pki_add_authority(const char *dir, const char *limits, sk_tls_problem *p
                     .days = SK_PKI_AUTHORITY_DAYS,
                     .constraints = "critical,CA:TRUE,pathlen:0",
                     .usage = "critical,keyCertSign,cRLSign"};
-    bool ok = !sk_pki_has(dir, SK_TLS_AUTHORITIES) ||
-              (by.trusted = sk_x509_read(path_of(dir, SK_TLS_AUTHORITIES, path), problem));
+    sk_issuers old = {0};
+    bool ok = !sk_pki_has(dir, SK_TLS_AUTHORITIES) || sk_issuers_init(&old, dir, problem);
+    if (old.trusted) (void)sk_issuers_read_keys(&old, dir, &(sk_tls_problem){0}); // a lost key is a reason to be here
     sk_buffer notation = {0};
     if (ok && limits && *limits) ok = sk_names_limits(limits, &notation, problem);
     what.limits = (const char *)notation.data;
-    X509 *before = ok && !limits && by.trusted ? sk_x509_at(by.trusted, 0) : NULL;
+    X509 *before = ok && !limits && old.trusted ? sk_x509_at(old.trusted, 0) : NULL;
     if (before)
         what.inherited = sk_ssl.X509_get_ext(before, sk_ssl.X509_get_ext_by_NID(before, NID_name_constraints, -1));
     // The key comes last: after a crash in between, the old key still has its certificate.
     ok = ok && certify(&by, &what, by.key, &made.authorities, problem) &&
-         put_list(by.trusted, &made.authorities, problem) &&
+         put_list(old.trusted, &made.authorities, problem) && put_keys(&old, &made.key, problem) &&
          write_file(dir, SK_TLS_AUTHORITIES, &made.authorities, 0644, problem) &&
          write_file(dir, SK_TLS_AUTHORITY_KEY, &made.key, 0600, problem);
     sk_buffer_deinit(&notation);
-    authority_deinit(&by);
+    sk_issuers_deinit(&old);
+    sk_ssl.EVP_PKEY_free(by.key);
     sk_pki_bundle_deinit(&made);
     return ok;
 }
 
-static bool node_has_followed(const authority *by, const char *dir, sk_tls_problem *problem)
+static bool node_has_followed(X509 *newest, const char *dir, sk_tls_problem *problem)
 {
     if (!sk_pki_has(dir, SK_TLS_NODE_CERT)) return true;
     sk_x509_list *own = read_list(dir, SK_TLS_NODE_CERT, problem);
     if (!own) return false;
-    bool ok = has_signed(by->issuer, sk_x509_at(own, 0)) ||
+    bool ok = sk_x509_has_signed(newest, sk_x509_at(own, 0)) ||
               sk_tls_fail(problem,
                           "this node's certificate is from an old authority, and it could not start again. Give every "
                           "node a new one first; here: skein pki node %u --dir %.100s --out %.100s",
@@ -340,14 +355,16 @@ static bool node_has_followed(const authority *by, const char *dir, sk_tls_probl
 
 bool sk_pki_retire(const char *dir, sk_tls_problem *problem)
 {
-    authority by;
+    sk_issuers issuers;
     sk_buffer text = {0};
-    bool ok = authority_init(&by, dir, problem) &&
-              (!by.rank || sk_tls_fail(problem, "%s has the key of an old authority: retire where you rotated", dir)) &&
-              node_has_followed(&by, dir, problem) && put_certificate(by.issuer, &text, problem) &&
-              write_file(dir, SK_TLS_AUTHORITIES, &text, 0644, problem);
+    X509 *newest = load_issuers(&issuers, dir, problem) ? sk_x509_at(issuers.trusted, 0) : NULL;
+    bool ok = newest &&
+              (issuers.keys[0] ||
+               sk_tls_fail(problem, "%s has the key of an old authority: retire where you rotated", dir)) &&
+              node_has_followed(newest, dir, problem) && put_certificate(newest, &text, problem) &&
+              write_authorities(dir, &text, problem);
     sk_buffer_deinit(&text);
-    authority_deinit(&by);
+    sk_issuers_deinit(&issuers);
     return ok;
 }
 
@@ -411,14 +428,24 @@ static bool name_credential(const char *dir, const sk_pki_subject *subject, sk_b
     return number != 0;
 }
 
+static authority signer_for(const sk_issuers *issuers, const sk_pki_subject *subject)
+{
+    int rank = subject->node && !subject->wants_newest
+                   ? sk_issuers_for_nodes(issuers, subject->now ? subject->now : time(NULL))
+                   : sk_issuers_for_clients(issuers);
+    return (authority){sk_x509_at(issuers->trusted, rank), issuers->keys[rank]};
+}
+
 bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *bundle, sk_tls_problem *problem)
 {
-    authority by;
+    sk_issuers issuers;
     sk_buffer names = {0};
-    bool ok = authority_init(&by, dir, problem) &&
-              (subject->node ? sk_names_of_node(subject->node, subject->hosts, &names, problem) &&
-                                   sk_names_permitted(by.issuer, subject->hosts, problem)
-                             : subject->is_device || check_user(subject->user, problem));
+    authority by = load_issuers(&issuers, dir, problem) ? signer_for(&issuers, subject) : (authority){0};
+    // A node must not come to depend on a host that the newest authority will refuse it.
+    bool ok = by.key && (subject->node ? sk_names_of_node(subject->node, subject->hosts, &names, problem) &&
+                                             sk_names_permitted(by.issuer, subject->hosts, problem) &&
+                                             sk_names_permitted(sk_x509_at(issuers.trusted, 0), subject->hosts, problem)
+                                       : subject->is_device || check_user(subject->user, problem));
     if (ok && !subject->node && !subject->is_device) ok = name_credential(dir, subject, &names, problem);
     EVP_PKEY *key = ok ? parse_public_key(&bundle->public_key, problem) : NULL;
     char node[SK_TLS_NAME_MAX];
@@ -432,10 +459,10 @@ bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *
                     .purposes = subject->node ? "serverAuth,clientAuth" : "clientAuth",
                     .names = (const char *)names.data};
     ok = key && certify(&by, &what, key, &bundle->certificate, problem) &&
-         put_list(by.trusted, &bundle->authorities, problem);
+         put_list(issuers.trusted, &bundle->authorities, problem);
     if (key) sk_ssl.EVP_PKEY_free(key);
     sk_buffer_deinit(&names);
-    authority_deinit(&by);
+    sk_issuers_deinit(&issuers);
     return ok;
 }
 
@@ -536,16 +563,17 @@ bool sk_pki_own_public_key(const char *dir, sk_pki_bundle *bundle, sk_tls_proble
     return ok;
 }
 
+// Another authority signs if the key of the present one is missing, or at a peer that has moved on.
 static bool may_follow(const sk_x509_list *trusted, X509 *present, X509 *next, bool wants_newest,
                        sk_tls_problem *problem)
 {
     X509 *issuer;
-    for (int i = 0; (issuer = sk_x509_at(trusted, i)) && !has_signed(issuer, next);) i++;
+    for (int i = 0; (issuer = sk_x509_at(trusted, i)) && !sk_x509_has_signed(issuer, next);) i++;
     if (!issuer) return sk_tls_fail(problem, "the new one is from an authority that " SK_TLS_AUTHORITIES " lacks");
     if (wants_newest)
         return issuer == sk_x509_at(trusted, 0) || sk_tls_fail(problem, "the new one is from an old authority");
     int64_t now = time(NULL);
-    return has_signed(issuer, present) ||
+    return sk_x509_has_signed(issuer, present) ||
            now > sk_x509_describe(issuer).not_before + (int64_t)(1 + SPREAD_DAYS) * SK_TLS_DAY_S ||
            now > sk_x509_describe(present).not_after - (int64_t)URGENT_DAYS * SK_TLS_DAY_S ||
            sk_tls_fail(problem, "the authority is less than a week old, so not everybody may trust it yet; "
@@ -618,14 +646,10 @@ bool sk_pki_read_authorities(const char *dir, sk_buffer *out, sk_tls_problem *pr
 
 bool sk_pki_export_authority(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem)
 {
-    authority by;
-    bool ok = authority_init(&by, dir, problem) && put_list(by.trusted, &bundle->authorities, problem);
-    if (ok) {
-        BIO *bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
-        ok = take_text(bio, bio && sk_ssl.PEM_write_bio_PrivateKey(bio, by.key, NULL, NULL, 0, NULL, NULL),
-                       &bundle->key, problem);
-    }
-    authority_deinit(&by);
+    sk_issuers issuers;
+    bool ok = load_issuers(&issuers, dir, problem) && put_list(issuers.trusted, &bundle->authorities, problem) &&
+              put_keys(&issuers, &bundle->key, problem);
+    sk_issuers_deinit(&issuers);
     return ok;
 }
 
@@ -638,17 +662,16 @@ bool sk_pki_import_authority(const char *dir, sk_slice authorities, sk_slice key
 bool sk_pki_take_key(const char *dir, sk_slice text, sk_tls_problem *problem)
 {
     int present = sk_pki_key_rank(dir, problem);
-    sk_x509_list *trusted = read_list(dir, SK_TLS_AUTHORITIES, problem);
-    if (!trusted) return false;
-    BIO *bio = open_text(text);
-    EVP_PKEY *key = bio ? sk_ssl.PEM_read_bio_PrivateKey(bio, NULL, NULL, "") : NULL;
-    int rank = key ? rank_of(trusted, key) : -1;
-    *problem->text = 0;
-    bool ok = rank < 0 ? sk_tls_fail(problem, "a peer's key is of an authority that " SK_TLS_AUTHORITIES " lacks")
-                       : rank < present && write_text(dir, SK_TLS_AUTHORITY_KEY, text, 0600, problem);
-    sk_ssl.EVP_PKEY_free(key);
-    sk_ssl.BIO_free(bio);
-    sk_x509_list_free(trusted);
+    sk_issuers issuers;
+    bool ok = sk_issuers_init(&issuers, dir, problem);
+    if (ok) {
+        (void)sk_issuers_read_keys(&issuers, dir, problem); // the peer may lack the old one
+        int rank = sk_issuers_add_keys(&issuers, text);
+        *problem->text = 0;
+        ok = rank < 0 ? sk_tls_fail(problem, "a peer's key is of an authority that " SK_TLS_AUTHORITIES " lacks")
+                      : rank < present && write_keys(dir, &issuers, problem);
+    }
+    sk_issuers_deinit(&issuers);
     return ok;
 }
 
@@ -662,12 +685,12 @@ bool sk_pki_take_authorities(const char *dir, sk_slice text, sk_tls_problem *pro
     sk_buffer list = {0};
     bool ok = true, has_issuer = false;
     for (X509 *one; ok && bio && (one = sk_ssl.PEM_read_bio_X509(bio, NULL, NULL, "")); sk_ssl.X509_free(one)) {
-        has_issuer |= has_signed(one, sk_x509_at(own, 0));
+        has_issuer |= sk_x509_has_signed(one, sk_x509_at(own, 0));
         ok = put_certificate(one, &list, problem);
     }
     sk_ssl.ERR_clear_error();
     ok = ok && (has_issuer || sk_tls_fail(problem, "none of these authorities has signed this node's certificate")) &&
-         write_file(dir, SK_TLS_AUTHORITIES, &list, 0644, problem);
+         write_authorities(dir, &list, problem);
     // Else that file would keep a peer's new key out.
     if (ok && rank > 0 && sk_pki_key_rank(dir, problem) < 0) unlink(path_of(dir, SK_TLS_AUTHORITY_KEY, path));
     sk_buffer_deinit(&list);
@@ -680,8 +703,19 @@ bool sk_pki_is_from_newest(const char *dir, const char *path)
 {
     sk_tls_problem problem;
     sk_x509_list *trusted = read_list(dir, SK_TLS_AUTHORITIES, &problem), *own = sk_x509_read(path, &problem);
-    bool is = trusted && own && has_signed(sk_x509_at(trusted, 0), sk_x509_at(own, 0));
+    bool is = trusted && own && sk_x509_has_signed(sk_x509_at(trusted, 0), sk_x509_at(own, 0));
     sk_x509_list_free(trusted);
     sk_x509_list_free(own);
     return is;
+}
+
+bool sk_pki_strands_clients(const char *dir)
+{
+    sk_issuers issuers;
+    sk_tls_problem problem;
+    bool is_replacing = sk_issuers_init(&issuers, dir, &problem) && issuers.count > 1;
+    if (is_replacing) (void)sk_issuers_read_keys(&issuers, dir, &problem); // a witness has none
+    bool strands = is_replacing && sk_issuers_strand_clients(&issuers, time(NULL));
+    sk_issuers_deinit(&issuers);
+    return strands;
 }

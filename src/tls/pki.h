@@ -28,6 +28,7 @@ typedef struct sk_pki_subject {
     int days_back;      // it begins so much earlier than usual
     int64_t now;        // the time from which both count; 0: the clock's
     bool is_device;     // `user` is a device's name in its certificate, which the caller has checked
+    bool wants_newest;  // of a node: it is to move to the newest authority. Else see tls/issuers.h
     const char *limits; // sk_pki_init: as for sk_pki_add_authority
 } sk_pki_subject;
 
@@ -40,10 +41,10 @@ bool sk_pki_put_back(const char *dir, const char *name, const sk_buffer *text, s
 
 // Makes the first authority, and in the same directory the certificate of the first node.
 bool sk_pki_init(const char *dir, const sk_pki_subject *node, sk_tls_problem *problem);
-// Makes a new authority, which issues from now on. Earlier ones stay trusted. It is limited to the domains and networks
-// in `limits`; NULL: as the newest so far; empty: not at all.
+// Makes a new authority, which issues to clients from now on. Earlier ones stay trusted, and keep their keys. It is
+// limited to the domains and networks in `limits`; NULL: as the newest so far; empty: not at all.
 bool sk_pki_add_authority(const char *dir, const char *limits, sk_tls_problem *problem);
-// Stops trusting all but the one that issues. Refused while the directory's own node needs another.
+// Stops trusting all but the newest. Refused while the directory's own node needs another.
 bool sk_pki_retire(const char *dir, sk_tls_problem *problem);
 // Writes a new key, its certificate and the authorities to the directory `out`, as node.* or client.*.
 bool sk_pki_issue(const char *dir, const sk_pki_subject *subject, const char *out, sk_tls_problem *problem);
@@ -53,11 +54,12 @@ bool sk_pki_read_authorities(const char *dir, sk_buffer *out, sk_tls_problem *pr
 // Whether the node's certificate has this name or address.
 bool sk_pki_names_host(const char *dir, const char *host);
 void sk_pki_list_hosts(const char *dir, sk_buffer *out); // appends those that it has, each with a comma
-bool sk_pki_permits(const char *dir, const char *hosts, sk_tls_problem *problem); // by the newest authority
+// By the newest authority and, unless the node `wants_newest`, by the one that it shows.
+bool sk_pki_permits(const char *dir, const char *hosts, bool wants_newest, sk_tls_problem *problem);
 // By an authority with these `limits`. Malformed ones are left to sk_pki_add_authority. Call it after reading a certificate.
 bool sk_pki_would_permit(const char *limits, const char *host);
-// Whose key the directory has: 0 for the newest authority, 1 for the one before. Else, with `problem`: SK_PKI_NO_KEY,
-// or -1 for a file that is of no use.
+// Whose is the directory's newest key: 0 for the newest authority, 1 for the one before. Else, with `problem`:
+// SK_PKI_NO_KEY, or -1 for a file that is of no use.
 int sk_pki_key_rank(const char *dir, sk_tls_problem *problem);
 
 // Tells the directory with which generation (acl/generation.h) it issues each user's certificates. `text` has a line for
@@ -96,13 +98,14 @@ static inline bool sk_pki_is_absurd(const sk_certificate *certificate, int64_t n
 }
 // In the last third of its life. One of full length has over a year left, so its machine can be off for that long.
 bool sk_pki_is_aging(const sk_certificate *certificate, int64_t now);
-bool sk_pki_export_authority(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem); // key and authorities
+bool sk_pki_export_authority(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem); // keys and authorities
 bool sk_pki_import_authority(const char *dir, sk_slice authorities, sk_slice key, sk_tls_problem *problem);
-// Stores the key of a trusted authority. False with an empty `problem`: the directory has as new a key, or one that is
+// Adds the keys of trusted authorities. False with an empty `problem`: the directory has as new a key, or one that is
 // not understood and so not ours to overwrite.
 bool sk_pki_take_key(const char *dir, sk_slice key, sk_tls_problem *problem);
 // Replaces the trusted authorities, unless the node's certificate needs another. An older one's key goes with it.
 bool sk_pki_take_authorities(const char *dir, sk_slice authorities, sk_tls_problem *problem);
 bool sk_pki_is_from_newest(const char *dir, const char *path); // whether its newest authority signed that certificate
+bool sk_pki_strands_clients(const char *dir);                  // see tls/issuers.h
 
 #endif

@@ -182,3 +182,11 @@ sk_certificate sk_x509_describe(X509 *certificate)
     sk_ssl.ERR_clear_error();
     return out;
 }
+
+bool sk_x509_has_signed(X509 *issuer, X509 *certificate)
+{
+    EVP_PKEY *key = sk_ssl.X509_get0_pubkey(issuer);
+    bool has = key && sk_ssl.X509_verify(certificate, key) == 1;
+    sk_ssl.ERR_clear_error();
+    return has;
+}

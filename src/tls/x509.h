@@ -24,5 +24,6 @@ X509 *sk_x509_at(const sk_x509_list *list, int index); // NULL behind the last
 void sk_x509_list_free(sk_x509_list *list);            // with its certificates; NULL is allowed
 
 sk_certificate sk_x509_describe(X509 *certificate);
+bool sk_x509_has_signed(X509 *issuer, X509 *certificate);
 
 #endif

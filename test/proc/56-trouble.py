@@ -21,6 +21,7 @@ SETTINGS = {"clients-memory-max": MEMORY, "clients-max": 40, "request-size-max":
 # Not provoked here: it takes more log than a short test writes, or a reader that never comes (test/unit/stderr_sink.c).
 ELSEWHERE = {"peer_behind", "log_unread", "majority_replaced"}  # the last: 72-directories
 ELSEWHERE |= {"certificate_expiring", "certificate_refused"}  # 57-tls
+ELSEWHERE |= {"old_ca_unusable"}  # tls-replacement
 ELSEWHERE |= {"replicas_differ", "voter_absent"}  # 73-repair, 74-witness
 ELSEWHERE |= {"log_pinned"}  # 74-missing-spaces
 ELSEWHERE |= {"at_risk"}  # health-at-risk

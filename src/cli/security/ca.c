@@ -1,6 +1,7 @@
 // skein ca: replaces the certificate authority of a running site.
 //
 //   1. This machine makes a new authority. Every node trusts both, and the voters fetch the key (host/renewal.h).
+//      The old one goes on signing for nodes (tls/issuers.h).
 //   2. With --now, every node gets a certificate of the new one,
 //   3. and then stops trusting the old one.
 //   4. The connectors get new passwords, since a card that has the old key has those too.
@@ -179,7 +180,7 @@ static bool renew_saved_certificate(ca_job *job)
 static void list_needed_hosts(const ca_job *job, sk_buffer *out)
 {
     const char *own = job->members[job->member_count - 1].advertised.host;
-    if (sk_pki_permits(job->dir, own, &(sk_tls_problem){0})) sk_pki_list_hosts(job->dir, out);
+    if (sk_pki_permits(job->dir, own, false, &(sk_tls_problem){0})) sk_pki_list_hosts(job->dir, out);
     for (size_t i = 0; i < job->member_count; i++) {
         const char *host = job->members[i].advertised.host;
         if (*host) sk_buffer_printf(out, "%s,", host);

@@ -55,6 +55,7 @@ static bool run_node(pki_job *job)
     if (hosts.size && hosts.data[hosts.size - 1] != ',') sk_buffer_append_byte(&hosts, ',');
     sk_buffer_append(&hosts, "localhost", sizeof "localhost");
     job->subject.hosts = (const char *)hosts.data;
+    job->subject.wants_newest = true; // this is how a node is moved by hand
     bool ok = sk_pki_issue(job->dir, &job->subject, out, &job->problem);
     if (ok)
         printf("%s has the files for node %u: put them in its tls directory, then start it or send it SIGHUP\n"

@@ -31,19 +31,30 @@ bool sk_setup_is_beyond_authority(const sk_setup_job *job, const char *host)
 {
     sk_tls_problem problem;
     return sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY) && sk_pki_check_hosts(host, &problem) &&
-           !sk_pki_permits(job->tls_dir, host, &problem);
+           !sk_pki_permits(job->tls_dir, host, false, &problem);
+}
+
+// Not by `skein pki node`, which would move the node to an authority that devices may not have yet.
+static void certify_again(sk_setup_job *job, const char *node)
+{
+    if (job->has_failed) return;
+    sk_pki_subject subject = {.node = (uint32_t)strtoul(node, NULL, 10),
+                              .hosts = sk_setup_is_beyond_authority(job, job->address) ? "" : job->address,
+                              .days = SK_PKI_NODE_DAYS};
+    sk_tls_problem problem;
+    sk_setup_act_as_node(job, true);
+    if (!sk_pki_issue(job->tls_dir, &subject, job->tls_dir, &problem)) sk_setup_fail(job, "%s", problem.text);
+    sk_setup_act_as_node(job, false);
 }
 
 static void certify(sk_setup_job *job, const char *node)
 {
-    sk_word_list words;
     if (sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY)) {
-        const char *host = sk_setup_is_beyond_authority(job, job->address) ? "localhost" : job->address;
-        words = sk_setup_words(job, SK_WORDS(job->skein, "pki", "node", node, host, "--out", job->tls_dir));
-    } else {
-        words = sk_setup_words(job, SK_WORDS(job->skein, "pki", "init", job->address, "--node", node));
-        sk_words_add_option(&words, "--names", job->asked.names);
+        certify_again(job, node);
+        return;
     }
+    sk_word_list words = sk_setup_words(job, SK_WORDS(job->skein, "pki", "init", job->address, "--node", node));
+    sk_words_add_option(&words, "--names", job->asked.names);
     sk_words_add_option(&words, "--dir", job->tls_dir);
     sk_setup_must(job, SK_SETUP_AS_NODE | SK_SETUP_TAKE_OUTPUT, words);
 }
@@ -152,7 +163,7 @@ static void change_address(sk_setup_job *job)
     sk_tls_problem problem;
     if (sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY) &&
         !(sk_pki_check_hosts(job->address, &problem) &&
-          (job->asked.moved || sk_pki_permits(job->tls_dir, job->address, &problem)))) {
+          (job->asked.moved || sk_pki_permits(job->tls_dir, job->address, false, &problem)))) {
         sk_setup_warn(job, "%s", problem.text);
         sk_setup_fail(job, "the site's authority cannot name %s", job->address);
     }

@@ -13,6 +13,7 @@ typedef struct sk_tls_facts {
     bool on;
     bool reload_failed;                             // the last time; the certificates from before are in use
     bool issues;                                    // it had the authority's key at the last reload
+    bool strands_clients;                           // those that have only an old authority, which is still trusted
     int64_t certificate_expires, authority_expires; // seconds since 1970
     const char *authority;                          // its fingerprint
     sk_ns authority_age;                            // for how long this process has shown a certificate of that one

@@ -248,6 +248,8 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).own_wrong;
     case SK_TROUBLE_clocks_differ: return clocks_differ(node);
     case SK_TROUBLE_certificate_expiring: return certificate_expiring(node);
+    case SK_TROUBLE_old_ca_unusable: // at that level for the same reason as disk_filling
+        return sk_node_host_tls(node->env.host).strands_clients && node->env.level >= SK_LEVEL_6;
     case SK_TROUBLE_certificate_refused: return sk_node_host_tls(node->env.host).reload_failed;
     case SK_TROUBLE_clients_memory:
         return node->clients.memory >= node->env.config.clients_memory_max - node->env.config.clients_memory_max / 8;

@@ -102,7 +102,9 @@
     X(no_primary, "one of its spaces has no primary, as after a new card, and so stores nothing and runs no rules: "   \
                   "skein status says which, and what to do")                                                           \
     X(node_twice, "two machines run as the same node, as with a cloned card, and one is refused: switch off the one "  \
-                  "whose address skein member list lacks. The other nodes' logs have that address")
+                  "whose address skein member list lacks. The other nodes' logs have that address")                    \
+    X(old_ca_unusable, "its certificate, or the next that it issues, is from the new CA, which devices with only "     \
+                       "the old one refuse: finish replacing the CA; sudo skein ca status says what is left")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,
