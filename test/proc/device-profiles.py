@@ -87,6 +87,8 @@ def tasmota(site):
                                     "BME280": {"Temperature": 68.0, "Humidity": 40.5, "Pressure": 750.1}})
     has(site, "dual", switch="1", switch_2="0", input_1="1", energy="3 kWh", power="10 W", power_2="20 W", temperature_BME280="20 °C",
         humidity_BME280="40.5 %", pressure_BME280="1000 hPa")
+    # An input that Tasmota stops repeating has gone.
+    expect([one["hold"] for one in entities(site, "dual") if one["key"] == "input_1"], ["auto"])
     shell(site, "device", "reading", "dual", "humidity_BME280", "off")
     send(dual, "tele/dual/SENSOR", {"Time": "2026-03-02T14:00:00", "Switch3": "ON", "SCD40": {"Id": "17", "CarbonDioxide": 612, "DewPoint": 9},
                                     "BME280": {"Temperature": 20, "Humidity": 41, "Pressure": 990}, "PMS": {"PM2.5": [7, None]}, "TempUnit": "C"})
@@ -249,6 +251,23 @@ def a_flood_sensor_without_its_cable_is_not_dry(site):
             wait_for(f"{status} on {topic} gives {wanted}",
                      lambda: [float(one[1][0][1]) for one in site.call(1, "TS.QUERY", f'water_leak{{device="{name}"}}')] == wanted)
     expect(site.call(1, "TS.QUERYINDEX", "device=flood0", "entity=others"), [b"flood_0_mute{device=flood0,entity=others}"])
+
+
+def a_shelly_loses_what_its_full_status_lacks(site):
+    """The built-in templates find nothing where a model has no such value, and find it in each model that has."""
+    present = lambda name: sorted(dict(one[0])[b"__name__"].decode()
+                                  for one in site.call(1, "TS.QUERY", f'{{device="{name}",__name__!~"energy.*|device_.*"}}'))
+    relay = {"switch:0": {"id": 0, "output": True, "apower": 5, "voltage": 230}}
+    for n, (before, after, wanted) in enumerate((
+            (relay, {"switch:0": {"id": 0, "output": True}}, ["switch"]),
+            (relay | {"flood:0": {"id": 0, "alarm": False}, "temperature:100": {"tC": 3}}, {"input:0": {"state": True}}, ["input"]),
+            (relay, {"rgbw:0": {"apower": 5}}, ["power"]))):
+        name = f"swapped{n}"
+        device = add(site, name, "shelly", [])
+        send(device, f"{name}/events/rpc", {"method": "NotifyStatus", "params": before})
+        check("power" in present(name), "it has no power to lose")
+        send(device, f"{name}/status", after | {"sys": {}})
+        wait_for(f"{after} leaves {wanted}", lambda: present(name) == wanted)
 
 
 def shelly_add_ons(site):
@@ -415,6 +434,7 @@ def main():
         replaced_probe(site)
         shelly_components(site)
         a_flood_sensor_without_its_cable_is_not_dry(site)
+        a_shelly_loses_what_its_full_status_lacks(site)
         shelly_add_ons(site)
         shelly_self_checks(site)
         a_lost_all_clear(site)

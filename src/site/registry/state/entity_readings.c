@@ -14,13 +14,16 @@
 #include "site/broker/state/payload.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/format/danger.h"
+#include "site/registry/format/shelly.h"
 #include "site/registry/format/tasmota.h"
 #include "site/registry/format/template.h"
 #include "site/registry/state/availability.h"
 #include "site/registry/state/fahrenheit.h"
+#include "site/registry/state/lapses.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/description.h"
 #include "site/series/state/expected_series.h"
+#include "site/series/state/index.h"
 #include "site/series/state/series.h"
 #include "site/series/state/stamps.h"
 
@@ -316,6 +319,13 @@ static bool is_in_fahrenheit(entity_walk *all, sk_slice id, sk_slice key, const 
     return sk_fahrenheit_is_bare(all->topic) && sk_fahrenheit_was_named(all->keyspace, id, &state);
 }
 
+static void add_batch(entity_walk *all)
+{
+    if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->series));
+    if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->batch));
+    all->count++;
+}
+
 static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
 {
     bool is_denied;
@@ -349,9 +359,7 @@ static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_en
     sk_buffer_clear(&all->batch);
     if (value.kind == VALUE_READ || !exists) write_sample(all, id, entity, stored, value);
     else sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
-    if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->series));
-    if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->batch));
-    all->count++;
+    add_batch(all);
 }
 
 static void end_walk(entity_walk *all)
@@ -379,6 +387,8 @@ typedef struct others_walk {
     sk_slice id, key;
     const sk_entity *entity;
     bool is_answer;
+    bool is_blu;       // the component that is being read
+    uint64_t stamp_ms; // its own, or 0
     sk_buffer named, title, template, name, items;
 } others_walk;
 
@@ -405,15 +415,29 @@ static void read_other(entity_walk *all, others_walk *in, sk_slice value)
     sk_buffer_append_text(&in->template, "}}");
     (void)sk_entity_put(&in->items, SK_ENTITY_NAME, sk_buffer_slice(&in->name), (sk_slice){0});
     (void)sk_entity_put(&in->items, SK_ENTITY_TITLE, title, (sk_slice){0});
-    (void)sk_entity_put(&in->items, SK_ENTITY_HOLD, in->entity->fields[SK_ENTITY_HOLD], (sk_slice){0});
+    // Only silence shows that a BLU sensor has died. Its truth values, such as a door's, may rest for months.
+    if (!in->is_blu || sk_json_type_of(value) == SK_JSON_TRUE || sk_json_type_of(value) == SK_JSON_FALSE)
+        (void)sk_entity_put(&in->items, SK_ENTITY_HOLD, in->entity->fields[SK_ENTITY_HOLD], (sk_slice){0});
     if (sk_entity_put(&in->items, SK_ENTITY_FEED, all->topic, sk_buffer_slice(&in->template)))
         all->loss = "a member's name is too long, or has a backslash";
     sk_entity entity = sk_entity_read(sk_buffer_slice(&in->items));
     sk_entity_series(&all->series, in->id, in->key, &entity);
     // Nothing may ever follow an answer, so a series that began with one could hold its value for good.
     if (in->is_answer && !find_series(all->keyspace, &all->series, &(sk_series){0})) return;
+    sk_batch_stamp of_message = all->stamp;
+    if (in->stamp_ms && sk_json_type_of(value) != SK_JSON_NULL)
+        all->stamp = (sk_batch_stamp){.time_ms = in->stamp_ms, .run = SK_STAMP_NO_RUN};
     read_entity(all, in->id, in->key, &entity);
+    all->stamp = of_message;
     read_as_sensor(all, in, title);
+}
+
+// A Shelly repeats what it last heard of a BLU sensor, however long ago that was.
+static void begin_component(const entity_walk *all, others_walk *in, sk_slice name, sk_slice status)
+{
+    if (all->link->level < SK_LEVEL_6 || !sk_shelly_is_rpc_topic(all->topic)) return;
+    in->is_blu = sk_shelly_is_blu(name);
+    in->stamp_ms = in->is_blu ? sk_shelly_stamp(status) : 0;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): at most SK_JSON_DEPTH_MAX deep
@@ -429,6 +453,7 @@ static void read_members(entity_walk *all, others_walk *in, sk_slice whole)
         if (name.size) {
             sk_slice bare = sk_slice_make(name.data + 1, name.size - 2);
             if (find_word(in->entity, bare, &(sk_slice){0})) continue;
+            if (!title_size) begin_component(all, in, bare, value);
             sk_buffer_printf(&in->title, " %.*s", (int)bare.size, (const char *)bare.data);
             sk_buffer_printf(&in->template, "[%.*s]", (int)name.size, (const char *)name.data);
         } else {
@@ -486,6 +511,75 @@ static void read_others(entity_walk *all, sk_slice id, sk_slice key, const sk_en
     sk_buffer_deinit(&wrapped);
 }
 
+// ---- What a Shelly no longer has ----
+
+// Its full status, as a notification. That is the one form which the templates of all its readings know.
+typedef struct full_status {
+    sk_buffer topic, notification;
+    sk_template_input input; // zeroed: the message is no full status
+} full_status;
+
+static void take_full_status(entity_walk *all, full_status *full)
+{
+    *full = (full_status){0};
+    if (all->link->level < SK_LEVEL_6 ||
+        !sk_shelly_full_status(all->topic, all->input.json, &full->topic, &full->notification))
+        return;
+    full->input = sk_template_input_of(sk_buffer_slice(&full->notification));
+    all->input.scanned += 2 * full->notification.size;
+}
+
+static bool is_held(const entity_walk *all)
+{
+    return sk_lapse_is_due(all->keyspace, 0, sk_buffer_slice(&all->series), INT64_MAX);
+}
+
+static void end_value(entity_walk *all)
+{
+    sk_buffer_clear(&all->batch);
+    sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
+    add_batch(all);
+}
+
+static void end_if_missing(entity_walk *all, full_status *full, sk_slice id, sk_slice key, const sk_entity *entity)
+{
+    sk_entity_series(&all->series, id, key, entity);
+    if (!is_held(all)) return;
+    bool is_missing = false;
+    for (sk_slice items = entity->items, topic, template; sk_entity_next(&items, SK_ENTITY_FEED, &topic, &template);) {
+        if (!sk_slice_equal(topic, sk_buffer_slice(&full->topic))) continue;
+        full->input.scanned = template.size;
+        is_missing = sk_shelly_names_only_fixed(template) &&
+                     sk_template_render(template, &full->input, &all->text) == SK_RENDERED_ABSENT;
+        all->input.scanned += full->input.scanned;
+        if (!is_missing) return;
+    }
+    if (is_missing) end_value(all);
+}
+
+// These series have no entities. Each has its path as the title that its writer gave it.
+static void end_missing_others(entity_walk *all, const full_status *full, sk_slice id, sk_slice key,
+                               const sk_entity *entity)
+{
+    if (!sk_slice_equal(sk_entity_item(entity, SK_ENTITY_FEED), sk_buffer_slice(&full->topic))) return;
+    sk_slice status = sk_json_member(full->input.json, sk_slice_text("params"));
+    sk_slice *keys = sk_alloc(SK_READINGS_KNOWN_MAX * sizeof *keys);
+    sk_series_store store = sk_series_store_of(all->keyspace);
+    size_t count = sk_series_of_device(&store, id, keys, SK_READINGS_KNOWN_MAX).count;
+    sk_series series;
+    for (size_t i = 0; i < count && !is_spent(all, true); i++) {
+        if (!sk_series_get(&store, keys[i], &series)) continue;
+        sk_slice path = sk_description_of(series.description).given[SK_FIELD_TITLE][SK_AUTHOR_WRITER];
+        sk_buffer_clear(&all->text);
+        sk_entity_key_append(&all->text, path);
+        sk_entity_series(&all->series, id, key, &(sk_entity){.fields[SK_ENTITY_NAME] = sk_buffer_slice(&all->text)});
+        if (!sk_slice_equal(sk_buffer_slice(&all->series), keys[i]) || !is_held(all)) continue;
+        all->input.scanned += status.size;
+        if (sk_shelly_lacks(status, path)) end_value(all);
+    }
+    sk_free(keys);
+}
+
 // ---- Messages ----
 
 // As for a link, one nan or a final NUL does not spoil the other values.
@@ -512,20 +606,33 @@ static void begin_device(entity_walk *all, sk_slice id, sk_device *device)
     if (all->stamp.time_ms) all->stamp.run = sk_availability_run(all->keyspace, id);
 }
 
+static void read_feed(entity_walk *all, full_status *full, sk_slice id, sk_slice key, const sk_entity *entity)
+{
+    size_t count = all->count;
+    (is_of_others(entity) ? read_others : read_entity)(all, id, key, entity);
+    if (!full->input.json.size) return;
+    if (is_of_others(entity)) end_missing_others(all, full, id, key, entity);
+    else if (all->count == count) end_if_missing(all, full, id, key, entity);
+}
+
 static void read_feeds(entity_walk *all)
 {
     sk_value feed;
     sk_device device = {0};
     sk_entity entity;
+    full_status full;
+    take_full_status(all, &full);
     for (sk_slice name = {0}, last = {0};
          sk_device_row_after(all->keyspace, SK_DEVICE_IN(FEED, all->topic, name), &name, &feed);) {
-        if (is_spent(all, feed.meta != 0)) return;
+        if (is_spent(all, feed.meta != 0)) break;
         sk_slice key = name, id;
         sk_text_next(&key, '/', &id);
         if (!sk_slice_equal(id, last)) begin_device(all, last = id, &device);
         if (feed.meta && !device.fields[SK_DEVICE_DISABLED].size && sk_entity_get(all->keyspace, id, key, &entity))
-            (is_of_others(&entity) ? read_others : read_entity)(all, id, key, &entity);
+            read_feed(all, &full, id, key, &entity);
     }
+    sk_buffer_deinit(&full.topic);
+    sk_buffer_deinit(&full.notification);
 }
 
 bool sk_entities_read(const sk_keyspace *keyspace, sk_readings *readings, const sk_readings_link *link,

@@ -1,10 +1,11 @@
 // Ends the value of an entity that its device no longer has. From level 6 on; it decides outcomes.
 //
 // A value with the hold `change` would otherwise stand for as long as the device is online. It *lapses* as if the device
-// had sent a null, so rules say that they cannot see, and the next sample ends that. There are two causes:
+// had sent a null, so rules say that they cannot see, and the next sample ends that. There are three causes:
 //
 //     its announcement is withdrawn, or names another series     a task, which sk_entity_save plans
 //     the device has announced all that it has, without it       a notice from its node (node/roll_calls.h)
+//     a Shelly's full status lacks it                            that message itself (format/shelly.h)
 #ifndef SK_SITE_REGISTRY_STATE_LAPSES_H
 #define SK_SITE_REGISTRY_STATE_LAPSES_H
 
