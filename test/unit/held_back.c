@@ -1,4 +1,4 @@
-// Which retained commands a node serves when it has restarted without a majority.
+// Which retained commands a node serves while it has no majority.
 #include "test/support/heater_site.h"
 
 static void retain_at_panel(const char *topic, const char *payload)
@@ -70,7 +70,7 @@ static void a_lone_restart_starts_nothing(void **state)
     }
 }
 
-static void a_start_is_held_back_only_until_the_first_majority(void **state)
+static void a_start_is_held_back_whenever_the_majority_is_gone(void **state)
 {
     begin_with_retained("ON");
     restart_alone();
@@ -78,7 +78,36 @@ static void a_start_is_held_back_only_until_the_first_majority(void **state)
     heal_and_attach();
     expect_at_3("ON x ");
     cut();
+    expect_at_3("x ");
+    heal_and_attach();
+    order("RULE DROP warm");
+    pass_seconds(2);
+    cut();
     expect_at_3("ON x ");
+    close_site(s);
+}
+
+static void a_running_node_starts_nothing_against_a_cut_out_that_it_has_missed(void **state)
+{
+    begin_with_retained("ON");
+    cut();
+    cut_out("off");
+    expect_at_3("x ");
+    heal_and_attach();
+    expect_at_3("OFF x ");
+    close_site(s);
+}
+
+static void a_start_that_is_retained_during_a_cut_is_served_only_in_that_cut(void **state)
+{
+    begin_with_retained("ON");
+    drop(s, heater);
+    cut();
+    retain_at_panel("edge/heater", "ON");
+    expect_at_3("ON x ");
+    heal_and_attach();
+    cut();
+    expect_at_3("x ");
     close_site(s);
 }
 
@@ -194,7 +223,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lone_restart_starts_nothing),
-        cmocka_unit_test(a_start_is_held_back_only_until_the_first_majority),
+        cmocka_unit_test(a_start_is_held_back_whenever_the_majority_is_gone),
+        cmocka_unit_test(a_running_node_starts_nothing_against_a_cut_out_that_it_has_missed),
+        cmocka_unit_test(a_start_that_is_retained_during_a_cut_is_served_only_in_that_cut),
         cmocka_unit_test(a_lone_restart_holds_back_only_what_may_start),
         cmocka_unit_test(a_start_that_is_retained_after_a_lone_restart_is_served),
         cmocka_unit_test(a_switch_may_be_older_than_its_space),

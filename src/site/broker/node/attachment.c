@@ -110,7 +110,6 @@ void sk_mqtt_on_attached(sk_broker *broker, uint64_t attachment, uint64_t token)
         broker->attachment.given_up = 0;
         broker->attachment.since = broker->attachment.led_at = broker->env->now;
         sk_mqtt_cut_off_end_all(broker);
-        sk_tree_drop(&broker->held_back);
         add_listed(broker, 0, attachment);
         sk_mqtt_overlay_save(broker, false);
         sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"serving MQTT\" other_nodes=%zu", broker->peers.count);

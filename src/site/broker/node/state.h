@@ -480,7 +480,7 @@ struct sk_broker {
     sk_mqtt_restate restate;             // restate_retained.c
     sk_mqtt_restate restate_ahead;       // restate_retained.c
     sk_mqtt_added added;                 // added_subscriptions.c
-    sk_tree held_back;                   // held_back.c, and attachment.c empties it: command topics
+    sk_tree held_back;                   // held_back.c: command topics
     sk_list replaying;                   // replay.c: readers that are behind the spool
     sk_mqtt_status status;               // status.c
     struct {                             // broker.c, and attachment.c gives the key space its address

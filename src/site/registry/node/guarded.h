@@ -1,5 +1,5 @@
 // A switch is *guarded* if a declared rule could cut it out, or the latch of a former one does. Only its command topic
-// is held back after a restart (site/broker/node/held_back.h): any other switch is to work without a majority.
+// is held back without a majority (site/broker/node/held_back.h): any other switch is to work then.
 #ifndef SK_SITE_REGISTRY_NODE_GUARDED_H
 #define SK_SITE_REGISTRY_NODE_GUARDED_H
 

@@ -117,6 +117,7 @@ static void write_topics(const sk_tree *topics, sk_buffer *out)
     }
 }
 
+// The broker gets them too, so that a node holds back the same whether it is cut off or restarted.
 static void write_guarded(const sk_devices *devices, sk_buffer *out)
 {
     sk_tree_garbage garbage = {0};
@@ -126,6 +127,7 @@ static void write_guarded(const sk_devices *devices, sk_buffer *out)
     devices->cut_outs->list(devices->broker->engines->spaces, &targets);
     sk_guarded_topics(devices->broker, &targets, &topics);
     write_topics(&topics, out);
+    sk_mqtt_held_back_follow(devices->broker, &topics);
     sk_tree_drop(&targets);
     sk_tree_drop(&topics);
     sk_tree_garbage_deinit(&garbage);
@@ -171,10 +173,10 @@ static void on_written(sk_replacement *file, int error)
     sk_buffer_deinit(&file->bytes);
 }
 
-// A new space may take the topics of switches that exist.
+// A new space may take the topics of switches that exist. The first attachment ends the topics of the start.
 static uint64_t content_of(const sk_broker *broker)
 {
-    return broker->keyspace->metadata.content[SK_TABLE_DEVICES] + broker->merged.layout;
+    return broker->keyspace->metadata.content[SK_TABLE_DEVICES] + broker->merged.layout + !broker->attachment.since;
 }
 
 static uint64_t hash_of_targets(const sk_devices *devices)
