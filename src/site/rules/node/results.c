@@ -526,9 +526,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
-    // The present has taken it over. Its mark as late would last until the next survey, and release a cut-out meanwhile.
+    // The present has taken it over. Its mark as late would last until the next survey, and the rule would rest meanwhile.
     bool is_taken_over = (was_late || was_awaiting) && !result->is_late && !result->awaits_upload;
-    if (is_taken_over && (result->is_old || (self->values->gaps.switches && self->values->gaps.protects)))
+    if (is_taken_over && self->values->gaps.switches)
         sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
     if (restarts && !result->is_old)
         sk_findings_change(self->look->findings, &(sk_finding){.name = finding.name, .kind = SK_FOUND_STALE});
