@@ -45,10 +45,11 @@ typedef struct history {
     char position[64]; // in the stream of commands
 
     bool runs;
-    bool is_stopped;  // by a person or a hand, and no condition has begun or ended since
-    bool is_repaired; // a person has stopped it for a time
-    bool is_forced;   // a person or a hand has started it, and no rule has stopped it since
-    bool is_ordered;  // a person's order may stand
+    bool is_stopped;     // by a person or a hand, and no condition has begun or ended since
+    bool is_repaired;    // a person has stopped it for a time
+    bool is_forced;      // a person or a hand has started it, and no rule has stopped it since
+    bool is_ordered;     // a person's order may stand
+    bool may_be_stopped; // a person or a hand has stopped it, and no command has started it since
     bool may_be_latched;
     bool is_latched; // it has stood while a cut-out of one word held, and nobody has asked for it since
 
@@ -100,6 +101,7 @@ static void obey(history *self, bool runs)
 {
     self->has_started |= runs && !self->runs;
     self->is_forced &= runs;
+    self->may_be_stopped &= !runs;
     report(self, runs);
 }
 
@@ -282,6 +284,8 @@ static void read_sensor(history *self, int which, int index, enum level level)
     bool knows = was_alive ? !self->is_hasty : its->was_seen_holding && !self->is_hasty;
     if (has_met && (knows || (!census_of(self, which).dead && !before.lags && !(self->is_hasty && self->is_by_label))))
         self->ended = 1 + which;
+    // A condition that begins while it looks back on a gap ends nobody's stop.
+    if (which == FILL && !was_alive && one->spelling == WINDOW && self->may_be_stopped) return;
     if (!has_met && !before.holding && !before.dead_holding) self->begun = 1 + which;
 }
 
@@ -381,6 +385,7 @@ static void give_order(history *self)
     if (kind == 5) command(self, "DEVICE DESIRE pump '{\"run\":null}' FOR 0");
     else command(self, "DEVICE DESIRE pump '{\"run\":%s}'%s", word(self, kind == 3), kind == 4 ? " FOR 9h" : "");
     self->is_stopped = kind < 3;
+    self->may_be_stopped = kind < 3;
     self->is_repaired = kind == 4;
     self->is_ordered = kind != 5;
     self->was_asked = kind == 3 || kind == 5;
@@ -395,6 +400,7 @@ static void switch_at_device(history *self)
     if (self->is_set_point) return;
     self->is_stopped = has_run && !self->keeps && !self->is_forced && census_of(self, FILL).holding;
     self->is_forced = !has_run;
+    self->may_be_stopped |= has_run;
     report(self, !has_run);
 }
 
@@ -489,7 +495,7 @@ static void upgrade(history *self)
     let_time_pass(self);
     command(self, "DEVICE DESIRE pump '{\"run\":%s}'", word(self, false));
     let_time_pass(self);
-    self->is_stopped = self->is_ordered = true;
+    self->is_stopped = self->may_be_stopped = self->is_ordered = true;
     self->has_started = false;
     set_level(self, 6);
 }
@@ -514,16 +520,22 @@ static void promises_are_kept(void **state)
     if (broken) fail_msg("seed %" PRIu64 ": %s", self->seed, broken);
 }
 
+static int run_history(uint64_t seed)
+{
+    history one = {.seed = seed, .late_ms = EPOCH - DAY / 4, .position = "-"};
+    sk_prng_init(&one.random, seed);
+    const struct CMUnitTest tests[] = {{"promises_are_kept", promises_are_kept, site_open, site_close, &one}};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
+
 int main(int argc, char **argv)
 {
+    static const uint64_t once_failed[] = {2493, 4173, 4478, 6397, 8050, 8294, 9191, 9697};
     uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
     uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : HISTORIES;
     int failed = 0;
-    for (uint64_t seed = first; seed < first + count; seed++) {
-        history one = {.seed = seed, .late_ms = EPOCH - DAY / 4, .position = "-"};
-        sk_prng_init(&one.random, seed);
-        const struct CMUnitTest tests[] = {{"promises_are_kept", promises_are_kept, site_open, site_close, &one}};
-        failed += cmocka_run_group_tests(tests, NULL, NULL);
-    }
+    for (uint64_t seed = first; seed < first + count; seed++) failed += run_history(seed);
+    for (size_t i = 0; argc == 1 && i < sizeof once_failed / sizeof *once_failed; i++)
+        failed += run_history(once_failed[i]);
     return failed != 0;
 }

@@ -37,6 +37,12 @@ bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_cond
     return selector->is_input && (sk_rule_tells_unknown(rule) || !may_run_out(gaps, selector));
 }
 
+bool sk_gaps_can_fill(const sk_rule_gaps *gaps, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
+    return selector->reads_present && !input->is_idle && !input->verdict.is_bygone && !isnan(input->last_value);
+}
+
 bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                        const sk_series *series, uint64_t now_ms)
 {

@@ -2,7 +2,8 @@
 // series' last truth, and goes on with the others. These give a query the same answers, whatever UNKNOWN says.
 //
 // Invariants
-//   G1  A result does not end while the last values of its missing inputs still give it.
+//   G1  A result does not end while the last values of its missing inputs still give it. If they do not and no
+//       input is left, its alarm stays, but a start has run out (G3), and any other result is renewed when it is back.
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer.
 //   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run
@@ -10,7 +11,7 @@
 //       with zero for that (state/empty_windows.h). If it has started a device, it has *run out* and is only an alarm, or
 //       a dead sensor would keep a pump running. Once the query gives it again it ends, so that a start begins anew.
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
-//       (state/truth.h).
+//       (state/truth.h). A rule in doubt makes none either if it cannot tell that the result was not given before.
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
 //   G6  An upload that has filled only a part of a gap leaves a late reading that holds into the look-back. While it goes
 //       on, a result that begins starts nothing, and a cut-out does not end. That lasts no longer than the look-back
@@ -46,6 +47,7 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
 
 // Whether a result is in doubt while a series of this selector is missing.
 bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector);
+bool sk_gaps_can_fill(const sk_rule_gaps *gaps, const sk_watched_input *input); // G1: its last value can stand for it
 // G9. The silence of a series of events is an answer.
 bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                        const sk_series *series, uint64_t now_ms);

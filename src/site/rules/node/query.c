@@ -410,12 +410,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     if (input->renewed_ms != before.renewed_ms) // one that lies ahead is from before the clock was set back
         input->renewal =
             input->renewed_ms && input->renewed_ms <= look->wall_ms + SK_STAMP_AHEAD_MS ? look->clock_ms : 0;
-    if (self->knows_results && sk_rule_keeps_truth(rule, look->space->env->level)) {
-        // A window that is filled for the first time may have held all the while, for this definition of the rule.
-        self->results.has_gained_input |=
-            !before.wall_ms || (!selector->reads_present && input->was_present && !before.was_present);
-        self->results.has_lost_input |= before.wall_ms && sk_deletions_has_lost(&before, input);
-    }
+    sk_rule_results_follow_input(&self->results, &self->values.gaps, self->knows_results, &before, input);
     if (input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
     // What a missing or old value keeps from holding is not known to be false.
     bool is_needed = sk_gaps_matter(&self->values.gaps, rule, selector);
@@ -793,7 +788,7 @@ static void end_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
 
 static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_buffer *why)
 {
-    self->results.has_gained_input = self->results.has_lost_input = false;
+    self->results.has_gained_input = self->results.has_regained_input = self->results.has_lost_input = false;
     if (!self->is_behind) sk_ordered_clear(&self->results.departures);
     sk_ordered_clear(&self->results.ended);
     self->values.gaps.looks++;
@@ -822,6 +817,8 @@ static enum sk_rule_query_state try_uploads(sk_rule_query *self, sk_look *look, 
 static enum sk_rule_query_state end_update(sk_rule_query *self, sk_look *look)
 {
     self->phase = EVALUATES;
+    if (self->results.has_regained_input && sk_rule_is_in_doubt(sk_keyspace_of(look->space->machine), look->rule->id))
+        self->results.has_gained_input = true;
     if (self->is_woken || look->is_survey || !look->needs) return SK_QUERY_GOES_ON;
     sk_look_needs(look, SK_SURVEY_NOW);
     rest(self);

@@ -132,6 +132,19 @@ void sk_rule_results_wake(const sk_rule_results *results, sk_ordered *moments)
         sk_moments_add_present(moments, at.first);
 }
 
+void sk_rule_results_follow_input(sk_rule_results *results, const sk_rule_gaps *gaps, bool are_known,
+                                  const sk_watched_input *before, const sk_watched_input *input)
+{
+    if (!gaps->switches) return;
+    bool had_none = !before->wall_ms || before->is_idle || (before->is_missing && !sk_gaps_can_fill(gaps, before));
+    results->has_regained_input |= had_none && !input->is_idle && !input->is_missing;
+    if (!are_known) return;
+    // A window that is filled for the first time may have held all the while, for this definition of the rule.
+    bool looks_back = !gaps->condition->selectors[input->selector].reads_present;
+    results->has_gained_input |= !before->wall_ms || (looks_back && input->was_present && !before->was_present);
+    results->has_lost_input |= before->wall_ms && sk_deletions_has_lost(before, input);
+}
+
 // ---- One evaluation ----
 
 static const sk_keyspace *keyspace_of(const sk_result_diff *self)
@@ -554,15 +567,27 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);
 }
 
+// Whether the last values of the missing inputs have all been tried.
+static bool has_all_values(const sk_result_diff *self, sk_result_doubts doubts)
+{
+    return !(doubts.flags & SK_DOUBT_UNFILLED) && ((self->trials & SK_TRIAL_FILLED) || self->values->is_lasting);
+}
+
+// G1: no input is left that could end its alarm, but their last values do not give it, as after an edit.
+static bool is_refuted(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+{
+    return self->values->gaps.switches && !self->is_past && has_all_values(self, doubts) &&
+           (doubts.flags & (SK_DOUBT_MISSING | SK_DOUBT_PRESENT)) == SK_DOUBT_MISSING &&
+           !is_among(self, &self->results->filled, result);
+}
+
 // G1 to G3: what is missing may be all that keeps the query from giving it.
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
     if (is_withheld(self, result, &doubts)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
-    bool has_all =
-        !(doubts.flags & SK_DOUBT_UNFILLED) && ((self->trials & SK_TRIAL_FILLED) || self->values->is_lasting);
-    return !has_all && (self->values->gaps.protects || !result->is_beside_gap);
+    return !has_all_values(self, doubts) && (self->values->gaps.protects || !result->is_beside_gap);
 }
 
 // Old readings switch nothing, so an end by them would never bring the second word. It waits until the backlog is
@@ -684,6 +709,9 @@ void sk_result_diff_end(sk_result_diff *self)
             ends = false;
         } else if (!ends && counts.need_the_dead && !is_among(self, &results->filled, result) && starts_machine(self)) {
             mark_run_out(self, result, SK_BY_GAP); // also without a trial, as for a rule that only switches
+        } else if (!ends && is_refuted(self, result, doubts)) {
+            if (starts_machine(self)) mark_run_out(self, result, SK_BY_GAP);
+            else result->has_lapsed = true;
         }
         mark_doubts(self, result, doubts, ends);
         // A rise dips just before each reading. Only a longer lapse makes the condition's return a new beginning.

@@ -17,6 +17,7 @@ typedef struct sk_rule_results {
     sk_ordered held; // the results, keyed by group and hash of the name
     uint64_t evaluations;
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches
+    bool has_regained_input;               // likewise: one is back for which no value has stood
     sk_ordered departures;                 // likewise, for any rule
     sk_ordered ended;                      // by the first look, with the keys of `held` (unjudged.h)
     // What the trials give (values.h), with the keys of `held`.
@@ -28,6 +29,9 @@ typedef struct sk_rule_results {
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
                           const sk_label_choice *group, bool start_waits);
 void sk_rule_results_wake(const sk_rule_results *results, sk_ordered *moments); // adds the present of their groups
+// After each judgement of an input. `are_known`: this is not the first look.
+void sk_rule_results_follow_input(sk_rule_results *results, const sk_rule_gaps *gaps, bool are_known,
+                                  const sk_watched_input *before, const sk_watched_input *input);
 void sk_rule_results_clear(sk_rule_results *results);
 
 // One evaluation. Set the first five, and zero the rest.

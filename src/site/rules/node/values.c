@@ -277,18 +277,12 @@ void sk_rule_values_distrust(sk_rule_values *self, const sk_watched_input *input
     add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_MISSING | SK_DOUBT_UNFILLED});
 }
 
-static bool can_fill(const sk_rule_values *self, const sk_watched_input *input)
-{
-    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    return selector->reads_present && !input->is_idle && !input->verdict.is_bygone && !isnan(input->last_value);
-}
-
 static void note_gap(const sk_rule_values *self, const sk_watched_input *input, bool is_missing,
                      sk_result_doubts *doubts)
 {
     if (!input->is_unknown || self->condition->selectors[input->selector].counts) doubts->flags |= SK_DOUBT_LIVE;
     if (!is_missing) doubts->flags |= SK_DOUBT_PRESENT;
-    else if (!can_fill(self, input)) doubts->flags |= SK_DOUBT_UNFILLED;
+    else if (!sk_gaps_can_fill(&self->gaps, input)) doubts->flags |= SK_DOUBT_UNFILLED;
     if (!is_missing && !input->is_stale) doubts->flags |= SK_DOUBT_FRESH;
     if (input->corrected_in > self->gaps.looks) doubts->flags |= SK_DOUBT_CORRECTED;
     if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;
@@ -470,7 +464,7 @@ static void try_value(sk_rule_values *self, const sk_look *look, const sk_watche
     enum sk_values_trial trial = is_taken ? SK_TRIAL_FRESH : SK_TRIAL_FILLED;
     bool is_unordered = input->guess.is_unordered && !input->is_idle && !self->gaps.protects;
     if (is_unordered && input->is_missing) self->trials |= SK_TRIAL_FRESH; // G5: it may never report again
-    if (is_taken ? !input->is_stale && !input->is_old && !is_unordered : !can_fill(self, input)) return;
+    if (is_taken ? !input->is_stale && !input->is_old && !is_unordered : !sk_gaps_can_fill(&self->gaps, input)) return;
     self->trials |= trial;
     if (self->trial != trial) return;
     self->known.size = size;
@@ -486,7 +480,8 @@ static void try_stamped(sk_rule_values *self, const sk_look *look, const sk_watc
         return;
     }
     if (has_stamped) self->trials |= SK_TRIAL_STAMPED;
-    if (self->trial != SK_TRIAL_STAMPED || !(has_stamped || (self->known.size == size && can_fill(self, input))))
+    if (self->trial != SK_TRIAL_STAMPED ||
+        !(has_stamped || (self->known.size == size && sk_gaps_can_fill(&self->gaps, input))))
         return;
     self->known.size = size;
     add_last_value(self, look, input, has_stamped ? input->guess.stamped_value : input->last_value);
@@ -507,7 +502,8 @@ static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watc
             sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
         return;
     }
-    if (isnan(value) && (self->known.size > size || !self->gaps.protects || !can_fill(self, input))) return;
+    if (isnan(value) && (self->known.size > size || !self->gaps.protects || !sk_gaps_can_fill(&self->gaps, input)))
+        return;
     self->known.size = size;
     add_last_value(self, look, input, isnan(value) ? input->last_value : value);
 }
@@ -519,7 +515,7 @@ static void try_veto(sk_rule_values *self, const sk_look *look, const sk_rule *r
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     if (!input->has_veto || input->is_idle || !sk_gaps_heed_veto(&self->gaps, look, rule, input)) return;
     uint64_t whole_ms = selector->reads_present ? 0 : sk_gaps_last_whole(selector, input, look->wall_ms);
-    if (!whole_ms && (self->known.size > size || !can_fill(self, input))) return;
+    if (!whole_ms && (self->known.size > size || !sk_gaps_can_fill(&self->gaps, input))) return;
     self->trials |= SK_TRIAL_VETOES;
     if (self->trial != SK_TRIAL_VETOES) return;
     sk_input_gap gap = {.lag_ms = (int64_t)look->wall_ms - (int64_t)whole_ms};

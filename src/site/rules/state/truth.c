@@ -199,6 +199,15 @@ void sk_rule_wishing_put(sk_rule_editor *editor, uint64_t id, sk_rule_wishing wi
         sk_rule_row_put(editor, SK_RULE_ROW(WISH, .id = id), (sk_slice){0}, bits);
 }
 
+bool sk_rule_is_in_doubt(const sk_keyspace *keyspace, uint64_t id)
+{
+    sk_value told;
+    for (sk_slice device = {0}; sk_rule_row_after(keyspace, SK_RULE_ROW(WISH, .id = id), device, &device, &told);) {
+        if (told.meta & SK_WISH_ROW_DOUBTED) return true;
+    }
+    return false;
+}
+
 bool sk_rule_unsettle(sk_rule_editor *editor, uint64_t id, enum sk_truth_cause cause)
 {
     sk_rule_wishing wishing = sk_rule_wishing_get(editor->keyspace, id);

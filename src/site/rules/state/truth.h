@@ -55,6 +55,8 @@ typedef struct sk_rule_wishing {
 
 sk_rule_wishing sk_rule_wishing_get(const sk_keyspace *keyspace, uint64_t id);
 void sk_rule_wishing_put(sk_rule_editor *editor, uint64_t id, sk_rule_wishing wishing);
+enum { SK_WISH_ROW_DOUBTED = 16 };                                  // among the bits of step/wishes.c; see sk_wish
+bool sk_rule_is_in_doubt(const sk_keyspace *keyspace, uint64_t id); // for some device
 // The cause lasts until the rule is judged. False: the rule has no wishes.
 bool sk_rule_unsettle(sk_rule_editor *editor, uint64_t id, enum sk_truth_cause cause);
 

@@ -98,12 +98,33 @@ static bool emit_dropped(series_visit *visit)
 
 // ---- Windows ----
 
+// Whether the sample or the window before this one is there to show that the condition did not hold.
+static bool was_clear(series_visit *visit, uint64_t time)
+{
+    const sk_rule *rule = visit->rule;
+    uint64_t end = rule->window_ms ? sk_minus(time, sk_rule_every(rule)) : time;
+    sk_sample last;
+    if (!end || !sk_rule_last_valid(&visit->reader, rule, end - 1, &last)) return false;
+    return rule->window_ms ? last.time + rule->window_ms >= end : !sk_rule_crosses(&visit->view, false, last.value);
+}
+
+// W3 of wishes.h. A series that is new or revived may only take the place of the subject that the rule has lost.
+static void doubt_beginning(series_visit *visit, uint64_t time)
+{
+    const sk_keyspace *keyspace = visit->view.keyspace;
+    uint64_t id = visit->rule->id;
+    if (!visit->step->trial && sk_rule_keeps_truth(visit->rule, visit->view.level) &&
+        !sk_rule_wishing_get(keyspace, id).cause && !was_clear(visit, time) && sk_rule_is_in_doubt(keyspace, id))
+        (void)sk_rule_unsettle(&visit->step->editor, id, SK_BY_GAP);
+}
+
 // A window or a sample has this value, which makes an event. False: the step is held.
 static bool announce(series_visit *visit, uint64_t time, double value)
 {
     sk_rule_event event = {.kind = "window", .time = time, .value = value};
     if (!visit->rule->threshold) return emit(visit, event);
     bool firing = visit->track.flags & SK_TRACK_FIRING;
+    if (!firing) doubt_beginning(visit, time);
     event.kind = firing ? "resolved" : "firing";
     event.patch = firing ? SK_RULE_PATCH_RESOLVED : SK_RULE_PATCH_FIRING;
     if (!emit_change(visit, event, SK_ALARM_VALUE, !firing)) return false;

@@ -34,9 +34,9 @@ enum {
     RESTS = 2,
     HAS_HELD = 4,
     IS_BLIND = 8,
-    IS_DOUBTED = 16,   // see sk_wish
+    IS_DOUBTED = SK_WISH_ROW_DOUBTED,
     IS_UNSETTLED = 32, // its truth has outlasted the rule's cause, and is not borne out yet
-    IS_AWAITED = 64,   // and a subject that may owe its beginning to that cause waits for FOR
+    IS_AWAITED = 64,   // and a subject that may owe its beginning to that cause waits for FOR, or is doubted
     HAS_ENDED = 128,   // since it was last known to hold, a live reading or UNTILACK has ended that for a subject
     UNTOLD_BITS = IS_UNSETTLED | IS_AWAITED | HAS_ENDED, // the registry does not get these
     IS_BARRED = 256,                                     // W5
@@ -45,8 +45,9 @@ enum {
     STATE_BITS = 2047
 };
 
-// Extra bits in a device's truth: some subject is outdated, or some subject holds and is not outdated.
-enum { SOME_OUTDATED = 1 << 16, HOLDS_ANEW = 1 << 17 };
+// Extra bits in a device's truth: some subject is outdated, some subject holds and is not outdated, or FOR may have run out
+// for a subject while it was unknown.
+enum { SOME_OUTDATED = 1 << 16, HOLDS_ANEW = 1 << 17, SOME_UNWITNESSED = 1 << 18 };
 
 #define WISH_ROW(rule, device) SK_RULE_ROW(WISH, .id = (rule)->id, .name = (device))
 #define WISH_ROWS(rule)        SK_RULE_ROW(WISH, .id = (rule)->id)
@@ -164,10 +165,16 @@ static void send_wish(sk_rule_step *step, sk_slice device, uint64_t state, const
     sk_buffer_deinit(&json);
 }
 
+// W3. A subject may have begun without a reading.
+static uint64_t unsettled(uint64_t state)
+{
+    return state | IS_UNSETTLED | (state & IS_DOUBTED ? IS_AWAITED : 0);
+}
+
 // W5. `told` is the number of the device's row. The rule fails, so that somebody is told why.
 static void bar(sk_rule_step *step, sk_slice device, uint64_t told, uint64_t state, uint64_t terms)
 {
-    state |= IS_BARRED | IS_UNSETTLED;
+    state = unsettled(state) | IS_BARRED;
     // A label may name a device that its user has never had a right to.
     if ((told || has_one_device(step->rule)) && told != (terms | state)) send_wish(step, device, state, "quietly");
     step->tally.failing = true;
@@ -229,6 +236,7 @@ static unsigned add_subject(sk_rule_step *step, device_truths *truths, sk_slice 
     const sk_keyspace *keyspace = step->run->keyspace;
     if (!find_device_of(step, name, device)) return 0;
     unsigned truth = sk_rule_truth_for(keyspace, step->rule, name);
+    if (step->rule->for_ms && truth == (SK_TRUTH_HELD | SK_TRUTH_UNKNOWN)) truth |= SOME_UNWITNESSED;
     if (truths->is_outdated && sk_subject_is_outdated(keyspace, step->rule, name)) truth |= SOME_OUTDATED;
     else if (truth & SK_TRUTH_HOLDS) truth |= HOLDS_ANEW;
     if (truth != SOME_OUTDATED || sk_tree_get(&truths->all, sk_buffer_slice(device), &(sk_value){0}))
@@ -330,8 +338,10 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
     if (comes_to_rest && wishing.cause == SK_BY_GAP && !(last & IS_UNSETTLED)) return "gently";
     // FOR may have run out while the sensor was away. The stop went out for that doubt, and a live reading has ended it.
     if (comes_to_rest && !wishing.cause && (last & IS_DOUBTED) && (last & HAS_ENDED)) return "gently";
+    if (!wishing.cause && (last & (IS_DOUBTED | IS_AWAITED)) == IS_DOUBTED && (state & (HOLDS | IS_DOUBTED)) == HOLDS)
+        return "begins";
     if (wishing.cause || (last & IS_UNSETTLED)) return "again";
-    if (is_tripped(last) && !(state & IS_DOUBTED)) return state & HOLDS ? "begins" : "gently";
+    if (is_tripped(last) && !(state & IS_DOUBTED)) return "gently";
     return state & ~last & HOLDS ? "begins" : ""; // the end before it may never arrive (wish_queue.h)
 }
 
@@ -362,7 +372,7 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     if ((truth & SK_TRUTH_ACKED) && (last & HOLDS)) last |= HAS_ENDED;
     if ((truth & (SK_TRUTH_HOLDS | HOLDS_ANEW)) == SK_TRUTH_HOLDS && latch_awaits_reading(step, told))
         truth = (truth & ~(unsigned)SK_TRUTH_HOLDS) | SK_TRUTH_WAITS;
-    truth &= ~(unsigned)(SK_TRUTH_ACKED | SOME_OUTDATED | HOLDS_ANEW);
+    truth &= ~(unsigned)(SK_TRUTH_ACKED | SOME_OUTDATED | HOLDS_ANEW | SOME_UNWITNESSED);
     uint64_t state = next_state(rule, last, truth, is_settled);
     if (wishing.cause && (state & IS_DOUBTED)) state &= ~(uint64_t)HAS_ENDED; // that end was not of this doubt
     if (step->held && step->tally.failing) state |= IS_BLIND;
@@ -370,9 +380,9 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     bool is_news =
         wishing.cause == SK_BY_ADDITION && !((truth & SK_TRUTH_UNKNOWN) && (truth & (SK_TRUTH_HELD | SK_TRUTH_WAITS)));
     if (!is_settled && !is_news && !is_borne_out(state, truth)) state |= IS_UNSETTLED;
-    if ((state & IS_UNSETTLED) && (wishing.cause || (last & IS_AWAITED)) &&
-        (truth & (SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED)))
-        state |= IS_AWAITED;
+    unsigned awaited = SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED | (state & IS_DOUBTED ? SK_TRUTH_HELD : 0);
+    if ((state & IS_UNSETTLED) && (wishing.cause || (last & IS_AWAITED)) && (truth & awaited)) state |= IS_AWAITED;
+    if ((found & SOME_UNWITNESSED) && (!(state & HOLDS) || (state & IS_UNSETTLED))) state = unsettled(state);
     if (stays_outdated(rule, told, state, found)) state |= IS_OUTDATED;
     uint64_t news = (told ^ (terms | state)) & ~(uint64_t)UNTOLD_BITS;
     if (!may_work(step, device)) bar(step, device, told, wishing.has_begun ? told & STATE_BITS : state, terms);
@@ -526,10 +536,10 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
                        sk_subject_is_outdated(keyspace, step->rule, event->key);
     if (is_outdated && latch_awaits_reading(step, last)) return;
     uint64_t holds = HOLDS | HAS_HELD | (is_outdated ? last & IS_OUTDATED : 0);
-    if (is_live && (is_tripped(last) || !(last & (IS_AWAITED | IS_DOUBTED)))) send_wish(step, device, holds, manner);
-    else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, holds | IS_UNSETTLED, "again");
+    if (is_live && !(last & IS_AWAITED)) send_wish(step, device, holds, manner);
+    else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, holds | IS_UNSETTLED | IS_AWAITED, "again");
     else
-        send_wish(step, device, last | HOLDS | HAS_HELD | IS_UNSETTLED | (last & HOLDS ? 0 : IS_DOUBTED),
+        send_wish(step, device, unsettled(last | HOLDS | HAS_HELD | (last & HOLDS ? 0 : IS_DOUBTED)),
                   cause == SK_BY_ADDITION ? "" : "again");
 }
 

@@ -10,7 +10,8 @@
 //       An end near a gap is told GENTLY.
 //       The first reading since a restore that keeps the truth up is told STILL.
 //   W3  After another cause than a reading, no change is an edge until the subjects bear out the stored truth, or a live
-//       reading begins the condition of a rule that is not in doubt.
+//       reading begins a subject. In doubt, it must be known not to have held before, and no other may have
+//       begun without a reading.
 //   W4  A subject that does not hold delays neither the beginning nor the end that a live reading of another makes.
 //   W5  While its user lacks the right to a device, the rule is *barred* from it. Its truth stays as it was last told,
 //       and it counts as blind. It causes no command, but stops what it was stopping, or what its safe word stops.
