@@ -26,6 +26,7 @@ typedef struct sensor {
 typedef struct rule {
     sensor sensors[SENSORS];
     bool exists, is_paused, is_wide;
+    bool has_held;         // since it was created or brought back
     bool tells_nothing;    // UNKNOWN OFF
     const char *safe_word; // or NULL
     int backlogs;          // a further sensor has sent so many. All its readings are calm, and hours old
@@ -357,6 +358,7 @@ static void change_rule(history *self, int which)
     if (!one->exists && kind < 5) {
         command(self, "RULE UNDO %s %d", name, one->deletion);
         one->exists = true;
+        self->may_be_stopped |= !self->runs; // nobody knows what was done while the rule was away
     } else if (!one->exists || kind == 0) {
         create(self, which);
     } else if (kind < 4) {
@@ -369,7 +371,10 @@ static void change_rule(history *self, int which)
         command(self, "RULE DROP %s", name);
         one->deletion = ++self->deletions;
         one->exists = false;
-        self->is_latched &= self->rules[FILL].exists || self->rules[HOT].exists; // a latch goes with the last rule
+        one->has_held = false;
+        // A latch goes with the last rule that names the pump.
+        const rule *other = &self->rules[which == FILL ? HOT : FILL];
+        self->is_latched &= other->exists && (other->has_held || !self->is_by_label);
     }
 }
 
@@ -416,6 +421,7 @@ static void note_holding(history *self)
         for (sensor *its = one->sensors; its < one->sensors + SENSORS; its++) {
             bool holds = one->exists && !its->is_ignored && meets(one, its);
             its->was_seen_holding = holds && (its->is_dead ? its->was_seen_holding : !one->is_paused);
+            one->has_held |= its->was_seen_holding;
         }
     }
 }
@@ -530,7 +536,7 @@ static int run_history(uint64_t seed)
 
 int main(int argc, char **argv)
 {
-    static const uint64_t once_failed[] = {2493, 4173, 4478, 6397, 8050, 8294, 9191, 9697};
+    static const uint64_t once_failed[] = {2493, 4173, 4478, 6397, 8050, 8294, 9191, 9697, 10019};
     uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
     uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : HISTORIES;
     int failed = 0;

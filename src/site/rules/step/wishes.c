@@ -480,7 +480,7 @@ static bool awaits_return(const sk_rule_step *step, const sk_rule_event *event, 
     if (event->renews || !rule->extras.safe.size || !(sk_rule_truth_for(keyspace, rule, event->key) & SK_TRUTH_UNKNOWN))
         return false;
     bool is_held = (sk_rule_row_number(keyspace, WISH_ROW(rule, device)) & (HOLDS | IS_BLIND)) == HOLDS;
-    return event->patch == SK_RULE_PATCH_RESOLVED || !(is_held || is_safe_word_first(rule));
+    return !(is_held || is_safe_word_first(rule));
 }
 
 // Such an event has the site's time, though the series has since got a lead (state/last_stamped.h).
@@ -555,10 +555,10 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
     sk_buffer device = {0};
     if (step->trial || !wishes(step->rule, step->run->setup->context.level)) return;
     if (!strcmp(event->kind, "dropped")) (void)sk_rule_unsettle(&step->editor, step->rule->id, SK_BY_REMOVAL);
-    if (event->patch && is_present(step, event) && find_device(step, event, &device) &&
-        !awaits_return(step, event, sk_buffer_slice(&device))) {
+    if (event->patch && is_present(step, event) && find_device(step, event, &device)) {
         if (event->patch == SK_RULE_PATCH_RESOLVED) follow_end(step, sk_buffer_slice(&device));
-        else if (may_work(step, sk_buffer_slice(&device))) follow_beginning(step, event, sk_buffer_slice(&device));
+        else if (!awaits_return(step, event, sk_buffer_slice(&device)) && may_work(step, sk_buffer_slice(&device)))
+            follow_beginning(step, event, sk_buffer_slice(&device));
     }
     sk_buffer_deinit(&device);
 }
