@@ -305,6 +305,30 @@ def shelly_self_checks(site):
     wait_for("the values hold again", lambda: held() == list(names))
 
 
+def shelly_loses_its_add_on(site):
+    sty = add(site, "sty", "shelly-gen1", [])
+    probe = {"hwID": "28ff", "tC": 3.5}
+
+    def held():
+        return sum(len(site.call(1, "TS.QUERY", f'{name}{{device="sty"}}')) for name in ("temperature", "humidity"))
+
+    def info(members):
+        send(sty, "shellies/sty/info", {"relays": [{"ison": False}], **members})
+
+    info({"ext_temperature": {}, "ext_humidity": {}})
+    expect(site.call(1, "TS.QUERYINDEX", "device=sty", "__name__=(temperature,humidity)"), [])
+    for topic in "ext_temperature/0", "ext_temperature/1", "ext_humidity/0":
+        send(sty, f"shellies/sty/{topic}", "3.5")
+    info({"ext_temperature": {"0": probe, "1": probe}, "ext_humidity": {"0": {"hum": 3.5}}})
+    expect(values(site, "humidity{device=sty}"), [3.5])
+    wait_for("all hold", lambda: held() == 3)
+    info({"ext_temperature": {"0": probe}, "ext_humidity": {"0": {"hum": 3.5}}})
+    wait_for("the second probe's value ends", lambda: held() == 2)
+    info({"tmp": {"tC": 40, "is_valid": True}, "ext_temperature": {}, "ext_humidity": {}})
+    wait_for("all end", lambda: held() == 0)
+    expect(values(site, "temperature{device=sty}"), [3.5])
+
+
 def a_lost_all_clear(site):
     bath = add(site, "bath", "shelly-gen1", [])
     for topic, payload in ("sensor/flood", "true"), ("sensor/smoke", "true"), ("sensor/gas", "heavy"), ("relay/0", "on"):
@@ -437,6 +461,7 @@ def main():
         a_shelly_loses_what_its_full_status_lacks(site)
         shelly_add_ons(site)
         shelly_self_checks(site)
+        shelly_loses_its_add_on(site)
         a_lost_all_clear(site)
         shelly_in_fahrenheit(site)
 
