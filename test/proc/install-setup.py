@@ -130,7 +130,8 @@ def goes_back_with_its_authority(site):
     expect(site.type(4, "cat /etc/skein/ca.crt"), authority)
     # In the middle of a replacement, devices still have only the old one.
     site.type(4, f"cp /etc/skein/ca.crt old.crt; skein ca replace && skein backup midway --authority /var/lib/skein/tls {secret}")
-    site.type(4, f"skein-setup 10.0.0.4 --restore midway --anew {secret} && openssl verify -CAfile old.crt /var/lib/skein/tls/node.crt")
+    said = site.type(4, f"skein-setup 10.0.0.4 --restore midway --anew {secret} && openssl verify -CAfile old.crt /var/lib/skein/tls/node.crt")
+    check("WAS BEING REPLACED" in said, said)
     site.type(4, "skein ca replace --now")
 
 

@@ -2,6 +2,7 @@
 import base64
 import hashlib
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -57,6 +58,7 @@ def a_sites_file(site):
     expect(site.inside(users, "old"), ["carl", "kept"])
     check(all(site.admits(*login) for login in own.items()), "the owner's passwords have not stayed")
     check(said.count("stays ended") == 4 and "user add carl" in said and "the password of bob, shown only now" in said, said)
+    check(site.admits("bob", re.search(r"shown only now\W+(\w+)", said)[1]), "the password that is shown does not work")
     check(site.skein(*apply).startswith("Nothing to change.\n"), "it does not come to rest")
 
     site.write("secret", "new\n")

@@ -70,11 +70,31 @@ static void a_leader_that_waits_to_leave_hands_over(void **state)
     remove_beside_a_death(true);
 }
 
+static void beside_a_witness_the_last_node_with_data_stays(void **state)
+{
+    group_prepare(&g, 3);
+    g.nodes[3].identity.witness = true;
+    group_open(&g);
+    group_run(&g, 10 * SK_S);
+    assert_int_equal(group_leader(&g), 1);
+    dying = 2;
+    g.post = silence_the_dying;
+    assert_true(reply_has(1, "NODE REMOVE 1", "+OK"));
+    assert_true(reply_has(1, "NODE LIST", "leaving"));
+    group_stop(&g, dying);
+    g.post = NULL;
+    group_run(&g, 30 * SK_S);
+    assert_false(reply_has(1, "NODE LIST", "leaving"));
+    expect_service(1);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_site_goes_on_while_a_follower_waits_to_leave),
         cmocka_unit_test(a_leader_that_waits_to_leave_hands_over),
+        cmocka_unit_test(beside_a_witness_the_last_node_with_data_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

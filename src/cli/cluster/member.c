@@ -304,11 +304,19 @@ static int run_token(member_session *session, const char *replaces, bool bare)
 // Waits until the member has the role, or is gone if `role` is NULL. A node stops when it has been removed.
 static int await(member_session *session, unsigned long id, const char *role, bool self)
 {
+    bool was_leaving = false;
     for (sk_ns end = sk_client_now() + WAIT_S * SK_S; sk_client_now() < end; poll(NULL, 0, POLL_MS)) {
         member_rows rows;
         int code = fetch_rows(session, &rows, self && !role);
         const member_row *row = find_row(&rows, id);
         if (code && !(self && !role && code == SK_EXIT_UNAVAILABLE)) return code;
+        bool is_leaving = row && !strcmp(row->state, "leaving");
+        if (row && !role && was_leaving && !is_leaving) {
+            fprintf(stderr, "skein member: the removal has been taken back, by a promotion or because no other node "
+                            "with data is in reach\n");
+            return SK_EXIT_TRY_LATER;
+        }
+        was_leaving |= is_leaving;
         if (row && (!role || strcmp(row->role, role) != 0 || strcmp(row->state, "active") != 0)) continue;
         if (row) printf("node %lu is a %s\n", id, role);
         else if (code) printf("node %lu has stopped; skein member list on another node shows whether it is gone\n", id);

@@ -71,6 +71,17 @@ static void keep_authority(sk_setup_job *job, const char *cluster)
     sk_pki_bundle_deinit(&bundle);
 }
 
+// The backup cannot know whether the replacement was finished, and devices may have only the new CA by now.
+static void tell_of_replacement(sk_setup_job *job)
+{
+    sk_certificate trusted[AUTHORITIES_MAX];
+    size_t count = AUTHORITIES_MAX;
+    sk_tls_problem problem;
+    if (sk_pki_describe(job->tls_dir, SK_TLS_AUTHORITIES, trusted, &count, &problem) && count > 1)
+        sk_setup_say(job, "THE CA WAS BEING REPLACED during the backup, so the site shows and trusts the old one. If "
+                          "you have ended that one since, end it again: sudo skein ca replace --now");
+}
+
 static sk_word_list restore_words(const sk_setup_job *job)
 {
     const sk_setup_request *asked = &job->asked;
@@ -105,6 +116,7 @@ const char *sk_setup_restore(sk_setup_job *job)
             "The site keeps the CA that was in %s. If that is another than the backup's, run this again with --anew.",
             job->tls_dir);
     if (job->aside) keep_authority(job, cluster);
+    tell_of_replacement(job);
     if (!sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY))
         sk_setup_say(job, "THE BACKUP HAS NO CA, so the site gets a new authority. Every device with TLS needs the "
                           "new " SK_SETUP_AUTHORITY ".");

@@ -309,9 +309,13 @@ static int add(sk_server *server, const sk_arguments *arguments)
     sk_words_add_each(&request, "ACL SETUSER");
     sk_words_add(&request, arguments->list[1]);
     const char *password = NULL;
-    if (none || sk_user_rules_give_login(arguments)) sk_words_add(&request, "resetpass");
-    else if (from_file || !exists || !old.has_password) password = sk_user_add_password(server, arguments, &request);
+    bool has_login = none || sk_user_rules_give_login(arguments);
+    if (has_login) sk_words_add(&request, "resetpass");
+    else if (from_file) (void)sk_user_add_password(server, arguments, &request);
     sk_user_add_rights(arguments, &request);
+    // It comes last, or a `reset` among the rules would end the password that is shown.
+    if (!has_login && !from_file && (!exists || !old.has_password))
+        password = sk_user_add_password(server, arguments, &request);
     if (exists) add_disconnect(server, &old, &request);
     bool changes_self = false, is_default = !strcmp(arguments->list[1], "default"); // which is meant to be switched off
     if (exists && !is_default && !server->code && !sk_cli_value(arguments, "--json")) {

@@ -329,7 +329,9 @@ static bool plan_login(sk_takeover *job, const sk_user_table *site, sk_takeover_
     sk_buffer text = {0};
     for (size_t i = 0; i < rules.count; i++) sk_buffer_printf(&text, "%s%s", i ? " " : "", rules.list[i]);
     user->login = sk_takeover_keep(job, text);
-    bool is_removed = !job->revives && sk_ended_was_removed(site, name.list[0]);
+    // With a password that has not ended, it may be another user of that name.
+    bool is_removed =
+        !job->revives && sk_ended_was_removed(site, name.list[0]) && (login.has_ended || !user->hash.size);
     sk_arena_deinit(&arena);
     if (runs_commands(present)) return true; // it is refused
     if (is_removed) note(job, user, "it was removed, and stays out (" SK_REVIVE_LOGINS " adds it again)");

@@ -58,6 +58,7 @@ typedef struct sk_cluster {
     uint32_t voters_min;
     enum sk_member_verb own_step; // the last change that this node proposed for itself,
     sk_ns own_step_at;            // and when it may repeat that; SK_NEVER: at any time
+    sk_ns had_successor_at;       // the last turn in which it had no reason to take its own removal back
 } sk_cluster;
 
 void sk_cluster_init(sk_cluster *cluster, sk_engines *engines, sk_clients *clients);

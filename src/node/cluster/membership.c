@@ -4,13 +4,15 @@
 //     the system space's leader   READY     every space has given a joining member its role
 //                                 GONE      no space counts a leaving member's vote, and it holds nothing alone
 //     every node, for itself      DRAINED   it is leaving, has answered its clients, and peers have its writes
+//                                 PROMOTE   it is leaving, and no other voter with data is left in reach
 //                                 ADDRESS, REST, WAKE, WITNESS
 #include "node/cluster/cluster.h"
 
 #include "node/catalogue/catalogue_machine.h"
 #include "node/members/wall.h"
 
-static const sk_ns repeat_pause = 1 * SK_S; // before the same step is proposed again
+static const sk_ns repeat_pause = 1 * SK_S;   // before the same step is proposed again
+static const sk_ns successor_wait = 5 * SK_S; // links come up one by one after a start
 
 void sk_cluster_change_members(sk_cluster *cluster, sk_client *client, uint64_t slot, sk_member_change change)
 {
@@ -167,10 +169,18 @@ static uint32_t other_voters(const sk_members *members)
     return count;
 }
 
+// Beside a witness, the log could go on with this node's vote for ever, while no node would serve.
+static bool lacks_successor(const sk_members *members)
+{
+    if (members->self->role != SK_MEMBER_VOTER || !sk_members_still_votes(members, members->self)) return false;
+    return !sk_members_count_voters(members, 0, false).reachable;
+}
+
 // 0: none.
 static enum sk_member_verb own_step(const sk_cluster *cluster, const sk_member_record *self)
 {
     const char *address = cluster->env->config.peer_address;
+    if (cluster->env->now >= cluster->had_successor_at + successor_wait) return SK_CHANGE_PROMOTE;
     if (self->state == SK_STATE_LEAVING) return !self->released && is_drained(cluster, self) ? SK_CHANGE_DRAINED : 0;
     if (cluster->env->identity.witness && self->role == SK_MEMBER_VOTER) return SK_CHANGE_WITNESS;
     if (self->state == SK_STATE_RESTING && !cluster->resting) return SK_CHANGE_WAKE;
@@ -240,6 +250,7 @@ void sk_membership_turn(sk_cluster *cluster)
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
     const sk_member_record *self = cluster->members->self;
     note_leaving_voters(cluster, system);
+    if (!system->status.leader || !lacks_successor(cluster->members)) cluster->had_successor_at = cluster->env->now;
     if (cluster->own_step_at <= cluster->env->now) cluster->own_step_at = SK_NEVER;
     if (!system->status.leader || !sk_space_is_seated(system) || cluster->members->removed || cluster->env->stopping)
         return;
