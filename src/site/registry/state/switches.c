@@ -251,7 +251,9 @@ static bool has_followed(const sk_mqtt_change *change, const sk_series *series, 
 bool sk_switch_is_away(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_device device;
-    enum sk_presence_state state = sk_presence_of(keyspace, id).state;
+    sk_presence presence = sk_presence_of(keyspace, id);
+    // One that is lost only by its silence may well hear a command.
+    enum sk_presence_state state = presence.overruled ? presence.overruled : presence.state;
     sk_device_get(keyspace, id, &device);
     bool has_never_come =
         state == SK_PRESENCE_UNKNOWN && sk_device_has_credential(&device) && !device.fields[SK_DEVICE_VIA].size;
