@@ -342,8 +342,11 @@ static void disturb_sensor(history *self, int which)
         command(self, "TS.ADD %s%d %" PRId64 " %d", kinds[which].metric, index, self->late_ms -= MINUTE,
                 kinds[which].values[its->level ? CALM : ALARMING]);
     } else {
+        bool has_held = self->rules[which].exists && !its->is_ignored && meets(&self->rules[which], its);
         if (draw(self, 2)) its->is_ignored = !its->is_ignored;
         else its->place++;
+        // Even a cut-out of two words latches if an edit takes away the sensor by which it holds.
+        self->may_be_latched |= which == HOT && has_held && its->is_ignored;
         its->was_seen_holding = false;
         label(self, which, index);
     }
@@ -536,7 +539,7 @@ static int run_history(uint64_t seed)
 
 int main(int argc, char **argv)
 {
-    static const uint64_t once_failed[] = {2493, 4173, 4478, 6397, 8050, 8294, 9191, 9697, 10019};
+    static const uint64_t once_failed[] = {2493, 4173, 4478, 6397, 8050, 8294, 9191, 9697, 10019, 23761, 30387};
     uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
     uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : HISTORIES;
     int failed = 0;
