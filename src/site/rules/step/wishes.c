@@ -21,6 +21,7 @@
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/outdated.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/starts.h"
 #include "site/rules/step/rights.h"
@@ -230,13 +231,31 @@ static bool find_device_of(sk_rule_step *step, sk_slice name, sk_buffer *device)
     return find_device(step, &subject, device);
 }
 
+// The series has sent a valid reading, though it counts as unknown for a moment longer.
+static bool is_back(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    sk_rule_track track;
+    if (!sk_rule_track_get(keyspace, rule->id, key, &track) || !sk_series_get(&store, key, &series) ||
+        (track.flags & (SK_TRACK_ABSENT | SK_TRACK_WITHHELD | SK_TRACK_UNTRUSTED)))
+        return false;
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample last;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, &series));
+    return sk_rule_last_valid(&reader, rule, track.seen, &last) &&
+           last.time > sk_alarm_unknown_since(keyspace, rule->id, key);
+}
+
 // Returns the subject's truth.
 static unsigned add_subject(sk_rule_step *step, device_truths *truths, sk_slice name, sk_buffer *device)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     if (!find_device_of(step, name, device)) return 0;
     unsigned truth = sk_rule_truth_for(keyspace, step->rule, name);
-    if (step->rule->for_ms && truth == (SK_TRUTH_HELD | SK_TRUTH_UNKNOWN)) truth |= SOME_UNWITNESSED;
+    if (step->rule->for_ms && truth == (SK_TRUTH_HELD | SK_TRUTH_UNKNOWN) && !is_back(keyspace, step->rule, name))
+        truth |= SOME_UNWITNESSED;
     if (truths->is_outdated && sk_subject_is_outdated(keyspace, step->rule, name)) truth |= SOME_OUTDATED;
     else if (truth & SK_TRUTH_HOLDS) truth |= HOLDS_ANEW;
     if (truth != SOME_OUTDATED || sk_tree_get(&truths->all, sk_buffer_slice(device), &(sk_value){0}))
