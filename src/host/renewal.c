@@ -177,7 +177,8 @@ static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
     // Peers whose clocks have that date keep their certificates, which would then seem to have ended.
     if (sk_pki_is_absurd(own, site_s(renewal->security))) return false;
     if (renewal->renewed_at && sk_clock_boot() < renewal->renewed_at + renewal_pause) return false;
-    list_missing(renewal, hosts);
+    // A file that was refused is not in use, so the hosts that it lacks are no reason to overwrite it.
+    if (!renewal->security->reload_failed) list_missing(renewal, hosts);
     bool misfits_clock = sk_pki_is_aging(own, now) || now < own->not_before || life > LIFE_MAX_S;
     bool misfits = stretches(renewal->security) ? misfits_site(renewal->security) : misfits_clock;
     bool due = renewal->hurries || hosts->size || misfits;

@@ -118,7 +118,7 @@ static void warn_of_other_jump(sk_series_session *session, sk_slice key, uint64_
         largest = fmax(largest, step);
     }
     if (jump == first_after || !jump || largest <= 10 * second) return;
-    if (!second && near[jump].value > near[jump - 1].value) return; // an idle meter's only use
+    if (second == 0 && near[jump].value > near[jump - 1].value) return; // an idle meter's only use
     sk_buffer when = {0};
     sk_period_append_time(&when, near[jump].time);
     fprintf(stderr,
