@@ -73,7 +73,7 @@ bool sk_issuers_read_keys(sk_issuers *self, const char *dir, sk_tls_problem *pro
     sk_ssl.EVP_PKEY_free(first);
     FILE *file = fopen(path, "re");
     if (!file) return sk_tls_fail(problem, "cannot read %s: %s", path, strerror(errno));
-    setbuf(file, NULL); // leaves no copy in freed memory
+    (void)setvbuf(file, NULL, _IONBF, 0); // leaves no copy in freed memory
     int newest = -1;
     for (EVP_PKEY *key; (key = sk_ssl.PEM_read_PrivateKey(file, NULL, NULL, ""));) newest = add_key(self, key, newest);
     fclose(file);

@@ -31,14 +31,14 @@ static device *leave_a_connection(site *s)
 {
     join(s, &s->devices[0], 2, false, 0);
     expect_presence(s, "online");
-    strcpy(s->devices[1].id, s->devices[0].id);
+    memcpy(s->devices[1].id, s->devices[0].id, sizeof s->devices[1].id);
     return &s->devices[1];
 }
 
 static void a_short_visit_to_another_node_ends_offline(void **state)
 {
-    for (uint16_t level = SK_LEVEL_5; level <= SK_LEVEL_6; level++) {
-        site *s = open_with_device(level);
+    for (int level = SK_LEVEL_5; level <= SK_LEVEL_6; level++) {
+        site *s = open_with_device((uint16_t)level);
         device *moved = leave_a_connection(s);
         dial(s, moved, 3, (sk_mqtt_connect){.clean_start = true});
         say_goodbye(moved);

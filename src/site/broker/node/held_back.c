@@ -22,7 +22,7 @@ void sk_mqtt_held_back_follow(sk_broker *broker, const sk_tree *topics)
     sk_slice topic;
     sk_value row, old;
     if (!broker->attachment.since) return;
-    for (uint64_t i = own->count; i-- && sk_tree_at(own, i, &topic, &row);) {
+    for (uint64_t i = own->count; i && sk_tree_at(own, i - 1, &topic, &row); i--) {
         if (!sk_tree_get(topics, topic, &row)) sk_tree_remove(own, topic);
     }
     for (uint64_t i = 0; sk_tree_at(topics, i, &topic, &row); i++)
