@@ -131,7 +131,8 @@ def discover(checked):
         for name in names(f"{folder}/*.c"):
             # There is no seccomp filter under sanitizers.
             build = "verify" if name == "unit/sandbox" or name in OPTIMISED else kind
-            yield program_test(name, build, "test-" + name.replace("/", "-"), quick=name not in SLOW)
+            limit_s = 2700 if folder == "script" else 900  # hundreds of stories in one program, beside the builds
+            yield program_test(name, build, "test-" + name.replace("/", "-"), quick=name not in SLOW, limit_s=limit_s)
     for name in names("fuzz/*.c"):
         target, corpus = "test-" + name.replace("/", "-"), "test/fuzz/corpus/" + os.path.basename(name)
         yield program_test(name, checked, target, "-m", "300", corpus)
