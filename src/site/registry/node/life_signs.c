@@ -5,6 +5,7 @@
 #include "mqtt/order_mark.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/state/session.h"
+#include "site/registry/node/wills.h"
 #include "site/registry/state/availability.h"
 #include "site/registry/state/zigbee2mqtt.h"
 
@@ -15,23 +16,14 @@ static sk_value row_of(const sk_devices *devices, sk_slice id)
     return sk_tree_get(&devices->sleepers, id, &row) ? row : (sk_value){0};
 }
 
-// The device on whose own topic the connection has its will.
-static bool find_by_will(const sk_keyspace *keyspace, const sk_mqtt_connection *connection, sk_slice *id)
-{
-    sk_mqtt_session session;
-    sk_mqtt_message will;
-    return sk_mqtt_session_get(keyspace, connection->id, &session) && sk_mqtt_message_read(session.will, &will) &&
-           sk_availability_find_speaker(keyspace, will.topic, id);
-}
-
 // Its client id or its will names the device. ESPHome connects as NAME-MAC, and announces the MAC as the device's id.
-static bool is_own(const sk_keyspace *keyspace, const sk_mqtt_connection *connection, sk_slice id)
+static bool is_own(const sk_mqtt_connection *connection, sk_slice id)
 {
     enum { MAC_DIGITS = 12 };
-    sk_slice client = connection->id, speaker;
+    sk_slice client = connection->id;
     if (id.size == MAC_DIGITS && client.size > id.size && client.data[client.size - id.size - 1] == '-')
         client = sk_text_after(client, client.size - id.size);
-    return sk_slice_equal(client, id) || (find_by_will(keyspace, connection, &speaker) && sk_slice_equal(speaker, id));
+    return sk_slice_equal(client, id) || sk_will_speaks_for(connection, id);
 }
 
 // Later in a connection, the same retained value is a reading that has not changed.
@@ -55,7 +47,7 @@ static bool is_fresh(sk_devices *devices, const sk_mqtt_connection *connection, 
         return false;
     // Once it has a presence by connections, other clients' messages on its topics are taken for commands.
     if (!device.fields[SK_DEVICE_TOLD].size && sk_device_owner_of(message->topic, true, &(sk_slice){0})) return false;
-    if (is_own(keyspace, connection, id)) {
+    if (is_own(connection, id)) {
         sk_tree_put(&devices->sleepers, id, (sk_value){.bytes = connection->id});
         return true;
     }
@@ -87,29 +79,13 @@ bool sk_life_sign_is_word(sk_devices *devices, const sk_mqtt_connection *connect
            is_fresh(devices, connection, message, *id);
 }
 
-// A connection may have been quiet since before its device got EVERY. One walk serves all devices that ask at that time.
-static void note_quiet_connections(sk_devices *devices)
+// A connection may have been quiet since before its device got EVERY. Then `sleepers` does not know it.
+bool sk_life_sign_is_connected(const sk_devices *devices, sk_slice id)
 {
-    const sk_broker *broker = devices->broker;
-    if (broker->env->now < devices->wills_due) return;
-    devices->wills_due = broker->env->now + SK_S;
-    for (const sk_list *at = broker->connections.all.next; at != &broker->connections.all; at = at->next) {
-        const sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
-        sk_device device;
-        sk_slice id;
-        if (connection->phase == SK_MQTT_OPEN && !connection->credential &&
-            find_by_will(broker->keyspace, connection, &id) && sk_device_get(broker->keyspace, id, &device) &&
-            sk_device_every_s(&device))
-            sk_tree_put(&devices->sleepers, id, (sk_value){.bytes = connection->id});
-    }
-}
-
-bool sk_life_sign_is_connected(sk_devices *devices, sk_slice id)
-{
-    if (!sk_tree_get(&devices->sleepers, id, &(sk_value){0})) note_quiet_connections(devices);
     sk_slice client = row_of(devices, id).bytes;
     const sk_mqtt_connection *connection = sk_mqtt_find(devices->broker, client.size ? client : id);
-    return connection && connection->phase == SK_MQTT_OPEN && is_own(devices->broker->keyspace, connection, id);
+    return (connection && connection->phase == SK_MQTT_OPEN && is_own(connection, id)) ||
+           sk_wills_speak_for(devices, id);
 }
 
 void sk_life_sign_forget(sk_devices *devices, sk_slice id)

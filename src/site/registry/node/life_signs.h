@@ -20,7 +20,7 @@ bool sk_life_sign_next(sk_devices *devices, const sk_mqtt_connection *connection
 // The same for a device's own word on its presence.
 bool sk_life_sign_is_word(sk_devices *devices, const sk_mqtt_connection *connection, const sk_mqtt_message *message,
                           sk_slice *id);
-bool sk_life_sign_is_connected(sk_devices *devices, sk_slice id); // by its own connection, at this node
+bool sk_life_sign_is_connected(const sk_devices *devices, sk_slice id); // by its own connection, at this node
 void sk_life_sign_forget(sk_devices *devices, sk_slice id);
 
 #endif

@@ -16,7 +16,7 @@ static const sk_ns patience = 60 * SK_S, patience_at_goodbye = 5 * SK_S;
 
 // The rows lie among the notes, behind those of wills.c.
 enum roll_row_kind {
-    ROW_CALL = 2, // publisher         a roll_call, and the client id
+    ROW_CALL = 3, // publisher         a roll_call, and the client id
     ROW_TOPIC,    // publisher, topic
     ROW_DUE,      // time, publisher   the time is also its number
 };

@@ -43,7 +43,6 @@ typedef struct sk_devices {
     uint64_t visited; // the attachment in which the last one began here
     sk_tree signs;    // id -> the last sign of life of a device behind a gateway (deadlines.h)
     sk_tree sleepers; // id -> what life_signs.c remembers
-    sk_ns wills_due;  // from then on, life_signs.c may walk the connections again
 
     uint64_t under_way[SK_DEVICES_UNDER_WAY]; // by a topic's hash: the last entry with a message for the registry
     uint64_t content;                         // the hash of the table when it last looked

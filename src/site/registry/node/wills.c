@@ -4,12 +4,15 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "site/broker/node/connection.h"
+#include "site/registry/state/availability.h"
 #include "site/registry/state/entities.h"
 
-// The rows lie among the notes, behind a byte with which no id begins. Each has the will's topic as its value.
+// The rows lie among the notes, behind a byte with which no id begins. The first two have the will's topic as their
+// value.
 enum row_kind {
-    BY_CLIENT, // client id
-    BY_DEVICE, // id, 0, topic, 0, client id
+    BY_CLIENT, // client id. Its number is 1 if the will names a device
+    BY_DEVICE, // id, 0, topic, 0, client id. Only for such a will
+    BY_TOPIC,  // topic, 0, client id
 };
 
 // Empty: it names none. Other words, such as "status", are also those of programs that only bring a device's readings.
@@ -38,33 +41,52 @@ static sk_slice device_key_of(sk_buffer *out, sk_slice topic, sk_slice client)
     return sk_buffer_slice(out);
 }
 
-void sk_wills_add(sk_devices *devices, const sk_mqtt_connection *connection)
+static sk_slice topic_key_of(sk_buffer *out, sk_slice topic, sk_slice client)
+{
+    key_of(out, BY_TOPIC, topic);
+    sk_buffer_append_slice(out, client);
+    return sk_buffer_slice(out);
+}
+
+// Empty: it has no will. A session has none to whose topic its client lacks the right.
+static sk_slice will_topic_of(const sk_mqtt_connection *connection)
 {
     sk_mqtt_session session;
     sk_mqtt_message will;
-    // A session has no will to whose topic its client lacks the right.
-    if (connection->credential || !connection->generation ||
-        !sk_mqtt_session_get(devices->broker->keyspace, connection->id, &session) ||
-        !sk_mqtt_message_read(session.will, &will) || will.topic.size > SK_DEVICE_TOPIC_MAX)
-        return;
-    sk_slice id = id_in(will.topic);
-    if (!id.size || sk_slice_equal(id, connection->id) || sk_device_owner_of(will.topic, true, &(sk_slice){0})) return;
+    bool has_one = sk_mqtt_session_get(connection->broker->keyspace, connection->id, &session) &&
+                   sk_mqtt_message_read(session.will, &will);
+    return has_one ? will.topic : (sk_slice){0};
+}
+
+void sk_wills_add(sk_devices *devices, const sk_mqtt_connection *connection)
+{
+    if (connection->credential || !connection->generation) return;
+    sk_slice topic = will_topic_of(connection);
+    if (!topic.size || topic.size > SK_DEVICE_TOPIC_MAX) return;
+    sk_slice id = id_in(topic);
+    bool names = id.size && !sk_slice_equal(id, connection->id) && !sk_device_owner_of(topic, true, &(sk_slice){0});
     sk_buffer key = {0};
-    sk_tree_put(&devices->notes, key_of(&key, BY_CLIENT, connection->id), (sk_value){.bytes = will.topic});
-    sk_tree_put(&devices->notes, device_key_of(&key, will.topic, connection->id), (sk_value){.bytes = will.topic});
+    sk_tree_put(&devices->notes, key_of(&key, BY_CLIENT, connection->id), (sk_value){.bytes = topic, .meta = names});
+    sk_tree_put(&devices->notes, topic_key_of(&key, topic, connection->id), (sk_value){0});
+    if (names) sk_tree_put(&devices->notes, device_key_of(&key, topic, connection->id), (sk_value){.bytes = topic});
     sk_buffer_deinit(&key);
 }
 
 void sk_wills_remove(sk_devices *devices, const sk_mqtt_connection *connection)
 {
-    sk_buffer key = {0};
+    sk_buffer key = {0}, topic = {0};
     sk_value will;
     if (sk_tree_get(&devices->notes, key_of(&key, BY_CLIENT, connection->id), &will)) {
-        sk_tree_remove(&devices->notes, device_key_of(&key, will.bytes, connection->id));
-        sk_tree_remove(&devices->notes, key_of(&key, BY_CLIENT, connection->id));
+        sk_buffer_set(&topic, will.bytes);
+        sk_tree_remove(&devices->notes, sk_buffer_slice(&key));
+        sk_tree_remove(&devices->notes, device_key_of(&key, sk_buffer_slice(&topic), connection->id));
+        sk_tree_remove(&devices->notes, topic_key_of(&key, sk_buffer_slice(&topic), connection->id));
     }
     sk_buffer_deinit(&key);
+    sk_buffer_deinit(&topic);
 }
+
+// ---- Devices that a will names ----
 
 static bool reads_beside(const sk_keyspace *keyspace, sk_slice will)
 {
@@ -93,7 +115,7 @@ bool sk_will_counts(const sk_devices *devices, const sk_mqtt_connection *connect
 {
     sk_buffer key = {0};
     sk_value will;
-    bool has_one = sk_tree_get(&devices->notes, key_of(&key, BY_CLIENT, connection->id), &will);
+    bool has_one = sk_tree_get(&devices->notes, key_of(&key, BY_CLIENT, connection->id), &will) && will.meta;
     sk_buffer_deinit(&key);
     if (has_one) sk_buffer_set(id, id_in(will.bytes));
     return has_one && counts(devices->broker, will.bytes);
@@ -118,4 +140,27 @@ const sk_mqtt_connection *sk_wills_find(const sk_devices *devices, sk_slice id, 
     }
     sk_buffer_deinit(&from);
     return found;
+}
+
+// ---- Devices that have announced the will's topic ----
+
+bool sk_will_speaks_for(const sk_mqtt_connection *connection, sk_slice id)
+{
+    sk_slice topic = will_topic_of(connection), speaker;
+    return topic.size && sk_availability_find_speaker(connection->broker->keyspace, topic, &speaker) &&
+           sk_slice_equal(speaker, id);
+}
+
+bool sk_wills_speak_for(const sk_devices *devices, sk_slice id)
+{
+    sk_device device;
+    if (!sk_device_get(devices->broker->keyspace, id, &device)) return false;
+    sk_buffer from = {0};
+    sk_slice start = key_of(&from, BY_TOPIC, device.fields[SK_DEVICE_WATCHED]), key;
+    const sk_mqtt_connection *connection = NULL;
+    if (sk_tree_at(&devices->notes, sk_tree_rank(&devices->notes, start), &key, &(sk_value){0}) &&
+        sk_text_begins(key, start))
+        connection = sk_mqtt_find(devices->broker, sk_text_after(key, start.size));
+    sk_buffer_deinit(&from);
+    return connection && sk_will_speaks_for(connection, id);
 }
