@@ -313,7 +313,7 @@ def shelly_loses_its_add_on(site):
         return sum(len(site.call(1, "TS.QUERY", f'{name}{{device="sty"}}')) for name in ("temperature", "humidity"))
 
     def info(members):
-        send(sty, "shellies/sty/info", {"relays": [{"ison": False}], **members})
+        send(sty, "shellies/sty/info", {"mac": "E8DB84000001", "relays": [{"ison": False}], **members})
 
     info({"ext_temperature": {}, "ext_humidity": {}})
     expect(site.call(1, "TS.QUERYINDEX", "device=sty", "__name__=(temperature,humidity)"), [])
@@ -327,6 +327,35 @@ def shelly_loses_its_add_on(site):
     info({"tmp": {"tC": 40, "is_valid": True}, "ext_temperature": {}, "ext_humidity": {}})
     wait_for("all end", lambda: held() == 0)
     expect(values(site, "temperature{device=sty}"), [3.5])
+
+
+def shelly_gen1_passes_its_id_on(site):
+    """Each model in turn gets the id. Its values hold, and those that only the others have end."""
+    tmp, bat = {"value": 4, "units": "C", "is_valid": True}, {"value": 90}
+    lux, on = {"value": 7, "is_valid": True}, {"ison": True}
+    models = (
+        ({"tmp": tmp, "hum": {"value": 50}, "bat": bat}, {"sensor/temperature": "4", "sensor/humidity": "50"}, "battery humidity temperature"),
+        ({"tmp": tmp, "flood": False, "bat": bat}, {"sensor/flood": "false"}, "battery temperature water_leak"),
+        ({"sensor": {"state": "close"}, "lux": lux, "accel": {"tilt": 0, "vibration": 0}, "bat": bat},
+         {"sensor/state": "close", "sensor/tilt": "0", "sensor/vibration": "0"}, "battery door illuminance tilt vibration"),
+        ({"sensor": {"motion": False, "vibration": False}, "lux": lux, "bat": bat}, {}, "battery illuminance motion vibration"),
+        ({"smoke": False, "bat": bat}, {"sensor/smoke": "false"}, "battery smoke"),
+        ({"gas_sensor": {"alarm_state": "none"}, "valves": [{"state": "opened"}]}, {"sensor/gas": "none", "valve/0/state": "opened"},
+         "gas_detected valve"),
+        ({"relays": [on, on], "inputs": [{"input": 0}] * 2, "overtemperature": False},
+         {"relay/0": "on", "relay/1": "on", "input/0": "0", "input/1": "0", "overtemperature": "0"}, "device_overheated input input switch switch"),
+        ({"relays": [on], "inputs": [{"input": 0}], "ext_switch": {"0": {"input": 1}}}, {"ext_switch/0": "1"}, "input input switch"),
+        ({"rollers": [{"current_pos": 30}]}, {"roller/0/pos": "30"}, "position"),
+        ({"lights": [on]}, {"light/0": "on"}, "light"),
+        ({"tmp": tmp}, {}, "temperature"))
+    heir = add(site, "heir", "shelly-gen1", [])
+    held = lambda: " ".join(sorted(dict(one[0])[b"__name__"].decode()
+                                   for one in site.call(1, "TS.QUERY", '{device="heir",__name__!="device_lost"}')))
+    for status, topics, wanted in models:
+        for topic, payload in topics.items():
+            send(heir, f"shellies/heir/{topic}", payload)
+        send(heir, "shellies/heir/info", {"mac": "E8DB84000002", **status})
+        wait_for(f"{status} leaves {wanted}", lambda: held() == wanted)
 
 
 def a_lost_all_clear(site):
@@ -462,6 +491,7 @@ def main():
         shelly_add_ons(site)
         shelly_self_checks(site)
         shelly_loses_its_add_on(site)
+        shelly_gen1_passes_its_id_on(site)
         a_lost_all_clear(site)
         shelly_in_fahrenheit(site)
 

@@ -218,11 +218,6 @@ static const char *const shelly[] = {
     ("    topic shellies/{id}/info template \"{% set m = value_json." part " %}\\"), \
     ("{{ 'unknown' if m." member " is defined and m.is_valid == false else m." member " }}\"")
 
-// A relay's status lists the probes of its add-on, so one that it lacks has been taken off. An array in a value's place
-// ends that value, but unlike "unknown" it makes no series for a relay that has never had a probe.
-#define SHELLY_LISTED(probe) \
-    ("    topic shellies/{id}/info template \"{{ '' if value_json." probe " is defined else value_json.relays }}\" \\")
-
 static const char *const shelly_gen1[] = {
     "# Shelly's first generation has a topic for each value. A relay counts energy in watt-minutes.",
     "allow shellies/{id}/#",
@@ -258,11 +253,9 @@ static const char *const shelly_gen1[] = {
     "# A probe that is not connected reads 999.",
     "reading temperature hold change word 999 unknown \\",
     "    topic shellies/{id}/sensor/temperature topic shellies/{id}/ext_temperature/0 \\",
-    SHELLY_LISTED("ext_temperature['0'].tC"),
     SHELLY_CHECKED("tmp", "value"),
     "reading humidity hold change word 999 unknown \\",
     "    topic shellies/{id}/sensor/humidity topic shellies/{id}/ext_humidity/0 \\",
-    SHELLY_LISTED("ext_humidity['0'].hum"),
     SHELLY_CHECKED("hum", "value"),
     "reading illuminance hold change topic shellies/{id}/sensor/lux \\",
     SHELLY_CHECKED("lux", "value"),
@@ -292,7 +285,6 @@ static const char *const shelly_gen1[] = {
     "  reading energy_export_{n} name energy_export title 'Energy fed in {n}' scale 0.001 \\",
     "      topic shellies/{id}/emeter/{i}/total_returned",
     "  reading probe_{n} name temperature title 'Temperature {n}' hold change \\",
-    SHELLY_LISTED("ext_temperature['{i}'].tC"),
     "      topic shellies/{id}/ext_temperature/{i} word 999 unknown",
     "end",
     "reading battery housekeeping yes hold change topic shellies/{id}/sensor/battery \\",

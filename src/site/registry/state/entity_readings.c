@@ -513,22 +513,6 @@ static void read_others(entity_walk *all, sk_slice id, sk_slice key, const sk_en
 
 // ---- What a Shelly no longer has ----
 
-// Its full status, as a notification. That is the one form which the templates of all its readings know.
-typedef struct full_status {
-    sk_buffer topic, notification;
-    sk_template_input input; // zeroed: the message is no full status
-} full_status;
-
-static void take_full_status(entity_walk *all, full_status *full)
-{
-    *full = (full_status){0};
-    if (all->link->level < SK_LEVEL_6 ||
-        !sk_shelly_full_status(all->topic, all->input.json, &full->topic, &full->notification))
-        return;
-    full->input = sk_template_input_of(sk_buffer_slice(&full->notification));
-    all->input.scanned += 2 * full->notification.size;
-}
-
 static bool is_held(const entity_walk *all)
 {
     return sk_lapse_is_due(all->keyspace, 0, sk_buffer_slice(&all->series), INT64_MAX);
@@ -541,28 +525,28 @@ static void end_value(entity_walk *all)
     add_batch(all);
 }
 
-static void end_if_missing(entity_walk *all, full_status *full, sk_slice id, sk_slice key, const sk_entity *entity)
+static void end_if_missing(entity_walk *all, const sk_shelly_status *status, sk_slice id, sk_slice key,
+                           const sk_entity *entity)
 {
     sk_entity_series(&all->series, id, key, entity);
     if (!is_held(all)) return;
     bool is_missing = false;
     for (sk_slice items = entity->items, topic, template; sk_entity_next(&items, SK_ENTITY_FEED, &topic, &template);) {
-        if (!sk_slice_equal(topic, sk_buffer_slice(&full->topic))) continue;
-        full->input.scanned = template.size;
-        is_missing = sk_shelly_names_only_fixed(template) &&
-                     sk_template_render(template, &full->input, &all->text) == SK_RENDERED_ABSENT;
-        all->input.scanned += full->input.scanned;
-        if (!is_missing) return;
+        enum sk_shelly_listing listing = sk_shelly_lists(status, topic, template, &all->input.scanned);
+        if (listing == SK_SHELLY_MAY_HAVE) return;
+        is_missing |= listing == SK_SHELLY_LACKS;
     }
-    if (is_missing) end_value(all);
+    if (!is_missing) return;
+    // Whatever this message says of the reading itself counts instead.
+    enum sk_rendered rendered = render(all, entity, &(bool){false});
+    if (rendered == SK_RENDERED_ABSENT || (rendered == SK_RENDERED_TEXT && !all->text.size)) end_value(all);
 }
 
 // These series have no entities. Each has its path as the title that its writer gave it.
-static void end_missing_others(entity_walk *all, const full_status *full, sk_slice id, sk_slice key,
+static void end_missing_others(entity_walk *all, const sk_shelly_status *status, sk_slice id, sk_slice key,
                                const sk_entity *entity)
 {
-    if (!sk_slice_equal(sk_entity_item(entity, SK_ENTITY_FEED), sk_buffer_slice(&full->topic))) return;
-    sk_slice status = sk_json_member(full->input.json, sk_slice_text("params"));
+    if (!sk_shelly_notifies_on(status, sk_entity_item(entity, SK_ENTITY_FEED))) return;
     sk_slice *keys = sk_alloc(SK_READINGS_KNOWN_MAX * sizeof *keys);
     sk_series_store store = sk_series_store_of(all->keyspace);
     size_t count = sk_series_of_device(&store, id, keys, SK_READINGS_KNOWN_MAX).count;
@@ -574,10 +558,20 @@ static void end_missing_others(entity_walk *all, const full_status *full, sk_sli
         sk_entity_key_append(&all->text, path);
         sk_entity_series(&all->series, id, key, &(sk_entity){.fields[SK_ENTITY_NAME] = sk_buffer_slice(&all->text)});
         if (!sk_slice_equal(sk_buffer_slice(&all->series), keys[i]) || !is_held(all)) continue;
-        all->input.scanned += status.size;
-        if (sk_shelly_lacks(status, path)) end_value(all);
+        all->input.scanned += status->json.size;
+        if (sk_shelly_lacks_path(status, path)) end_value(all);
     }
     sk_free(keys);
+}
+
+static void end_missing(entity_walk *all, const sk_shelly_status *status, sk_slice id, const sk_device *device)
+{
+    if (!status->json.size || !id.size || device->fields[SK_DEVICE_DISABLED].size) return;
+    sk_entity entity;
+    for (sk_slice key = {0}; sk_entity_after(all->keyspace, id, &key, &entity) && !is_spent(all, true);) {
+        if (sk_entity_is_enabled(all->keyspace, id, key, &entity))
+            (is_of_others(&entity) ? end_missing_others : end_if_missing)(all, status, id, key, &entity);
+    }
 }
 
 // ---- Messages ----
@@ -606,33 +600,26 @@ static void begin_device(entity_walk *all, sk_slice id, sk_device *device)
     if (all->stamp.time_ms) all->stamp.run = sk_availability_run(all->keyspace, id);
 }
 
-static void read_feed(entity_walk *all, full_status *full, sk_slice id, sk_slice key, const sk_entity *entity)
-{
-    size_t count = all->count;
-    (is_of_others(entity) ? read_others : read_entity)(all, id, key, entity);
-    if (!full->input.json.size) return;
-    if (is_of_others(entity)) end_missing_others(all, full, id, key, entity);
-    else if (all->count == count) end_if_missing(all, full, id, key, entity);
-}
-
 static void read_feeds(entity_walk *all)
 {
     sk_value feed;
     sk_device device = {0};
     sk_entity entity;
-    full_status full;
-    take_full_status(all, &full);
-    for (sk_slice name = {0}, last = {0};
-         sk_device_row_after(all->keyspace, SK_DEVICE_IN(FEED, all->topic, name), &name, &feed);) {
-        if (is_spent(all, feed.meta != 0)) break;
+    sk_slice last = {0};
+    sk_shelly_status status = {0};
+    if (all->link->level >= SK_LEVEL_6) sk_shelly_status_init(&status, all->topic, all->input.json);
+    all->input.scanned += status.notification.size;
+    for (sk_slice name = {0}; sk_device_row_after(all->keyspace, SK_DEVICE_IN(FEED, all->topic, name), &name, &feed);) {
         sk_slice key = name, id;
         sk_text_next(&key, '/', &id);
+        if (!sk_slice_equal(id, last)) end_missing(all, &status, last, &device);
+        if (is_spent(all, feed.meta != 0)) break;
         if (!sk_slice_equal(id, last)) begin_device(all, last = id, &device);
         if (feed.meta && !device.fields[SK_DEVICE_DISABLED].size && sk_entity_get(all->keyspace, id, key, &entity))
-            read_feed(all, &full, id, key, &entity);
+            (is_of_others(&entity) ? read_others : read_entity)(all, id, key, &entity);
     }
-    sk_buffer_deinit(&full.topic);
-    sk_buffer_deinit(&full.notification);
+    end_missing(all, &status, last, &device);
+    sk_shelly_status_deinit(&status);
 }
 
 bool sk_entities_read(const sk_keyspace *keyspace, sk_readings *readings, const sk_readings_link *link,
