@@ -36,6 +36,8 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         if (wanted.ruled.reason == SK_WISH_SAFE) sk_buffer_printf(out, ", and wants the safe state %s", wanted.word);
         else if (wanted.ruled.is_stale && !output.is_owed && !output.is_passive)
             sk_buffer_printf(out, ", and has left it %s", wanted.word);
+        else if (sk_output_is_left_running(&output, &wanted.ruled))
+            sk_buffer_append_text(out, ", and has not stopped it");
     } else if (trouble == SK_OUTPUT_LATCHED && output.latch_is_of_edit) {
         sk_buffer_printf(out,
                          "the rule %s has latched it %s, since an edit has taken away the sensor by which it held: "

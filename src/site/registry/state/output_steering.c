@@ -494,8 +494,8 @@ static uint64_t troubles_of(output_look *look)
     const sk_wished_word *ruled = &look->wanted.ruled;
     const sk_keyspace *keyspace = look->change->keyspace;
     bool is_contested = is_critical(look) || (is_cut_out(look) && look->output->write_backs > SK_ORDER_BUDGET);
-    bool is_wrong =
-        (differs(look) && !has_failed(look)) || (is_contested && !has_come(look, look->output->conflict_ends_ms));
+    bool is_wrong = differs(look) && !has_failed(look) && !sk_output_is_left_running(look->output, ruled);
+    is_wrong |= is_contested && !has_come(look, look->output->conflict_ends_ms);
     // A device that reports nothing cannot differ.
     is_wrong |= !look->report.mark && look->output->is_stopped && look->output->is_passive && !*look->output->person &&
                 *ruled->word && !sk_word_protects(ruled);

@@ -206,6 +206,12 @@ bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *
     return sk_output_is_timed(keyspace, output) && sk_word_stops(output->person);
 }
 
+bool sk_output_is_left_running(const sk_device_output *output, const sk_wished_word *ruled)
+{
+    return output->is_passive && !*output->person && ruled->is_stale && ruled->reason == SK_WISH_RESTS &&
+           sk_word_stops(ruled->word);
+}
+
 bool sk_output_inherits_against(const sk_device_output *output, const sk_wished_word *ruled)
 {
     return *output->person && !output->person_began_ms && sk_word_is_active(ruled) &&

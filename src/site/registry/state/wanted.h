@@ -57,6 +57,8 @@ bool sk_latch_outranks(const sk_device_output *output, uint64_t severity);
 bool sk_latch_is_cut_out(const sk_device_output *output);
 // An order from below level 6 stands against a cut-out that holds. It passes for a person's, but may be another rule's.
 bool sk_output_inherits_against(const sk_device_output *output, const sk_wished_word *ruled);
+// Only blind rules want it stopped, and they have given no command, as when their last sensor was removed.
+bool sk_output_is_left_running(const sk_device_output *output, const sk_wished_word *ruled);
 bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word);          // if so, no machine may order it
 bool sk_output_is_timed(const sk_keyspace *keyspace, const sk_device_output *output); // an order with a time stands
 bool sk_output_is_repaired(const sk_keyspace *keyspace, const sk_device_output *output);
