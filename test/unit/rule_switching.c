@@ -256,7 +256,6 @@ static void create(history *self, int which)
             one->safe_word ? " SAFE " : "", one->safe_word ? one->safe_word : "",
             self->keeps && which == FILL ? " KEEP" : "", one->exists ? " REPLACE" : "");
     if (!one->exists) self->is_stopped = one->is_paused = false;
-    for (int i = 0; i < SENSORS; i++) one->sensors[i].was_seen_holding &= one->exists;
     one->exists = true;
 }
 
@@ -398,6 +397,8 @@ static void give_order(history *self)
     self->is_repaired = kind == 4;
     self->is_ordered = kind != 5;
     self->was_asked = kind == 3 || kind == 5;
+    // A paused query latches for an edit only when it is resumed.
+    self->may_be_latched &= kind != 5 || self->latches || self->rules[HOT].is_paused;
     take_commands(self);
     self->is_forced = kind == 3 || (self->is_forced && self->runs);
 }
@@ -540,8 +541,8 @@ static int run_history(uint64_t seed)
 
 int main(int argc, char **argv)
 {
-    static const uint64_t once_failed[] = {2493, 4173,  4478,  6397,  8050,  8294, 9191,
-                                           9697, 10019, 23761, 25590, 29974, 30387};
+    static const uint64_t once_failed[] = {2493, 4173, 4478,  5529,  6397,  8050,  8294,
+                                           9191, 9697, 10019, 23761, 25590, 29974, 30387};
     uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
     uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : HISTORIES;
     int failed = 0;

@@ -9,6 +9,7 @@
 #include "site/rules/state/inherited.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/starts.h"
+#include "wire/codec.h"
 
 enum { RESULT_WORK = 64, BACKLOG_WAIT_MS = 5 * 60 * 1000 };
 // The group of rows whose labels were too long to store. Such a row ends last, unless another group gives it again.
@@ -97,6 +98,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
     sk_ordered_clear(&results->ended);
+    sk_buffer_deinit(&results->by_last_values);
 }
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
@@ -295,6 +297,14 @@ static bool tells_death(const sk_result_diff *self, sk_ordered_key key, sk_slice
     return sk_rule_values_doubts(self->values, set).flags & SK_DOUBT_DIED;
 }
 
+// G1 of gaps.h: somebody has just added, changed or resumed the rule.
+static bool begins_by_last_values(const sk_result_diff *self)
+{
+    const sk_rule *rule = self->look->rule;
+    return (self->values->gaps.protects || !sk_rule_tells_unknown(rule)) && !self->is_past &&
+           sk_rule_wishing_get(keyspace_of(self), rule->id).cause && !sk_rule_is_judged(keyspace_of(self), rule);
+}
+
 void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, bool may_begin)
 {
     sk_rule_results *results = self->results;
@@ -304,6 +314,10 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     if (self->values->trial == SK_TRIAL_BRIDGED) {
         bool is_refuted = (self->trials & SK_TRIAL_PRESENT) && !sk_ordered_get(&results->present, key, NULL, 0); // B2
         if (is_refuted || awaits_for(self, sk_buffer_slice(&self->name))) return;
+    }
+    if (self->values->trial == SK_TRIAL_FILLED && may_begin && begins_by_last_values(self)) {
+        sk_write_u64(&self->results->by_last_values, sk_bits_of(value));
+        sk_write_sized(&self->results->by_last_values, set);
     }
     if (self->values->trial == SK_TRIAL_DELETED) {
         if (may_begin || self->values->gaps.protects) sk_ordered_put(&results->undeleted, key, NULL, 0);
@@ -475,7 +489,8 @@ static bool may_be_of_last_step(const sk_result_diff *self, const held_result *r
     return backlog->step_ms && !backlog->moments && !self->values->replays && !self->values->gaps.protects;
 }
 
-void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
+// Unless it `is_given`, only the last values of missing inputs give the result.
+static void add_result(sk_result_diff *self, sk_slice set, double value, bool may_begin, bool is_given)
 {
     if (is_beside_replay(self, set)) return;
     sk_rule_results *results = self->results;
@@ -522,7 +537,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     }
     bool was_late = result->is_late;
     finding.is_late = result->is_late = self->moment.is_late && (begins || was_late);
-    result->evaluation = results->evaluations;
+    if (is_given) result->evaluation = results->evaluations;
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
     result->given_ms = self->look->wall_ms;
     result->backlog_ms = 0;
@@ -565,6 +580,24 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     if (is_news && !begins && !renews) finding.time = 0; // a time would renew the alarm
     if (begins || renews || is_news) add_change(self, set, &finding);
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);
+}
+
+void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
+{
+    add_result(self, set, value, may_begin, true);
+}
+
+static void add_by_last_values(sk_result_diff *self)
+{
+    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&self->results->by_last_values)); sk_reader_left(&rest);) {
+        double value = sk_double_of(sk_read_u64(&rest));
+        sk_slice set = sk_read_sized(&rest);
+        sk_finding_name_of(set, &self->name);
+        sk_ordered_key key = key_of(self->moment.group, sk_buffer_slice(&self->name));
+        if (!sk_ordered_get(&self->results->held, key, &(held_result *){0}, sizeof(held_result *)))
+            add_result(self, set, value, true, false);
+    }
+    sk_buffer_deinit(&self->results->by_last_values);
 }
 
 // Whether the last values of the missing inputs have all been tried.
@@ -682,6 +715,7 @@ void sk_result_diff_end(sk_result_diff *self)
     sk_rule_results *results = self->results;
     held_result *result;
     bool has_ended = false;
+    add_by_last_values(self);
     for (sk_ordered_key at = SK_ORDERED_KEY(self->moment.group, 0, 0);
          !self->is_last_step && (result = first_from(results, &at)) && at.first == self->moment.group;
          at = sk_ordered_after(at)) {
@@ -692,6 +726,7 @@ void sk_result_diff_end(sk_result_diff *self)
         enum sk_departure departure =
             sk_departure_behind(&results->departures, self->values->condition, at.first, sk_buffer_slice(&result->set));
         if (departure > result->departure) result->departure = departure;
+        if (!self->is_past && is_among(self, &results->filled, result)) result->departure = SK_DEPARTURE_NONE; // G1
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);

@@ -24,6 +24,8 @@ typedef struct sk_rule_results {
     sk_ordered filled, fresh, resumed, recent, unvetoed, present, bridged, heard; // in the evaluation under way
     sk_ordered undeleted, run_out;                                                // likewise
     sk_ordered filled_before; // `filled` of each group's last evaluation
+    sk_buffer
+        by_last_values; // in the evaluation under way, what may begin by G1 of gaps.h: values and sized label sets
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
