@@ -151,6 +151,7 @@ def main():
         declared = site.write("site.txt", "".join(f"skein user add {name} '>{passwords[name]}'\n" for name in ("removed", "changed")))
         expect(site.skein("site", "apply", declared, "--dry-run").count("stays ended"), 2)
         check("VALID AGAIN" not in said and "user kept: its certificates" in said and "device door: its secret" in said, said)
+        expect(said.count("set and ended after the backup"), 1)
         check("user demoted: off" in said and "beside the backup is from 20" in said, said)
         check("other users can log in: changed kept\n" in said, said)
         check(b"ab" * 16 not in fields(site.call(1, "DEVICE", "GET", "meter")).values(), "the certificate is back")
