@@ -46,7 +46,7 @@ typedef struct sk_restore {
     bool has_stubs; // skein recover made it, and its history is in the files of that directory
     struct {
         bool are_held;
-        uint64_t devices, rollouts, rules;
+        uint64_t devices, rollouts, rules, dropped;
     } orders; // noted by `amend`
 } sk_restore;
 

@@ -3,10 +3,9 @@
 #include "base/json_patch.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/publish.h"
-#include "site/broker/state/queue.h"
-#include "mqtt/topic.h"
 #include "site/registry/state/orders.h"
 #include "site/registry/state/outputs.h"
+#include "site/registry/state/queued_commands.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin_patch.h"
 
@@ -68,24 +67,6 @@ static void hold_twin(sk_mqtt_change *change, sk_slice id)
     sk_buffer_deinit(&text);
 }
 
-// A device with a stored session would get them when it connects. Releasing publishes the whole state again.
-static void drop_queued_orders(sk_mqtt_change *change)
-{
-    uint64_t queue = 0, sequence = 0;
-    sk_value stored;
-    sk_mqtt_message message;
-    for (sk_mqtt_scan row; sk_mqtt_first(&row, change->keyspace, SK_MQTT_KEY2(LISTED, queue, sequence + 1), 0) &&
-                           row.name.size == 2 * sizeof queue;) {
-        queue = row.number;
-        sequence = sk_mqtt_key_number(row.name.data + sizeof queue);
-        if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(MESSAGE, sequence), &stored) &&
-            sk_mqtt_message_read(stored.bytes, &message) &&
-            (sk_mqtt_matches(sk_slice_text(SK_DEVICE_TOPICS "+/desired"), message.topic) ||
-             sk_mqtt_matches(sk_slice_text(SK_DEVICE_TOPICS "+/delta"), message.topic)))
-            sk_mqtt_unlist(change, queue, sequence);
-    }
-}
-
 // A command that was on its way at the time of the backup is long out of date.
 static void forget_switching(sk_keyspace *keyspace)
 {
@@ -98,11 +79,12 @@ static void forget_switching(sk_keyspace *keyspace)
     }
 }
 
-void sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
+uint64_t sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
 {
+    uint64_t dropped = sk_queued_commands_drop(keyspace); // releasing publishes the whole desired state again
     forget_switching(keyspace);
     bool is_empty = sk_device_table(keyspace)->count == sk_device_row_count(keyspace, SK_DEVICE_ROWS(ADOPTION));
-    if (is_empty || (!has_rules && !has_orders(keyspace))) return;
+    if (is_empty || (!has_rules && !has_orders(keyspace))) return dropped;
     sk_mqtt_change change;
     sk_mqtt_change_begin(&change, keyspace);
     sk_device_row_put(keyspace, WHOLE_SITE, (sk_slice){0}, 0);
@@ -111,9 +93,9 @@ void sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
             sk_device_row_put(keyspace, SK_DEVICE_KEY(HELD, sk_buffer_slice(&name)), (sk_slice){0}, 0);
     }
     for (sk_buffer id = {0}; next_name(keyspace, SK_DEVICE_ROW_DESIRED, &id);) hold_twin(&change, sk_buffer_slice(&id));
-    drop_queued_orders(&change);
     sk_outputs_hold(&change, sk_restored_defer);
     sk_mqtt_change_end(&change);
+    return dropped;
 }
 
 // Appends the patch that does `first`, which may be none, and then `second`. Unlike a merge, it keeps their nulls.

@@ -11,7 +11,7 @@
 //   orders.h        what becomes of desired set-points; order_rows.h stores that
 //   switches.h      orders that go to a command topic; late_commands.h keeps older ones from undoing a stop
 //   outputs.h       the wanted state of a switch that rules work
-//   restored.h      what waits after a restore
+//   restored.h      what waits after a restore; queued_commands.h has what is dropped
 //   find.h          searching the index; filter.h has the other conditions, and query.h reads them
 //   rollout.h       desired state for many devices, so many at a time
 //   visit.h         a device's last connections
