@@ -23,11 +23,26 @@ static int64_t heard_ms(sk_evaluation *evaluation, int64_t reading_time, int64_t
     return sum_ms;
 }
 
+// The longest silence that a steady flow explains, after a reading that has ended an interval of `interval_ms`.
+static int64_t steady_silence_ms(sk_evaluation *evaluation, int64_t reading_time, int64_t interval_ms)
+{
+    return heard_ms(evaluation, reading_time - interval_ms, reading_time, INT64_MAX) / 2 * 5;
+}
+
 bool sk_meter_is_at_rest(sk_evaluation *evaluation, int64_t reading_time, int64_t interval_ms, int64_t range_ms,
                          int64_t end)
 {
     if (end - reading_time < range_ms) return false;
-    int64_t rest_ms = heard_ms(evaluation, reading_time - interval_ms, reading_time, INT64_MAX) / 2 * 5;
+    int64_t rest_ms = steady_silence_ms(evaluation, reading_time, interval_ms);
     if (rest_ms < range_ms) rest_ms = range_ms;
     return heard_ms(evaluation, reading_time, end, rest_ms) >= rest_ms;
+}
+
+int64_t sk_meter_flow_ms(sk_evaluation *evaluation, int64_t since, int64_t reading_time, int64_t interval_ms,
+                         int64_t range_ms, int64_t end)
+{
+    int64_t steady_ms = steady_silence_ms(evaluation, reading_time, interval_ms);
+    int64_t before_ms = heard_ms(evaluation, since, end - range_ms, INT64_MAX);
+    int64_t after_ms = heard_ms(evaluation, reading_time, end, INT64_MAX);
+    return reading_time - since - (before_ms > steady_ms ? before_ms : 0) + (after_ms > steady_ms ? after_ms : 0);
 }

@@ -105,7 +105,13 @@ bool sk_sample_walk_value(sk_sample_walk *walk, const sk_window_summary *summary
             if (walk->rate_doubt.reason) note_step(walk, &walk->rate_doubt, walk->last.time, walk->reached + 1);
             return !isnan(*out = walk->rate * walk->setup.hold->scale);
         }
-        *out = summary->meter.used / ((double)(summary->meter.until - summary->meter.since) / 1000);
+        int64_t ms = summary->meter.until - summary->meter.since;
+        if (walk->setup.may_rest && walk->last.time == summary->meter.until) { // a zero or a NaN is no silence
+            if (walk->rate_is_coarse) note(walk, SK_NOTE_COARSE, walk->last.time, walk->reached + 1);
+            ms = sk_meter_flow_ms(walk->setup.cursor->evaluation, summary->meter.since, walk->last.time, walk->rate_ms,
+                                  walk->setup.range_ms, walk->reached);
+        }
+        *out = summary->meter.used / ((double)ms / 1000);
         return true;
     default: break;
     }

@@ -199,8 +199,9 @@ enum function { VALUE, AVG, INTEGRATE, MIN, MAX, INCREASE, RATE, DELTA, SUM, COU
 static double true_meter(const plant *self, enum function function, int64_t start, int64_t end)
 {
     double used = 0, reading = 0, rate = NAN;
-    int64_t reading_time = -1, since = -1, until = -1, step_ms = 0;
+    int64_t reading_time = -1, since = -1, until = -1, step_ms = 0, last = -1;
     for (const sk_promql_sample *one = self->samples; one < self->samples + self->count && one->time <= end; one++) {
+        last = one->time;
         if (isnan(one->value)) continue;
         if (one->value == 0 && function != DELTA) {
             if (reading == 0) reading_time = one->time;
@@ -218,6 +219,10 @@ static double true_meter(const plant *self, enum function function, int64_t star
         }
         reading = one->value;
         reading_time = one->time;
+    }
+    if (self->hold_ms == SK_HOLD_CHANGE && until == last && until > since) { // a rest ends at the window's edges
+        if (start - since > step_ms * 5 / 2) since = start;
+        if (end - until > step_ms * 5 / 2) until = end;
     }
     if (self->hold_ms == SK_HOLD_CHANGE && !isnan(rate) && end - reading_time >= step_ms * 5 / 2) rate = 0;
     return function != RATE ? used : until > since ? used / (double)(until - since) * 1000 : rate;
