@@ -8,7 +8,8 @@
 #include "test/support/timed_node.h"
 
 enum { HISTORIES = 100, STEP_MS = 30 * 1000, METERS = 2 };
-enum course { NONE, GOES_ON, STOPS, BEGINS, COURSES }; // the last two at the end of the last outage
+// A leak STOPS or BEGINS at the end of the last outage. After one that IS_MENDED, the outages keep coming.
+enum course { NONE, GOES_ON, STOPS, BEGINS, IS_MENDED, COURSES };
 
 // Ordinary use is 1 a second, and a leak takes as much again between the inlet and the outlet. W is the window's seconds.
 // Each limit is met when the leak fills 60% of the window.
@@ -81,9 +82,9 @@ static enum sk_clock_source from_card(sk_node_host *host)
 }
 
 // Returns how long it takes until both meters have reported.
-static int64_t cut_power(history *self, bool stands_still)
+static int64_t cut_power_for(history *self, int64_t length_ms, bool stands_still)
 {
-    int64_t length_ms = PICK(self, 1, 20, 180, 600) * MINUTE, back_ms = 0;
+    int64_t back_ms = 0;
     if (self->lacks_battery) {
         site.error_ms -= length_ms;
         site.ops.clock_source = from_card;
@@ -102,6 +103,11 @@ static int64_t cut_power(history *self, bool stands_still)
     }
     sk_buffer_append_byte(&self->story, '\n');
     return back_ms;
+}
+
+static int64_t cut_power(history *self, bool stands_still)
+{
+    return cut_power_for(self, PICK(self, 1, 20, 180, 600) * MINUTE, stands_still);
 }
 
 static void create_rule(history *self, const char *form, int64_t window_ms, bool is_critical)
@@ -138,7 +144,7 @@ static const char *broken_promise(history *self)
     }
     if (stands_still) sk_buffer_append_text(&self->story, "no water flows in an outage\n");
     if (for_sensors) command(self, "SPACE ALTER default OPTION promql sensors");
-    self->leaks = course == GOES_ON || course == STOPS;
+    self->leaks = course == GOES_ON || course == STOPS || course == IS_MENDED;
     self->lacks_battery = course == GOES_ON && PICK(self, 0, 1);
     run(self, window_ms + 2 * slowest_ms);
     create_rule(self, form, window_ms, PICK(self, 0, 1) && (course != NONE || slowest_ms < 5 * MINUTE));
@@ -152,6 +158,14 @@ static const char *broken_promise(history *self)
     }
     if (self->leaks && has_event("resolved")) return "it has resolved while the leak went on";
     self->leaks = course == GOES_ON || course == BEGINS;
+    if (course == IS_MENDED) {
+        for (int i = 0; i < 6; i++) {
+            run(self, back_ms + 2 * slowest_ms + window_ms / 10);
+            if (has_event("resolved")) return NULL;
+            back_ms = cut_power_for(self, window_ms * 4 / 10, stands_still);
+        }
+        return "further outages have kept it from ending";
+    }
     run(self, back_ms + 2 * slowest_ms + window_ms * 8 / 10);
     if (course == BEGINS) return has_event("firing") ? NULL : "it is late";
     run(self, window_ms * 2 / 10);

@@ -272,10 +272,11 @@ enum sk_gap_trial sk_gap_trial_of(const sk_rule_gaps *gaps, const sk_look *look,
 }
 
 bool sk_gaps_bridge_outage(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
-                           const sk_watched_input *input)
+                           const sk_condition_selector *selector, const sk_watched_input *input)
 {
-    const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
     if (!whole_wait_ms(gaps, look, rule) || (gaps->protects && selector->look_back_ms > SHORT_LOOK_BACK_MS))
         return false;
-    return selector->measure == SK_MEASURE_DIFFERENCE || !sk_gap_trial_of(gaps, look, rule, input);
+    bool sees_holds = input->for_sensors || selector->expr->range_ms; // a strict subquery takes bare samples
+    return selector->window_measure == SK_MEASURE_DIFFERENCE || !sees_holds ||
+           !sk_gap_trial_of(gaps, look, rule, input);
 }

@@ -24,9 +24,10 @@
 //       That is about the window, whatever is taken from it. When a `rate` falls to 0 is up to promql/rest.h.
 //   B6  An outage of the site takes from any amount, and a meter's use is no value that could hold. So where B1 has no value
 //       to bridge with, the window is made longer by what it lacks, and is read as it was at the last reading while the
-//       series is awaited (downtime.h). Meters that are weighed against each other get the same window. A rule with B2 has
-//       no such trial, and events, of which none was due, run out. If a meter has counted through the outage, ordinary use may
-//       keep the result up for a whole window. An alarm can afford that, but a rule that protects only for up to an hour.
+//       series is awaited (downtime.h). It does not lack the time that a meter's step across the outage covers. Meters that
+//       are weighed against each other get the same window. A rule with B2 has no such trial, and events, of which none was
+//       due, run out. Ordinary use may keep the result up for a whole window. An alarm can afford that, but a rule that
+//       protects only for up to an hour.
 #ifndef SK_SITE_RULES_NODE_BRIDGES_H
 #define SK_SITE_RULES_NODE_BRIDGES_H
 
@@ -66,9 +67,9 @@ bool sk_gaps_heed_veto(const sk_rule_gaps *gaps, const sk_look *look, const sk_r
 void sk_bridges_follow_pauses(const sk_rule_gaps *gaps, sk_look *look, const sk_rule *rule, const sk_series *series,
                               sk_watched_input *input);
 
-// Whether B6 is for this input, should it lack something.
+// Whether B6 is for this selector's window of the input's series, should it lack something.
 bool sk_gaps_bridge_outage(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,
-                           const sk_watched_input *input);
+                           const sk_condition_selector *selector, const sk_watched_input *input);
 
 enum sk_gap_trial {
     SK_GAP_TRIAL_NONE,    // the input has no gap in the look-back

@@ -1,7 +1,9 @@
 #include "site/rules/node/downtime.h"
 
+#include <math.h>
 #include "base/numbers.h"
 #include "site/rules/state/listening.h"
+#include "site/series/format/description.h"
 
 enum {
     CONNECT_MS = 5 * 60 * 1000,        // a device may take so long to connect, as when its router starts too
@@ -367,6 +369,32 @@ uint64_t sk_downtime_share_from(const sk_look *look, uint64_t span_ms, const sk_
 
 // ---- Results that rest on an amount (B6 of bridges.h) ----
 
+// For how long a meter's step across a pause would have lasted at its mean flow in the window before. That is the whole
+// pause if it has counted on, and next to nothing if it has stood still or begun anew.
+static uint64_t stepped_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms, sk_time_period pause)
+{
+    sk_series_reader reader;
+    sk_sample first, before, after;
+    uint64_t from_ms = shifted(pause.from_ms, -lag_ms);
+    sk_series_reader_init(&reader, series);
+    if (pause.to_ms > self->end_ms || !sk_series_last_until(&reader, from_ms, &before) ||
+        !sk_series_first_from(&reader, from_ms + 1, &after) ||
+        !sk_series_first_from(&reader, sk_minus(from_ms, self->span_ms), &first))
+        return 0;
+    double ms = (after.value - before.value) / (before.value - first.value) * (double)(before.time - first.time);
+    return after.value > before.value && ms > 0 ? (uint64_t)fmin(ms, (double)(after.time - before.time)) : 0;
+}
+
+// How much of a pause the amount has all the same. An area has a hold that is not declared, which no outage cuts short.
+static uint64_t covered_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms, sk_time_period pause)
+{
+    if (self->selector->window_measure == SK_MEASURE_DIFFERENCE) return stepped_ms(self, series, lag_ms, pause);
+    sk_description description = sk_description_of(series->description);
+    if (self->selector->counts || sk_description_hold_ms(&description) != SK_HOLD_OBSERVED) return 0;
+    uint64_t hold_ms = sk_series_usual_pace_ms(series, shifted(pause.from_ms, -lag_ms));
+    return hold_ms == UINT64_MAX ? 0 : sk_rule_later(hold_ms, self->look->lookback_ms);
+}
+
 // How much the window that ends at `end_ms` lacks by the meter's pauses around outages. The last return was at `back_ms`.
 // Of a pause that goes on, or has more uptime than `patience_ms`, only the downtime counts.
 static uint64_t lacking_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms, uint64_t usual_ms,
@@ -380,7 +408,12 @@ static uint64_t lacking_ms(const sk_downtime *self, const sk_series *series, int
         uint64_t down_ms = site_listening(self->look, pause.from_ms, pause.from_ms + length_ms, 0).down_ms;
         bool is_left_out = pause.to_ms <= self->end_ms && sk_minus(length_ms, down_ms) <= patience_ms;
         if (sk_minus(self->end_ms, is_left_out ? pause.to_ms : back_ms) >= self->span_ms + sum_ms) break;
-        sum_ms += sk_rule_later(down_ms, is_left_out ? sk_minus(length_ms, usual_ms) : 0);
+        uint64_t lost_ms = sk_rule_later(down_ms, is_left_out ? sk_minus(length_ms, usual_ms) : 0);
+        // Only a window that has the reading before the pause is sure to have what covers it.
+        uint64_t short_ms = sk_minus(self->end_ms + 1, pause.from_ms + self->span_ms + sum_ms);
+        uint64_t uncovered_ms = sk_minus(length_ms, covered_ms(self, series, lag_ms, pause));
+        if (is_left_out && is_guessed(self->look, pause.to_ms)) lost_ms = sk_rule_later(lost_ms, short_ms);
+        sum_ms += sk_min(lost_ms, sk_rule_later(uncovered_ms, short_ms));
         back_ms = return_before(self->look, pause.from_ms, back_ms);
     }
     return sum_ms;
@@ -391,12 +424,13 @@ bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *
 {
     sk_series_store room;
     sk_series series;
-    uint64_t span_ms = (uint64_t)selector->expr->range_ms, now_ms = look->wall_ms;
-    if (selector->measure == SK_MEASURE_LEVEL || selector->lack > SK_LACK_ON_ONE_SIDE ||
-        selector->look_back_ms != span_ms || selector->expr->at || !look->hearing.is_level_6)
+    if (selector->window_measure == SK_MEASURE_LEVEL || selector->lack > SK_LACK_ON_ONE_SIDE || selector->expr->at ||
+        !look->hearing.is_level_6)
         return false;
+    uint64_t span_ms = (uint64_t)selector->expr->range_ms + selector->extra_reach_ms;
+    uint64_t offset_ms = selector->look_back_ms - span_ms, now_ms = sk_minus(look->wall_ms, offset_ms);
     sk_listening listening = site_listening(look, 0, now_ms, span_ms + CONNECT_MS + 2 * (uint64_t)SENSOR_HOLD_MS);
-    bool is_unmeasured = sk_downtime_is_unmeasured(look); // H4
+    bool is_unmeasured = !offset_ms && sk_downtime_is_unmeasured(look); // H4
     if (!is_unmeasured && !listening.down_ms) return false;
     if (!sk_look_series(look, input, &room, &series) ||
         sk_series_tells_events(look->rule, &series, series.newest.time, selector->counts))
@@ -417,13 +451,17 @@ bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *
         is_awaited = is_spoilt && span_ms <= hold_ms && now_ms < pause.to_ms + hold_ms &&
                      pause_at(&series, input->lag_ms, pause.to_ms + 1).to_ms > now_ms;
     }
+    // A subquery has many windows, and no one length suits them all. So it is awaited until it has left the gap.
+    if (selector->extra_reach_ms && pause.to_ms <= now_ms)
+        is_awaited |= now_ms < pause.to_ms + span_ms &&
+                      (is_guessed(look, pause.to_ms) || silence.down_ms > span_ms / SK_LOOK_BACK_PARTS);
     if (is_awaited || is_unmeasured) {
         window.end_ms = pause.from_ms;
         window.back_ms = return_before(look, pause.from_ms, window.back_ms);
     }
     uint64_t patience_ms = input->verdict.holds_on ? CONNECT_MS + hold_ms : UINT64_MAX; // it may have rested
-    *out = (sk_meter_bridge){sk_minus(now_ms, window.end_ms),
-                             lacking_ms(&window, &series, input->lag_ms, usual_ms, patience_ms)};
+    *out = (sk_meter_bridge){.lag_ms = sk_minus(now_ms, window.end_ms)};
+    if (!selector->extra_reach_ms) out->skipped_ms = lacking_ms(&window, &series, input->lag_ms, usual_ms, patience_ms);
     return out->lag_ms || out->skipped_ms;
 }
 

@@ -69,7 +69,7 @@ typedef struct sk_meter_bridge {
     uint64_t lag_ms, skipped_ms;
 } sk_meter_bridge;
 
-// For the present, and an input of that selector. False: it takes no amount, or its window lacks nothing.
+// For the present, and that selector's window of the input's series. False: it takes no amount, or its window lacks nothing.
 bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *selector, const sk_watched_input *input,
                               sk_meter_bridge *out);
 

@@ -551,13 +551,12 @@ static void try_bridges(sk_rule_values *self, const sk_look *look, const sk_rule
 }
 
 // B6 of bridges.h. Of meters with one key, the one that is awaited longest decides, and then the one that lacks most.
-static void try_meter_bridge(sk_rule_values *self, const sk_look *look, const sk_rule *rule,
+static void try_meter_bridge(sk_rule_values *self, const sk_look *look, const sk_rule *rule, size_t index,
                              const sk_watched_input *input)
 {
     sk_meter_bridge bridge, other;
-    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!self->has_results || self->replays || input->is_idle ||
-        !sk_gaps_bridge_outage(&self->gaps, look, rule, input) ||
+    const sk_condition_selector *selector = &self->condition->selectors[index];
+    if (!sk_gaps_bridge_outage(&self->gaps, look, rule, selector, input) ||
         !sk_downtime_bridge_meter(look, selector, input, &bridge))
         return;
     // The trial makes each dip repeat a cut-out's stop. That is not needed for an ordinary loss (E2 of state/evidence.h),
@@ -567,10 +566,23 @@ static void try_meter_bridge(sk_rule_values *self, const sk_look *look, const sk
         return;
     self->trials |= SK_TRIAL_BRIDGED;
     if (self->trial != SK_TRIAL_BRIDGED) return;
-    sk_ordered_key key = meter_key(self, input->selector, input->key, input->labels);
+    sk_ordered_key key = meter_key(self, index, input->key, input->labels);
     if (!sk_ordered_get(&self->meter_bridges, key, &other, sizeof other) || bridge.lag_ms > other.lag_ms ||
         (bridge.lag_ms == other.lag_ms && bridge.skipped_ms > other.skipped_ms))
         sk_ordered_put(&self->meter_bridges, key, &bridge, sizeof bridge);
+}
+
+// A selector with an offset has no inputs of its own in an alarm, so it goes by those that it may share with another.
+static void try_meter_bridges(sk_rule_values *self, const sk_look *look, const sk_rule *rule,
+                              const sk_watched_input *input)
+{
+    const sk_condition_selector *all = self->condition->selectors;
+    for (size_t i = 0; self->has_results && !self->replays && !input->is_idle && i < self->condition->count; i++) {
+        bool has_offset = all[i].look_back_ms > (uint64_t)all[i].expr->range_ms + all[i].extra_reach_ms;
+        if (i == input->selector ||
+            (has_offset && sk_selectors_may_be_namesakes(all[i].expr, all[input->selector].expr)))
+            try_meter_bridge(self, look, rule, i, input);
+    }
 }
 
 // B3 of bridges.h. The evaluation before this one must have been without the gap too. A siren must sound.
@@ -700,7 +712,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         note_share(self, look, input);
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
-        try_meter_bridge(self, look, rule, input);
+        try_meter_bridges(self, look, rule, input);
         note_absence(self, look, rule, input);
         if (self->trials & SK_TRIAL_OUTAGE) note_downtime(self, look, input);
         if (input->is_outdated) try_recent(self, input, size);

@@ -213,10 +213,11 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
     for (size_t i = 0; i < expr->argument_count; i++) {
         sk_condition_selector its = role;
         if (joins) enter_join(self, expr, i == 1, &its);
-        if (expr->arguments[i]->range_ms)
-            look_further_back(&its, (uint64_t)expr->arguments[i]->range_ms,
-                              expr->kind == SK_EXPR_CALL ? sk_function_measure(expr->function->code)
-                                                         : SK_MEASURE_TOTAL);
+        if (expr->arguments[i]->range_ms) {
+            its.window_measure =
+                expr->kind == SK_EXPR_CALL ? sk_function_measure(expr->function->code) : SK_MEASURE_TOTAL;
+            look_further_back(&its, (uint64_t)expr->arguments[i]->range_ms, its.window_measure);
+        }
         its.needs_history |= expr->arguments[i]->range_ms && !needs_only_newest(expr);
         if (asks_for_existence(expr, i)) its.reads_present = its.is_evidence = false;
         collect(self, expr->arguments[i], its);

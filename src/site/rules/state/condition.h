@@ -43,8 +43,9 @@ typedef struct sk_condition_selector {
     uint64_t extra_reach_ms; // how far the subqueries around it reach back
     uint64_t look_back_ms;   // that reach, plus its own window and all offsets
     enum sk_measure measure; // what the query takes from the look-back
-    enum sk_lack lack;       // which lack of its samples may make the query give a result
-    enum sk_divisor divisor; // if it is a meter whose window ends at the present
+    enum sk_measure window_measure; // and from its own window, whatever lies around that
+    enum sk_lack lack;              // which lack of its samples may make the query give a result
+    enum sk_divisor divisor;        // if it is a meter whose window ends at the present
 } sk_condition_selector;
 
 typedef struct sk_condition {
