@@ -4,7 +4,7 @@
 // Invariants
 //   G1  A result does not end while the last values of its missing inputs still give it. If they do not and no
 //       input is left, its alarm stays, but a start has run out (G3), and any other result is renewed when it is back.
-//       When a rule that protects or has UNKNOWN OFF is added, changed or resumed, those values also begin a result.
+//       When a rule whose first word stops is added, changed or resumed, those values also begin a result.
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer.
 //   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run

@@ -301,8 +301,8 @@ static bool tells_death(const sk_result_diff *self, sk_ordered_key key, sk_slice
 static bool begins_by_last_values(const sk_result_diff *self)
 {
     const sk_rule *rule = self->look->rule;
-    return (self->values->gaps.protects || !sk_rule_tells_unknown(rule)) && !self->is_past &&
-           sk_rule_wishing_get(keyspace_of(self), rule->id).cause && !sk_rule_is_judged(keyspace_of(self), rule);
+    return !self->is_past && sk_rule_wishing_get(keyspace_of(self), rule->id).cause &&
+           !sk_rule_is_judged(keyspace_of(self), rule) && sk_rule_holds_stopped(rule);
 }
 
 void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, bool may_begin)

@@ -76,6 +76,11 @@ bool sk_rule_cuts_out(const sk_rule *rule)
     return has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], is_cut_out);
 }
 
+bool sk_rule_holds_stopped(const sk_rule *rule)
+{
+    return has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], stops);
+}
+
 bool sk_rule_rests_stopped(const sk_rule *rule)
 {
     return has_word(rule, rule->texts[SK_RULE_PATCH_RESOLVED], stops);
@@ -91,7 +96,7 @@ bool sk_rule_has_safe_stop(const sk_rule *rule)
 bool sk_rule_protects(const sk_rule *rule)
 {
     sk_slice second = rule->texts[SK_RULE_PATCH_RESOLVED];
-    return has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], stops) ||
+    return sk_rule_holds_stopped(rule) ||
            (rule->severity == SK_SEVERITY_CRITICAL && second.size && !sk_rule_rests_stopped(rule));
 }
 

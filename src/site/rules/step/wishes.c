@@ -328,7 +328,7 @@ static uint64_t next_state(const sk_rule *rule, uint64_t last, unsigned truth, b
     if ((truth & SK_TRUTH_TRIPPED) && !(last & HOLDS)) return trip | blind;
     if (!truth || (truth == SK_TRUTH_WAITS && !awaits_for(rule, last, is_settled))) return RESTS | (last & HAS_HELD);
     // A rule that is new to a dead sensor stops what it would have stopped by that sensor's last reading.
-    bool is_found_held = !is_settled && (truth & SK_TRUTH_HELD) && blind && sk_rule_protects(rule);
+    bool is_found_held = !is_settled && (truth & SK_TRUTH_HELD) && blind && sk_rule_holds_stopped(rule);
     if (is_found_held && !(last & HOLDS)) return last | HOLDS | HAS_HELD | IS_DOUBTED | IS_BLIND;
     if (!(last & HOLDS) || (truth & (SK_TRUTH_HELD | SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED))) return last | blind;
     // No subject holds. Unless a reading has ended the one that did, that may be among those that are not known.
