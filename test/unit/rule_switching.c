@@ -256,6 +256,8 @@ static void create(history *self, int which)
             one->safe_word ? " SAFE " : "", one->safe_word ? one->safe_word : "",
             self->keeps && which == FILL ? " KEEP" : "", one->exists ? " REPLACE" : "");
     if (!one->exists) self->is_stopped = one->is_paused = false;
+    // Only a rule that stops may begin by a dead sensor's last value, so only that knows what its namesake saw.
+    for (int i = 0; which == FILL && i < SENSORS; i++) one->sensors[i].was_seen_holding &= one->exists;
     one->exists = true;
 }
 
