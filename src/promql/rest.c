@@ -1,5 +1,7 @@
 #include "promql/rest.h"
 
+#include <math.h>
+
 enum { RECEPTION_WORK = 8 };
 
 // Whether an absence that lasts at `time` concerns the reading. A rule's trial may hide it from `since`, but not from
@@ -38,11 +40,21 @@ bool sk_meter_is_at_rest(sk_evaluation *evaluation, int64_t reading_time, int64_
     return heard_ms(evaluation, reading_time, end, rest_ms) >= rest_ms;
 }
 
-int64_t sk_meter_flow_ms(sk_evaluation *evaluation, int64_t since, int64_t reading_time, int64_t interval_ms,
-                         int64_t range_ms, int64_t end)
+// How much of its time the first step leaves unexplained, at the mean flow of those that follow it.
+static double idle_ms(const sk_window_use *use)
 {
-    int64_t steady_ms = steady_silence_ms(evaluation, reading_time, interval_ms);
-    int64_t before_ms = heard_ms(evaluation, since, end - range_ms, INT64_MAX);
-    int64_t after_ms = heard_ms(evaluation, reading_time, end, INT64_MAX);
-    return reading_time - since - (before_ms > steady_ms ? before_ms : 0) + (after_ms > steady_ms ? after_ms : 0);
+    double later = use->used - use->first_used;
+    if (!(later > 0)) return 0;
+    double busy_ms = use->first_used / later * (double)(use->until - use->first_until);
+    return fmax((double)(use->first_until - use->since) - busy_ms, 0);
+}
+
+double sk_meter_flow_ms(sk_evaluation *evaluation, const sk_window_use *use, int64_t interval_ms, int64_t range_ms,
+                        int64_t end)
+{
+    int64_t steady_ms = steady_silence_ms(evaluation, use->until, interval_ms);
+    int64_t before_ms = heard_ms(evaluation, use->since, end - range_ms, INT64_MAX);
+    int64_t after_ms = heard_ms(evaluation, use->until, end, INT64_MAX);
+    double ms = (double)(use->until - use->since + (after_ms > steady_ms ? after_ms : 0));
+    return before_ms > steady_ms ? ms - fmin((double)before_ms, idle_ms(use)) : ms;
 }

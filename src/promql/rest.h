@@ -5,17 +5,18 @@
 // outage would release a cut-out on too much flow. In the interval, it would hide a dry pump for 2.5 times its length.
 //
 // A rate is taken between two readings. Where such a silence spans an edge of its window, it is taken from that edge instead.
+// A silence may also be lost readings. So the step that ends it keeps the time that it would take at the flow that follows.
 #ifndef SK_PROMQL_REST_H
 #define SK_PROMQL_REST_H
 
 #include "promql/evaluation.h"
+#include "promql/summary.h"
 
 // For the open series, and a window of `range_ms` up to `end`. Its last reading has ended an interval of `interval_ms`.
 bool sk_meter_is_at_rest(sk_evaluation *evaluation, int64_t reading_time, int64_t interval_ms, int64_t range_ms,
                          int64_t end);
-// Likewise. The time over which to spread the use from the reading at `since` to the last. Of a rest at either edge, it has
-// only what lies in the window.
-int64_t sk_meter_flow_ms(sk_evaluation *evaluation, int64_t since, int64_t reading_time, int64_t interval_ms,
-                         int64_t range_ms, int64_t end);
+// Likewise. The time over which to spread the use. Of a rest at either edge, it has only what lies in the window.
+double sk_meter_flow_ms(sk_evaluation *evaluation, const sk_window_use *use, int64_t interval_ms, int64_t range_ms,
+                        int64_t end);
 
 #endif
