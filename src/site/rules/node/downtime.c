@@ -409,11 +409,11 @@ static uint64_t lacking_ms(const sk_downtime *self, const sk_series *series, int
         bool is_left_out = pause.to_ms <= self->end_ms && sk_minus(length_ms, down_ms) <= patience_ms;
         if (sk_minus(self->end_ms, is_left_out ? pause.to_ms : back_ms) >= self->span_ms + sum_ms) break;
         uint64_t lost_ms = sk_rule_later(down_ms, is_left_out ? sk_minus(length_ms, usual_ms) : 0);
-        // Only a window that has the reading before the pause is sure to have what covers it.
+        // Only a window that has the reading before the pause is sure to have what covers it. Others may take a share.
         uint64_t short_ms = sk_minus(self->end_ms + 1, pause.from_ms + self->span_ms + sum_ms);
         uint64_t uncovered_ms = sk_minus(length_ms, covered_ms(self, series, lag_ms, pause));
         if (is_left_out && is_guessed(self->look, pause.to_ms)) lost_ms = sk_rule_later(lost_ms, short_ms);
-        sum_ms += sk_min(lost_ms, sk_rule_later(uncovered_ms, short_ms));
+        sum_ms += short_ms ? lost_ms : sk_min(lost_ms, uncovered_ms);
         back_ms = return_before(self->look, pause.from_ms, back_ms);
     }
     return sum_ms;
