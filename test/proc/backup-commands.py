@@ -1,13 +1,14 @@
-"""A restore delivers no command that waited at the time of its backup. Readings still reach their subscribers."""
+"""A restore delivers no command that waited at the time of its backup. Readings and alarms still reach their subscribers."""
 import shutil
 
-from harness import check, expect, run
+from harness import check, expect, run, wait_for
 from mqtt import Brokers
 from nodes import skein
 
 FILTERS = {"valve": "devices/valve/cmd", "gate": "$share/gates/gate/set", "lamp": "lamp/set", "hub-17": "cmnd/#",
-           "display": "devices/probe/#", "logger": "devices/probe/#", "worker": "jobs"}
-DEVICES = "valve", "gate", "lamp", "display", "probe"
+           "display": "devices/probe/#", "logger": "devices/probe/#", "worker": "jobs",
+           "siren": "alarms/#", "historian": "lamp/set"}
+DEVICES = "valve", "gate", "lamp", "display", "probe", "siren"
 
 
 def main():
@@ -30,6 +31,9 @@ def main():
             program.publish(topic, "old")
         probe.publish("lamp/set", "old")
         probe.publish("devices/probe/air", "old")
+        site.call(1, *"RULE CREATE fire SERIES FILTER kind=smoke ABOVE 0 PUBLISH alarms/fire".split())
+        site.call(1, "TS.ADD", "smoke", "*", 1, "LABELS", "kind", "smoke")
+        wait_for("the alarm", lambda: site.call(1, "XLEN", "alarms"))
         skein("backup", site.path("night"), "--addr", site.address(1))
         site.end(1)
         shutil.rmtree(site.path(1))
@@ -38,9 +42,10 @@ def main():
         site.wait_all_serve()
 
         clients, program = {name: connect(name) for name in FILTERS}, connect("program")
-        for topic in "devices/valve/cmd", "gate/set", "lamp/set", "cmnd/heater", "devices/probe/air", "jobs":
+        for topic in "devices/valve/cmd", "gate/set", "lamp/set", "cmnd/heater", "devices/probe/air", "jobs", "alarms/fire":
             program.publish(topic, "new")
-        expect([name for name, client in clients.items() if client.payloads(1) == ["old"]], ["display", "logger", "worker"])
+        expect([name for name, client in clients.items() if client.payloads(1) != ["new"]],
+               ["display", "logger", "worker", "siren", "historian"])
         check("waited for devices are dropped: 4" in said, said)
 
 

@@ -73,6 +73,30 @@ static bool is_reading(const sk_keyspace *keyspace, const sk_mqtt_message *messa
            sk_mqtt_extension_in(NULL)->owns(keyspace, sk_account_name(message->account), true, message->topic);
 }
 
+// The restored alarm is not published again, so a siren would never learn of it.
+static bool is_alarm(const sk_mqtt_message *message)
+{
+    return sk_text_begins(message->payload, sk_slice_text("{\"rule\":"));
+}
+
+// Sessions with the same filter share its queue. Those that are no devices get the message in their own.
+static void keep_for_programs(sk_mqtt_change *change, const sk_buffer *queues, uint64_t queue, uint64_t sequence)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    uint64_t session = 0;
+    for (sk_mqtt_scan holder; sk_mqtt_first(&holder, keyspace, SK_MQTT_KEY2(HOLDER, queue, session + 1), 1);) {
+        session = holder.number;
+        if (has(queues, session) || holder.value.meta >= sequence ||
+            sk_mqtt_get(keyspace, SK_MQTT_KEY2(LISTED, session, sequence), &(sk_value){0}))
+            continue;
+        for (sk_mqtt_scan filter = sk_mqtt_filters_of(keyspace, session); sk_mqtt_scan_next(&filter);) {
+            if (filter.value.meta != queue) continue;
+            sk_mqtt_list(change, session, sequence, sk_mqtt_value_number(&filter.value));
+            break;
+        }
+    }
+}
+
 uint64_t sk_queued_commands_drop(sk_keyspace *keyspace)
 {
     if (!sk_device_table(keyspace)->count) return 0;
@@ -90,11 +114,12 @@ uint64_t sk_queued_commands_drop(sk_keyspace *keyspace)
         if (!sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, sequence), &stored) ||
             !sk_mqtt_message_read(stored.bytes, &message))
             continue;
-        if (is_desired_state(message.topic) || has(&topics, hash_of(message.topic)) ||
-            (has(&queues, queue) && !is_reading(keyspace, &message))) {
-            sk_mqtt_unlist(&change, queue, sequence);
-            dropped++;
+        if (!is_desired_state(message.topic) && !has(&topics, hash_of(message.topic))) {
+            if (!has(&queues, queue) || is_reading(keyspace, &message) || is_alarm(&message)) continue;
+            keep_for_programs(&change, &queues, queue, sequence);
         }
+        sk_mqtt_unlist(&change, queue, sequence);
+        dropped++;
     }
     sk_mqtt_change_end(&change);
     sk_buffer_deinit(&queues);
