@@ -114,7 +114,7 @@ def main():
         sys.exit(77)
     expect([name for name, done in results.items() if done.returncode], [])
     said = "".join(done.stdout for done in results.values())
-    typed = sum(map(int, re.findall(r"^typed: (\d+)$", said, re.M)))
+    typed = sum(map(int, re.findall(r"typed: (\d+)$", said, re.M)))
     check(typed, "these pages have no commands")
     figure(f"commands typed from {len(names)} pages:", typed)
     for line in re.findall(r"^not run: (.*)", said, re.M):
