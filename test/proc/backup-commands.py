@@ -5,10 +5,10 @@ from harness import check, expect, run, wait_for
 from mqtt import Brokers
 from nodes import skein
 
-FILTERS = {"valve": "devices/valve/cmd", "gate": "$share/gates/gate/set", "lamp": "lamp/set", "hub-17": "cmnd/#",
+FILTERS = {"valve": "devices/valve/cmd", "hub": "devices/+/set", "recorder": "tele/#", "hub-17": "cmnd/#",
            "display": "devices/probe/#", "logger": "devices/probe/#", "worker": "jobs",
-           "siren": "alarms/#", "historian": "lamp/set"}
-DEVICES = "valve", "gate", "lamp", "display", "probe", "siren"
+           "siren": "devices/siren/#", "historian": "devices/valve/cmd"}
+DEVICES = "valve", "hub", "recorder", "display", "probe", "siren"
 
 
 def main():
@@ -20,6 +20,7 @@ def main():
         def connect(name):
             return site.connect(1, name, clean=False, version=4, login=logins.get(name, ()))
 
+        site.call(1, *"DEVICE ADD gate VIA hub".split())
         site.call(1, "DEVICE", "ADD", "heater")
         site.call(1, *"DEVICE ENTITY heater switch COMMAND cmnd/heater SEND on ON SEND off OFF".split())
         for name, text in FILTERS.items():
@@ -27,11 +28,11 @@ def main():
             client.subscribe(text)
             client.goodbye()
         program, probe = connect("program"), connect("probe")
-        for topic in "devices/valve/cmd", "gate/set", "cmnd/heater", "jobs":
+        for topic in "devices/valve/cmd", "devices/gate/set", "cmnd/heater", "jobs":
             program.publish(topic, "old")
-        probe.publish("lamp/set", "old")
+        probe.publish("tele/probe/SENSOR", "old")
         probe.publish("devices/probe/air", "old")
-        site.call(1, *"RULE CREATE fire SERIES FILTER kind=smoke ABOVE 0 PUBLISH alarms/fire".split())
+        site.call(1, *"RULE CREATE fire SERIES FILTER kind=smoke ABOVE 0 PUBLISH devices/siren/fire".split())
         site.call(1, "TS.ADD", "smoke", "*", 1, "LABELS", "kind", "smoke")
         wait_for("the alarm", lambda: site.call(1, "XLEN", "alarms"))
         skein("backup", site.path("night"), "--addr", site.address(1))
@@ -42,11 +43,11 @@ def main():
         site.wait_all_serve()
 
         clients, program = {name: connect(name) for name in FILTERS}, connect("program")
-        for topic in "devices/valve/cmd", "gate/set", "lamp/set", "cmnd/heater", "devices/probe/air", "jobs", "alarms/fire":
+        for topic in "devices/valve/cmd", "devices/gate/set", "tele/probe/SENSOR", "cmnd/heater", "devices/probe/air", "jobs", "devices/siren/fire":
             program.publish(topic, "new")
         expect([name for name, client in clients.items() if client.payloads(1) != ["new"]],
-               ["display", "logger", "worker", "siren", "historian"])
-        check("waited for devices are dropped: 4" in said, said)
+               ["recorder", "display", "logger", "worker", "siren", "historian"])
+        check("waited for devices are dropped: 3" in said, said)
 
 
 run(main)

@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 #include "base/hash.h"
+#include "base/text.h"
 #include "mqtt/topic.h"
-#include "site/broker/state/extension.h"
 #include "site/broker/state/queue.h"
 #include "site/registry/state/entities.h"
-#include "site/series/format/account.h"
+#include "site/registry/state/gateway.h"
 
 // ---- Sets of numbers ----
 
@@ -38,22 +38,15 @@ static uint64_t hash_of(sk_slice topic)
     return sk_hash64(0, topic.data, topic.size);
 }
 
-// Collects the queues of the devices' sessions, and the hashes of their command topics.
-static void survey(const sk_keyspace *keyspace, sk_buffer *queues, sk_buffer *topics)
+static void collect_command_topics(const sk_keyspace *keyspace, sk_buffer *hashes)
 {
     sk_entity entity;
-    sk_mqtt_session session;
     for (sk_slice id = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(RECORD, id), &id, NULL);) {
         for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
-            if (entity.fields[SK_ENTITY_COMMAND].size) add(topics, hash_of(entity.fields[SK_ENTITY_COMMAND]));
+            if (entity.fields[SK_ENTITY_COMMAND].size) add(hashes, hash_of(entity.fields[SK_ENTITY_COMMAND]));
         }
-        if (!sk_mqtt_session_get(keyspace, id, &session)) continue;
-        add(queues, session.number);
-        for (sk_mqtt_scan filter = sk_mqtt_filters_of(keyspace, session.number); sk_mqtt_scan_next(&filter);)
-            add(queues, filter.value.meta);
     }
-    sort(queues);
-    sort(topics);
+    sort(hashes);
 }
 
 static bool is_desired_state(sk_slice topic)
@@ -62,46 +55,58 @@ static bool is_desired_state(sk_slice topic)
            sk_mqtt_matches(sk_slice_text(SK_DEVICE_TOPICS "+/delta"), topic);
 }
 
-// A link shows nothing, since the usual one takes all of a device's topics, also those of its commands.
-static bool is_reading(const sk_keyspace *keyspace, const sk_mqtt_message *message)
-{
-    if (sk_text_begins(message->topic, sk_slice_text(SK_DEVICE_TOPICS))) return true;
-    if (message->topic.size <= SK_DEVICE_TOPIC_MAX &&
-        sk_device_row_count(keyspace, SK_DEVICE_GROUP(FEED, message->topic)))
-        return true;
-    return sk_account_is(message->account, SK_ACCOUNT_DEVICE) &&
-           sk_mqtt_extension_in(NULL)->owns(keyspace, sk_account_name(message->account), true, message->topic);
-}
-
 // The restored alarm is not published again, so a siren would never learn of it.
 static bool is_alarm(const sk_mqtt_message *message)
 {
     return sk_text_begins(message->payload, sk_slice_text("{\"rule\":"));
 }
 
-// Sessions with the same filter share its queue. Those that are no devices get the message in their own.
-static void keep_for_programs(sk_mqtt_change *change, const sk_buffer *queues, uint64_t queue, uint64_t sequence)
+static bool reads_queue(const sk_keyspace *keyspace, uint64_t session, uint64_t queue, uint64_t *options)
+{
+    for (sk_mqtt_scan filter = sk_mqtt_filters_of(keyspace, session); sk_mqtt_scan_next(&filter);) {
+        if (filter.value.meta != queue) continue;
+        *options = sk_mqtt_value_number(&filter.value);
+        return true;
+    }
+    return session == queue;
+}
+
+// The session of the device that owns the topic, or else of its gateway, if that reads the queue. 0: none.
+static uint64_t addressee_of(const sk_keyspace *keyspace, sk_slice topic, uint64_t queue)
+{
+    sk_slice id;
+    sk_device device;
+    sk_mqtt_session session;
+    if (!sk_device_owner_of(topic, false, &id) || !sk_device_is_word(id) || !sk_device_get(keyspace, id, &device))
+        return 0;
+    const sk_slice clients[] = {id, sk_gateway_of(keyspace, id, &device)};
+    for (size_t i = 0; i < sizeof clients / sizeof *clients; i++) {
+        if (clients[i].size && sk_mqtt_session_get(keyspace, clients[i], &session) &&
+            reads_queue(keyspace, session.number, queue, &(uint64_t){0}))
+            return session.number;
+    }
+    return 0;
+}
+
+// Sessions with the same filter share its queue. The others get the message in their own.
+static void keep_for_others(sk_mqtt_change *change, uint64_t addressee, uint64_t queue, uint64_t sequence)
 {
     const sk_keyspace *keyspace = change->keyspace;
-    uint64_t session = 0;
+    uint64_t session = 0, options = 0;
     for (sk_mqtt_scan holder; sk_mqtt_first(&holder, keyspace, SK_MQTT_KEY2(HOLDER, queue, session + 1), 1);) {
         session = holder.number;
-        if (has(queues, session) || holder.value.meta >= sequence ||
-            sk_mqtt_get(keyspace, SK_MQTT_KEY2(LISTED, session, sequence), &(sk_value){0}))
-            continue;
-        for (sk_mqtt_scan filter = sk_mqtt_filters_of(keyspace, session); sk_mqtt_scan_next(&filter);) {
-            if (filter.value.meta != queue) continue;
-            sk_mqtt_list(change, session, sequence, sk_mqtt_value_number(&filter.value));
-            break;
-        }
+        if (session != addressee && holder.value.meta < sequence &&
+            !sk_mqtt_get(keyspace, SK_MQTT_KEY2(LISTED, session, sequence), &(sk_value){0}) &&
+            reads_queue(keyspace, session, queue, &options))
+            sk_mqtt_list(change, session, sequence, options);
     }
 }
 
 uint64_t sk_queued_commands_drop(sk_keyspace *keyspace)
 {
     if (!sk_device_table(keyspace)->count) return 0;
-    sk_buffer queues = {0}, topics = {0};
-    survey(keyspace, &queues, &topics);
+    sk_buffer topics = {0};
+    collect_command_topics(keyspace, &topics);
     uint64_t queue = 0, sequence = 0, dropped = 0;
     sk_value stored;
     sk_mqtt_message message;
@@ -115,14 +120,14 @@ uint64_t sk_queued_commands_drop(sk_keyspace *keyspace)
             !sk_mqtt_message_read(stored.bytes, &message))
             continue;
         if (!is_desired_state(message.topic) && !has(&topics, hash_of(message.topic))) {
-            if (!has(&queues, queue) || is_reading(keyspace, &message) || is_alarm(&message)) continue;
-            keep_for_programs(&change, &queues, queue, sequence);
+            uint64_t addressee = addressee_of(keyspace, message.topic, queue);
+            if (!addressee || is_alarm(&message)) continue;
+            keep_for_others(&change, addressee, queue, sequence);
         }
         sk_mqtt_unlist(&change, queue, sequence);
         dropped++;
     }
     sk_mqtt_change_end(&change);
-    sk_buffer_deinit(&queues);
     sk_buffer_deinit(&topics);
     return dropped;
 }

@@ -1,7 +1,7 @@
 // A backup has the messages that waited in stored sessions. They may have been delivered since, and be days old.
 //
-// A message counts as a command if its topic is a switch's command topic or a twin's desired state. So does any other that
-// waits for a registered device, unless it is known to be a reading or an alarm. Programs keep these others.
+// A message counts as a command if its topic is a switch's command topic or a twin's desired state. So does one that
+// waits for a device, or its gateway, on that device's own topics, unless it is an alarm. Any other may be a reading.
 #ifndef SK_SITE_REGISTRY_STATE_QUEUED_COMMANDS_H
 #define SK_SITE_REGISTRY_STATE_QUEUED_COMMANDS_H
 
