@@ -452,9 +452,10 @@ bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *
                      pause_at(&series, input->lag_ms, pause.to_ms + 1).to_ms > now_ms;
     }
     // A subquery has many windows, and no one length suits them all. So it is awaited until it has left the gap.
+    uint64_t each_ms = selector->expr->range_ms ? (uint64_t)selector->expr->range_ms : span_ms;
     if (selector->extra_reach_ms && pause.to_ms <= now_ms)
         is_awaited |= now_ms < pause.to_ms + span_ms &&
-                      (is_guessed(look, pause.to_ms) || silence.down_ms > span_ms / SK_LOOK_BACK_PARTS);
+                      (is_guessed(look, pause.to_ms) || silence.down_ms > each_ms / SK_LOOK_BACK_PARTS);
     if (is_awaited || is_unmeasured) {
         window.end_ms = pause.from_ms;
         window.back_ms = return_before(look, pause.from_ms, window.back_ms);
