@@ -1,7 +1,5 @@
 #include "promql/rest.h"
 
-#include <math.h>
-
 enum { RECEPTION_WORK = 8 };
 
 // Whether an absence that lasts at `time` concerns the reading. A rule's trial may hide it from `since`, but not from
@@ -25,36 +23,11 @@ static int64_t heard_ms(sk_evaluation *evaluation, int64_t reading_time, int64_t
     return sum_ms;
 }
 
-// The longest silence that a steady flow explains, after a reading that has ended an interval of `interval_ms`.
-static int64_t steady_silence_ms(sk_evaluation *evaluation, int64_t reading_time, int64_t interval_ms)
-{
-    return heard_ms(evaluation, reading_time - interval_ms, reading_time, INT64_MAX) / 2 * 5;
-}
-
 bool sk_meter_is_at_rest(sk_evaluation *evaluation, int64_t reading_time, int64_t interval_ms, int64_t range_ms,
                          int64_t end)
 {
     if (end - reading_time < range_ms) return false;
-    int64_t rest_ms = steady_silence_ms(evaluation, reading_time, interval_ms);
+    int64_t rest_ms = heard_ms(evaluation, reading_time - interval_ms, reading_time, INT64_MAX) / 2 * 5;
     if (rest_ms < range_ms) rest_ms = range_ms;
     return heard_ms(evaluation, reading_time, end, rest_ms) >= rest_ms;
-}
-
-// How much of its time the first step leaves unexplained, at the mean flow of those that follow it.
-static double idle_ms(const sk_window_use *use)
-{
-    double later = use->used - use->first_used;
-    if (!(later > 0)) return 0;
-    double busy_ms = use->first_used / later * (double)(use->until - use->first_until);
-    return fmax((double)(use->first_until - use->since) - busy_ms, 0);
-}
-
-double sk_meter_flow_ms(sk_evaluation *evaluation, const sk_window_use *use, int64_t interval_ms, int64_t range_ms,
-                        int64_t end)
-{
-    int64_t steady_ms = steady_silence_ms(evaluation, use->until, interval_ms);
-    int64_t before_ms = heard_ms(evaluation, use->since, end - range_ms, INT64_MAX);
-    int64_t after_ms = heard_ms(evaluation, use->until, end, INT64_MAX);
-    double ms = (double)(use->until - use->since + (after_ms > steady_ms ? after_ms : 0));
-    return before_ms > steady_ms ? ms - fmin((double)before_ms, idle_ms(use)) : ms;
 }

@@ -14,19 +14,7 @@ typedef struct sk_window_area {
 typedef struct sk_window_use {
     double used;
     int64_t since, until; // the times of the readings
-    double first_used;    // of the step that begins at `since`, if that lies before the window (rest.h)
-    int64_t first_until;
 } sk_window_use;
-
-static inline void sk_window_use_merge(sk_window_use *use, const sk_window_use *later)
-{
-    use->used += later->used;
-    if (later->until > use->until) use->until = later->until;
-    if (later->since >= use->since) return;
-    use->since = later->since;
-    use->first_used = later->first_used;
-    use->first_until = later->first_until;
-}
 
 // With a count of 0 it is empty, and the rest is undefined.
 typedef struct sk_window_summary {

@@ -48,7 +48,9 @@ static inline void merge_fields(sk_window_summary *summary, enum sk_function_cod
                                 const sk_window_summary *later)
 {
     if (sk_sample_walk_is_for_meters(function)) {
-        sk_window_use_merge(&summary->meter, &later->meter);
+        summary->meter.used += later->meter.used;
+        summary->meter.since = earlier(summary->meter.since, later->meter.since);
+        summary->meter.until = later_of(summary->meter.until, later->meter.until);
     } else if (function == SK_FN_MIN_OVER_TIME) {
         if (later->extreme < summary->extreme) summary->extreme = later->extreme;
     } else if (function == SK_FN_MAX_OVER_TIME) {
@@ -103,14 +105,7 @@ bool sk_sample_walk_value(sk_sample_walk *walk, const sk_window_summary *summary
             if (walk->rate_doubt.reason) note_step(walk, &walk->rate_doubt, walk->last.time, walk->reached + 1);
             return !isnan(*out = walk->rate * walk->setup.hold->scale);
         }
-        double ms = (double)(summary->meter.until - summary->meter.since);
-        if (walk->setup.may_rest && walk->last.time == summary->meter.until) { // a zero or a NaN is no silence
-            if (walk->rate_is_coarse || walk->bucket_end > walk->reached - walk->setup.range_ms)
-                note(walk, SK_NOTE_COARSE, walk->last.time, walk->reached + 1);
-            ms = sk_meter_flow_ms(walk->setup.cursor->evaluation, &summary->meter, walk->rate_ms, walk->setup.range_ms,
-                                  walk->reached);
-        }
-        *out = summary->meter.used / (ms / 1000);
+        *out = summary->meter.used / ((double)(summary->meter.until - summary->meter.since) / 1000);
         return true;
     default: break;
     }
@@ -139,8 +134,9 @@ static inline void add(const sk_sample_walk *walk, sk_window_summary *pane, cons
 static inline void add_use(const sk_sample_walk *walk, sk_window_summary *pane, double used, int64_t since,
                            int64_t until)
 {
-    used *= walk->setup.hold->scale;
-    add(walk, pane, &(sk_window_summary){.meter = {used, since, until, used, until}});
+    sk_window_summary part = {0};
+    part.meter = (sk_window_use){used * walk->setup.hold->scale, since, until};
+    add(walk, pane, &part);
 }
 
 // The series had this value for so long, which may be no time at all.
@@ -149,7 +145,7 @@ static inline void add_level(const sk_sample_walk *walk, sk_window_summary *pane
     enum sk_function_code function = walk->setup.function;
     double base = isfinite(value) ? value : 0;
     sk_window_summary part = {0};
-    if (sk_sample_walk_is_for_meters(function)) part.meter = (sk_window_use){.since = INT64_MAX, .until = INT64_MIN};
+    if (sk_sample_walk_is_for_meters(function)) part.meter = (sk_window_use){0, INT64_MAX, INT64_MIN};
     else if (function == SK_FN_MIN_OVER_TIME || function == SK_FN_MAX_OVER_TIME) part.extreme = value;
     else part.area = (sk_window_area){(double)ms, base, value - base};
     add(walk, pane, &part);
@@ -549,8 +545,6 @@ static bool can_run(const sk_sample_walk *walk)
     if (sk_sample_hold_is_lost(walk->setup.hold, last->time) || sk_sample_cursor_cut(walk->setup.cursor, walk->reached))
         return false;
     if (!sk_sample_walk_is_for_meters(walk->setup.function)) return true;
-    if (walk->setup.may_rest && walk->setup.function == SK_FN_RATE && walk->reading_time < walk->reached)
-        return false; // a window may begin within this step, and then needs it by itself
     bool is_long = sk_sample_cursor_ahead(walk->setup.cursor).time - last->time > SK_METER_LONG_STEP_MS;
     if (is_long && is_judged(walk) && !sk_sample_cursor_closes(walk->setup.cursor, walk->setup.cursor->at))
         return false;

@@ -3,7 +3,7 @@
 //     avg_over_time, integrate        weigh each value by the time for which it holds (hold.h), and leave gaps out
 //     min_over_time, max_over_time    also count the value that holds at the window's start
 //     increase, delta                 start from the last reading before the window, and never extrapolate
-//     rate                            divides the increase by the time between the readings that it has used (but see rest.h)
+//     rate                            divides the increase by the time between the readings that it has used
 //
 // A *walk* goes forward through the open series, and adds each stretch of time to a pane's summary (select.c). What a
 // stretch adds does not depend on where the stretches are cut, so the results of adjacent windows add up. A downsampled

@@ -198,10 +198,9 @@ enum function { VALUE, AVG, INTEGRATE, MIN, MAX, INCREASE, RATE, DELTA, SUM, COU
 
 static double true_meter(const plant *self, enum function function, int64_t start, int64_t end)
 {
-    double used = 0, reading = 0, rate = NAN, first_step = 0, rest_ms = 0;
-    int64_t reading_time = -1, since = -1, until = -1, step_ms = 0, last = -1, first = -1;
+    double used = 0, reading = 0, rate = NAN;
+    int64_t reading_time = -1, since = -1, until = -1, step_ms = 0;
     for (const sk_promql_sample *one = self->samples; one < self->samples + self->count && one->time <= end; one++) {
-        last = one->time;
         if (isnan(one->value)) continue;
         if (one->value == 0 && function != DELTA) {
             if (reading == 0) reading_time = one->time;
@@ -214,22 +213,14 @@ static double true_meter(const plant *self, enum function function, int64_t star
         if (reading_time >= 0) rate = step / (double)step_ms * 1000;
         if (one->time > start) {
             used += step;
-            if (since < 0) first = one->time, first_step = step;
             if (since < 0) since = reading_time < 0 ? one->time : reading_time;
             until = one->time;
         }
         reading = one->value;
         reading_time = one->time;
     }
-    if (self->hold_ms == SK_HOLD_CHANGE && until == last && until > since) { // a rest ends at the window's edges
-        if (start - since > step_ms * 5 / 2 && used > first_step) {
-            double began = (double)first - first_step / (used - first_step) * (double)(until - first);
-            rest_ms = fmax(fmin(began, (double)start) - (double)since, 0);
-        }
-        if (end - until > step_ms * 5 / 2) until = end;
-    }
     if (self->hold_ms == SK_HOLD_CHANGE && !isnan(rate) && end - reading_time >= step_ms * 5 / 2) rate = 0;
-    return function != RATE ? used : until > since ? used / ((double)(until - since) - rest_ms) * 1000 : rate;
+    return function != RATE ? used : until > since ? used / (double)(until - since) * 1000 : rate;
 }
 
 static double truth(const plant *self, enum function function, int64_t start_s, int64_t end_s)
