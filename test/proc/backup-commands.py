@@ -7,8 +7,8 @@ from nodes import skein
 
 FILTERS = {"valve": "devices/valve/cmd", "hub": "devices/+/set", "recorder": "tele/#", "hub-17": "cmnd/#",
            "display": "devices/probe/#", "logger": "devices/probe/#", "worker": "jobs",
-           "siren": "devices/siren/#", "historian": "devices/valve/cmd"}
-DEVICES = "valve", "hub", "recorder", "display", "probe", "siren"
+           "siren": "devices/siren/#", "historian": "devices/valve/cmd", "relay": "devices/+/air"}
+DEVICES = "valve", "hub", "recorder", "display", "probe", "siren", "relay"
 
 
 def main():
@@ -21,6 +21,7 @@ def main():
             return site.connect(1, name, clean=False, version=4, login=logins.get(name, ()))
 
         site.call(1, *"DEVICE ADD gate VIA hub".split())
+        site.call(1, *"DEVICE SET probe VIA relay".split())
         site.call(1, "DEVICE", "ADD", "heater")
         site.call(1, *"DEVICE ENTITY heater switch COMMAND cmnd/heater SEND on ON SEND off OFF".split())
         for name, text in FILTERS.items():
@@ -46,7 +47,7 @@ def main():
         for topic in "devices/valve/cmd", "devices/gate/set", "tele/probe/SENSOR", "cmnd/heater", "devices/probe/air", "jobs", "devices/siren/fire":
             program.publish(topic, "new")
         expect([name for name, client in clients.items() if client.payloads(1) != ["new"]],
-               ["recorder", "display", "logger", "worker", "siren", "historian"])
+               ["recorder", "display", "logger", "worker", "siren", "historian", "relay"])
         check("waited for devices are dropped: 3" in said, said)
 
 

@@ -72,12 +72,14 @@ static bool reads_queue(const sk_keyspace *keyspace, uint64_t session, uint64_t 
 }
 
 // The session of the device that owns the topic, or else of its gateway, if that reads the queue. 0: none.
-static uint64_t addressee_of(const sk_keyspace *keyspace, sk_slice topic, uint64_t queue)
+// What the device has published itself is a reading, which its gateway may have to pass on.
+static uint64_t addressee_of(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t queue)
 {
     sk_slice id;
     sk_device device;
     sk_mqtt_session session;
-    if (!sk_device_owner_of(topic, false, &id) || !sk_device_is_word(id) || !sk_device_get(keyspace, id, &device))
+    if (!sk_device_owner_of(message->topic, false, &id) || !sk_device_is_word(id) ||
+        message->publisher == sk_mqtt_publisher(id) || !sk_device_get(keyspace, id, &device))
         return 0;
     const sk_slice clients[] = {id, sk_gateway_of(keyspace, id, &device)};
     for (size_t i = 0; i < sizeof clients / sizeof *clients; i++) {
@@ -120,7 +122,7 @@ uint64_t sk_queued_commands_drop(sk_keyspace *keyspace)
             !sk_mqtt_message_read(stored.bytes, &message))
             continue;
         if (!is_desired_state(message.topic) && !has(&topics, hash_of(message.topic))) {
-            uint64_t addressee = addressee_of(keyspace, message.topic, queue);
+            uint64_t addressee = addressee_of(keyspace, &message, queue);
             if (!addressee || is_alarm(&message)) continue;
             keep_for_others(&change, addressee, queue, sequence);
         }

@@ -1,7 +1,8 @@
 // A backup has the messages that waited in stored sessions. They may have been delivered since, and be days old.
 //
 // A message counts as a command if its topic is a switch's command topic or a twin's desired state. So does one that
-// waits for a device, or its gateway, on that device's own topics, unless it is an alarm. Any other may be a reading.
+// waits for a device, or its gateway, on that device's own topics, unless it is an alarm or the device has published
+// it. Any other may be a reading.
 #ifndef SK_SITE_REGISTRY_STATE_QUEUED_COMMANDS_H
 #define SK_SITE_REGISTRY_STATE_QUEUED_COMMANDS_H
 
