@@ -15,6 +15,13 @@ static inline bool sk_text_begins(sk_slice text, sk_slice prefix)
     return text.size >= prefix.size && (!prefix.size || !memcmp(text.data, prefix.data, prefix.size));
 }
 
+// Something must stand before the suffix.
+static inline bool sk_text_has_suffix(sk_slice text, const char *suffix)
+{
+    size_t size = strlen(suffix);
+    return text.size > size && !memcmp(text.data + text.size - size, suffix, size);
+}
+
 // These take `start`, or one of `bytes`, off `text` if it begins so.
 static inline bool sk_text_take(sk_slice *text, const char *start)
 {

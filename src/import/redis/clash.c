@@ -1,8 +1,6 @@
 #include "import/redis/clash.h"
 
-#include <stdlib.h>
-
-#include "base/hash.h"
+#include "base/name_set.h"
 #include "import/redis/compare.h"
 #include "import/redis/series.h"
 
@@ -13,17 +11,6 @@ typedef struct clash_search {
     sk_import_position position;
     bool has_begun;
 } clash_search;
-
-static int compare_hashes(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
-
-static uint64_t hash_of(const sk_dumped_key *key)
-{
-    return sk_hash64(0, key->name.data, key->name.size);
-}
 
 // The source's next keys, and Skein's of the same names. False: the database is at its end.
 static bool next_batch(clash_search *search)
@@ -51,23 +38,22 @@ static bool is_equal(const clash_search *search, size_t at)
 bool sk_import_clashes(sk_import_source *source, sk_server *skein)
 {
     clash_search search = {source, skein, .has_begun = false};
-    sk_buffer imported = {0}; // hashes of the names
+    sk_name_set imported = {0};
     unsigned long wanted = source->wanted;
     bool clashes = false;
     for (source->wanted = 0; next_batch(&search);) {
         for (size_t i = 0; i < search.batch.count; i++) {
             if (search.copies.keys[i].payload.size && is_equal(&search, i))
-                sk_buffer_append(&imported, &(uint64_t){hash_of(&search.batch.keys[i])}, sizeof(uint64_t));
+                sk_name_set_add(&imported, search.batch.keys[i].name);
         }
     }
     source->wanted = wanted;
-    size_t count = source->server.code || skein->code ? 0 : imported.size / sizeof(uint64_t);
-    if (count) qsort(imported.data, count, sizeof(uint64_t), compare_hashes);
+    size_t count = source->server.code || skein->code ? 0 : sk_name_set_count(&imported);
+    sk_name_set_sort(&imported);
     while (count && !clashes && next_batch(&search)) {
         for (size_t i = 0; !clashes && i < search.batch.count; i++) {
             const sk_dumped_key *key = &search.batch.keys[i];
-            clashes = key->payload.size && !is_equal(&search, i) &&
-                      bsearch(&(uint64_t){hash_of(key)}, imported.data, count, sizeof(uint64_t), compare_hashes);
+            clashes = key->payload.size && !is_equal(&search, i) && sk_name_set_has(&imported, key->name);
             if (clashes)
                 sk_migrate_complain("import", key->name,
                                     "would replace the key that came from database 0, so nothing is copied. Leave out "
@@ -76,6 +62,6 @@ bool sk_import_clashes(sk_import_source *source, sk_server *skein)
     }
     sk_arena_deinit(&search.batch.arena);
     sk_arena_deinit(&search.copies.arena);
-    sk_buffer_deinit(&imported);
+    sk_name_set_deinit(&imported);
     return clashes;
 }

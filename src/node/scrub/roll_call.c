@@ -1,9 +1,7 @@
 #include "node/scrub/roll_call.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include "base/assert.h"
-#include "base/hash.h"
 #include "node/engine/snapshot_job.h"
 #include "node/history/history.h"
 #include "store/snapshot_format.h"
@@ -15,29 +13,6 @@ enum { CALLS_A_CHANGE = 2 };
 static const char *const folders[] = {"", "wal", "snap", SK_HISTORY_FOLDER};
 enum { FOLDER_OF_LOG = 1, FOLDERS = sizeof folders / sizeof *folders };
 
-// ---- Sets of names ----
-
-static int compare(const void *left, const void *right)
-{
-    return memcmp(left, right, sizeof(uint64_t));
-}
-
-static void add_name(sk_buffer *set, const char *name)
-{
-    sk_buffer_append(set, &(uint64_t){sk_hash64(0, name, strlen(name))}, sizeof(uint64_t));
-}
-
-static void sort_names(sk_buffer *set)
-{
-    if (set->size) qsort(set->data, set->size / sizeof(uint64_t), sizeof(uint64_t), compare);
-}
-
-static bool has_name(const sk_buffer *sorted, const char *name)
-{
-    uint64_t hash = sk_hash64(0, name, strlen(name));
-    return sorted->size && bsearch(&hash, sorted->data, sorted->size / sizeof hash, sizeof hash, compare);
-}
-
 static bool is_shorter(sk_node_host *host, const char *name, uint64_t size)
 {
     return size && host->ops->file_size && host->ops->file_size(host, name) < size;
@@ -47,9 +22,9 @@ static bool is_shorter(sk_node_host *host, const char *name, uint64_t size)
 static bool is_gone(void *context, const char *name, uint64_t size_min)
 {
     sk_roll_call *roll = context;
-    if (roll->phase == SK_ROLL_IDLE) add_name(&roll->expected, name);
-    if (roll->phase != SK_ROLL_LISTED || !has_name(&roll->expected, name)) return false;
-    bool is_there = has_name(&roll->listed, name);
+    if (roll->phase == SK_ROLL_IDLE) sk_name_set_add(&roll->expected, sk_slice_text(name));
+    if (roll->phase != SK_ROLL_LISTED || !sk_name_set_has(&roll->expected, sk_slice_text(name))) return false;
+    bool is_there = sk_name_set_has(&roll->listed, sk_slice_text(name));
     if (is_there && !is_shorter(roll->engines->env->host, name, size_min)) return false;
     sk_log(roll->engines->env->sink, SK_LOG_ERROR, "msg=\"a file that this node needs has been %s\" file=%s",
            is_there ? "cut short" : "deleted", name);
@@ -147,7 +122,7 @@ static void take_listing(sk_roll_call *roll)
     for (size_t at = 0; at < roll->listing.size; at += strlen(names + at) + 1) {
         char name[SK_DISK_NAME_MAX];
         if (snprintf(name, sizeof name, "%s%s%s", folder, *folder ? "/" : "", names + at) < (int)sizeof name)
-            add_name(&roll->listed, name);
+            sk_name_set_add(&roll->listed, sk_slice_text(name));
     }
 }
 
@@ -174,8 +149,8 @@ static void on_step(sk_disk_request *request)
 static void forget_names(sk_roll_call *roll)
 {
     sk_buffer_deinit(&roll->listing);
-    sk_buffer_deinit(&roll->expected);
-    sk_buffer_deinit(&roll->listed);
+    sk_name_set_deinit(&roll->expected);
+    sk_name_set_deinit(&roll->listed);
 }
 
 static void begin_call(sk_roll_call *roll)
@@ -190,8 +165,8 @@ static void begin_call(sk_roll_call *roll)
 
 static void end_call(sk_roll_call *roll)
 {
-    sort_names(&roll->expected);
-    sort_names(&roll->listed);
+    sk_name_set_sort(&roll->expected);
+    sk_name_set_sort(&roll->listed);
     if (!roll->engines->env->stopping) call_all(roll);
     forget_names(roll);
     roll->calls_due--;

@@ -8,6 +8,7 @@
 #ifndef SK_NODE_SCRUB_ROLL_CALL_H
 #define SK_NODE_SCRUB_ROLL_CALL_H
 
+#include "base/name_set.h"
 #include "node/engine/engine.h"
 
 typedef struct sk_roll_call {
@@ -20,9 +21,9 @@ typedef struct sk_roll_call {
     size_t folder; // the index of the folder being listed
     sk_disk_request request;
     sk_buffer listing;
-    sk_buffer expected, listed; // hashes of names
-    sk_replacement file;        // `identity` or `boot`
-    uint64_t gone;              // how many files were found gone since the start
+    sk_name_set expected, listed;
+    sk_replacement file; // `identity` or `boot`
+    uint64_t gone;       // how many files were found gone since the start
 } sk_roll_call;
 
 void sk_roll_call_turn(sk_roll_call *roll); // not while the log renames a segment

@@ -38,12 +38,6 @@ static const struct gen1_value {
     {"/status", "thermostats"},
 };
 
-static bool ends_with(sk_slice text, const char *suffix)
-{
-    return text.size > strlen(suffix) &&
-           sk_slice_equal(sk_text_after(text, text.size - strlen(suffix)), sk_slice_text(suffix));
-}
-
 static sk_slice member(sk_slice object, const char *name)
 {
     return sk_json_member(object, sk_slice_text(name));
@@ -51,7 +45,7 @@ static sk_slice member(sk_slice object, const char *name)
 
 bool sk_shelly_is_rpc_topic(sk_slice topic)
 {
-    return ends_with(topic, RPC_SUFFIX);
+    return sk_text_has_suffix(topic, RPC_SUFFIX);
 }
 
 // A script may publish on these topics too. Only the firmware's own status has `sys`, or in the first generation `mac`.
@@ -62,9 +56,9 @@ void sk_shelly_status_init(sk_shelly_status *status, sk_slice topic, sk_slice js
         sk_slice_equal(member(json, "method"), sk_slice_text("\"NotifyFullStatus\""))) {
         json = member(json, "params");
         topic.size -= strlen(RPC_SUFFIX);
-    } else if (ends_with(topic, ANSWER_SUFFIX) && sk_json_type_of(member(json, "sys")) == SK_JSON_OBJECT) {
+    } else if (sk_text_has_suffix(topic, ANSWER_SUFFIX) && sk_json_type_of(member(json, "sys")) == SK_JSON_OBJECT) {
         topic.size -= strlen(ANSWER_SUFFIX);
-    } else if (ends_with(topic, GEN1_SUFFIX) && sk_text_begins(topic, sk_slice_text("shellies/")) &&
+    } else if (sk_text_has_suffix(topic, GEN1_SUFFIX) && sk_text_begins(topic, sk_slice_text("shellies/")) &&
                member(json, "mac").size) {
         status->is_gen1 = true;
         topic.size -= strlen(GEN1_SUFFIX);

@@ -14,13 +14,6 @@ enum { TOPICS_MAX = 1024, JUDGED_A_TURN = 16, MAC_SIZE = 12 };
 
 static const sk_ns patience = 60 * SK_S, patience_at_goodbye = 5 * SK_S;
 
-// The rows lie among the notes, behind those of wills.c.
-enum roll_row_kind {
-    ROW_CALL = 3, // publisher         a roll_call, and the client id
-    ROW_TOPIC,    // publisher, topic
-    ROW_DUE,      // time, publisher   the time is also its number
-};
-
 typedef struct roll_call {
     uint64_t began_ms; // by the space's clock
     sk_ns heard, due;  // 0: it has announced nothing
@@ -33,7 +26,7 @@ typedef struct roll_row_key {
     uint8_t bytes[1 + 8 + SK_DEVICE_TOPIC_MAX];
 } roll_row_key;
 
-static sk_slice key_of(roll_row_key *out, enum roll_row_kind kind, uint64_t number, sk_slice rest)
+static sk_slice key_of(roll_row_key *out, enum sk_device_note kind, uint64_t number, sk_slice rest)
 {
     number = htobe64(number);
     out->bytes[0] = (uint8_t)kind;
@@ -48,7 +41,7 @@ static const sk_mqtt_connection *load(const sk_devices *devices, uint64_t publis
     roll_row_key key;
     sk_value row;
     *out = (roll_call){0};
-    if (!sk_tree_get(&devices->notes, key_of(&key, ROW_CALL, publisher, (sk_slice){0}), &row)) return NULL;
+    if (!sk_tree_get(&devices->notes, key_of(&key, SK_DEVICE_NOTE_CALL, publisher, (sk_slice){0}), &row)) return NULL;
     memcpy(out, row.bytes.data, sizeof *out);
     return sk_mqtt_find(devices->broker, sk_text_after(row.bytes, sizeof *out));
 }
@@ -57,8 +50,8 @@ static void set_due(sk_devices *devices, uint64_t publisher, roll_call *call, sk
 {
     roll_row_key key;
     sk_slice whose = sk_slice_make(&publisher, sizeof publisher);
-    if (call->due) sk_tree_remove(&devices->notes, key_of(&key, ROW_DUE, call->due, whose));
-    if (due) sk_tree_put(&devices->notes, key_of(&key, ROW_DUE, due, whose), (sk_value){.meta = due});
+    if (call->due) sk_tree_remove(&devices->notes, key_of(&key, SK_DEVICE_NOTE_CALL_DUE, call->due, whose));
+    if (due) sk_tree_put(&devices->notes, key_of(&key, SK_DEVICE_NOTE_CALL_DUE, due, whose), (sk_value){.meta = due});
     call->due = due;
 }
 
@@ -68,7 +61,7 @@ static void keep(sk_devices *devices, const sk_mqtt_connection *connection, cons
     sk_buffer bytes = {0};
     sk_buffer_append(&bytes, call, sizeof *call);
     sk_buffer_append_slice(&bytes, connection->id);
-    sk_tree_put(&devices->notes, key_of(&key, ROW_CALL, connection->publisher, (sk_slice){0}),
+    sk_tree_put(&devices->notes, key_of(&key, SK_DEVICE_NOTE_CALL, connection->publisher, (sk_slice){0}),
                 (sk_value){.bytes = sk_buffer_slice(&bytes)});
     sk_buffer_deinit(&bytes);
 }
@@ -77,7 +70,7 @@ static void keep(sk_devices *devices, const sk_mqtt_connection *connection, cons
 static sk_slice topic_at(const sk_devices *devices, uint64_t publisher, uint64_t index)
 {
     roll_row_key key;
-    sk_slice prefix = key_of(&key, ROW_TOPIC, publisher, (sk_slice){0}), found = prefix;
+    sk_slice prefix = key_of(&key, SK_DEVICE_NOTE_CALL_TOPIC, publisher, (sk_slice){0}), found = prefix;
     (void)sk_tree_at(&devices->notes, sk_tree_rank(&devices->notes, prefix) + index, &found, &(sk_value){0});
     return sk_text_after(found, prefix.size);
 }
@@ -89,8 +82,9 @@ static void forget(sk_devices *devices, uint64_t publisher)
     (void)load(devices, publisher, &call);
     set_due(devices, publisher, &call, 0);
     for (; call.topics; call.topics--)
-        sk_tree_remove(&devices->notes, key_of(&key, ROW_TOPIC, publisher, topic_at(devices, publisher, 0)));
-    sk_tree_remove(&devices->notes, key_of(&key, ROW_CALL, publisher, (sk_slice){0}));
+        sk_tree_remove(&devices->notes,
+                       key_of(&key, SK_DEVICE_NOTE_CALL_TOPIC, publisher, topic_at(devices, publisher, 0)));
+    sk_tree_remove(&devices->notes, key_of(&key, SK_DEVICE_NOTE_CALL, publisher, (sk_slice){0}));
 }
 
 // ---- Judging ----
@@ -123,7 +117,7 @@ static bool was_called(const sk_devices *devices, uint64_t publisher, sk_slice t
 {
     roll_row_key key;
     return topic.size > SK_DEVICE_TOPIC_MAX ||
-           sk_tree_get(&devices->notes, key_of(&key, ROW_TOPIC, publisher, topic), &(sk_value){0});
+           sk_tree_get(&devices->notes, key_of(&key, SK_DEVICE_NOTE_CALL_TOPIC, publisher, topic), &(sk_value){0});
 }
 
 static void judge(sk_devices *devices, const sk_mqtt_connection *connection, const roll_call *call)
@@ -177,8 +171,8 @@ void sk_roll_call_hear(sk_devices *devices, const sk_mqtt_message *message)
         forget(devices, message->publisher);
         return;
     }
-    call.topics +=
-        sk_tree_put(&devices->notes, key_of(&key, ROW_TOPIC, message->publisher, message->topic), (sk_value){0});
+    call.topics += sk_tree_put(
+        &devices->notes, key_of(&key, SK_DEVICE_NOTE_CALL_TOPIC, message->publisher, message->topic), (sk_value){0});
     call.heard = now;
     set_due(devices, message->publisher, &call, now + patience + 2 * SK_S * connection->keep_alive_s);
     keep(devices, connection, &call);
@@ -198,7 +192,7 @@ void sk_roll_call_close(sk_devices *devices, const sk_mqtt_connection *connectio
 
 static sk_ns first_due(const sk_devices *devices, uint64_t *publisher)
 {
-    const uint8_t kind = ROW_DUE;
+    const uint8_t kind = SK_DEVICE_NOTE_CALL_DUE;
     sk_slice key;
     sk_value row;
     if (!sk_tree_at(&devices->notes, sk_tree_rank(&devices->notes, sk_slice_make(&kind, 1)), &key, &row) ||

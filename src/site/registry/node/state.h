@@ -9,6 +9,16 @@
 
 enum { SK_DEVICES_UNDER_WAY = 64 };
 
+// The rows of wills.c and roll_calls.c in `notes` begin with one of these bytes, with which no id begins.
+enum sk_device_note {
+    SK_DEVICE_NOTE_WILL_BY_CLIENT, // client id: the will's topic. Its number is 1 if the will names a device
+    SK_DEVICE_NOTE_WILL_BY_DEVICE, // id, 0, topic, 0, client id: the topic. Only for such a will
+    SK_DEVICE_NOTE_WILL_BY_TOPIC,  // topic, 0, client id
+    SK_DEVICE_NOTE_CALL,           // publisher: a roll call, and the client id
+    SK_DEVICE_NOTE_CALL_TOPIC,     // publisher, topic
+    SK_DEVICE_NOTE_CALL_DUE,       // time, publisher. The time is also its number
+};
+
 // See kept.h.
 typedef struct sk_kept_logins {
     sk_tree rows;           // id -> fields, from the file as it was at the start,
@@ -30,7 +40,7 @@ typedef struct sk_devices {
     uint64_t attachment; // of the broker, to which all below belongs
 
     sk_tree_garbage garbage;
-    sk_tree notes;    // id -> what presence.c remembers, with its last sign of life in `meta`; and wills.c's rows
+    sk_tree notes;    // id -> what presence.c remembers, with its last sign of life in `meta`; and sk_device_note
     sk_tree due;      // time, id: when to look at it again
     sk_tree gateways; // state topic -> a gateway that is connected here
     bool scanning;    // for devices that had EVERY when this attachment began, or the level was raised,

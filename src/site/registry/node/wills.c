@@ -7,14 +7,6 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/entities.h"
 
-// The rows lie among the notes, behind a byte with which no id begins. The first two have the will's topic as their
-// value.
-enum row_kind {
-    BY_CLIENT, // client id. Its number is 1 if the will names a device
-    BY_DEVICE, // id, 0, topic, 0, client id. Only for such a will
-    BY_TOPIC,  // topic, 0, client id
-};
-
 // Empty: it names none. Other words, such as "status", are also those of programs that only bring a device's readings.
 static sk_slice id_in(sk_slice topic)
 {
@@ -23,7 +15,7 @@ static sk_slice id_in(sk_slice topic)
     return sk_text_is_among(last, "online LWT") && sk_device_is_word(id) ? id : (sk_slice){0};
 }
 
-static sk_slice key_of(sk_buffer *out, enum row_kind kind, sk_slice name)
+static sk_slice key_of(sk_buffer *out, enum sk_device_note kind, sk_slice name)
 {
     sk_buffer_clear(out);
     sk_buffer_append_byte(out, (uint8_t)kind);
@@ -34,7 +26,7 @@ static sk_slice key_of(sk_buffer *out, enum row_kind kind, sk_slice name)
 
 static sk_slice device_key_of(sk_buffer *out, sk_slice topic, sk_slice client)
 {
-    key_of(out, BY_DEVICE, id_in(topic));
+    key_of(out, SK_DEVICE_NOTE_WILL_BY_DEVICE, id_in(topic));
     sk_buffer_append_slice(out, topic);
     sk_buffer_append_byte(out, 0);
     sk_buffer_append_slice(out, client);
@@ -43,7 +35,7 @@ static sk_slice device_key_of(sk_buffer *out, sk_slice topic, sk_slice client)
 
 static sk_slice topic_key_of(sk_buffer *out, sk_slice topic, sk_slice client)
 {
-    key_of(out, BY_TOPIC, topic);
+    key_of(out, SK_DEVICE_NOTE_WILL_BY_TOPIC, topic);
     sk_buffer_append_slice(out, client);
     return sk_buffer_slice(out);
 }
@@ -66,7 +58,8 @@ void sk_wills_add(sk_devices *devices, const sk_mqtt_connection *connection)
     sk_slice id = id_in(topic);
     bool names = id.size && !sk_slice_equal(id, connection->id) && !sk_device_owner_of(topic, true, &(sk_slice){0});
     sk_buffer key = {0};
-    sk_tree_put(&devices->notes, key_of(&key, BY_CLIENT, connection->id), (sk_value){.bytes = topic, .meta = names});
+    sk_tree_put(&devices->notes, key_of(&key, SK_DEVICE_NOTE_WILL_BY_CLIENT, connection->id),
+                (sk_value){.bytes = topic, .meta = names});
     sk_tree_put(&devices->notes, topic_key_of(&key, topic, connection->id), (sk_value){0});
     if (names) sk_tree_put(&devices->notes, device_key_of(&key, topic, connection->id), (sk_value){.bytes = topic});
     sk_buffer_deinit(&key);
@@ -76,7 +69,7 @@ void sk_wills_remove(sk_devices *devices, const sk_mqtt_connection *connection)
 {
     sk_buffer key = {0}, topic = {0};
     sk_value will;
-    if (sk_tree_get(&devices->notes, key_of(&key, BY_CLIENT, connection->id), &will)) {
+    if (sk_tree_get(&devices->notes, key_of(&key, SK_DEVICE_NOTE_WILL_BY_CLIENT, connection->id), &will)) {
         sk_buffer_set(&topic, will.bytes);
         sk_tree_remove(&devices->notes, sk_buffer_slice(&key));
         sk_tree_remove(&devices->notes, device_key_of(&key, sk_buffer_slice(&topic), connection->id));
@@ -115,7 +108,8 @@ bool sk_will_counts(const sk_devices *devices, const sk_mqtt_connection *connect
 {
     sk_buffer key = {0};
     sk_value will;
-    bool has_one = sk_tree_get(&devices->notes, key_of(&key, BY_CLIENT, connection->id), &will) && will.meta;
+    bool has_one =
+        sk_tree_get(&devices->notes, key_of(&key, SK_DEVICE_NOTE_WILL_BY_CLIENT, connection->id), &will) && will.meta;
     sk_buffer_deinit(&key);
     if (has_one) sk_buffer_set(id, id_in(will.bytes));
     return has_one && counts(devices->broker, will.bytes);
@@ -127,7 +121,7 @@ const sk_mqtt_connection *sk_wills_find(const sk_devices *devices, sk_slice id, 
     sk_buffer from = {0};
     sk_slice key;
     sk_value will;
-    size_t id_end = key_of(&from, BY_DEVICE, id).size;
+    size_t id_end = key_of(&from, SK_DEVICE_NOTE_WILL_BY_DEVICE, id).size;
     *is_named = false;
     while (!found && sk_tree_at(&devices->notes, sk_tree_rank(&devices->notes, sk_buffer_slice(&from)), &key, &will) &&
            sk_text_begins(key, sk_buffer_part(&from, 0, id_end))) {
@@ -156,7 +150,7 @@ bool sk_wills_speak_for(const sk_devices *devices, sk_slice id)
     sk_device device;
     if (!sk_device_get(devices->broker->keyspace, id, &device)) return false;
     sk_buffer from = {0};
-    sk_slice start = key_of(&from, BY_TOPIC, device.fields[SK_DEVICE_WATCHED]), key;
+    sk_slice start = key_of(&from, SK_DEVICE_NOTE_WILL_BY_TOPIC, device.fields[SK_DEVICE_WATCHED]), key;
     const sk_mqtt_connection *connection = NULL;
     if (sk_tree_at(&devices->notes, sk_tree_rank(&devices->notes, start), &key, &(sk_value){0}) &&
         sk_text_begins(key, start))

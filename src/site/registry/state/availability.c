@@ -267,9 +267,7 @@ bool sk_availability_find_speaker(const sk_keyspace *keyspace, sk_slice topic, s
     static const char homie[] = "/$state";
     sk_value row;
     sk_device device;
-    if (topic.size > strlen(homie) &&
-        sk_slice_equal(sk_text_after(topic, topic.size - strlen(homie)), sk_slice_text(homie)) &&
-        sk_device_row_get(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), &row)) {
+    if (sk_text_has_suffix(topic, homie) && sk_device_row_get(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), &row)) {
         *id = row.bytes;
         return true;
     }

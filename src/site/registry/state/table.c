@@ -266,9 +266,7 @@ bool sk_adoption_reads(const sk_keyspace *keyspace, sk_slice topic, sk_slice res
 // That list matters only to rules' wishes (zigbee_groups.h), of which there are none below level 6.
 static bool lists_groups(const sk_keyspace *keyspace, sk_slice topic)
 {
-    sk_slice end = sk_slice_text("/bridge/groups");
-    return topic.size > end.size && sk_slice_equal(sk_text_after(topic, topic.size - end.size), end) &&
-           sk_device_row_count(keyspace, SK_DEVICE_ROWS(WISHED));
+    return sk_text_has_suffix(topic, "/bridge/groups") && sk_device_row_count(keyspace, SK_DEVICE_ROWS(WISHED));
 }
 
 bool sk_devices_want(const sk_keyspace *keyspace, sk_slice topic)

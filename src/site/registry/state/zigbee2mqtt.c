@@ -106,14 +106,9 @@ bool sk_zigbee_is_saved(sk_slice payload)
 
 // ---- A device's gateway ----
 
-static bool ends_with(sk_slice topic, const char *suffix)
-{
-    return topic.size > strlen(suffix) && is(sk_text_after(topic, topic.size - strlen(suffix)), suffix);
-}
-
 static bool has_state_suffix(sk_slice topic)
 {
-    return ends_with(topic, STATE_TOPIC);
+    return sk_text_has_suffix(topic, STATE_TOPIC);
 }
 
 bool sk_zigbee_is_state_topic(const sk_keyspace *keyspace, sk_slice topic)
@@ -168,7 +163,8 @@ bool sk_zigbee_changes_list(const sk_keyspace *keyspace, const sk_mqtt_message *
 {
     sk_slice topic = message->topic;
     sk_mqtt_retained old;
-    return message->retain && (ends_with(topic, "/bridge/devices") || ends_with(topic, "/bridge/groups")) &&
+    return message->retain &&
+           (sk_text_has_suffix(topic, "/bridge/devices") || sk_text_has_suffix(topic, "/bridge/groups")) &&
            sk_mqtt_retained_get(keyspace, NULL, topic, &old) && !sk_slice_equal(old.message.payload, message->payload);
 }
 

@@ -27,11 +27,6 @@ static bool is_a(sk_slice json, enum sk_json_type type)
     return sk_json_type_of(json) == type;
 }
 
-static bool ends_with(sk_slice text, const char *end)
-{
-    return text.size > strlen(end) && sk_slice_equal(sk_text_after(text, text.size - strlen(end)), sk_slice_text(end));
-}
-
 // Returns an empty slice if the payload is not a list.
 static sk_slice read_list(sk_slice payload, uint64_t *work)
 {
@@ -86,7 +81,7 @@ static void identify_member(const sk_keyspace *keyspace, sk_slice member, sk_buf
 static bool is_load(const sk_entity *entity)
 {
     return sk_text_is_among(entity->fields[SK_ENTITY_COMPONENT], "switch light cover") &&
-           ends_with(entity->fields[SK_ENTITY_COMMAND], SET);
+           sk_text_has_suffix(entity->fields[SK_ENTITY_COMMAND], SET);
 }
 
 // The end of the command topic of one gang. Only the list of devices tells an endpoint's name.
@@ -122,7 +117,7 @@ static sk_slice topic_of_load(const sk_keyspace *keyspace, sk_slice id, sk_slice
     spell_gang(keyspace, id, member, &gang, work);
     topic = (sk_slice){0};
     for (sk_slice key = {0}; gang.size && sk_entity_after(keyspace, id, &key, &entity);) {
-        if (is_load(&entity) && ends_with(entity.fields[SK_ENTITY_COMMAND], (const char *)gang.data))
+        if (is_load(&entity) && sk_text_has_suffix(entity.fields[SK_ENTITY_COMMAND], (const char *)gang.data))
             topic = entity.fields[SK_ENTITY_COMMAND];
     }
     sk_buffer_deinit(&gang);
@@ -328,7 +323,7 @@ static bool would_inherit(const sk_keyspace *keyspace, sk_slice id, sk_slice gro
 void sk_zigbee_groups_hear(sk_mqtt_change *change, const sk_mqtt_message *message)
 {
     sk_keyspace *keyspace = change->keyspace;
-    if (!ends_with(message->topic, GROUPS) || message->payload.size > LIST_SIZE_MAX) return;
+    if (!sk_text_has_suffix(message->topic, GROUPS) || message->payload.size > LIST_SIZE_MAX) return;
     sk_slice base = sk_slice_make(message->topic.data, message->topic.size - strlen(GROUPS));
     sk_buffer announced = {0}, id = {0};
     uint64_t work = 0;

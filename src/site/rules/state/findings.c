@@ -1,7 +1,6 @@
 #include "site/rules/state/findings.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include "base/hash.h"
 #include "base/words.h"
 #include "promql/labels.h"
@@ -15,12 +14,6 @@ enum { HASH_TEXT_SIZE = 20 };
 static uint64_t hash_of(sk_slice name)
 {
     return sk_hash64(0, name.data, name.size);
-}
-
-static int compare_hashes(const void *one, const void *other)
-{
-    uint64_t a = *(const uint64_t *)one, b = *(const uint64_t *)other;
-    return (a > b) - (a < b);
 }
 
 // Devices choose labels, so what is stored of them is bounded. A hash tells long names apart.
@@ -46,30 +39,6 @@ enum sk_rule_row_kind sk_finding_row(enum sk_finding_kind kind)
 static sk_rule_row row_of(const sk_findings *findings, enum sk_finding_kind kind, sk_slice name)
 {
     return (sk_rule_row){.kind = sk_finding_row(kind), .id = findings->rule, .name = name};
-}
-
-// ---- Sets of names ----
-
-static size_t count_of(const sk_buffer *hashes)
-{
-    return hashes->size / sizeof(uint64_t);
-}
-
-static void note_name(sk_buffer *hashes, sk_slice name)
-{
-    uint64_t hash = hash_of(name);
-    sk_buffer_append(hashes, &hash, sizeof hash);
-}
-
-static void sort(sk_buffer *hashes)
-{
-    if (hashes->size) qsort(hashes->data, count_of(hashes), sizeof(uint64_t), compare_hashes);
-}
-
-static bool has_name(const sk_buffer *sorted, sk_slice name)
-{
-    uint64_t hash = hash_of(name);
-    return sorted->size && bsearch(&hash, sorted->data, count_of(sorted), sizeof hash, compare_hashes);
 }
 
 // ---- Collecting ----
@@ -128,14 +97,14 @@ bool sk_findings_add(sk_findings *findings, const sk_keyspace *keyspace, const s
     sk_rule_row row = row_of(findings, finding->kind, finding->name), group = {.kind = row.kind, .id = row.id};
     bool had = sk_rule_row_exists(keyspace, &row);
     if (!finding->holds) {
-        if (had && finding->kind == SK_FOUND_UNKNOWN) note_name(&findings->known, finding->name);
+        if (had && finding->kind == SK_FOUND_UNKNOWN) sk_name_set_add(&findings->known, finding->name);
         return true;
     }
     // One that has its row is noted even beyond the bound, or it would seem to have ended.
-    bool fits = count_of(&findings->holding[finding->kind]) < SK_FINDINGS_MAX;
+    bool fits = sk_name_set_count(&findings->holding[finding->kind]) < SK_FINDINGS_MAX;
     bool begins = !had && sk_findings_have_room(keyspace, finding->name,
                                                 sk_rule_row_count(keyspace, &group) + findings->begun[finding->kind]);
-    if (fits || had || begins) note_name(&findings->holding[finding->kind], finding->name);
+    if (fits || had || begins) sk_name_set_add(&findings->holding[finding->kind], finding->name);
     if (had) {
         sk_findings_refresh(findings, keyspace, finding);
     } else if (begins) {
@@ -149,7 +118,7 @@ bool sk_findings_keep(sk_findings *findings, const sk_keyspace *keyspace, enum s
 {
     sk_rule_row row = row_of(findings, kind, name);
     bool had = sk_rule_row_exists(keyspace, &row);
-    if (had) note_name(&findings->holding[kind], name);
+    if (had) sk_name_set_add(&findings->holding[kind], name);
     return had;
 }
 
@@ -157,17 +126,17 @@ void sk_findings_end(sk_findings *findings, const sk_keyspace *keyspace, enum sk
 {
     sk_rule_row group = row_of(findings, kind, (sk_slice){0});
     sk_slice name;
-    sort(&findings->holding[kind]);
+    sk_name_set_sort(&findings->holding[kind]);
     for (uint64_t i = 0; sk_rule_row_at(keyspace, &group, i, &name, &(sk_value){0}); i++) {
-        if (has_name(&findings->holding[kind], name)) continue;
-        bool is_dropped = kind == SK_FOUND_UNKNOWN && !has_name(&findings->known, name);
+        if (sk_name_set_has(&findings->holding[kind], name)) continue;
+        bool is_dropped = kind == SK_FOUND_UNKNOWN && !sk_name_set_has(&findings->known, name);
         sk_findings_change(findings, &(sk_finding){.name = name, .kind = kind, .is_dropped = is_dropped});
     }
 }
 
 void sk_findings_end_unknown(sk_findings *findings, const sk_keyspace *keyspace)
 {
-    sort(&findings->known);
+    sk_name_set_sort(&findings->known);
     sk_findings_end(findings, keyspace, SK_FOUND_UNKNOWN);
     sk_findings_end(findings, keyspace, SK_FOUND_UNSEEN);
 }
@@ -220,8 +189,8 @@ bool sk_findings_write(sk_findings *findings, const sk_keyspace *keyspace, sk_sl
 
 void sk_findings_clear(sk_findings *findings)
 {
-    for (size_t i = 0; i < SK_FINDING_KINDS; i++) sk_buffer_deinit(&findings->holding[i]);
-    sk_buffer_deinit(&findings->known);
+    for (size_t i = 0; i < SK_FINDING_KINDS; i++) sk_name_set_deinit(&findings->holding[i]);
+    sk_name_set_deinit(&findings->known);
     sk_buffer_deinit(&findings->changes);
     *findings = (sk_findings){.rule = findings->rule, .next_ms = findings->next_ms};
 }

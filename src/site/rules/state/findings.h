@@ -6,6 +6,7 @@
 #ifndef SK_SITE_RULES_STATE_FINDINGS_H
 #define SK_SITE_RULES_STATE_FINDINGS_H
 
+#include "base/name_set.h"
 #include "site/rules/state/truth.h"
 
 enum { SK_FINDINGS_MAX = 10000, SK_FINDINGS_OF_ORDER = 256, SK_FINDING_NAME_MAX = 512, SK_FINDING_LABELS_MAX = 1024 };
@@ -49,8 +50,8 @@ enum sk_rule_row_kind sk_finding_row(enum sk_finding_kind kind);
 typedef struct sk_findings {
     uint64_t rule;    // its id
     uint64_t next_ms; // by the space's clock: an alarm that has an event before then gets its present value
-    sk_buffer holding[SK_FINDING_KINDS]; // hashes of names
-    sk_buffer known;                     // likewise, of those with an UNKNOWN row whose value is known again
+    sk_name_set holding[SK_FINDING_KINDS];
+    sk_name_set known; // those with an UNKNOWN row whose value is known again
     size_t begun[SK_FINDING_KINDS];
     sk_buffer changes;
     size_t written; // bytes of them that orders have taken
