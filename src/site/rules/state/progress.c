@@ -53,8 +53,9 @@ bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time)
     sk_sample sample;
     if (!sk_rule_keeps_truth(rule, view->level)) return true;
     if (rule->window_ms) return !sk_last_window_is_late(view);
-    if (!sk_rule_only_starts(rule)) return true;
-    return sk_series_last_until(view->reader, time, &sample) && sk_rule_is_valid(rule, sample.value);
+    if (sk_series_last_until(view->reader, time, &sample) && sk_rule_is_valid(rule, sample.value)) return true;
+    if (sk_rule_only_starts(rule)) return false;
+    return !sk_rule_last_valid(view->reader, rule, time, &sample) || !sk_rule_crosses(view, true, sample.value);
 }
 
 // To a threshold on a count, a window without samples is worth 0.

@@ -17,6 +17,7 @@ static inline bool sk_rule_counts_samples(const sk_rule *rule)
 // Does this value begin or end an alarm? One that is not valid does neither.
 bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value);
 // Whether the live reading at this time ends SK_TRACK_RAISED_LATE. One that is not valid must start no device that way.
+// Nor does it let any other word go if the last valid reading says that the danger is over.
 bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time);
 // How long a series must be silent for its windows to close. 0: they wait for its next sample, or see last_window.h.
 uint64_t sk_rule_patience(const sk_rule_view *view);

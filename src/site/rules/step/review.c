@@ -69,13 +69,8 @@ static void review_progress(const sk_rule_step *step, sk_slice key, const sk_ser
     unsigned level = step->run->setup->context.level;
     sk_rule_view view = {rule, track, &reader, step->now_ms, clock_of(step), level, step->run->keyspace, key};
     uint64_t next = sk_rule_first_judged(&view, track->seen), patience = sk_rule_patience(&view);
-    // A late sample has tripped no cut-out, and would if an invalid reading were judged again (sk_rule_outdates_late).
-    bool only_alarms = !rule->window_ms && sk_rule_keeps_truth(rule, level) &&
-                       (track->flags & (SK_TRACK_RAISED_LATE | SK_TRACK_TRIPPED)) == SK_TRACK_RAISED_LATE;
-    if (only_alarms && series->filled && !sk_rule_last_valid(&reader, rule, track->seen, &(sk_sample){0}))
-        next = track->next;
     // An older reading must not end a cut-out whose present one is invalid, perhaps by the new range.
-    if ((track->flags & SK_TRACK_FIRING) && !only_alarms && sk_rule_protects(rule))
+    if ((track->flags & SK_TRACK_FIRING) && sk_rule_protects(rule))
         next = sk_rule_first_end(rule, sk_minus(track->seen, rule->late_ms));
     // What a deletion has left of a window must not end it either.
     bool judges_anew = rule->window_ms && rule->threshold && sk_rule_keeps_truth(rule, level);
