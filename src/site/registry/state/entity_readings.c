@@ -712,6 +712,14 @@ void sk_entity_take_retained(sk_mqtt_change *change, sk_slice id, sk_slice key)
     end_walk(&all);
 }
 
+bool sk_topic_names_command(sk_slice levels)
+{
+    for (sk_slice level; sk_text_next(&levels, '/', &level);) {
+        if (sk_text_is_among(level, "set cmd cmnd command")) return true;
+    }
+    return false;
+}
+
 bool sk_devices_report(const sk_keyspace *keyspace, sk_slice topic, uint64_t publisher)
 {
     sk_slice id;
@@ -722,10 +730,7 @@ bool sk_devices_report(const sk_keyspace *keyspace, sk_slice topic, uint64_t pub
         return true;
     sk_slice via = device.fields[SK_DEVICE_VIA];
     if (via.size && publisher == sk_mqtt_publisher(via)) return true;
-    for (sk_slice rest = sk_text_after(topic, (size_t)(id.data - topic.data) + id.size), level;
-         sk_text_next(&rest, '/', &level);) {
-        if (sk_text_is_among(level, "set cmd cmnd command")) return false;
-    }
+    if (sk_topic_names_command(sk_text_after(topic, (size_t)(id.data - topic.data) + id.size))) return false;
     // A device that does not connect with its own login may have its readings brought by a script or a bridge.
     sk_presence presence = sk_presence_of(keyspace, id);
     return presence.state == SK_PRESENCE_UNKNOWN || presence.by_will || device.fields[SK_DEVICE_TOLD].size;

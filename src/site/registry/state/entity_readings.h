@@ -25,5 +25,6 @@ void sk_entity_take_state(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
 // Whether a link with the option OWN stores a message. It does not if the topic has entities, or if the message is a
 // command: somebody else has sent it to a device that connects itself, or on a topic with a level such as `set`.
 bool sk_devices_report(const sk_keyspace *keyspace, sk_slice topic, uint64_t publisher);
+bool sk_topic_names_command(sk_slice levels); // it has such a level
 
 #endif
