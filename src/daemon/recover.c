@@ -61,6 +61,7 @@ typedef struct recovery {
     sk_buffer backup_connectors; // of a recovery
     sk_buffer branches;          // the names of the sites that send here
     sk_buffer users;             // lines that name those who can log in
+    sk_buffer dropped;           // a line for each MQTT command that is dropped
     sk_ended_logins endings;
 } recovery;
 
@@ -104,6 +105,7 @@ static void begin(recovery *job, const sk_options *options, sk_log_sink *log)
     job->restore.is_brief = options->for_setup && options->verb == SK_VERB_RESTORE;
     job->restore.amend = amend_space;
     job->restore.amend_users = amend_users;
+    job->restore.orders.dropped = &job->dropped;
     job->restore.is_rehearsal = options->rehearse;
     job->restore.succeeds = options->verb == SK_VERB_RECOVER || options->succeed;
     sk_random_bytes(job->restore.cluster.bytes, SK_CLUSTER_ID_SIZE);
@@ -126,6 +128,7 @@ static int end(recovery *job, int status)
     sk_buffer_deinit(&job->backup_connectors);
     sk_buffer_deinit(&job->branches);
     sk_buffer_deinit(&job->users);
+    sk_buffer_deinit(&job->dropped);
     sk_buffer_deinit(&job->endings.set);
     sk_buffer_deinit(&job->endings.report);
     if (job->restore.file) close(job->file.descriptor);
@@ -398,13 +401,45 @@ static void advise_on_old_machines(recovery *job)
                               "Keep it off until it has a fresh card, even if you only want to add it.\n");
 }
 
+// They may be a person's lasting settings, so the restore does not finish without this file. False: see errno.
+static bool save_dropped(const recovery *job, const char *name)
+{
+    if (!job->dropped.size) return true;
+    int descriptor = openat(job->directory, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (descriptor < 0) return false;
+    errno = ENOSPC; // a short write sets none
+    bool is_written =
+        write(descriptor, job->dropped.data, job->dropped.size) == (ssize_t)job->dropped.size && !fsync(descriptor);
+    return !close(descriptor) && is_written;
+}
+
+static void tell_of_dropped(recovery *job, const char *name)
+{
+    enum { LINES_SHOWN = 10, WIDTH = 110 };
+    if (!job->dropped.size) return;
+    size_t count = 0;
+    sk_buffer_append_text(&job->text, "These MQTT commands were retained or queued. They may be out of date, and are "
+                                      "DROPPED:\n");
+    for (sk_slice rest = sk_buffer_slice(&job->dropped), line; sk_text_next(&rest, '\n', &line) && line.size;) {
+        if (++count > LINES_SHOWN) continue;
+        sk_buffer_printf(&job->text, "    %.*s%s\n", line.size > WIDTH ? WIDTH : (int)line.size,
+                         (const char *)line.data, line.size > WIDTH ? "..." : "");
+    }
+    sk_buffer_printf(&job->text,
+                     "All of them (%zu) are in %s/%s.\n"
+                     "Some may be lasting settings. To send one again, pipe its line into 'skein call'.\n",
+                     count, job->options->settings.dir, name);
+}
+
 static int found_cluster(recovery *job, const char *path, const char *event)
 {
     const char *dir = job->options->settings.dir;
     job->restore.disk = &job->disk;
+    char dropped[48];
+    snprintf(dropped, sizeof dropped, "dropped-commands-%" PRIu64 ".txt", sk_clock_wall_us() / 1000);
     int error = 0;
-    if (!clear_directory(job) || (error = sk_restore_run(&job->restore)) || remove_marker(job) ||
-        fsync(job->directory)) {
+    if (!clear_directory(job) || (error = sk_restore_run(&job->restore)) || !save_dropped(job, dropped) ||
+        remove_marker(job) || fsync(job->directory)) {
         if (job->file.why)
             return FAIL(SK_EXIT_FAILED, "%s: %s. When that is mended, repeat the restore", path, job->file.why);
         return FAIL(SK_EXIT_DISK, "cannot write to %s: %s. When that is mended: skein restore %s --dir %s", dir,
@@ -425,6 +460,7 @@ static int found_cluster(recovery *job, const char *path, const char *event)
                          ") are NOT TOLD AGAIN, even if their trouble has ended and\n"
                          "returned since. Check what 'skein alarm list' names.\n",
                          job->untold_alarms);
+    tell_of_dropped(job, dropped);
     sk_restore_tell_orders(&job->restore, &job->text);
     int status = restore_authority(job);
     if (!job->restore.is_brief) advise_on_certificates(job);

@@ -1,54 +1,115 @@
-"""A restore delivers no command that waited at the time of its backup. Readings and alarms still reach their subscribers."""
+"""A restore delivers no command that was queued or retained in its backup, and lists each so that it can be sent again.
+Readings and alarms still reach their subscribers."""
+import glob
 import shutil
+import subprocess
 
 from harness import check, expect, run, wait_for
-from mqtt import Brokers
-from nodes import skein
+from mqtt import PUBACK, Brokers
+from nodes import SKEIN, skein
 
-FILTERS = {"valve": "devices/valve/cmd", "hub": "devices/+/set", "recorder": "tele/#", "hub-17": "cmnd/#",
-           "display": "devices/probe/#", "logger": "devices/probe/#", "worker": "jobs",
-           "siren": "devices/siren/#", "historian": "devices/valve/cmd", "relay": "devices/+/air"}
-DEVICES = "valve", "hub", "recorder", "display", "probe", "siren", "relay"
+DEVICES = "valve", "hub", "recorder", "display", "probe", "siren", "relay", "lamp", "pump", "door", "fan"
+# A client, its filter, and how many old messages it gets after the restore.
+READERS = {"valve": ("devices/valve/cmd", 0), "historian": ("devices/valve/cmd", 1),
+           "hub": ("devices/+/open", 0), "relay": ("devices/+/air", 1),
+           "recorder": ("tele/#", 1), "display": ("devices/probe/#", 1), "logger": ("devices/probe/#", 1),
+           "hub-17": ("heater/power", 0), "plug-3": ("cmnd/plug/#", 0), "worker": ("jobs", 1),
+           "siren": ("devices/siren/#", 1),
+           "lamp": ("lamp/power", 0), "panel": ("lamp/power", 1),
+           "pump": ("$share/a/devices/pump/#", 0), "archive": ("$share/a/devices/pump/#", 1),
+           "door": ("$share/b/devices/door/#", 0), "standby": ("$share/b/devices/door/#", 0),
+           "prompt": ("prompt/set", 0)}
+# A publisher, its topic, and whether the restore lists the message.
+QUEUED = [("program", "devices/valve/cmd", True), ("program", "devices/gate/open", True),
+          ("program", "heater/power", True), ("program", "cmnd/plug/POWER", True), ("program", "jobs", False),
+          ("probe", "tele/probe/SENSOR", False), ("probe", "devices/probe/air", False), ("lamp", "lamp/power", True),
+          ("program", "devices/pump/flow", True), ("program", "devices/door/cmd", True)]
+RETAINED = [("program", "boiler/power", True), ("program", "zigbee2mqtt/lock/set", True),
+            ("program", "devices/fan/speed", True), ("fan", "fan/power", True),
+            ("fan", "devices/fan/cmd/result", False), ("program", "devices/gate/position", False),
+            ("program", "boiler/set/actual", False), ("program", "weather", False)]
+ODD = 'a "b"\n\u00e4'
+
+
+def restore(site):
+    skein("backup", site.path("night"), "--addr", site.address(1))
+    site.end(1)
+    shutil.rmtree(site.path(1))
+    said = skein("restore", site.path("night"), "--dir", site.path(1))
+    site.start(1)
+    site.wait_all_serve()
+    return said, glob.glob(site.path(1) + "/dropped-commands-*")
+
+
+def retained(site, topic):
+    client = site.connect(1, "visitor")
+    client.subscribe(topic)
+    client.publish(topic, "none", qos=0)
+    return client.payloads(1)[0]
+
+
+def with_devices(site):
+    site.call(1, "ACL", "SETUSER", "things", "on", "alltopics")
+    logins = {name: (name, skein("device", "add", name, "user", "things", "--addr", site.address(1)).split()[0]) for name in DEVICES}
+
+    def connect(name):
+        return site.connect(1, name, clean=False, version=4, login=logins.get(name, ()))
+
+    for line in "ADD gate VIA hub", "SET probe VIA relay", "ADD heater", "ADD boiler", "ENTITY boiler actual TOPIC boiler/set/actual":
+        site.call(1, "DEVICE", *line.split())
+    for name in "heater", "boiler", "lamp", "fan":
+        site.call(1, *f"DEVICE ENTITY {name} switch COMMAND {name}/power SEND on ON SEND off OFF".split())
+    for name, (text, _) in READERS.items():
+        client = connect(name)
+        client.subscribe(text)
+        if name == "prompt":
+            site.call(1, *"MQTT PUBLISH prompt/set done QOS 1".split())
+            client.receive()
+        client.goodbye()
+    for messages in QUEUED, RETAINED:
+        for name, topic, _ in messages:
+            client = connect(name)
+            if name == "lamp":  # It does not acknowledge the echo of its report.
+                client.send(client.publication(topic, "old", 1))
+                wait_for("the acknowledgement", lambda: client.read()[0] == PUBACK)
+                client.drop()
+                continue
+            client.publish(topic, "old", retain=messages is RETAINED)
+            client.goodbye()
+    connect("program").publish("devices/siren/test", '{"rule":"mine"}')
+    site.call(1, *"RULE CREATE fire SERIES FILTER kind=smoke ABOVE 0 PUBLISH devices/siren/fire".split())
+    site.call(1, "TS.ADD", "smoke", "*", 1, "LABELS", "kind", "smoke")
+    wait_for("the alarm", lambda: site.call(1, "XLEN", "alarms"))
+
+    said, files = restore(site)
+    for name, (text, count) in READERS.items():
+        client = connect(name)
+        old = client.payloads(count)
+        check(all(payload == "old" or '"fire"' in payload for payload in old), f"{name} got {old}")
+        site.call(1, "MQTT", "PUBLISH", text.split("/", 2 * text.startswith("$"))[-1].replace("#", "x").replace("+", "x"), name, "QOS", 1)
+        while (payload := client.payloads(1)[0]) != name:
+            check(payload in READERS, f"{name} got {payload}")
+        client.goodbye()
+    for _, topic, is_dropped in RETAINED:
+        expect((topic, retained(site, topic)), (topic, "none" if is_dropped else "old"))
+    listed = [line.split('"')[1] for line in open(files[0])]
+    expect(listed, [topic for _, topic, is_dropped in QUEUED + RETAINED if is_dropped] + ["devices/siren/test"])
+    check(f"All of them ({len(listed)}) are in {files[0]}" in said and 'MQTT PUBLISH "heater/power" "old" QOS 1\n' in said, said)
+
+
+def without_devices(site):
+    site.connect(1, "person").publish("heating/set/mode", ODD, retain=True)
+    _, files = restore(site)
+    expect(retained(site, "heating/set/mode"), "none")
+    subprocess.run([SKEIN, "call", "--addr", site.address(1)], stdin=open(files[0]), stdout=subprocess.DEVNULL, check=True, timeout=120)
+    expect(retained(site, "heating/set/mode"), ODD)
 
 
 def main():
-    with Brokers(1) as site:
-        site.wait_all_serve()
-        site.call(1, "ACL", "SETUSER", "things", "on", "alltopics")
-        logins = {name: (name, skein("device", "add", name, "user", "things", "--addr", site.address(1)).split()[0]) for name in DEVICES}
-
-        def connect(name):
-            return site.connect(1, name, clean=False, version=4, login=logins.get(name, ()))
-
-        site.call(1, *"DEVICE ADD gate VIA hub".split())
-        site.call(1, *"DEVICE SET probe VIA relay".split())
-        site.call(1, "DEVICE", "ADD", "heater")
-        site.call(1, *"DEVICE ENTITY heater switch COMMAND cmnd/heater SEND on ON SEND off OFF".split())
-        for name, text in FILTERS.items():
-            client = connect(name)
-            client.subscribe(text)
-            client.goodbye()
-        program, probe = connect("program"), connect("probe")
-        for topic in "devices/valve/cmd", "devices/gate/set", "cmnd/heater", "jobs":
-            program.publish(topic, "old")
-        probe.publish("tele/probe/SENSOR", "old")
-        probe.publish("devices/probe/air", "old")
-        site.call(1, *"RULE CREATE fire SERIES FILTER kind=smoke ABOVE 0 PUBLISH devices/siren/fire".split())
-        site.call(1, "TS.ADD", "smoke", "*", 1, "LABELS", "kind", "smoke")
-        wait_for("the alarm", lambda: site.call(1, "XLEN", "alarms"))
-        skein("backup", site.path("night"), "--addr", site.address(1))
-        site.end(1)
-        shutil.rmtree(site.path(1))
-        said = skein("restore", site.path("night"), "--dir", site.path(1))
-        site.start(1)
-        site.wait_all_serve()
-
-        clients, program = {name: connect(name) for name in FILTERS}, connect("program")
-        for topic in "devices/valve/cmd", "devices/gate/set", "tele/probe/SENSOR", "cmnd/heater", "devices/probe/air", "jobs", "devices/siren/fire":
-            program.publish(topic, "new")
-        expect([name for name, client in clients.items() if client.payloads(1) != ["new"]],
-               ["recorder", "display", "logger", "worker", "siren", "historian", "relay"])
-        check("waited for devices are dropped: 3" in said, said)
+    for case in with_devices, without_devices:
+        with Brokers(1) as site:
+            site.wait_all_serve()
+            case(site)
 
 
 run(main)

@@ -1,14 +1,17 @@
-// A backup has the messages that waited in stored sessions. They may have been delivered since, and be days old.
+// A backup has the messages that were retained, or waited in stored sessions. A command among them may have been carried
+// out since, and be days old. So a message is taken from whoever may carry it out, and stays for all others.
 //
-// A message counts as a command if its topic is a switch's command topic or a twin's desired state. So does one that
-// waits for a device, or its gateway, on that device's own topics, unless it is an alarm or the device has published
-// it. Any other may be a reading.
+// Those are its *addressees*. If the registry knows the client of the topic's device, they are that and its gateway.
+// If it does not, and the topic is one for commands, anybody may be. A retained message waits for anybody.
+// What a device or a rule reports has no addressee, unless a switch would take it for a command.
 #ifndef SK_SITE_REGISTRY_STATE_QUEUED_COMMANDS_H
 #define SK_SITE_REGISTRY_STATE_QUEUED_COMMANDS_H
 
 #include "redis/keyspace/data.h"
 
-// On a key space that no node runs. Returns how many it has dropped; one that is in several queues counts for each.
-uint64_t sk_queued_commands_drop(sk_keyspace *keyspace);
+// On a key space that no node runs. For each message that somebody loses, the oldest first, it appends a line with the
+// MQTT PUBLISH that sends it again. It leaves out expired ones, and twins' states, which restored.h keeps.
+// `lines` may be NULL.
+void sk_queued_commands_drop(sk_keyspace *keyspace, sk_buffer *lines);
 
 #endif

@@ -79,12 +79,12 @@ static void forget_switching(sk_keyspace *keyspace)
     }
 }
 
-uint64_t sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
+void sk_restored_hold(sk_keyspace *keyspace, bool has_rules, sk_buffer *dropped)
 {
-    uint64_t dropped = sk_queued_commands_drop(keyspace); // releasing publishes the whole desired state again
+    sk_queued_commands_drop(keyspace, dropped); // releasing publishes the whole desired state again
     forget_switching(keyspace);
     bool is_empty = sk_device_table(keyspace)->count == sk_device_row_count(keyspace, SK_DEVICE_ROWS(ADOPTION));
-    if (is_empty || (!has_rules && !has_orders(keyspace))) return dropped;
+    if (is_empty || (!has_rules && !has_orders(keyspace))) return;
     sk_mqtt_change change;
     sk_mqtt_change_begin(&change, keyspace);
     sk_device_row_put(keyspace, WHOLE_SITE, (sk_slice){0}, 0);
@@ -95,7 +95,6 @@ uint64_t sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
     for (sk_buffer id = {0}; next_name(keyspace, SK_DEVICE_ROW_DESIRED, &id);) hold_twin(&change, sk_buffer_slice(&id));
     sk_outputs_hold(&change, sk_restored_defer);
     sk_mqtt_change_end(&change);
-    return dropped;
 }
 
 // Appends the patch that does `first`, which may be none, and then `second`. Unlike a merge, it keeps their nulls.
