@@ -545,8 +545,8 @@ static void tell_what_is_undone(recovery *job)
     if (!job->options->rehearse) tell_of_branches(job, "These sites count their newer readings as sent");
     tell_of_logins(job);
     sk_buffer_append_text(&job->text,
-                          "A login that was set and ended after the backup is unknown, so a file can bring it back.\n"
-                          "Take such logins out of your files before you run skein site apply or an import.\n");
+                          "If skein site apply or an import reads logins from a file, first take out any that were\n"
+                          "set and ended after the backup.\n");
     sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->users));
 }
 
