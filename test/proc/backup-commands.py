@@ -105,9 +105,22 @@ def without_devices(site):
     expect(retained(site, "heating/set/mode"), ODD)
 
 
+def with_full_queues(site):
+    site.call(1, "DEVICE", "ADD", "valve")
+    for name in ["valve"] + [f"program-{number}" for number in range(20)]:
+        client = site.connect(1, name, clean=False, version=4)
+        client.subscribe("devices/valve/#")
+        client.goodbye()
+    site.pipeline(1, [("MQTT", "PUBLISH", "devices/valve/open", number, "QOS", 1) for number in range(5000)])
+    _, files = restore(site)
+    site.call(1, *"MQTT PUBLISH devices/valve/open new QOS 1".split())
+    expect(site.connect(1, "valve", clean=False, version=4).payloads(1), ["new"])
+    expect(len(open(files[0]).readlines()), 5000)
+
+
 def main():
-    for case in with_devices, without_devices:
-        with Brokers(1) as site:
+    for case in with_devices, without_devices, with_full_queues:
+        with Brokers(1, settings=("--space-memory-max", "8mb")) as site:
             site.wait_all_serve()
             case(site)
 

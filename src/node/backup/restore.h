@@ -48,7 +48,7 @@ typedef struct sk_restore {
         bool are_held;
         uint64_t devices, rollouts, rules;
         sk_buffer *dropped; // gets a line for each MQTT command that is dropped; may be NULL
-    } orders; // noted by `amend`
+    } orders;               // noted by `amend`
 } sk_restore;
 
 // 0, SK_ECORRUPT, SK_EVERSION (an unknown protocol), SK_ENOENT (`only` is not in it), or the disk's error.
