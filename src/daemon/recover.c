@@ -401,7 +401,7 @@ static void advise_on_old_machines(recovery *job)
                               "Keep it off until it has a fresh card, even if you only want to add it.\n");
 }
 
-// They may be a person's lasting settings, so the restore does not finish without this file. False: see errno.
+// A person may still want some of them, so the restore does not finish without this file. False: see errno.
 static bool save_dropped(const recovery *job, const char *name)
 {
     if (!job->dropped.size) return true;
@@ -427,7 +427,7 @@ static void tell_of_dropped(recovery *job, const char *name)
     }
     sk_buffer_printf(&job->text,
                      "All of them (%zu) are in %s/%s.\n"
-                     "Some may be lasting settings. To send one again, pipe its line into 'skein call'.\n",
+                     "To send one again, pipe its line into 'skein call'.\n",
                      count, job->options->settings.dir, name);
 }
 

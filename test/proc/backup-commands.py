@@ -1,5 +1,5 @@
-"""A restore delivers no command that was queued or retained in its backup, and lists each so that it can be sent again.
-Readings and alarms still reach their subscribers."""
+"""A restore delivers no command that was queued in its backup, or retained for a switch, and lists each so that it can be
+sent again. Readings, alarms and other retained messages still reach their subscribers."""
 import glob
 import shutil
 import subprocess
@@ -24,8 +24,8 @@ QUEUED = [("program", "devices/valve/cmd", True), ("program", "devices/gate/open
           ("program", "heater/power", True), ("program", "cmnd/plug/POWER", True), ("program", "jobs", False),
           ("probe", "tele/probe/SENSOR", False), ("probe", "devices/probe/air", False), ("lamp", "lamp/power", True),
           ("program", "devices/pump/flow", True), ("program", "devices/door/cmd", True)]
-RETAINED = [("program", "boiler/power", True), ("program", "zigbee2mqtt/lock/set", True),
-            ("program", "devices/fan/speed", True), ("fan", "fan/power", True),
+RETAINED = [("program", "boiler/power", True), ("program", "heating/set/mode", False),
+            ("program", "devices/fan/speed", False), ("fan", "fan/power", True),
             ("fan", "devices/fan/cmd/result", False), ("program", "devices/gate/position", False),
             ("program", "boiler/set/actual", False), ("program", "weather", False)]
 ODD = 'a "b"\n\u00e4'
@@ -97,12 +97,14 @@ def with_devices(site):
     check(f"All of them ({len(listed)}) are in {files[0]}" in said and 'MQTT PUBLISH "heater/power" "old" QOS 1\n' in said, said)
 
 
-def without_devices(site):
-    site.connect(1, "person").publish("heating/set/mode", ODD, retain=True)
+def sent_again(site):
+    site.call(1, "DEVICE", "ADD", "sign")
+    site.call(1, *"DEVICE ENTITY sign switch COMMAND sign/power SEND on ON SEND off OFF".split())
+    site.connect(1, "person").publish("sign/power", ODD, retain=True)
     _, files = restore(site)
-    expect(retained(site, "heating/set/mode"), "none")
+    expect(retained(site, "sign/power"), "none")
     subprocess.run([SKEIN, "call", "--addr", site.address(1)], stdin=open(files[0]), stdout=subprocess.DEVNULL, check=True, timeout=120)
-    expect(retained(site, "heating/set/mode"), ODD)
+    expect(retained(site, "sign/power"), ODD)
 
 
 def with_full_queues(site):
@@ -119,7 +121,7 @@ def with_full_queues(site):
 
 
 def main():
-    for case in with_devices, without_devices, with_full_queues:
+    for case in with_devices, sent_again, with_full_queues:
         with Brokers(1, settings=("--space-memory-max", "8mb")) as site:
             site.wait_all_serve()
             case(site)

@@ -224,19 +224,13 @@ static void drop_queued(dropping *job)
 // A switch would take even its own retained report for a command, once it subscribes again.
 static void drop_retained(dropping *job)
 {
-    sk_buffer topic = {0};
+    sk_slice topic;
     sk_mqtt_retained one;
-    for (sk_mqtt_scan row; sk_mqtt_first(&row, job->keyspace, SK_MQTT_NAME(RETAINED, sk_buffer_slice(&topic)), 0);
-         sk_buffer_append_byte(&topic, 0)) {
-        sk_buffer_set(&topic, row.name);
-        if (!sk_mqtt_retained_get(job->keyspace, NULL, sk_buffer_slice(&topic), &one)) continue;
-        if (!sk_tree_get(&job->switches, one.message.topic, &(sk_value){0}) &&
-            !seems_command(job->keyspace, &one.message))
-            continue;
+    for (uint64_t i = 0; sk_tree_at(&job->switches, i, &topic, &(sk_value){0}); i++) {
+        if (!sk_mqtt_retained_get(job->keyspace, NULL, topic, &one)) continue;
         note(job, one.stamp, &one.message);
-        sk_mqtt_retained_remove(&job->change, sk_buffer_slice(&topic));
+        sk_mqtt_retained_remove(&job->change, topic);
     }
-    sk_buffer_deinit(&topic);
 }
 
 void sk_queued_commands_drop(sk_keyspace *keyspace, sk_buffer *lines)

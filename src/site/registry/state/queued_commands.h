@@ -2,8 +2,9 @@
 // out since, and be days old. So a message is taken from whoever may carry it out, and stays for all others.
 //
 // Those are its *addressees*. If the registry knows the client of the topic's device, they are that and its gateway.
-// If it does not, and the topic is one for commands, anybody may be. A retained message waits for anybody.
+// If it does not, and the topic is one for commands, anybody may be.
 // What a device or a rule reports has no addressee, unless a switch would take it for a command.
+// A retained message goes only if it is on a switch's command topic. Any other may be a lasting setting.
 #ifndef SK_SITE_REGISTRY_STATE_QUEUED_COMMANDS_H
 #define SK_SITE_REGISTRY_STATE_QUEUED_COMMANDS_H
 
