@@ -46,8 +46,9 @@ typedef struct sk_restore {
     bool has_stubs; // skein recover made it, and its history is in the files of that directory
     struct {
         bool are_held;
-        uint64_t devices, rollouts, rules, dropped;
-    } orders; // noted by `amend`
+        uint64_t devices, rollouts, rules;
+        sk_buffer *dropped; // gets a line for each MQTT command that is dropped; may be NULL
+    } orders;               // noted by `amend`
 } sk_restore;
 
 // 0, SK_ECORRUPT, SK_EVERSION (an unknown protocol), SK_ENOENT (`only` is not in it), or the disk's error.
