@@ -204,21 +204,6 @@ static wish_news news_for_start(const sk_keyspace *keyspace, sk_slice id, sk_sli
     return news;
 }
 
-// A lesser rule may be a freezer's thermostat, or half of one, whose next start would wait for the owner.
-static bool is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said)
-{
-    if (said->severity == SK_WISH_CRITICAL || !said->latches) return said->severity == SK_WISH_CRITICAL;
-    sk_wish wish;
-    uint64_t since_ms;
-    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &since_ms);) {
-        sk_wish holding = {.first = wish.first, .second = wish.second, .holds = true};
-        sk_wished_word other;
-        if (sk_wish_word(&holding, key, &other) && other.latches && !sk_words_agree(other.word, said->word))
-            return false;
-    }
-    return true;
-}
-
 // U2.
 static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                                  const wish_news *news, const sk_wished_word *said)
@@ -226,7 +211,7 @@ static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice k
     // What begins beside a gap in the readings, as a low count always does, is first told as a doubt.
     bool has_cause = news->is_edge || news->is_trip || news->is_borne_out || news->ends_doubt;
     bool is_new = said->reason == SK_WISH_HOLDS && !said->is_stale && has_cause;
-    if (!sk_restored_is_held(change->keyspace) || !is_new || !is_urgent(change->keyspace, id, key, said) ||
+    if (!sk_restored_is_held(change->keyspace) || !is_new || !sk_word_is_urgent(change->keyspace, id, key, said) ||
         !output->is_owed || !sk_words_agree(said->word, output->ruled) ||
         !sk_motor_word_halts(change->keyspace, id, key, said->word) ||
         !sk_actuator_can_order(change->keyspace, id, key, said->word))

@@ -226,3 +226,18 @@ bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word)
            (sk_word_is_active(ruled) || ruled->is_of_edit || ruled->severity == SK_WISH_CRITICAL) &&
            !sk_words_agree(word, ruled->word);
 }
+
+// A lesser rule may be a freezer's thermostat, or half of one, whose next start would wait for the owner.
+bool sk_word_is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said)
+{
+    if (said->severity == SK_WISH_CRITICAL || !said->latches) return said->severity == SK_WISH_CRITICAL;
+    sk_wish wish;
+    uint64_t since_ms;
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &since_ms);) {
+        sk_wish holding = {.first = wish.first, .second = wish.second, .holds = true};
+        sk_wished_word other;
+        if (sk_wish_word(&holding, key, &other) && other.latches && !sk_words_agree(other.word, said->word))
+            return false;
+    }
+    return true;
+}

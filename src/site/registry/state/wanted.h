@@ -53,6 +53,8 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
 
 bool sk_word_is_active(const sk_wished_word *said); // its rule holds or is blind, so it has a cause at present
 bool sk_word_protects(const sk_wished_word *said);  // it stops something, or is a cut-out
+// Its rule is critical, or it latches and no rule latches another word.
+bool sk_word_is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said);
 bool sk_latch_outranks(const sk_device_output *output, uint64_t severity);
 bool sk_latch_is_cut_out(const sk_device_output *output);
 // An order from below level 6 stands against a cut-out that holds. It passes for a person's, but may be another rule's.
