@@ -187,19 +187,24 @@ unsigned sk_rule_truth_of_whole(const sk_keyspace *keyspace, const sk_rule *rule
 
 // ---- Causes ----
 
-enum { HAS_BEGUN = 1, IS_INHERITED = 2, IS_DUE = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 7, USERS_SHIFT = 8 };
+enum { HAS_BEGUN = 1, IS_INHERITED = 2, IS_DUE = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 7, RESTATES = 64, USERS_SHIFT = 8 };
 
 sk_rule_wishing sk_rule_wishing_get(const sk_keyspace *keyspace, uint64_t id)
 {
     uint64_t bits = sk_rule_row_number(keyspace, SK_RULE_ROW(WISH, .id = id));
-    return (sk_rule_wishing){bits & HAS_BEGUN, bits & IS_INHERITED, bits & IS_DUE,
-                             (enum sk_truth_cause)(bits >> CAUSE_SHIFT & CAUSE_BITS), (uint32_t)(bits >> USERS_SHIFT)};
+    return (sk_rule_wishing){bits & HAS_BEGUN,
+                             bits & IS_INHERITED,
+                             bits & IS_DUE,
+                             (enum sk_truth_cause)(bits >> CAUSE_SHIFT & CAUSE_BITS),
+                             (uint32_t)(bits >> USERS_SHIFT),
+                             bits & RESTATES};
 }
 
 void sk_rule_wishing_put(sk_rule_editor *editor, uint64_t id, sk_rule_wishing wishing)
 {
     uint64_t bits = HAS_BEGUN | (wishing.is_inherited ? IS_INHERITED : 0) | (wishing.is_due ? IS_DUE : 0) |
-                    (uint64_t)wishing.cause << CAUSE_SHIFT | (uint64_t)wishing.users_version << USERS_SHIFT;
+                    (wishing.restates ? RESTATES : 0) | (uint64_t)wishing.cause << CAUSE_SHIFT |
+                    (uint64_t)wishing.users_version << USERS_SHIFT;
     if (bits != sk_rule_row_number(editor->keyspace, SK_RULE_ROW(WISH, .id = id)))
         sk_rule_row_put(editor, SK_RULE_ROW(WISH, .id = id), (sk_slice){0}, bits);
 }

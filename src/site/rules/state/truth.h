@@ -52,6 +52,7 @@ typedef struct sk_rule_wishing {
     bool is_due;       // its next step has to look
     enum sk_truth_cause cause;
     uint32_t users_version; // the version of the users at the last check of the rule's rights
+    bool restates;          // it was paused, or has got other terms, and has not been judged since
 } sk_rule_wishing;
 
 sk_rule_wishing sk_rule_wishing_get(const sk_keyspace *keyspace, uint64_t id);
