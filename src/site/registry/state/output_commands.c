@@ -39,6 +39,7 @@ static const char *parse(const sk_command_call *call, sk_slice *wish, enum sk_wi
     if (call->argc <= MANNER_AT) return NULL;
     if (sk_slice_equal_nocase(argv[MANNER_AT], "begins")) *manner = SK_WISH_BEGINS;
     if (sk_slice_equal_nocase(argv[MANNER_AT], "again")) *manner = SK_WISH_AGAIN;
+    if (sk_slice_equal_nocase(argv[MANNER_AT], "blindly")) *manner = SK_WISH_BLINDLY;
     if (sk_slice_equal_nocase(argv[MANNER_AT], "gently")) *manner = SK_WISH_GENTLY;
     if (sk_slice_equal_nocase(argv[MANNER_AT], "still")) *manner = SK_WISH_STILL;
     if (sk_slice_equal_nocase(argv[MANNER_AT], "restored")) *manner = SK_WISH_RESTORED;
@@ -47,7 +48,7 @@ static const char *parse(const sk_command_call *call, sk_slice *wish, enum sk_wi
     return *manner && call->argc == MANNER_AT + 1 ? NULL : SK_ERR_SYNTAX;
 }
 
-// DEVICE WISH rule [id [wish [BEGINS | AGAIN | GENTLY | STILL | RESTORED | QUIETLY | LATCHES]]]
+// DEVICE WISH rule [id [wish [BEGINS | AGAIN | BLINDLY | GENTLY | STILL | RESTORED | QUIETLY | LATCHES]]]
 void sk_run_device_wish(sk_command_call *call)
 {
     sk_slice wish = {0};

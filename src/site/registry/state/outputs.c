@@ -26,6 +26,7 @@ typedef struct wish_news {
     uint64_t tripped_ms; // when the trip began that a live reading now bears out; 0: this is no such news
     bool goes_blind, sees_again;
     bool is_restated; // the wish has other terms or another subject, though nothing need have happened
+    bool insists;     // it is restated BLINDLY
     bool ends_doubt;  // a doubt is over, so a word that protects has gone out already
     bool is_quiet, is_gentle;
     bool is_edited;    // an edit has taken away the sensor by which the rule holds
@@ -147,6 +148,18 @@ static bool begins(const sk_device_output *output, const wish_news *news, const 
     return (news->begins && (news->is_edge || said->is_cut_out)) || (news->is_restated && sk_word_stops(said->word));
 }
 
+// A rule that is resumed stops what was started meanwhile, even if its sensor has died, and whether it says that stop as
+// its first or its safe word. It has no new cause, so an order with a time stands (U7).
+static bool insists_on_stop(const sk_device_output *output, sk_slice key, const wish_news *news)
+{
+    if (!news->insists || output->person_ends_ms) return false;
+    sk_wish wish = *news->wish;
+    sk_wished_word first;
+    wish.is_blind = false;
+    return sk_wish_word(&wish, key, &first) && first.reason == SK_WISH_HOLDS && sk_word_stops(first.word) &&
+           sk_words_agree(first.word, output->ruled);
+}
+
 // A condition that begins or ends, or a safe word that protects, overrides what a hand has done since, even if the
 // rules' result stays the same.
 static bool asks_anew(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
@@ -156,6 +169,7 @@ static bool asks_anew(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
     if (begins(output, news, said)) return true;
     bool is_new = said->reason == SK_WISH_SAFE ? news->goes_blind && sk_word_protects(said)
                                                : said->reason == SK_WISH_RESTS && news->ends;
+    is_new |= insists_on_stop(output, key, news);
     return is_new && (*output->person || !shows(change, id, key, said->word));
 }
 
@@ -494,6 +508,7 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
     if (!row.bytes.size && !wish.needs_device && !sk_actuators_are_named(keyspace, id, wish.first, NULL) &&
         !sk_actuators_are_named(keyspace, id, wish.second, NULL))
         return;
+    bool is_again = manner == SK_WISH_AGAIN || manner == SK_WISH_BLINDLY;
     bool is_redefined = old.severity != wish.severity || !sk_slice_equal(old.first, wish.first) ||
                         !sk_slice_equal(old.second, wish.second);
     wish_news news = {.rule = rule,
@@ -508,15 +523,15 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .is_edited = manner == SK_WISH_LATCHES,
                       .is_restored = manner == SK_WISH_RESTORED,
                       .is_borne_out = manner == SK_WISH_STILL,
+                      .insists = manner == SK_WISH_BLINDLY && json.size,
                       .is_gentle = manner == SK_WISH_GENTLY,
                       .is_first = json.size && !old.holds && !old.rests};
-    bool has_cause = !news.is_quiet && !news.is_gentle && manner != SK_WISH_AGAIN && (news.begins || news.ends);
+    bool has_cause = !news.is_quiet && !news.is_gentle && !is_again && (news.begins || news.ends);
     news.is_trip = has_cause && news.begins && wish.is_doubted;
     news.is_edge = has_cause && !news.is_trip;
     if (news.ends_doubt && old.may_be_live) news.tripped_ms = row.meta;
-    news.is_restated = is_redefined || (manner == SK_WISH_AGAIN && (news.begins || !wish.is_blind));
-    news.is_unknown =
-        json.size && !row.bytes.size && (manner == SK_WISH_AGAIN || (news.is_quiet && !wish.holds && !wish.rests));
+    news.is_restated = is_redefined || (is_again && (news.begins || !wish.is_blind));
+    news.is_unknown = json.size && !row.bytes.size && (is_again || (news.is_quiet && !wish.holds && !wish.rests));
     news.is_newcomer = json.size && !row.bytes.size && !wish.needs_device;
     sk_wish_put(keyspace, id, rule, json, news.begins || news.ends ? keyspace->clock_ms : row.meta);
     look_at_device(change, id, &news);

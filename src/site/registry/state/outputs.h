@@ -48,6 +48,7 @@ enum sk_wish_manner {
     SK_WISH_CHANGES,
     SK_WISH_BEGINS,   // one more subject of the rule holds, which is a cause even if the wish is the same
     SK_WISH_AGAIN,    // a definition or a label may have made the change, so it is no edge
+    SK_WISH_BLINDLY,  // as AGAIN, for a rule that holds and is still blind after a pause or with new terms
     SK_WISH_GENTLY,   // the condition is over, but may never have held. That is no edge, yet brings the second word
     SK_WISH_STILL,    // the first reading since a restore bears the condition out. That is no edge
     SK_WISH_RESTORED, // it begins on a backup's reading, so U8 holds

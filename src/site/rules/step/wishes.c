@@ -367,6 +367,13 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
     return state & ~last & HOLDS ? "begins" : ""; // the end before it may never arrive (wish_queue.h)
 }
 
+// W2. A pause is told as blindness, so nothing else would show its end. What was found before it must switch nothing.
+static bool restates_blindly(sk_rule_wishing wishing, uint64_t state, unsigned truth)
+{
+    return wishing.restates && wishing.cause == SK_BY_DEFINITION && !(truth & SK_TRUTH_UNJUDGED) && (state & HOLDS) &&
+           (state & IS_BLIND);
+}
+
 static bool stays_outdated(const sk_rule *rule, uint64_t told, uint64_t state, unsigned truth)
 {
     bool has_ended = (told & HOLDS) && !(state & HOLDS);
@@ -408,6 +415,7 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     if (stays_outdated(rule, told, state, found)) state |= IS_OUTDATED;
     uint64_t news = (told ^ (terms | state)) & ~(uint64_t)UNTOLD_BITS;
     if (!may_work(step, device)) bar(step, device, told, wishing.has_begun ? told & STATE_BITS : state, terms);
+    else if (restates_blindly(wishing, state, truth)) send_wish(step, device, state, "blindly");
     else if (news) send_wish(step, device, state, news == IS_OUTDATED ? "" : manner_of(rule, wishing, last, state));
     else if (told != (terms | state))
         sk_rule_row_put(&step->editor, WISH_ROW(rule, device), (sk_slice){0}, terms | state);
@@ -448,12 +456,16 @@ void sk_wishes_update(sk_rule_step *step)
     if (!wishing.has_begun) return;
     bool has_stopped = !step->held && !sk_rule_step_goes_on(step); // perhaps in the middle of last night
     if (!has_stopped) {
-        if (follow_truths(step, wishing)) wishing.cause = SK_BY_READING;
+        if (follow_truths(step, wishing)) {
+            wishing.cause = SK_BY_READING;
+            wishing.restates = false;
+        }
         if (!rule->paused) wishing.users_version = (uint32_t)sk_rule_users_version(step->run);
         step->tally.recovered |=
             sk_rule_has_lacked_rights(step->run->keyspace, rule); // unless it has just failed again
     }
     if (rule->paused) wishing.cause = SK_BY_DEFINITION; // it is no longer new when it is resumed
+    wishing.restates |= rule->paused;
     wishing.is_due = has_stopped || rule->paused;
     sk_rule_wishing_put(&step->editor, rule->id, wishing);
 }
@@ -622,8 +634,12 @@ void sk_wishes_follow_definition(sk_rule_step *step, const sk_rule *rule, const 
     bool keeps_device = rule && old && sk_slice_equal(rule->texts[SK_RULE_DEVICE], old->texts[SK_RULE_DEVICE]);
     if (wishes(old, level) && !keeps_device) withdraw(step->run, old);
     if (!wishes(rule, level)) return;
-    if (keeps_device) (void)sk_rule_unsettle(&step->editor, rule->id, SK_BY_DEFINITION);
-    else
+    if (!keeps_device) {
         sk_rule_wishing_put(&step->editor, rule->id,
                             (sk_rule_wishing){.is_due = true, .cause = rule->paused ? SK_BY_DEFINITION : if_new});
+    } else if (sk_rule_unsettle(&step->editor, rule->id, SK_BY_DEFINITION)) {
+        sk_rule_wishing wishing = sk_rule_wishing_get(step->run->keyspace, rule->id);
+        wishing.restates |= hash_of_terms(rule) != hash_of_terms(old);
+        sk_rule_wishing_put(&step->editor, rule->id, wishing);
+    }
 }

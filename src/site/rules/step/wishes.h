@@ -9,6 +9,7 @@
 //       Any other is told AGAIN, or QUIETLY if a series was removed, unless the rule still sees and now stops its device.
 //       An end near a gap is told GENTLY.
 //       The first reading since a restore that keeps the truth up is told STILL.
+//       A rule that holds, and is still blind when it is judged after a pause or with other terms, tells that BLINDLY.
 //   W3  After another cause than a reading, no change is an edge until the subjects bear out the stored truth, or a live
 //       reading begins a subject. In doubt, it must be known not to have held before, and no other may have
 //       begun without a reading.
