@@ -122,7 +122,8 @@ static void enforce_if_shown(output_look *look)
     if (look->report.shows && !look->output->is_restored) look->output->is_passive = false;
 }
 
-// A device that is polled is never online. It returns by being heard again after it was away.
+// A device that is polled is never online, nor is one that is lost by its silence (silence.h). Such a one returns when
+// it is no longer away.
 static void note_return(output_look *look)
 {
     enum { AWAY = 1 };
@@ -130,9 +131,9 @@ static void note_return(output_look *look)
     sk_presence presence = sk_presence_of(look->change->keyspace, look->id);
     bool is_online = presence.state == SK_PRESENCE_ONLINE,
          is_away = sk_switch_is_away(look->change->keyspace, look->id);
-    look->has_returned = is_online
-                             ? presence.since_ms != output->online_since_ms
-                             : presence.state == SK_PRESENCE_SLEEPING && !is_away && output->online_since_ms == AWAY;
+    bool is_in_reach = !is_away && (presence.state == SK_PRESENCE_SLEEPING || presence.overruled);
+    look->has_returned =
+        is_online ? presence.since_ms != output->online_since_ms : is_in_reach && output->online_since_ms == AWAY;
     output->online_since_ms = is_away ? AWAY : 0;
     if (is_online) output->online_since_ms = presence.since_ms;
     if (look->has_returned) output->returned_ms = look->now_ms;

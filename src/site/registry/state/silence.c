@@ -1,5 +1,6 @@
 #include "site/registry/state/silence.h"
 
+#include "site/registry/state/output_rows.h"
 #include "site/registry/state/unheard.h"
 
 uint64_t sk_saved_silence_ms(const sk_keyspace *keyspace, sk_slice id)
@@ -51,8 +52,11 @@ void sk_device_silence_end(sk_mqtt_change *change, sk_slice id)
 
 void sk_presence_tell(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state)
 {
-    if (sk_presence_of(change->keyspace, id).overruled &&
-        sk_device_is_told_sleeper(change->keyspace, id, change->totals.level))
-        overrule(change->keyspace, id, state);
-    else sk_presence_set(change, id, state, 0);
+    enum sk_presence_state told = sk_presence_of(change->keyspace, id).overruled;
+    if (!told || !sk_device_is_told_sleeper(change->keyspace, id, change->totals.level)) {
+        sk_presence_set(change, id, state, 0);
+        return;
+    }
+    overrule(change->keyspace, id, state);
+    if (state != told) sk_outputs_wake(change, id); // commands go by what is told (sk_switch_is_away)
 }
