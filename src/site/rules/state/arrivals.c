@@ -682,12 +682,14 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
         return;
     }
     uint64_t after = track->seen;
-    note_presence(view, event);
+    bool is_bygone = sk_rule_precedes_silence(view, event);
+    if (!is_bygone) note_presence(view, event);
     forget_empty_start(view, event);
     const sk_rule_track before = *track;
     const sk_keyspace *keyspace = editor->keyspace;
     sk_device_clock device = event->has_arrival_times ? (sk_device_clock){0} : device_clock(keyspace, event->key, view);
     bool is_believed = follow_clock(editor, view, event, device.newest ? &device : NULL);
+    if (is_bygone && (track->flags & SK_TRACK_SET_BACK)) note_presence(view, event);
     bool is_correction = !is_believed && !event->listed;
     uint64_t now_ms = sk_minus(sk_device_clock_now(&device, view->wall_ms), keyspace->lead_ms);
     if (event->has_arrival_times) note_delay(keyspace, view, event, &before, now_ms);

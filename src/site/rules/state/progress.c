@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/last_window.h"
 #include "site/rules/state/old_reading.h"
@@ -77,6 +78,15 @@ bool sk_rule_is_silent(const sk_rule_view *view)
 {
     const sk_rule_track *track = view->track;
     return track->silent_at ? track->silent_at <= view->clock_ms : track->seen + view->rule->idle_ms <= view->wall_ms;
+}
+
+// Samples from before a silent sensor's last reading do not renew that reading, so a rule must not switch by it again.
+// They are a sign of life only if they turn out to come from a clock that has been set back.
+bool sk_rule_precedes_silence(const sk_rule_view *view, const sk_series_event *event)
+{
+    return sk_rule_keeps_truth(view->rule, view->level) && view->rule->threshold &&
+           (view->track->flags & SK_TRACK_ABSENT) && !event->has_arrival_times && event->to < view->track->seen &&
+           sk_site_time_is_sure(view->keyspace);
 }
 
 static uint64_t presence_due(const sk_rule_view *view)

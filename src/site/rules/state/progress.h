@@ -7,6 +7,7 @@
 
 #include "site/rules/state/measure.h"
 #include "site/rules/state/view.h"
+#include "site/series/state/events.h"
 
 static inline bool sk_rule_counts_samples(const sk_rule *rule)
 {
@@ -20,7 +21,8 @@ bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value);
 bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time);
 // How long a series must be silent for its windows to close. 0: they wait for its next sample, or see last_window.h.
 uint64_t sk_rule_patience(const sk_rule_view *view);
-bool sk_rule_is_silent(const sk_rule_view *view); // for a rule with IDLE
+bool sk_rule_is_silent(const sk_rule_view *view);                                      // for a rule with IDLE
+bool sk_rule_precedes_silence(const sk_rule_view *view, const sk_series_event *event); // so the write ends none
 
 // The first window that a new or changed rule judges, if the series has come as far as `time`. One that switches goes
 // back to the last valid reading, so that a sensor which comes back unchanged begins nothing.
