@@ -390,6 +390,16 @@ static uint64_t look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watch
     return warning.next_ms;
 }
 
+// A step back of the date makes no reading younger, or a rule that is blind would switch by a dead sensor's last one.
+static void age_by_step(const sk_look *look, const sk_rule *rule, sk_slice name, sk_series_memory *memory)
+{
+    sk_outage latest = sk_outage_latest(keyspace_of(look));
+    if (sk_rule_keeps_truth(rule, look->space->env->level) && latest.step_ms <= -SK_LEAP_MIN_MS &&
+        memory->newest <= latest.now_ms + SK_RULE_AHEAD_MS &&
+        sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name)))
+        memory->heard_ms = sk_rule_later(sk_minus(memory->heard_ms, (uint64_t)-latest.step_ms), 1);
+}
+
 void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
                       sk_rule_input how)
 {
@@ -402,6 +412,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     how.had_run_out = was_wrong && had_run_out(look, keyspace, input, newest);
     input->memory = recall(look, keyspace, input, how.series);
     if (was_wrong && how.reach_ms && !input->wall_ms) inherit_stranding(look, rule, name, how.series, &input->memory);
+    if (!input->wall_ms) age_by_step(look, rule, name, &input->memory);
     if (heard_ms) input->memory.heard_ms = heard_ms;
     count_wait(look, &route, input);
     bool had_pace = input->memory.pace_ms;
