@@ -274,8 +274,7 @@ void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const s
 {
     if (!gaps->switches || !(selector->is_input || selector->reads_present)) return;
     double value = input->verdict.reading.value;
-    if (isnan(value) && selector->reads_present)
-        value = last_valid_value(rule, series, sk_min(input->verdict.reading.time, input->wall_ms));
+    if (isnan(value)) value = last_valid_value(rule, series, sk_min(input->verdict.reading.time, input->wall_ms));
     if (!isnan(value) || !before->correction) input->last_value = value;
     if (before->wall_ms && before->is_missing != input->is_missing) input->turned_in = gaps->looks + 1;
     input->correction = mark_of_correction(series);

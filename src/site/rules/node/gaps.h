@@ -6,7 +6,8 @@
 //       input is left, its alarm stays, but a start has run out (G3), and any other result is renewed when it is back.
 //       When a rule whose first word stops is added, changed or resumed, those values also begin a result.
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
-//       are left have given it, and give it no longer.
+//       are left have given it, and give it no longer. If a stop stays though the last value of a missing level speaks
+//       against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).
 //   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run
 //       out, as that of a motion sensor has to. An empty window gives no count, so a result lasts while the query gives it
 //       with zero for that (state/empty_windows.h). If it has started a device, it has *run out* and is only an alarm, or

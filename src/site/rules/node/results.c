@@ -94,6 +94,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
+    sk_ordered_clear(&results->levels);
     sk_ordered_clear(&results->undeleted);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
@@ -187,6 +188,13 @@ static bool is_withheld(const sk_result_diff *self, const held_result *result, c
                                            !sk_evidence_witnesses_end(&doubts->evidence, held_ms, self->look->wall_ms));
 }
 
+// G2 of gaps.h: it stays for a missing input whose last value does not give it.
+static bool lacks_ground(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+{
+    return (self->trials & SK_TRIAL_LEVELS) && (doubts.flags & SK_DOUBT_UNFILLED) &&
+           !is_among(self, &self->results->levels, result);
+}
+
 // E4 of state/evidence.h. A new leader counts anew, but leaves blind what is so.
 static void mark_withheld(sk_result_diff *self, const held_result *result, const sk_evidence *evidence)
 {
@@ -247,6 +255,8 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     mark.kind = SK_FOUND_UNSEEN;
     mark.value = (double)doubts.overdue_since_ms;
     if (doubts.overdue_since_ms) (void)sk_findings_add(findings, keyspace_of(self), &mark);
+    else if (!is_given && lacks_ground(self, result, doubts))
+        mark_withheld(self, result, &(sk_evidence){.heard_ms = doubts.evidence.heard_ms}); // no reading is awaited
     else if (switches && !is_given && is_withheld(self, result, &doubts)) mark_withheld(self, result, &doubts.evidence);
     else if (doubts.flags & SK_DOUBT_MISSING) (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
 }
@@ -329,6 +339,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     if (self->values->trial == SK_TRIAL_OUTAGE && !may_begin) return;
     if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RUN_OUT) sk_ordered_put(&results->run_out, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_LEVELS) sk_ordered_put(&results->levels, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
@@ -777,6 +788,7 @@ void sk_result_diff_end(sk_result_diff *self)
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
+    sk_ordered_clear(&results->levels);
     results->evaluations++;
 }
 

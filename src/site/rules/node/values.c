@@ -157,7 +157,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
                 sk_downtime_adjust(downtime, self->survey, out->newest, &out->stored);
         }
         sk_promql_sample flat;
-        if (self->trial == SK_TRIAL_DELETED && out->labels.size &&
+        if ((self->trial & (SK_TRIAL_DELETED | SK_TRIAL_LEVELS)) && out->labels.size &&
             sk_ordered_get(&self->flat, series_key(out->stored.key), &flat, sizeof flat))
             out->newest = flat.time;
         out->newest += out->stored.lag_ms;
@@ -299,14 +299,19 @@ static bool is_cut_off(const sk_look *look, const sk_watched_input *input)
            verdict->since_ms < dark.to_ms && verdict->since_ms + sk_minus(verdict->next_ms, dark.to_ms) > dark.from_ms;
 }
 
-// G3 of gaps.h: whether the rule only starts something by a count of this input's events.
-static bool starts_by_events(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+static bool is_of_events(const sk_look *look, const sk_watched_input *input, bool counts)
 {
     sk_series_store store;
     sk_series series;
+    return sk_look_series(look, input, &store, &series) &&
+           sk_series_tells_events(look->rule, &series, series.newest.time, counts);
+}
+
+// G3 of gaps.h: whether the rule only starts something by a count of this input's events.
+static bool starts_by_events(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
     return self->gaps.switches && self->gaps.only_starts && self->condition->selectors[input->selector].counts &&
-           sk_look_series(look, input, &store, &series) &&
-           sk_series_tells_events(look->rule, &series, series.newest.time, true);
+           is_of_events(look, input, true);
 }
 
 // G3 of gaps.h: whether the end of a result stops a device that the rule has started. A critical rule's siren sounds on.
@@ -487,6 +492,30 @@ static void try_stamped(sk_rule_values *self, const sk_look *look, const sk_watc
     add_last_value(self, look, input, has_stamped ? input->guess.stamped_value : input->last_value);
 }
 
+static void fill_window(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, double value)
+{
+    uint64_t middle_ms = sk_minus(look->wall_ms, self->condition->selectors[input->selector].look_back_ms / 2);
+    sk_promql_sample alone = {(int64_t)sk_input_own_time(input, middle_ms), value};
+    if (!isnan(value)) sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
+}
+
+// G2 of gaps.h. Any other rule goes blind for the missing input itself.
+static void try_levels(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input,
+                       size_t size)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (!self->gaps.switches || !self->has_results || !input->is_missing || input->is_idle ||
+        sk_rule_tells_unknown(rule) || !sk_rule_holds_stopped(rule))
+        return;
+    bool is_level = selector->is_input && !selector->reads_present && selector->measure == SK_MEASURE_LEVEL &&
+                    !is_of_events(look, input, false); // the last event says nothing of the time after it
+    if (is_level) self->trials |= SK_TRIAL_LEVELS;
+    if (self->trial != SK_TRIAL_LEVELS) return;
+    if (is_level && !input->verdict.is_bygone) fill_window(self, look, input, input->last_value);
+    else if (self->known.size == size && sk_gaps_can_fill(&self->gaps, input))
+        add_last_value(self, look, input, input->last_value);
+}
+
 static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
 {
     bool can_try = sk_deletions_can_try(&self->gaps, input);
@@ -496,10 +525,7 @@ static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watc
     double value = can_try ? sk_deletions_tried_value(&self->gaps, &self->reports, input, look->wall_ms) : NAN;
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     if (!selector->reads_present) {
-        sk_promql_sample alone = {
-            (int64_t)sk_input_own_time(input, sk_minus(look->wall_ms, selector->look_back_ms / 2)), value};
-        if (!isnan(value) && selector->measure != SK_MEASURE_TOTAL)
-            sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
+        if (selector->measure != SK_MEASURE_TOTAL) fill_window(self, look, input, value);
         return;
     }
     if (isnan(value) && (self->known.size > size || !self->gaps.protects || !sk_gaps_can_fill(&self->gaps, input)))
@@ -707,6 +733,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         take_value(self, look, rule, input, moment.time);
         if (self->gaps.switches) try_value(self, look, input, size);
         try_stamped(self, look, input, size);
+        try_levels(self, look, rule, input, size);
         try_deleted(self, look, input, size);
         note_resumption(self, input);
         note_share(self, look, input);
