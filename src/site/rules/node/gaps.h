@@ -15,6 +15,7 @@
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
 //       (state/truth.h). A rule in doubt makes none either if it cannot tell that the result was not given before.
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
+//       Nor do such readings hold back the stop of a machine, if its result has outlasted them and another input is fresh.
 //   G6  An upload that has filled only a part of a gap leaves a late reading that holds into the look-back. While it goes
 //       on, a result that begins starts nothing, and a cut-out does not end. That lasts no longer than the look-back
 //       begins in the gap.

@@ -229,6 +229,14 @@ static bool starts_machine(const sk_result_diff *self)
            sk_start_waits(sk_look_site(self->look), rule, true, SK_STALE_FOR_GOOD_MS);
 }
 
+// G5 of gaps.h, for a result that ends. The trial cannot show this for a window, nor for a result that is not given.
+static bool stops_beside_stale(const sk_result_diff *self, sk_result_doubts doubts)
+{
+    bool has_outlasted = (doubts.flags & (SK_DOUBT_STALE | SK_DOUBT_STALE_NEWS)) == SK_DOUBT_STALE;
+    return has_outlasted && (doubts.flags & SK_DOUBT_FRESH) && !self->is_past && !self->values->gaps.protects &&
+           starts_machine(self);
+}
+
 // The marks come before the result's own finding, so that no step sees the finding without them.
 static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
 {
@@ -241,6 +249,7 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     mark.value = result->has_run_out;
     bool ends_by_old = ends && self->moment.input && self->moment.input->is_stale;
     bool is_fresh = result->is_fresh && (doubts.flags & SK_DOUBT_FRESH) && !ends_by_old; // G5
+    is_fresh |= ends && !ends_by_old && stops_beside_stale(self, doubts);
     bool is_stale = (doubts.flags & SK_DOUBT_STALE) && !is_fresh;
     is_stale |= (doubts.flags & SK_DOUBT_UNORDERED) && !ends && !is_fresh;
     is_stale |= !is_fresh && starts_by_old(self, doubts, is_given, ends);
@@ -769,7 +778,8 @@ void sk_result_diff_end(sk_result_diff *self)
             result->keeps_stop = self->values->gaps.keeps_stops && (self->trials & SK_TRIAL_PRESENT);
         if (!ends) mark_outdated(self, result, doubts);
         if (!ends) continue;
-        if ((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.releases) unmark_doubts(self, result, doubts);
+        if (((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.releases) || stops_beside_stale(self, doubts))
+            unmark_doubts(self, result, doubts);
         join_late_row(self, result);
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = (doubts.flags & SK_DOUBT_RETIRED) || result->departure,

@@ -87,25 +87,26 @@ typedef struct sk_result_doubts {
         SK_DOUBT_MISSING = 1,
         SK_DOUBT_RETIRED = 2,
         SK_DOUBT_STALE = 4,
-        SK_DOUBT_LIVE = 8,          // from here on only for a rule that switches: some input still gives an answer
-        SK_DOUBT_PRESENT = 16,      // some input is not even missing
-        SK_DOUBT_UNFILLED = 32,     // some missing input has no last value to stand for it
-        SK_DOUBT_GONE = 64,         // an input has gone missing in this look
-        SK_DOUBT_BACK = 128,        // an input has come back in this look
-        SK_DOUBT_CORRECTED = 256,   // an input has got another offset or scale in this look
-        SK_DOUBT_FRESH = 512,       // some input is present, and not stale
-        SK_DOUBT_REPLAYED = 1024,   // for any rule: the step of a backlog is for some input
-        SK_DOUBT_BACKLOG = 2048,    // for any rule: an input's backlog goes on
-        SK_DOUBT_CLOCK = 4096,      // for any rule: an input's reading may be a stray (state/device_clock.h)
-        SK_DOUBT_UPLOAD = 8192,     // if it switches: G6 of gaps.h, or last_stamped.h
-        SK_DOUBT_OUTDATED = 16384,  // for a rule that switches: an input is outdated
-        SK_DOUBT_UNORDERED = 32768, // as STALE, but its end may stop a device (site/series/state/restamp.h)
-        SK_DOUBT_OLD = 65536,       // as STALE, but only for what starts or releases (state/old_reading.h)
-        SK_DOUBT_WAS_OLD = 131072,  // such an input gives no value now, so it taints only what is held for it
-        SK_DOUBT_WAS_AWAY = 262144, // an amount lacks what came while an input was away (B3 of bridges.h)
-        SK_DOUBT_DIED = 524288,     // only in SK_TRIAL_OUTAGE: H5 of downtime.h
-        SK_DOUBT_UNHEARD = 1048576, // for an outdated rule with FOR: an input has not reported since the outage
-        SK_DOUBT_SKEWED = 2097152,  // only in SK_TRIAL_OUTAGE: H9 of downtime.h
+        SK_DOUBT_LIVE = 8,             // from here on only for a rule that switches: some input still gives an answer
+        SK_DOUBT_PRESENT = 16,         // some input is not even missing
+        SK_DOUBT_UNFILLED = 32,        // some missing input has no last value to stand for it
+        SK_DOUBT_GONE = 64,            // an input has gone missing in this look
+        SK_DOUBT_BACK = 128,           // an input has come back in this look
+        SK_DOUBT_CORRECTED = 256,      // an input has got another offset or scale in this look
+        SK_DOUBT_FRESH = 512,          // some input is present, and not stale
+        SK_DOUBT_REPLAYED = 1024,      // for any rule: the step of a backlog is for some input
+        SK_DOUBT_BACKLOG = 2048,       // for any rule: an input's backlog goes on
+        SK_DOUBT_CLOCK = 4096,         // for any rule: an input's reading may be a stray (state/device_clock.h)
+        SK_DOUBT_UPLOAD = 8192,        // if it switches: G6 of gaps.h, or last_stamped.h
+        SK_DOUBT_OUTDATED = 16384,     // for a rule that switches: an input is outdated
+        SK_DOUBT_UNORDERED = 32768,    // as STALE, but its end may stop a device (site/series/state/restamp.h)
+        SK_DOUBT_OLD = 65536,          // as STALE, but only for what starts or releases (state/old_reading.h)
+        SK_DOUBT_WAS_OLD = 131072,     // such an input gives no value now, so it taints only what is held for it
+        SK_DOUBT_WAS_AWAY = 262144,    // an amount lacks what came while an input was away (B3 of bridges.h)
+        SK_DOUBT_DIED = 524288,        // only in SK_TRIAL_OUTAGE: H5 of downtime.h
+        SK_DOUBT_UNHEARD = 1048576,    // for an outdated rule with FOR: an input has not reported since the outage
+        SK_DOUBT_SKEWED = 2097152,     // only in SK_TRIAL_OUTAGE: H9 of downtime.h
+        SK_DOUBT_STALE_NEWS = 4194304, // beside STALE: what is stale may have come in this look
     } flags;
 } sk_result_doubts;
 
