@@ -81,6 +81,16 @@ bool sk_rule_holds_stopped(const sk_rule *rule)
     return has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], stops);
 }
 
+static bool does_more(const sk_rule *rule, const char *word)
+{
+    return !sk_word_stops(word);
+}
+
+bool sk_rule_only_stops(const sk_rule *rule)
+{
+    return sk_rule_holds_stopped(rule) && !has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], does_more);
+}
+
 bool sk_rule_rests_stopped(const sk_rule *rule)
 {
     return has_word(rule, rule->texts[SK_RULE_PATCH_RESOLVED], stops);
