@@ -26,6 +26,11 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
     return gaps;
 }
 
+bool sk_gaps_is_rule_new(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    return sk_rule_wishing_get(keyspace, rule->id).cause && !sk_rule_is_judged(keyspace, rule);
+}
+
 static bool may_run_out(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
 {
     return !gaps->switches || (selector->counts && !gaps->protects);

@@ -4,7 +4,8 @@
 // Invariants
 //   G1  A result does not end while the last values of its missing inputs still give it. If they do not and no
 //       input is left, its alarm stays, but a start has run out (G3), and any other result is renewed when it is back.
-//       When a rule whose first word stops is added, changed or resumed, those values also begin a result.
+//       When a rule whose first word stops is added, changed or resumed, those values also begin a result. For that,
+//       the last value of a level (state/measure.h) fills its window, unless that word also starts something.
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer. If a stop stays though the last value of a missing level speaks
 //       against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).
@@ -48,6 +49,8 @@ typedef struct sk_rule_gaps {
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level);
 
+// Somebody has just added, changed, resumed or brought back the rule, and its first judgement is yet to be stored.
+bool sk_gaps_is_rule_new(const sk_keyspace *keyspace, const sk_rule *rule);
 // Whether a result is in doubt while a series of this selector is missing.
 bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector);
 bool sk_gaps_can_fill(const sk_rule_gaps *gaps, const sk_watched_input *input); // G1: its last value can stand for it

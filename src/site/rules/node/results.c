@@ -316,12 +316,14 @@ static bool tells_death(const sk_result_diff *self, sk_ordered_key key, sk_slice
     return sk_rule_values_doubts(self->values, set).flags & SK_DOUBT_DIED;
 }
 
-// G1 of gaps.h: somebody has just added, changed or resumed the rule.
+// G1 of gaps.h
 static bool begins_by_last_values(const sk_result_diff *self)
 {
     const sk_rule *rule = self->look->rule;
-    return !self->is_past && sk_rule_wishing_get(keyspace_of(self), rule->id).cause &&
-           !sk_rule_is_judged(keyspace_of(self), rule) && sk_rule_holds_stopped(rule);
+    enum sk_values_trial trial = self->values->trial;
+    bool stops =
+        trial == SK_TRIAL_FILLED ? sk_rule_holds_stopped(rule) : trial == SK_TRIAL_LEVELS && sk_rule_only_stops(rule);
+    return stops && !self->is_past && sk_gaps_is_rule_new(keyspace_of(self), rule);
 }
 
 void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, bool may_begin)
@@ -334,7 +336,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
         bool is_refuted = (self->trials & SK_TRIAL_PRESENT) && !sk_ordered_get(&results->present, key, NULL, 0); // B2
         if (is_refuted || awaits_for(self, sk_buffer_slice(&self->name))) return;
     }
-    if (self->values->trial == SK_TRIAL_FILLED && may_begin && begins_by_last_values(self)) {
+    if (may_begin && begins_by_last_values(self)) {
         sk_write_u64(&self->results->by_last_values, sk_bits_of(value));
         sk_write_sized(&self->results->by_last_values, set);
     }

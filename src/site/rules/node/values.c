@@ -500,14 +500,14 @@ static void fill_window(sk_rule_values *self, const sk_look *look, const sk_watc
     if (!isnan(value)) sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
 }
 
-// G2 of gaps.h. Any other rule goes blind for the missing input itself.
+// G1 and G2 of gaps.h. Without UNKNOWN OFF, a rule goes blind for the missing input itself.
 static void try_levels(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input,
                        size_t size)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!self->gaps.switches || !self->has_results || !input->is_missing || input->is_idle ||
-        sk_rule_tells_unknown(rule) || !sk_rule_holds_stopped(rule))
-        return;
+    if (!self->gaps.switches || !input->is_missing || input->is_idle || !sk_rule_holds_stopped(rule)) return;
+    bool may_go_untold = self->has_results && !sk_rule_tells_unknown(rule);
+    if (!may_go_untold && !sk_gaps_is_rule_new(sk_keyspace_of(look->space->machine), rule)) return;
     bool is_level = selector->is_input && !selector->reads_present && selector->measure == SK_MEASURE_LEVEL &&
                     !is_of_events(look, input, false); // the last event says nothing of the time after it
     if (is_level) self->trials |= SK_TRIAL_LEVELS;

@@ -26,7 +26,7 @@ enum sk_values_trial {
     SK_TRIAL_OUTAGE = 256,   // where a lack of samples counts, the site's outages are left out (downtime.h)
     SK_TRIAL_DELETED = 512,  // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
     SK_TRIAL_RUN_OUT = 1024, // a count over an empty window is zero (G3)
-    SK_TRIAL_LEVELS = 2048,  // as FILLED, and the window of a missing level has only its last value (G2)
+    SK_TRIAL_LEVELS = 2048,  // as FILLED, and the window of a missing level has only its last value (G1, G2)
     SK_TRIALS_ALL = 4095
 };
 
