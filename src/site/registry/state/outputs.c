@@ -26,6 +26,7 @@ typedef struct wish_news {
     uint64_t tripped_ms; // when the trip began that a live reading now bears out; 0: this is no such news
     bool goes_blind, sees_again;
     bool is_restated; // the wish has other terms or another subject, though nothing need have happened
+    bool insists;     // it is restated BLINDLY
     bool ends_doubt;  // a doubt is over, so a word that protects has gone out already
     bool is_quiet, is_gentle;
     bool is_edited;    // an edit has taken away the sensor by which the rule holds
@@ -147,6 +148,18 @@ static bool begins(const sk_device_output *output, const wish_news *news, const 
     return (news->begins && (news->is_edge || said->is_cut_out)) || (news->is_restated && sk_word_stops(said->word));
 }
 
+// A rule that is resumed stops what was started meanwhile, even if its sensor has died, and whether it says that stop as
+// its first or its safe word. It has no new cause, so an order with a time stands (U7).
+static bool insists_on_stop(const sk_device_output *output, sk_slice key, const wish_news *news)
+{
+    if (!news->insists || output->person_ends_ms) return false;
+    sk_wish wish = *news->wish;
+    sk_wished_word first;
+    wish.is_blind = false;
+    return sk_wish_word(&wish, key, &first) && first.reason == SK_WISH_HOLDS && sk_word_stops(first.word) &&
+           sk_words_agree(first.word, output->ruled);
+}
+
 // A condition that begins or ends, or a safe word that protects, overrides what a hand has done since, even if the
 // rules' result stays the same.
 static bool asks_anew(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
@@ -156,6 +169,7 @@ static bool asks_anew(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
     if (begins(output, news, said)) return true;
     bool is_new = said->reason == SK_WISH_SAFE ? news->goes_blind && sk_word_protects(said)
                                                : said->reason == SK_WISH_RESTS && news->ends;
+    is_new |= insists_on_stop(output, key, news);
     return is_new && (*output->person || !shows(change, id, key, said->word));
 }
 
@@ -204,21 +218,6 @@ static wish_news news_for_start(const sk_keyspace *keyspace, sk_slice id, sk_sli
     return news;
 }
 
-// A lesser rule may be a freezer's thermostat, or half of one, whose next start would wait for the owner.
-static bool is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said)
-{
-    if (said->severity == SK_WISH_CRITICAL || !said->latches) return said->severity == SK_WISH_CRITICAL;
-    sk_wish wish;
-    uint64_t since_ms;
-    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &since_ms);) {
-        sk_wish holding = {.first = wish.first, .second = wish.second, .holds = true};
-        sk_wished_word other;
-        if (sk_wish_word(&holding, key, &other) && other.latches && !sk_words_agree(other.word, said->word))
-            return false;
-    }
-    return true;
-}
-
 // U2.
 static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                                  const wish_news *news, const sk_wished_word *said)
@@ -226,7 +225,7 @@ static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice k
     // What begins beside a gap in the readings, as a low count always does, is first told as a doubt.
     bool has_cause = news->is_edge || news->is_trip || news->is_borne_out || news->ends_doubt;
     bool is_new = said->reason == SK_WISH_HOLDS && !said->is_stale && has_cause;
-    if (!sk_restored_is_held(change->keyspace) || !is_new || !is_urgent(change->keyspace, id, key, said) ||
+    if (!sk_restored_is_held(change->keyspace) || !is_new || !sk_word_is_urgent(change->keyspace, id, key, said) ||
         !output->is_owed || !sk_words_agree(said->word, output->ruled) ||
         !sk_motor_word_halts(change->keyspace, id, key, said->word) ||
         !sk_actuator_can_order(change->keyspace, id, key, said->word))
@@ -509,6 +508,7 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
     if (!row.bytes.size && !wish.needs_device && !sk_actuators_are_named(keyspace, id, wish.first, NULL) &&
         !sk_actuators_are_named(keyspace, id, wish.second, NULL))
         return;
+    bool is_again = manner == SK_WISH_AGAIN || manner == SK_WISH_BLINDLY;
     bool is_redefined = old.severity != wish.severity || !sk_slice_equal(old.first, wish.first) ||
                         !sk_slice_equal(old.second, wish.second);
     wish_news news = {.rule = rule,
@@ -523,15 +523,15 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .is_edited = manner == SK_WISH_LATCHES,
                       .is_restored = manner == SK_WISH_RESTORED,
                       .is_borne_out = manner == SK_WISH_STILL,
+                      .insists = manner == SK_WISH_BLINDLY && json.size,
                       .is_gentle = manner == SK_WISH_GENTLY,
                       .is_first = json.size && !old.holds && !old.rests};
-    bool has_cause = !news.is_quiet && !news.is_gentle && manner != SK_WISH_AGAIN && (news.begins || news.ends);
+    bool has_cause = !news.is_quiet && !news.is_gentle && !is_again && (news.begins || news.ends);
     news.is_trip = has_cause && news.begins && wish.is_doubted;
     news.is_edge = has_cause && !news.is_trip;
     if (news.ends_doubt && old.may_be_live) news.tripped_ms = row.meta;
-    news.is_restated = is_redefined || (manner == SK_WISH_AGAIN && (news.begins || !wish.is_blind));
-    news.is_unknown =
-        json.size && !row.bytes.size && (manner == SK_WISH_AGAIN || (news.is_quiet && !wish.holds && !wish.rests));
+    news.is_restated = is_redefined || (is_again && (news.begins || !wish.is_blind));
+    news.is_unknown = json.size && !row.bytes.size && (is_again || (news.is_quiet && !wish.holds && !wish.rests));
     news.is_newcomer = json.size && !row.bytes.size && !wish.needs_device;
     sk_wish_put(keyspace, id, rule, json, news.begins || news.ends ? keyspace->clock_ms : row.meta);
     look_at_device(change, id, &news);
