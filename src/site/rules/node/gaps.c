@@ -26,6 +26,11 @@ sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition,
     return gaps;
 }
 
+bool sk_gaps_is_rule_new(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    return sk_rule_wishing_get(keyspace, rule->id).cause && !sk_rule_is_judged(keyspace, rule);
+}
+
 static bool may_run_out(const sk_rule_gaps *gaps, const sk_condition_selector *selector)
 {
     return !gaps->switches || (selector->counts && !gaps->protects);
@@ -41,6 +46,16 @@ bool sk_gaps_can_fill(const sk_rule_gaps *gaps, const sk_watched_input *input)
 {
     const sk_condition_selector *selector = &gaps->condition->selectors[input->selector];
     return selector->reads_present && !input->is_idle && !input->verdict.is_bygone && !isnan(input->last_value);
+}
+
+bool sk_gaps_rest_without(const sk_rule_gaps *gaps, const sk_keyspace *keyspace, const sk_keyspace *site,
+                          const sk_rule *rule, const sk_watched_input *input)
+{
+    if (sk_rule_tells_unknown(rule) || gaps->protects || !sk_rule_rests_stopped(rule)) return false;
+    if (gaps->only_starts && sk_gaps_can_fill(gaps, input)) return true;
+    return sk_gaps_is_rule_new(keyspace, rule) && !sk_rule_is_in_doubt(keyspace, rule->id) &&
+           !sk_rule_row_count(keyspace, SK_RULE_ROW(CONDITION, .id = rule->id)) &&
+           sk_start_waits(site, rule, true, SK_STALE_FOR_GOOD_MS);
 }
 
 bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
@@ -274,10 +289,11 @@ void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const s
 {
     if (!gaps->switches || !(selector->is_input || selector->reads_present)) return;
     double value = input->verdict.reading.value;
-    if (isnan(value) && selector->reads_present)
-        value = last_valid_value(rule, series, sk_min(input->verdict.reading.time, input->wall_ms));
+    if (isnan(value)) value = last_valid_value(rule, series, sk_min(input->verdict.reading.time, input->wall_ms));
     if (!isnan(value) || !before->correction) input->last_value = value;
     if (before->wall_ms && before->is_missing != input->is_missing) input->turned_in = gaps->looks + 1;
+    if (!before->wall_ms || before->memory.newest != input->memory.newest || before->is_stale != input->is_stale)
+        input->read_in = gaps->looks + 1;
     input->correction = mark_of_correction(series);
     if (before->correction && before->correction != input->correction) input->corrected_in = gaps->looks + 1;
     input->was_present |= !input->is_missing;

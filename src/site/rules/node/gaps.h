@@ -4,9 +4,11 @@
 // Invariants
 //   G1  A result does not end while the last values of its missing inputs still give it. If they do not and no
 //       input is left, its alarm stays, but a start has run out (G3), and any other result is renewed when it is back.
-//       When a rule whose first word stops is added, changed or resumed, those values also begin a result.
+//       When a rule whose first word stops is added, changed or resumed, those values also begin a result. For that,
+//       the last value of a level (state/measure.h) fills its window, unless that word also starts something.
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
-//       are left have given it, and give it no longer.
+//       are left have given it, and give it no longer. If a stop stays though the last value of a missing level speaks
+//       against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).
 //   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run
 //       out, as that of a motion sensor has to. An empty window gives no count, so a result lasts while the query gives it
 //       with zero for that (state/empty_windows.h). If it has started a device, it has *run out* and is only an alarm, or
@@ -14,6 +16,7 @@
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
 //       (state/truth.h). A rule in doubt makes none either if it cannot tell that the result was not given before.
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
+//       Nor do such readings hold back the stop of a machine, if its result has outlasted them and another input is fresh.
 //   G6  An upload that has filled only a part of a gap leaves a late reading that holds into the look-back. While it goes
 //       on, a result that begins starts nothing, and a cut-out does not end. That lasts no longer than the look-back
 //       begins in the gap.
@@ -46,9 +49,16 @@ typedef struct sk_rule_gaps {
 
 sk_rule_gaps sk_rule_gaps_of(const sk_rule *rule, const sk_condition *condition, unsigned level);
 
+// Somebody has just added, changed, resumed or brought back the rule, and its first judgement is yet to be stored.
+bool sk_gaps_is_rule_new(const sk_keyspace *keyspace, const sk_rule *rule);
 // Whether a result is in doubt while a series of this selector is missing.
 bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector);
 bool sk_gaps_can_fill(const sk_rule_gaps *gaps, const sk_watched_input *input); // G1: its last value can stand for it
+// A rule that never goes blind would leave its device running for ever and untold, so it comes to rest beside this missing
+// input if that stops the device. A critical rule or a window does so only when it is new and has no result that the input
+// may be hiding, and silences no siren. `keyspace` has the rule, and `site` the registry.
+bool sk_gaps_rest_without(const sk_rule_gaps *gaps, const sk_keyspace *keyspace, const sk_keyspace *site,
+                          const sk_rule *rule, const sk_watched_input *input);
 // G9. The silence of a series of events is an answer.
 bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                        const sk_series *series, uint64_t now_ms);

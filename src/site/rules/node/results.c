@@ -94,6 +94,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
+    sk_ordered_clear(&results->levels);
     sk_ordered_clear(&results->undeleted);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
@@ -187,6 +188,13 @@ static bool is_withheld(const sk_result_diff *self, const held_result *result, c
                                            !sk_evidence_witnesses_end(&doubts->evidence, held_ms, self->look->wall_ms));
 }
 
+// G2 of gaps.h: it stays for a missing input whose last value does not give it.
+static bool lacks_ground(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+{
+    return (self->trials & SK_TRIAL_LEVELS) && (doubts.flags & SK_DOUBT_UNFILLED) &&
+           !is_among(self, &self->results->levels, result);
+}
+
 // E4 of state/evidence.h. A new leader counts anew, but leaves blind what is so.
 static void mark_withheld(sk_result_diff *self, const held_result *result, const sk_evidence *evidence)
 {
@@ -221,6 +229,14 @@ static bool starts_machine(const sk_result_diff *self)
            sk_start_waits(sk_look_site(self->look), rule, true, SK_STALE_FOR_GOOD_MS);
 }
 
+// G5 of gaps.h, for a result that ends. The trial cannot show this for a window, nor for a result that is not given.
+static bool stops_beside_stale(const sk_result_diff *self, sk_result_doubts doubts)
+{
+    bool has_outlasted = (doubts.flags & (SK_DOUBT_STALE | SK_DOUBT_STALE_NEWS)) == SK_DOUBT_STALE;
+    return has_outlasted && (doubts.flags & SK_DOUBT_FRESH) && !self->is_past && !self->values->gaps.protects &&
+           starts_machine(self);
+}
+
 // The marks come before the result's own finding, so that no step sees the finding without them.
 static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
 {
@@ -233,6 +249,7 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     mark.value = result->has_run_out;
     bool ends_by_old = ends && self->moment.input && self->moment.input->is_stale;
     bool is_fresh = result->is_fresh && (doubts.flags & SK_DOUBT_FRESH) && !ends_by_old; // G5
+    is_fresh |= ends && !ends_by_old && stops_beside_stale(self, doubts);
     bool is_stale = (doubts.flags & SK_DOUBT_STALE) && !is_fresh;
     is_stale |= (doubts.flags & SK_DOUBT_UNORDERED) && !ends && !is_fresh;
     is_stale |= !is_fresh && starts_by_old(self, doubts, is_given, ends);
@@ -247,6 +264,8 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
     mark.kind = SK_FOUND_UNSEEN;
     mark.value = (double)doubts.overdue_since_ms;
     if (doubts.overdue_since_ms) (void)sk_findings_add(findings, keyspace_of(self), &mark);
+    else if (!is_given && lacks_ground(self, result, doubts))
+        mark_withheld(self, result, &(sk_evidence){.heard_ms = doubts.evidence.heard_ms}); // no reading is awaited
     else if (switches && !is_given && is_withheld(self, result, &doubts)) mark_withheld(self, result, &doubts.evidence);
     else if (doubts.flags & SK_DOUBT_MISSING) (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
 }
@@ -297,12 +316,14 @@ static bool tells_death(const sk_result_diff *self, sk_ordered_key key, sk_slice
     return sk_rule_values_doubts(self->values, set).flags & SK_DOUBT_DIED;
 }
 
-// G1 of gaps.h: somebody has just added, changed or resumed the rule.
+// G1 of gaps.h
 static bool begins_by_last_values(const sk_result_diff *self)
 {
     const sk_rule *rule = self->look->rule;
-    return !self->is_past && sk_rule_wishing_get(keyspace_of(self), rule->id).cause &&
-           !sk_rule_is_judged(keyspace_of(self), rule) && sk_rule_holds_stopped(rule);
+    enum sk_values_trial trial = self->values->trial;
+    bool stops =
+        trial == SK_TRIAL_FILLED ? sk_rule_holds_stopped(rule) : trial == SK_TRIAL_LEVELS && sk_rule_only_stops(rule);
+    return stops && !self->is_past && sk_gaps_is_rule_new(keyspace_of(self), rule);
 }
 
 void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, bool may_begin)
@@ -315,7 +336,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
         bool is_refuted = (self->trials & SK_TRIAL_PRESENT) && !sk_ordered_get(&results->present, key, NULL, 0); // B2
         if (is_refuted || awaits_for(self, sk_buffer_slice(&self->name))) return;
     }
-    if (self->values->trial == SK_TRIAL_FILLED && may_begin && begins_by_last_values(self)) {
+    if (may_begin && begins_by_last_values(self)) {
         sk_write_u64(&self->results->by_last_values, sk_bits_of(value));
         sk_write_sized(&self->results->by_last_values, set);
     }
@@ -329,6 +350,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     if (self->values->trial == SK_TRIAL_OUTAGE && !may_begin) return;
     if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RUN_OUT) sk_ordered_put(&results->run_out, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_LEVELS) sk_ordered_put(&results->levels, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
@@ -758,7 +780,8 @@ void sk_result_diff_end(sk_result_diff *self)
             result->keeps_stop = self->values->gaps.keeps_stops && (self->trials & SK_TRIAL_PRESENT);
         if (!ends) mark_outdated(self, result, doubts);
         if (!ends) continue;
-        if ((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.releases) unmark_doubts(self, result, doubts);
+        if (((doubts.flags & SK_DOUBT_OLD) && !self->values->gaps.releases) || stops_beside_stale(self, doubts))
+            unmark_doubts(self, result, doubts);
         join_late_row(self, result);
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = (doubts.flags & SK_DOUBT_RETIRED) || result->departure,
@@ -777,6 +800,7 @@ void sk_result_diff_end(sk_result_diff *self)
     sk_ordered_clear(&results->bridged);
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
+    sk_ordered_clear(&results->levels);
     results->evaluations++;
 }
 
