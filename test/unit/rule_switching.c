@@ -543,8 +543,8 @@ static int run_history(uint64_t seed)
 
 int main(int argc, char **argv)
 {
-    static const uint64_t once_failed[] = {2493,  4173,  4478,  5529,  6397,  8050,  8294,  9191,  9697,
-                                           10019, 23761, 25590, 29974, 30387, 46758, 57558, 66889, 72344};
+    static const uint64_t once_failed[] = {2493,  4173,  4478,  5529,  6397,  8050,  8294,  9191,  9697,  10019,
+                                           23761, 25590, 29974, 30387, 46758, 57558, 66889, 72344, 67929, 107067};
     uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
     uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : HISTORIES;
     int failed = 0;
