@@ -256,8 +256,6 @@ static void create(history *self, int which)
             one->safe_word ? " SAFE " : "", one->safe_word ? one->safe_word : "",
             self->keeps && which == FILL ? " KEEP" : "", one->exists ? " REPLACE" : "");
     if (!one->exists) self->is_stopped = one->is_paused = false;
-    // Only a rule that stops may begin by a dead sensor's last value, so only that knows what its namesake saw.
-    for (int i = 0; which == FILL && i < SENSORS; i++) one->sensors[i].was_seen_holding &= one->exists;
     one->exists = true;
 }
 
@@ -377,6 +375,8 @@ static void change_rule(history *self, int which)
         one->deletion = ++self->deletions;
         one->exists = false;
         one->has_held = false;
+        // Only a rule that stops may begin by a dead sensor's last value, so only that knows what its namesake saw.
+        for (int i = 0; which == FILL && i < SENSORS; i++) one->sensors[i].was_seen_holding = false;
         // A latch goes with the last rule that names the pump.
         const rule *other = &self->rules[which == FILL ? HOT : FILL];
         self->is_latched &= other->exists && (other->has_held || !self->is_by_label);
@@ -543,8 +543,8 @@ static int run_history(uint64_t seed)
 
 int main(int argc, char **argv)
 {
-    static const uint64_t once_failed[] = {2493,  4173,  4478,  5529,  6397,  8050,  8294,  9191,  9697,  10019,
-                                           23761, 25590, 29974, 30387, 46758, 57558, 66889, 72344, 67929, 107067};
+    static const uint64_t once_failed[] = {2493,  4173,  4478,  5529,  6397,  8050,  8294,  9191,  9697,   10019, 23761,
+                                           25590, 29974, 30387, 46758, 57558, 66889, 72344, 67929, 107067, 82091};
     uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
     uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : HISTORIES;
     int failed = 0;
