@@ -48,16 +48,6 @@ bool sk_gaps_can_fill(const sk_rule_gaps *gaps, const sk_watched_input *input)
     return selector->reads_present && !input->is_idle && !input->verdict.is_bygone && !isnan(input->last_value);
 }
 
-bool sk_gaps_rest_without(const sk_rule_gaps *gaps, const sk_keyspace *keyspace, const sk_keyspace *site,
-                          const sk_rule *rule, const sk_watched_input *input)
-{
-    if (sk_rule_tells_unknown(rule) || gaps->protects || !sk_rule_rests_stopped(rule)) return false;
-    if (gaps->only_starts && sk_gaps_can_fill(gaps, input)) return true;
-    return sk_gaps_is_rule_new(keyspace, rule) && !sk_rule_is_in_doubt(keyspace, rule->id) &&
-           !sk_rule_row_count(keyspace, SK_RULE_ROW(CONDITION, .id = rule->id)) &&
-           sk_start_waits(site, rule, true, SK_STALE_FOR_GOOD_MS);
-}
-
 bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                        const sk_series *series, uint64_t now_ms)
 {

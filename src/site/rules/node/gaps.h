@@ -54,11 +54,6 @@ bool sk_gaps_is_rule_new(const sk_keyspace *keyspace, const sk_rule *rule);
 // Whether a result is in doubt while a series of this selector is missing.
 bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector);
 bool sk_gaps_can_fill(const sk_rule_gaps *gaps, const sk_watched_input *input); // G1: its last value can stand for it
-// A rule that never goes blind would leave its device running for ever and untold, so it comes to rest beside this missing
-// input if that stops the device. A critical rule or a window does so only when it is new and has no result that the input
-// may be hiding, and silences no siren. `keyspace` has the rule, and `site` the registry.
-bool sk_gaps_rest_without(const sk_rule_gaps *gaps, const sk_keyspace *keyspace, const sk_keyspace *site,
-                          const sk_rule *rule, const sk_watched_input *input);
 // G9. The silence of a series of events is an answer.
 bool sk_gaps_give_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                        const sk_series *series, uint64_t now_ms);

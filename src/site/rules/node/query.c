@@ -412,12 +412,14 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
             input->renewed_ms && input->renewed_ms <= look->wall_ms + SK_STAMP_AHEAD_MS ? look->clock_ms : 0;
     sk_rule_results_follow_input(&self->results, &self->values.gaps, self->knows_results, &before, input);
     if (input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
-    // What a missing or old value keeps from holding is not known to be false.
-    bool is_needed = input->is_missing && sk_gaps_matter(&self->values.gaps, rule, selector) &&
-                     !sk_gaps_rest_without(&self->values.gaps, sk_keyspace_of(look->space->machine), sk_look_site(look),
-                                           rule, input);
+    // What a missing or old value keeps from holding is not known to be false. But a rule that never goes blind
+    // would leave its device running for ever and untold, so it comes to rest if that stops the device.
+    bool may_rest = !sk_rule_tells_unknown(rule) && self->values.gaps.only_starts &&
+                    sk_gaps_can_fill(&self->values.gaps, input) && sk_rule_rests_stopped(rule);
+    bool is_needed = sk_gaps_matter(&self->values.gaps, rule, selector) && !may_rest;
     bool is_pending = input->is_idle ? input->was_just_retired && !look->is_survey
-                                     : input->is_stale || is_needed || withholds_release(self, look, rule, input);
+                                     : input->is_stale || (input->is_missing && is_needed) ||
+                                           withholds_release(self, look, rule, input);
     sk_finding stale = {true, sk_buffer_slice(&self->name), .kind = SK_FOUND_STALE};
     if (is_pending && sk_rule_keeps_truth(rule, look->space->env->level))
         (void)sk_findings_add(look->findings, sk_keyspace_of(look->space->machine), &stale);
