@@ -148,8 +148,9 @@ static bool begins(const sk_device_output *output, const wish_news *news, const 
     return (news->begins && (news->is_edge || said->is_cut_out)) || (news->is_restated && sk_word_stops(said->word));
 }
 
-// A rule that is resumed stops what was started meanwhile, even if its sensor has died, and whether it says that stop as
-// its first or its safe word. It has no new cause, so an order with a time stands (U7).
+// A cut-out that is resumed stops what was started meanwhile, even if its sensor has died, and whether it says that stop
+// as its first or its safe word. It has no new cause, so an order with a time stands (U7). A rule with two words that is
+// not critical may be a freezer's thermostat, and does not.
 static bool insists_on_stop(const sk_device_output *output, sk_slice key, const wish_news *news)
 {
     if (!news->insists || output->person_ends_ms) return false;
@@ -157,7 +158,7 @@ static bool insists_on_stop(const sk_device_output *output, sk_slice key, const 
     sk_wished_word first;
     wish.is_blind = false;
     return sk_wish_word(&wish, key, &first) && first.reason == SK_WISH_HOLDS && sk_word_stops(first.word) &&
-           sk_words_agree(first.word, output->ruled);
+           (first.severity == SK_WISH_CRITICAL || first.latches) && sk_words_agree(first.word, output->ruled);
 }
 
 // A condition that begins or ends, or a safe word that protects, overrides what a hand has done since, even if the

@@ -5,7 +5,8 @@
 //   G1  A result does not end while the last values of its missing inputs still give it. If they do not and no
 //       input is left, its alarm stays, but a start has run out (G3), and any other result is renewed when it is back.
 //       When a rule whose first word stops is added, changed or resumed, those values also begin a result. For that,
-//       the last value of a level (state/measure.h) fills its window, unless that word also starts something.
+//       the last value of a level (state/measure.h) fills its window, if that word only stops and the rule is
+//       critical or latches. Any other may be a thermostat, which G2 would then keep off.
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer. If a stop stays though the last value of a missing level speaks
 //       against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).

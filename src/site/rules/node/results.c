@@ -321,8 +321,8 @@ static bool begins_by_last_values(const sk_result_diff *self)
 {
     const sk_rule *rule = self->look->rule;
     enum sk_values_trial trial = self->values->trial;
-    bool stops =
-        trial == SK_TRIAL_FILLED ? sk_rule_holds_stopped(rule) : trial == SK_TRIAL_LEVELS && sk_rule_only_stops(rule);
+    bool stops = trial == SK_TRIAL_FILLED ? sk_rule_holds_stopped(rule)
+                                          : trial == SK_TRIAL_LEVELS && sk_rule_stops_urgently(rule);
     return stops && !self->is_past && sk_gaps_is_rule_new(keyspace_of(self), rule);
 }
 
