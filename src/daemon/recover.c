@@ -105,6 +105,7 @@ static void begin(recovery *job, const sk_options *options, sk_log_sink *log)
     job->restore.is_brief = options->for_setup && options->verb == SK_VERB_RESTORE;
     job->restore.amend = amend_space;
     job->restore.amend_users = amend_users;
+    job->restore.orders.are_fresh = options->verb == SK_VERB_RECOVER;
     job->restore.orders.dropped = &job->dropped;
     job->restore.is_rehearsal = options->rehearse;
     job->restore.succeeds = options->verb == SK_VERB_RECOVER || options->succeed;

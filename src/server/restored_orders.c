@@ -13,7 +13,8 @@ void sk_restore_hold_orders(sk_restore *restore, sk_machine *machine)
     sk_rule rule;
     for (size_t i = 0; !restore->disk && sk_rule_at(keyspace, i, &rule); i++)
         restore->orders.rules += rule.texts[SK_RULE_DEVICE].size > 0;
-    if (restore->disk) sk_restored_hold(keyspace, restore->orders.rules > 0, restore->orders.dropped);
+    if (restore->disk)
+        sk_restored_hold(keyspace, restore->orders.rules > 0, restore->orders.are_fresh, restore->orders.dropped);
     if (!sk_restored_is_held(keyspace)) return;
     restore->orders.are_held = true;
     restore->orders.devices = sk_restored_devices(keyspace);

@@ -13,7 +13,7 @@ DEVICES = "valve", "hub", "recorder", "display", "probe", "siren", "relay", "lam
 READERS = {"valve": ("devices/valve/cmd", 0), "historian": ("devices/valve/cmd", 1),
            "hub": ("devices/+/open", 0), "relay": ("devices/+/air", 1),
            "recorder": ("tele/#", 1), "display": ("devices/probe/#", 1), "logger": ("devices/probe/#", 1),
-           "hub-17": ("heater/power", 0), "plug-3": ("cmnd/plug/#", 0), "worker": ("jobs", 1),
+           "hub-17": ("heater/power", 0), "plant": ("gen/set/#", 1), "worker": ("jobs", 1),
            "siren": ("devices/siren/#", 1),
            "lamp": ("lamp/power", 0), "panel": ("lamp/power", 1),
            "pump": ("$share/a/devices/pump/#", 0), "archive": ("$share/a/devices/pump/#", 1),
@@ -21,7 +21,7 @@ READERS = {"valve": ("devices/valve/cmd", 0), "historian": ("devices/valve/cmd",
            "prompt": ("prompt/set", 0)}
 # A publisher, its topic, and whether the restore lists the message.
 QUEUED = [("program", "devices/valve/cmd", True), ("program", "devices/gate/open", True),
-          ("program", "heater/power", True), ("program", "cmnd/plug/POWER", True), ("program", "jobs", False),
+          ("program", "heater/power", True), ("program", "gen/set/1/power", False), ("program", "jobs", False),
           ("probe", "tele/probe/SENSOR", False), ("probe", "devices/probe/air", False), ("lamp", "lamp/power", True),
           ("program", "devices/pump/flow", True), ("program", "devices/door/cmd", True)]
 RETAINED = [("program", "boiler/power", True), ("program", "heating/set/mode", False),
@@ -107,6 +107,22 @@ def sent_again(site):
     expect(retained(site, "sign/power"), ODD)
 
 
+def recovered(site):
+    site.call(1, "DEVICE", "ADD", "doser")
+    site.call(1, *"DEVICE ENTITY doser switch COMMAND doser/run SEND on ON SEND off OFF".split())
+    for name, text in ("doser-1", "$share/a/doser/run"), ("panel", "doser/run"):
+        client = site.connect(1, name, clean=False, version=4)
+        client.subscribe(text)
+        client.goodbye()
+    site.connect(1, "person").publish("doser/run", "ON", retain=True)
+    site.end(1)
+    skein("recover", "--force", "--dir", site.path(1))
+    site.start(1)
+    site.wait_all_serve()
+    expect(retained(site, "doser/run"), "ON")
+    expect(len(open(glob.glob(site.path(1) + "/dropped-commands-*")[0]).readlines()), 1)
+
+
 def with_full_queues(site):
     site.call(1, "DEVICE", "ADD", "valve")
     for name in ["valve"] + [f"program-{number}" for number in range(20)]:
@@ -121,7 +137,7 @@ def with_full_queues(site):
 
 
 def main():
-    for case in with_devices, sent_again, with_full_queues:
+    for case in with_devices, sent_again, recovered, with_full_queues:
         with Brokers(1, settings=("--space-memory-max", "8mb")) as site:
             site.wait_all_serve()
             case(site)

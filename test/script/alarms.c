@@ -289,7 +289,7 @@ static void restore(sk_ns duration)
     sk_keyspace *keyspace = SK_CONTAINER(node->spaces.list[SK_SPACE_DEFAULT]->machine, sk_keyspace, machine);
     command((char[]){"INCR restores"}, NULL);
     sk_alarms_inherit(keyspace);
-    sk_restored_hold(keyspace, true, NULL);
+    sk_restored_hold(keyspace, true, false, NULL);
     command((char[]){"BGSAVE"}, NULL);
     pass(SK_S);
     cut_power(duration);

@@ -50,7 +50,7 @@ static void expect_alarms(const site *in, uint64_t conflicts, uint64_t failures)
 
 static void restore(site *in)
 {
-    sk_restored_hold(SK_CONTAINER(in->machine, sk_keyspace, machine), false, NULL);
+    sk_restored_hold(SK_CONTAINER(in->machine, sk_keyspace, machine), false, false, NULL);
     pass(in, 0);
 }
 

@@ -46,6 +46,7 @@ typedef struct sk_restore {
     bool has_stubs; // skein recover made it, and its history is in the files of that directory
     struct {
         bool are_held;
+        bool are_fresh; // it is a recovery; set by the caller
         uint64_t devices, rollouts, rules;
         sk_buffer *dropped; // gets a line for each MQTT command that is dropped; may be NULL
     } orders;               // noted by `amend`

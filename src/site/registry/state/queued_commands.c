@@ -2,6 +2,7 @@
 
 #include <endian.h>
 #include <inttypes.h>
+#include "base/hash.h"
 #include "base/text.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
@@ -15,6 +16,7 @@ typedef struct dropping {
     sk_mqtt_change change;
     sk_tree switches; // command topic -> its device, or nothing if several have it
     sk_tree lines;    // stamp, topic -> the line of a dropped message
+    sk_tree places;   // a line's hash -> its key in `lines`
 } dropping;
 
 // ---- Who may carry a message out ----
@@ -60,15 +62,13 @@ static bool find_owner(const sk_keyspace *keyspace, sk_slice topic, sk_slice *id
            sk_device_get(keyspace, *id, &(sk_device){0});
 }
 
-// For a topic that is no switch's. What the registry itself reads or writes is no command, whatever its levels say.
-static bool seems_command(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+// For a device's own topic. What the registry itself reads or writes is no command, whatever its levels say.
+static bool is_command(const sk_keyspace *keyspace, const sk_mqtt_message *message)
 {
-    sk_slice topic = message->topic, id;
-    if (sk_text_begins(topic, sk_slice_text("$")) || sk_devices_want(keyspace, topic) ||
-        sk_device_row_from(keyspace, SK_DEVICE_GROUP(FEED, topic), &id, NULL))
-        return false;
-    return find_owner(keyspace, topic, &id) ? !sk_devices_report(keyspace, topic, message->publisher)
-                                            : sk_topic_names_command(topic);
+    sk_slice topic = message->topic;
+    return sk_topic_names_command(topic) && !sk_devices_want(keyspace, topic) &&
+           !sk_device_row_from(keyspace, SK_DEVICE_GROUP(FEED, topic), &(sk_slice){0}, NULL) &&
+           !sk_devices_report(keyspace, topic, message->publisher);
 }
 
 // The number of the client's stored session, if that subscribes to the topic. Otherwise 0.
@@ -105,7 +105,7 @@ static addressees addressees_of(const dropping *job, const sk_mqtt_message *mess
         is_own |= clients[1].size && message->publisher == sk_mqtt_publisher(clients[1]);
         to.is_command = to.is_anybody = !is_own;
     } else {
-        to.is_command = sk_topic_names_command(topic) && seems_command(keyspace, message);
+        to.is_command = owner.bytes.size && is_command(keyspace, message);
         to.is_anybody = to.is_command && !to.sessions[0] && !to.sessions[1];
     }
     return to;
@@ -117,6 +117,20 @@ static bool is_addressee(const addressees *to, uint64_t session)
 }
 
 // ---- Dropping ----
+
+// A shared subscription has its own copy of a message, and nobody must send a dose twice. The later place is kept.
+static void list_once(dropping *job, sk_slice key, sk_slice line)
+{
+    uint64_t number = sk_hash64(0, line.data, line.size);
+    sk_slice hash = sk_slice_make(&number, sizeof number);
+    sk_value place;
+    if (sk_tree_get(&job->places, hash, &place)) {
+        if (sk_slice_compare(place.bytes, key) >= 0) return;
+        sk_tree_remove(&job->lines, place.bytes);
+    }
+    sk_tree_put(&job->places, hash, (sk_value){.bytes = key});
+    sk_tree_put(&job->lines, key, (sk_value){.bytes = line});
+}
 
 static void note(dropping *job, sk_mqtt_stamp stamp, const sk_mqtt_message *message)
 {
@@ -132,7 +146,7 @@ static void note(dropping *job, sk_mqtt_stamp stamp, const sk_mqtt_message *mess
     sk_buffer_printf(&line, " QOS %u%s", message->qos, message->retain ? " RETAIN" : "");
     if (message->expires_ms) sk_buffer_printf(&line, " EX %" PRIu64, (message->expires_ms - now_ms + 999) / 1000);
     sk_buffer_append_byte(&line, '\n');
-    sk_tree_put(&job->lines, sk_buffer_slice(&key), (sk_value){.bytes = sk_buffer_slice(&line)});
+    list_once(job, sk_buffer_slice(&key), sk_buffer_slice(&line));
     sk_buffer_deinit(&key);
     sk_buffer_deinit(&line);
 }
@@ -233,22 +247,24 @@ static void drop_retained(dropping *job)
     }
 }
 
-void sk_queued_commands_drop(sk_keyspace *keyspace, sk_buffer *lines)
+void sk_queued_commands_drop(sk_keyspace *keyspace, bool is_fresh, sk_buffer *lines)
 {
     if (!sk_mqtt_table(keyspace)->count) return;
     sk_tree_garbage garbage = {0};
     dropping job = {.keyspace = keyspace};
     sk_tree_init(&job.switches, &garbage);
     sk_tree_init(&job.lines, &garbage);
+    sk_tree_init(&job.places, &garbage);
     find_switches(&job);
     sk_mqtt_change_begin(&job.change, keyspace);
     drop_queued(&job);
-    drop_retained(&job);
+    if (!is_fresh) drop_retained(&job);
     sk_mqtt_change_end(&job.change);
     sk_value line;
     for (uint64_t i = 0; lines && sk_tree_at(&job.lines, i, &(sk_slice){0}, &line); i++)
         sk_buffer_append_slice(lines, line.bytes);
     sk_tree_drop(&job.switches);
     sk_tree_drop(&job.lines);
+    sk_tree_drop(&job.places);
     sk_tree_garbage_deinit(&garbage);
 }

@@ -79,9 +79,9 @@ static void forget_switching(sk_keyspace *keyspace)
     }
 }
 
-void sk_restored_hold(sk_keyspace *keyspace, bool has_rules, sk_buffer *dropped)
+void sk_restored_hold(sk_keyspace *keyspace, bool has_rules, bool is_fresh, sk_buffer *dropped)
 {
-    sk_queued_commands_drop(keyspace, dropped); // releasing publishes the whole desired state again
+    sk_queued_commands_drop(keyspace, is_fresh, dropped); // releasing publishes the whole desired state again
     forget_switching(keyspace);
     bool is_empty = sk_device_table(keyspace)->count == sk_device_row_count(keyspace, SK_DEVICE_ROWS(ADOPTION));
     if (is_empty || (!has_rules && !has_orders(keyspace))) return;

@@ -12,8 +12,8 @@
 uint64_t sk_restored_devices(const sk_keyspace *keyspace);  // whose desired state from the backup waits
 uint64_t sk_restored_rollouts(const sk_keyspace *keyspace); // that the restore has paused
 // On a key space that no node runs. Without `has_rules`, a site that has no orders is not held.
-// `dropped` gets the lines of queued_commands.h, and may be NULL.
-void sk_restored_hold(sk_keyspace *keyspace, bool has_rules, sk_buffer *dropped);
+// `is_fresh` and `dropped` are as in queued_commands.h.
+void sk_restored_hold(sk_keyspace *keyspace, bool has_rules, bool is_fresh, sk_buffer *dropped);
 // Keeps a rule's patch for later. Returns NULL, or an error reply's text.
 const char *sk_restored_defer(sk_keyspace *keyspace, sk_slice id, sk_slice patch);
 // Gives or discards a part of what waits; the last part ends the hold. Returns NULL, or the error of the device in `id`.
