@@ -319,6 +319,10 @@ static void judge_shared(const judgement *self)
             "A message has too many readings",
             "A message had more than 256 numbers, and the rest were not stored: skein link show names its topic. "
             "Split it, or choose its fields with FIELD or SKIP");
+    if (self->node->env.level >= SK_LEVEL_6 && sk_links_were_refused(&self->node->broker))
+        add(self, SK_PROMISE_BROKEN, "link_refused", "Readings were not stored",
+            "A message of the last hour was acknowledged, but could not be stored: skein link show names its topic and "
+            "the reason. If it was too old, check its device's clock, or import the readings from a file");
     // One garbled message must wake nobody. A rule notices when readings stop, and promise_bypassed.h if a value holds on.
     if (sk_links_lose_readings(&self->node->broker, SK_LINK_BROKEN_JSON))
         add(self, SK_PROMISE_NOTED, "link_json", "A device has sent broken JSON",

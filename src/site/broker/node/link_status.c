@@ -84,6 +84,14 @@ bool sk_links_lose_readings(const sk_broker *broker, const char *reason)
     return false;
 }
 
+bool sk_links_were_refused(const sk_broker *broker)
+{
+    for (link_walk walk = {0}; next_link(broker, &walk);) {
+        if (sk_link_was_refused_lately(&walk.health, sk_wall_look(broker->members).now_ms)) return true;
+    }
+    return false;
+}
+
 bool sk_links_write_below(const sk_broker *broker, sk_slice prefix)
 {
     const sk_keyspace *keyspace = broker->keyspace;

@@ -9,6 +9,7 @@ bool sk_links_are_failing(const sk_broker *broker);
 bool sk_links_lack_zone(const sk_broker *broker);
 bool sk_links_meet_commas(const sk_broker *broker);
 bool sk_links_lose_readings(const sk_broker *broker, const char *reason); // site/broker/state/link_loss.h
+bool sk_links_were_refused(const sk_broker *broker);
 // A link to the default space whose keys have another space's prefix writes where no reader looks.
 bool sk_links_are_hidden(const sk_broker *broker);
 bool sk_links_write_below(const sk_broker *broker, sk_slice prefix); // in the default space

@@ -83,6 +83,12 @@ bool sk_link_had_lately(const sk_link_health *health, enum sk_link_news_kind kin
     return tally->count && distance_ms(now_ms, tally->last_ms) < LATELY_MS;
 }
 
+bool sk_link_was_refused_lately(const sk_link_health *health, uint64_t now_ms)
+{
+    return sk_link_had_lately(health, SK_LINK_FAILED, now_ms) &&
+           sk_text_begins(health->tallies[SK_LINK_FAILED].reason, sk_slice_text("ERR "));
+}
+
 // ---- Changing ----
 
 static bool would_hide_loss(const sk_link_health *health, sk_link_news news, uint64_t now_ms)

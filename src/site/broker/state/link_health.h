@@ -46,6 +46,8 @@ sk_link_health sk_link_health_of(const sk_keyspace *keyspace, uint64_t id); // b
 // Whether a write that has worked shows that the failure is over. One sensor's write says little about another's.
 bool sk_link_is_mended_by(const sk_link_health *health, sk_slice topic, uint64_t now_ms);
 bool sk_link_had_lately(const sk_link_health *health, enum sk_link_news_kind kind, uint64_t now_ms);
+// A write that meets an obstacle is tried again. One that is refused is lost, and no later write makes up for it.
+bool sk_link_was_refused_lately(const sk_link_health *health, uint64_t now_ms);
 
 void sk_link_note(sk_mqtt_change *change, unsigned level, uint64_t id, sk_link_news news);
 // SK_MQTT_STEP_LINK_NEWS, which stands for `count` news of one kind.
