@@ -167,6 +167,15 @@ static void what_is_stored_already_gives_nothing(void **state)
                         "m_$stored{topic=s/1/2}=1 m_v{topic=s/1/2}=2");
 }
 
+static void a_number_in_quotes_may_be_padded(void **state)
+{
+    static const char payload[] = "{\"a\":\" -5.5\",\"b\":\"7  \",\"c\":\" 26011E23\",\"d\":\"  \",\"e\":\"1 2\"}";
+    assert_string_equal(follow(SK_LEVEL_6, SK_LEVEL_6, "", payload, noon_ms).samples,
+                        "m_a{topic=s/1/2}=-5.5 m_b{topic=s/1/2}=7");
+    assert_string_equal(follow(SK_LEVEL_5, SK_LEVEL_5, "", payload, noon_ms).samples, "");
+    assert_int_equal(follow(SK_LEVEL_6, SK_LEVEL_6, "", "{\"a\":\" -5,5\"}", noon_ms).news, SK_LINK_COMMAS);
+}
+
 static void level_3_is_unchanged(void **state)
 {
     static const struct {
@@ -294,6 +303,7 @@ static void replies_give_reasons(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(fields_and_labels),
+                                       cmocka_unit_test(a_number_in_quotes_may_be_padded),
                                        cmocka_unit_test(level_3_is_unchanged),
                                        cmocka_unit_test(options_are_checked),
                                        cmocka_unit_test(times),

@@ -430,11 +430,20 @@ static bool read_number(sk_slice text, double *out)
     return !hexadecimal && sk_sample_parse(text, out) && isfinite(*out);
 }
 
+// From level 6 on without the blanks that pad a number in quotes, as Arduino's dtostrf does. A word keeps its own.
+static sk_slice number_text(const payload_walk *all, sk_slice value)
+{
+    sk_slice text = without_quotes(value);
+    if (text.size == value.size || all->link->level < SK_LEVEL_6) return text;
+    sk_slice trimmed = sk_text_trim(text);
+    return trimmed.size && trimmed.data[0] <= '9' ? trimmed : text;
+}
+
 // Such as "26011E23". Programs that print an exponent give it a sign, or the number a point.
-static bool is_hexadecimal_id(sk_slice value)
+static bool is_hexadecimal_id(const payload_walk *all, sk_slice value)
 {
     if (sk_json_type_of(value) != SK_JSON_STRING) return false;
-    sk_slice text = without_quotes(value);
+    sk_slice text = number_text(all, value);
     size_t digits = 0, letters = 0;
     for (size_t i = 0; i < text.size; i++) {
         digits += text.data[i] >= '0' && text.data[i] <= '9';
@@ -472,7 +481,7 @@ static void take_text(payload_walk *all, size_t depth, const field_choice *chose
         return;
     }
     add_unreadable(all, depth, chosen, without_quotes(value));
-    all->has_comma |= has_comma(all, without_quotes(value));
+    all->has_comma |= has_comma(all, number_text(all, value));
     if (!is_string || all->dropped.size || !sk_link_text_is_word(without_quotes(value))) return;
     sk_slice member = name.size ? sk_slice_make(name.data, (size_t)(value.data + value.size - name.data)) : value;
     all->dropped = memchr(member.data, '\n', member.size) ? value : member;
@@ -491,10 +500,10 @@ static void visit(payload_walk *all, sk_slice member, sk_slice value, size_t dep
     if (depth && depth <= all->parents_depth && type != SK_JSON_OBJECT) deny_members(all, depth, type == SK_JSON_ARRAY);
     if (type != SK_JSON_OBJECT && type != SK_JSON_ARRAY) {
         double number;
-        bool is_id = all->link->level >= SK_LEVEL_4 && is_hexadecimal_id(value);
+        bool is_id = all->link->level >= SK_LEVEL_4 && is_hexadecimal_id(all, value);
         if (match != SK_FIELD_MATCHES || is_id) return;
         if (type == SK_JSON_NULL && all->has_members) deny_former_members(all, depth, &chosen);
-        if (read_number(without_quotes(value), &number)) add(all, depth, &chosen, number, (sk_slice){0});
+        if (read_number(number_text(all, value), &number)) add(all, depth, &chosen, number, (sk_slice){0});
         else take_text(all, depth, &chosen, member, value);
         return;
     }
