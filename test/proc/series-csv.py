@@ -95,6 +95,17 @@ def files(tool):
     check(not stored and "names no zone" in said and "k: 2 samples from 2024-03-14T09:30:00Z to 2024-03-14T13:30:00Z" in said, said)
 
 
+def row_numbers_are_no_readings(tool):
+    for text, cause in (("No.,t,Temp\n1,2024-03-14 09:30,-18.1°C\n2,2024-03-14 13:30,-18.3°C\n", "unit from the cells of column 3"),
+                        ("t,No.,Temp\n2024-03-14 13:30,010,4 C\n2024-03-14 09:30,009,5 C\n", "unit from the cells of column 3"),
+                        ("No.,t,Door\n1,2024-03-14 09:30,open\n", "column 3 has text")):
+        stored, said = tool.imported(text, code=1)
+        check(not stored and "number the rows" in said and cause in said, (text, stored, said))
+    expect(tool.imported("t,v,note\n2024-03-14 09:30,1,ok\n2024-03-14 13:30,2,ok\n")[0], {"k": [(T0, 1), (T0 + 4 * HOUR, 2)]})
+    stored, said = tool.imported("t,v,battery\n2024-03-14 09:30,1.5,3.1V\n2024-03-14 13:30,2.5,3.0V\n")
+    check(stored == {"k": BOTH} and "has a unit behind its numbers" in said, (stored, said))
+
+
 def repeated_titles(tool):
     def again(text, *flags):
         done = subprocess.run(tool.command("import", "k", "-", *flags), input=text, capture_output=True, text=True, timeout=120)
@@ -188,8 +199,8 @@ def readings_that_cannot_be_saved(tool):
 def main():
     with Nodes(1) as site:
         os.environ["TMPDIR"] = site.folder
-        for part in (files, repeated_titles, a_file_under_the_wrong_key, the_repeated_hour, patterns_and_terminals, a_file_that_is_cut,
-                     old_samples_raise_no_alarm, readings_that_cannot_be_saved):
+        for part in (files, row_numbers_are_no_readings, repeated_titles, a_file_under_the_wrong_key, the_repeated_hour,
+                     patterns_and_terminals, a_file_that_is_cut, old_samples_raise_no_alarm, readings_that_cannot_be_saved):
             part(Tool(site))
 
 

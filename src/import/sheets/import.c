@@ -497,8 +497,9 @@ static void give_notes(import *job)
     for (size_t i = 0; i < sheet->width; i++) {
         sk_slice title = sk_csv_cell(&sheet->header, i);
         if (!sheet->columns[i].mark && sheet->columns[i].others)
-            sk_report_say(&job->report, "column %zu '%.*s' has no numbers, and is left out", i + 1, (int)title.size,
-                          title.size ? (const char *)title.data : "");
+            sk_report_say(&job->report, "column %zu '%.*s' has %s, and is left out", i + 1, (int)title.size,
+                          title.size ? (const char *)title.data : "",
+                          sk_column_has_units(&sheet->columns[i]) ? "a unit behind its numbers" : "no numbers");
         sk_slice number = sheet->columns[i].unclear;
         if (sheet->columns[i].is_mark_doubted)
             sk_report_say(&job->report,

@@ -37,6 +37,10 @@ typedef struct sk_column {
     enum sk_column_role role;
     size_t numbers, others;     // cells
     size_t switches, lists;     // cells that are on or off; and that look like 118,118,118
+    size_t units;               // those of the others that begin with a number, such as -18.1°C
+    size_t counts;              // numbers that differ from the one before by as much as their lines do
+    size_t counted_line;        // of the last whole number
+    int64_t counted;            // and that number
     size_t gaps;                // those of the others that begin a gap
     size_t votes[SK_COMMA + 1]; // cells that are a number with only this mark
     size_t unclear_line;        // of the first cell that is two numbers
@@ -50,6 +54,11 @@ typedef struct sk_column {
     size_t splits;        // rows with the time of the row before, and another cell here
     bool is_mark_doubted; // its points count as decimal, though they may group digits
 } sk_column;
+
+static inline bool sk_column_has_units(const sk_column *column)
+{
+    return column->units * 2 > column->others;
+}
 
 typedef struct sk_sheet {
     sk_sheet_hints hints;

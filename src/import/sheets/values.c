@@ -1,7 +1,10 @@
 #include "import/sheets/values.h"
 
+#include <ctype.h>
+
 #include "base/text.h"
 #include "kit/series_gaps.h"
+#include "resp/number.h"
 
 static bool read_either(sk_slice text, double *out)
 {
@@ -44,6 +47,25 @@ static bool is_list(sk_slice cell, bool is_number)
     return count > 2 && (!is_number || equal == count);
 }
 
+// Of a cell that is no number.
+static bool has_unit(sk_slice cell)
+{
+    while (cell.size && !isdigit(cell.data[cell.size - 1])) cell.size--;
+    return cell.size && read_either(cell, &(double){0});
+}
+
+// Rows may be numbered from either end, and come here source by source.
+static void note_count(sk_column *column, sk_slice cell, size_t line)
+{
+    int64_t number;
+    while (cell.size > 1 && cell.data[0] == '0') cell = sk_text_after(cell, 1);
+    if (!sk_number_parse(cell, &number) || number < 0) return;
+    int64_t step = number - column->counted, lines = (int64_t)line - (int64_t)column->counted_line;
+    column->counts += column->counted_line ? step == 1 || step == lines || step == -lines : number <= 1;
+    column->counted = number;
+    column->counted_line = line;
+}
+
 void sk_values_note(sk_sheet *sheet, const sk_csv_row *row)
 {
     for (size_t i = 0; i < row->count; i++) {
@@ -55,6 +77,8 @@ void sk_values_note(sk_sheet *sheet, const sk_csv_row *row)
         unsigned marks = sk_decimal_marks(cell, &differs);
         column->numbers += marks != 0;
         column->others += !marks;
+        column->units += !marks && has_unit(cell);
+        note_count(column, cell, row->line);
         column->gaps += sk_slice_equal(cell, sk_slice_text(SK_GAP_CELL));
         column->switches += sk_is_on_or_off(cell);
         column->lists += is_list(cell, marks);
@@ -136,10 +160,31 @@ static bool has_no_placeholder(const sk_sheet *sheet, sk_buffer *why)
     return true;
 }
 
+// The only column of numbers gets the very name that the user gave (keys.h), so it must not be that of the rows'
+// numbers. A meter may count in ones too, so this needs a second sign: the column is the first, or another has units.
+static bool has_readings(const sk_sheet *sheet, sk_buffer *why)
+{
+    const sk_column *only = NULL, *text = NULL;
+    for (const sk_column *column = sheet->columns; column < sheet->columns + sheet->width; column++) {
+        if (column->mark && only) return true;
+        if (column->mark) only = column;
+        else if (column->others && (!text || column->units > text->units)) text = column;
+    }
+    if (!only || !text || only->counts * 2 < only->numbers) return true;
+    if (only != sheet->columns && !sk_column_has_units(text)) return true;
+    sk_buffer_printf(
+        why, "column %td seems to number the rows, and no other has plain numbers: ", only - sheet->columns + 1);
+    sk_buffer_printf(why,
+                     sk_column_has_units(text) ? "remove the unit from the cells of column %td"
+                                               : "column %td has text. If the numbers are readings, remove the text",
+                     text - sheet->columns + 1);
+    return false;
+}
+
 bool sk_values_decide(sk_sheet *sheet, bool has_dotted_dates, sk_buffer *why)
 {
     set_text_aside(sheet);
-    if (!choose_marks(sheet, has_dotted_dates, why)) return false;
+    if (!choose_marks(sheet, has_dotted_dates, why) || !has_readings(sheet, why)) return false;
     if (sheet->has_values || sheet->is_influx) return has_no_placeholder(sheet, why); // InfluxDB has tables of text
     sk_buffer_append_text(why, "no column beside the times has a number in a row that fits the header. A number has no "
                                "unit, and a decimal comma needs another separator or quotes");
