@@ -140,8 +140,9 @@ static void check_kind(remark_list *self, const sk_keyspace *keyspace, sk_slice 
 bool sk_rule_gets_remark_rows(const sk_rule *rule)
 {
     if (!sk_rule_is_of_series(rule)) return rule->watches == SK_RULE_QUERY;
-    return sk_rule_tells_unknown(rule) &&
-           (rule->window_ms || (rule->when.size && memchr(rule->when.data, '|', rule->when.size)));
+    sk_slice when = rule->when;
+    bool may_choose = when.size && (memchr(when.data, '|', when.size) || memmem(when.data, when.size, "kind", 4));
+    return sk_rule_tells_unknown(rule) && (rule->window_ms || may_choose);
 }
 
 void sk_rule_remarks_mark(const sk_rule *rule, sk_buffer *out)
