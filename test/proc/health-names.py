@@ -32,6 +32,26 @@ def broken(site, user):
     return rows, json.dumps(parts)
 
 
+def advice(site, user):
+    with site.client(2) as client:
+        client.call("AUTH", user, "word")
+        nodes = json.loads(client.call("NODE", "REPORT"))["nodes"]
+    return [[row for row in one.get("report", {}).get("health", {}).get("advice", []) if row["name"].startswith("unwatched")] for one in nodes]
+
+
+def check_advice(site):
+    site.call(1, "DEVICE", "ADD", "first", "KIND", "freezer")
+    site.call(1, "TS.ADD", "t", "*", -18, "LABELS", "__name__", "t", "device", "first")
+    site.call(1, "RULE", "CREATE", "freezers", "WHEN", 't{kind="freezer"} > -15')
+    site.call(1, "DEVICE", "SET", "cellar", "KIND", "freezer")
+    wait_for("the viewer is told which", lambda: all("the device cellar matches" in str(rows) for rows in advice(site, "viewer")), 60)
+    for user in "monitor", "tenant":
+        expect([[row["name"] for row in rows] for rows in advice(site, user)], [["unwatched_devices"]] * 3)
+        check("cellar" not in broken(site, user)[1], "the advice names a device")
+    site.call(1, "DEVICE", "SET", "cellar", "KIND", "door")
+    wait_for("the advice ends", lambda: advice(site, "viewer") == [[]] * 3, 60)
+
+
 def events(site, user):
     with site.client(2) as client:
         client.call("AUTH", user, "word")
@@ -66,6 +86,7 @@ def main():
             expect([name for name in NAMES if name in text], [])
             expect(rows, [["link_failing/user", "probes"]] * 3)
         check_events(site)
+        check_advice(site)
 
 
 run(main)

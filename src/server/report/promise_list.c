@@ -35,7 +35,7 @@ void sk_promises_add(sk_promises *list, sk_promise row)
 
 void sk_promises_add_private(sk_promises *list, sk_promise row, const char *public_name, const char *public_text)
 {
-    SK_ASSERT(!public_name == !public_text && (!public_name || row.state != SK_PROMISE_ADVICE));
+    SK_ASSERT(!public_name == !public_text);
     SK_ASSERT(*row.name && *row.text && (row.state >= SK_PROMISE_NOTED) == (*row.title != 0));
     *(sk_listed_promise *)sk_ring_push(&list->rows) = (sk_listed_promise){row, public_name, public_text};
 }

@@ -6,6 +6,7 @@
 //   promise_connectors.h  connector/NAME, address/NAME, backup, delivery, delivery/RULE
 //   promise_copies.h      copies/SPACE, deleted/SPACE, restored/SITE/UPLINK
 //   promise_gateways.h    gateways/SETTING, in reports only
+//   promise_kinds.h       unwatched_devices/SPACE/RULE, in reports only
 //   promise_orders.h      orders
 //   promise_overwritten.h overwritten/SPACE
 //   promise_probes.h      probes/ID

@@ -6,13 +6,16 @@
 #include "node/observe/json.h"
 #include "server/command/runner.h"
 #include "server/report/promise_gateways.h"
+#include "server/report/promise_kinds.h"
 #include "server/report/promises.h"
 #include "site/registry/state/table.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/unknown.h"
 
-#define ALL_ROWS    "promises"
-#define PUBLIC_ROWS "public_promises"
+#define ALL_ROWS      "promises"
+#define PUBLIC_ROWS   "public_promises"
+#define ALL_ADVICE    "advice"
+#define PUBLIC_ADVICE "public_advice"
 
 enum { ROWS_MAX = 256, NEWS_MAX = 8 };
 
@@ -147,6 +150,17 @@ static bool repeats_public_name(const sk_promises *list, size_t index)
     return false;
 }
 
+// False: the public form has no such row.
+static bool get_row(const sk_promises *list, size_t index, bool is_public, sk_promise *out)
+{
+    const sk_listed_promise *listed = sk_promises_listed_at(list, index);
+    *out = listed->row;
+    if (!is_public || !listed->public_name) return true;
+    out->name = listed->public_name;
+    out->text = listed->public_text;
+    return !repeats_public_name(list, index);
+}
+
 static void write_rows(const sk_promises *list, bool is_public, sk_buffer *json)
 {
     static const char *const states[] = {[SK_PROMISE_KEPT] = "kept",
@@ -155,14 +169,8 @@ static void write_rows(const sk_promises *list, bool is_public, sk_buffer *json)
                                          [SK_PROMISE_BROKEN] = "broken"};
     sk_json_open(json, is_public ? PUBLIC_ROWS : ALL_ROWS, '[');
     for (size_t i = 0; i < list->rows.count && i < ROWS_MAX; i++) {
-        const sk_listed_promise *listed = sk_promises_listed_at(list, i);
-        sk_promise row = listed->row;
-        if (row.state == SK_PROMISE_ADVICE) continue;
-        if (is_public && listed->public_name) {
-            if (repeats_public_name(list, i)) continue;
-            row.name = listed->public_name;
-            row.text = listed->public_text;
-        }
+        sk_promise row;
+        if (!get_row(list, i, is_public, &row) || row.state == SK_PROMISE_ADVICE) continue;
         sk_json_open(json, NULL, '{');
         sk_json_text(json, "name", row.name);
         sk_json_text(json, "state", states[row.state]);
@@ -174,24 +182,25 @@ static void write_rows(const sk_promises *list, bool is_public, sk_buffer *json)
 }
 
 // Not among the promises, where a script may take any state but `kept` and `waived` for a fault.
-static void write_advice(const sk_promises *list, sk_buffer *json)
+static void write_advice(const sk_promises *list, bool is_public, sk_buffer *json)
 {
-    sk_json_open(json, "advice", '[');
+    sk_json_open(json, is_public ? PUBLIC_ADVICE : ALL_ADVICE, '[');
     for (size_t i = 0; i < list->rows.count && i < ROWS_MAX; i++) {
-        const sk_promise *row = sk_promises_at(list, i);
-        if (row->state != SK_PROMISE_ADVICE) continue;
+        sk_promise row;
+        if (!get_row(list, i, is_public, &row) || row.state != SK_PROMISE_ADVICE) continue;
         sk_json_open(json, NULL, '{');
-        sk_json_text(json, "name", row->name);
-        sk_json_text(json, "text", row->text);
+        sk_json_text(json, "name", row.name);
+        sk_json_text(json, "text", row.text);
         sk_json_close(json, '}');
     }
     sk_json_close(json, ']');
 }
 
-static bool has_names(const sk_promises *list)
+static bool has_names(const sk_promises *list, bool in_advice)
 {
     for (size_t i = 0; i < list->rows.count; i++) {
-        if (sk_promises_listed_at(list, i)->public_name) return true;
+        const sk_listed_promise *listed = sk_promises_listed_at(list, i);
+        if (listed->public_name && (listed->row.state == SK_PROMISE_ADVICE) == in_advice) return true;
     }
     return false;
 }
@@ -204,13 +213,19 @@ static size_t find_value(const sk_buffer *json, size_t start, const char *member
 }
 
 // The public rows follow the others, and so take their place if all between the two values goes.
-void sk_verdict_hide_names(sk_buffer *json, size_t start)
+static void keep_public(sk_buffer *json, size_t start, const char *all, const char *public)
 {
-    size_t from = find_value(json, start, "\"" ALL_ROWS "\":");
-    size_t to = from ? find_value(json, from, "\"" PUBLIC_ROWS "\":") : 0;
+    size_t from = find_value(json, start, all);
+    size_t to = from ? find_value(json, from, public) : 0;
     if (!to) return;
     memmove(json->data + from, json->data + to, json->size - to);
     json->size -= to - from;
+}
+
+void sk_verdict_hide_names(sk_buffer *json, size_t start)
+{
+    keep_public(json, start, "\"" ALL_ADVICE "\":", "\"" PUBLIC_ADVICE "\":");
+    keep_public(json, start, "\"" ALL_ROWS "\":", "\"" PUBLIC_ROWS "\":");
 }
 
 void sk_verdict_write_report(sk_node *node, sk_buffer *json)
@@ -222,7 +237,10 @@ void sk_verdict_write_report(sk_node *node, sk_buffer *json)
     sk_promises_judge(node, 0, &list);
     sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, node->spaces.cache.known.founded_level,
                                &list);
-    for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) count_alarms(node->spaces.list[i], &counts);
+    for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) {
+        count_alarms(node->spaces.list[i], &counts);
+        sk_promises_judge_kinds(node->spaces.list[i], &list);
+    }
     news all = gather_news(node, &list, &counts);
     sk_json_open(json, "health", '{');
     sk_json_flag(json, "well", !all.count);
@@ -233,9 +251,10 @@ void sk_verdict_write_report(sk_node *node, sk_buffer *json)
     sk_json_close(json, ']');
     sk_json_number(json, "shelved", counts.of[SK_ALARM_SHELVED]);
     sk_json_number(json, "resolved", counts.of[SK_ALARM_RESOLVED]);
-    write_advice(&list, json);
+    write_advice(&list, false, json);
+    if (has_names(&list, true)) write_advice(&list, true, json);
     write_rows(&list, false, json);
-    if (has_names(&list)) write_rows(&list, true, json);
+    if (has_names(&list, false)) write_rows(&list, true, json);
     sk_json_close(json, '}');
     sk_promises_deinit(&list);
 }

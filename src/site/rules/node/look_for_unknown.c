@@ -20,6 +20,7 @@
 #include "site/rules/state/stale.h"
 #include "site/rules/state/starts.h"
 #include "site/rules/step/reach.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/last_deleted.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/stamps.h"
@@ -98,6 +99,7 @@ void sk_look_deinit(sk_look *look)
     sk_buffer_deinit(&look->links);
     sk_unit_check_deinit(&look->units);
     sk_remark_check_deinit(&look->remarks);
+    sk_kind_check_deinit(&look->kinds);
     sk_buffer_deinit(&look->cursor);
     sk_buffer_deinit(&look->text);
     *look = (sk_look){0};
@@ -641,8 +643,10 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     bool exists = sk_rule_track_get(keyspace, rule->id, key, &track) && !(track.flags & SK_TRACK_GONE) &&
                   sk_series_get(&look->store, key, &series);
     bool is_watched = exists && sk_rule_user_may_read(look->space, look->user, look->space->id, key);
-    if (look->is_survey && exists && (is_watched || is_barred) && sk_rule_gets_remark_rows(rule))
+    if (look->is_survey && exists && (is_watched || is_barred) && sk_rule_gets_remark_rows(rule)) {
         sk_remark_check_add(&look->remarks, keyspace, rule, key, &series);
+        if (rule->has_device_labels) sk_kind_check_note(&look->kinds, sk_labels_own_device(series.labels));
+    }
     look->has_matched |= is_watched || is_barred;
     look->has_live_series |= is_barred;
     if (is_barred) sk_look_note_barred(look, rule, key);
@@ -719,9 +723,21 @@ static bool look_at_tracks(sk_look *look, const sk_rule *rule)
     }
     if (more) sk_buffer_set(&look->cursor, key);
     else sk_inputs_remove_unfound(look->inputs, NULL, NULL);
-    if (!more && look->has_matched && !look->has_live_series) sk_look_note_all_retired(look);
-    if (!more) complain_of_tracks(look, rule);
     return !more;
+}
+
+static bool survey_series(sk_look *look, const sk_rule *rule)
+{
+    if (!look->has_all_tracks) look->has_all_tracks = look_at_tracks(look, rule);
+    if (!look->has_all_tracks) return false;
+    const sk_expr *selector = look->remarks.selector; // NULL if the rule has no series, which is an alarm already
+    bool checks_kinds = look->space->env->level >= SK_LEVEL_6 && rule->has_device_labels && selector &&
+                        !is_scanning(look, rule) && !sk_rule_is_short(keyspace_of(look), rule);
+    while (checks_kinds && sk_kind_check_step(&look->kinds, &look->hearing, selector, look->findings, &look->work))
+        if (look->work >= SK_LOOK_SLICE_WORK) return false;
+    if (look->has_matched && !look->has_live_series) sk_look_note_all_retired(look);
+    complain_of_tracks(look, rule);
+    return true;
 }
 
 // ---- Devices ----
@@ -798,7 +814,7 @@ static bool look_at_devices(sk_look *look, const sk_rule *rule)
 bool sk_look_slice(sk_look *look, const sk_rule *rule)
 {
     if (look->is_survey)
-        return rule->watches == SK_RULE_DEVICES ? look_at_devices(look, rule) : look_at_tracks(look, rule);
+        return rule->watches == SK_RULE_DEVICES ? look_at_devices(look, rule) : survey_series(look, rule);
     look_at_due_tracks(look, rule);
     return true;
 }

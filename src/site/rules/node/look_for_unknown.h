@@ -8,6 +8,7 @@
 
 #include "node/engine/engine.h"
 #include "site/rules/node/inputs.h"
+#include "site/rules/node/kind_check.h"
 #include "site/rules/node/remark_check.h"
 #include "site/rules/node/rights.h"
 #include "site/rules/node/units.h"
@@ -39,9 +40,11 @@ typedef struct sk_look {
     sk_buffer links; // the broken links
     sk_unit_check units;
     sk_remark_check remarks; // of a plain rule
+    sk_kind_check kinds;
     sk_buffer cursor, text;
     enum { SK_LOOK_AT_LOST, SK_LOOK_AT_OFFLINE, SK_LOOK_AT_UNHEARD } stage; // of a survey of devices
     bool has_matched, has_live_series;
+    bool has_all_tracks;         // a survey of a plain rule has seen them
     bool has_held_back;          // the alarm of an unheard device
     bool has_complained_of_rule; // as (rule) or as (part)
 } sk_look;

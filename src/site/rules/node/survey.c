@@ -44,6 +44,8 @@ struct sk_input_survey {
 
     size_t at; // the index of the current selector
     bool is_searching;
+    bool has_kinds;  // some selector chooses devices by their kind
+    size_t kinds_at; // the index of the selector whose devices are walked, once all series are found
     selector_tally *tallies;
     size_t selector_count;
     sk_ordered join_keys; // selector, hash of the labels by which its join pairs a series
@@ -167,6 +169,8 @@ sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *conditi
     *self = (sk_input_survey){look, space, condition, look->user, {may_read}, .source = sk_series_source_open()};
     self->tallies = sk_alloc_zeroed((condition->count + 1) * sizeof *self->tallies);
     self->selector_count = condition->count;
+    for (size_t i = 0; i < condition->count; i++)
+        self->has_kinds |= sk_kind_check_applies(condition->selectors[i].expr);
     self->held = sk_alloc(space->all->count * sizeof *self->held);
     for (size_t i = 0; i < space->all->count; i++) {
         if (sk_input_survey_covers(space, space->all->list[i])) hold(self, space->all->list[i]);
@@ -400,6 +404,18 @@ static bool take_series(sk_input_survey *self, const sk_rule *rule, const sk_pro
     return true;
 }
 
+// False: all selectors are done. Only of an input has the search found every series.
+static bool walk_kinds(sk_input_survey *self)
+{
+    sk_look *look = self->look;
+    if (!self->has_kinds || !makes_remarks(self) || self->kinds_at == self->condition->count) return false;
+    const sk_condition_selector *selector = &self->condition->selectors[self->kinds_at];
+    if (!selector->is_input || selector->may_be_missing || !self->tallies[self->kinds_at].has_series ||
+        !sk_kind_check_step(&look->kinds, &look->hearing, selector->expr, look->findings, &look->work))
+        self->kinds_at++;
+    return true;
+}
+
 void sk_input_survey_end(sk_input_survey *self, const sk_rule *rule)
 {
     know_rule(self, rule);
@@ -414,6 +430,7 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
     sk_promql_found found = {0};
     know_rule(self, rule);
     if (self->at == self->condition->count) {
+        if (walk_kinds(self)) return SK_SURVEY_PASSES;
         sk_input_survey_end(self, rule);
         bool is_unmatched = complain_if_unmatched(self, rule);
         if (makes_remarks(self)) find_remarks(self, rule, is_unmatched);
@@ -437,6 +454,8 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
     if (!self->is_searching || !selects(selector->expr, &found)) return SK_SURVEY_PASSES;
     if (checks_retention) check_retention(self, &found.stored);
     if (makes_remarks(self)) sk_alternatives_note(&tally->alternatives, selector->expr, found.labels);
+    if (self->has_kinds && !sk_label_set_get(found.labels, SK_ORIGIN_LABEL).size)
+        sk_kind_check_note(&self->look->kinds, sk_label_set_get(found.labels, sk_slice_text("device")));
     if (!is_watched) count_series(self, found.labels);
     else if (take_series(self, rule, &found, out)) return SK_SURVEY_FINDS;
     return SK_SURVEY_PASSES;
