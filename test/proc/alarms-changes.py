@@ -1,10 +1,12 @@
 # all: builds release 0.4.0
 """Rules are replaced, kept quiet and retired with `skein`, also under a leader of release 0.4.0, and their past is shown."""
 import json
+import os
+import subprocess
 from pathlib import Path
 
 from alarms import Rule, Site
-from harness import check, expect, run, wait_for
+from harness import SKEIN, check, expect, run, wait_for
 from nodes import Nodes, skein
 from upgrade import programs_of_0_4
 
@@ -160,12 +162,28 @@ def a_rule_of_another_user(nodes):
     check("the rule narrow stops working" in said and "mean" not in said, said)
 
 
+def a_person_is_advised_of_error_codes(nodes):
+    def is_advised(*words):
+        ours, theirs = os.openpty()
+        subprocess.run([SKEIN, "rule", "add", "probe", *words, "--replace", "--addr", nodes.address(1)], stdout=theirs, stderr=theirs, check=True)
+        said = os.read(ours, 1 << 16)
+        os.close(theirs)
+        os.close(ours)
+        return b"-127" in said
+    check(is_advised("temperature > -15"), "no advice")
+    for words in ["temperature > -15", "--valid", "-60,60"], ["temperature > -150"], ["temperature < 2 or temperature > 8"], ["power > 9"]:
+        check(not is_advised(*words), f"advice on {words}")
+    check("-127" not in ask(nodes, "rule", "add", "probe", "temperature > -15", "--replace"), "a script is advised")
+    ask(nodes, "rule", "remove", "probe")
+
+
 def main():
     with Site() as nodes:
         living_with_a_rule(nodes)
         a_rule_that_switches(nodes)
         changing_one_thing(nodes)
         a_part_that_does_nothing(nodes)
+        a_person_is_advised_of_error_codes(nodes)
         a_rule_of_another_user(nodes)
     under_an_old_leader()
 

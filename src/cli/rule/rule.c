@@ -4,6 +4,7 @@
 #include "cli/alarm/listing.h"
 #include "cli/alarm/silences.h"
 #include "cli/rule/dropped.h"
+#include "cli/rule/error_codes.h"
 #include "cli/rule/options.h"
 #include "cli/rule/other_spaces.h"
 #include "cli/rule/replace.h"
@@ -202,6 +203,7 @@ static int add(sk_server *server, const sk_arguments *arguments)
         sk_rule_warn_of_remarks(rule, arguments->list[1]);
         sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
         sk_rule_warn_of_state_words(server, rule);
+        sk_rule_advise_valid_range(rule);
         sk_rule_switch_remark(server, rule);
         warn_of_space(server, arguments->list[1]);
         server->code = 0; // the user may lack the rights for these remarks
@@ -298,7 +300,7 @@ const sk_verb sk_verb_rule = {
     .usage = "add NAME 'CONDITION' [--for TIME] ... | list | show NAME | set NAME ['CONDITION'] ... | remove NAME",
     .summary = "adds, lists and removes the rules that make alarms",
     .help = "A condition is PromQL, and each series that it gives is an alarm:\n\n"
-            "  skein rule add warm 'temperature{device=\"freezer\"} > -15' --for 5m\n"
+            "  skein rule add warm 'temperature{device=\"freezer\"} > -15' --for 5m --valid -60,60\n"
             "  skein rule add fridge 'temperature < 2 or temperature > 8'\n"
             "  skein rule add cold 'setpoint - temperature > 3' --for 30m\n"
             "  skein rule add cool 'temperature > 28' --clear 26 --switch fan=on,off\n"

@@ -112,7 +112,7 @@ static void show_next(const sk_setup_job *job)
         job,
         "\nThen, on any of the site's machines:\n\n"
         "    sudo skein device add freezer      # prints its login, and a line that publishes a reading\n"
-        "    sudo skein rule add warm 'temperature{device=\"freezer\"} > -15' --severity critical\n"
+        "    sudo skein rule add warm 'temperature{device=\"freezer\"} > -15' --valid -60,60 --severity critical\n"
         "    sudo skein connector add phones notify --recipe ntfy --to https://ntfy.sh/A-TOPIC-THAT-NOBODY-GUESSES\n"
         "    sudo skein status");
 }
