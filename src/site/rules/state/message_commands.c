@@ -108,6 +108,7 @@ static bool parse(sk_command_call *call, const char *const *options, bool has_to
     out->count = SK_MESSAGE_ALARMS_MAX;
     if (!sk_receiver_of_call(call, &out->receiver)) return false;
     sk_news_look_init(&out->look, call->keyspace, &out->receiver, call->context->clock_ms);
+    out->look.is_level_6 = call->context->level >= SK_LEVEL_6;
     size_t at = 3;
     for (; at < call->argc && !(has_tokens && sk_call_is(call, at, "alarms")); at += 2) {
         const char *const *option = options;

@@ -14,7 +14,7 @@ void sk_news_look_init(sk_news_look *look, const sk_keyspace *keyspace, const sk
     look->keyspace = keyspace;
     look->receiver = receiver;
     look->clock_ms = clock_ms;
-    look->has_rule = false;
+    look->has_rule = look->is_level_6 = false;
     sk_recipients_get(keyspace, receiver, &look->recipients);
 }
 

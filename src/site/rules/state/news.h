@@ -13,7 +13,9 @@
 // the alarm's *ration*, a token bucket. While that is empty, the return waits until it has lasted or there is a token.
 // The beginning of a critical alarm is *urgent* if the recipient has been told of none
 // of its rule for as long as the budget takes to gain a message.
-// A return is urgent only while half of the reserve is left.
+// A return is urgent only while half of the reserve is left. From level 6 on, that of an alarm that is not flapping is also urgent
+// after a tenth of that time, while a quarter is left. So an alarm that hovers delays no other of its rule for long, and
+// a storm of one rule leaves something to the others.
 //
 // Invariants
 //   W1  What a recipient was told changes only when a message that named the alarm is confirmed.
@@ -38,7 +40,8 @@ typedef struct sk_news_look {
     const sk_alarm_receiver *receiver;
     uint64_t clock_ms;
     sk_recipients recipients;
-    bool has_rule; // `rule` is that of the last row, which most often is that of the next
+    bool is_level_6; // whoever asks what is urgent sets this
+    bool has_rule;   // `rule` is that of the last row, which most often is that of the next
     sk_rule rule;
 } sk_news_look;
 

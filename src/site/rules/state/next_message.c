@@ -31,7 +31,7 @@ static rule_turn turn_of(const sk_news_look *look, const sk_recipient *recipient
 
 static uint64_t affordable_from(const sk_news_look *look, const sk_recipient *recipient, const sk_news *news)
 {
-    return news->flags & (SK_NEWS_IS_RATIONED | SK_NEWS_IS_LASTING) ? sk_budget_spare_from(look->receiver, recipient)
+    return news->flags & (SK_NEWS_IS_RATIONED | SK_NEWS_IS_LASTING) ? sk_budget_spare_from(look->receiver, recipient, 2)
                                                                     : 0;
 }
 

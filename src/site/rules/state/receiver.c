@@ -205,10 +205,10 @@ void sk_budget_spend(const sk_alarm_receiver *receiver, sk_recipient *recipient,
     recipient->noted_at = clock_ms;
 }
 
-uint64_t sk_budget_spare_from(const sk_alarm_receiver *receiver, const sk_recipient *recipient)
+uint64_t sk_budget_spare_from(const sk_alarm_receiver *receiver, const sk_recipient *recipient, unsigned quarters)
 {
     token_bucket spare = reserve_of(receiver, recipient);
-    spare.size /= 2;
+    spare.size = spare.size * (4 - quarters) / 4;
     return sk_min(has_one_at(common_of(receiver, recipient)), has_one_at(spare));
 }
 

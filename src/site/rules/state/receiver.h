@@ -66,8 +66,8 @@ uint64_t sk_budget_burst_default(uint64_t daily);
 uint64_t sk_budget_refill_ms(const sk_alarm_receiver *receiver); // in which the common bucket gains one message
 // The earliest time for the recipient's next message.
 uint64_t sk_budget_due(const sk_alarm_receiver *receiver, const sk_recipient *recipient, bool is_urgent);
-// From when an urgent message leaves half of the reserve.
-uint64_t sk_budget_spare_from(const sk_alarm_receiver *receiver, const sk_recipient *recipient);
+// From when an urgent message leaves so many quarters of the reserve.
+uint64_t sk_budget_spare_from(const sk_alarm_receiver *receiver, const sk_recipient *recipient, unsigned quarters);
 void sk_budget_spend(const sk_alarm_receiver *receiver, sk_recipient *recipient,
                      uint64_t clock_ms); // on one that is due
 // How many messages each bucket holds.
