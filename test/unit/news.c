@@ -295,6 +295,48 @@ static void Z13_the_reserve_serves_each_rule_once_and_ends(void **state)
     is_told(s, "", "hall firing firing, second firing firing");
 }
 
+// The return is older, and its rule has waited longer than the other, yet only the new alarms make a message due.
+static void Z13_a_hovering_alarm_holds_back_no_other_of_its_rule(void **state)
+{
+    site *s = *state;
+    begin(s);
+    succeed(s, "RULE CREATE wet EXTERNAL SEVERITY critical", "");
+    succeed(s, "RECEIVER SET r STREAM alarms TO a BURST 1", "");
+    succeed(s, "ALARM SET warm first t", "");
+    is_told(s, "", "first firing firing");
+    succeed(s, "ALARM SET wet cellar t", "");
+    is_told(s, "", "cellar firing firing");
+    succeed(s, "ALARM SET warm", "");
+    succeed(s, "ALARM SET warm first t", "");
+    pass(s, MINUTE);
+    is_told(s, "", "");
+    succeed(s, "ALARM SET wet cellar t bath t", "");
+    is_told(s, "COUNT 1", "bath firing firing");
+    succeed(s, "ALARM SET warm first t second t", "");
+    is_told(s, "", "second firing firing, first firing firing");
+}
+
+static void Z13_a_storm_of_one_rule_leaves_a_quarter_of_the_reserve(void **state)
+{
+    site *s = *state;
+    sk_buffer alarms = {0};
+    begin(s);
+    succeed(s, "RULE CREATE wet EXTERNAL SEVERITY critical", "");
+    succeed(s, "RECEIVER SET r STREAM alarms TO a BURST 1", "");
+    for (int i = 0; i < HOUR / TICK; i++) {
+        sk_buffer_printf(&alarms, " s%d t", i);
+        succeed(s, "ALARM SET warm", text_of(&alarms));
+        if (!*next(s, "")) continue;
+        note(s);
+        confirm(s);
+        assert_true(figure(s, "reserve") >= (i < 10 ? 15 : 4));
+    }
+    sk_buffer_deinit(&alarms);
+    assert_in_range(figure(s, "reserve"), 4, 6);
+    succeed(s, "ALARM SET wet cellar t", "");
+    is_told(s, "COUNT 1", "cellar firing firing");
+}
+
 // The turns of so many recipients move the alarm's row while the message is being confirmed.
 static void Z13_a_short_trouble_takes_the_turn_of_every_recipient(void **state)
 {
@@ -593,6 +635,8 @@ int main(void)
         TEST(Z12_a_refused_alarm_goes_last),
         TEST(Z13_a_retry_is_free_and_a_repeat_is_not),
         TEST(Z13_the_reserve_serves_each_rule_once_and_ends),
+        TEST(Z13_a_hovering_alarm_holds_back_no_other_of_its_rule),
+        TEST(Z13_a_storm_of_one_rule_leaves_a_quarter_of_the_reserve),
         TEST(Z13_a_short_trouble_takes_the_turn_of_every_recipient),
         TEST(a_new_recipient_hears_of_what_is_firing),
         TEST(only_those_with_equal_news_share_a_message),

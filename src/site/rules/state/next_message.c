@@ -11,6 +11,9 @@
 
 // ---- When each rule was last told of ----
 
+enum { LEFT_BY_RETURN = 2, LEFT_BY_FURTHER = 1 }; // quarters of the reserve
+enum { FURTHER_IN_REFILL = 10 };                  // a storm of one rule gets so many urgent messages in that time
+
 typedef struct rule_turn {
     uint64_t named_at, critical_at; // 0: never
 } rule_turn;
@@ -29,17 +32,24 @@ static rule_turn turn_of(const sk_news_look *look, const sk_recipient *recipient
     return (rule_turn){value.meta, sk_read_varint(&reader)};
 }
 
+static bool is_return(const sk_news *news)
+{
+    return news->flags & (SK_NEWS_IS_RATIONED | SK_NEWS_IS_LASTING);
+}
+
 static uint64_t affordable_from(const sk_news_look *look, const sk_recipient *recipient, const sk_news *news)
 {
-    return news->flags & (SK_NEWS_IS_RATIONED | SK_NEWS_IS_LASTING) ? sk_budget_spare_from(look->receiver, recipient, 2)
-                                                                    : 0;
+    return is_return(news) ? sk_budget_spare_from(look->receiver, recipient, LEFT_BY_RETURN) : 0;
 }
 
 static uint64_t urgent_from(const sk_news_look *look, const sk_recipient *recipient, const sk_news *news)
 {
     uint64_t critical_at = turn_of(look, recipient, news->rule).critical_at;
-    return sk_rule_later(critical_at ? critical_at + sk_budget_refill_ms(look->receiver) : 0,
-                         affordable_from(look, recipient, news));
+    uint64_t refill_ms = sk_budget_refill_ms(look->receiver), turn_at = critical_at ? critical_at + refill_ms : 0;
+    if (is_return(news) || (news->flags & SK_NEWS_IS_FLAPPING) || !look->is_level_6)
+        return sk_rule_later(turn_at, affordable_from(look, recipient, news));
+    return sk_min(turn_at, sk_rule_later(critical_at + refill_ms / FURTHER_IN_REFILL,
+                                         sk_budget_spare_from(look->receiver, recipient, LEFT_BY_FURTHER)));
 }
 
 bool sk_turn_is_urgent(const sk_news_look *look, const sk_recipient *recipient, const sk_news *news)
@@ -159,6 +169,7 @@ typedef struct ranked_news {
     uint64_t turn_at; // when its rule last had a turn
     uint64_t payer;   // a hash; 0: nobody
     bool is_over_share;
+    bool is_urgent;
     bool is_unaffordable; // a return for which the reserve would not pay
     bool has_ended;       // a beginning that is told too late
 } ranked_news;
@@ -176,12 +187,19 @@ static int compare_ages(const ranked_news *one, const ranked_news *other)
                                           : compare_numbers(one->key, other->key);
 }
 
+// An urgent one must be the very first, since RECEIVER NOTE judges a message by that.
+static int compare_urgency(const ranked_news *one, const ranked_news *other)
+{
+    int order = compare_numbers(other->is_urgent, one->is_urgent);
+    return order ? order : compare_numbers(one->is_unaffordable, other->is_unaffordable);
+}
+
 static int compare_by_rule(const void *first, const void *second)
 {
     const ranked_news *one = first, *other = second;
     int order = compare_numbers(one->class, other->class);
     if (!order) order = sk_slice_compare(one->rule, other->rule);
-    if (!order) order = compare_numbers(one->is_unaffordable, other->is_unaffordable);
+    if (!order) order = compare_urgency(one, other);
     if (!order) order = compare_numbers(one->is_over_share, other->is_over_share);
     return order ? order : compare_ages(one, other);
 }
@@ -191,7 +209,7 @@ static int compare_by_turn(const void *first, const void *second)
     const ranked_news *one = first, *other = second;
     int order = compare_numbers(one->class, other->class);
     if (!order) order = compare_numbers(one->place, other->place);
-    if (!order) order = compare_numbers(one->is_unaffordable, other->is_unaffordable);
+    if (!order) order = compare_urgency(one, other);
     if (!order) order = compare_numbers(one->turn_at, other->turn_at);
     return order ? order : compare_ages(one, other);
 }
@@ -219,7 +237,7 @@ static void mark_over_share(ranked_news *list, size_t count)
     }
 }
 
-// Critical beginnings go by the last of their kind, so that an urgent one is the very first.
+// Critical beginnings go by the last of their kind.
 static void give_turns(const sk_news_look *look, const sk_recipient *recipient, ranked_news *list, size_t count)
 {
     qsort(list, count, sizeof *list, compare_by_rule);
@@ -249,10 +267,12 @@ static void rank(sk_news_look *look, const sk_recipient *recipient, const recipi
         if (class == SK_NEWS_NONE || (retry_at != 0) != of_refused || retry_at > look->clock_ms) continue;
         bool has_ended = class <= SK_NEWS_BEGINNING && present.view.state == SK_NEWS_RESOLVED;
         bool is_unaffordable = affordable_from(look, recipient, &news) > look->clock_ms;
+        bool is_urgent = class == SK_NEWS_CRITICAL_BEGINNING && sk_turn_is_urgent(look, recipient, &news);
         // Among those that were refused, the one that was tried longest ago is the first.
         list[out->count++] = (ranked_news){.key = news.key,
                                            .episode = of_refused ? retry_at : news.episode,
                                            .has_ended = has_ended && !of_refused,
+                                           .is_urgent = is_urgent && !of_refused,
                                            .is_unaffordable = is_unaffordable && !of_refused,
                                            .rule = of_refused ? (sk_slice){0} : news.rule,
                                            .payer = of_refused ? 0 : payer_of(look, &news),

@@ -25,7 +25,7 @@ typedef struct sk_next_message {
 void sk_next_message_plan(sk_news_look *look, uint32_t skipped, uint32_t retrying, sk_next_message *out);
 void sk_next_message_deinit(sk_next_message *message);
 
-// Would a critical beginning of this alarm be urgent for the recipient? A return leaves half of the reserve to others.
+// Would a critical beginning of this alarm be urgent for the recipient? news.h says when it is.
 bool sk_turn_is_urgent(const sk_news_look *look, const sk_recipient *recipient, const sk_news *news);
 // A message that named an alarm of the rule has been confirmed.
 void sk_turn_take(sk_rule_editor *editor, const sk_news_look *look, const sk_recipient *recipient, sk_slice rule,
