@@ -9,7 +9,7 @@ typedef struct sk_rule_arrival {
     uint64_t after;      // the samples up to this time came before it
     bool is_late;        // else it is the series' present value
     bool renews;         // it may be of a new danger, though the series has had no end (site/series/state/stamps.h)
-    bool may_be_present; // it is late only because of samples that lie in the future
+    bool may_be_present; // it is late only because of samples that lie in the future, or is lone (lone_reading.h)
 } sk_rule_arrival;
 
 // A late sample may begin an alarm, but it ends none that a newer one has begun.

@@ -10,6 +10,7 @@
 #include "site/rules/state/index.h"
 #include "site/rules/state/last_window.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/lone_reading.h"
 #include "site/rules/state/missed_window.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
@@ -458,6 +459,8 @@ static sk_device_clock device_clock(const sk_keyspace *keyspace, sk_slice key, c
 
 bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule_view *view)
 {
+    sk_rule_arrival lone;
+    if (sk_lone_reading_take(view, &lone)) return enqueue(editor, view, key, lone);
     sk_rule_track *track = view->track;
     const sk_rule_track before = *track;
     sk_device_clock device = device_clock(editor->keyspace, key, view);

@@ -24,14 +24,19 @@ static sk_stuck_clock stuck_of(const sk_keyspace *keyspace, sk_slice key, uint64
     if (row.meta != newest) return stuck;
     stuck.since_ms = sk_read_u64(&reader);
     stuck.until_ms = sk_read_u64(&reader);
-    stuck.is_stray = sk_read_u8(&reader); // false if the row is too short
+    stuck.is_stray = sk_read_u8(&reader); // these are false if the row is too short
+    stuck.is_lone = sk_read_u8(&reader);
+    stuck.is_linked = sk_read_u8(&reader);
     return stuck;
 }
 
 static void put(sk_keyspace *keyspace, const sk_series_event *event, sk_stuck_clock stuck)
 {
-    uint8_t bytes[3 * 8 + 1];
-    *sk_put_u64(sk_put_u64(sk_put_u64(bytes, stuck.end), stuck.since_ms), stuck.until_ms) = stuck.is_stray;
+    uint8_t bytes[3 * 8 + 3];
+    uint8_t *flags = sk_put_u64(sk_put_u64(sk_put_u64(bytes, stuck.end), stuck.since_ms), stuck.until_ms);
+    flags[0] = stuck.is_stray;
+    flags[1] = stuck.is_lone;
+    flags[2] = stuck.is_linked;
     sk_rule_row_put(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(STUCK, .name = event->key),
                     sk_slice_make(bytes, sizeof bytes), event->series->newest.time);
     keyspace->machine.work++;
@@ -73,7 +78,21 @@ static bool is_far(uint64_t time, uint64_t came_ms)
     return time > came_ms || time + SK_LATE_MAX_MS < came_ms;
 }
 
-// The times of an upload or a schedule run faster than its writes come, and a schedule has more than one time to come.
+// Whether other samples lie ahead that no clock has put there. Those of a clock have come alone, and no faster than time
+// passes. If it is not known how they have come, it takes two, and more than five minutes of lead.
+static bool has_schedule(const sk_series_event *event, sk_stuck_clock last)
+{
+    const sk_series *series = event->series;
+    uint64_t time = event->to, near_ms = event->wall_ms + SK_RULE_NEAR_MS;
+    uint64_t others = sk_series_count(series, time < near_ms ? near_ms : time + 1, SK_TIME_MAX);
+    if (time > near_ms + SK_SERIES_OLD_MS) others += sk_series_count(series, near_ms, time - SK_SERIES_OLD_MS);
+    if (!others) return false;
+    if (!last.is_stray) return others > 1 && series->newest.time > event->wall_ms + SK_RULE_AHEAD_MS;
+    return !last.is_lone || sk_minus(time + 1, last.end) > 2 * sk_minus(event->wall_ms, last.since_ms) + STAMP_MS;
+}
+
+// The times of an upload or a schedule run faster than its writes come. So do those of a clock that is ahead and steps
+// back, but only once.
 static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
 {
     uint64_t time = event->to;
@@ -83,16 +102,17 @@ static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
     uint64_t passed_ms = sk_minus(event->wall_ms, last.since_ms);
     uint64_t moved_ms = time < last.end ? last.end - 1 - time : time + 1 - last.end;
     if (time - event->from > STAMP_MS) return true;
-    if (passed_ms < SK_UPLOAD_PAUSE_MS && moved_ms > 2 * passed_ms + STAMP_MS) return true;
+    bool steps_back = last.is_lone && last.end > last.since_ms && last.end - 1 == event->series->newest.time &&
+                      time < last.end && passed_ms > SK_RULE_NEAR_MS;
+    if (!steps_back && passed_ms < SK_UPLOAD_PAUSE_MS && moved_ms > 2 * passed_ms + STAMP_MS) return true;
     if (last.is_stray && !last.until_ms && passed_ms < SK_STALE_SETTLES_MS) return true; // the row goes on
-    return time > event->wall_ms &&
-           (time < event->series->newest.time ||
-            sk_series_count(event->series, event->wall_ms + SK_RULE_NEAR_MS, time - SK_SERIES_OLD_MS));
+    return time > event->wall_ms && has_schedule(event, last);
 }
 
 void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    bool is_late = event->kind == SK_SERIES_LATE, is_ahead = event->to > event->wall_ms + SK_RULE_AHEAD_MS;
+    bool is_late = event->kind == SK_SERIES_LATE;
+    bool is_ahead = event->to > event->wall_ms + (is_late ? SK_RULE_NEAR_MS : SK_RULE_AHEAD_MS);
     if (event->level < SK_LEVEL_6 || !(is_late || is_ahead) || event->is_history || event->step_ms) return;
     // Another space does not know whether a query of the default one reads it.
     if ((keyspace->is_default && !sk_rule_table(keyspace)->count) || !may_hold_on(event->series)) return;
@@ -100,7 +120,7 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
     if (replaces && event->to >= event->series->newest.time) return; // the present value, which rules judge
     sk_stuck_clock last = stuck_of(keyspace, event->key, sk_series_newest_before(event));
     if (event->has_arrival_times && !last.end) return; // the site's own stamps never repeat, and need no row
-    sk_stuck_clock stuck = {.end = event->to + 1};
+    sk_stuck_clock stuck = {.end = event->to + 1, .is_linked = event->is_linked};
     bool is_same = replaces && last.end == stuck.end;
     bool is_stuck = !last.is_stray && last.since_ms <= event->wall_ms && event->wall_ms < last.until_ms;
     if (is_stuck && replaces && !is_same) return; // a correction does not end that suspicion
@@ -115,6 +135,7 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
         if (!comes_in_a_row(event, last))
             stuck.until_ms = sk_min(event->wall_ms + SUSPECT_MS, is_ahead ? event->to : SK_TIME_MAX);
     }
+    stuck.is_lone = stuck.until_ms && !comes_in_a_row(event, last) && !has_schedule(event, last);
     put(keyspace, event, stuck);
 }
 
