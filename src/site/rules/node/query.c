@@ -11,6 +11,7 @@
 #include "site/rules/node/input_rows.h"
 #include "site/rules/node/left_alarms.h"
 #include "site/rules/node/meters.h"
+#include "site/rules/node/own_time.h"
 #include "site/rules/node/partners.h"
 #include "site/rules/node/presses.h"
 #include "site/rules/node/results.h"
@@ -363,7 +364,8 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     sk_finding_name_of(input->labels, &self->name);
     input->pauses = (sk_pauses){0};
     if (series) sk_stamping_follow(look->space, input, keyspace, series, !self->is_woken);
-    sk_look_shift(look, -input->lag_ms);
+    if (!is_empty && !is_barred) sk_stamping_set_back(look->space, &self->values.gaps, rule, input, keyspace, series);
+    const sk_own_time shifted = sk_own_time_enter(look, input);
     if (retired_ms || is_empty || (is_barred && input->is_idle)) {
         sk_look_past_input(look, input);
         input->idle_to = is_empty ? 0 : series->newest.time + 1;
@@ -403,7 +405,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
     input->losses = self->inputs->losses;
-    sk_look_shift(look, input->lag_ms);
+    sk_own_time_leave(look, shifted);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (!input->renewed_ms && !is_empty && !is_barred && rule->extras.until_ack && selector->look_back_ms)
         input->renewed_ms = sk_last_press_ms(keyspace, input, series, look->wall_ms);
