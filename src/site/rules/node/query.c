@@ -5,20 +5,15 @@
 #include "base/numbers.h"
 #include "promql/clashes.h"
 #include "promql/number.h"
-#include "promql/promql.h"
 #include "site/rules/node/stamping.h"
-#include "site/rules/node/backlog.h"
 #include "site/rules/node/input_rows.h"
 #include "site/rules/node/left_alarms.h"
 #include "site/rules/node/meters.h"
 #include "site/rules/node/own_time.h"
 #include "site/rules/node/partners.h"
 #include "site/rules/node/presses.h"
-#include "site/rules/node/results.h"
-#include "site/rules/node/survey.h"
+#include "site/rules/node/query_state.h"
 #include "site/rules/node/trust.h"
-#include "site/rules/node/unjudged.h"
-#include "site/rules/node/upload_search.h"
 #include "site/rules/state/delay.h"
 #include "site/rules/state/empty_windows.h"
 #include "site/rules/state/late_runs.h"
@@ -27,57 +22,17 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/starts.h"
-#include "site/rules/state/when.h"
 #include "site/series/format/site_scope.h"
 #include "site/series/state/stamps.h"
 
 enum {
-    MOMENTS_OF_LOOK = 256,    // for one group, so that a fast sensor keeps no other waiting
-    BACKLOG_MAX = 100 * 1000, // of late readings, and of moments that one group takes without catching up
+    MOMENTS_OF_LOOK = 256, // for one group, so that a fast sensor keeps no other waiting
     EVALUATION_WORK = 64,
     RETIRED_LATELY_MS = 60 * 1000,
     TRIED_BY_STEP = SK_TRIALS_ALL & ~SK_TRIAL_OUTAGE, // the other trials are of the present
 };
 static const sk_ns time_max = 60 * SK_S;
 static const sk_ns replay_max = 5 * SK_S; // of one look, since the present waits meanwhile
-
-struct sk_rule_query {
-    sk_condition condition;
-    sk_when limits; // with CLEAR the condition has those of that, and a result begins only beyond these
-    bool is_woken, compares_newest;
-    uint64_t period_ms;
-    uint64_t selection;    // see departures.h
-    bool has_short_window; // so the period is shorter than EVERY
-    sk_rule_inputs *inputs;
-    sk_rule_values values;
-    sk_rule_results results;
-    bool knows_results; // they are those of the rule's rows
-    sk_ordered moments;
-    sk_rule_backlog replay;
-    sk_unjudged unjudged;
-    sk_upload_search uploads;
-    sk_ordered troubled; // groups that each survey evaluates again
-    uint64_t backlog;    // moments since a look last left none behind
-    bool has_skipped;    // readings, and has yet to say so
-
-    // Of the look under way.
-    enum { RESTS, SEARCHES, EVALUATES, LOOKS_BACK, TRIES_UPLOADS } phase;
-    sk_ns began;
-    uint64_t began_ms; // by the space's clock
-    sk_input_survey *survey;
-    uint64_t group, taken; // the one that it has come to, and how many of its moments
-    sk_last_step last_step;
-    bool is_cut, is_behind;
-    sk_buffer name, labels;
-
-    // Of the evaluation under way.
-    sk_promql_query *promql;
-    sk_result_diff comparison;
-    uint64_t time;     // of the values
-    unsigned tried;    // trials that are over, or are not needed
-    bool looks_before; // at the time before a late reading. What held then has had its alarm
-    sk_ordered held_before;
-};
 
 sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, unsigned level)
 {
@@ -160,50 +115,6 @@ void sk_rule_query_close(sk_rule_query *self)
 bool sk_rule_query_loses_space(const sk_rule_query *self)
 {
     return self->survey && sk_input_survey_loses_space(self->survey);
-}
-
-// ---- Readings ----
-
-bool sk_rule_query_is_woken(const sk_rule_query *self)
-{
-    return self->is_woken;
-}
-
-uint64_t sk_rule_query_period_ms(const sk_rule_query *self)
-{
-    return self->period_ms;
-}
-
-bool sk_rule_query_has_work(const sk_rule_query *self)
-{
-    return self->moments.tree.count > 0;
-}
-
-bool sk_rule_query_hear(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news)
-{
-    bool is_late = news->kind == SK_SAMPLES_LATE;
-    bool toggles = (news->value == 0 || news->value == 1) && input->verdict.reading.value == 1 - news->value;
-    if (!self->is_woken || news->kind == SK_SAMPLES_CHANGED) return false;
-    if (sk_moments_are_spared(self->inputs, input) && (is_late || !(toggles || input->unjudged_to))) return false;
-    if (!is_late && sk_input_lacks_news(self->inputs, input)) { // the earlier readings must come first
-        sk_inputs_plan(self->inputs, input, 0);
-        return true;
-    }
-    if (is_late && news->to + SK_LATE_MAX_MS < input->verdict.reading.time) return false;
-    if (is_late && self->moments.tree.count > self->inputs->by_group.tree.count + BACKLOG_MAX) self->has_skipped = true;
-    else sk_moments_add(&self->moments, input, news->from, news->to, is_late);
-    return true;
-}
-
-sk_ns sk_rule_query_hear_polled(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news,
-                                uint64_t wall_ms)
-{
-    const sk_condition_selector *selector = &self->condition.selectors[input->selector];
-    uint64_t leaves_ms = news->to + (uint64_t)selector->expr->range_ms + selector->extra_reach_ms;
-    sk_backlog_hear(&self->replay, &self->condition, input, news, wall_ms);
-    bool is_urgent = self->has_short_window && selector->expr->range_ms && news->kind != SK_SAMPLES_CHANGED &&
-                     leaves_ms > wall_ms && leaves_ms <= wall_ms + self->period_ms + self->period_ms / 2;
-    return is_urgent ? (leaves_ms - wall_ms) * SK_MS : 0;
 }
 
 // ---- Inputs ----
@@ -798,7 +709,7 @@ static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_
     sk_ordered_clear(&self->results.ended);
     self->values.gaps.looks++;
     if (!self->is_behind) self->backlog = 0;
-    if (self->backlog > BACKLOG_MAX) skip_backlog(self);
+    if (self->backlog > SK_QUERY_BACKLOG_MAX) skip_backlog(self);
     // Surveys also bring the values up to date that reminders will quote.
     if (self->has_skipped || self->results.held.tree.count || sk_input_survey_has_other_spaces(look->space))
         sk_look_needs(look, SK_SURVEY_SOON);
