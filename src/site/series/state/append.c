@@ -269,7 +269,6 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
     if (words.size && !batch->count) first = take_words(writes, words);
     if (head->is_history) sk_downsample_hold(writes);
     writes->writer.is_history = head->is_history;
-    writes->writer.takes_backlog = writes->level >= SK_LEVEL_6 && !head->timing.step_ms && !head->stamp.time_ms;
     writes->writer.is_linked = in->is_linked;
     writes->writer.has_arrival_times |= head->timing.step_ms != 0;
     size_t refused = 0;
@@ -278,8 +277,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         if (refusal && !refused++) first = refusal;
     }
     if (in->is_linked && refused < batch->count) note_nesting(&writes->writer.series, head->nesting);
-    bool has_backlog = writes->writer.takes_backlog && (writes->writer.backfill.size || writes->writer.hidden.count);
-    if (has_backlog || (head->is_history && writes->writer.downsampled.resolutions.count)) {
+    if (head->is_history && writes->writer.downsampled.resolutions.count) {
         const char *reason = NULL;
         refused += sk_series_writer_backfill(&writes->writer, &reason);
         first = first ? first : reason;

@@ -12,12 +12,12 @@
 typedef struct waiting_sample {
     sk_sample sample;
     uint32_t order;
-    enum sk_backfill_kind kind;
+    bool is_kept;
 } waiting_sample;
 
-void sk_backfill_add(sk_buffer *waiting, sk_sample sample, enum sk_backfill_kind kind)
+void sk_backfill_add(sk_buffer *waiting, sk_sample sample, bool is_kept)
 {
-    waiting_sample one = {sample, (uint32_t)(waiting->size / sizeof one), kind};
+    waiting_sample one = {sample, (uint32_t)(waiting->size / sizeof one), is_kept};
     sk_buffer_append(waiting, &one, sizeof one);
 }
 
@@ -63,7 +63,6 @@ static bool is_split_of(const split *one, const sk_rollup *bucket, uint64_t buck
 typedef struct backfill {
     sk_downsampled *series;
     bool descends; // the samples came newest first
-    bool is_changed;
     split before, after;
     size_t refused;
     const char *error;
@@ -74,8 +73,7 @@ typedef struct backfill {
 static void refuse(backfill *job, const waiting_sample *samples, size_t count, const char *error)
 {
     for (const waiting_sample *one = samples; one < samples + count; one++) {
-        if (one->kind == SK_BACKFILL_KEPT || job->refused++) continue;
-        job->error = one->kind == SK_BACKFILL_BACKLOG ? SK_ERR_TOO_OLD : error;
+        if (!one->is_kept && !job->refused++) job->error = error;
     }
 }
 
@@ -91,25 +89,6 @@ static size_t side_of(const sk_rollup sides[SIDES], int64_t time)
     return time < right->first.time ? BETWEEN : RIGHT;
 }
 
-// Whether a reading is missing between a bucket and its neighbour on that side, going by the bucket's own pace.
-static bool has_gap_at(backfill *job, const sk_rollup *bucket, size_t side)
-{
-    uint64_t bucket_ms = job->editor.resolution->bucket_ms, time = (uint64_t)bucket->first.time;
-    sk_rollup other;
-    if (bucket->count < 2 || side == BETWEEN || (side == BEFORE && time < bucket_ms)) return true;
-    if (!sk_bucket_editor_get(&job->editor, side == BEFORE ? time - bucket_ms : time + bucket_ms, &other)) return false;
-    int64_t step_ms = (bucket->last.time - bucket->first.time) / (int64_t)(bucket->count - 1);
-    int64_t gap_ms = side == BEFORE ? bucket->first.time - other.last.time : other.first.time - bucket->last.time;
-    return sk_rollup_is_empty(&other) || gap_ms > step_ms + step_ms / 2;
-}
-
-// Only of its first and its last sample can a rollup tell that they were sent again.
-static bool has_at_edge(const sk_rollup *rollup, sk_promql_sample sample)
-{
-    return (sample.time == rollup->first.time && sample.value == rollup->first.value) ||
-           (sample.time == rollup->last.time && sample.value == rollup->last.value);
-}
-
 // The samples are in the order of time, and in one bucket of the editor's resolution.
 static void merge_bucket(backfill *job, const waiting_sample *samples, size_t count)
 {
@@ -120,8 +99,7 @@ static void merge_bucket(backfill *job, const waiting_sample *samples, size_t co
         refuse(job, samples, count, sk_flash_error(&flash->failures, flash->error));
         return;
     }
-    const sk_rollup old = sides[LEFT];
-    if (is_split_of(&job->before, &old, bucket_ms)) {
+    if (is_split_of(&job->before, &sides[LEFT], bucket_ms)) {
         sides[LEFT] = job->before.left;
         sides[RIGHT] = job->before.right;
     }
@@ -130,11 +108,8 @@ static void merge_bucket(backfill *job, const waiting_sample *samples, size_t co
     for (size_t i = 0; i < count; i++) {
         sk_promql_sample sample = {(int64_t)samples[i].sample.time, samples[i].sample.value};
         size_t side = side_of(sides, sample.time);
-        bool is_backlog = samples[i].kind == SK_BACKFILL_BACKLOG;
         if (side == LEFT || side == RIGHT) {
-            if (!is_backlog || !has_at_edge(&sides[side], sample)) refuse(job, samples + i, 1, SK_ERR_SEALED);
-        } else if (is_backlog && !has_gap_at(job, &old, side)) {
-            refuse(job, samples + i, 1, SK_ERR_TOO_OLD);
+            refuse(job, samples + i, 1, SK_ERR_SEALED);
         } else if (i + 1 == count || samples[i + 1].sample.time != samples[i].sample.time) { // the last one wins
             sk_known_time_add(&job->known, &sides[side], &sample, 1);
             if (!job->descends || !is_changed) cut = side + !job->descends;
@@ -142,7 +117,6 @@ static void merge_bucket(backfill *job, const waiting_sample *samples, size_t co
         }
     }
     if (!is_changed) return;
-    job->is_changed = true;
     split made = {.bucket_ms = bucket_ms};
     for (size_t side = 0; side < SIDES; side++) {
         sk_known_time_merge(&job->known, &whole, &sides[side]);
@@ -195,8 +169,7 @@ size_t sk_backfill_merge(sk_downsampled *series, sk_buffer *waiting, const char 
         while (end < count && samples[end].sample.time < segment.window.end) end++;
         if (segment.level != SK_LEVEL_RAW) merge_segment(&job, segment.level, samples + at, end - at);
     }
-    // A backlog goes on where it was, after a message that was sent twice.
-    if (job.is_changed || samples->kind != SK_BACKFILL_BACKLOG) store_split(series->branch, &job.after);
+    store_split(series->branch, &job.after);
     sk_buffer_deinit(waiting);
     if (job.refused) *error = job.error;
     return job.refused;

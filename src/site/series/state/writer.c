@@ -378,26 +378,17 @@ static const char *put_raw(sk_series_writer *writer, sk_sample sample, enum sk_d
     return NULL;
 }
 
-// An import or a backlog is not too old for a series with buckets: it goes to whatever serves its time.
-static bool takes_expired(const sk_series_writer *writer, uint64_t time, bool is_sealed)
-{
-    // More than a season ago is rather the date of a clock that was reset. This decides outcomes.
-    const uint64_t backlog_ms_max = UINT64_C(100) * 24 * 3600 * 1000;
-    if (!writer->downsampled.resolutions.count) return false;
-    return writer->is_history || (writer->takes_backlog && (!is_sealed || time + backlog_ms_max >= writer->wall_ms));
-}
-
+// An import is not too old for a series with buckets: it goes to whatever serves its time.
 const char *sk_series_writer_put(sk_series_writer *writer, sk_sample sample, enum sk_duplicates duplicates)
 {
     const sk_resolutions *all = resolutions_of(writer);
     SK_ASSERT(sample.time <= SK_TIME_MAX);
     bool is_expired = sample.time < horizon_of(writer) && !takes_reading(writer, sample.time);
+    if (is_expired && !(all->count && writer->is_history)) return SK_ERR_TOO_OLD;
     bool is_sealed =
         (sample.time < all->raw_from || all->hole_count) && sk_resolutions_at(all, sample.time).level != SK_LEVEL_RAW;
-    if (is_expired && !takes_expired(writer, sample.time, is_sealed)) return SK_ERR_TOO_OLD;
     const char *error = is_expired && is_sealed ? NULL : put_raw(writer, sample, duplicates);
-    enum sk_backfill_kind kind = writer->is_history ? SK_BACKFILL_IMPORT : SK_BACKFILL_BACKLOG;
-    if (is_sealed && !error) sk_backfill_add(&writer->backfill, sample, is_expired ? kind : SK_BACKFILL_KEPT);
+    if (is_sealed && !error) sk_backfill_add(&writer->backfill, sample, !is_expired);
     return error;
 }
 

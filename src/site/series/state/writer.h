@@ -19,14 +19,13 @@ typedef struct sk_series_writer {
     uint64_t wall_ms;
     unsigned level;                     // of the entry; 0 after opening
     bool is_history, has_arrival_times; // see batch.h
-    bool takes_backlog;                 // see backfill.h
     bool is_linked;                     // see events.h
     int64_t step_ms;                    // see events.h
     bool splits_runs;                   // it frees single chunks also with history on, which may read a file
     bool spares;                        // see retention.h
     uint64_t returned_end;              // the horizon was here, and has moved back
     sk_series_event added, late;        // not told yet
-    sk_series_event hidden;             // put before the horizon, for buckets that are not sealed yet; never told
+    sk_series_event hidden;             // imported before the horizon, for buckets that are not sealed yet; never told
     sk_buffer listed;                   // samples of `late`; below level 6 at most SK_SERIES_LISTED_MAX
     sk_buffer backfill;                 // for sealed buckets (backfill.h)
     uint64_t history_bytes;             // the most since the opening
@@ -47,7 +46,7 @@ void sk_series_writer_open(sk_series_writer *writer, sk_keyspace *keyspace, sk_s
 void sk_series_writer_take(sk_series_writer *writer, sk_keyspace *keyspace, uint64_t wall_ms);
 // NULL, or the error.
 const char *sk_series_writer_put(sk_series_writer *writer, sk_sample sample, enum sk_duplicates duplicates);
-// After a batch: merges the samples that only sealed buckets can take. Returns how many of them were refused
+// After a batch of history: merges the samples that only sealed buckets can take. Returns how many of them were refused
 // although they were put; then *error is the reason.
 size_t sk_series_writer_backfill(sk_series_writer *writer, const char **error);
 bool sk_series_writer_get(sk_series_writer *writer, uint64_t time, sk_sample *out);
