@@ -102,6 +102,7 @@ def row_numbers_are_no_readings(tool):
         stored, said = tool.imported(text, code=1)
         check(not stored and "number the rows" in said and cause in said, (text, stored, said))
     expect(tool.imported("t,v,note\n2024-03-14 09:30,1,ok\n2024-03-14 13:30,2,ok\n")[0], {"k": [(T0, 1), (T0 + 4 * HOUR, 2)]})
+    expect(tool.imported("t,kWh,battery\n2024-03-14 09:30,1,3.1V\n2024-03-14 13:30,2,3.0V\n")[0], {"k": [(T0, 1), (T0 + 4 * HOUR, 2)]})
     stored, said = tool.imported("t,v,battery\n2024-03-14 09:30,1.5,3.1V\n2024-03-14 13:30,2.5,3.0V\n")
     check(stored == {"k": BOTH} and "has a unit behind its numbers" in said, (stored, said))
 

@@ -38,9 +38,6 @@ typedef struct sk_column {
     size_t numbers, others;     // cells
     size_t switches, lists;     // cells that are on or off; and that look like 118,118,118
     size_t units;               // those of the others that begin with a number, such as -18.1°C
-    size_t counts;              // numbers that differ from the one before by as much as their lines do
-    size_t counted_line;        // of the last whole number
-    int64_t counted;            // and that number
     size_t gaps;                // those of the others that begin a gap
     size_t votes[SK_COMMA + 1]; // cells that are a number with only this mark
     size_t unclear_line;        // of the first cell that is two numbers

@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "kit/series_gaps.h"
-#include "resp/number.h"
 
 static bool read_either(sk_slice text, double *out)
 {
@@ -54,18 +53,6 @@ static bool has_unit(sk_slice cell)
     return cell.size && read_either(cell, &(double){0});
 }
 
-// Rows may be numbered from either end, and come here source by source.
-static void note_count(sk_column *column, sk_slice cell, size_t line)
-{
-    int64_t number;
-    while (cell.size > 1 && cell.data[0] == '0') cell = sk_text_after(cell, 1);
-    if (!sk_number_parse(cell, &number) || number < 0) return;
-    int64_t step = number - column->counted, lines = (int64_t)line - (int64_t)column->counted_line;
-    column->counts += column->counted_line ? step == 1 || step == lines || step == -lines : number <= 1;
-    column->counted = number;
-    column->counted_line = line;
-}
-
 void sk_values_note(sk_sheet *sheet, const sk_csv_row *row)
 {
     for (size_t i = 0; i < row->count; i++) {
@@ -78,7 +65,6 @@ void sk_values_note(sk_sheet *sheet, const sk_csv_row *row)
         column->numbers += marks != 0;
         column->others += !marks;
         column->units += !marks && has_unit(cell);
-        note_count(column, cell, row->line);
         column->gaps += sk_slice_equal(cell, sk_slice_text(SK_GAP_CELL));
         column->switches += sk_is_on_or_off(cell);
         column->lists += is_list(cell, marks);
@@ -161,7 +147,7 @@ static bool has_no_placeholder(const sk_sheet *sheet, sk_buffer *why)
 }
 
 // The only column of numbers gets the very name that the user gave (keys.h), so it must not be that of the rows'
-// numbers. A meter may count in ones too, so this needs a second sign: the column is the first, or another has units.
+// numbers. A meter may count in ones too, so only the title tells.
 static bool has_readings(const sk_sheet *sheet, sk_buffer *why)
 {
     const sk_column *only = NULL, *text = NULL;
@@ -170,13 +156,15 @@ static bool has_readings(const sk_sheet *sheet, sk_buffer *why)
         if (column->mark) only = column;
         else if (column->others && (!text || column->units > text->units)) text = column;
     }
-    if (!only || !text || only->counts * 2 < only->numbers) return true;
-    if (only != sheet->columns && !sk_column_has_units(text)) return true;
+    if (!only || !text) return true;
+    sk_slice title = sk_text_trim(sk_csv_cell(&sheet->header, (size_t)(only - sheet->columns)));
+    if (!sk_text_is_among(title, "# No No. NO. no. Nr Nr. nr Index index Row row Record record")) return true;
     sk_buffer_printf(
         why, "column %td seems to number the rows, and no other has plain numbers: ", only - sheet->columns + 1);
     sk_buffer_printf(why,
-                     sk_column_has_units(text) ? "remove the unit from the cells of column %td"
-                                               : "column %td has text. If the numbers are readings, remove the text",
+                     sk_column_has_units(text)
+                         ? "remove the unit from the cells of column %td"
+                         : "column %td has text. If the numbers are readings, give them another title",
                      text - sheet->columns + 1);
     return false;
 }
