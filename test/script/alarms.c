@@ -24,8 +24,7 @@
 //     ! RULE EVENT STATE: TEXT       the next event in the stream `alarms`, as a pattern
 //
 // Each event must have its line before anything else is done, so two waits in a row say when it is due. In patterns,
-// * stands for anything. In commands, now-1h is the true time less an hour, in milliseconds.
-// Each case begins on Friday, 15 January 2027, at 08:00 UTC.
+// * stands for anything. Each case begins on Friday, 15 January 2027, at 08:00 UTC.
 //
 //     test-script-alarms [FILE...]
 #include <glob.h>
@@ -81,24 +80,8 @@ static void must_match(const char *pattern, sk_buffer *text)
     sk_buffer_deinit(text);
 }
 
-static sk_ns duration_of(const char *text);
-
-// Returns the line with a time in place of its word now-TIME, if it has one.
-static const char *with_time(const char *line, char room[LINE_SIZE])
-{
-    const char *word = strstr(line, " now-");
-    char behind[NAME_SIZE];
-    int used = 0;
-    if (!word || sscanf(word, " now-%63s%n", behind, &used) != 1) return line;
-    uint64_t time = (uint64_t)true_ms() - duration_of(behind) / SK_MS;
-    snprintf(room, LINE_SIZE, "%.*s %" PRIu64 "%s", (int)(word - line), line, time, word + used);
-    return room;
-}
-
 static void command(const char *line, const char *pattern)
 {
-    char room[LINE_SIZE];
-    line = with_time(line, room);
     sk_resp_value reply = ask_value(&site.w, &site.client, line);
     sk_buffer text = {0};
     flatten(&reply, &text);

@@ -11,15 +11,13 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/unknown.h"
 
-// What state/device_clock.h or state/set_back.h says of a query's input. Zeroed while its clock is in no doubt.
+// What state/device_clock.h says of a query's input. Zeroed once the site's time is sure and its last burst has settled.
 typedef struct sk_input_guess {
     uint64_t settles_in_ms;
     uint64_t present_time; // of a reading that outranks the newest sample
     bool has_offset, is_stale, ends_nothing;
     bool is_unordered; // its newest sample is (site/series/state/restamp.h)
-    bool has_stamped;  // only in a cut-out, and also after the guess (state/last_stamped.h, stamping.h)
-    bool is_set_back;  // its last write was old, and state/set_back.h has had the last word on these
-    bool is_mixed;     // S3 of stamping.h
+    bool has_stamped;  // only in a cut-out, and also after the guess (state/last_stamped.h)
     double stamped_value;
 } sk_input_guess;
 

@@ -184,9 +184,6 @@ static sk_passed_over ask_of_clock(rule_trial *self)
     // Any other sensor falls silent.
     if (!input->verdict.holds_on) return (sk_passed_over){.next_ms = SK_RULE_NEVER};
     sk_stuck_clock stuck = sk_stuck_clock_of(self->how->keyspace, input->key, self->how->series);
-    if (input->guess.is_set_back && input->guess.present_time &&
-        input->guess.present_time + 1 == stuck.end) // the query goes by that sample
-        return (sk_passed_over){.next_ms = SK_RULE_NEVER};
     // A stray may be the beginning of an upload.
     uint64_t from_ms = stuck.since_ms + sk_rule_later(delay_ms, stuck.is_stray ? SK_STALE_SETTLES_MS : 0);
     uint64_t until_ms = stuck.until_ms + delay_ms;
@@ -366,10 +363,7 @@ sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, c
                                  sk_watched_input *input, const sk_rule_input *how, bool is_needed)
 {
     rule_trial self; // most of it is large, and seldom needed
-    // The marks of late samples have the site's times, however far the input's clock was set back.
-    uint64_t lag_ms = input->guess.is_set_back && input->lag_ms > 0 ? (uint64_t)input->lag_ms : 0;
-    sk_hearing of_site = *hearing;
-    self.wall_ms = of_site.now_ms += lag_ms;
+    self.wall_ms = hearing->now_ms;
     self.clock_ms = clock_ms;
     self.work = 0;
     self.rule = rule;
@@ -377,10 +371,9 @@ sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, c
     self.input = input;
     self.how = how;
     sk_passed_over clock = is_needed ? ask_of_clock(&self) : (sk_passed_over){.next_ms = SK_RULE_NEVER};
-    sk_passed_over upload = ask_of_upload(&self, &of_site), forecast = ask_of_forecast(&self);
+    sk_passed_over upload = ask_of_upload(&self, hearing), forecast = ask_of_forecast(&self);
     sk_passed_over first = is_needed && forecast.complaint ? forecast : clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
-    if (first.next_ms != SK_RULE_NEVER) first.next_ms = sk_minus(first.next_ms, lag_ms);
     first.work = self.work;
     return first;
 }

@@ -9,7 +9,6 @@
 #include "site/rules/node/input_rows.h"
 #include "site/rules/node/left_alarms.h"
 #include "site/rules/node/meters.h"
-#include "site/rules/node/own_time.h"
 #include "site/rules/node/partners.h"
 #include "site/rules/node/presses.h"
 #include "site/rules/node/query_state.h"
@@ -275,8 +274,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     sk_finding_name_of(input->labels, &self->name);
     input->pauses = (sk_pauses){0};
     if (series) sk_stamping_follow(look->space, input, keyspace, series, !self->is_woken);
-    if (!is_empty && !is_barred) sk_stamping_set_back(look->space, &self->values.gaps, rule, input, keyspace, series);
-    const sk_own_time shifted = sk_own_time_enter(look, input);
+    sk_look_shift(look, -input->lag_ms);
     if (retired_ms || is_empty || (is_barred && input->is_idle)) {
         sk_look_past_input(look, input);
         input->idle_to = is_empty ? 0 : series->newest.time + 1;
@@ -316,7 +314,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     if (keyspace && !is_barred) sk_backlog_follow_runs(&self->replay, &self->condition, input, keyspace, look);
     else if (series && !is_barred) sk_backlog_follow_holes(&self->replay, &self->condition, input, series, look);
     input->losses = self->inputs->losses;
-    sk_own_time_leave(look, shifted);
+    sk_look_shift(look, input->lag_ms);
     input->renewed_ms = is_empty || !keyspace ? 0 : sk_stamp_renewed_ms(keyspace, input->key, series);
     if (!input->renewed_ms && !is_empty && !is_barred && rule->extras.until_ack && selector->look_back_ms)
         input->renewed_ms = sk_last_press_ms(keyspace, input, series, look->wall_ms);

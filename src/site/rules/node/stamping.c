@@ -4,8 +4,6 @@
 #include "node/members/wall.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/outranked.h"
-#include "site/rules/state/readings.h"
-#include "site/rules/state/set_back.h"
 #include "site/rules/state/stale.h"
 #include "site/series/state/restamp.h"
 
@@ -63,7 +61,6 @@ static void follow_guess(const sk_space *space, sk_watched_input *input, const s
 
 void sk_stamping_hear(const sk_space *space, sk_watched_input *input, uint64_t time)
 {
-    if (input->guess.is_set_back) return; // its next judgement knows more, and an evaluation may be under way
     if (!space->members->wall.runs_slow) {
         follow_guess(space, input, sk_keyspace_of(space->machine), time);
         return;
@@ -87,74 +84,4 @@ void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk
     else if (input->space != space->id && time != input->verdict.reading.time)
         note(&wall, input, time, sk_minus(sk_space_clock_now(&space->clock), input->clock_ms));
     input->lag_ms = input->lag_ms < 0 ? 0 : (int64_t)sk_min((uint64_t)input->lag_ms, wall.lead_ms);
-}
-
-// ---- A clock that was set back ----
-
-// S1
-static void hold_by_last_write(const sk_rule *rule, sk_watched_input *input, const sk_series *series, uint64_t time)
-{
-    sk_rule_readings room;
-    sk_series_reader reader;
-    sk_sample last;
-    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
-    if (!sk_rule_last_valid(&reader, rule, time, &last)) return;
-    input->guess.has_stamped = input->guess.is_set_back = true;
-    input->guess.stamped_value = last.value;
-}
-
-// S3. This and the next go by the whole query, since all its windows on one series have one lag.
-static bool is_mixed(const sk_condition *condition, const sk_set_back *clock, const sk_series *series, uint64_t now_ms)
-{
-    uint64_t look_back_ms = 0;
-    for (size_t i = 0; i < condition->count; i++)
-        look_back_ms = sk_rule_later(look_back_ms, condition->selectors[i].look_back_ms);
-    if (!look_back_ms) return false;
-    if (clock->last.time != clock->present) return true;
-    uint64_t from = sk_minus(now_ms, look_back_ms), to = now_ms + SK_PRESENT_SLACK_MS;
-    if (from < clock->unmixed_ms && sk_series_count(series, from, clock->unmixed_ms - 1)) return true;
-    return to > clock->present && sk_series_count(series, clock->present + 1, to);
-}
-
-static bool takes_only_levels(const sk_condition *condition)
-{
-    for (size_t i = 0; i < condition->count; i++) {
-        const sk_condition_selector *one = &condition->selectors[i];
-        if (one->look_back_ms &&
-            (one->measure != SK_MEASURE_LEVEL || one->look_back_ms != (uint64_t)one->expr->range_ms))
-            return false;
-    }
-    return true;
-}
-
-// S2 and S3. False: the query does not follow the clock.
-static bool follow_present(const sk_space *space, const sk_rule_gaps *gaps, sk_watched_input *input,
-                           const sk_series *series, const sk_set_back *clock)
-{
-    uint64_t now_ms = sk_minus(sk_wall_look(space->members).now_ms, clock->lag_ms);
-    bool has_mixed = is_mixed(gaps->condition, clock, series, now_ms), is_doubted = has_mixed || !clock->is_long_steady;
-    if (has_mixed && !takes_only_levels(gaps->condition)) return false;
-    input->lag_ms = (int64_t)clock->lag_ms;
-    input->guess = (sk_input_guess){.present_time = clock->present,
-                                    .has_offset = true,
-                                    .is_stale = is_doubted && !gaps->protects,
-                                    .ends_nothing = is_doubted || (gaps->protects && !clock->may_release),
-                                    .is_set_back = true,
-                                    .is_mixed = has_mixed};
-    if (input->verdict.reading.time != clock->present) input->memory.pace_ms = 0;
-    return true;
-}
-
-void sk_stamping_set_back(const sk_space *space, const sk_rule_gaps *gaps, const sk_rule *rule, sk_watched_input *input,
-                          const sk_keyspace *keyspace, const sk_series *series)
-{
-    if (!keyspace) return;
-    sk_set_back clock = sk_set_back_of(keyspace, input->key, series->newest.time);
-    if (!clock.last.came_at || input->guess.has_offset) return;
-    bool has_present = clock.present && sk_series_count(series, clock.present, clock.present);
-    bool follows = has_present && sk_site_time_is_sure(keyspace) && follow_present(space, gaps, input, series, &clock);
-    if (!gaps->protects || (follows && clock.present == clock.last.time && !input->guess.is_mixed)) return;
-    uint64_t left_ms = sk_minus(clock.last.came_at + SK_UPLOAD_PAUSE_MS, clock_of(space, input));
-    if (left_ms || has_present) hold_by_last_write(rule, input, series, clock.last.time);
-    if (!input->guess.settles_in_ms) input->guess.settles_in_ms = left_ms;
 }

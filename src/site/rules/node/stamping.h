@@ -3,21 +3,12 @@
 // While the site's time is a guess, an input of any query goes by its device's clock (state/device_clock.h). A clock that
 // is right is then ahead, which is a negative lag.
 //
-// An input whose clock was set back (state/set_back.h) has a lag too, and is doubted as under a guess:
-//
-//   S1  A cut-out holds for as long as it would by the last old write, which may be the present reading. If that write
-//       shows no clock, this lasts for as long as an upload may pause.
-//   S2  Steady writes are the present. They raise alarms and trip cut-outs, but end and start nothing until they have long
-//       been steady, and release a cut-out only when a plain rule would.
-//   S3  A look-back is *mixed* while other samples lie among those readings. It then has only the present reading, and ends
-//       and starts nothing. That stands only for a level, so any other query does not follow the clock meanwhile.
-//
 // Invariant: the times that an input keeps are its own. Those of a look, an evaluation and a result are the site's.
 #ifndef SK_SITE_RULES_NODE_STAMPING_H
 #define SK_SITE_RULES_NODE_STAMPING_H
 
 #include "node/space/space.h"
-#include "site/rules/node/gaps.h"
+#include "site/rules/node/inputs.h"
 #include "site/rules/state/late_runs.h"
 
 // The input has just got a sample with this time.
@@ -27,8 +18,5 @@ sk_late_runs sk_stamping_runs(const sk_space *space, const sk_watched_input *inp
 // Before the input is judged, for the readings of which no journal has told. `keyspace` has its series, or is NULL.
 void sk_stamping_follow(const sk_space *space, sk_watched_input *input, const sk_keyspace *keyspace,
                         const sk_series *series, bool is_polled);
-// For a query, after sk_stamping_follow.
-void sk_stamping_set_back(const sk_space *space, const sk_rule_gaps *gaps, const sk_rule *rule, sk_watched_input *input,
-                          const sk_keyspace *keyspace, const sk_series *series);
 
 #endif

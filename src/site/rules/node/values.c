@@ -444,10 +444,6 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
         sk_look_shift(look, input->lag_ms);
     }
     if (input->lag_ms) sk_ordered_put(&self->lags, series_key(input->key), &input->lag_ms, sizeof input->lag_ms);
-    if (input->guess.is_mixed && !input->is_idle) {
-        sk_promql_sample alone = {(int64_t)input->verdict.reading.time, input->verdict.reading.value};
-        sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
-    }
     note_doubts(self, rule, input, is_missing, look);
     doubt_stranded(self, look, input, time);
     look->work++;

@@ -25,7 +25,6 @@
 #include "site/rules/state/revalued.h"
 #include "site/rules/state/review_row.h"
 #include "site/rules/state/room.h"
-#include "site/rules/state/set_back.h"
 #include "site/rules/state/stuck_clock.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
@@ -154,7 +153,6 @@ static void hear_old(sk_keyspace *keyspace, const sk_series_event *event)
 {
     sk_late_runs_note(keyspace, event);
     sk_stuck_clock_note(keyspace, event);
-    sk_set_back_note(keyspace, event);
     sk_old_upload_note(keyspace, event);
 }
 

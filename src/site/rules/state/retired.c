@@ -183,15 +183,13 @@ void sk_series_forget_marks(sk_rule_editor *editor, sk_slice key)
     sk_rule_row_discard(editor, SK_RULE_ROW(OUTRANKED, .name = key));
     sk_rule_row_discard(editor, SK_RULE_ROW(LATE, .name = key));
     sk_rule_row_discard(editor, SK_RULE_ROW(STUCK, .name = key));
-    sk_rule_row_discard(editor, SK_RULE_ROW(SET_BACK, .name = key));
     sk_rule_row_discard(editor, SK_RULE_ROW(UPLOADED, .name = key));
 }
 
 void sk_series_forget_all_marks(sk_rule_editor *editor)
 {
     static const enum sk_rule_row_kind kinds[] = {SK_RULE_ROW_RETIRED, SK_RULE_ROW_UNREAD, SK_RULE_ROW_OUTRANKED,
-                                                  SK_RULE_ROW_LATE,    SK_RULE_ROW_STUCK,  SK_RULE_ROW_UPLOADED,
-                                                  SK_RULE_ROW_SET_BACK};
+                                                  SK_RULE_ROW_LATE,    SK_RULE_ROW_STUCK,  SK_RULE_ROW_UPLOADED};
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         for (sk_rule_row row = {.kind = kinds[i]};
              sk_rule_row_at(editor->keyspace, &(sk_rule_row){.kind = kinds[i]}, 0, &row.name, &(sk_value){0});)

@@ -16,7 +16,6 @@
 //   outdated.h     what a rule knows only from before a power cut
 //   late_runs.h    samples that have come late, and how far a query has judged them
 //   stuck_clock.h  a sensor whose wrong clock may hide its changes
-//   set_back.h     a sensor whose readings land behind its newest sample
 //   old_uploads.h  samples that have come too late to be judged
 //   evidence.h     whether a window can be believed, for a rule that switches
 //   unknown.h      series whose value is not known, and whose fault that is
@@ -68,7 +67,6 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_OUTRANKED = 'j',  //             series   its newest    see outranked.h
     SK_RULE_ROW_LATE = 'b',       //             series                 see late_runs.h
     SK_RULE_ROW_STUCK = 'z',      //             series   its newest    see stuck_clock.h
-    SK_RULE_ROW_SET_BACK = 'x',   //             series   its newest    see set_back.h
     SK_RULE_ROW_UPLOADED = 'y',   //             series   when          see old_uploads.h
     SK_RULE_ROW_BOUNDED = 'd',    //                                    see room.h
     // With an id:
