@@ -316,7 +316,7 @@ static void Z13_a_hovering_alarm_holds_back_no_other_of_its_rule(void **state)
     is_told(s, "", "second firing firing, first firing firing");
 }
 
-static void Z13_a_storm_of_one_rule_leaves_a_quarter_of_the_reserve(void **state)
+static void Z13_a_storm_of_one_rule_leaves_most_of_the_reserve(void **state)
 {
     site *s = *state;
     sk_buffer alarms = {0};
@@ -329,10 +329,10 @@ static void Z13_a_storm_of_one_rule_leaves_a_quarter_of_the_reserve(void **state
         if (!*next(s, "")) continue;
         note(s);
         confirm(s);
-        assert_true(figure(s, "reserve") >= (i < 10 ? 15 : 4));
+        assert_true(figure(s, "reserve") >= 14);
     }
     sk_buffer_deinit(&alarms);
-    assert_in_range(figure(s, "reserve"), 4, 6);
+    assert_in_range(figure(s, "reserve"), 14, 16);
     succeed(s, "ALARM SET wet cellar t", "");
     is_told(s, "COUNT 1", "cellar firing firing");
 }
@@ -636,7 +636,7 @@ int main(void)
         TEST(Z13_a_retry_is_free_and_a_repeat_is_not),
         TEST(Z13_the_reserve_serves_each_rule_once_and_ends),
         TEST(Z13_a_hovering_alarm_holds_back_no_other_of_its_rule),
-        TEST(Z13_a_storm_of_one_rule_leaves_a_quarter_of_the_reserve),
+        TEST(Z13_a_storm_of_one_rule_leaves_most_of_the_reserve),
         TEST(Z13_a_short_trouble_takes_the_turn_of_every_recipient),
         TEST(a_new_recipient_hears_of_what_is_firing),
         TEST(only_those_with_equal_news_share_a_message),

@@ -14,7 +14,7 @@
 // The beginning of a critical alarm is *urgent* if the recipient has been told of none
 // of its rule for as long as the budget takes to gain a message.
 // A return is urgent only while half of the reserve is left. From level 6 on, that of an alarm that is not flapping is also urgent
-// after a tenth of that time, while a quarter is left. So an alarm that hovers delays no other of its rule for long, and
+// after a tenth of that time, while three quarters are left. So an alarm that hovers delays no other of its rule for long, and
 // a storm of one rule leaves something to the others.
 //
 // Invariants

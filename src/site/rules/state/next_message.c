@@ -11,7 +11,7 @@
 
 // ---- When each rule was last told of ----
 
-enum { LEFT_BY_RETURN = 2, LEFT_BY_FURTHER = 1 }; // quarters of the reserve
+enum { LEFT_BY_RETURN = 2, LEFT_BY_FURTHER = 3 }; // quarters of the reserve
 enum { FURTHER_IN_REFILL = 10 };                  // a storm of one rule gets so many urgent messages in that time
 
 typedef struct rule_turn {
