@@ -6,7 +6,6 @@
 #include "base/numbers.h"
 #include "promql/syntax.h"
 #include "redis/keyspace/site_time.h"
-#include "site/rules/state/lone_reading.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
@@ -155,8 +154,18 @@ static bool changes_verdict(rule_trial *self, sk_sample stray)
     if (!rule->threshold || !sk_rule_track_get(self->own, rule->id, self->input->key, &track)) return false;
     if (rule->window_ms && sk_rule_measure(rule) != SK_MEASURE_LEVEL)
         return sk_series_last_until(&self->reader, track.seen, &seen) && stray.value != seen.value;
-    if ((track.flags & SK_TRACK_RAISED_LATE) && sk_rule_crosses(&self->view, false, stray.value)) return true;
     return sk_rule_crosses(&self->view, track.flags & SK_TRACK_FIRING, stray.value);
+}
+
+// A second gateway may bring a change that the first has told already, dated by its own clock.
+static bool has_twin(rule_trial *self, sk_sample stray)
+{
+    sk_sample other;
+    if (sk_series_last_until(&self->reader, stray.time - 1, &other) && other.value == stray.value &&
+        stray.time - other.time <= SK_RULE_NEAR_MS)
+        return true;
+    return sk_series_first_from(&self->reader, stray.time + 1, &other) && other.value == stray.value &&
+           other.time - stray.time <= SK_RULE_NEAR_MS;
 }
 
 static bool misses_stray(rule_trial *self, sk_stuck_clock stuck)
@@ -173,8 +182,7 @@ static bool misses_stray(rule_trial *self, sk_stuck_clock stuck)
         !sk_rule_crosses(&self->view, false, stray.value) ||
         sk_rule_crosses(&self->view, false, self->input->verdict.reading.value))
         return false;
-    return !sk_sample_has_twin(&self->reader, stray) &&
-           (self->rule->window_ms || !find_excursion(self, stray.time, stray.time));
+    return !has_twin(self, stray) && (self->rule->window_ms || !find_excursion(self, stray.time, stray.time));
 }
 
 static sk_passed_over ask_of_clock(rule_trial *self)

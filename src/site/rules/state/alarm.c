@@ -197,3 +197,11 @@ void sk_alarm_put(sk_rule_editor *editor, uint64_t rule, const sk_alarm *alarm)
     sk_rule_row_put(editor, &row, sk_buffer_slice(&bytes), alarm->id);
     sk_buffer_deinit(&bytes);
 }
+
+bool sk_alarm_is_acknowledged(const sk_keyspace *keyspace, uint64_t rule, enum sk_alarm_cause cause, sk_slice subject)
+{
+    sk_alarm alarm;
+    bool found = sk_alarm_get(keyspace, rule, cause, subject, &alarm);
+    sk_alarm_deinit(&alarm);
+    return found && (alarm.flags & SK_ALARM_ACKNOWLEDGED);
+}

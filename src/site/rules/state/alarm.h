@@ -85,6 +85,7 @@ bool sk_alarm_get(const sk_keyspace *keyspace, uint64_t rule, enum sk_alarm_caus
 bool sk_alarm_find(const sk_keyspace *keyspace, uint64_t rule, uint64_t id, sk_alarm *out); // among the open ones
 bool sk_alarm_at(const sk_keyspace *keyspace, uint64_t rule, enum sk_alarm_state state, uint64_t index, sk_alarm *out);
 bool sk_alarm_first_due(const sk_keyspace *keyspace, uint64_t rule, uint64_t clock_ms, sk_alarm *out);
+bool sk_alarm_is_acknowledged(const sk_keyspace *keyspace, uint64_t rule, enum sk_alarm_cause cause, sk_slice subject);
 void sk_alarm_deinit(sk_alarm *alarm);
 
 void sk_alarm_note_act(sk_alarm *alarm, uint64_t now_ms, sk_slice user, sk_slice comment); // it ends the reminders

@@ -1,6 +1,8 @@
 #include "site/rules/state/arrival_effects.h"
 
 #include "base/level.h"
+#include "site/rules/state/alarm.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/truth.h"
 
 enum { LOOK_BACK_MAX = 64 }; // samples between CLEAR and the threshold; it decides outcomes
@@ -32,6 +34,14 @@ bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arriv
 {
     return view->level >= SK_LEVEL_6 && !arrival->is_late && (view->track->flags & SK_TRACK_RAISED_LATE) &&
            sk_rule_outdates_late(view, arrival->sample.time);
+}
+
+bool sk_rule_write_renews_late(const sk_rule_view *view, const sk_series_event *event)
+{
+    bool is_of_past = (view->track->flags & (SK_TRACK_RAISED_LATE | SK_TRACK_TRIPPED)) == SK_TRACK_RAISED_LATE;
+    return is_of_past && !view->rule->window_ms && event->kind != SK_SERIES_LATE &&
+           sk_rule_crosses(view, false, sk_rule_reading(view->reader->series, event->series->newest).value) &&
+           sk_alarm_is_acknowledged(view->keyspace, view->rule->id, SK_ALARM_VALUE, event->key);
 }
 
 bool sk_rule_arrival_decides_trip(const sk_rule_view *view, const sk_rule_arrival *arrival)

@@ -9,7 +9,7 @@ typedef struct sk_rule_arrival {
     uint64_t after;      // the samples up to this time came before it
     bool is_late;        // else it is the series' present value
     bool renews;         // it may be of a new danger, though the series has had no end (site/series/state/stamps.h)
-    bool may_be_present; // it is late only because of samples that lie in the future, or is lone (lone_reading.h)
+    bool may_be_present; // it is late only because of samples that lie in the future
 } sk_rule_arrival;
 
 // A late sample may begin an alarm, but it ends none that a newer one has begun.
@@ -19,6 +19,8 @@ bool sk_rule_arrival_makes_event(const sk_rule_view *view, const sk_rule_arrival
 bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival *arrival);
 // From level 6 on, a present value takes over an alarm that a late sample has begun, even if it makes no event.
 bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arrival *arrival);
+// If the owner has acknowledged what a late sample told of the past, a danger in the present is news.
+bool sk_rule_write_renews_late(const sk_rule_view *view, const sk_series_event *event);
 // Whether it may be the present value of a cut-out. That trips, or ends its trip, even if the sample makes no event.
 bool sk_rule_arrival_decides_trip(const sk_rule_view *view, const sk_rule_arrival *arrival);
 // From level 6 on, a late sample may show that an alarm which only waits for FOR is owed (site/rules/step/past.h).

@@ -10,7 +10,6 @@
 #include "site/rules/state/index.h"
 #include "site/rules/state/last_window.h"
 #include "site/rules/state/late_runs.h"
-#include "site/rules/state/lone_reading.h"
 #include "site/rules/state/missed_window.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
@@ -459,8 +458,6 @@ static sk_device_clock device_clock(const sk_keyspace *keyspace, sk_slice key, c
 
 bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule_view *view)
 {
-    sk_rule_arrival lone;
-    if (sk_lone_reading_take(view, &lone)) return enqueue(editor, view, key, lone);
     sk_rule_track *track = view->track;
     const sk_rule_track before = *track;
     sk_device_clock device = device_clock(editor->keyspace, key, view);
@@ -619,9 +616,10 @@ static void queue_renewal(sk_rule_editor *editor, const sk_rule_view *view, cons
                           uint64_t after)
 {
     if (!(view->track->flags & SK_TRACK_FIRING) || view->level < SK_LEVEL_6) return;
-    sk_sample newest = event->series->newest;
+    sk_sample newest = sk_rule_reading(view->reader->series, event->series->newest);
     if (newest.time == event->to && sk_rule_is_valid(view->rule, newest.value) &&
-        sk_alarm_is_inherited(editor->keyspace, view->rule->id, event->key)) {
+        (sk_alarm_is_inherited(editor->keyspace, view->rule->id, event->key) ||
+         sk_rule_write_renews_late(view, event))) {
         // The reading is judged first, since it may end the alarm.
         (void)enqueue(editor, view, event->key, (sk_rule_arrival){newest, newest.time, .renews = true});
         return;

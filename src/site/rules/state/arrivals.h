@@ -16,7 +16,6 @@
 // A delayed reading that is late only because the rule has followed a clock into the future may be older or newer than
 // those samples. It raises an alarm as any late one does, and also trips a cut-out in doubt (W7 of step/wishes.h).
 // Windows begin again at it, if that may raise an alarm and the rule starts nothing. Otherwise they only raise theirs.
-// A stray that no second write follows may trip a cut-out in the same way (lone_reading.h).
 #ifndef SK_SITE_RULES_STATE_ARRIVALS_H
 #define SK_SITE_RULES_STATE_ARRIVALS_H
 
@@ -26,8 +25,8 @@
 // For SK_SERIES_ADDED and SK_SERIES_LATE. The caller plans and stores the track afterwards.
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event);
 
-// Before a step looks at the series, it takes a lone reading, or the present that a settled burst has given under a guess
-// (device_clock.h). True: the track has changed.
+// Under a guess (device_clock.h). Before a step looks at the series, it takes the present that a settled burst has given.
+// True: the track has changed.
 bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule_view *view);
 // After it has planned: the track is stale if it is doubted or the device's clock is stale, and has a timer for the end of a burst.
 void sk_rule_await_settling(const sk_keyspace *keyspace, sk_slice key, const sk_rule_view *view);

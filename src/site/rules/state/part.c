@@ -14,7 +14,6 @@
 #include "site/rules/state/search.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/late_runs.h"
-#include "site/rules/state/lone_reading.h"
 #include "site/rules/state/left.h"
 #include "site/rules/state/outdated.h"
 #include "site/rules/state/old_uploads.h"
@@ -58,9 +57,7 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
     const sk_keyspace *keyspace = editor->keyspace;
     sk_rule_view view = {rule, track, &reader, event->wall_ms, keyspace->clock_ms, event->level, keyspace, event->key};
     uint64_t work = 0;
-    const sk_rule_track before = *track;
     sk_rule_arrive(editor, &view, event);
-    sk_lone_reading_note(&view, event, &before);
     sk_revalued_by_write(keyspace, rule, event, track);
     (void)sk_rule_look(&view);
     uint64_t passed = sk_rule_plan(&view, !rule->paused && !track->depth, &work);

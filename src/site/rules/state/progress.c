@@ -319,7 +319,7 @@ static void plan_last_window(const sk_rule_view *view, bool was_set, uint64_t *w
 static void plan_settling(const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
-    uint64_t settles_at = sk_rule_track_settles_at(track);
+    uint64_t settles_at = track->written_at + SK_STALE_SETTLES_MS;
     if (!sk_stale_reading_settles(view->rule, view->reader, view->reader->series->newest, view->wall_ms)) return;
     if (settles_at <= view->clock_ms) track->flags &= ~(uint64_t)SK_TRACK_STALE;
     else if (!track->timer || settles_at < track->timer) track->timer = settles_at;
@@ -410,7 +410,6 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     if (has(view, SK_TRACK_CATCHES_UP) && has_caught_up(view, of_window))
         track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_CATCHES_UP);
     if (has(view, SK_TRACK_STALE)) plan_settling(view);
-    if (has(view, SK_TRACK_LONE)) wake_in(view, sk_minus(sk_rule_track_settles_at(track), view->clock_ms));
     track->flags &= ~(uint64_t)SK_TRACK_HELD_BACK;
     if (is_held_back(view)) track->flags |= SK_TRACK_HELD_BACK;
     return passed;

@@ -26,17 +26,15 @@ static sk_stuck_clock stuck_of(const sk_keyspace *keyspace, sk_slice key, uint64
     stuck.until_ms = sk_read_u64(&reader);
     stuck.is_stray = sk_read_u8(&reader); // these are false if the row is too short
     stuck.is_lone = sk_read_u8(&reader);
-    stuck.is_linked = sk_read_u8(&reader);
     return stuck;
 }
 
 static void put(sk_keyspace *keyspace, const sk_series_event *event, sk_stuck_clock stuck)
 {
-    uint8_t bytes[3 * 8 + 3];
+    uint8_t bytes[3 * 8 + 2];
     uint8_t *flags = sk_put_u64(sk_put_u64(sk_put_u64(bytes, stuck.end), stuck.since_ms), stuck.until_ms);
     flags[0] = stuck.is_stray;
     flags[1] = stuck.is_lone;
-    flags[2] = stuck.is_linked;
     sk_rule_row_put(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(STUCK, .name = event->key),
                     sk_slice_make(bytes, sizeof bytes), event->series->newest.time);
     keyspace->machine.work++;
@@ -120,7 +118,7 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
     if (replaces && event->to >= event->series->newest.time) return; // the present value, which rules judge
     sk_stuck_clock last = stuck_of(keyspace, event->key, sk_series_newest_before(event));
     if (event->has_arrival_times && !last.end) return; // the site's own stamps never repeat, and need no row
-    sk_stuck_clock stuck = {.end = event->to + 1, .is_linked = event->is_linked};
+    sk_stuck_clock stuck = {.end = event->to + 1};
     bool is_same = replaces && last.end == stuck.end;
     bool is_stuck = !last.is_stray && last.since_ms <= event->wall_ms && event->wall_ms < last.until_ms;
     if (is_stuck && replaces && !is_same) return; // a correction does not end that suspicion

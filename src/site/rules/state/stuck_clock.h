@@ -6,8 +6,8 @@
 //     a write whose time precedes all others, and the newest by more than a year, since its next ones may be refused, or
 //     a *stray*: a new sample that is late by over a minute or five minutes ahead, and is no part of an upload or a schedule.
 //
-// A person may write the same, so a rule warns (node/passed_over.h), and at most trips in doubt (lone_reading.h). The
-// suspicion ends with a sample at another time, when the stray's time comes, or a day after its last sign.
+// A person may write the same, so a rule only warns (node/passed_over.h). The suspicion ends with a sample at another time,
+// when the stray's time comes, or a day after its last sign.
 #ifndef SK_SITE_RULES_STATE_STUCK_CLOCK_H
 #define SK_SITE_RULES_STATE_STUCK_CLOCK_H
 
@@ -19,7 +19,6 @@ typedef struct sk_stuck_clock {
     uint64_t since_ms, until_ms; // wall times; the second is 0 if it is not suspect
     bool is_stray;               // that sample is far from the present, and has come at `since_ms`
     bool is_lone;                // it has made the series suspect, and no upload or schedule is in sight
-    bool is_linked;              // as in its event
 } sk_stuck_clock;
 
 void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event);        // it decides outcomes

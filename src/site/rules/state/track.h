@@ -8,7 +8,6 @@
 
 #include "redis/keyspace/stream.h"
 #include "site/rules/state/definition.h"
-#include "site/rules/state/stale.h"
 #include "site/rules/state/steadiness.h"
 
 #define SK_RULE_NEVER UINT64_MAX
@@ -63,7 +62,6 @@ enum {
     SK_TRACK_HAS_HELD = 1048576, // if it is REWOUND: it was FIRING before that
     SK_TRACK_REFILLED = 2097152, // likewise: readings have been written since, but no new one
     SK_TRACK_TRIPPED = 4194304, // if it is RAISED_LATE: it holds by a sample that may be the present value (arrivals.h)
-    SK_TRACK_LONE = 8388608,    // its last write waits to be taken for a lone reading (lone_reading.h)
     SK_TRACK_UNTRUSTED = SK_TRACK_STALE | SK_TRACK_HELD_BACK, // with either, it has a STALE row
 };
 
@@ -96,12 +94,6 @@ typedef struct sk_rule_track {
 static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)
 {
     return (sk_rule_track){.flags = SK_TRACK_FRESH, .next = newest};
-}
-
-// By the space's clock: if no write has come by then, the last one was not in the middle of a backlog.
-static inline uint64_t sk_rule_track_settles_at(const sk_rule_track *track)
-{
-    return track->written_at + SK_STALE_SETTLES_MS;
 }
 
 bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_rule_track *out);

@@ -32,11 +32,7 @@ static bool is_active(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_
 
 static bool is_silenced(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_alarm_cause cause, sk_slice subject)
 {
-    sk_alarm alarm;
-    if (!rule->extras.until_ack) return false;
-    bool found = sk_alarm_get(keyspace, rule->id, cause, subject, &alarm);
-    sk_alarm_deinit(&alarm);
-    return found && (alarm.flags & SK_ALARM_ACKNOWLEDGED);
+    return rule->extras.until_ack && sk_alarm_is_acknowledged(keyspace, rule->id, cause, subject);
 }
 
 static bool has_word(const sk_rule *rule, sk_slice text, bool (*fits)(const sk_rule *rule, const char *word))

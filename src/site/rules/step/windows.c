@@ -7,7 +7,6 @@
 #include "site/rules/state/labels.h"
 #include "site/rules/state/last_window.h"
 #include "site/rules/state/late_runs.h"
-#include "site/rules/state/lone_reading.h"
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
@@ -220,8 +219,7 @@ static bool is_of_past(series_visit *visit, uint64_t time)
     if ((visit->track.flags & (SK_TRACK_UNCOVERED | SK_TRACK_REFILLED)) && !is_for_safety(visit) && !awaits_for(visit))
         return true;
     sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
-    return sk_is_outranked(&outranked, time) || sk_rule_stray_would_release(&visit->view, time, outranked.stray) ||
-           sk_lone_reading_outranks(&visit->view, time);
+    return sk_is_outranked(&outranked, time) || sk_rule_stray_would_release(&visit->view, time, outranked.stray);
 }
 
 // As for a late sample. False: the step is held.
