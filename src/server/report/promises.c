@@ -319,8 +319,7 @@ static void judge_shared(const judgement *self)
             "A message has too many readings",
             "A message had more than 256 numbers, and the rest were not stored: skein link show names its topic. "
             "Split it, or choose its fields with FIELD or SKIP");
-    if (self->node->env.level >= SK_LEVEL_6 && sk_links_were_refused(&self->node->broker) &&
-        !sk_links_are_failing(&self->node->broker))
+    if (self->node->env.level >= SK_LEVEL_6 && sk_links_were_refused(&self->node->broker))
         add(self, SK_PROMISE_BROKEN, "link_refused", "Readings were not stored",
             "A message of the last hour was acknowledged, but could not be stored: skein link show names its topic and "
             "the reason. If it was too old, check its device's clock, or import the readings from a file");

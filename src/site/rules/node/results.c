@@ -511,6 +511,13 @@ static bool may_be_of_last_step(const sk_result_diff *self, const held_result *r
     return backlog->step_ms && !backlog->moments && !self->values->replays && !self->values->gaps.protects;
 }
 
+// As sk_rule_write_renews_late does for a plain rule, when the present takes a result over from a late reading.
+static bool renews_late(const sk_result_diff *self, const sk_finding *finding)
+{
+    return self->look->space->env->level >= SK_LEVEL_6 && finding->time && !finding->is_late && !self->is_past &&
+           sk_alarm_is_acknowledged(keyspace_of(self), self->look->rule->id, SK_ALARM_VALUE, finding->name);
+}
+
 // Unless it `is_given`, only the last values of missing inputs give the result.
 static void add_result(sk_result_diff *self, sk_slice set, double value, bool may_begin, bool is_given)
 {
@@ -586,7 +593,7 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,
-         renews = is_reported || (is_read && !begins);
+         renews = is_reported || (!begins && (is_read || (was_late && renews_late(self, &finding))));
     if (result->has_lapsed && !result->is_old) { // E7 of state/evidence.h
         if (result->keeps_stop) doubts.flags |= SK_DOUBT_WAS_AWAY;
         result->has_lapsed = false;

@@ -94,9 +94,10 @@ static bool has_schedule(const sk_series_event *event, sk_stuck_clock last)
 static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
 {
     uint64_t time = event->to;
-    // One that is a little late is too common to excuse the next.
-    if (is_far(time, event->wall_ms) && last.is_stray && !is_far(last.end - 1, last.since_ms))
-        last = (sk_stuck_clock){.end = last.end};
+    // One that is a little late is too common to excuse the next. Nor does one that is a little ahead excuse an old one.
+    uint64_t slack_ms = time < event->wall_ms ? SK_RULE_AHEAD_MS : 0;
+    bool was_near = !is_far(last.end - 1, last.since_ms) || !is_far(last.end - 1, last.since_ms + slack_ms);
+    if (is_far(time, event->wall_ms) && last.is_stray && was_near) last = (sk_stuck_clock){.end = last.end};
     uint64_t passed_ms = sk_minus(event->wall_ms, last.since_ms);
     uint64_t moved_ms = time < last.end ? last.end - 1 - time : time + 1 - last.end;
     if (time - event->from > STAMP_MS) return true;
