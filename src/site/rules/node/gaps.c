@@ -283,7 +283,7 @@ void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const s
     if (!isnan(value) || !before->correction) input->last_value = value;
     if (before->wall_ms && before->is_missing != input->is_missing) input->turned_in = gaps->looks + 1;
     if (!before->wall_ms || before->memory.newest != input->memory.newest || before->is_stale != input->is_stale)
-        input->read_in = gaps->looks + 1;
+        input->read_in = (uint32_t)(gaps->looks + 1);
     input->correction = mark_of_correction(series);
     if (before->correction && before->correction != input->correction) input->corrected_in = gaps->looks + 1;
     input->was_present |= !input->is_missing;

@@ -126,8 +126,8 @@ typedef struct sk_watched_input {
     // Of a query that switches (gaps.h).
     double last_value;     // the last valid one; NaN: it has none
     bool was_present;      // ever, for this definition and this leader
+    uint32_t read_in;      // the low bits of 1 + the number of the look in which it last had news or `is_stale` changed
     uint64_t turned_in;    // 1 + the number of the look in which it last went missing or came back
-    uint64_t read_in;      // likewise, in which it last had a new reading, or `is_stale` changed
     uint64_t corrected_in; // likewise, in which `correction` last changed
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
     sk_evidence evidence;  // if its selector looks back

@@ -356,7 +356,7 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
     if (input->memory.stranding.is_stranded && self->gaps.only_starts && !selector->reads_present && !input->is_idle &&
         sk_hearing_is_wrong_date(&look->hearing, NULL, wall_ms))
         doubts.flags |= SK_DOUBT_STALE | SK_DOUBT_STALE_NEWS;
-    if (input->is_stale && input->read_in > self->gaps.looks) doubts.flags |= SK_DOUBT_STALE_NEWS;
+    if (input->is_stale && input->read_in == (uint32_t)(self->gaps.looks + 1)) doubts.flags |= SK_DOUBT_STALE_NEWS;
     // Also while it is missing, since its last value may stand for it.
     if (input->guess.is_unordered && !input->is_idle) {
         if (!sk_rule_protects(rule)) doubts.flags |= SK_DOUBT_UNORDERED;
