@@ -9,7 +9,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 
-from harness import RespError, cannot_run, check, expect, run, wait_for
+from harness import Failure, RespError, cannot_run, check, expect, run, wait_for
 from history_files import packed_batch, shifted
 from nodes import Nodes, fields, skein
 
@@ -75,8 +75,17 @@ def an_idle_node_follows_a_lower_history_max(site: Nodes) -> None:
             os.truncate(other, os.path.getsize(other) - room)
             reply, = client.pipeline([("SET", "k", os.urandom(10000))])
             return isinstance(reply, RespError) and "the disk is full" in str(reply)
-        wait_for("writes are refused", is_refused, 60, 0.001)
-    wait_for("no snapshot fits", lambda: b"snapshot_failing" in site.call(1, "INFO", "skein"), 60)
+
+        def has_failed_snapshot() -> bool:
+            wait_for("writes are refused", is_refused, 60, 0.001)
+            with contextlib.suppress(Failure):
+                wait_for("a snapshot fails", lambda: b"snapshot_failing" in site.call(1, "INFO", "skein"), 10)
+                return True
+            # A snapshot has ended just before the disk was full, so the node wants no other. Set it up again.
+            os.remove(other)
+            wait_for("writes are taken", lambda: not isinstance(client.pipeline([("SET", "k", "v")])[0], RespError), 60)
+            return False
+        wait_for("no snapshot fits", has_failed_snapshot, 120)
     site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "200kb")
     wait_for("the disk has room", lambda: shutil.disk_usage(site.path(1)).free > 3 * room, 15)
     site.call(1, "SET", "k", "again")
