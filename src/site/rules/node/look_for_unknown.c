@@ -361,35 +361,11 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
         is_unknown || sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(STALE, .id = rule->id, .name = name));
 }
 
-// Returns when to look again.
-static uint64_t look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_input *input,
-                                    const sk_rule_input *how, bool may_tell, bool is_needed)
+void sk_look_note_unseen(sk_look *look, const sk_watched_input *input, sk_slice name)
 {
-    sk_passed_over warning = {.next_ms = SK_RULE_NEVER};
-    if (may_tell && how->keyspace)
-        warning = sk_passed_over_of(&look->hearing, look->clock_ms, rule, input, how, is_needed);
-    else input->upload = (sk_input_upload){0};
-    look->work += warning.work;
-    bool warns = warning.complaint;
-    bool is_undecided = input->upload.kinds; // an earlier warning stays until the search has ended
-    if ((warns || is_undecided) && look->is_survey) {
-        sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
-        sk_buffer_append_slice(&look->text, input->key);
-        size_t size = look->text.size;
-        if (warning.time) sk_buffer_append_text(&look->text, " around ");
-        if (warning.time) sk_promql_append_date(&look->text, (int64_t)warning.time);
-        sk_slice name = sk_slice_make(look->text.data, size);
-        if (!warns) warns = sk_findings_keep(look->findings, keyspace_of(look), SK_FOUND_UNKNOWN, name);
-        else
-            sk_look_complain(look, rule, name, warning.complaint,
-                             sk_text_after(sk_buffer_slice(&look->text), sizeof SK_SUBJECT_CLOCK - 1));
-    } else if (is_undecided) {
-        warns |= input->warns_of_clock;
-    }
-    if (is_undecided) sk_look_needs(look, SK_SURVEY_SOON);
-    if (warns != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
-    input->warns_of_clock = warns;
-    return warning.next_ms;
+    sk_finding unseen = {true, name, sk_slice_text("live"), (double)input->verdict.reading.time,
+                         .kind = SK_FOUND_UNSEEN};
+    (void)sk_findings_add(look->findings, keyspace_of(look), &unseen);
 }
 
 // A step back of the date makes no reading younger, or a rule that is blind would switch by a dead sensor's last one.
@@ -449,7 +425,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     input->is_idle = false;
     bool is_reported = has_alarm && verdict.knowledge == SK_WAITS && is_alarmed(look, rule, name, SK_ALARM_ACTIVE);
     uint64_t next_ms = sk_min(verdict.next_ms, has_alarm ? vouch_for_wait(look, &verdict, is_reported) : SK_RULE_NEVER);
-    next_ms = sk_min(next_ms, look_at_passed_over(look, rule, input, &how, may_tell, has_alarm));
+    next_ms = sk_min(next_ms, sk_look_at_passed_over(look, rule, input, &how, may_tell, name));
     note_judged(look, input, sk_min(next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 
@@ -458,10 +434,8 @@ void sk_look_at_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *
     if (!input->is_stale) input->stale_since_ms = 0;
     if (!input->is_stale || !sk_rule_tells_unknown(rule)) return;
     if (!input->stale_since_ms) input->stale_since_ms = look->clock_ms;
-    sk_finding unseen = {true, name, sk_slice_text("live"), (double)input->verdict.reading.time,
-                         .kind = SK_FOUND_UNSEEN};
     if (input->stale_since_ms + SK_STALE_SETTLES_MS + rule->unknown_ms <= look->clock_ms)
-        (void)sk_findings_add(look->findings, keyspace_of(look), &unseen);
+        sk_look_note_unseen(look, input, name);
     else sk_look_needs(look, SK_SURVEY_SOON);
 }
 

@@ -85,6 +85,8 @@ void sk_look_at_outdating(sk_look *look, const sk_rule *rule, sk_watched_input *
 // After sk_look_at_input, with the same name, if the rule judges what the input has counted (zeros.h).
 void sk_look_at_zeros(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name,
                       const sk_series *series);
+// The input's sensor is alive, but the rule is blind to its present.
+void sk_look_note_unseen(sk_look *look, const sk_watched_input *input, sk_slice name);
 void sk_look_past_input(sk_look *look, sk_watched_input *input); // makes it idle
 // The input's series as it is now, in whatever space. It may borrow `room`. False: it has gone, or its space cannot be read.
 bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_series_store *room, sk_series *out);

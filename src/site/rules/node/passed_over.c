@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/numbers.h"
+#include "promql/request.h"
 #include "promql/syntax.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/progress.h"
@@ -11,11 +12,20 @@
 #include "site/rules/state/stale.h"
 #include "site/rules/state/starts.h"
 #include "site/rules/state/stuck_clock.h"
+#include "site/rules/state/truth.h"
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
 #define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * MINUTE_MS)
 // In samples. Without a window, a week of readings every five seconds fits.
 enum { WORK_MAX = 512 * 1024, WINDOW_WORK = 2 };
+
+typedef struct clock_warning {
+    const char *complaint; // between the names of the rule and the series; NULL: there is no warning
+    uint64_t time;         // where an upload may have hidden an alarm; else 0
+    uint64_t next_ms;      // the wall time at which to ask again
+    uint64_t work;
+    bool blinds; // the rule is to say its safe word meanwhile
+} clock_warning;
 
 // A rule at one input.
 typedef struct rule_trial {
@@ -144,6 +154,12 @@ static uint64_t find_excursion(rule_trial *self, uint64_t from, uint64_t to)
 
 // ---- Strays ----
 
+// Its owner has said that the device is safe when it stands.
+static bool stops_in_doubt(const sk_rule *rule)
+{
+    return sk_rule_stops_urgently(rule) && sk_rule_has_safe_stop(rule);
+}
+
 // Whether the rule's verdict would be another if the stray were the present value. For a query it only has to differ.
 static bool changes_verdict(rule_trial *self, sk_sample stray)
 {
@@ -154,7 +170,8 @@ static bool changes_verdict(rule_trial *self, sk_sample stray)
     if (!rule->threshold || !sk_rule_track_get(self->own, rule->id, self->input->key, &track)) return false;
     if (rule->window_ms && sk_rule_measure(rule) != SK_MEASURE_LEVEL)
         return sk_series_last_until(&self->reader, track.seen, &seen) && stray.value != seen.value;
-    return sk_rule_crosses(&self->view, track.flags & SK_TRACK_FIRING, stray.value);
+    bool only_tells = (track.flags & SK_TRACK_RAISED_LATE) && stops_in_doubt(rule);
+    return sk_rule_crosses(&self->view, (track.flags & SK_TRACK_FIRING) && !only_tells, stray.value);
 }
 
 // A second gateway may bring a change that the first has told already, dated by its own clock.
@@ -177,29 +194,44 @@ static bool misses_stray(rule_trial *self, sk_stuck_clock stuck)
         return false;
     if (stray.time > stuck.since_ms || stray.time + SK_LATE_MAX_MS < stuck.since_ms) return true;
     // It may well be an earlier reading. So it must be beyond the limit, and have raised no alarm as such.
+    // That alarm stops nothing, so it is not enough for a cut-out.
     const sk_rule *plain = self->plain;
     if (!plain || (plain->window_ms && sk_rule_measure(plain) != SK_MEASURE_LEVEL) ||
         !sk_rule_crosses(&self->view, false, stray.value) ||
         sk_rule_crosses(&self->view, false, self->input->verdict.reading.value))
         return false;
-    return !has_twin(self, stray) && (self->rule->window_ms || !find_excursion(self, stray.time, stray.time));
+    if (has_twin(self, stray)) return false;
+    return self->rule->window_ms || stops_in_doubt(self->rule) || !find_excursion(self, stray.time, stray.time);
 }
 
-static sk_passed_over ask_of_clock(rule_trial *self)
+static bool may_miss_trip(rule_trial *self, sk_stuck_clock stuck)
+{
+    sk_sample suspect;
+    if (!stops_in_doubt(self->rule)) return false;
+    begin_trial(self);
+    return self->plain && sk_rule_measure(self->plain) == SK_MEASURE_LEVEL &&
+           sk_series_last_until(&self->reader, stuck.end - 1, &suspect) && suspect.time == stuck.end - 1 &&
+           sk_rule_crosses(&self->view, false, suspect.value);
+}
+
+static clock_warning ask_of_clock(rule_trial *self)
 {
     const sk_watched_input *input = self->input;
     uint64_t wall_ms = self->wall_ms, delay_ms = self->rule->unknown_ms;
     // Any other sensor falls silent.
-    if (!input->verdict.holds_on) return (sk_passed_over){.next_ms = SK_RULE_NEVER};
+    if (!input->verdict.holds_on) return (clock_warning){.next_ms = SK_RULE_NEVER};
     sk_stuck_clock stuck = sk_stuck_clock_of(self->how->keyspace, input->key, self->how->series);
     // A stray may be the beginning of an upload.
-    uint64_t from_ms = stuck.since_ms + sk_rule_later(delay_ms, stuck.is_stray ? SK_STALE_SETTLES_MS : 0);
+    uint64_t wait_ms = sk_rule_later(delay_ms, stuck.is_stray ? SK_STALE_SETTLES_MS : 0);
+    uint64_t from_ms = stuck.since_ms + sk_minus(wait_ms, stuck.lasted_ms);
     uint64_t until_ms = stuck.until_ms + delay_ms;
     bool is_suspect = stuck.until_ms && wall_ms < until_ms;
     bool warns = is_suspect && (from_ms <= wall_ms || input->warns_of_clock);
     if (warns && stuck.is_stray) warns = input->verdict.knowledge == SK_KNOWN && misses_stray(self, stuck);
-    if (warns) return (sk_passed_over){sk_stuck_clock_complaint(stuck), .next_ms = until_ms};
-    return (sk_passed_over){.next_ms = is_suspect && wall_ms < from_ms ? from_ms : SK_RULE_NEVER};
+    if (warns)
+        return (clock_warning){sk_stuck_clock_complaint(stuck), .next_ms = until_ms,
+                               .blinds = may_miss_trip(self, stuck)};
+    return (clock_warning){.next_ms = is_suspect && wall_ms < from_ms ? from_ms : SK_RULE_NEVER};
 }
 
 // ---- Forecasts ----
@@ -226,7 +258,7 @@ static bool may_go_by_forecast(const rule_trial *self)
 }
 
 // The warning lasts for as long as samples come ahead. Else that of a slow sensor would end and begin with each one.
-static sk_passed_over ask_of_forecast(const rule_trial *self)
+static clock_warning ask_of_forecast(const rule_trial *self)
 {
     sk_watched_input *input = self->input;
     uint64_t newest = self->how->series->newest.time;
@@ -237,7 +269,7 @@ static sk_passed_over ask_of_forecast(const rule_trial *self)
         "follows a series as a clock that is ahead, and switches by each sample at once. If it is a "
         "forecast, give it a hold, add several samples with each write and create the rule again. "
         "Otherwise set the clock of ";
-    return (sk_passed_over){input->warns_of_forecast ? complaint : NULL, .next_ms = SK_RULE_NEVER};
+    return (clock_warning){input->warns_of_forecast ? complaint : NULL, .next_ms = SK_RULE_NEVER};
 }
 
 // ---- Uploads ----
@@ -351,7 +383,7 @@ static void search_periods(rule_trial *self, const sk_upload_periods *periods)
     if (known->missed) known->kinds = 0;
 }
 
-static sk_passed_over ask_of_upload(rule_trial *self, const sk_hearing *hearing)
+static clock_warning ask_of_upload(rule_trial *self, const sk_hearing *hearing)
 {
     sk_watched_input *input = self->input;
     sk_upload_periods periods = sk_passed_over_periods(hearing, self->rule, self->how->keyspace, input->key,
@@ -363,12 +395,14 @@ static sk_passed_over ask_of_upload(rule_trial *self, const sk_hearing *hearing)
     const char *complaint = kinds_of_rule(self) & BACKLOGS
                                 ? "has not judged readings that came late. Check "
                                 : "has not judged readings that came over a day late. Check ";
-    return (sk_passed_over){time ? complaint : NULL, .time = time,
-                            .next_ms = sk_min(periods.ripe_ms, time ? periods.until_ms : SK_RULE_NEVER)};
+    return (clock_warning){time ? complaint : NULL, .time = time,
+                           .next_ms = sk_min(periods.ripe_ms, time ? periods.until_ms : SK_RULE_NEVER)};
 }
 
-sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, const sk_rule *rule,
-                                 sk_watched_input *input, const sk_rule_input *how, bool is_needed)
+// ---- The warning ----
+
+static clock_warning ask(const sk_hearing *hearing, uint64_t clock_ms, const sk_rule *rule, sk_watched_input *input,
+                         const sk_rule_input *how, bool is_needed)
 {
     rule_trial self; // most of it is large, and seldom needed
     self.wall_ms = hearing->now_ms;
@@ -378,10 +412,41 @@ sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, c
     self.own = hearing->own;
     self.input = input;
     self.how = how;
-    sk_passed_over clock = is_needed ? ask_of_clock(&self) : (sk_passed_over){.next_ms = SK_RULE_NEVER};
-    sk_passed_over upload = ask_of_upload(&self, hearing), forecast = ask_of_forecast(&self);
-    sk_passed_over first = is_needed && forecast.complaint ? forecast : clock.complaint ? clock : upload;
+    clock_warning clock = is_needed ? ask_of_clock(&self) : (clock_warning){.next_ms = SK_RULE_NEVER};
+    clock_warning upload = ask_of_upload(&self, hearing), forecast = ask_of_forecast(&self);
+    clock_warning first = is_needed && forecast.complaint ? forecast : clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
     first.work = self.work;
+    first.blinds = clock.blinds;
     return first;
+}
+
+uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_input *input, const sk_rule_input *how,
+                                bool may_tell, sk_slice subject)
+{
+    clock_warning warning = {.next_ms = SK_RULE_NEVER};
+    if (may_tell && how->keyspace) warning = ask(&look->hearing, look->clock_ms, rule, input, how, subject.size);
+    else input->upload = (sk_input_upload){0};
+    look->work += warning.work;
+    bool warns = warning.complaint;
+    bool is_undecided = input->upload.kinds; // an earlier warning stays until the search has ended
+    if ((warns || is_undecided) && look->is_survey) {
+        sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
+        sk_buffer_append_slice(&look->text, input->key);
+        size_t size = look->text.size;
+        if (warning.time) sk_buffer_append_text(&look->text, " around ");
+        if (warning.time) sk_promql_append_date(&look->text, (int64_t)warning.time);
+        sk_slice name = sk_slice_make(look->text.data, size);
+        if (!warns) warns = sk_findings_keep(look->findings, look->hearing.own, SK_FOUND_UNKNOWN, name);
+        else
+            sk_look_complain(look, rule, name, warning.complaint,
+                             sk_text_after(sk_buffer_slice(&look->text), sizeof SK_SUBJECT_CLOCK - 1));
+    } else if (is_undecided) {
+        warns |= input->warns_of_clock;
+    }
+    if (warning.blinds && look->is_survey) sk_look_note_unseen(look, input, subject);
+    if (is_undecided) sk_look_needs(look, SK_SURVEY_SOON);
+    if (warns != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
+    input->warns_of_clock = warns;
+    return warning.next_ms;
 }

@@ -1,11 +1,12 @@
 // Has a rule passed over a sample that would have changed its verdict? Then it warns in its alarm SK_SUBJECT_CLOCK, and
-// judges and switches as before. Such a sample is
+// judges as before. Such a sample is
 //
 //     the last one of a suspect series (state/stuck_clock.h), which may be the present value,
 //     part of an old upload (state/old_uploads.h), or
 //     part of a late run (state/late_runs.h), if the rule is a query that judges no backlog of this input.
 //
-// The last two must be dated after the rule was given its limit. Their warning lasts a day.
+// The first also blinds an urgent cut-out with a safe word, if it is beyond the limit. The last two must be dated
+// after the rule was given its limit. Their warning lasts a day.
 // The same alarm tells that a rule which starts or releases follows a clock that is ahead, which may be a forecast.
 //
 // Where one series can fire a query alone, its *stand-in* answers at once, and names the very series. That is the plain
@@ -17,21 +18,14 @@
 #ifndef SK_SITE_RULES_NODE_PASSED_OVER_H
 #define SK_SITE_RULES_NODE_PASSED_OVER_H
 
-#include "site/rules/node/inputs.h"
+#include "site/rules/node/look_for_unknown.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/old_uploads.h"
 
-typedef struct sk_passed_over {
-    const char *complaint; // between the names of the rule and the series; NULL: there is no warning
-    uint64_t time;         // where an upload may have hidden an alarm; else 0
-    uint64_t next_ms;      // the wall time at which to ask again
-    uint64_t work;
-} sk_passed_over;
-
-// Call it after the input has been judged. `how` must have its key space. An input that is not needed, such as a
-// flag behind `unless`, has no alarm for its silence, and warns only of uploads.
-sk_passed_over sk_passed_over_of(const sk_hearing *hearing, uint64_t clock_ms, const sk_rule *rule,
-                                 sk_watched_input *input, const sk_rule_input *how, bool is_needed);
+// Call it after the input has been judged. Returns the wall time at which to look again. `subject` is empty for an input
+// that is not needed, such as a flag behind `unless`. That has no alarm for its silence, and warns only of uploads.
+uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_input *input, const sk_rule_input *how,
+                                bool may_tell, sk_slice subject);
 
 enum { SK_BACKLOG_BEHIND = 64, SK_BACKLOG_IN_ORDER = 128 }; // as `passed_by`, for the period of a late run
 

@@ -10,6 +10,7 @@
 // These decide outcomes.
 enum {
     SUSPECT_MS = 24 * 60 * 60 * 1000,
+    REPEAT_MS = 5 * 60 * 1000,
     STAMP_MS = 1000, // a device may stamp in whole seconds
 };
 #define RESET_MS ((uint64_t)365 * 24 * 60 * 60 * 1000) // no buffer is so old
@@ -24,17 +25,19 @@ static sk_stuck_clock stuck_of(const sk_keyspace *keyspace, sk_slice key, uint64
     if (row.meta != newest) return stuck;
     stuck.since_ms = sk_read_u64(&reader);
     stuck.until_ms = sk_read_u64(&reader);
-    stuck.is_stray = sk_read_u8(&reader); // these are false if the row is too short
+    stuck.is_stray = sk_read_u8(&reader); // these are zero if the row is too short
     stuck.is_lone = sk_read_u8(&reader);
+    stuck.lasted_ms = sk_read_u64(&reader);
     return stuck;
 }
 
 static void put(sk_keyspace *keyspace, const sk_series_event *event, sk_stuck_clock stuck)
 {
-    uint8_t bytes[3 * 8 + 2];
+    uint8_t bytes[4 * 8 + 2];
     uint8_t *flags = sk_put_u64(sk_put_u64(sk_put_u64(bytes, stuck.end), stuck.since_ms), stuck.until_ms);
     flags[0] = stuck.is_stray;
     flags[1] = stuck.is_lone;
+    sk_put_u64(flags + 2, stuck.lasted_ms);
     sk_rule_row_put(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(STUCK, .name = event->key),
                     sk_slice_make(bytes, sizeof bytes), event->series->newest.time);
     keyspace->machine.work++;
@@ -133,6 +136,10 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
         stuck.since_ms = event->wall_ms;
         if (!comes_in_a_row(event, last))
             stuck.until_ms = sk_min(event->wall_ms + SUSPECT_MS, is_ahead ? event->to : SK_TIME_MAX);
+        // A sensor that repeats its alarm must not put off the warning with each repeat.
+        uint64_t passed_ms = sk_minus(event->wall_ms, last.since_ms);
+        if (stuck.until_ms && last.is_stray && last.until_ms && passed_ms <= REPEAT_MS)
+            stuck.lasted_ms = last.lasted_ms + passed_ms;
     }
     stuck.is_lone = stuck.until_ms && !comes_in_a_row(event, last) && !has_schedule(event, last);
     put(keyspace, event, stuck);

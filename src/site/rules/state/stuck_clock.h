@@ -6,8 +6,8 @@
 //     a write whose time precedes all others, and the newest by more than a year, since its next ones may be refused, or
 //     a *stray*: a new sample that is late by over a minute or five minutes ahead, and is no part of an upload or a schedule.
 //
-// A person may write the same, so a rule only warns (node/passed_over.h). The suspicion ends with a sample at another time,
-// when the stray's time comes, or a day after its last sign.
+// A person may write the same, so no rule holds by it (node/passed_over.h). The suspicion ends with a sample at another
+// time, when the stray's time comes, or a day after its last sign.
 #ifndef SK_SITE_RULES_STATE_STUCK_CLOCK_H
 #define SK_SITE_RULES_STATE_STUCK_CLOCK_H
 
@@ -18,6 +18,7 @@ typedef struct sk_stuck_clock {
     // The rest is zeroed by a newer sample.
     uint64_t since_ms, until_ms; // wall times; the second is 0 if it is not suspect
     bool is_stray;               // that sample is far from the present, and has come at `since_ms`
+    uint64_t lasted_ms;          // for how long strays had followed each other closely before that one
     bool is_lone;                // it has made the series suspect, and no upload or schedule is in sight
 } sk_stuck_clock;
 
