@@ -2,8 +2,6 @@
 
 #include "base/hash.h"
 #include "base/numbers.h"
-#include "node/members/wall.h"
-#include "promql/request.h"
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
@@ -18,7 +16,6 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/room.h"
 #include "site/rules/state/stale.h"
-#include "site/rules/state/starts.h"
 #include "site/rules/step/reach.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/last_deleted.h"
@@ -31,78 +28,6 @@ enum { SLEEP_MAX_MS = 24 * 60 * 60 * 1000, SUBJECT_WORK = 32, NAME_SHOWN_MAX = S
 static const sk_keyspace *keyspace_of(const sk_look *look)
 {
     return sk_keyspace_of(look->space->machine);
-}
-
-// ---- Rights ----
-
-static bool may_see(const sk_hearing *hearing, sk_slice device)
-{
-    const sk_look *look = (const sk_look *)hearing;
-    return sk_rule_user_may_see(look->space, look->user, device);
-}
-
-// ---- Beginning ----
-
-void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, sk_rule_inputs *inputs,
-                   sk_findings *findings, bool is_survey)
-{
-    *look = (sk_look){.hearing.may_see = may_see,
-                      .space = space,
-                      .user = rule->user,
-                      .findings = findings,
-                      .inputs = inputs,
-                      .is_survey = is_survey,
-                      .next_ms = SK_RULE_NEVER};
-    inputs->survey += is_survey;
-    inputs->found = 0;
-}
-
-static uint64_t lookback_of(const sk_look *look, uint32_t space)
-{
-    const sk_space_record *record = sk_catalogue_by_id(&look->space->all->cache.known, space);
-    uint64_t lookback_ms = record ? sk_space_options_lookback(record->options) : 0;
-    return lookback_ms ? lookback_ms : SK_PROMQL_LOOKBACK_MS;
-}
-
-void sk_look_resume(sk_look *look, const sk_rule *rule)
-{
-    const sk_space *space = look->space;
-    look->rule = rule;
-    look->work = 0;
-    look->clock_ms = sk_space_clock_now(&space->clock);
-    look->wall_ms = sk_wall_look(space->members).now_ms;
-    look->lookback_ms = lookback_of(look, space->id);
-    look->store = sk_series_store_of(keyspace_of(look));
-    sk_hearing_init(&look->hearing, keyspace_of(look), look->clock_ms, look->wall_ms);
-    look->hearing.is_level_6 = space->env->level >= SK_LEVEL_6;
-    look->back_ms = look->start_for_ms = 0;
-    if (sk_rule_is_outdated(keyspace_of(look), rule)) {
-        uint64_t age_ms = sk_minus(look->clock_ms, sk_outage_latest(keyspace_of(look)).back_clock_ms);
-        look->back_ms = sk_rule_later(sk_minus(look->wall_ms, age_ms), 1);
-        if (sk_start_waits(sk_look_site(look), rule, true, UINT64_MAX)) look->start_for_ms = rule->for_ms;
-    }
-    if (look->is_survey) sk_unit_check_begin(&look->units, keyspace_of(look), rule, look->wall_ms);
-    // A step finds the silence of IDLE, and sees only its own space.
-    if (space->id == SK_SPACE_DEFAULT || !rule->idle_ms)
-        look->hearing.registry = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);
-}
-
-void sk_look_shift(sk_look *look, int64_t by_ms)
-{
-    look->hearing.now_ms = look->wall_ms += (uint64_t)by_ms;
-    if (look->hearing.since_ms) look->hearing.since_ms += (uint64_t)by_ms;
-    if (look->back_ms) look->back_ms += (uint64_t)by_ms;
-}
-
-void sk_look_deinit(sk_look *look)
-{
-    sk_buffer_deinit(&look->links);
-    sk_unit_check_deinit(&look->units);
-    sk_remark_check_deinit(&look->remarks);
-    sk_kind_check_deinit(&look->kinds);
-    sk_buffer_deinit(&look->cursor);
-    sk_buffer_deinit(&look->text);
-    *look = (sk_look){0};
 }
 
 // ---- Memory ----
@@ -206,58 +131,6 @@ static void add_known(sk_look *look, sk_slice name)
     (void)sk_findings_add(look->findings, keyspace_of(look), &(sk_finding){.name = name, .kind = SK_FOUND_UNKNOWN});
 }
 
-void sk_look_complain(sk_look *look, const sk_rule *rule, sk_slice name, const char *why, sk_slice detail)
-{
-    if (!sk_rule_tells_unknown(rule)) return;
-    look->has_complained_of_rule |= sk_slice_equal(name, SK_SUBJECT_RULE) || sk_slice_equal(name, SK_SUBJECT_PART);
-    sk_buffer text = {0};
-    sk_buffer_printf(&text, "%.*s %s", (int)rule->name.size, (const char *)rule->name.data, why);
-    sk_buffer_append(&text, detail.data, (size_t)sk_min(detail.size, SK_ALARM_TEXT_MAX));
-    sk_finding finding = {true, name, sk_buffer_slice(&text), .kind = SK_FOUND_UNKNOWN};
-    (void)sk_findings_add(look->findings, keyspace_of(look), &finding);
-    sk_buffer_deinit(&text);
-}
-
-// A plain rule is still finding its series, so some may only seem to be missing.
-static bool is_scanning(const sk_look *look, const sk_rule *rule)
-{
-    return sk_rule_is_of_series(rule) && sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(SCAN, .id = rule->id));
-}
-
-static void complain_of_remark(sk_look *look, const sk_rule *rule, sk_slice name, sk_slice remark)
-{
-    sk_look_complain(look, rule, name, "cannot fire as it is written: ", remark);
-}
-
-void sk_look_remark(sk_look *look, const sk_rule *rule, sk_slice remark, sk_slice subject, bool *has_told)
-{
-    (void)sk_findings_add(look->findings, keyspace_of(look), &(sk_finding){true, remark, .kind = SK_FOUND_REMARK});
-    if (!has_told || *has_told) return;
-    complain_of_remark(look, rule, subject, remark);
-    *has_told = true;
-}
-
-void sk_look_end_remarks(sk_look *look, const sk_rule *rule, bool has_told_part)
-{
-    sk_buffer text = {0};
-    if (!has_told_part && sk_rule_find_excluded_limit(rule, &text))
-        complain_of_remark(look, rule, SK_SUBJECT_PART, sk_buffer_slice(&text));
-    if (sk_rule_gets_remark_rows(rule) && !is_scanning(look, rule)) {
-        sk_buffer_clear(&text);
-        sk_rule_remarks_mark(rule, &text);
-        sk_look_remark(look, rule, sk_buffer_slice(&text), (sk_slice){0}, NULL);
-        sk_findings_end(look->findings, keyspace_of(look), SK_FOUND_REMARK);
-    }
-    sk_buffer_deinit(&text);
-}
-
-void sk_look_note_all_retired(sk_look *look)
-{
-    if (look->space->env->level >= SK_LEVEL_6)
-        (void)sk_findings_add(look->findings, keyspace_of(look),
-                              &(sk_finding){true, SK_SUBJECT_RULE, .kind = SK_FOUND_UNSEEN});
-}
-
 // ---- Series ----
 
 // Only a valid reading ends the alarm. A series also seems young when an invalid one arrives late, or when it is empty and
@@ -284,11 +157,6 @@ static void report_input(sk_look *look, const sk_rule *rule, sk_slice name, sk_i
     sk_buffer_set(&look->text, sk_slice_make(name.data, (size_t)sk_min(name.size, NAME_SHOWN_MAX)));
     sk_input_verdict_explain(&verdict, route, &look->text);
     add_unknown(look, name, verdict.since_ms);
-}
-
-uint64_t sk_look_lookback(const sk_look *look, uint32_t space)
-{
-    return space == look->space->id ? look->lookback_ms : lookback_of(look, space);
 }
 
 static void note_judged(sk_look *look, sk_watched_input *input, uint64_t next_ms)
@@ -359,13 +227,6 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
     memory->heard_ms = sk_min(memory->heard_ms, since_ms);
     memory->stranding.is_stranded =
         is_unknown || sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(STALE, .id = rule->id, .name = name));
-}
-
-void sk_look_note_unseen(sk_look *look, const sk_watched_input *input, sk_slice name)
-{
-    sk_finding unseen = {true, name, sk_slice_text("live"), (double)input->verdict.reading.time,
-                         .kind = SK_FOUND_UNSEEN};
-    (void)sk_findings_add(look->findings, keyspace_of(look), &unseen);
 }
 
 // A step back of the date makes no reading younger, or a rule that is blind would switch by a dead sensor's last one.
@@ -671,11 +532,11 @@ static void complain_of_tracks(sk_look *look, const sk_rule *rule)
 {
     const sk_remark_check *check = &look->remarks;
     bool is_short = sk_rule_is_short(keyspace_of(look), rule),
-         has_told = is_short || (!look->has_matched && !is_scanning(look, rule));
+         has_told = is_short || (!look->has_matched && !sk_look_is_scanning(look, rule));
     if (has_told)
         sk_look_complain(look, rule, SK_SUBJECT_RULE, is_short ? SK_RULE_IS_SHORT : why_unmatched(rule), (sk_slice){0});
     if (look->space->env->level < SK_LEVEL_6) return;
-    if (check->alternatives.missing && !is_scanning(look, rule) && !is_short) {
+    if (check->alternatives.missing && !sk_look_is_scanning(look, rule) && !is_short) {
         sk_buffer_clear(&look->text);
         sk_alternatives_append_remark(&check->alternatives, check->selector, &look->text);
         sk_look_remark(look, rule, sk_buffer_slice(&look->text), SK_SUBJECT_PART, &has_told);
@@ -706,7 +567,7 @@ static bool survey_series(sk_look *look, const sk_rule *rule)
     if (!look->has_all_tracks) return false;
     const sk_expr *selector = look->remarks.selector; // NULL if the rule has no series, which is an alarm already
     bool checks_kinds = look->space->env->level >= SK_LEVEL_6 && rule->has_device_labels && selector &&
-                        !is_scanning(look, rule) && !sk_rule_is_short(keyspace_of(look), rule);
+                        !sk_look_is_scanning(look, rule) && !sk_rule_is_short(keyspace_of(look), rule);
     while (checks_kinds && sk_kind_check_step(&look->kinds, &look->hearing, selector, look->findings, &look->work))
         if (look->work >= SK_LOOK_SLICE_WORK) return false;
     if (look->has_matched && !look->has_live_series) sk_look_note_all_retired(look);

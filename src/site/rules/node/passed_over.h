@@ -18,7 +18,7 @@
 #ifndef SK_SITE_RULES_NODE_PASSED_OVER_H
 #define SK_SITE_RULES_NODE_PASSED_OVER_H
 
-#include "site/rules/node/look_for_unknown.h"
+#include "site/rules/node/look.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/old_uploads.h"
 
