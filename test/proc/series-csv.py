@@ -95,16 +95,29 @@ def files(tool):
     check(not stored and "names no zone" in said and "k: 2 samples from 2024-03-14T09:30:00Z to 2024-03-14T13:30:00Z" in said, said)
 
 
-def row_numbers_are_no_readings(tool):
-    for text, cause in (("No.,t,Temp\n1,2024-03-14 09:30,-18.1°C\n2,2024-03-14 13:30,-18.3°C\n", "unit from the cells of column 3"),
-                        ("t,No.,Temp\n2024-03-14 13:30,010,4 C\n2024-03-14 09:30,009,5 C\n", "unit from the cells of column 3"),
-                        ("No.,t,Door\n1,2024-03-14 09:30,open\n", "column 3 has text")):
+def which_column_is_meant(tool):
+    def sheet(titles, *cells):
+        return f"t,{titles}\n2024-03-14 09:30,1.5,{','.join(cells)}\n2024-03-14 13:30,2.5,{','.join(cells)}\n"
+
+    doubtful = [(sheet("RH,Temperature", cell), "column 3 'Temperature' has a unit")
+                for cell in ("4°C", "-18.1 °C", "−4 C", '"4,5 °C"', "40%", "12 m3", "400 ppm CO2", "$4.50", "€ 4", "<0.5")]
+    doubtful += [(sheet("RH,fan,Temp", "on", "4°C"), "column 4 'Temp' has a unit"), (sheet("No.,Temp", "4 C"), "has a unit"),
+                 (sheet("No.,Door", "open"), "column 3 'Door' has text"), (sheet("RH,K (°C)", "ERR"), "has text"),
+                 (sheet("RH,k", "on"), "or else --value-column 3"), (sheet("RH,Temp", "4°C").split("\n", 1)[1], "has a unit")]
+    for text, cause in doubtful:
         stored, said = tool.imported(text, code=1)
-        check(not stored and "number the rows" in said and cause in said, (text, stored, said))
-    expect(tool.imported("t,v,note\n2024-03-14 09:30,1,ok\n2024-03-14 13:30,2,ok\n")[0], {"k": [(T0, 1), (T0 + 4 * HOUR, 2)]})
-    expect(tool.imported("t,kWh,battery\n2024-03-14 09:30,1,3.1V\n2024-03-14 13:30,2,3.0V\n")[0], {"k": [(T0, 1), (T0 + 4 * HOUR, 2)]})
-    stored, said = tool.imported("t,v,battery\n2024-03-14 09:30,1.5,3.1V\n2024-03-14 13:30,2.5,3.0V\n")
-    check(stored == {"k": BOTH} and "has a unit behind its numbers" in said, (stored, said))
+        check(not stored and cause in said and "say --value-column 2" in said, (text, stored, said))
+        expect((text, tool.imported(text, "--value-column 2")[0]), (text, {"k": BOTH}))
+    for cell in "ok", "Room 4", "10.0.0.7", "28FF3A01", "12:30 h", "2024-03-15":
+        expect((cell, tool.imported(sheet("v,note", cell), "--time-column 1")[0]), (cell, {"k": BOTH}))
+    for text, wanted in (sheet("K [kWh],battery", "3.1V"), {"k"}), (sheet("a,b,battery", "7", "3.1V"), {"k_a", "k_b"}):
+        stored, said = tool.imported(text)
+        check(set(stored) == wanted and "has a unit in its cells, and is left out" in said, (stored, said))
+    expect(tool.imported(sheet("a,b", "7"), "--value-column A")[0], {"k": BOTH})
+    for column in "t", "b", "c", "9":
+        stored, said = tool.imported(sheet("a,b", "4°C"), f"--value-column {column}", code=1)
+        check(not stored and f"no column '{column}' with numbers" in said, said)
+    check("--label-column 2,3" in tool.imported(TWO_TAGS, "--value-column t", code=1)[1], "sensors are mixed")
 
 
 def repeated_titles(tool):
@@ -200,7 +213,7 @@ def readings_that_cannot_be_saved(tool):
 def main():
     with Nodes(1) as site:
         os.environ["TMPDIR"] = site.folder
-        for part in (files, row_numbers_are_no_readings, repeated_titles, a_file_under_the_wrong_key, the_repeated_hour,
+        for part in (files, which_column_is_meant, repeated_titles, a_file_under_the_wrong_key, the_repeated_hour,
                      patterns_and_terminals, a_file_that_is_cut, old_samples_raise_no_alarm, readings_that_cannot_be_saved):
             part(Tool(site))
 

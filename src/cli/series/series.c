@@ -34,6 +34,7 @@ static const sk_flag flags[] = {
      "export, query: all of 2026, 2026-03 or 2026-03-14, in --tz or else this machine's zone"},
     {"--tz", NULL, "ZONE", "of dates that name none, and of an export: Europe/Berlin, +01:00 (default UTC)"},
     {"--time-column", NULL, "C", "import: its name or number (default: the first with dates)"},
+    {"--value-column", NULL, "C", "import: the only column to store, by its name or number (default: all)"},
     {"--label-column", NULL, "C", "import: the columns that say which sensor a row is from, with commas, or none"},
     {"--time-unit", NULL, "UNIT", "import: times are numbers of s, ms, us or ns since 1970, or a spreadsheet's days"},
     {"--dates", NULL, "ORDER", "import: dmy, mdy or ymd, if the file does not show it"},

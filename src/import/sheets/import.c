@@ -88,6 +88,7 @@ static int read_hints(const sk_arguments *arguments, sk_sheet_hints *hints)
     const time_t year_2025 = 1735689600; // a clock before it has not been set
     time_t now = time(NULL);
     *hints = (sk_sheet_hints){.time_column = sk_cli_value(arguments, "--time-column"),
+                              .value_column = sk_cli_value(arguments, "--value-column"),
                               .label_column = sk_cli_value(arguments, "--label-column"),
                               .missing = sk_cli_value(arguments, "--missing"),
                               .order = (enum sk_date_order)(1 << order >> 1),
@@ -392,8 +393,7 @@ static bool was_further_right(import *job, size_t column, int64_t ms, double val
     target *to = &job->targets[column];
     sk_server *server = &job->session->server;
     sk_slice own = sk_buffer_slice(to->namesakes ? &job->targets[to->namesakes - 1].key : &to->key);
-    const uint8_t *brace = memchr(own.data, '{', own.size);
-    size_t name_size = brace ? (size_t)(brace - own.data) : own.size;
+    size_t name_size = sk_key_name(own).size;
     sk_buffer key = {0};
     bool was = false;
     if (!to->knows_former) to->former = 0;
@@ -485,7 +485,7 @@ static bool survey(import *job, sk_csv table)
     sk_buffer why = {0};
     memset(&job->sheet, 0, sizeof job->sheet);
     job->sheet.hints = job->hints;
-    bool is_clear = sk_sheet_survey(&job->sheet, table, &why);
+    bool is_clear = sk_sheet_survey(&job->sheet, table, &why) && sk_sheet_choose_column(&job->sheet, &why);
     if (!is_clear) sk_report_say(&job->report, "%.*s", (int)why.size, (const char *)why.data);
     sk_buffer_deinit(&why);
     return is_clear;
@@ -499,7 +499,7 @@ static void give_notes(import *job)
         if (!sheet->columns[i].mark && sheet->columns[i].others)
             sk_report_say(&job->report, "column %zu '%.*s' has %s, and is left out", i + 1, (int)title.size,
                           title.size ? (const char *)title.data : "",
-                          sk_column_has_units(&sheet->columns[i]) ? "a unit behind its numbers" : "no numbers");
+                          sk_column_has_units(&sheet->columns[i]) ? "a unit in its cells" : "no numbers");
         sk_slice number = sheet->columns[i].unclear;
         if (sheet->columns[i].is_mark_doubted)
             sk_report_say(&job->report,
@@ -562,6 +562,7 @@ static int import_file(import *job, sk_buffer *text)
     const char *path = job->report.path;
     int code = read_hints(job->session->arguments, &job->hints);
     if (code) return code;
+    job->hints.name = sk_key_name(job->key);
     const char *cause = strcmp(path, "-") != 0 ? sk_text_file_read(path, FILE_SIZE_MAX, text)
                                                : sk_text_file_read_from(0, FILE_SIZE_MAX, text);
     if (!cause) return take_tables(job, sk_buffer_slice(text));

@@ -1,6 +1,7 @@
 #include "import/sheets/keys.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/assert.h"
 #include "base/text.h"
@@ -42,6 +43,68 @@ static bool is_alone(const sk_sheet *sheet, size_t at)
         if (i == at || other->role != SK_COLUMN_VALUES || (is_switch(other) && !is_switch(&sheet->columns[at])))
             continue;
         if (other->mark || (!other->others && sk_csv_cell(&sheet->header, i).size)) return false;
+    }
+    return true;
+}
+
+// Whether its title, up to a unit in brackets, is the name that the user has given.
+static bool is_named(const sk_sheet *sheet, size_t column)
+{
+    sk_slice title = sk_csv_cell(&sheet->header, column), name = sheet->hints.name;
+    size_t size = 0;
+    while (size < title.size && title.data[size] != '(' && title.data[size] != '[') size++;
+    title = sk_text_trim(sk_slice_make(title.data, size));
+    return name.size && title.size == name.size &&
+           !strncasecmp((const char *)title.data, (const char *)name.data, name.size);
+}
+
+// Why the user may mean the other column, and not the one that is alone; or NULL. Plain words beside readings are
+// remarks. A meter may count in ones as rows do, so only a title tells those two apart.
+static const char *rivalry(const sk_sheet *sheet, size_t alone, size_t other)
+{
+    const sk_column *column = &sheet->columns[other];
+    if (other == alone || column->role != SK_COLUMN_VALUES || is_named(sheet, alone)) return NULL;
+    if (column->mark) return is_named(sheet, other) ? "has the name that you gave" : NULL;
+    if (sk_column_has_units(column)) return "has a unit in its cells, which you must remove to import it";
+    bool numbers_rows = sk_text_is_among(sk_text_trim(sk_csv_cell(&sheet->header, alone)),
+                                         "# No No. NO. no. Nr Nr. nr Index index Row row Record record");
+    return column->others && (numbers_rows || is_named(sheet, other)) ? "has text instead of numbers" : NULL;
+}
+
+static bool has_no_rival(const sk_sheet *sheet, size_t alone, sk_buffer *why)
+{
+    for (size_t i = 0; i < sheet->width; i++) {
+        const char *cause = rivalry(sheet, alone, i);
+        if (!cause) continue;
+        sk_slice own = sk_csv_cell(&sheet->header, alone), other = sk_csv_cell(&sheet->header, i);
+        sk_buffer_printf(why, "column %zu '%.*s' %s. If you mean column %zu '%.*s', say --value-column %zu", i + 1,
+                         (int)other.size, other.size ? (const char *)other.data : "", cause, alone + 1, (int)own.size,
+                         own.size ? (const char *)own.data : "", alone + 1);
+        if (sheet->columns[i].mark) sk_buffer_printf(why, ", or else --value-column %zu", i + 1);
+        return false;
+    }
+    return true;
+}
+
+static bool keep_only(sk_sheet *sheet, const char *word, sk_buffer *why)
+{
+    size_t chosen = sk_layout_chosen_column(sheet, sk_slice_text(word));
+    if (chosen >= sheet->width || !sheet->columns[chosen].mark) {
+        sk_buffer_printf(why, "there is no column '%s' with numbers. A number has no unit", word);
+        return false;
+    }
+    for (size_t i = 0; i < sheet->width; i++) {
+        if (i != chosen && sheet->columns[i].role == SK_COLUMN_VALUES)
+            sheet->columns[i] = (sk_column){.role = SK_COLUMN_IGNORED};
+    }
+    return true;
+}
+
+bool sk_sheet_choose_column(sk_sheet *sheet, sk_buffer *why)
+{
+    if (sheet->hints.value_column) return keep_only(sheet, sheet->hints.value_column, why);
+    for (size_t i = 0; !sheet->is_influx && i < sheet->width; i++) {
+        if (sheet->columns[i].mark && is_alone(sheet, i)) return has_no_rival(sheet, i, why);
     }
     return true;
 }
@@ -121,6 +184,12 @@ static bool read_labels(sk_slice key, sk_buffer *labels)
     return sk_labels_of_key(key, labels) && !sk_labels_check(sk_buffer_slice(labels));
 }
 
+sk_slice sk_key_name(sk_slice key)
+{
+    const uint8_t *brace = key.size ? memchr(key.data, '{', key.size) : NULL;
+    return sk_slice_make(key.data, brace ? (size_t)(brace - key.data) : key.size);
+}
+
 bool sk_key_has_labels(sk_slice key)
 {
     sk_buffer labels = {0};
@@ -131,8 +200,7 @@ bool sk_key_has_labels(sk_slice key)
 
 void sk_sheet_key(const sk_sheet *sheet, sk_slice key, size_t column, const sk_csv_row *row, sk_buffer *out)
 {
-    const uint8_t *brace = key.size ? memchr(key.data, '{', key.size) : NULL;
-    sk_slice name = sk_slice_make(key.data, brace ? (size_t)(brace - key.data) : key.size);
+    sk_slice name = sk_key_name(key);
     sk_buffer given = {0}, of_row = {0};
     sk_buffer_append_slice(out, name);
     if (row) append_influx_name(sheet, name, row, out);

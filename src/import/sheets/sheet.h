@@ -14,7 +14,9 @@ enum { SK_TIME_COLUMNS_MAX = 6, SK_SHEET_SAMPLE_ROWS = 300 };
 
 // What the user has said. Zeroes: nothing.
 typedef struct sk_sheet_hints {
+    sk_slice name;            // of the series, without its labels
     const char *time_column;  // a name, or a number from 1
+    const char *value_column; // likewise
     const char *label_column; // a list of those, with commas; "none" as its last says that there are no others
     const char *missing;      // a list of what stands for "no value", or "none"
     enum sk_date_order order;
@@ -37,7 +39,7 @@ typedef struct sk_column {
     enum sk_column_role role;
     size_t numbers, others;     // cells
     size_t switches, lists;     // cells that are on or off; and that look like 118,118,118
-    size_t units;               // those of the others that begin with a number, such as -18.1°C
+    size_t units;               // those of the others that are a number with a unit, such as -18.1°C or $4
     size_t gaps;                // those of the others that begin a gap
     size_t votes[SK_COMMA + 1]; // cells that are a number with only this mark
     size_t unclear_line;        // of the first cell that is two numbers

@@ -46,9 +46,11 @@ static bool is_list(sk_slice cell, bool is_number)
     return count > 2 && (!is_number || equal == count);
 }
 
-// Of a cell that is no number.
+// Of a cell that is no number. A unit may end in a digit, as m3 does, but a date or a serial number has more of them.
 static bool has_unit(sk_slice cell)
 {
+    while (cell.size && !isalnum(cell.data[0])) cell = sk_text_after(cell, 1);
+    if (cell.size > 1 && isalpha(cell.data[cell.size - 2])) cell.size--;
     while (cell.size && !isdigit(cell.data[cell.size - 1])) cell.size--;
     return cell.size && read_either(cell, &(double){0});
 }
@@ -146,33 +148,10 @@ static bool has_no_placeholder(const sk_sheet *sheet, sk_buffer *why)
     return true;
 }
 
-// The only column of numbers gets the very name that the user gave (keys.h), so it must not be that of the rows'
-// numbers. A meter may count in ones too, so only the title tells.
-static bool has_readings(const sk_sheet *sheet, sk_buffer *why)
-{
-    const sk_column *only = NULL, *text = NULL;
-    for (const sk_column *column = sheet->columns; column < sheet->columns + sheet->width; column++) {
-        if (column->mark && only) return true;
-        if (column->mark) only = column;
-        else if (column->others && (!text || column->units > text->units)) text = column;
-    }
-    if (!only || !text) return true;
-    sk_slice title = sk_text_trim(sk_csv_cell(&sheet->header, (size_t)(only - sheet->columns)));
-    if (!sk_text_is_among(title, "# No No. NO. no. Nr Nr. nr Index index Row row Record record")) return true;
-    sk_buffer_printf(
-        why, "column %td seems to number the rows, and no other has plain numbers: ", only - sheet->columns + 1);
-    sk_buffer_printf(why,
-                     sk_column_has_units(text)
-                         ? "remove the unit from the cells of column %td"
-                         : "column %td has text. If the numbers are readings, give them another title",
-                     text - sheet->columns + 1);
-    return false;
-}
-
 bool sk_values_decide(sk_sheet *sheet, bool has_dotted_dates, sk_buffer *why)
 {
     set_text_aside(sheet);
-    if (!choose_marks(sheet, has_dotted_dates, why) || !has_readings(sheet, why)) return false;
+    if (!choose_marks(sheet, has_dotted_dates, why)) return false;
     if (sheet->has_values || sheet->is_influx) return has_no_placeholder(sheet, why); // InfluxDB has tables of text
     sk_buffer_append_text(why, "no column beside the times has a number in a row that fits the header. A number has no "
                                "unit, and a decimal comma needs another separator or quotes");
