@@ -450,11 +450,27 @@ static double likely_wrap(const sk_meter_judge *judge, const sk_counter_move *st
     return 0;
 }
 
+// The first reading after a restart within a bucket is its least. That was counted in a single step, whose speed the rest
+// of the bucket hides. Returns what the whole bucket would have counted at that speed; 0: it shows no such reading.
+static double at_speed_of_restart(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    const sk_rollup *bucket = step->bucket;
+    bool shows = bucket && !bucket->missing && bucket->min > 0 && bucket->pause_ms && surplus_of(step) > 0 &&
+                 judge->booked.amount == bucket->rise && !is_exchanged(judge->terms, step);
+    return shows ? bucket->min * ms_of(step) / (double)bucket->pause_ms : 0;
+}
+
+static bool restarts_too_fast(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    double amount = at_speed_of_restart(judge, step);
+    return amount > fabs(judge->booked.amount) && !is_usual(judge, step, amount);
+}
+
 // Finds the likeliest reason for a step that nothing vouches for.
 static void diagnose(sk_meter_judge *judge, const sk_counter_move *step, sk_meter_use *use)
 {
     double amount = judge->booked.amount, difference = difference_of(step), size = fabs(difference);
-    bool is_fast = !is_usual(judge, step, amount);
+    bool is_fast = !is_usual(judge, step, amount) || restarts_too_fast(judge, step);
     if (!is_fast && !judge->booked.is_guess) {
         if (!is_vouched_for(judge, step) && ms_of(step) <= HOUR_MS) remember_usual(judge, step, fabs(amount));
         return;
@@ -491,7 +507,8 @@ static bool begin_step(sk_meter_judge *judge, sk_promql_source *source, const sk
     }
     if (terms->most != 0 || judge->is_quiet)
         remember_usual(judge, step, judge->is_quiet ? fabs(step->after.value) : terms->most);
-    double size = terms->most != 0 ? fmax(fabs(booked->amount), fabs(difference_of(step))) : fabs(booked->amount);
+    double size =
+        fmax(fabs(booked->amount), terms->most != 0 ? fabs(difference_of(step)) : at_speed_of_restart(judge, step));
     bool needs_neighbours =
         booked->is_guess || may_hide_restart(judge, step) || (terms->falls == SK_FALLS_WRAP && !is_plain(judge, step));
     if (judge->is_quiet || (!needs_neighbours && size <= judge->usual[step->among_buckets])) return false;
@@ -525,7 +542,7 @@ static bool judge_speed(sk_meter_judge *judge, sk_sample_cursor *cursor, const s
             doubt_reading(use, step, false);
             break;
         }
-        bool is_vouched = is_vouched_for(judge, step);
+        bool is_vouched = is_vouched_for(judge, step) && !restarts_too_fast(judge, step);
         if (is_vouched && !judge->booked.is_guess) break;
         if ((!is_vouched || is_long(step)) && judge->doubts < SEARCHES_MAX)
             SK_AWAIT(judge->speed_line, sk_neighbours_read(&judge->neighbours, cursor, SK_NEIGHBOURS_MAX));
