@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/level.h"
+#include "base/words.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/catalogue/connectors.h"
 #include "server/command/command.h"
@@ -61,6 +62,21 @@ bool sk_place_record(sk_place_state *place, const sk_settings *settings, sk_node
     if (!is_there) sk_engine_submit(sk_engine_of(system), NULL, 0, 2, false, 3, argv);
     sk_buffer_deinit(&wanted);
     return !is_there;
+}
+
+bool sk_place_has_address(const sk_settings *settings, const sk_node *node)
+{
+    char room[KEY_SIZE], wanted[KEY_SIZE + SK_ADDRESS_SIZE_MAX];
+    sk_node_id self = node->env.identity.node;
+    sk_slice record;
+    if (node->env.level < SK_LEVEL_5 || !has_caught_up(node) ||
+        !sk_catalogue_machine_find(node->spaces.list[SK_SPACE_SYSTEM]->machine, key_of(self, room), &record))
+        return false;
+    (void)snprintf(wanted, sizeof wanted, "%u advertise %s", self, settings->advertise);
+    for (sk_slice line; sk_text_next(&record, '\n', &line);) {
+        if (sk_slice_equal(line, sk_slice_text(wanted))) return true;
+    }
+    return false;
 }
 
 bool sk_place_take_connectors(sk_node *node, sk_node_id before)

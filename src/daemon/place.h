@@ -19,6 +19,8 @@ typedef struct sk_place_state {
 
 // Call it after each turn. It does nothing below level 5. True: it has proposed an entry, so the node needs a turn.
 bool sk_place_record(sk_place_state *place, const sk_settings *settings, sk_node *node);
+// Whether this node has recorded its place with the `advertise` that it has now, as it does only with a file `setup`.
+bool sk_place_has_address(const sk_settings *settings, const sk_node *node);
 // Once `before` is no member any more, pins one of its connectors to this node. True: it has proposed an entry.
 bool sk_place_take_connectors(sk_node *node, sk_node_id before);
 // Appends "self node N", "self role ROLE" and all records. False: the node has not caught up yet.

@@ -129,6 +129,15 @@ static bool follow_address(sk_setup_state *setup, sk_host *host, sk_node *node)
     return true;
 }
 
+// Only the file tells an address that the machine has lost from a router's, which it never had. So a node that has lost
+// the file does not move, and asks its owner. One that never had it has no record of its place.
+static bool misses_file(const sk_setup_state *setup, const sk_node *node)
+{
+    sk_address advertised;
+    return !setup->exists && sk_place_has_address(setup->settings, node) &&
+           sk_address_parse(setup->settings->advertise, &advertised) && sk_moving_has_lost(advertised.host);
+}
+
 // ---- A site that the image founds ----
 
 static bool is_new_site(const sk_setup_state *setup)
@@ -176,10 +185,15 @@ void sk_setup_reload(sk_setup_state *setup, sk_host *host)
 void sk_setup_turn(sk_setup_state *setup, sk_host *host, sk_node *node)
 {
     if (setup->devices_wait_until) watch_new_site(setup, host, node);
-    if (!setup->exists || node->env.stopping) return;
-    node->troubles.setup_unfinished = setup->is_unfinished && node->env.now >= node->env.started + setup_patience;
-    if (node->env.now >= setup->look_at) {
+    if (node->env.stopping) return;
+    bool looks = node->env.now >= setup->look_at;
+    if (looks) {
         setup->look_at = node->env.now + look_pause;
+        node->troubles.setup_missing = misses_file(setup, node);
+    }
+    if (!setup->exists) return;
+    node->troubles.setup_unfinished = setup->is_unfinished && node->env.now >= node->env.started + setup_patience;
+    if (looks) {
         node->troubles.address_lost = *setup->present && !follow_address(setup, host, node);
         if (setup->succeeds && sk_place_take_connectors(node, setup->succeeds)) sk_host_input(host);
     }

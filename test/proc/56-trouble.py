@@ -42,7 +42,7 @@ ELSEWHERE |= {"signing_key_missing"}  # programs-site
 ELSEWHERE |= {"no_primary"}  # 48-primary
 ELSEWHERE |= {"node_twice"}  # test/unit/image-advice.c
 ELSEWHERE |= {"address_lost"}  # install-life
-ELSEWHERE |= {"clock_unset", "setup_unfinished"}  # tls-expiry
+ELSEWHERE |= {"clock_unset", "setup_unfinished", "setup_missing"}  # tls-expiry
 ELSEWHERE |= {"clock_behind"}  # test/unit/power_cut.c
 ELSEWHERE |= {"audit_failing"}  # 56-audit-trouble
 

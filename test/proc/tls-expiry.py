@@ -265,9 +265,29 @@ def alerts():
         await_trouble(site, "setup_unfinished", False)
 
 
+def without_notes():
+    foreign = "--advertise", "192.0.2.1:7379"  # which is only announced
+    with Site(tls=False) as site:
+        notes = Path(site.path("1/setup"))
+        site.start(1, *foreign)
+        wait_for("it serves", lambda: serves(site, 1))
+        time.sleep(4)  # it looks every two seconds
+        await_trouble(site, "setup_missing", False)  # a node behind NAT that never had the file
+        notes.write_text("")
+        site.reload(1)
+        wait_for("its place is recorded", lambda: any(b"1 advertise 192" in file.read_bytes() for file in notes.parent.glob("wal/*")))
+        expect(site.stop(1), 0)
+        notes.unlink()
+        site.start(1, *foreign)
+        await_trouble(site, "setup_missing", True)
+        notes.write_text("")
+        site.reload(1)
+        await_trouble(site, "setup_missing", False)
+
+
 def main():
     for part in (years_pass, decades_ahead, only_the_clock_is_ahead, a_devices_days_count_from_the_sites_time,
-                 the_site_and_the_clock_differ, the_clocks_stay_behind, what_is_stretched, fresh_card, alerts):
+                 the_site_and_the_clock_differ, the_clocks_stay_behind, what_is_stretched, fresh_card, alerts, without_notes):
         part()
 
 

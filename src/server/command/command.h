@@ -65,9 +65,9 @@ typedef struct sk_troubles {
     sk_ns descriptors_at; // when the host last ran out of descriptors; 0: never
     sk_ns disk_since;     // since when the disk has been busy without progress
     uint64_t disk_durable;
-    sk_ns no_primary_at;                 // when a space that lacks its primary becomes a trouble; 0: none lacks it
-    sk_ns twin_since, twin_at;           // the first and the latest refusal of a linked member's twin; 0: none
-    bool address_lost, setup_unfinished; // the daemon sets these
+    sk_ns no_primary_at;       // when a space that lacks its primary becomes a trouble; 0: none lacks it
+    sk_ns twin_since, twin_at; // the first and the latest refusal of a linked member's twin; 0: none
+    bool address_lost, setup_unfinished, setup_missing; // the daemon sets these
 } sk_troubles;
 
 // When this node did not see the site store (server/report/outage.h).

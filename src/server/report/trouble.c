@@ -277,6 +277,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_clock_behind: return sk_timekeeper_refuses_clocks(node->spaces.list[SK_SPACE_DEFAULT]);
     case SK_TROUBLE_clock_unset: return clock_is_unset(node);
     case SK_TROUBLE_address_lost: return node->troubles.address_lost;
+    case SK_TROUBLE_setup_missing: return node->troubles.setup_missing;
     case SK_TROUBLE_setup_unfinished: return node->troubles.setup_unfinished;
     case SK_TROUBLE_site_succeeded: return sk_successor_retires(&node->cluster.lineage.record.successor);
     case SK_TROUBLE_disk_replaced: return node->cluster.lineage.record.is_replaced;

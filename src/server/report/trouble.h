@@ -104,7 +104,9 @@
     X(node_twice, "two machines run as the same node, as with a cloned card, and one is refused: switch off the one "  \
                   "whose address skein member list lacks. The other nodes' logs have that address")                    \
     X(old_ca_unusable, "its certificate, or the next that it issues, is from the new CA, which devices with only "     \
-                       "the old one refuse: finish replacing the CA; sudo skein ca status says what is left")
+                       "the old one refuse: finish replacing the CA; sudo skein ca status says what is left")          \
+    X(setup_missing, "it announces an address that its machine does not have, and cannot follow a new one since its "  \
+                     "file setup is missing. Run there, with its present address: sudo skein-setup ADDRESS")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,
