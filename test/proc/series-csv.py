@@ -67,10 +67,10 @@ class Tool:
     def command(self, *words):
         return [SKEIN, "series", *words, "--addr", self.site.address(1)]
 
-    def imported(self, text, options="", code=0):
+    def imported(self, text, options="", code=0, key="k"):
         """What is stored, and what was said."""
         self.site.call(1, "FLUSHALL")
-        done = subprocess.run(self.command("import", "k", "-", *options.split()), input=text, capture_output=True, text=True,
+        done = subprocess.run(self.command("import", key, "-", *options.split()), input=text, capture_output=True, text=True,
                               errors="surrogateescape", timeout=120)
         check(done.returncode == code, (text, options, done.returncode, done.stderr))
         return {key.decode(): [(at, float(value)) for at, value in self.site.call(1, "TS.RANGE", key, "-", "+")]
@@ -99,15 +99,19 @@ def which_column_is_meant(tool):
     def sheet(titles, *cells):
         return f"t,{titles}\n2024-03-14 09:30,1.5,{','.join(cells)}\n2024-03-14 13:30,2.5,{','.join(cells)}\n"
 
-    doubtful = [(sheet("RH,Temperature", cell), "column 3 'Temperature' has a unit")
+    doubtful = [(sheet("RH,K", cell), "column 3 'K' has a unit")
                 for cell in ("4°C", "-18.1 °C", "−4 C", '"4,5 °C"', "40%", "12 m3", "400 ppm CO2", "$4.50", "€ 4", "<0.5")]
-    doubtful += [(sheet("RH,fan,Temp", "on", "4°C"), "column 4 'Temp' has a unit"), (sheet("No.,Temp", "4 C"), "has a unit"),
+    doubtful += [(sheet("RH,fan,K", "on", "4°C"), "column 4 'K' has a unit"), (sheet("No.,Temp", "4 C"), "has a unit"),
                  (sheet("No.,Door", "open"), "column 3 'Door' has text"), (sheet("RH,K (°C)", "ERR"), "has text"),
-                 (sheet("RH,k", "on"), "or else --value-column 3"), (sheet("RH,Temp", "4°C").split("\n", 1)[1], "has a unit")]
+                 (sheet("RH,k", "on"), "or else --value-column 3")]
     for text, cause in doubtful:
         stored, said = tool.imported(text, code=1)
         check(not stored and cause in said and "say --value-column 2" in said, (text, stored, said))
         expect((text, tool.imported(text, "--value-column 2")[0]), (text, {"k": BOTH}))
+    for key, title in ("k_temperature", "Temp"), ("k:temp", "Temperature"), ("k_air_temp", "air_temp"):
+        check("has a unit" in tool.imported(sheet(f"RH,{title}", "4°C"), code=1, key=key)[1], (key, title))
+    for key in "k", "k_battery_charge", "k_bat":
+        expect(tool.imported(sheet("kWh,battery", "3.1V"), key=key)[0], {key: BOTH})
     for cell in "ok", "Room 4", "10.0.0.7", "28FF3A01", "12:30 h", "2024-03-15":
         expect((cell, tool.imported(sheet("v,note", cell), "--time-column 1")[0]), (cell, {"k": BOTH}))
     for text, wanted in (sheet("K [kWh],battery", "3.1V"), {"k"}), (sheet("a,b,battery", "7", "3.1V"), {"k_a", "k_b"}):

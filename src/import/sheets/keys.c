@@ -47,28 +47,41 @@ static bool is_alone(const sk_sheet *sheet, size_t at)
     return true;
 }
 
-// Whether its title, up to a unit in brackets, is the name that the user has given.
-static bool is_named(const sk_sheet *sheet, size_t column)
+// Its title, up to a unit in brackets.
+static sk_slice quantity_of(const sk_sheet *sheet, size_t column)
 {
-    sk_slice title = sk_csv_cell(&sheet->header, column), name = sheet->hints.name;
+    sk_slice title = sk_csv_cell(&sheet->header, column);
     size_t size = 0;
     while (size < title.size && title.data[size] != '(' && title.data[size] != '[') size++;
-    title = sk_text_trim(sk_slice_make(title.data, size));
-    return name.size && title.size == name.size &&
-           !strncasecmp((const char *)title.data, (const char *)name.data, name.size);
+    return sk_text_trim(sk_slice_make(title.data, size));
 }
 
-// Why the user may mean the other column, and not the one that is alone; or NULL. Plain words beside readings are
-// remarks. A meter may count in ones as rows do, so only a title tells those two apart.
+// Whether the name that the user has given ends in the column's quantity. One may be short for the other, as temp is.
+static bool is_named(const sk_sheet *sheet, size_t column)
+{
+    enum { ABBREVIATION_MIN = 4 };
+    sk_slice title = quantity_of(sheet, column), name = sheet->hints.name;
+    for (size_t at = 0; at < name.size; at++) {
+        if (at && name.data[at - 1] != '_' && name.data[at - 1] != ':') continue;
+        size_t left = name.size - at, shared = left < title.size ? left : title.size;
+        bool may_fit = left == title.size || (shared >= ABBREVIATION_MIN && !memchr(name.data + at, '_', left));
+        if (may_fit && !strncasecmp((const char *)title.data, (const char *)name.data + at, shared)) return true;
+    }
+    return false;
+}
+
+// Why the user may mean the other column, and not the one that is alone; or NULL. Only the titles tell, since a meter may
+// count in ones as rows do, and a battery's 3.1V beside it is a mere remark.
 static const char *rivalry(const sk_sheet *sheet, size_t alone, size_t other)
 {
     const sk_column *column = &sheet->columns[other];
     if (other == alone || column->role != SK_COLUMN_VALUES || is_named(sheet, alone)) return NULL;
     if (column->mark) return is_named(sheet, other) ? "has the name that you gave" : NULL;
-    if (sk_column_has_units(column)) return "has a unit in its cells, which you must remove to import it";
-    bool numbers_rows = sk_text_is_among(sk_text_trim(sk_csv_cell(&sheet->header, alone)),
-                                         "# No No. NO. no. Nr Nr. nr Index index Row row Record record");
-    return column->others && (numbers_rows || is_named(sheet, other)) ? "has text instead of numbers" : NULL;
+    bool numbers_rows =
+        sk_text_is_among(quantity_of(sheet, alone), "# No No. NO. no. Nr Nr. nr Index index Row row Record record");
+    if (!column->others || !(numbers_rows || is_named(sheet, other))) return NULL;
+    return sk_column_has_units(column) ? "has a unit in its cells, which you must remove to import it"
+                                       : "has text instead of numbers";
 }
 
 static bool has_no_rival(const sk_sheet *sheet, size_t alone, sk_buffer *why)
