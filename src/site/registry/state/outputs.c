@@ -149,8 +149,7 @@ static bool begins(const sk_device_output *output, const wish_news *news, const 
 }
 
 // A cut-out that is resumed stops what was started meanwhile, even if its sensor has died, and whether it says that stop
-// as its first or its safe word. It has no new cause, so an order with a time stands (U7). A rule with two words that is
-// not critical may be a freezer's thermostat, and does not.
+// as its first or its safe word. It has no new cause, so an order with a time stands (U7).
 static bool insists_on_stop(const sk_device_output *output, sk_slice key, const wish_news *news)
 {
     if (!news->insists || output->person_ends_ms) return false;
@@ -158,7 +157,7 @@ static bool insists_on_stop(const sk_device_output *output, sk_slice key, const 
     sk_wished_word first;
     wish.is_blind = false;
     return sk_wish_word(&wish, key, &first) && first.reason == SK_WISH_HOLDS && sk_word_stops(first.word) &&
-           (first.severity == SK_WISH_CRITICAL || first.latches) && sk_words_agree(first.word, output->ruled);
+           sk_word_is_urgent(first.severity, first.latches) && sk_words_agree(first.word, output->ruled);
 }
 
 // A condition that begins or ends, or a safe word that protects, overrides what a hand has done since, even if the
@@ -219,16 +218,16 @@ static wish_news news_for_start(const sk_keyspace *keyspace, sk_slice id, sk_sli
     return news;
 }
 
-// U2.
+// U2. Half a thermostat stops nothing here, since the other half's next start would wait for the owner.
 static void stop_despite_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                                  const wish_news *news, const sk_wished_word *said)
 {
     // What begins beside a gap in the readings, as a low count always does, is first told as a doubt.
     bool has_cause = news->is_edge || news->is_trip || news->is_borne_out || news->ends_doubt;
     bool is_new = said->reason == SK_WISH_HOLDS && !said->is_stale && has_cause;
-    if (!sk_restored_is_held(change->keyspace) || !is_new || !sk_word_is_urgent(change->keyspace, id, key, said) ||
-        !output->is_owed || !sk_words_agree(said->word, output->ruled) ||
-        !sk_motor_word_halts(change->keyspace, id, key, said->word) ||
+    if (!sk_restored_is_held(change->keyspace) || !is_new || !sk_word_is_urgent(said->severity, said->latches) ||
+        sk_word_is_half_thermostat(change->keyspace, id, key, said) || !output->is_owed ||
+        !sk_words_agree(said->word, output->ruled) || !sk_motor_word_halts(change->keyspace, id, key, said->word) ||
         !sk_actuator_can_order(change->keyspace, id, key, said->word))
         return;
     sk_switch_report report = sk_actuator_report_of(change, id, key, said->word);

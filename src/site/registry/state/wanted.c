@@ -25,6 +25,12 @@ bool sk_word_cuts_out(const char *word, uint64_t severity, bool is_final, uint64
     return sk_word_stops(word) && (is_final || !least_on_ms);
 }
 
+// Any other rule may be a freezer's thermostat, whose stop does harm if no live reading calls for it.
+bool sk_word_is_urgent(uint64_t severity, bool latches)
+{
+    return severity == SK_WISH_CRITICAL || latches;
+}
+
 bool sk_word_protects(const sk_wished_word *said)
 {
     return said->is_cut_out || sk_word_stops(said->word);
@@ -227,17 +233,16 @@ bool sk_word_opposes_cut_out(const sk_wished_word *ruled, const char *word)
            !sk_words_agree(word, ruled->word);
 }
 
-// A lesser rule may be a freezer's thermostat, or half of one, whose next start would wait for the owner.
-bool sk_word_is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said)
+bool sk_word_is_half_thermostat(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said)
 {
-    if (said->severity == SK_WISH_CRITICAL || !said->latches) return said->severity == SK_WISH_CRITICAL;
+    if (said->severity == SK_WISH_CRITICAL || !said->latches) return false;
     sk_wish wish;
     uint64_t since_ms;
     for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &since_ms);) {
         sk_wish holding = {.first = wish.first, .second = wish.second, .holds = true};
         sk_wished_word other;
         if (sk_wish_word(&holding, key, &other) && other.latches && !sk_words_agree(other.word, said->word))
-            return false;
+            return true;
     }
-    return true;
+    return false;
 }

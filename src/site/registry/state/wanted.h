@@ -35,6 +35,8 @@ typedef struct sk_wished_word {
 bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out);
 // Whether this first or safe word is a cut-out. `is_final`: it latches, or is a safe word.
 bool sk_word_cuts_out(const char *word, uint64_t severity, bool is_final, uint64_t least_on_ms);
+// Whether a first word that stops goes out where others do not: by a dead sensor, or while a restore holds orders.
+bool sk_word_is_urgent(uint64_t severity, bool latches);
 
 // It borrows nothing.
 typedef struct sk_wanted {
@@ -53,8 +55,8 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
 
 bool sk_word_is_active(const sk_wished_word *said); // its rule holds or is blind, so it has a cause at present
 bool sk_word_protects(const sk_wished_word *said);  // it stops something, or is a cut-out
-// Its rule is critical, or it latches and no rule latches another word.
-bool sk_word_is_urgent(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said);
+// It latches and is not critical, and another rule latches another word.
+bool sk_word_is_half_thermostat(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_wished_word *said);
 bool sk_latch_outranks(const sk_device_output *output, uint64_t severity);
 bool sk_latch_is_cut_out(const sk_device_output *output);
 // An order from below level 6 stands against a cut-out that holds. It passes for a person's, but may be another rule's.

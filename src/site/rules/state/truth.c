@@ -82,10 +82,14 @@ static bool does_more(const sk_rule *rule, const char *word)
     return !sk_word_stops(word);
 }
 
+bool sk_rule_only_stops(const sk_rule *rule)
+{
+    return sk_rule_holds_stopped(rule) && !has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], does_more);
+}
+
 bool sk_rule_stops_urgently(const sk_rule *rule)
 {
-    return (rule->severity == SK_SEVERITY_CRITICAL || sk_rule_latches(rule)) && sk_rule_holds_stopped(rule) &&
-           !has_word(rule, rule->texts[SK_RULE_PATCH_FIRING], does_more);
+    return sk_rule_only_stops(rule) && sk_word_is_urgent(rule->severity, sk_rule_latches(rule));
 }
 
 bool sk_rule_rests_stopped(const sk_rule *rule)
