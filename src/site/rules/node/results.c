@@ -616,6 +616,19 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     add_result(self, set, value, may_begin, true);
 }
 
+// G1 of gaps.h. A result that rests on last values alone is unseen at once, so that the step lets only its stops out.
+// A change of the rule may have swept the mark of an earlier doubt away.
+static void mark_last_values(sk_result_diff *self, const held_result *held)
+{
+    const sk_rule *rule = self->look->rule;
+    bool has_safe_start = rule->extras.safe.size && !sk_rule_has_safe_stop(rule); // the mark would bring it early
+    if (sk_rule_only_stops(rule) || has_safe_start) return;
+    if (held && (held->evaluation == self->results->evaluations || !sk_rule_is_in_doubt(keyspace_of(self), rule->id)))
+        return;
+    sk_finding mark = {true, sk_buffer_slice(&self->name), .kind = SK_FOUND_UNSEEN};
+    (void)sk_findings_add(self->look->findings, keyspace_of(self), &mark);
+}
+
 static void add_by_last_values(sk_result_diff *self)
 {
     for (sk_reader rest = sk_reader_make(sk_buffer_slice(&self->results->by_last_values)); sk_reader_left(&rest);) {
@@ -623,8 +636,10 @@ static void add_by_last_values(sk_result_diff *self)
         sk_slice set = sk_read_sized(&rest);
         sk_finding_name_of(set, &self->name);
         sk_ordered_key key = key_of(self->moment.group, sk_buffer_slice(&self->name));
-        if (!sk_ordered_get(&self->results->held, key, &(held_result *){0}, sizeof(held_result *)))
-            add_result(self, set, value, true, false);
+        held_result *held;
+        if (!sk_ordered_get(&self->results->held, key, &held, sizeof(held_result *))) held = NULL;
+        mark_last_values(self, held);
+        if (!held) add_result(self, set, value, true, false);
     }
     sk_buffer_deinit(&self->results->by_last_values);
 }
