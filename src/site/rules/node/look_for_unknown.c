@@ -668,7 +668,8 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     sk_stamping_follow(look->space, input, keyspace, &series, false);
     sk_look_shift(look, -input->lag_ms);
     uint64_t heard_ms = arrived ? sk_minus(look->wall_ms, sk_minus(look->clock_ms, arrived)) : 0;
-    sk_look_at_input(look, rule, input, key, heard_ms, (sk_rule_input){.series = &series});
+    bool holds_cut_out = (track.flags & SK_TRACK_FIRING) && sk_rule_cuts_out(rule);
+    sk_look_at_input(look, rule, input, key, heard_ms, (sk_rule_input){&series, .holds_cut_out = holds_cut_out});
     bool takes_range = rule->window_ms && rule->aggregator == SK_AGGREGATE_RANGE && rule->threshold != SK_RULE_STILL;
     if (rule->of_change || takes_range) sk_look_at_zeros(look, rule, input, key, &series);
     input->is_stale = track.flags & SK_TRACK_STALE;

@@ -1,5 +1,6 @@
 #include "site/rules/state/unknown.h"
 
+#include "base/level.h"
 #include "base/numbers.h"
 #include "promql/pace.h"
 #include "promql/request.h"
@@ -569,6 +570,35 @@ static uint64_t unheard_since(const sk_hearing *hearing, const input_facts *fact
     return has_moved && facts->valid_time ? sk_min(facts->heard_ms, facts->valid_time) : facts->heard_ms;
 }
 
+// Whether the rule would switch by a dead value if it took an early reading for a sign of life. A plain cut-out that
+// holds may, since that ends a start against it, and the reading may be hot too.
+static bool must_not_see_early(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input)
+{
+    return hearing->is_level_6 && sk_rule_keeps_truth(rule, SK_LEVEL_6) && sk_rule_tells_unknown(rule) &&
+           (rule->watches == SK_RULE_QUERY || rule->threshold) && sk_site_time_is_sure(site_of(hearing)) &&
+           !input->holds_cut_out;
+}
+
+// A reading is *early* if it is stamped ahead, and the rule does not follow that clock. It shows the rule nothing until
+// its time has come, so it ends no silence of `silence_ms`. Returns that time, or SK_RULE_NEVER if nothing waits for it.
+static uint64_t pass_over_early(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
+                                uint64_t silence_ms, input_facts *facts)
+{
+    uint64_t slack_ms = input->reach_ms ? SK_PRESENT_SLACK_MS : NEAR_MS;
+    if (facts->valid_time <= hearing->now_ms + slack_ms || facts->is_by_arrival || facts->is_ahead)
+        return SK_RULE_NEVER;
+    sk_rule_track track = {0};
+    if (!input->reach_ms) (void)sk_rule_track_get(hearing->own, rule->id, input->key, &track);
+    uint64_t present = hearing->now_ms + track.ahead;
+    if (track.written && track.written <= present) return SK_RULE_NEVER; // a slow clock may have written since
+    sk_sample last, next;
+    if (!must_not_see_early(hearing, rule, input) || !sk_series_last_until(&facts->reader, present + slack_ms, &last) ||
+        last.time + silence_ms > present || !sk_series_first_from(&facts->reader, last.time + 1, &next))
+        return SK_RULE_NEVER;
+    facts->heard_ms = sk_minus(last.time, track.ahead);
+    return next.time - track.ahead - slack_ms;
+}
+
 sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
                                      const sk_reading_route *route)
 {
@@ -578,6 +608,7 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
     gather_facts(hearing, rule, input, &facts);
     uint64_t hold_ms = hold_of(hearing, rule, input, &facts), now_ms = hearing->now_ms;
     uint64_t delay_ms = rule->idle_ms ? 0 : rule->unknown_ms;
+    uint64_t turn_ms = pass_over_early(hearing, rule, input, hold_ms + delay_ms, &facts);
     sk_input_verdict verdict = {.holds_on = hold_ms == FOR_EVER, .since_ms = sk_rule_later(facts.heard_ms, 1)};
     sk_series_value value = present_value(hearing, rule, input, &facts, route);
     uint64_t end_ms = find_end(hearing, input, &facts, &value, hold_ms, &verdict);
@@ -608,7 +639,7 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                         : blames_route && route->broken.size ? SK_BEHIND
                                                              : SK_UNKNOWN;
     verdict.ended_ms = sk_min(end_ms, now_ms);
-    verdict.next_ms = now_ms < due_ms && due_ms < FOR_EVER ? due_ms : SK_RULE_NEVER;
+    verdict.next_ms = now_ms < due_ms && due_ms < FOR_EVER ? sk_min(due_ms, turn_ms) : turn_ms;
     if (verdict.holds_on) verdict.next_ms = sk_min(verdict.next_ms, value.until_ms);
     verdict.is_bygone = verdict.knowledge != SK_KNOWN && facts.heard_ms < route->enabled_ms;
     verdict.reading = (sk_sample){value.time, value.value};
