@@ -166,3 +166,19 @@ void sk_outputs_hear(sk_keyspace *keyspace, const sk_series_event *event)
             sk_mqtt_plan(&(sk_mqtt_change){.keyspace = keyspace}, SK_MQTT_TASK_OUTPUT, name, 0, AT_ONCE_MS);
     }
 }
+
+void sk_outputs_amend(sk_mqtt_change *change, sk_output_amend *amend, const void *cause)
+{
+    sk_buffer id = {0};
+    sk_device_output output;
+    for (sk_slice next;
+         sk_device_row_after(change->keyspace, SK_DEVICE_KEY(WISHED, sk_buffer_slice(&id)), &next, NULL);) {
+        sk_buffer_set(&id, next);
+        for (sk_buffer key = {0}; sk_output_next(change->keyspace, sk_buffer_slice(&id), &key, &output);) {
+            amend(change, sk_buffer_slice(&id), sk_buffer_slice(&key), &output, cause);
+            sk_output_put(change, sk_buffer_slice(&id), sk_buffer_slice(&key), &output);
+        }
+        sk_outputs_wake(change, sk_buffer_slice(&id));
+    }
+    sk_buffer_deinit(&id);
+}

@@ -94,4 +94,9 @@ void sk_wish_put(sk_keyspace *keyspace, sk_slice id, sk_slice rule, sk_slice jso
 void sk_outputs_wake(sk_mqtt_change *change, sk_slice id);
 void sk_outputs_hear(sk_keyspace *keyspace, const sk_series_event *event); // wakes the outputs of a series
 
+// Lets `amend` change each output of the site, and wakes them.
+typedef void sk_output_amend(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
+                             const void *cause);
+void sk_outputs_amend(sk_mqtt_change *change, sk_output_amend *amend, const void *cause);
+
 #endif

@@ -12,6 +12,7 @@
 #include "site/registry/state/motors.h"
 #include "site/registry/state/output_steering.h"
 #include "site/registry/state/siblings.h"
+#include "site/registry/state/twin.h"
 
 // It decides outcomes.
 enum { WISH_WORK = 8 };
@@ -280,6 +281,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
         if (news->is_first && (news->is_quiet || !*output->ruled)) inherit_order(change, id, key, output);
     } else if (is_other || asks_anew(change, id, key, output, news, &said)) {
         take_cause(output, &wanted, news->is_edge, shows(change, id, key, output->ruled));
+        if (news->is_edge && *output->ruled) sk_twin_drop_deferred(change->keyspace, id, key);
         // The device stays stopped, but without the order its owner is told when the rules want it on again.
         if (news->is_gentle && !output->person_ends_ms && sk_words_agree(output->person, output->ruled)) {
             end_person(output);
@@ -722,26 +724,7 @@ bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name
     return overrules;
 }
 
-// ---- Restores and outages ----
-
-typedef void output_amend(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
-                          const void *cause);
-
-static void amend_all(sk_mqtt_change *change, output_amend *amend, const void *cause)
-{
-    sk_buffer id = {0};
-    sk_device_output output;
-    for (sk_slice next;
-         sk_device_row_after(change->keyspace, SK_DEVICE_KEY(WISHED, sk_buffer_slice(&id)), &next, NULL);) {
-        sk_buffer_set(&id, next);
-        for (sk_buffer key = {0}; sk_output_next(change->keyspace, sk_buffer_slice(&id), &key, &output);) {
-            amend(change, sk_buffer_slice(&id), sk_buffer_slice(&key), &output, cause);
-            sk_output_put(change, sk_buffer_slice(&id), sk_buffer_slice(&key), &output);
-        }
-        sk_outputs_wake(change, sk_buffer_slice(&id));
-    }
-    sk_buffer_deinit(&id);
-}
+// ---- Restores ----
 
 // U2, U7. A backup's start with a time may have ended long ago, so its stop waits until the restore ends. Nobody
 // knows what a command that toggles would do now.
@@ -780,7 +763,7 @@ static void amend_for_hold(sk_mqtt_change *change, sk_slice id, sk_slice key, sk
 
 void sk_outputs_hold(sk_mqtt_change *change, sk_patch_defer *defer)
 {
-    amend_all(change, amend_for_hold, &defer);
+    sk_outputs_amend(change, amend_for_hold, &defer);
 }
 
 static void amend_for_restore(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
@@ -801,49 +784,5 @@ static void amend_for_restore(sk_mqtt_change *change, sk_slice id, sk_slice key,
 
 void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives)
 {
-    amend_all(change, amend_for_restore, &gives);
-}
-
-// U6: marks the device's wishes that rest on readings as outdated.
-static void outdate_wishes(sk_keyspace *keyspace, sk_slice id)
-{
-    sk_buffer name = {0}, json = {0};
-    sk_wish wish;
-    uint64_t since_ms;
-    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &since_ms); rule = sk_buffer_slice(&name)) {
-        sk_buffer_set(&name, rule);
-        if (!wish.has_inputs || wish.is_outdated) continue;
-        wish.is_outdated = true;
-        sk_buffer_clear(&json);
-        sk_wish_write(&json, &wish);
-        sk_wish_put(keyspace, id, sk_buffer_slice(&name), sk_buffer_slice(&json), since_ms);
-    }
-    sk_buffer_deinit(&name);
-    sk_buffer_deinit(&json);
-}
-
-// In doubt, what a person has started for a time ends, and what a person has stopped stays so.
-static void amend_for_outage(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
-                             const void *cause)
-{
-    const sk_outage *outage = cause;
-    // The device has probably lost power too, and switching it back after that is no fight with anybody.
-    if (outage->kind != SK_OUTAGE_CONFIRMED) {
-        output->write_backs = sk_minus(output->write_backs, 1);
-        output->returned_ms = change->keyspace->clock_ms;
-    }
-    if (sk_outage_may_outdate(outage)) {
-        outdate_wishes(change->keyspace, id);
-        output->is_vouched_for = false;
-    }
-    if (!output->person_ends_ms || output->person_began_ms >= outage->back_clock_ms) return;
-    uint64_t began_ms = output->person_began_ms, *ends_ms = &output->person_ends_ms;
-    if (sk_word_stops(output->person)) *ends_ms = sk_outage_late_deadline(outage, began_ms, *ends_ms);
-    else if (outage->kind == SK_OUTAGE_GUESSED) *ends_ms = began_ms + 1;
-    else *ends_ms = sk_outage_deadline(outage, began_ms, *ends_ms);
-}
-
-void sk_outputs_follow_outage(sk_mqtt_change *change, const sk_outage *outage)
-{
-    amend_all(change, amend_for_outage, outage);
+    sk_outputs_amend(change, amend_for_restore, &gives);
 }

@@ -9,6 +9,7 @@
 //   precedence.h        whose order may override what
 //   outputs.c           what changes that state
 //   output_steering.h   what is done about a difference
+//   output_outages.h    what an outage changes
 //   output_replies.h    who wants what, and what is wrong, for people
 //
 // Invariants
@@ -41,7 +42,6 @@
 #ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H
 #define SK_SITE_REGISTRY_STATE_OUTPUTS_H
 
-#include "redis/keyspace/outage.h"
 #include "site/registry/state/precedence.h"
 
 enum sk_wish_manner {
@@ -74,6 +74,5 @@ void sk_outputs_run_task(sk_mqtt_change *change, sk_slice task); // ID, or ID/KE
 typedef const char *sk_patch_defer(sk_keyspace *keyspace, sk_slice id, sk_slice patch);
 void sk_outputs_hold(sk_mqtt_change *change, sk_patch_defer *defer);
 void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives);
-void sk_outputs_follow_outage(sk_mqtt_change *change, const sk_outage *outage);
 
 #endif

@@ -14,6 +14,7 @@
 #include "site/registry/state/late_commands.h"
 #include "site/registry/state/orders.h"
 #include "site/registry/state/output_commands.h"
+#include "site/registry/state/output_outages.h"
 #include "site/registry/state/outputs.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/silence.h"

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include "base/json_patch.h"
+#include "base/json_write.h"
 #include "base/level.h"
 #include "site/registry/state/output_rows.h"
 
@@ -172,4 +173,15 @@ void sk_twin_supersede(sk_keyspace *keyspace, sk_slice id, sk_slice patch)
 {
     supersede(keyspace, SK_DEVICE_KEY(RESTORED, id), patch);
     supersede(keyspace, SK_DEVICE_KEY(DEFERRED, id), patch);
+}
+
+void sk_twin_drop_deferred(sk_keyspace *keyspace, sk_slice id, sk_slice key)
+{
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(DEFERRED, id), &(sk_value){0})) return;
+    sk_buffer patch = {0};
+    sk_buffer_append_byte(&patch, '{');
+    sk_json_append_string(&patch, key, SK_JSON_SHORTEST);
+    sk_buffer_append_text(&patch, ":null}");
+    supersede(keyspace, SK_DEVICE_KEY(DEFERRED, id), sk_buffer_slice(&patch));
+    sk_buffer_deinit(&patch);
 }

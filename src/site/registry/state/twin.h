@@ -29,6 +29,8 @@ bool sk_twin_meets(sk_slice reported, sk_slice wanted, bool by_value); // nothin
 const char *sk_twin_merge(const sk_keyspace *keyspace, sk_slice id, sk_slice state, sk_slice patch, sk_buffer *out);
 // What is desired anew replaces what has waited since a restore.
 void sk_twin_supersede(sk_keyspace *keyspace, sk_slice id, sk_slice patch);
+// The rules have a newer word for this actuator than the one that they or a program have left since a restore.
+void sk_twin_drop_deferred(sk_keyspace *keyspace, sk_slice id, sk_slice key);
 // Stores and publishes it, if it is another. `state` is not borrowed from the table.
 void sk_twin_replace(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice state);
 
