@@ -511,10 +511,11 @@ static bool may_be_of_last_step(const sk_result_diff *self, const held_result *r
     return backlog->step_ms && !backlog->moments && !self->values->replays && !self->values->gaps.protects;
 }
 
-// As sk_rule_write_renews_late does for a plain rule, when the present takes a result over from a late reading.
+// As sk_rule_write_renews_late does for a plain rule, for a result that a late reading has begun. Any moment that is not
+// late takes it over, even one of a backlog or one without a reading, and no later moment can tell that it was late.
 static bool renews_late(const sk_result_diff *self, const sk_finding *finding)
 {
-    return self->look->space->env->level >= SK_LEVEL_6 && finding->time && !finding->is_late && !self->is_past &&
+    return self->look->space->env->level >= SK_LEVEL_6 && !finding->is_late &&
            sk_alarm_is_acknowledged(keyspace_of(self), self->look->rule->id, SK_ALARM_VALUE, finding->name);
 }
 
@@ -598,8 +599,8 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
         if (result->keeps_stop) doubts.flags |= SK_DOUBT_WAS_AWAY;
         result->has_lapsed = false;
         renews = true;
-        if (!finding.time) finding.time = self->look->wall_ms;
     }
+    if (renews && !finding.time) finding.time = self->look->wall_ms;
     if (is_read) result->is_inherited = false;
     else if (is_reported) finding.time = doubts.renewed_ms;
     result->renewal = sk_rule_later(result->renewal, doubts.renewal);
