@@ -224,6 +224,12 @@ static bool end_stops_machine(const sk_look *look, const sk_rule *rule)
     return !rule->extras.until_ack && effects_of(look, rule, rule->texts[SK_RULE_PATCH_RESOLVED]).stops_machine;
 }
 
+bool sk_gaps_must_sound(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule)
+{
+    if (!gaps->switches || gaps->protects || end_stops_machine(look, rule)) return false;
+    return rule->extras.until_ack || effects_of(look, rule, rule->texts[SK_RULE_PATCH_FIRING]).names_siren;
+}
+
 // A siren must sound, and a critical rule may have one on a plug. A safe stop shows that the owner prefers off in doubt.
 // That goes only for an interlock, since a dead member of a sum would hide the danger that the others show.
 bool sk_gaps_heed_veto(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,

@@ -21,6 +21,7 @@ typedef struct held_result {
     uint64_t replayed;            // the last step of a replay that gave it
     uint64_t renewal;             // the latest `renewal` of its sk_result_doubts
     uint64_t given_ms;            // the wall time of `evaluation`
+    uint64_t given_in;            // 1 + the number of the last look in which it has needed no missing input; or 0
     uint64_t backlog_ms;          // since when its end has waited for a backlog; 0: it is not waiting
     uint64_t began_ms;            // the time of the moment that has begun it; 0: it was loaded
     uint64_t emptied_ms;          // that of its sk_deletion_doubts at `evaluation`
@@ -95,6 +96,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
     sk_ordered_clear(&results->levels);
+    sk_ordered_clear(&results->left);
     sk_ordered_clear(&results->undeleted);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);
@@ -351,6 +353,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RUN_OUT) sk_ordered_put(&results->run_out, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_LEVELS) sk_ordered_put(&results->levels, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_LEFT) sk_ordered_put(&results->left, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
@@ -519,6 +522,18 @@ static bool renews_late(const sk_result_diff *self, const sk_finding *finding)
            sk_alarm_is_acknowledged(keyspace_of(self), self->look->rule->id, SK_ALARM_VALUE, finding->name);
 }
 
+// Which inputs the result, which is given, rests on (G2, G4 and G5 of gaps.h).
+static void note_grounds(const sk_result_diff *self, held_result *result, sk_result_doubts doubts)
+{
+    const sk_rule_results *results = self->results;
+    result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
+    bool needs_missing = (self->trials & SK_TRIAL_LEFT) && !is_among(self, &results->left, result);
+    // An input that is missing now may have given a result of the past.
+    if (!needs_missing && (!self->is_past || result->is_beside_gap)) result->given_in = self->values->gaps.looks + 1;
+    result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
+    result->is_fresh = is_among(self, &results->fresh, result);
+}
+
 // Unless it `is_given`, only the last values of missing inputs give the result.
 static void add_result(sk_result_diff *self, sk_slice set, double value, bool may_begin, bool is_given)
 {
@@ -574,9 +589,7 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     result->emptied_ms = doubts.deletions.emptied_ms;
     if (!self->is_past) result->departure = SK_DEPARTURE_NONE;
     result->on_paper = SK_BY_READING;
-    result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
-    result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
-    result->is_fresh = is_among(self, &results->fresh, result);
+    note_grounds(self, result, doubts);
     bool was_awaiting = result->awaits_upload;
     bool must_wait = ((doubts.flags & SK_DOUBT_UPLOAD) && !self->values->gaps.protects) ||
                      sk_deletions_hold_start(&doubts.deletions, is_among(self, &results->undeleted, result));
@@ -644,13 +657,20 @@ static bool is_refuted(const sk_result_diff *self, const held_result *result, sk
            !is_among(self, &self->results->filled, result);
 }
 
+// G2. An input that has been missing ever since it joined has had no part in the result.
+static bool was_given_by_rest(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+{
+    if (result->given_in && result->given_in >= doubts.lost_in) return true;
+    return result->is_beside_gap && !sk_gaps_must_sound(&self->values->gaps, self->look, self->look->rule);
+}
+
 // G1 to G3: what is missing may be all that keeps the query from giving it.
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
     if (is_withheld(self, result, &doubts)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
-    return !has_all_values(self, doubts) && (self->values->gaps.protects || !result->is_beside_gap);
+    return !has_all_values(self, doubts) && (self->values->gaps.protects || !was_given_by_rest(self, result, doubts));
 }
 
 // Old readings switch nothing, so an end by them would never bring the second word. It waits until the backlog is
@@ -770,7 +790,10 @@ void sk_result_diff_end(sk_result_diff *self)
             if (self->values->runs_device && (ends || is_missed(self, doubts)))
                 mark_run_out(self, result, ends ? cause : SK_BY_GAP);
             // The rest of the query still ends such an alarm once its sensor is missing.
-            if (result->has_run_out) result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
+            if (result->has_run_out) {
+                result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
+                result->given_in = self->values->gaps.looks + 1;
+            }
             ends = false;
         } else if (!ends && counts.need_the_dead && !is_among(self, &results->filled, result) && starts_machine(self)) {
             mark_run_out(self, result, SK_BY_GAP); // also without a trial, as for a rule that only switches
@@ -809,6 +832,7 @@ void sk_result_diff_end(sk_result_diff *self)
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
     sk_ordered_clear(&results->levels);
+    sk_ordered_clear(&results->left);
     results->evaluations++;
 }
 

@@ -124,6 +124,9 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
         if (!self->history->next(self->history, out, work)) return false;
         if (!sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site) || is_skewed(self, out->labels))
             out->labels = (sk_slice){0};
+        if (self->left_out.tree.count && out->labels.size &&
+            sk_ordered_get(&self->left_out, gapped_key(out->stored.key, self->selector), NULL, 0))
+            out->labels = (sk_slice){0};
         if (self->lags.tree.count && out->labels.size)
             (void)sk_ordered_get(&self->lags, series_key(out->stored.key), &out->stored.lag_ms,
                                  sizeof out->stored.lag_ms);
@@ -257,6 +260,7 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     all->flags |= more.flags;
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
     all->stranded_ms = sk_rule_later(all->stranded_ms, more.stranded_ms);
+    all->lost_in = sk_rule_later(all->lost_in, more.lost_in);
     sk_deletion_doubts_merge(&all->deletions, &more.deletions);
     if (more.renewal > all->renewal || (more.renewal == all->renewal && more.renewed_ms > all->renewed_ms)) {
         all->renewal = more.renewal;
@@ -283,6 +287,7 @@ static void note_gap(const sk_rule_values *self, const sk_watched_input *input, 
     if (!input->is_unknown || self->condition->selectors[input->selector].counts) doubts->flags |= SK_DOUBT_LIVE;
     if (!is_missing) doubts->flags |= SK_DOUBT_PRESENT;
     else if (!sk_gaps_can_fill(&self->gaps, input)) doubts->flags |= SK_DOUBT_UNFILLED;
+    if (is_missing && input->was_present) doubts->lost_in = input->turned_in;
     if (!is_missing && !input->is_stale) doubts->flags |= SK_DOUBT_FRESH;
     if (input->corrected_in > self->gaps.looks) doubts->flags |= SK_DOUBT_CORRECTED;
     if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;
@@ -517,6 +522,17 @@ static void try_levels(sk_rule_values *self, const sk_look *look, const sk_rule 
         add_last_value(self, look, input, input->last_value);
 }
 
+// G2 of gaps.h. A window keeps the readings of a dead sensor for a while. Events are meant to run out.
+static void try_left(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (!input->is_missing || input->is_idle || !selector->is_input || selector->reads_present || selector->counts ||
+        !sk_gaps_must_sound(&self->gaps, look, rule) || is_of_events(look, input, false))
+        return;
+    self->trials |= SK_TRIAL_LEFT;
+    if (self->trial == SK_TRIAL_LEFT) sk_ordered_put(&self->left_out, gapped_key(input->key, input->selector), NULL, 0);
+}
+
 static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
 {
     bool can_try = sk_deletions_can_try(&self->gaps, input);
@@ -721,6 +737,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
+    sk_ordered_clear(&self->left_out);
     sk_ordered_clear(&self->meter_bridges);
     try_downtime(self, look, self->replays ? moment.time : look->wall_ms);
     try_run_out(self, look, rule);
@@ -735,6 +752,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         if (self->gaps.switches) try_value(self, look, input, size);
         try_stamped(self, look, input, size);
         try_levels(self, look, rule, input, size);
+        try_left(self, look, rule, input);
         try_deleted(self, look, input, size);
         note_resumption(self, input);
         note_share(self, look, input);
@@ -756,6 +774,7 @@ void sk_rule_values_clear(sk_rule_values *self)
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
+    sk_ordered_clear(&self->left_out);
     sk_ordered_clear(&self->common_gaps);
     sk_ordered_clear(&self->meter_bridges);
     sk_buffer_deinit(&self->bridges.presence);

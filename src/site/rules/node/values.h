@@ -27,7 +27,8 @@ enum sk_values_trial {
     SK_TRIAL_DELETED = 512,  // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
     SK_TRIAL_RUN_OUT = 1024, // a count over an empty window is zero (G3)
     SK_TRIAL_LEVELS = 2048,  // as FILLED, and the window of a missing level has only its last value (G1, G2)
-    SK_TRIALS_ALL = 4095
+    SK_TRIAL_LEFT = 4096,    // the windows of missing inputs are left out (G2)
+    SK_TRIALS_ALL = 8191
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -50,6 +51,7 @@ typedef struct sk_rule_values {
     sk_ordered gapped;   // hash of a key, selector: the sk_input_gap of its input, if that has one
     sk_ordered bridged;  // hash of a key: the trial bridges all gaps of that series, and these are its sk_pauses
     sk_ordered flat;     // hash of a key: the sample that is all of that series in the trial
+    sk_ordered left_out; // hash of a key, selector: the trial does without that window
     sk_buffer downtimes; // the sk_downtime of each selector
     const sk_input_survey *survey;
     sk_promql_source *history;
@@ -81,6 +83,7 @@ typedef struct sk_result_doubts {
     uint64_t renewed_ms;       // when an input last reported a danger that may be new; 0: none has
     uint64_t renewal;          // that input's `renewal`
     uint64_t stranded_ms;      // the latest time of a reading that may be left from a wrong date; 0: none may
+    uint64_t lost_in;          // the latest `turned_in` of the missing inputs that have ever been present
     sk_deletion_doubts deletions;
     sk_evidence evidence;
     enum {
