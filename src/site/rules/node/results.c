@@ -1,7 +1,5 @@
 #include "site/rules/node/results.h"
 
-#include "base/alloc.h"
-#include "base/hash.h"
 #include "base/numbers.h"
 #include "promql/clashes.h"
 #include "site/rules/node/low_counts.h"
@@ -12,145 +10,6 @@
 #include "wire/codec.h"
 
 enum { RESULT_WORK = 64, BACKLOG_WAIT_MS = 5 * 60 * 1000 };
-// The group of rows whose labels were too long to store. Such a row ends last, unless another group gives it again.
-#define LAST_GROUP UINT64_MAX
-
-typedef struct held_result {
-    sk_buffer name, set;
-    uint64_t evaluation;          // the last evaluation that gave this result
-    uint64_t replayed;            // the last step of a replay that gave it
-    uint64_t renewal;             // the latest `renewal` of its sk_result_doubts
-    uint64_t given_ms;            // the wall time of `evaluation`
-    uint64_t given_in;            // 1 + the number of the last look in which it has needed no missing input; or 0
-    uint64_t backlog_ms;          // since when its end has waited for a backlog; 0: it is not waiting
-    uint64_t began_ms;            // the time of the moment that has begun it; 0: it was loaded
-    uint64_t emptied_ms;          // that of its sk_deletion_doubts at `evaluation`
-    sk_sample late_first;         // the earliest of a row of late moments that have all given it
-    uint64_t late_last;           // the time of that row's latest moment; 0: there is no such row
-    uint64_t late_next;           // the time of the stored reading that follows the row; 0: none is known
-    uint64_t late_lapse;          // the time of the latest late moment that has not given it
-    sk_sample joined;             // the first of a row that reaches `began_ms`; its time is 0 if there is none
-    bool is_beside_gap;           // an input was missing at `evaluation`
-    bool needs_gap;               // that input's last value would not have given the result
-    bool is_fresh;                // an input was stale at `evaluation`, but the others gave the result too
-    bool is_old;                  // it is marked as stale
-    bool is_late;                 // a late reading has begun it, and no other has come since
-    bool is_of_last_step;         // that step has begun it (unjudged.h)
-    bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
-    bool awaits_upload;           // it began during an upload (G6) or by a deletion, and starts nothing yet
-    bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
-    bool has_run_out;             // G3 of gaps.h
-    bool keeps_stop;              // its return from that lapse makes no edge (B4 of bridges.h)
-    enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
-    enum sk_departure departure;  // of its inputs, since it was last given
-} held_result;
-
-static sk_ordered_key key_of(uint64_t group, sk_slice name)
-{
-    return SK_ORDERED_KEY(group, sk_hash64(0, name.data, name.size), 0);
-}
-
-// Returns NULL if there is no result from `at` on.
-static held_result *first_from(const sk_rule_results *results, sk_ordered_key *at)
-{
-    held_result *result;
-    return sk_ordered_from(&results->held, at, &result, sizeof(held_result *)) ? result : NULL;
-}
-
-static held_result *hold(sk_rule_results *results, uint64_t group, sk_slice name, sk_slice set)
-{
-    held_result *result = sk_alloc_zeroed(sizeof *result);
-    sk_buffer_set(&result->name, name);
-    sk_buffer_set(&result->set, set);
-    sk_ordered_put(&results->held, key_of(group, name), &result, sizeof(held_result *));
-    return result;
-}
-
-static void free_result(held_result *result)
-{
-    sk_buffer_deinit(&result->name);
-    sk_buffer_deinit(&result->set);
-    sk_free(result);
-}
-
-static void release(sk_rule_results *results, sk_ordered_key key)
-{
-    held_result *result;
-    if (!sk_ordered_get(&results->held, key, &result, sizeof(held_result *))) return;
-    sk_ordered_remove(&results->held, key);
-    free_result(result);
-}
-
-void sk_rule_results_clear(sk_rule_results *results)
-{
-    held_result *result;
-    for (sk_ordered_key at = {0}; (result = first_from(results, &at)); at = sk_ordered_after(at)) free_result(result);
-    sk_ordered_clear(&results->held);
-    sk_ordered_clear(&results->filled);
-    sk_ordered_clear(&results->fresh);
-    sk_ordered_clear(&results->resumed);
-    sk_ordered_clear(&results->recent);
-    sk_ordered_clear(&results->unvetoed);
-    sk_ordered_clear(&results->present);
-    sk_ordered_clear(&results->bridged);
-    sk_ordered_clear(&results->heard);
-    sk_ordered_clear(&results->run_out);
-    sk_ordered_clear(&results->levels);
-    sk_ordered_clear(&results->left);
-    sk_ordered_clear(&results->undeleted);
-    sk_ordered_clear(&results->filled_before);
-    sk_ordered_clear(&results->departures);
-    sk_ordered_clear(&results->ended);
-    sk_buffer_deinit(&results->by_last_values);
-}
-
-void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
-                          const sk_label_choice *group, bool start_waits)
-{
-    sk_buffer set = {0}, spelled = {0};
-    sk_slice subject;
-    sk_value row;
-    sk_rule_results_clear(results);
-    results->evaluations++;
-    for (uint64_t i = 0; sk_rule_row_at(keyspace, SK_RULE_ROW(CONDITION, .id = rule), i, &subject, &row); i++) {
-        sk_buffer_clear(&set);
-        for (sk_slice name, value; sk_labels_next(&row.bytes, &name, &value);) sk_label_set_put(&set, name, value);
-        sk_finding_name_of(sk_buffer_slice(&set), &spelled);
-        bool is_whole = sk_slice_equal(subject, sk_buffer_slice(&spelled)) || (group->keeps && !group->list.count);
-        uint64_t its_group = is_whole ? sk_label_choice_hash(group, sk_buffer_slice(&set)) : LAST_GROUP;
-        held_result *result = hold(results, its_group, subject, sk_buffer_slice(&set));
-        // A mark may outlast its reason until the next survey, and must not release a cut-out then.
-        if (sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule, .name = subject), &row)) {
-            result->awaits_upload = start_waits && row.bytes.size;
-            result->has_run_out = row.meta;
-        }
-        result->is_inherited = sk_alarm_is_inherited(keyspace, rule, subject);
-        result->is_late = sk_rule_row_exists(keyspace, SK_RULE_ROW(BEGUN_LATE, .id = rule, .name = subject));
-    }
-    sk_buffer_deinit(&set);
-    sk_buffer_deinit(&spelled);
-}
-
-void sk_rule_results_wake(const sk_rule_results *results, sk_ordered *moments)
-{
-    for (sk_ordered_key at = {0}; first_from(results, &at); at = sk_ordered_after(at))
-        sk_moments_add_present(moments, at.first);
-}
-
-void sk_rule_results_follow_input(sk_rule_results *results, const sk_rule_gaps *gaps, bool are_known,
-                                  const sk_watched_input *before, const sk_watched_input *input)
-{
-    if (!gaps->switches) return;
-    bool had_none = !before->wall_ms || before->is_idle || (before->is_missing && !sk_gaps_can_fill(gaps, before));
-    results->has_regained_input |= had_none && !input->is_idle && !input->is_missing;
-    if (!are_known) return;
-    // A window that is filled for the first time may have held all the while, for this definition of the rule.
-    bool looks_back = !gaps->condition->selectors[input->selector].reads_present;
-    results->has_gained_input |= !before->wall_ms || (looks_back && input->was_present && !before->was_present);
-    results->has_lost_input |= before->wall_ms && sk_deletions_has_lost(before, input);
-}
-
-// ---- One evaluation ----
 
 static const sk_keyspace *keyspace_of(const sk_result_diff *self)
 {
@@ -176,13 +35,13 @@ static bool has_clash(const sk_result_diff *self, sk_slice set)
     return false;
 }
 
-static bool is_among(const sk_result_diff *self, const sk_ordered *set, const held_result *result)
+static bool is_among(const sk_result_diff *self, const sk_ordered *set, const sk_held_result *result)
 {
-    return sk_ordered_get(set, key_of(self->moment.group, sk_buffer_slice(&result->name)), NULL, 0);
+    return sk_ordered_get(set, sk_held_key(self->moment.group, sk_buffer_slice(&result->name)), NULL, 0);
 }
 
 // Whether the result's end has to wait (G3 and G6 of gaps.h, B1 of bridges.h, state/last_stamped.h).
-static bool is_withheld(const sk_result_diff *self, const held_result *result, const sk_result_doubts *doubts)
+static bool is_withheld(const sk_result_diff *self, const sk_held_result *result, const sk_result_doubts *doubts)
 {
     if (is_among(self, &self->results->bridged, result)) return true;
     uint64_t held_ms = result->on_paper ? 0 : result->given_ms;
@@ -191,14 +50,14 @@ static bool is_withheld(const sk_result_diff *self, const held_result *result, c
 }
 
 // G2 of gaps.h: it stays for a missing input whose last value does not give it.
-static bool lacks_ground(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+static bool lacks_ground(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     return (self->trials & SK_TRIAL_LEVELS) && (doubts.flags & SK_DOUBT_UNFILLED) &&
            !is_among(self, &self->results->levels, result);
 }
 
 // E4 of state/evidence.h. A new leader counts anew, but leaves blind what is so.
-static void mark_withheld(sk_result_diff *self, const held_result *result, const sk_evidence *evidence)
+static void mark_withheld(sk_result_diff *self, const sk_held_result *result, const sk_evidence *evidence)
 {
     sk_findings *findings = self->look->findings;
     // For a series with a single reading it is 1, which is no time.
@@ -216,7 +75,7 @@ static bool starts_by_old(const sk_result_diff *self, sk_result_doubts doubts, b
     return !ends && (doubts.flags & (is_given ? SK_DOUBT_OLD : SK_DOUBT_OLD | SK_DOUBT_WAS_OLD));
 }
 
-static sk_low_counts low_counts_of(sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+static sk_low_counts low_counts_of(sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     if (!(doubts.flags & SK_DOUBT_MISSING) || self->values->gaps.protects) return (sk_low_counts){0};
     return sk_low_counts_behind(&self->low_counts, self->values, self->look, self->moment.group,
@@ -240,7 +99,7 @@ static bool stops_beside_stale(const sk_result_diff *self, sk_result_doubts doub
 }
 
 // The marks come before the result's own finding, so that no step sees the finding without them.
-static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
+static void mark_doubts(sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool ends)
 {
     sk_findings *findings = self->look->findings;
     sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE};
@@ -273,7 +132,7 @@ static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_dou
 }
 
 // Marks end with a survey. Those of an absence that is over must not make a doubt of a result that begins before then.
-static void unmark_doubts(sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+static void unmark_doubts(sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     sk_findings *findings = self->look->findings;
     sk_slice name = sk_buffer_slice(&result->name);
@@ -312,8 +171,8 @@ static bool awaits_for(const sk_result_diff *self, sk_slice name)
 // H5 of downtime.h. A result that has lapsed or run out has told of it already, and must not be renewed.
 static bool tells_death(const sk_result_diff *self, sk_ordered_key key, sk_slice set)
 {
-    held_result *result;
-    bool is_held = sk_ordered_get(&self->results->held, key, &result, sizeof(held_result *));
+    sk_held_result *result;
+    bool is_held = sk_ordered_get(&self->results->held, key, &result, sizeof(sk_held_result *));
     if (is_held && (result->has_lapsed || result->has_run_out)) return false;
     return sk_rule_values_doubts(self->values, set).flags & SK_DOUBT_DIED;
 }
@@ -333,7 +192,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     sk_rule_results *results = self->results;
     sk_finding_name_of(set, &self->name);
     self->look->work += RESULT_WORK;
-    sk_ordered_key key = key_of(self->moment.group, sk_buffer_slice(&self->name));
+    sk_ordered_key key = sk_held_key(self->moment.group, sk_buffer_slice(&self->name));
     if (self->values->trial == SK_TRIAL_BRIDGED) {
         bool is_refuted = (self->trials & SK_TRIAL_PRESENT) && !sk_ordered_get(&results->present, key, NULL, 0); // B2
         if (is_refuted || awaits_for(self, sk_buffer_slice(&self->name))) return;
@@ -360,12 +219,12 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     else if (self->values->trial == SK_TRIAL_PRESENT) sk_ordered_put(&results->present, key, NULL, 0);
     else if (self->values->trial & (SK_TRIAL_BRIDGED | SK_TRIAL_STAMPED))
         sk_ordered_put(&results->bridged, key, NULL, 0);
-    else if (may_begin || sk_ordered_get(&results->held, key, &(held_result *){0}, sizeof(held_result *)))
+    else if (may_begin || sk_ordered_get(&results->held, key, &(sk_held_result *){0}, sizeof(sk_held_result *)))
         sk_ordered_put(self->values->trial == SK_TRIAL_RESUMED ? &results->resumed : &results->unvetoed, key, NULL, 0);
 }
 
 // Like the other marks, it comes before the result's own finding.
-static void mark_outdated(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+static void mark_outdated(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_OUTDATED};
     // Under a guess its window still has the old readings when the sensor is back.
@@ -377,7 +236,7 @@ static void mark_outdated(const sk_result_diff *self, const held_result *result,
 }
 
 // A result that begins only because an input has gone, is back or was corrected makes no edge (G4 of gaps.h).
-static enum sk_truth_cause cause_of_beginning(const sk_result_diff *self, const held_result *result,
+static enum sk_truth_cause cause_of_beginning(const sk_result_diff *self, const sk_held_result *result,
                                               sk_result_doubts doubts)
 {
     const sk_rule_results *results = self->results;
@@ -396,14 +255,15 @@ static enum sk_truth_cause cause_on_paper(const sk_result_diff *self, sk_result_
 }
 
 // Without this record, the reading for which the end waits would be taken for its cause.
-static void remember_cause(const sk_result_diff *self, held_result *result, sk_result_doubts doubts)
+static void remember_cause(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts)
 {
     if (result->on_paper || !(doubts.evidence.heard_ms || doubts.evidence.whole_ms)) return;
     bool is_redefined = sk_rule_wishing_get(keyspace_of(self), self->look->findings->rule).cause > SK_BY_REMOVAL;
     result->on_paper = is_redefined ? SK_BY_DEFINITION : cause_on_paper(self, doubts);
 }
 
-static enum sk_truth_cause cause_of_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+static enum sk_truth_cause cause_of_end(const sk_result_diff *self, const sk_held_result *result,
+                                        sk_result_doubts doubts)
 {
     if (cause_on_paper(self, doubts)) return cause_on_paper(self, doubts);
     if (result->on_paper) return result->on_paper;
@@ -428,7 +288,7 @@ static void add_change(const sk_result_diff *self, sk_slice set, const sk_findin
     sk_findings_change(self->look->findings, finding);
 }
 
-static void add_note(const sk_result_diff *self, const held_result *result, sk_sample first)
+static void add_note(const sk_result_diff *self, const sk_held_result *result, sk_sample first)
 {
     sk_finding note = {
         .name = sk_buffer_slice(&result->name), .value = first.value, .is_late = true, .time = first.time};
@@ -438,7 +298,7 @@ static void add_note(const sk_result_diff *self, const held_result *result, sk_s
 // Late moments change no result that the present holds, and may come newest first. So they are measured apart, and an
 // alarm that only waits is told if they have outlasted FOR (site/rules/step/past.h). The row ends at `until`, or if that
 // is not after it, with the next stored reading.
-static void end_late_row(const sk_result_diff *self, held_result *result, uint64_t until)
+static void end_late_row(const sk_result_diff *self, sk_held_result *result, uint64_t until)
 {
     uint64_t first = result->late_first.time, for_ms = self->results->for_ms;
     // An earlier moment says nothing of the row's end. So one that is still short begins again when its turn comes.
@@ -457,7 +317,7 @@ static void end_late_row(const sk_result_diff *self, held_result *result, uint64
 
 // The rest of an excursion may have come earlier. So the readings that follow a row are judged again, until one ends it
 // or it has outlasted FOR. A plain rule reads them in its series.
-static void follow_late_row(const sk_result_diff *self, held_result *result)
+static void follow_late_row(const sk_result_diff *self, sk_held_result *result)
 {
     sk_watched_input *input = self->moment.input;
     uint64_t next = self->moment.time, enough = result->late_first.time + self->results->for_ms;
@@ -474,7 +334,7 @@ static void follow_late_row(const sk_result_diff *self, held_result *result)
 }
 
 // The moment gives the result.
-static void extend_late_row(const sk_result_diff *self, held_result *result, double value, bool may_begin)
+static void extend_late_row(const sk_result_diff *self, sk_held_result *result, double value, bool may_begin)
 {
     uint64_t time = self->moment.time, for_ms = self->results->for_ms;
     if (!for_ms) return;
@@ -491,7 +351,7 @@ static void extend_late_row(const sk_result_diff *self, held_result *result, dou
 }
 
 // The late moment does not give the result.
-static void break_late_row(const sk_result_diff *self, held_result *result)
+static void break_late_row(const sk_result_diff *self, sk_held_result *result)
 {
     result->late_lapse = sk_rule_later(result->late_lapse, self->moment.time);
     if (self->moment.time > result->joined.time) result->joined.time = 0;
@@ -499,7 +359,7 @@ static void break_late_row(const sk_result_diff *self, held_result *result)
 }
 
 // The result ends. A row that reaches its beginning has lasted until now.
-static void join_late_row(const sk_result_diff *self, held_result *result)
+static void join_late_row(const sk_result_diff *self, sk_held_result *result)
 {
     end_late_row(self, result, 0);
     uint64_t lasted_ms = sk_minus(sk_min(self->moment.time, self->look->wall_ms), result->joined.time);
@@ -507,7 +367,7 @@ static void join_late_row(const sk_result_diff *self, held_result *result)
 }
 
 // A new leader cannot tell that step from a backlog's. It then rather trips a cut-out, and rather starts nothing.
-static bool may_be_of_last_step(const sk_result_diff *self, const held_result *result)
+static bool may_be_of_last_step(const sk_result_diff *self, const sk_held_result *result)
 {
     const sk_rule_backlog *backlog = self->results->backlog;
     if (result->began_ms) return result->is_of_last_step;
@@ -523,7 +383,7 @@ static bool renews_late(const sk_result_diff *self, const sk_finding *finding)
 }
 
 // Which inputs the result, which is given, rests on (G2, G4 and G5 of gaps.h).
-static void note_grounds(const sk_result_diff *self, held_result *result, sk_result_doubts doubts)
+static void note_grounds(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts)
 {
     const sk_rule_results *results = self->results;
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
@@ -540,11 +400,11 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     if (is_beside_replay(self, set)) return;
     sk_rule_results *results = self->results;
     sk_finding finding = finding_of(self, set, value);
-    held_result *result;
+    sk_held_result *result;
     self->look->work += RESULT_WORK;
     if (has_clash(self, set)) return;
-    sk_ordered_key key = key_of(self->moment.group, finding.name);
-    bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(held_result *));
+    sk_ordered_key key = sk_held_key(self->moment.group, finding.name);
+    bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(sk_held_result *));
     bool restarts = !begins && result->has_run_out && !self->values->replays; // G3
     begins |= restarts;
     bool is_tried = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED);
@@ -567,15 +427,15 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     if (begins ? !may_begin : self->values->replays && !result->is_late) return;
     if (restarts) {
         add_change(self, set, &(sk_finding){.name = finding.name, .time = finding.time});
-        release(results, key);
+        sk_held_remove(results, key);
     }
     if (begins && !sk_findings_have_room(keyspace_of(self), finding.name, results->held.tree.count)) {
         self->is_cut = true;
         return;
     }
-    if (begins) release(results, key_of(LAST_GROUP, finding.name));
+    if (begins) sk_held_remove(results, sk_held_key(SK_HELD_LAST_GROUP, finding.name));
     if (begins) {
-        result = hold(results, self->moment.group, finding.name, set);
+        result = sk_held_add(results, self->moment.group, finding.name, set);
         result->is_of_last_step = self->is_last_step;
         result->began_ms = sk_min(self->moment.time, self->look->wall_ms);
         extend_late_row(self, result, value, true);
@@ -632,7 +492,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
 
 // G1 of gaps.h. A result that rests on last values alone is unseen at once, so that the step lets only its stops out.
 // A change of the rule may have swept the mark of an earlier doubt away.
-static void mark_last_values(sk_result_diff *self, const held_result *held)
+static void mark_last_values(sk_result_diff *self, const sk_held_result *held)
 {
     const sk_rule *rule = self->look->rule;
     bool has_safe_start = rule->extras.safe.size && !sk_rule_has_safe_stop(rule); // the mark would bring it early
@@ -649,9 +509,9 @@ static void add_by_last_values(sk_result_diff *self)
         double value = sk_double_of(sk_read_u64(&rest));
         sk_slice set = sk_read_sized(&rest);
         sk_finding_name_of(set, &self->name);
-        sk_ordered_key key = key_of(self->moment.group, sk_buffer_slice(&self->name));
-        held_result *held;
-        if (!sk_ordered_get(&self->results->held, key, &held, sizeof(held_result *))) held = NULL;
+        sk_ordered_key key = sk_held_key(self->moment.group, sk_buffer_slice(&self->name));
+        sk_held_result *held;
+        if (!sk_ordered_get(&self->results->held, key, &held, sizeof(sk_held_result *))) held = NULL;
         mark_last_values(self, held);
         if (!held) add_result(self, set, value, true, false);
     }
@@ -665,7 +525,7 @@ static bool has_all_values(const sk_result_diff *self, sk_result_doubts doubts)
 }
 
 // G1: no input is left that could end its alarm, but their last values do not give it, as after an edit.
-static bool is_refuted(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+static bool is_refuted(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     return self->values->gaps.switches && !self->is_past && has_all_values(self, doubts) &&
            (doubts.flags & (SK_DOUBT_MISSING | SK_DOUBT_PRESENT)) == SK_DOUBT_MISSING &&
@@ -673,14 +533,14 @@ static bool is_refuted(const sk_result_diff *self, const held_result *result, sk
 }
 
 // G2. An input that has been missing ever since it joined has had no part in the result.
-static bool was_given_by_rest(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+static bool was_given_by_rest(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     if (result->given_in && result->given_in >= doubts.lost_in) return true;
     return result->is_beside_gap && !sk_gaps_must_sound(&self->values->gaps, self->look, self->look->rule);
 }
 
 // G1 to G3: what is missing may be all that keeps the query from giving it.
-static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+static bool is_hidden(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     if (is_withheld(self, result, &doubts)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
@@ -690,7 +550,7 @@ static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_
 
 // Old readings switch nothing, so an end by them would never bring the second word. It waits until the backlog is
 // over and its marks are gone. Without marks, it does not wait for one that trickles in for hours.
-static bool awaits_present(const sk_result_diff *self, held_result *result, sk_result_doubts doubts)
+static bool awaits_present(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts)
 {
     bool is_marked = result->is_old || (doubts.flags & SK_DOUBT_OLD);
     bool goes_on = (doubts.flags & SK_DOUBT_BACKLOG) || (result->backlog_ms && is_marked);
@@ -699,14 +559,14 @@ static bool awaits_present(const sk_result_diff *self, held_result *result, sk_r
     return result->backlog_ms && (is_marked || self->look->wall_ms - result->backlog_ms < BACKLOG_WAIT_MS);
 }
 
-static uint64_t begin_of(const sk_result_diff *self, const held_result *result)
+static uint64_t begin_of(const sk_result_diff *self, const sk_held_result *result)
 {
     if (result->began_ms) return result->began_ms;
     return sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
 }
 
 // D1 of deletions.h. A later cut-out has begun by the readings that are left, so they may end it.
-static bool is_held_by_deletion(const sk_result_diff *self, const held_result *result, sk_deletion_doubts doubts)
+static bool is_held_by_deletion(const sk_result_diff *self, const sk_held_result *result, sk_deletion_doubts doubts)
 {
     if (!doubts.deleted_ms || !self->values->gaps.protects || result->is_late) return false;
     // A false reading must not complete FOR.
@@ -720,7 +580,7 @@ static bool is_held_by_deletion(const sk_result_diff *self, const held_result *r
 }
 
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
-static bool may_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+static bool may_end(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     if ((doubts.flags & SK_DOUBT_CLOCK) && !result->is_late) return false;
     // A reading from before the result began is not what ends it, so a quiet second sensor holds nothing.
@@ -733,7 +593,7 @@ static bool may_end(const sk_result_diff *self, const held_result *result, sk_re
 }
 
 // G3 of gaps.h. `cause` is that of the end which the result has for its device.
-static void mark_run_out(const sk_result_diff *self, held_result *result, enum sk_truth_cause cause)
+static void mark_run_out(const sk_result_diff *self, sk_held_result *result, enum sk_truth_cause cause)
 {
     if (result->has_run_out) return;
     result->has_run_out = true;
@@ -755,7 +615,7 @@ static sk_result_doubts without_low_counts(const sk_result_diff *self, sk_low_co
 }
 
 // One input's backlog may lead through times before another input has begun the result.
-static bool precedes(const sk_result_diff *self, const held_result *result)
+static bool precedes(const sk_result_diff *self, const sk_held_result *result)
 {
     return self->is_past && self->moment.time < begin_of(self, result);
 }
@@ -778,11 +638,11 @@ static void end_trials(sk_rule_results *results, uint64_t group)
 void sk_result_diff_end(sk_result_diff *self)
 {
     sk_rule_results *results = self->results;
-    held_result *result;
+    sk_held_result *result;
     bool has_ended = false;
     add_by_last_values(self);
     for (sk_ordered_key at = SK_ORDERED_KEY(self->moment.group, 0, 0);
-         !self->is_last_step && (result = first_from(results, &at)) && at.first == self->moment.group;
+         !self->is_last_step && (result = sk_held_from(results, &at)) && at.first == self->moment.group;
          at = sk_ordered_after(at)) {
         if (result->evaluation == results->evaluations || result->replayed == results->evaluations) continue;
         if (is_beside_replay(self, sk_buffer_slice(&result->set))) continue;
@@ -839,7 +699,7 @@ void sk_result_diff_end(sk_result_diff *self)
         has_ended = true;
         if (results->backlog->takes_over) sk_ordered_put(&results->ended, at, NULL, 0);
         add_change(self, sk_buffer_slice(&result->set), &end);
-        release(results, at);
+        sk_held_remove(results, at);
     }
     if (self->values->gaps.switches && !self->moment.is_late) end_trials(results, self->moment.group);
     sk_ordered_clear(&results->present);
