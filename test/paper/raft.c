@@ -427,6 +427,24 @@ static void a_past_stall_does_not_delay_the_repeat_of_a_lost_append(void **state
     cluster_close(c);
 }
 
+static void a_past_stall_does_not_delay_the_repeat_of_a_new_leaders_probe(void **state)
+{
+    (void)state;
+    cluster *c = lab_new(3);
+    cluster_make_leader(c, 1);
+    cluster_run(c, SK_S);
+    raft_of(c, 2)->peers[2].pace = 2 * SK_S;
+    c->ordered = true;
+    c->filter = loses_appends;
+    cluster_make_leader(c, 2);
+    cluster_run(c, 200 * SK_MS);
+    assert_int_equal(raft_of(c, 2)->peers[2].matched, 0);
+    c->filter = NULL;
+    cluster_run(c, 2 * SK_S);
+    assert_int_equal(raft_of(c, 2)->peers[2].matched, status_of(c, 2).last);
+    cluster_close(c);
+}
+
 static void past_losses_do_not_delay_the_repeat_of_a_lost_probe(void **state)
 {
     (void)state;
@@ -742,6 +760,7 @@ int main(void)
         cmocka_unit_test(a_follower_that_lost_sight_is_answered_at_once),
         cmocka_unit_test(a_read_through_a_follower_brings_the_commit_with_it),
         cmocka_unit_test(a_past_stall_does_not_delay_the_repeat_of_a_lost_append),
+        cmocka_unit_test(a_past_stall_does_not_delay_the_repeat_of_a_new_leaders_probe),
         cmocka_unit_test(past_losses_do_not_delay_the_repeat_of_a_lost_probe),
         cmocka_unit_test(a_follower_without_room_is_not_flooded_with_probes),
         cmocka_unit_test(a_slow_line_is_not_flooded_with_repeats),

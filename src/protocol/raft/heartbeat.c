@@ -257,10 +257,12 @@ static void retry_lost(sk_raft_replica *raft, sk_raft_peer *from, sk_ns stamp)
     last = sk_raft_later(last, from->busy); // a long entry may still be in transit (O16)
     sk_ns quiet = raft->now - last;
     // A heartbeat that followed the appends over the link has come without them: they are lost, not slow.
-    bool overtaken = from->arrived > from->sent && stamp > last && shows_no_receipt(from);
+    bool followed = from->arrived > from->sent && stamp > last, overtaken = followed && shows_no_receipt(from);
     // The back-off spares a slow link or disk, and a lost probe is a load on neither.
     if (overtaken && from->probing) from->retries = 0;
-    if (quiet < sk_raft_retry_after(raft, from, overtaken ? 0 : from->pace)) return;
+    // A new leader cannot tell whether the peer owes an acknowledgement, and its `pace` is from an earlier term.
+    bool ignores_pace = overtaken || (followed && !from->matched);
+    if (quiet < sk_raft_retry_after(raft, from, ignores_pace ? 0 : from->pace)) return;
     bool lost = from->probing || from->received + 1 < from->next ||
                 from->matched < sk_raft_earlier(from->next - 1, sk_raft_due(raft));
     if (!lost) return;
