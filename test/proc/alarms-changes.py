@@ -158,8 +158,22 @@ def a_rule_of_another_user(nodes):
     check("those of the user cook" in ask(nodes, "rule", "show", "narrow"), "whose rule it is")
     said = ask(nodes, "rule", "add", "narrow", "--lost", "--kind", "safe", "--replace", *cook)
     check("no device" not in said, f"it learns of devices that it may not see: {said}")
+    nodes.call(1, "ALARM", "SHELVE", "narrow", "other*", 3600000)
+    ask(nodes, "alarm", "shelve", "narrow", "*", "1h", *cook)
     said = ask(nodes, "user", "remove", "cook")
+    check("its shelf goes on silencing * of the rule narrow" in said and "other" not in said, said)
     check("the rule narrow stops working" in said and "mean" not in said, said)
+
+
+def a_storm_hides_no_rules_count(nodes):
+    ask(nodes, "rule", "add", "storm", "casing > 80", "--severity", "critical")
+    ask(nodes, "rule", "add", "single", "lamp > 0")
+    for number in range(1001):
+        nodes.call(1, "TS.ADD", f"casing{{n={number}}}", "*", 95, "LABELS", "__name__", "casing", "n", number)
+    nodes.call(1, "TS.ADD", "lamp", "*", 1, "LABELS", "__name__", "lamp")
+    wait_for("the alarms", lambda: len(nodes.call(1, "ALARM", "LIST", "storm")) == 1000 and nodes.call(1, "ALARM", "LIST", "single"))
+    counts = {row.split()[0]: row.split()[3] for row in ask(nodes, "rule", "list").splitlines() if " running " in row}
+    check((counts["storm"], counts["single"]) == ("1000", "1"), counts)
 
 
 def a_person_is_advised_of_error_codes(nodes):
@@ -185,6 +199,7 @@ def main():
         a_part_that_does_nothing(nodes)
         a_person_is_advised_of_error_codes(nodes)
         a_rule_of_another_user(nodes)
+        a_storm_hides_no_rules_count(nodes)
     under_an_old_leader()
 
 

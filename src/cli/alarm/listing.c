@@ -5,8 +5,6 @@
 
 #include "base/words.h"
 
-enum { SPACE_LISTED_MAX = 1000 };
-
 static int read_space(sk_server *server, const sk_rule_listing *listing, const char *prefix, json_t *items)
 {
     if (sk_server_ask(server, (const char *const[]){listing->command, "LIST", *prefix ? prefix : NULL, NULL}))
@@ -16,8 +14,9 @@ static int read_space(sk_server *server, const sk_rule_listing *listing, const c
         json_object_set_new(item, listing->field, json_sprintf("%s%s", prefix, sk_ask_text(item, listing->field)));
         json_array_append_new(items, item);
     }
-    if (server->reply->count == SPACE_LISTED_MAX && !strcmp(listing->command, "ALARM"))
-        fprintf(stderr, "skein alarm: only the %d most urgent of a space are listed; try --rule\n", SPACE_LISTED_MAX);
+    if (server->reply->count == SK_SPACE_LISTED_MAX && !strcmp(listing->command, "ALARM"))
+        fprintf(stderr, "skein alarm: only the %d most urgent of a space are listed; try --rule\n",
+                SK_SPACE_LISTED_MAX);
     return 0;
 }
 

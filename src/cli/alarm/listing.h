@@ -4,6 +4,8 @@
 
 #include "kit/ask.h"
 
+enum { SK_SPACE_LISTED_MAX = 1000 }; // alarms in one reply
+
 typedef struct sk_rule_listing {
     const char *command;
     const char *field; // with the rule's name

@@ -214,13 +214,24 @@ static int add(sk_server *server, const sk_arguments *arguments)
 
 // ---- The other actions ----
 
+// One rule's alarms may fill the listing of a space, and hide those of the others.
+static int read_alarms(sk_server *server, const json_t *rules, json_t *alarms)
+{
+    int code = sk_listing_read(server, &alarm_listing, NULL, alarms);
+    if (code || json_array_size(alarms) < SK_SPACE_LISTED_MAX) return code;
+    json_array_clear(alarms);
+    for (size_t i = 0; !code && i < json_array_size(rules); i++)
+        code = sk_listing_read(server, &alarm_listing, sk_ask_text(json_array_get(rules, i), "name"), alarms);
+    return code;
+}
+
 static int list(sk_server *server, const sk_arguments *arguments)
 {
     json_t *rules = json_array(), *alarms = json_array();
     bool wants_json = sk_output_wants_json(arguments);
     int code = sk_listing_read(server, &rule_listing, NULL, rules);
     if (!wants_json && (!code || json_array_size(rules))) {
-        int failed = sk_listing_read(server, &alarm_listing, NULL, alarms);
+        int failed = read_alarms(server, rules, alarms);
         if (failed) code = failed;
     }
     if (wants_json && (!code || json_array_size(rules))) sk_output_json(rules);

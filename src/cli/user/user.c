@@ -8,6 +8,7 @@
 
 #include "base/level.h"
 #include "cli/alarm/listing.h"
+#include "cli/alarm/silences.h"
 #include "cli/profile/profile.h"
 #include "cli/user/borrowers.h"
 #include "kit/action.h"
@@ -386,6 +387,27 @@ static void name_stopped_rules(sk_server *server, const char *user)
     server->code = 0; // the user is removed
 }
 
+// A shelf may cover a repair that goes on, so it outlasts whoever has set it.
+static void name_silences(sk_server *server, const char *user)
+{
+    json_t *silences = json_array(), *silence;
+    size_t index;
+    (void)sk_silences_read(server, "shelf", NULL, silences);
+    size_t shelves = json_array_size(silences);
+    (void)sk_silences_read(server, "quiet", NULL, silences);
+    json_array_foreach(silences, index, silence)
+    {
+        char rule[TEXT_SIZE], pattern[TEXT_SIZE];
+        if (strcmp(sk_ask_text(silence, "user"), user) != 0) continue;
+        fprintf(stderr, "skein user: its %s goes on silencing %s of the rule %s: see skein alarm %s\n",
+                index < shelves ? "shelf" : "quiet time",
+                sk_terminal_copy(pattern, sizeof pattern, sk_slice_text(sk_ask_text(silence, "pattern"))),
+                sk_terminal_copy(rule, sizeof rule, sk_slice_text(sk_ask_text(silence, "rule"))),
+                index < shelves ? "shelve" : "quiet");
+    }
+    json_decref(silences);
+}
+
 static void name_locked_out_devices(sk_server *server, const char *user)
 {
     sk_arena arena = {0};
@@ -409,6 +431,7 @@ static int remove_user(sk_server *server, const sk_arguments *arguments)
     else puts(sk_cli_value(arguments, "--json") ? "{\"removed\": true}" : "removed the user");
     if (!server->code) name_locked_out_devices(server, name);
     if (!server->code) name_stopped_rules(server, name);
+    if (!server->code) name_silences(server, name);
     if (!server->code && may_own_rules)
         fputs("skein user: any rules and links that it has made stop, until you add them again: see skein rule list\n",
               stderr);
