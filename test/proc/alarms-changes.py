@@ -159,9 +159,10 @@ def a_rule_of_another_user(nodes):
     said = ask(nodes, "rule", "add", "narrow", "--lost", "--kind", "safe", "--replace", *cook)
     check("no device" not in said, f"it learns of devices that it may not see: {said}")
     ask(nodes, "alarm", "shelve", "narrow", "*", "1h", *cook)
-    ask(nodes, "alarm", "shelve", "health", "*", "1h")
+    ask(nodes, "rule", "add", "wide", "t > 99")
+    ask(nodes, "alarm", "shelve", "wide", "*", "1h")
     said = ask(nodes, "user", "remove", "cook")
-    check("its shelf goes on silencing * of the rule narrow" in said and "health" not in said, said)
+    check("its shelf goes on silencing * of the rule narrow" in said and "wide" not in said, said)
     check("the rule narrow stops working" in said and "mean" not in said, said)
 
 

@@ -15,6 +15,7 @@
 #include "site/rules/state/truth.h"
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
+enum { BLIND_LOOK_MS = 5000 }; // neither the alarm nor the deletion of an old sample wakes an input
 #define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * MINUTE_MS)
 // In samples. Without a window, a week of readings every five seconds fits.
 enum { WORK_MAX = 512 * 1024, WINDOW_WORK = 2 };
@@ -421,6 +422,25 @@ static clock_warning ask(const sk_hearing *hearing, uint64_t clock_ms, const sk_
     return first;
 }
 
+// Replaces the look's text.
+static sk_slice name_alarm(sk_look *look, const sk_watched_input *input)
+{
+    sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
+    sk_buffer_append_slice(&look->text, input->key);
+    return sk_buffer_slice(&look->text);
+}
+
+// The alarm comes first, so that no device stops untold.
+static void follow_blindness(sk_look *look, const sk_watched_input *input, sk_slice subject, bool may_be_blind)
+{
+    const sk_keyspace *own = look->hearing.own;
+    bool is_blind = may_be_blind && sk_rule_has_told_unknown(own, look->rule, name_alarm(look, input));
+    if (look->is_survey && is_blind) sk_look_note_unseen(look, input, subject);
+    if (!look->is_survey &&
+        is_blind != sk_rule_row_exists(own, SK_RULE_ROW(UNSEEN, .id = look->rule->id, .name = subject)))
+        sk_look_needs(look, SK_SURVEY_SOON);
+}
+
 uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_input *input, const sk_rule_input *how,
                                 bool may_tell, sk_slice subject)
 {
@@ -431,9 +451,7 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
     bool warns = warning.complaint;
     bool is_undecided = input->upload.kinds; // an earlier warning stays until the search has ended
     if ((warns || is_undecided) && look->is_survey) {
-        sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
-        sk_buffer_append_slice(&look->text, input->key);
-        size_t size = look->text.size;
+        size_t size = name_alarm(look, input).size;
         if (warning.time) sk_buffer_append_text(&look->text, " around ");
         if (warning.time) sk_promql_append_date(&look->text, (int64_t)warning.time);
         sk_slice name = sk_slice_make(look->text.data, size);
@@ -444,7 +462,10 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
     } else if (is_undecided) {
         warns |= input->warns_of_clock;
     }
-    if (warning.blinds && look->is_survey) sk_look_note_unseen(look, input, subject);
+    if (warns && subject.size && stops_in_doubt(rule)) {
+        follow_blindness(look, input, subject, warning.blinds);
+        warning.next_ms = sk_min(warning.next_ms, look->wall_ms + BLIND_LOOK_MS);
+    }
     if (is_undecided) sk_look_needs(look, SK_SURVEY_SOON);
     if (warns != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
     input->warns_of_clock = warns;

@@ -111,6 +111,17 @@ static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
     return time > event->wall_ms && has_schedule(event, last);
 }
 
+// A sensor that repeats its alarm must not put off the warning with each repeat.
+static bool repeats_stray(const sk_series_event *event, sk_stuck_clock last)
+{
+    sk_series_reader reader;
+    sk_sample before, now;
+    if (!last.is_stray || !last.until_ms || last.since_ms + REPEAT_MS < event->wall_ms) return false;
+    sk_series_reader_init(&reader, event->series);
+    return sk_series_last_until(&reader, last.end - 1, &before) && sk_series_last_until(&reader, event->to, &now) &&
+           before.value == now.value;
+}
+
 void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
 {
     bool is_late = event->kind == SK_SERIES_LATE;
@@ -136,10 +147,8 @@ void sk_stuck_clock_note(sk_keyspace *keyspace, const sk_series_event *event)
         stuck.since_ms = event->wall_ms;
         if (!comes_in_a_row(event, last))
             stuck.until_ms = sk_min(event->wall_ms + SUSPECT_MS, is_ahead ? event->to : SK_TIME_MAX);
-        // A sensor that repeats its alarm must not put off the warning with each repeat.
-        uint64_t passed_ms = sk_minus(event->wall_ms, last.since_ms);
-        if (stuck.until_ms && last.is_stray && last.until_ms && passed_ms <= REPEAT_MS)
-            stuck.lasted_ms = last.lasted_ms + passed_ms;
+        if (stuck.until_ms && repeats_stray(event, last))
+            stuck.lasted_ms = last.lasted_ms + sk_minus(event->wall_ms, last.since_ms);
     }
     stuck.is_lone = stuck.until_ms && !comes_in_a_row(event, last) && !has_schedule(event, last);
     put(keyspace, event, stuck);

@@ -30,6 +30,11 @@ static bool is_active(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_
     return found && (alarm.flags & SK_ALARM_ACTIVE);
 }
 
+bool sk_rule_has_told_unknown(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject)
+{
+    return is_active(keyspace, rule, SK_ALARM_ABSENCE, subject);
+}
+
 static bool is_silenced(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_alarm_cause cause, sk_slice subject)
 {
     return rule->extras.until_ack && sk_alarm_is_acknowledged(keyspace, rule->id, cause, subject);

@@ -31,6 +31,7 @@ bool sk_rule_rests_stopped(const sk_rule *rule);  // its second word stops somet
 bool sk_rule_has_safe_stop(const sk_rule *rule);  // its safe word does
 bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical and its second does not
 
+bool sk_rule_has_told_unknown(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject); // its alarm stands
 unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
 unsigned sk_rule_truth_of_whole(const sk_keyspace *keyspace, const sk_rule *rule); // what it adds to each subject's
 bool sk_rule_is_judged(const sk_keyspace *keyspace, const sk_rule *rule); // else its subjects may be of the past
