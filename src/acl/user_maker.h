@@ -1,7 +1,8 @@
-// Whom an invitation is bound to (redis/maker.h).
+// Whom an invitation is bound to, and whose rights the message of a command has (redis/maker.h).
 #ifndef SK_ACL_USER_MAKER_H
 #define SK_ACL_USER_MAKER_H
 
+#include "acl/indirect.h"
 #include "acl/user.h"
 #include "redis/maker.h"
 
@@ -9,6 +10,12 @@
 static inline sk_maker sk_user_as_maker(const sk_user *user)
 {
     return user && user->id != SK_USER_DEFAULT ? (sk_maker){user->id, user->revoked_ms} : (sk_maker){0};
+}
+
+// `user` may be NULL. An administrator counts as nobody.
+static inline uint32_t sk_user_as_sender(const sk_user *user)
+{
+    return user && !user->unrestricted && !sk_acl_is_administrator(user) ? user->id : 0;
 }
 
 #endif

@@ -41,6 +41,7 @@ typedef struct sk_eval_setup {
     uint32_t database;
     uint32_t user;              // the request's
     sk_maker maker;             // that user, for what ends with its login
+    uint32_t sender;            // that user, for its messages
     sk_command_context context; // of the entry that it will be
     sk_eval_limits limits;      // zeros: those above
     uint64_t turn_work_max;     // the node's quota, for work that can be split over entries. 0: none

@@ -258,8 +258,10 @@ static bool encode_call(sk_eval_run *run, const sk_command *row, size_t argc, co
     sk_buffer room = {0};
     if (sk_command_takes_maker(row) && run->setup->context.level >= SK_LEVEL_6)
         sk_maker_add(&call, run->setup->maker, &room);
+    if (sk_command_takes_sender(row) && run->setup->context.level >= SK_LEVEL_6)
+        sk_sender_add(&call, run->setup->sender, &room);
     sk_buffer_clear(&run->scratch);
-    sk_command_encode(&run->scratch, argc, call.argv);
+    sk_command_encode(&run->scratch, call.argc, call.argv);
     if (room.data) sk_buffer_deinit(&room);
     sk_free(own);
     return stays;

@@ -31,6 +31,7 @@ typedef struct sk_part {
     const char *blocks_with;      // the option by which a BLOCKING one waits for notices about its second argument
     const char *const *deleting;  // the names of those that a full disk still takes, and then NULL
     sk_command_run *takes_maker;  // the one that must know who has called it (maker.h)
+    sk_command_run *takes_sender; // the one whose message has its caller's rights (likewise)
     const sk_event_alias *events; // of keyspace notifications
     bool (*is_long)(const sk_keyspace *keyspace, const sk_request *request); // in place of sk_keyspace_walks_far
     bool (*is_urgent)(const sk_request *request);                            // a full disk takes it too, if it is small

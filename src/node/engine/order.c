@@ -140,7 +140,9 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
     setup.may_lose = space->status.may_lose;
     setup.turn_work_max = space->env->config.turn_work_max;
     setup.user = envelope->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : envelope->caller.user;
-    setup.maker = sk_user_as_maker(sk_user_by_id(&space->all->users->table, setup.user));
+    const sk_user *user = sk_user_by_id(&space->all->users->table, setup.user);
+    setup.maker = sk_user_as_maker(user);
+    setup.sender = sk_user_as_sender(user);
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;
     if (space->id >= SK_SPACE_FIRST_ID && !space->prefix.size)
         setup.shared = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);

@@ -162,6 +162,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     }
     if (asked.command && sk_command_takes_maker(asked.command) && node->env.level >= SK_LEVEL_6)
         sk_maker_add(&asked, sk_user_as_maker(sk_client_user(client)), room);
+    if (asked.command && sk_command_takes_sender(asked.command) && node->env.level >= SK_LEVEL_6)
+        sk_sender_add(&asked, sk_user_as_sender(sk_client_user(client)), room);
     size_t wrong = refusal->size;
     if (is_kept(client, &asked, &reply)) {
         sk_buffer_consume(refusal, wrong);
