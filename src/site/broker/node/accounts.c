@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "node/client/admission.h"
+#include "node/client/rights.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/write_meter.h"
 
@@ -20,6 +21,17 @@ sk_slice sk_mqtt_account_of(const sk_mqtt_connection *connection)
     sk_slice login = sk_admission_name(connection->client);
     return login.size ? sk_account_make(broker->accounts.room, SK_ACCOUNT_LOGIN, login)
                       : sk_account_make(broker->accounts.room, SK_ACCOUNT_CLIENT, connection->id);
+}
+
+uint32_t sk_mqtt_guest_of(const sk_mqtt_connection *connection)
+{
+    const sk_client *client = connection->client;
+    if (connection->broker->env->level < SK_LEVEL_6 || connection->credential) return 0;
+    const sk_user *user = client->anonymous || client->certified ? sk_client_user(client) : NULL;
+    if (!user) return 0;
+    sk_slice name = sk_admission_name_as(client, user, client->caller.user);
+    bool says = name.size ? sk_slice_equal(name, sk_slice_text(user->name)) : user->id == SK_USER_DEFAULT;
+    return says ? 0 : user->id;
 }
 
 void sk_mqtt_report_excess(sk_broker *broker, enum sk_resource resource, sk_slice account, sk_slice topic)

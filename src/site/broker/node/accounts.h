@@ -10,6 +10,8 @@
 
 // The connection has its client. The result lies in the broker's scratch, and is empty below level 5.
 sk_slice sk_mqtt_account_of(const sk_mqtt_connection *connection);
+// The user whose rights the connection has, if its account does not say so. Otherwise 0, as always below level 6.
+uint32_t sk_mqtt_guest_of(const sk_mqtt_connection *connection);
 // Has the log note an excess, unless it has lately.
 void sk_mqtt_report_excess(sk_broker *broker, enum sk_resource resource, sk_slice account, sk_slice topic);
 

@@ -86,8 +86,12 @@ sk_mqtt_message sk_mqtt_message_of(sk_mqtt_connection *connection, const sk_mqtt
                                .publisher = connection->publisher,
                                .qos = publish->qos,
                                .retain = publish->retain};
-    if (publish->qos || publish->retain || connection->broker->link_count)
+    // Where there are users, even a message that costs nothing has its sender's rights.
+    if (publish->qos || publish->retain || connection->broker->link_count ||
+        connection->broker->access->users->table.version) {
         message.account = sk_mqtt_account_of(connection);
+        message.user = sk_mqtt_guest_of(connection);
+    }
     if (publish->present & ~SK_MQTT_FORWARDED) {
         sk_buffer *kept = &connection->broker->properties;
         sk_buffer_clear(kept);

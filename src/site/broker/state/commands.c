@@ -7,6 +7,7 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
+#include "redis/maker.h"
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/broker/state/apply.h"
@@ -19,6 +20,7 @@
 #include "site/broker/state/unfed.h"
 #include "site/broker/state/unknown_age.h"
 #include "site/broker/state/waiting.h"
+#include "site/series/format/account.h"
 
 enum { PAYLOAD_MAX = 8 * 1024 * 1024, LINKS_MAX = 256, COUNT_DEFAULT = 1000, COUNT_MAX = 10000 }; // decide outcomes
 enum { MATCHING_STEPS_MAX = 8 * 1024 * 1024, STEPS_FOR_AN_ID = 16 }; // likewise; *word* can search 100,000 clients
@@ -59,14 +61,16 @@ static bool read_publish(sk_command_call *call, sk_mqtt_message *out)
     if (sk_mqtt_extension_in(NULL)->is_reserved(out->topic))
         return sk_call_fail(call, "ERR below $skein/device/ID only desire and report take messages");
     if (out->payload.size > PAYLOAD_MAX) return sk_call_fail(call, "ERR a message has 8 MiB at most");
-    for (size_t i = 4; i < call->argc; i++) {
+    if (call->argc > 4 && call->context->level >= SK_LEVEL_6) out->user = sk_sender_in(call->argv[call->argc - 1]);
+    size_t argc = call->argc - (out->user != 0);
+    for (size_t i = 4; i < argc; i++) {
         int64_t number;
         if (sk_call_is(call, i, "retain")) {
             out->retain = true;
-        } else if (i + 1 < call->argc && sk_call_is(call, i, "qos")) {
+        } else if (i + 1 < argc && sk_call_is(call, i, "qos")) {
             if (!sk_call_integer_in(call, ++i, 0, 2, &number)) return false;
             out->qos = (uint8_t)number;
-        } else if (i + 1 < call->argc && sk_call_is(call, i, "ex")) {
+        } else if (i + 1 < argc && sk_call_is(call, i, "ex")) {
             if (!sk_call_integer_in(call, ++i, 1, UINT32_MAX, &number)) return false;
             out->expires_ms = call->keyspace->clock_ms + (uint64_t)number * 1000;
         } else {
@@ -81,6 +85,8 @@ void sk_run_mqtt_publish(sk_command_call *call)
 {
     sk_mqtt_message message;
     if (!check_home(call) || !read_publish(call, &message)) return;
+    uint8_t room[SK_ACCOUNT_SIZE_MAX];
+    message.account = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_mqtt_user_name(call->keyspace, message.user));
     sk_mqtt_totals totals = sk_mqtt_totals_of(call->keyspace);
     if (message.retain && sk_mqtt_retained_is_full(call->keyspace, &totals, &message)) {
         sk_reply_error(&call->reply, "OOM retained messages take a quarter of the default space's memory-max");

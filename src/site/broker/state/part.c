@@ -1,5 +1,6 @@
 #include "redis/keyspace/collection.h"
 #include "redis/part.h"
+#include "redis/table.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/cause.h"
 #include "site/broker/state/outage.h"
@@ -37,6 +38,7 @@ static const char *const deleting[] = {"mqtt|kick", NULL};
 
 const sk_part sk_part_broker = {.unfenced = true,
                                 .deleting = deleting,
+                                .takes_sender = sk_run_mqtt_publish,
                                 .needs = "the broker's state",
                                 .is_long = is_long,
                                 .apply = sk_mqtt_apply,

@@ -249,6 +249,7 @@ static void tell_extension(sk_mqtt_change *change, const sk_mqtt_message *messag
     sk_write_sized(&change->for_extension, message->payload);
     sk_write_u64(&change->for_extension, message->publisher);
     sk_write_sized(&change->for_extension, message->account);
+    sk_write_varint(&change->for_extension, message->user);
     sk_write_sized(&change->for_extension, message->properties);
     sk_write_u8(&change->for_extension, is_replay);
 }

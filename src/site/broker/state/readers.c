@@ -81,6 +81,7 @@ bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt
 
 bool sk_mqtt_sender_is_gone(const sk_keyspace *keyspace, const sk_mqtt_message *message)
 {
+    if (message->user) return sk_mqtt_user_is_gone(keyspace, message->user);
     if (!sk_mqtt_rights_version(keyspace) || !message->account.size) return false;
     sk_slice name = sk_account_name(message->account);
     if (sk_account_is(message->account, SK_ACCOUNT_DEVICE))
@@ -101,12 +102,18 @@ bool sk_mqtt_sender_may(const sk_keyspace *keyspace, const sk_mqtt_message *mess
     for (sk_slice rest = topic, level; sk_text_next(&rest, '/', &level);) {
         if (sk_mqtt_publisher(level) == message->publisher) id = level;
     }
-    sk_slice name = sk_account_is(account, SK_ACCOUNT_LOGIN) ? sk_account_name(account) : sk_slice_text("default");
+    sk_slice name = sk_account_is(account, SK_ACCOUNT_LOGIN) ? sk_account_name(account) : (sk_slice){0};
     sk_value named;
     sk_mqtt_user user;
-    if (!sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, name), &named) ||
-        !find_user(keyspace, named.meta, &user))
-        return account.size > 0;
+    if (message->user) {
+        if (!find_user(keyspace, message->user, &user)) return !sk_mqtt_user_is_gone(keyspace, message->user);
+        if (!account.size) name = user.name; // the copy did not have it yet
+    } else {
+        if (!name.size) name = sk_slice_text("default");
+        if (!sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, name), &named) ||
+            !find_user(keyspace, named.meta, &user))
+            return account.size > 0;
+    }
     return sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, name, id}, access, topic);
 }
 

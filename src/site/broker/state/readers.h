@@ -35,7 +35,8 @@ sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user); // empty
 bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt_session *session,
                          enum sk_topic_access access, sk_slice topic);
 
-// Whether the sender of a message may use a topic, by its account. A message without one counts as the default user's.
+// Whether the sender of a message may use a topic, by its user or else its account. A message without a sender
+// counts as the default user's, so whatever publishes for a user who is no administrator must name that user.
 bool sk_mqtt_sender_may(const sk_keyspace *keyspace, const sk_mqtt_message *message, enum sk_topic_access access,
                         sk_slice topic);
 // For a message that was retained, and so is not newer than the copy: whether its login has been removed.

@@ -7,6 +7,8 @@
 enum { QOS_BITS = 3, RETAIN_BIT = 4, ARRIVED_BIT = 8, ADMITTED_BIT = 16, GATHERED_BIT = 32, ACCOUNT_BIT = 64 };
 enum { WILL_BIT = 128 };
 enum { NO_REPLAY_BIT = 1 }; // of the publisher, which is odd, since the flags have no bit left
+enum { USER_SHIFT = 8 };    // likewise the user lies above the size of the account, in one number
+_Static_assert(SK_ACCOUNT_SIZE_MAX < 1 << USER_SHIFT, "the two must not overlap");
 
 // These two are on every message's way, and most of their numbers are small.
 static inline uint8_t *put_number(uint8_t *at, uint64_t number)
@@ -21,13 +23,17 @@ static inline uint64_t read_number(sk_reader *reader)
     return !reader->bad && reader->at < reader->end && *reader->at < 0x80 ? *reader->at++ : sk_read_varint(reader);
 }
 
-static inline sk_slice read_sized(sk_reader *reader)
+static inline sk_slice read_bytes(sk_reader *reader, uint64_t size)
 {
-    uint64_t size = read_number(reader);
     if (size > sk_reader_left(reader)) reader->bad = true;
     if (reader->bad) return sk_slice_make(reader->at, 0);
     reader->at += size;
     return sk_slice_make(reader->at - size, (size_t)size);
+}
+
+static inline sk_slice read_sized(sk_reader *reader)
+{
+    return read_bytes(reader, read_number(reader));
 }
 
 uint64_t sk_mqtt_publisher(sk_slice client_id)
@@ -52,9 +58,10 @@ void sk_mqtt_message_write(sk_buffer *out, const sk_mqtt_message *message)
         *flags |= ARRIVED_BIT | (message->admitted ? ADMITTED_BIT : 0) | (message->gathered ? GATHERED_BIT : 0);
         at = put_number(put_number(at, message->arrived_ms), message->heard);
     }
-    if (message->account.size) {
+    if (sk_mqtt_has_sender(message)) {
         *flags |= ACCOUNT_BIT;
-        at = sk_slice_put(put_number(at, message->account.size), message->account);
+        at = put_number(at, (uint64_t)message->user << USER_SHIFT | message->account.size);
+        at = sk_slice_put(at, message->account);
     }
     at = sk_slice_put(put_number(at, message->topic.size), message->topic);
     at = sk_slice_put(put_number(at, message->properties.size), message->properties);
@@ -78,8 +85,10 @@ bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out)
     out->basis = 0;
     out->arrived_ms = arrived ? read_number(&reader) : 0;
     out->heard = arrived ? read_number(&reader) : 0;
-    out->account = bytes.data[0] & ACCOUNT_BIT ? read_sized(&reader) : (sk_slice){0};
-    if (out->account.size && !sk_account_is_valid(out->account)) reader.bad = true;
+    uint64_t sender = bytes.data[0] & ACCOUNT_BIT ? read_number(&reader) : 0, size = sender % (1 << USER_SHIFT);
+    out->user = (uint32_t)(sender >> USER_SHIFT);
+    out->account = size ? read_bytes(&reader, size) : (sk_slice){0};
+    if (sender >> USER_SHIFT > UINT32_MAX || (size && !sk_account_is_valid(out->account))) reader.bad = true;
     out->topic = read_sized(&reader);
     out->properties = read_sized(&reader);
     out->payload = sk_slice_make(reader.at, sk_reader_left(&reader));

@@ -23,7 +23,15 @@ typedef struct sk_mqtt_message {
     uint64_t heard;      // the sequence that it had heard. The log follows links with a greater number
     uint64_t arrived_ms; // wall time. 0: it says none of these
     sk_slice account;    // who pays for it (site/series/format/account.h), from level 5 on; may be empty
+    // From level 6 on: the id of the user whose rights it has, if it is a guest's or a command's. 0: the account says.
+    uint32_t user;
 } sk_mqtt_message;
+
+// False for the site's own messages, an administrator's MQTT PUBLISH, an import, and those from below level 5.
+static inline bool sk_mqtt_has_sender(const sk_mqtt_message *message)
+{
+    return message->account.size || message->user;
+}
 
 uint64_t sk_mqtt_publisher(sk_slice client_id);                // odd
 uint64_t sk_mqtt_message_hash(const sk_mqtt_message *message); // of its topic and payload; never 0

@@ -286,7 +286,7 @@ static void read_known_again(sk_mqtt_change *change, sk_slice after, int64_t *bu
         uint64_t before = keyspace->machine.work;
         topic = copy(&last, topic);
         if (sk_convention_of(keyspace, topic, &(sk_slice){0}) == SK_CONVENTION_HOME_ASSISTANT &&
-            sk_mqtt_retained_get(keyspace, NULL, topic, &said) && said.message.account.size)
+            sk_mqtt_retained_get(keyspace, NULL, topic, &said) && sk_mqtt_has_sender(&said.message))
             hear_retained(change, said.bytes, REREAD);
         *budget -= MESSAGE_COST + (int64_t)(keyspace->machine.work - before);
     }

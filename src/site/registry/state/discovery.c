@@ -75,7 +75,7 @@ static bool is_orphan(const sk_keyspace *keyspace, const sk_discovery *heard)
 static bool sender_may(const sk_keyspace *keyspace, const sk_discovery *heard, enum sk_topic_access access,
                        sk_slice topic)
 {
-    if (!topic.size || (heard->is_vouched && !heard->message->account.size)) return true;
+    if (!topic.size || (heard->is_vouched && !sk_mqtt_has_sender(heard->message))) return true;
     return !is_orphan(keyspace, heard) && sk_mqtt_sender_may(keyspace, heard->message, access, topic);
 }
 
@@ -114,7 +114,7 @@ bool sk_discovery_may_describe(sk_mqtt_change *change, const sk_discovery *heard
     sk_slice topic = heard->message->topic, first;
     sk_device device, gateway;
     bool is_registered = sk_device_get(keyspace, id, &device);
-    if (!heard->message->account.size || sk_device_has_credential(&device) ||
+    if (!sk_mqtt_has_sender(heard->message) || sk_device_has_credential(&device) ||
         sk_device_row_get(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic), &(sk_value){0}))
         return true;
     if (sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &first, NULL))
@@ -270,7 +270,7 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
     else if (!sk_entity_has_valid_topics(&entity)) refuse(in, &entity, "MQTT does not allow one of its topics");
     else if (!may_use(in, &entity))
         refuse(in, &entity,
-               in->heard->message->account.size ? "the login that has announced it may not read its topics"
+               sk_mqtt_has_sender(in->heard->message) ? "the login that has announced it may not read its topics"
                                                 : "its announcer is not known: skein device discover accepts it");
     else if (others == SK_ENTITIES_MAX && (!exists || old.fields[SK_ENTITY_PROBLEM].size))
         refuse(in, &entity, "a device has at most 256 readings, and any further ones are not listed");

@@ -144,6 +144,7 @@ static void take_messages(sk_mqtt_change *change)
         message.payload = sk_read_sized(&reader);
         message.publisher = sk_read_u64(&reader);
         message.account = sk_read_sized(&reader);
+        message.user = (uint32_t)sk_read_varint(&reader);
         message.properties = sk_read_sized(&reader);
         take_message(change, &message, sk_read_u8(&reader));
     }

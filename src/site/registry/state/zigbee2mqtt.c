@@ -78,7 +78,7 @@ bool sk_zigbee_settings_judge(const sk_keyspace *keyspace, const sk_mqtt_message
     append_status_topic(&topic, out);
     out->has[SK_ZIGBEE_STATUS_TOPIC] =
         sk_mqtt_topic_valid(sk_buffer_slice(&topic)) &&
-        (!info->account.size || sk_mqtt_sender_may(keyspace, info, SK_TOPIC_READ, sk_buffer_slice(&topic)));
+        (!sk_mqtt_has_sender(info) || sk_mqtt_sender_may(keyspace, info, SK_TOPIC_READ, sk_buffer_slice(&topic)));
     sk_buffer_deinit(&topic);
     return true;
 }

@@ -1,0 +1,111 @@
+"""Announcements have the rights of whoever has caused them, by each way in."""
+import json
+
+from harness import RespError, check, expect, run, wait_for
+from mqtt import Brokers, Client
+from nodes import fields
+
+SCRIPT = "return redis.call(unpack(ARGV))"
+LIBRARY = "#!lua name=tools\nredis.register_function('pass', function(keys, words) return redis.call(unpack(words)) end)"
+TENANT = ("topic=flat/#", "topic=homeassistant/+/flat/#", "topic=$skein/device/own/#")
+
+
+def topic(name):
+    return f"homeassistant/switch/flat/{name}/config"
+
+
+def switch(name, below="pump", **more):
+    return json.dumps({"dev": {"ids": name}, "uniq_id": name, "stat_t": f"{below}/state", "cmd_t": f"{below}/set", **more})
+
+
+def entities(site, name):
+    wait_for(f"{name} is announced", lambda: site.call(1, "DEVICE", "GET", name), 30)
+    return str(site.call(1, "DEVICE", "ENTITIES", name))
+
+
+def is_refused(site, name):
+    return "may not read its topics" in entities(site, name)
+
+
+def as_tenant(site, *commands, user="flat"):
+    with site.client(1, 60) as program:
+        program.call("AUTH", user, "p")
+        return program.pipeline(commands)
+
+
+def without_links(site, guests):
+    """No link exists yet, so nothing else needs the sender of a message at QoS 0."""
+    site.connect(1, "a", login=("flat", "p"), will=(topic("will"), switch("will"), 0, False, {})).socket.close()
+    check(is_refused(site, "will"), "a will")
+    Client(guests, "b").publish(topic("guest"), switch("guest"), retain=True)
+    check(is_refused(site, "guest"), "a guest")
+    Client(guests, "b").publish(topic("welcome"), switch("welcome", "flat"))
+    check(not is_refused(site, "welcome"), "a guest's own topics")
+
+
+def by_commands(site):
+    ways = {"plain": lambda words: [words], "queued": lambda words: [("MULTI",), words, ("EXEC",)],
+            "script": lambda words: [("EVAL", SCRIPT, 0, *words)], "function": lambda words: [("FCALL", "pass", 0, *words)],
+            "both": lambda words: [("MULTI",), words, ("EVAL", "return 1", 0), ("EXEC",)]}
+    for name, way in ways.items():
+        for device, below in (name, "pump"), (f"{name}-own", "flat"):
+            replies = as_tenant(site, *way(("MQTT", "PUBLISH", topic(device), switch(device, below), "QOS", 1, "RETAIN")))
+            check(not any(isinstance(reply, RespError) for reply in replies), replies)
+            expect((device, is_refused(site, device)), (device, below == "pump"))
+    for last in ("QOS",), (b"\0\2\0\0\0",), (b"\0\0\0\0\2",):  # nobody can name another sender
+        check("syntax" in str(as_tenant(site, ("MQTT", "PUBLISH", "flat/x", "x", *last))[0]), last)
+    as_tenant(site, ("MQTT", "PUBLISH", topic("admin"), switch("admin")), user="admin")
+    check(not is_refused(site, "admin"), "an administrator")
+
+
+def monitors_see_no_sender(site):
+    with site.client(1, 60) as monitor:
+        monitor.call("MONITOR")
+        as_tenant(site, ("MULTI",), ("MQTT", "PUBLISH", "flat/x", "x"), ("EXEC",), ("EVAL", SCRIPT, 0, "MQTT", "PUBLISH", "flat/x", "x"), ("PING",))
+        while "PING" not in (line := monitor.read()):
+            check("flat/x" not in line or line.endswith('"x"'), line)
+
+
+def by_rules(site):
+    library = f"#!lua name=late\nredis.register_function('announce', function() redis.call('MQTT', 'PUBLISH', '{topic('ruled')}', '{switch('ruled')}') end)"
+    site.call(1, "FUNCTION", "LOAD", library)
+    expect(as_tenant(site, ("RULE", "CREATE", "flat:rule", "STREAM", "flat:in", "CALL", "announce"), ("XADD", "flat:in", "*", "a", 1))[0], "OK")
+    check(is_refused(site, "ruled"), "a rule's function")
+
+
+def by_a_switch(site):
+    """Its command would be a message of the site's own."""
+    tenant = site.connect(1, "c", login=("flat", "p"))
+    tenant.publish(topic("own"), switch("own", "flat", cmd_t=topic("relayed"), pl_on=switch("relayed")))
+    check(not is_refused(site, "own"), entities(site, "own"))
+    tenant.publish("$skein/device/own/desire", '{"own":"on"}')
+    expect((fields(site.call(1, "DEVICE", "ORDERS", "own"))["orders"], site.call(1, "DEVICE", "GET", "relayed")), ([], None))
+
+
+def read_again(site):
+    site.call(1, "MQTT", "PUBLISH", topic("zz"), switch("zz"), "RETAIN")
+    for name in "plain", "guest", "zz":
+        site.call(1, "DEVICE", "DEL", name)
+    site.call(1, "DEVICE", "ADOPT", "homeassistant")
+    expect([is_refused(site, name) for name in ("zz", "plain", "guest")], [False, True, True])
+
+
+def main():
+    with Brokers(1, ["--password-rounds", 1000]) as site:
+        site.call(1, "DBSIZE")
+        site.end(1)
+        guests = site.base + 14
+        site.start(1, "--mqtt-listeners", f"mqtt://:{guests} anonymous=guest")
+        wait_for("it serves", lambda: site.figures(1)["attached"], 60)
+        expect(site.call(1, "NODE", "LEVEL", "RAISE"), "OK")
+        site.call(1, "FUNCTION", "LOAD", LIBRARY)
+        site.call(1, "ACL", "SETUSER", "admin", "on", ">p", "~*", "&*", "+@all")
+        site.call(1, "ACL", "SETUSER", "guest", "on", *TENANT)
+        site.call(1, "ACL", "SETUSER", "flat", "on", ">p", "~flat:*", "+@all", "-@admin", "+rule|create", *TENANT)
+        site.call(1, "DEVICE", "ADOPT", "homeassistant")
+        without_links(site, guests)
+        for part in by_commands, monitors_see_no_sender, by_rules, by_a_switch, read_again:
+            part(site)
+
+
+run(main)
