@@ -1,4 +1,5 @@
-"""Announcements have the rights of whoever has caused them, by each way in."""
+"""Announcements have the rights of whoever has caused them, by each way in; and which ids a provisioning token may take."""
+import hashlib
 import json
 
 from harness import RespError, check, expect, run, wait_for
@@ -8,6 +9,7 @@ from nodes import fields
 SCRIPT = "return redis.call(unpack(ARGV))"
 LIBRARY = "#!lua name=tools\nredis.register_function('pass', function(keys, words) return redis.call(unpack(words)) end)"
 TENANT = ("topic=flat/#", "topic=homeassistant/+/flat/#", "topic=$skein/device/own/#")
+TOKEN = "t" * 20
 
 
 def topic(name):
@@ -90,6 +92,39 @@ def read_again(site):
     expect([is_refused(site, name) for name in ("zz", "plain", "guest")], [False, True, True])
 
 
+def tokens(site):
+    def enrols(name):
+        client = Client(site.mqtt_port(1), name, login=(name, f"{TOKEN}:{'r' * 20}"))
+        expect((name, site.call(1, "DEVICE", "GET", name) is not None), (name, client.code == 0))
+        return client.code == 0 and client
+
+    def stored(name, value):
+        wait_for("the reading is stored", lambda: f"'{value}'" in str(site.call(1, "TS.MGET", "FILTER", f"device={name}")), 30)
+
+    site.call(1, "ACL", "SETUSER", "meters", "on", "topic=%u/#", "topic=cmnd/%u/#", "topic-read=cmnd/all/#")
+    site.call(1, "ACL", "SETUSER", "shared", "on", ">p", "topic=sensors/#")
+    for root in "sensors", "devices":
+        site.call(1, "MQTT", "LINK", f"{root}/+", "SERIES", "", "LABELS", "device")
+    site.call(1, "DEVICE", "INVITE", hashlib.sha256(TOKEN.encode()).hexdigest(), 99, 3600, "USER", "meters")
+    shared = site.connect(1, "d", login=("shared", "p"))
+    shared.publish("sensors/yard", '{"leak":1}')
+    stored("yard", 1)
+    site.call(1, "TS.ADD", 'level{device="tank"}', "*", 1, "LABELS", "__name__", "level", "device", "tank")
+    for name in "yard", "tank", "cmnd", "devices", "homeassistant", "sensors", "all", "pump":
+        check(not enrols(name), name)
+    for value in 2, 3:  # again after its removal
+        enrols("meter").publish("devices/meter", json.dumps({"power": value}))
+        stored("meter", value)
+        site.call(1, "DEVICE", "DEL", "meter")
+    expect(site.call(1, "DEVICE", "ADD", "yard"), "OK")
+    site.call(1, "DEVICE", "DEL", "yard")
+    check(enrols("yard"), "the owner has removed it")
+    site.call(1, "DEVICE", "DEL", "yard")
+    shared.publish("sensors/yard", '{"leak":4}')
+    stored("yard", 4)
+    check(not enrols("yard"), "it is fed again")
+
+
 def main():
     with Brokers(1, ["--password-rounds", 1000]) as site:
         site.call(1, "DBSIZE")
@@ -104,7 +139,7 @@ def main():
         site.call(1, "ACL", "SETUSER", "flat", "on", ">p", "~flat:*", "+@all", "-@admin", "+rule|create", *TENANT)
         site.call(1, "DEVICE", "ADOPT", "homeassistant")
         without_links(site, guests)
-        for part in by_commands, monitors_see_no_sender, by_rules, by_a_switch, read_again:
+        for part in by_commands, monitors_see_no_sender, by_rules, by_a_switch, read_again, tokens:
             part(site)
 
 

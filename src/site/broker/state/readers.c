@@ -48,15 +48,21 @@ sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user)
     return found.name;
 }
 
+sk_mqtt_user sk_mqtt_user_named(const sk_keyspace *keyspace, sk_slice name)
+{
+    sk_value named;
+    sk_mqtt_user user = {0};
+    if (name.size && sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, name), &named))
+        find_user(keyspace, named.meta, &user);
+    return user;
+}
+
 static bool login_may(const sk_keyspace *keyspace, sk_slice id, sk_slice lender, enum sk_topic_access access,
                       sk_slice topic)
 {
     if (sk_mqtt_extension_in(NULL)->owns(keyspace, id, access == SK_TOPIC_WRITE, topic)) return true;
-    sk_value named;
-    sk_mqtt_user user;
-    return lender.size && sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, lender), &named) &&
-           find_user(keyspace, named.meta, &user) &&
-           sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, id, id}, access, topic);
+    sk_mqtt_user user = sk_mqtt_user_named(keyspace, lender);
+    return sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, id, id}, access, topic);
 }
 
 // The caller has checked that the space has a copy of the topic rules.

@@ -29,7 +29,8 @@ sk_mqtt_user sk_mqtt_user_read(sk_slice bytes);
 uint64_t sk_mqtt_rights_version(const sk_keyspace *keyspace); // 0: there is no copy
 // Whether the copy knows that this user has been deleted, or for clients without a login, that they are not served.
 bool sk_mqtt_user_is_gone(const sk_keyspace *keyspace, uint32_t user);
-sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user); // empty: the copy lacks it
+sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user);      // empty: the copy lacks it
+sk_mqtt_user sk_mqtt_user_named(const sk_keyspace *keyspace, sk_slice name); // zeros: likewise
 
 // A session whose id is that of a device with a login has that device's rights as they are, whoever made it.
 bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt_session *session,

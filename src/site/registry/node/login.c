@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/words.h"
 #include "crypto/sha256.h"
 #include "node/client/admission.h"
@@ -16,6 +17,7 @@
 #include "site/registry/state/apply.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/gateway.h"
+#include "site/registry/state/newcomer.h"
 #include "site/registry/state/unheard.h"
 
 // Changes with anything that a login depends on. Never 0.
@@ -109,27 +111,32 @@ static bool is_reserved(const sk_broker *broker, sk_slice id)
            sk_gateway_is_via(broker->keyspace, id);
 }
 
-// False: the password has no token of an invitation.
-static bool enrol(sk_broker *broker, sk_mqtt_connection *connection, const sk_mqtt_connect *connect)
+// NOT_MINE: the password has no token of an invitation.
+static enum sk_mqtt_verdict enrol(sk_devices *devices, sk_mqtt_connection *connection, const sk_mqtt_connect *connect)
 {
+    sk_broker *broker = devices->broker;
     sk_slice own = connect->password, token;
     sk_invitation invitation;
     if (!own.size || !sk_text_next(&own, ':', &token) || token.size < SK_DEVICE_SECRET_MIN ||
         own.size < SK_DEVICE_SECRET_MIN || !sk_device_is_word(connect->user) || !broker->attachment.id ||
         is_reserved(broker, connect->user))
-        return false;
+        return SK_MQTT_NOT_MINE;
     sk_buffer hashes = {0};
     append_hash(&hashes, token);
     bool invited = sk_invitation_get(broker->keyspace, sk_buffer_slice(&hashes), &invitation) &&
                    sk_invitation_stands(&invitation, &broker->access->users->table);
-    if (invited) {
+    const char *why = invited && broker->env->level >= SK_LEVEL_6
+                          ? sk_newcomer_refusal(broker->keyspace, connect->user, &invitation)
+                          : NULL;
+    if (invited && !why) {
         append_hash(&hashes, connect->password);
         sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_ENROL, .name = connect->user, .bytes = sk_buffer_slice(&hashes)));
         sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_RESUME});
         connection->enrolled = true;
     }
     sk_buffer_deinit(&hashes);
-    return invited;
+    if (why) return refuse(devices, connection, connect->user, why);
+    return invited ? SK_MQTT_UNDECIDED : SK_MQTT_NOT_MINE;
 }
 
 bool sk_device_shows_issued(const sk_client *client)
@@ -183,8 +190,8 @@ enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *c
     }
     if (connection->enrolled)
         return refuse(devices, connection, connect->user, "the invitation is used up, or the registry is full");
-    if (!named && enrol(broker, connection, connect)) return SK_MQTT_UNDECIDED;
-    if (named && sk_device_has_login(&device) && !sk_user_by_name(&broker->access->users->table, connect->user))
+    if (!named) return enrol(devices, connection, connect);
+    if (sk_device_has_login(&device) && !sk_user_by_name(&broker->access->users->table, connect->user))
         return refuse(devices, connection, connect->user, "wrong secret");
     return SK_MQTT_NOT_MINE;
 }

@@ -12,6 +12,7 @@
 #include "site/registry/state/home_assistant.h"
 #include "site/registry/state/homie.h"
 #include "site/registry/state/meter_names.h"
+#include "site/registry/state/newcomer.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/hardware.h"
 #include "site/registry/state/store.h"
@@ -97,13 +98,16 @@ static bool may_send_readings(const sk_keyspace *keyspace, const sk_discovery *h
     return may;
 }
 
-// The first announcement of an id gets the series that have it as their label: it can feed them, and end their alarms.
+static bool may_write(const sk_keyspace *keyspace, const void *heard, sk_slice topic)
+{
+    return sender_may(keyspace, heard, SK_TOPIC_WRITE, topic);
+}
+
+// Whoever may send a device's readings gains nothing by its series.
 static bool may_continue(const sk_keyspace *keyspace, const sk_discovery *heard, sk_slice id, bool is_registered)
 {
-    sk_slice maker, former = sk_announcer_former_topic(keyspace, id);
-    if (!sk_announcer_finds_series(keyspace, id, &maker) || may_send_readings(keyspace, heard, id)) return true;
-    if (former.size) return sender_may(keyspace, heard, SK_TOPIC_WRITE, former);
-    return maker.size ? sk_slice_equal(maker, heard->message->account) : is_registered || heard->is_vouched;
+    const sk_newcomer newcomer = {id, heard->message->account, is_registered || heard->is_vouched, may_write, heard};
+    return sk_newcomer_may_take(keyspace, &newcomer) || may_send_readings(keyspace, heard, id);
 }
 
 // A device without a login belongs to those who could replace its announcements, or send its readings.
@@ -271,7 +275,7 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
     else if (!may_use(in, &entity))
         refuse(in, &entity,
                sk_mqtt_has_sender(in->heard->message) ? "the login that has announced it may not read its topics"
-                                                : "its announcer is not known: skein device discover accepts it");
+                                                      : "its announcer is not known: skein device discover accepts it");
     else if (others == SK_ENTITIES_MAX && (!exists || old.fields[SK_ENTITY_PROBLEM].size))
         refuse(in, &entity, "a device has at most 256 readings, and any further ones are not listed");
     if (in->joins && !in->is_apart) sk_thermostat_join(keyspace, in->id, key, &in->items);

@@ -12,6 +12,7 @@
 #include "site/registry/state/greeting.h"
 #include "site/registry/state/lapses.h"
 #include "site/registry/state/late_commands.h"
+#include "site/registry/state/newcomer.h"
 #include "site/registry/state/orders.h"
 #include "site/registry/state/output_commands.h"
 #include "site/registry/state/output_outages.h"
@@ -57,7 +58,8 @@ static void enrol(sk_mqtt_change *change, sk_slice id, sk_slice hashes)
     sk_slice token = sk_slice_make(hashes.data, SK_DEVICE_HASH_SIZE);
     if (hashes.size != (size_t)2 * SK_DEVICE_HASH_SIZE || !sk_device_is_word(id) ||
         sk_device_get(keyspace, id, &device) || !sk_invitation_get(keyspace, token, &invitation) ||
-        sk_devices_are_full(keyspace))
+        sk_devices_are_full(keyspace) ||
+        (change->totals.level >= SK_LEVEL_6 && sk_newcomer_refusal(keyspace, id, &invitation)))
         return;
     sk_device_draft draft;
     device = sk_device_read(invitation.device);

@@ -11,6 +11,9 @@ enum { SK_TWIN_SIZE_MAX = 32 * 1024 }; // of a patch, and of each side in normal
 
 enum { SK_DEVICE_SECRET_MIN = 20 };
 
+// With such an id, the filter %u/# would have the topics of many other devices. They decide outcomes too.
+#define SK_DEVICE_SHARED_ROOTS "devices homeassistant homie zigbee2mqtt esphome shellies tasmota tele stat cmnd"
+
 // The order is stored: only add at the end. A list is sorted, and each item ends in a newline.
 enum sk_device_field {
     SK_DEVICE_KIND,

@@ -19,6 +19,7 @@
 //   adopt.h         making devices of those
 //   availability.h  their presence, by their availability topics
 //   discovery.h     and entities of those, which home_assistant.h and homie.h read
+//   newcomer.h      which ids an announcement or an invitation may take
 //   entities.h      devices' readings and switches; entity_readings.h makes samples for them
 //   part.c          what the broker's entries do here; apply.h has their numbers
 //
