@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "kit/shell_lines.h"
 #include "mqtt/topic.h"
+#include "site/registry/state/record.h"
 
 enum { LINE_WORDS_MAX = 200, VALUE_SIZE_MAX = 128, FILLED_SIZE_MAX = 1024 * 1024 };
 
@@ -72,16 +73,13 @@ void sk_device_profile_fill(sk_buffer *out, const char *text, const sk_word_list
 
 // ---- Rights ----
 
-// With such an id, the filter {id}/# would have the topics of many other devices.
-#define SHARED_ROOTS "devices homeassistant homie zigbee2mqtt esphome shellies tasmota tele stat cmnd"
-
 static bool read_rights(profile_reader *reader, const sk_word_list *line, const char *rule)
 {
     for (size_t i = 1; i < line->count; i++) {
         sk_slice filter = sk_slice_text(line->list[i]);
         if (!sk_mqtt_filter_valid(filter)) return refuse(reader, line->list[i], "this is no filter of topics");
-        if (sk_text_begins(filter, sk_slice_text("%u/"))) reader->profile->refused_ids = SHARED_ROOTS;
-        if (reader->profile->refused_ids && sk_text_is_among(sk_slice_text(reader->id), SHARED_ROOTS))
+        if (sk_text_begins(filter, sk_slice_text("%u/"))) reader->profile->refused_ids = SK_DEVICE_SHARED_ROOTS;
+        if (reader->profile->refused_ids && sk_text_is_among(sk_slice_text(reader->id), SK_DEVICE_SHARED_ROOTS))
             return refuse(reader, reader->id, "the topics of other devices begin so: choose another id");
         sk_words_add_joined(&reader->profile->rights, rule, filter);
     }
