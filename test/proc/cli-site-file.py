@@ -194,6 +194,28 @@ def closing(site, password):
     expect(site.changes(kept, "--prune"), [("remove", "user", "zoe")])
 
 
+def users_of_rules_and_links(first, second):
+    def said(site, text, *flags):
+        done = subprocess.run([SKEIN, "site", "apply", "-", *flags, "--addr", site.nodes.address(1)], input=text, capture_output=True, text=True, timeout=120)
+        expect(done.returncode, 0)
+        return done.stderr.count("not those of the user ann"), "their users' rights" in done.stdout
+
+    first.nodes.call(1, "NODE", "LEVEL", "RAISE")
+    first.nodes.call(1, "ACL", "SETUSER", "ann", "on", ">p", "~ann*", "+@read", "+@write", "+@connection", "+rule|create", "+mqtt|link", "topic=ann/#")
+    with first.nodes.client(1, 60) as ann:
+        ann.call("AUTH", "ann", "p")
+        ann.call("RULE", "CREATE", "ann-high", "WHEN", "power > 500", "TO", "ann-events")
+        ann.call("MQTT", "LINK", "ann/#", "STREAM", "ann-log", "MAXLEN", 5)
+    text = "".join(line for line in first.export().splitlines(True) if line.endswith("  # with the rights of the user ann\n"))
+    expect(text.count("\n"), 2)
+    expect(said(first, text), (0, False))
+    for flags in ["--dry-run"], [], []:
+        expect(said(second, text.replace("\n", "\r\n"), *flags), (2, True))
+    unmarked = re.sub("  # with.*", "", text)
+    expect(said(second, unmarked), (0, False))
+    expect(said(first, unmarked.replace("500", "600").replace("maxlen 5", "maxlen 6")), (2, True))
+
+
 def main():
     settings = "--password-rounds", 1000
     with Nodes(1, settings) as one, Nodes(1, settings) as other:
@@ -205,6 +227,8 @@ def main():
         devices_keep_their_users(first)
         pruning(first)
         closing(second, password)
+    with Nodes(1, settings) as one, Nodes(1, settings) as other:
+        users_of_rules_and_links(Site(one), Site(other))
 
 
 run(main)

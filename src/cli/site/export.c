@@ -16,6 +16,7 @@
 #include "cli/user/user.h"
 #include "kit/errors.h"
 #include "kit/optional.h"
+#include "kit/terminal.h"
 #include "site/series/format/text.h"
 #include "wire/connectors.h"
 
@@ -30,10 +31,19 @@ typedef struct exporter {
 // It lasts until the next line is begun.
 static sk_word_list *begin(const exporter *job, const char *start)
 {
-    sk_word_list *line = sk_ring_push(job->out);
-    *line = (sk_word_list){.arena = job->arena};
-    sk_words_add_each(line, start);
-    return line;
+    sk_site_line *line = sk_ring_push(job->out);
+    *line = (sk_site_line){.words = {.arena = job->arena}};
+    sk_words_add_each(&line->words, start);
+    return &line->words;
+}
+
+// For the last line, from the reply that describes its setting.
+static void note_user(const exporter *job, const sk_resp_value *info)
+{
+    sk_slice name = sk_resp_field(info, "user")->text;
+    if (!name.size || sk_slice_equal(name, sk_slice_text("default"))) return;
+    sk_site_line *line = sk_ring_at(job->out, job->out->count - 1);
+    line->user = sk_terminal_copy(sk_arena_take(job->arena, name.size + 1), name.size + 1, name);
 }
 
 // A copy of the reply; empty after a failure. A cluster that does not know the command has no such settings.
@@ -150,6 +160,7 @@ static void export_rules(const exporter *job)
     for (size_t i = 0; i < rules.count; i++) {
         const char *switches = sk_rule_switch_flag(job->server, job->arena, &rules.items[i]);
         sk_rule_spell(begin(job, ""), &rules.items[i], job->prefix, switches);
+        note_user(job, &rules.items[i]);
     }
 }
 
@@ -219,9 +230,19 @@ static bool comes_by_itself(const sk_resp_value *link)
 
 static void export_links(const exporter *job)
 {
-    sk_resp_value links = ask(job, "MQTT LINKS", NULL);
+    if (job->server->code) return;
+    // It is unknown below level 4, where no link has a user, and needs a right that the export does not.
+    sk_resp_value infos = ask(job, "MQTT LINKINFO", NULL);
+    bool has_infos = infos.count > 0, is_denied = job->server->code == SK_EXIT_NO_PERMISSION;
+    if (is_denied || job->server->code == SK_EXIT_FAILED) job->server->code = 0;
+    sk_resp_value links = has_infos ? infos : ask(job, "MQTT LINKS", NULL);
+    if (is_denied && links.count)
+        fputs("skein site: this login cannot see whose rights the links have, which needs MQTT LINKINFO\n", stderr);
     for (size_t i = 0; i < links.count; i++) {
-        if (!comes_by_itself(&links.items[i])) sk_link_spell(begin(job, "link add"), &links.items[i]);
+        const sk_resp_value *link = has_infos ? sk_resp_field(&links.items[i], "link") : &links.items[i];
+        if (comes_by_itself(link)) continue;
+        sk_link_spell(begin(job, "link add"), link);
+        if (has_infos) note_user(job, &links.items[i]);
     }
 }
 

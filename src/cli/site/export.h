@@ -22,7 +22,12 @@ enum sk_site_kind {
     SK_SETTING_KINDS
 };
 
-// Pushes an sk_word_list for each, without the word "skein". A failure is the server's.
+typedef struct sk_site_line {
+    sk_word_list words; // without "skein"
+    const char *user;   // whose rights a rule or link has, fit for a terminal. NULL: the site's, or the default user's
+} sk_site_line;
+
+// Pushes an sk_site_line for each. A failure is the server's.
 // False: it has left some out, because the login may not read them.
 bool sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, sk_ring *out);
 

@@ -12,6 +12,7 @@ typedef struct sk_site_setting {
     sk_word_list name; // two lines of a kind with the same name define the same thing
     const char *text;  // the line, quoted
     const char *key;   // the name, quoted
+    const char *user;  // as in sk_site_line; in a file, by the comment behind its line
     size_t number;     // of its line in the file
 } sk_site_setting;
 

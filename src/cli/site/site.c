@@ -1,5 +1,6 @@
 // skein site: a site's settings as a file of the `skein` lines that make them. `apply` compares the file with an export,
 // line by line, and runs the lines that differ. It keeps no state, so it can be repeated after any failure.
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -20,11 +21,14 @@
 #include "kit/optional.h"
 #include "kit/output.h"
 #include "kit/selection.h"
+#include "kit/terminal.h"
 
 enum { FILE_SIZE_MAX = 16 << 20, SETTINGS_MAX = 4096 };
 
 // A file with this line speaks for every kind of setting. It is a comment, so that earlier releases can read the file.
 #define FORMAT_MARK "# format 2"
+// No line can make a rule or link for another user. So a comment behind it names the user, and `apply` warns.
+#define USER_MARK "# with the rights of the user "
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
@@ -74,15 +78,18 @@ static bool read_site(sk_server *server, enum sk_site_kind only, sk_arena *arena
 {
     bool is_whole = true;
     sk_ring lines;
-    sk_ring_init(&lines, sizeof(sk_word_list));
+    sk_ring_init(&lines, sizeof(sk_site_line));
     for (enum sk_site_kind kind = 0; kind < SK_SETTING_KINDS; kind++) {
         if (only == kind || only == SK_SETTING_KINDS) is_whole &= sk_site_export(server, kind, arena, &lines);
     }
     for (size_t i = 0; i < lines.count && !server->code; i++) {
-        const char *problem = sk_setting_read(sk_ring_push(out), sk_ring_at(&lines, i));
+        sk_site_line *line = sk_ring_at(&lines, i);
+        sk_site_setting *setting = sk_ring_push(out);
+        const char *problem = sk_setting_read(setting, &line->words);
+        setting->user = line->user;
         if (!problem) continue;
         char why[SK_SERVER_PROBLEM_MAX];
-        (void)snprintf(why, sizeof why, "no line can say `%.200s`: %s", sk_words_quote(sk_ring_at(&lines, i)), problem);
+        (void)snprintf(why, sizeof why, "no line can say `%.200s`: %s", sk_words_quote(&line->words), problem);
         sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text(why));
     }
     if (server->code) sk_ring_pop_back(out, out->count);
@@ -115,9 +122,11 @@ static int export(sk_server *server, const sk_arguments *arguments)
             sk_genesis_withdraw(server, &one->line);
             one->text = sk_words_quote(&one->line);
         }
-        if (!wants_json) printf("%sskein %s\n", !i || one[-1].kind != one->kind ? "\n" : "", one->text);
-        json_array_append_new(all, json_pack("{s:s, s:s, s:o}", "kind", sk_setting_kind_name(one->kind), "name",
-                                             one->key, "line", line_json(one)));
+        if (!wants_json)
+            printf("%sskein %s%s%s\n", !i || one[-1].kind != one->kind ? "\n" : "", one->text,
+                   one->user ? "  " USER_MARK : "", one->user ? one->user : "");
+        json_array_append_new(all, json_pack("{s:s, s:s, s:o, s:s*}", "kind", sk_setting_kind_name(one->kind), "name",
+                                             one->key, "line", line_json(one), "user", one->user));
     }
     if (!server->code && wants_json) sk_output_json(all);
     sk_server_check_io(server, !fflush(stdout) && !ferror(stdout));
@@ -145,7 +154,7 @@ typedef struct application {
     sk_server *server;
     const sk_arguments *arguments;
     const char *path, *own_user;
-    bool is_dry, wants_json, has_mark;
+    bool is_dry, wants_json, has_mark, changes_hands;
     sk_arena arena;
     sk_ring wanted, present; // of sk_site_setting
     sk_user_table users;     // read when a line first needs them
@@ -161,7 +170,18 @@ static int refuse(const application *job, size_t number, const char *problem)
     return SK_EXIT_FAILED;
 }
 
-static const char *take_line(application *job, sk_word_list line, size_t number)
+// `text` ends with the setting's line. NULL: that does not end with the mark and a name.
+static const char *marked_user(sk_arena *arena, sk_slice text)
+{
+    while (text.size && isspace(text.data[text.size - 1])) text.size--;
+    size_t at = text.size, mark = strlen(USER_MARK);
+    while (at && !isspace(text.data[at - 1])) at--;
+    if (at < mark || memcmp(text.data + at - mark, USER_MARK, mark) != 0) return NULL;
+    sk_slice name = sk_text_after(text, at);
+    return sk_terminal_copy(sk_arena_take(arena, name.size + 1), name.size + 1, name);
+}
+
+static const char *take_line(application *job, sk_word_list line, size_t number, sk_slice text)
 {
     if (strcmp(line.list[0], "skein") != 0) return "each line begins with skein, or with # for a comment";
     if (job->wanted.count == SETTINGS_MAX) return "the file has too many lines";
@@ -172,6 +192,7 @@ static const char *take_line(application *job, sk_word_list line, size_t number)
     if (problem) return problem;
     if (find(&job->wanted, &setting)) return "an earlier line defines the same thing";
     setting.number = number;
+    setting.user = marked_user(&job->arena, text);
     *(sk_site_setting *)sk_ring_push(&job->wanted) = setting;
     return NULL;
 }
@@ -193,8 +214,10 @@ static int read_file(application *job)
     int code = problem ? refuse(job, 0, problem) : 0;
     job->has_mark = has_format_mark(sk_buffer_slice(&text));
     sk_shell_lines lines = {.rest = sk_buffer_slice(&text)};
+    sk_slice from = lines.rest;
     for (sk_word_list line; line = (sk_word_list){.arena = &job->arena}, sk_shell_lines_next(&lines, &line);) {
-        problem = take_line(job, line, lines.number);
+        problem = take_line(job, line, lines.number, sk_slice_make(from.data, from.size - lines.rest.size));
+        from = lines.rest;
         if (problem) code = refuse(job, lines.number, problem);
     }
     if (lines.problem) code = refuse(job, lines.number, lines.problem);
@@ -248,6 +271,21 @@ static void warn_of_rule(const application *job, const sk_site_setting *wanted)
     job->server->code = 0;
 }
 
+// `now` is the setting as the site has it after its line, if it has any. In a dry run it would be the caller's.
+static void warn_of_user(application *job, const sk_site_setting *wanted, const char *meant, const sk_site_setting *now)
+{
+    const char *has = now ? now->user : job->own_user;
+    if (!meant || (has && !strcmp(has, meant))) return;
+    job->changes_hands = true;
+    fprintf(stderr, "skein site: %s, line %zu: the %s %s %s the rights of %s%s, and not those of the user %s\n",
+            job->path, wanted->number, sk_setting_kind_name(wanted->kind), wanted->key, now ? "has" : "gets",
+            now && has ? "the user " : "",
+            !now  ? "this login"
+            : has ? has
+                  : "the site",
+            meant);
+}
+
 static const char line_has_failed[] = "this line has failed. Mend it and apply the file again";
 
 static sk_site_user plan_user(application *job, const sk_site_setting *wanted)
@@ -273,6 +311,7 @@ static int make(application *job, const sk_site_setting *wanted)
                    !strstr(wanted->text, "/***");
     if (sk_setting_is_met(before, wanted) && !reloads) {
         warn_of_rule(job, wanted);
+        warn_of_user(job, wanted, wanted->user, before);
         return 0;
     }
     sk_site_user user = wanted->kind == SK_SETTING_USER ? plan_user(job, wanted) : (sk_site_user){0};
@@ -299,6 +338,7 @@ static int make(application *job, const sk_site_setting *wanted)
     bool is_same = before && !strcmp(before->text, after->text) && !password.size && !user.login.replaces_password;
     if (!code && (!is_same || wanted->kind == SK_SETTING_CONNECTOR))
         report(job, before ? "change" : "add", before, after, sk_buffer_slice(&password));
+    if (!code) warn_of_user(job, wanted, wanted->user || !before ? wanted->user : before->user, find(&now, wanted));
     if (!code && user.login.replaces_password && !job->wants_json) puts("  with the password that its line gives");
     sk_ring_deinit(&now);
     sk_arena_deinit(&arena);
@@ -431,6 +471,9 @@ static void print_summary(const application *job)
     for (enum stay why = STAY_NOT + 1; why < STAY_REASONS; why++) {
         if (job->kept[why]) puts(stay_texts[why]);
     }
+    if (job->changes_hands)
+        puts("Some rules or links do not have their users' rights, and may show or do more than those users may. "
+             "Have each user make theirs again.");
 }
 
 static int apply(sk_server *server, const sk_arguments *arguments)
