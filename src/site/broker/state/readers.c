@@ -48,15 +48,21 @@ sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user)
     return found.name;
 }
 
+sk_mqtt_user sk_mqtt_user_named(const sk_keyspace *keyspace, sk_slice name)
+{
+    sk_value named;
+    sk_mqtt_user user = {0};
+    if (name.size && sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, name), &named))
+        find_user(keyspace, named.meta, &user);
+    return user;
+}
+
 static bool login_may(const sk_keyspace *keyspace, sk_slice id, sk_slice lender, enum sk_topic_access access,
                       sk_slice topic)
 {
     if (sk_mqtt_extension_in(NULL)->owns(keyspace, id, access == SK_TOPIC_WRITE, topic)) return true;
-    sk_value named;
-    sk_mqtt_user user;
-    return lender.size && sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, lender), &named) &&
-           find_user(keyspace, named.meta, &user) &&
-           sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, id, id}, access, topic);
+    sk_mqtt_user user = sk_mqtt_user_named(keyspace, lender);
+    return sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, id, id}, access, topic);
 }
 
 // The caller has checked that the space has a copy of the topic rules.
@@ -81,6 +87,7 @@ bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt
 
 bool sk_mqtt_sender_is_gone(const sk_keyspace *keyspace, const sk_mqtt_message *message)
 {
+    if (message->user) return sk_mqtt_user_is_gone(keyspace, message->user);
     if (!sk_mqtt_rights_version(keyspace) || !message->account.size) return false;
     sk_slice name = sk_account_name(message->account);
     if (sk_account_is(message->account, SK_ACCOUNT_DEVICE))
@@ -101,12 +108,18 @@ bool sk_mqtt_sender_may(const sk_keyspace *keyspace, const sk_mqtt_message *mess
     for (sk_slice rest = topic, level; sk_text_next(&rest, '/', &level);) {
         if (sk_mqtt_publisher(level) == message->publisher) id = level;
     }
-    sk_slice name = sk_account_is(account, SK_ACCOUNT_LOGIN) ? sk_account_name(account) : sk_slice_text("default");
+    sk_slice name = sk_account_is(account, SK_ACCOUNT_LOGIN) ? sk_account_name(account) : (sk_slice){0};
     sk_value named;
     sk_mqtt_user user;
-    if (!sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, name), &named) ||
-        !find_user(keyspace, named.meta, &user))
-        return account.size > 0;
+    if (message->user) {
+        if (!find_user(keyspace, message->user, &user)) return !sk_mqtt_user_is_gone(keyspace, message->user);
+        if (!account.size) name = user.name; // the copy did not have it yet
+    } else {
+        if (!name.size) name = sk_slice_text("default");
+        if (!sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, name), &named) ||
+            !find_user(keyspace, named.meta, &user))
+            return account.size > 0;
+    }
     return sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, name, id}, access, topic);
 }
 

@@ -29,13 +29,15 @@ sk_mqtt_user sk_mqtt_user_read(sk_slice bytes);
 uint64_t sk_mqtt_rights_version(const sk_keyspace *keyspace); // 0: there is no copy
 // Whether the copy knows that this user has been deleted, or for clients without a login, that they are not served.
 bool sk_mqtt_user_is_gone(const sk_keyspace *keyspace, uint32_t user);
-sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user); // empty: the copy lacks it
+sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user);      // empty: the copy lacks it
+sk_mqtt_user sk_mqtt_user_named(const sk_keyspace *keyspace, sk_slice name); // zeros: likewise
 
 // A session whose id is that of a device with a login has that device's rights as they are, whoever made it.
 bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt_session *session,
                          enum sk_topic_access access, sk_slice topic);
 
-// Whether the sender of a message may use a topic, by its account. A message without one counts as the default user's.
+// Whether the sender of a message may use a topic, by its user or else its account. A message without a sender
+// counts as the default user's, so whatever publishes for a user who is no administrator must name that user.
 bool sk_mqtt_sender_may(const sk_keyspace *keyspace, const sk_mqtt_message *message, enum sk_topic_access access,
                         sk_slice topic);
 // For a message that was retained, and so is not newer than the copy: whether its login has been removed.

@@ -12,6 +12,7 @@
 #include "site/registry/state/home_assistant.h"
 #include "site/registry/state/homie.h"
 #include "site/registry/state/meter_names.h"
+#include "site/registry/state/newcomer.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/hardware.h"
 #include "site/registry/state/store.h"
@@ -75,7 +76,7 @@ static bool is_orphan(const sk_keyspace *keyspace, const sk_discovery *heard)
 static bool sender_may(const sk_keyspace *keyspace, const sk_discovery *heard, enum sk_topic_access access,
                        sk_slice topic)
 {
-    if (!topic.size || (heard->is_vouched && !heard->message->account.size)) return true;
+    if (!topic.size || (heard->is_vouched && !sk_mqtt_has_sender(heard->message))) return true;
     return !is_orphan(keyspace, heard) && sk_mqtt_sender_may(keyspace, heard->message, access, topic);
 }
 
@@ -97,13 +98,16 @@ static bool may_send_readings(const sk_keyspace *keyspace, const sk_discovery *h
     return may;
 }
 
-// The first announcement of an id gets the series that have it as their label: it can feed them, and end their alarms.
+static bool may_write(const sk_keyspace *keyspace, const void *heard, sk_slice topic)
+{
+    return sender_may(keyspace, heard, SK_TOPIC_WRITE, topic);
+}
+
+// Whoever may send a device's readings gains nothing by its series.
 static bool may_continue(const sk_keyspace *keyspace, const sk_discovery *heard, sk_slice id, bool is_registered)
 {
-    sk_slice maker, former = sk_announcer_former_topic(keyspace, id);
-    if (!sk_announcer_finds_series(keyspace, id, &maker) || may_send_readings(keyspace, heard, id)) return true;
-    if (former.size) return sender_may(keyspace, heard, SK_TOPIC_WRITE, former);
-    return maker.size ? sk_slice_equal(maker, heard->message->account) : is_registered || heard->is_vouched;
+    const sk_newcomer newcomer = {id, heard->message->account, is_registered || heard->is_vouched, may_write, heard};
+    return sk_newcomer_may_take(keyspace, &newcomer) || may_send_readings(keyspace, heard, id);
 }
 
 // A device without a login belongs to those who could replace its announcements, or send its readings.
@@ -114,7 +118,7 @@ bool sk_discovery_may_describe(sk_mqtt_change *change, const sk_discovery *heard
     sk_slice topic = heard->message->topic, first;
     sk_device device, gateway;
     bool is_registered = sk_device_get(keyspace, id, &device);
-    if (!heard->message->account.size || sk_device_has_credential(&device) ||
+    if (!sk_mqtt_has_sender(heard->message) || sk_device_has_credential(&device) ||
         sk_device_row_get(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic), &(sk_value){0}))
         return true;
     if (sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &first, NULL))
@@ -270,8 +274,8 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
     else if (!sk_entity_has_valid_topics(&entity)) refuse(in, &entity, "MQTT does not allow one of its topics");
     else if (!may_use(in, &entity))
         refuse(in, &entity,
-               in->heard->message->account.size ? "the login that has announced it may not read its topics"
-                                                : "its announcer is not known: skein device discover accepts it");
+               sk_mqtt_has_sender(in->heard->message) ? "the login that has announced it may not read its topics"
+                                                      : "its announcer is not known: skein device discover accepts it");
     else if (others == SK_ENTITIES_MAX && (!exists || old.fields[SK_ENTITY_PROBLEM].size))
         refuse(in, &entity, "a device has at most 256 readings, and any further ones are not listed");
     if (in->joins && !in->is_apart) sk_thermostat_join(keyspace, in->id, key, &in->items);
