@@ -68,6 +68,17 @@ static void table_is_whole(void **state)
     assert_null(sk_node_command_find(&sk_node_commands, sk_slice_text("pings")));
 }
 
+// COMMAND looks for them only there, in both tables.
+static void subcommands_stand_behind_their_container(void **state)
+{
+    const char *container = "";
+    for (size_t i = 0; i < sk_row_count(&sk_node_commands); i++) {
+        const char *name = sk_row_at(&sk_node_commands, i)->name, *bar = strchr(name, '|');
+        if (!bar) container = name;
+        else assert_true(sk_slice_equal_nocase(sk_slice_make(name, (size_t)(bar - name)), container));
+    }
+}
+
 // docs/programming/commands.md is written by script/reference: a row that is not there was added since.
 static void every_command_is_documented(void **state)
 {
@@ -683,6 +694,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(table_is_whole),
+        cmocka_unit_test(subcommands_stand_behind_their_container),
         cmocka_unit_test(every_command_is_documented),
         cmocka_unit_test(hello),
         cmocka_unit_test(auth_without_password),

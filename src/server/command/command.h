@@ -140,6 +140,7 @@ const sk_node_command *sk_node_command_find_sub(const sk_command_table *table, c
 size_t sk_row_count(const sk_command_table *table);
 const sk_command *sk_row_at(const sk_command_table *table, size_t number);
 // by its full name: "get", "client|setname"
+size_t sk_row_number(const sk_command_table *table, sk_slice name); // SIZE_MAX: there is none
 const sk_command *sk_row_find(const sk_command_table *table, sk_slice name);
 const sk_command *sk_row_find_sub(const sk_command_table *table, const sk_command *container, sk_slice name);
 const sk_command *sk_row_of_request(const sk_command_table *table, size_t argc, const sk_slice *argv); // ignores arity

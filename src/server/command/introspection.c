@@ -3,6 +3,9 @@
 
 #include "acl/category.h"
 
+// A short reply can take a look at every row, so that is charged too: a unit of work for this many rows.
+enum { NAMES_OF_UNIT = 32, FILTERED_OF_UNIT = 2 };
+
 static bool is_sub(const sk_command *row)
 {
     return strchr(row->name, '|') != NULL;
@@ -21,11 +24,21 @@ static size_t top_count(const sk_command_table *table)
     return found;
 }
 
-static size_t sub_count(const sk_command_table *table, const sk_command *container)
+// Subcommands stand directly behind their container.
+static size_t sub_count(const sk_command_table *table, size_t container)
 {
-    size_t found = 0;
-    for (size_t i = 0, count = sk_row_count(table); i < count; i++) found += is_sub_of(sk_row_at(table, i), container);
-    return found;
+    size_t end = container + 1, count = sk_row_count(table);
+    while (end < count && is_sub_of(sk_row_at(table, end), sk_row_at(table, container))) end++;
+    return end - container - 1;
+}
+
+// The number of the row, or SIZE_MAX.
+static size_t find(const sk_node_call *call, sk_slice name)
+{
+    const sk_command_table *table = call->node->commands;
+    size_t number = sk_row_number(table, name);
+    sk_quota_take(call->client, sk_row_count(table) / NAMES_OF_UNIT);
+    return number;
 }
 
 // ---- Sets of words ----
@@ -48,10 +61,10 @@ static void reply_words(sk_reply *reply, const words *from)
     for (size_t i = 0; i < from->count; i++) sk_reply_simple(reply, from->list[i]);
 }
 
-static words flags_of(const sk_command_table *table, const sk_command *row)
+static words flags_of(const sk_command *row, size_t subs)
 {
     words found = {0};
-    if (row->arity < -1 && sub_count(table, row)) return found; // a pure container
+    if (row->arity < -1 && subs) return found; // a pure container
     add_if(&found, (row->flags & SK_COMMAND_WRITE) && !(row->flags & SK_COMMAND_PUBLISH), "write");
     add_if(&found, row->flags & SK_COMMAND_READ, "readonly");
     add_if(&found, row->flags & SK_COMMAND_DENY_OOM, "denyoom");
@@ -146,12 +159,12 @@ static void reply_key_specs(sk_reply *reply, const sk_command *row)
 }
 
 // All but the last of the ten fields: the subcommands.
-static void reply_row(const sk_command_table *table, sk_reply *reply, const sk_command *row)
+static void reply_row(sk_reply *reply, const sk_command *row, size_t subs)
 {
     sk_reply_array(reply, 10);
     sk_reply_text(reply, row->name);
     sk_reply_integer(reply, row->arity);
-    words flags = flags_of(table, row), categories = categories_of(row);
+    words flags = flags_of(row, subs), categories = categories_of(row);
     reply_words(reply, &flags);
     sk_key_range range = sk_command_old_range(row);
     sk_reply_integer(reply, range.first);
@@ -162,18 +175,17 @@ static void reply_row(const sk_command_table *table, sk_reply *reply, const sk_c
     reply_key_specs(reply, row);
 }
 
-static void reply_info(const sk_command_table *table, sk_reply *reply, const sk_command *row)
+static void reply_info(const sk_command_table *table, sk_reply *reply, size_t number)
 {
-    reply_row(table, reply, row);
-    size_t subs = sub_count(table, row);
+    size_t subs = sub_count(table, number);
+    reply_row(reply, sk_row_at(table, number), subs);
     if (!subs) {
         sk_reply_set(reply, 0);
         return;
     }
     sk_reply_array(reply, subs);
-    for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
-        if (!is_sub_of(sk_row_at(table, i), row)) continue;
-        reply_row(table, reply, sk_row_at(table, i));
+    for (size_t i = 1; i <= subs; i++) {
+        reply_row(reply, sk_row_at(table, number + i), 0);
         sk_reply_set(reply, 0);
     }
 }
@@ -182,7 +194,7 @@ static void reply_info_all(const sk_command_table *table, sk_reply *reply)
 {
     sk_reply_array(reply, top_count(table));
     for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
-        if (!is_sub(sk_row_at(table, i))) reply_info(table, reply, sk_row_at(table, i));
+        if (!is_sub(sk_row_at(table, i))) reply_info(table, reply, i);
     }
 }
 
@@ -206,9 +218,9 @@ void sk_node_run_command_info(sk_node_call *call)
     }
     sk_reply_array(&call->reply, call->argc - 2);
     for (size_t i = 2; i < call->argc; i++) {
-        const sk_command *row = sk_row_find(table, call->argv[i]);
-        if (row) {
-            reply_info(table, &call->reply, row);
+        size_t number = find(call, call->argv[i]);
+        if (number != SIZE_MAX) {
+            reply_info(table, &call->reply, number);
         } else {
             sk_reply_null(&call->reply);
         }
@@ -223,9 +235,10 @@ void sk_node_run_command_count(sk_node_call *call)
 
 // ---- COMMAND DOCS ----
 
-static void reply_docs(const sk_command_table *table, sk_reply *reply, const sk_command *row)
+static void reply_docs(const sk_command_table *table, sk_reply *reply, size_t number)
 {
-    size_t subs = is_sub(row) ? 0 : sub_count(table, row);
+    const sk_command *row = sk_row_at(table, number);
+    size_t subs = sub_count(table, number);
     sk_reply_text(reply, row->name);
     sk_reply_map(reply, subs ? 4 : 3);
     sk_reply_text(reply, "summary");
@@ -237,9 +250,8 @@ static void reply_docs(const sk_command_table *table, sk_reply *reply, const sk_
     if (!subs) return;
     sk_reply_text(reply, "subcommands");
     sk_reply_map(reply, subs);
-    for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
-        const sk_command *sub = sk_row_at(table, i);
-        if (!is_sub_of(sub, row)) continue;
+    for (size_t i = 1; i <= subs; i++) {
+        const sk_command *sub = sk_row_at(table, number + i);
         sk_reply_text(reply, sub->name);
         sk_reply_map(reply, 3);
         sk_reply_text(reply, "summary");
@@ -259,16 +271,16 @@ void sk_node_run_command_docs(sk_node_call *call)
     if (call->argc == 2) {
         sk_reply_map(&call->reply, top_count(table));
         for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
-            if (!is_sub(sk_row_at(table, i))) reply_docs(table, &call->reply, sk_row_at(table, i));
+            if (!is_sub(sk_row_at(table, i))) reply_docs(table, &call->reply, i);
         }
         return;
     }
     size_t known = 0;
-    for (size_t i = 2; i < call->argc; i++) known += sk_row_find(table, call->argv[i]) != NULL;
+    for (size_t i = 2; i < call->argc; i++) known += find(call, call->argv[i]) != SIZE_MAX;
     sk_reply_map(&call->reply, known);
     for (size_t i = 2; i < call->argc; i++) {
-        const sk_command *row = sk_row_find(table, call->argv[i]);
-        if (row) reply_docs(table, &call->reply, row);
+        size_t number = find(call, call->argv[i]);
+        if (number != SIZE_MAX) reply_docs(table, &call->reply, number);
     }
 }
 
@@ -303,6 +315,7 @@ void sk_node_run_command_list(sk_node_call *call)
         return;
     }
     size_t found = 0, count = sk_row_count(table);
+    sk_quota_take(call->client, count / FILTERED_OF_UNIT);
     for (size_t i = 0; i < count; i++) found += listed(sk_row_at(table, i), filter, value);
     sk_reply_array(&call->reply, found);
     for (size_t i = 0; i < count; i++) {

@@ -53,12 +53,18 @@ const sk_command *sk_row_at(const sk_command_table *table, size_t number)
     return number < data ? &data_rows[number] : &table->rows[number - data].row;
 }
 
-const sk_command *sk_row_find(const sk_command_table *table, sk_slice name)
+size_t sk_row_number(const sk_command_table *table, sk_slice name)
 {
     for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
-        if (sk_slice_equal_nocase(name, sk_row_at(table, i)->name)) return sk_row_at(table, i);
+        if (sk_slice_equal_nocase(name, sk_row_at(table, i)->name)) return i;
     }
-    return NULL;
+    return SIZE_MAX;
+}
+
+const sk_command *sk_row_find(const sk_command_table *table, sk_slice name)
+{
+    size_t number = sk_row_number(table, name);
+    return number == SIZE_MAX ? NULL : sk_row_at(table, number);
 }
 
 const sk_command *sk_row_find_sub(const sk_command_table *table, const sk_command *container, sk_slice name)
