@@ -184,6 +184,78 @@ static void answer_out_of_turn(connection *c)
 }
 
 // Replies that wait for their turn count as unread, but no client can read them.
+// Offers the input of those that are resumed, always in the same order. Returns how many bytes the node has taken.
+static size_t feed_resumed(world *w, connection *all, size_t count)
+{
+    size_t taken = 0;
+    for (connection *c = all; c < all + count; c++) {
+        size_t before = c->input.size;
+        if (c->resumed) feed(w, c);
+        taken += before - c->input.size;
+        sk_buffer_clear(&c->output);
+    }
+    return taken;
+}
+
+// Each request has a short reply, and takes at least `units`. The first `eager` clients send one at a time, for ever.
+static void crowd_sends(const char *request, size_t units, size_t eager)
+{
+    enum { CROWD = 200, EACH = 300, WORK = 400 };
+    static connection crowd[CROWD];
+    size_t left[CROWD] = {0}, served_at[CROWD] = {0};
+    world w;
+    connection other;
+    sk_node_config config;
+    world_prepare(&config);
+    config.turn_work_max = WORK;
+    config.clients_max = CROWD + 1;
+    world_open(&w, &config);
+    connect_client(&w, &other, "10.0.0.8:50000");
+    for (size_t i = 0; i < CROWD; i++) {
+        connect_client(&w, &crowd[i], "10.0.0.9:50000");
+        for (int k = 0; i >= eager && k < EACH; k++) sk_buffer_append_text(&crowd[i].input, request);
+        crowd[i].resumed = true;
+    }
+    size_t size = strlen(request), most = 2 * (2 * WORK + WORK / 4 + units) / units;
+    for (size_t turns = 0, waiting = 1; waiting; turns++) {
+        assert_true(turns < 100000);
+        for (size_t i = 0; i < eager; i++) {
+            if (crowd[i].input.size) continue;
+            sk_buffer_append_text(&crowd[i].input, request);
+            crowd[i].resumed = true;
+        }
+        assert_in_range(feed_resumed(&w, crowd, CROWD) / size, 1, most);
+        if (turns && !eager) { // it passes the line
+            sk_buffer_append_text(&other.input, "PING\r\n");
+            feed(&w, &other);
+            assert_int_equal(other.input.size, 0);
+        }
+        turn(&w, SK_MS);
+        waiting = 0;
+        for (size_t i = 0; i < CROWD; i++) {
+            if (!crowd[i].input.size || crowd[i].input.size != left[i]) served_at[i] = turns;
+            assert_in_range(turns - served_at[i], 0, CROWD / 4); // a turn serves about eight of the line
+            left[i] = crowd[i].input.size;
+            if (i >= eager) waiting += left[i];
+        }
+    }
+    for (size_t i = 0; i < CROWD; i++) disconnect(&w, &crowd[i]);
+    disconnect(&w, &other);
+    world_close(&w);
+}
+
+static void O11_a_turn_takes_bounded_input_from_any_number_of_clients(void **state)
+{
+    crowd_sends("PING\r\n", 1, 0);
+    crowd_sends("CLIENT GETNAME\r\n", 8, 0);
+    crowd_sends("COMMAND DOCS a b c\r\n", 100, 0);
+}
+
+static void O11_newcomers_do_not_starve_the_line(void **state)
+{
+    crowd_sends("COMMAND DOCS a b c\r\n", 100, 50);
+}
+
 static void O11_replies_that_wait_neither_stop_a_read_nor_keep_the_node_awake(void **state)
 {
     world w;
@@ -487,6 +559,8 @@ int main(void)
         cmocka_unit_test(O10_an_ordered_read_of_an_older_log_is_bounded),
         cmocka_unit_test(O10_a_reply_has_a_bound),
         cmocka_unit_test(O11_costly_reads_hold_up_their_own_client),
+        cmocka_unit_test(O11_a_turn_takes_bounded_input_from_any_number_of_clients),
+        cmocka_unit_test(O11_newcomers_do_not_starve_the_line),
         cmocka_unit_test(O11_replies_that_wait_neither_stop_a_read_nor_keep_the_node_awake),
         cmocka_unit_test(O11_much_is_listed_in_slices),
         cmocka_unit_test(O11_what_is_ordered_is_applied_in_measure),

@@ -162,8 +162,10 @@ typedef struct sk_clients {
     bool pause_all;    // not only writes
     sk_interests interests;
     uint64_t round, round_work; // quota.c
-    size_t memory;              // held by all clients together, with what several of them share
-    sk_buffer silent;           // takes replies that nobody will read
+    uint64_t input_work[2]; // of that, for requests: [1] of clients that were called from the line, [0] of the others
+    sk_list line;           // their input waits for a later round
+    size_t memory;          // held by all clients together, with what several of them share
+    sk_buffer silent;       // takes replies that nobody will read
 
     uint64_t connections, rejected, shed; // for INFO; shed: closed for holding too much memory
     sk_statistics statistics;
@@ -264,6 +266,8 @@ struct sk_client {
     uint32_t blocked_by; // that space
     sk_list working;     // all->working or all->idle
     sk_list blocked;     // all->blocked
+    sk_list line;        // all->line
+    bool called;         // from that line, and not served since
 
     // Slots: requests without a reply yet, oldest first.
     sk_ring slots;
@@ -372,11 +376,15 @@ void sk_quota_take(sk_client *client, uint64_t units);
 bool sk_quota_is_left(const sk_client *client);
 bool sk_quota_all_taken(const sk_clients *clients);
 void sk_quota_begin_round(sk_clients *clients);
+void sk_quota_join_line(sk_client *client);                   // stalls it until it is called
+void sk_quota_call_line(sk_clients *clients);                 // resumes those whose turn it is
 bool sk_quota_may_run(const sk_client *client);               // may a read of this client run now?
 bool sk_quota_is_held_up(const sk_client *client);            // its queued reads wait until replies have left
 void sk_quota_queue(const sk_task *read, uint32_t space);     // keeps a copy for a later round
 bool sk_quota_next(sk_client *client, sk_task *out);          // takes the oldest queued read; free it with sk_task_free
 void sk_client_learn_cost(sk_client *client, uint64_t units); // adapts placed_max to what a read has cost
+// Returns the count to which the caller adds the work of this client's input. NULL: it waits in the line.
+uint64_t *sk_quota_admit_input(sk_client *client);
 
 // ---- Tasks ----
 

@@ -19,6 +19,7 @@ void sk_clients_init(sk_clients *clients, sk_env *env, sk_users *users)
     sk_list_init(&clients->idle);
     sk_list_init(&clients->blocked);
     sk_list_init(&clients->held);
+    sk_list_init(&clients->line);
     sk_list_init(&clients->monitors);
     sk_interests_init(&clients->interests, env->config.seed);
     sk_statistics_init(&clients->statistics, env->now);
@@ -61,6 +62,7 @@ static void init_slots(sk_client *client)
     sk_list_init(&client->working);
     sk_list_init(&client->blocked);
     sk_list_init(&client->held_link);
+    sk_list_init(&client->line);
     sk_list_init(&client->monitor);
     sk_ring_init(&client->queued_reads, sizeof(sk_task));
 }
@@ -150,6 +152,7 @@ static void deinit_slots(sk_client *client)
     sk_list_remove(&client->working);
     sk_list_remove(&client->blocked);
     sk_list_remove(&client->held_link);
+    sk_list_remove(&client->line);
 }
 
 void sk_client_free(sk_client *client)

@@ -28,6 +28,7 @@ void sk_client_gone(sk_client *client)
     sk_client_memory_forget(client);
     sk_list_remove(&client->blocked);
     sk_list_remove(&client->held_link);
+    sk_list_remove(&client->line);
     sk_list_remove(&client->dirty);
     bool waits = client->wait, queued = client->queued_reads.count;
     uint64_t slot = waits ? client->wait->slot : 0;
@@ -190,6 +191,7 @@ void sk_clients_flush(sk_clients *clients)
         // If flush closed the client, it is freed and off the list.
         if (!sk_list_empty(&clients->dirty) && clients->dirty.next == &client->dirty) sk_list_remove(&client->dirty);
     }
+    sk_quota_call_line(clients);
 }
 
 void sk_client_drained(sk_client *client)
@@ -205,7 +207,7 @@ void sk_client_drained(sk_client *client)
 
 sk_ns sk_clients_deadline(const sk_clients *clients)
 {
-    if (!sk_list_empty(&clients->later)) return 0;
+    if (!sk_list_empty(&clients->later) || !sk_list_empty(&clients->line)) return 0;
     sk_ns at = sk_earlier(clients->idle_until, clients->held_until);
     for (const sk_list *link = clients->working.next; link != &clients->working; link = link->next) {
         const sk_client *client = SK_CONTAINER(link, sk_client, working);

@@ -20,7 +20,13 @@
 #include "site/protection/node/flush.h"
 #include "wire/connectors.h"
 
-enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
+// What a node command is charged, in units of work. One that takes longer charges the rest itself.
+enum {
+    REPLY_BYTES_OF_UNIT = 64,
+    // Unless it is a fast one: for finding its subcommand, and for one walk through the clients.
+    UNITS_OF_COMMAND = 8,
+    CLIENTS_OF_UNIT = 256,
+};
 
 static void error_reply(sk_client *client, const char *text)
 {
@@ -58,6 +64,8 @@ static void node_request(sk_node *node, sk_client *client, const sk_node_command
     sk_client_slot(client, number)->command = call.rejected ? NULL : client->last_command;
     if (call.rejected) sk_statistics_rejected(&node->clients.statistics, client->last_command);
     if (call.reply.out->size > size) sk_quota_take(client, (call.reply.out->size - size) / REPLY_BYTES_OF_UNIT);
+    if (!(command->row.flags & SK_COMMAND_FAST))
+        sk_quota_take(client, UNITS_OF_COMMAND + node->clients.count / CLIENTS_OF_UNIT);
     if (call.deferred || client->wait) {
         client->exclusive = true;
         client->writing = false;
@@ -201,26 +209,18 @@ static bool unwrap(sk_node *node, sk_client *client, size_t argc, const sk_slice
     return is_taken;
 }
 
-static size_t receive(sk_client *client, sk_slice input)
+// Returns how much of `input` it has taken.
+static size_t take_requests(sk_node *node, sk_client *client, sk_slice input)
 {
     sk_resp_parser *parser = sk_client_state(client);
-    sk_client_prefetch(client);
-    sk_prefetch(parser->argv, 1);
-    sk_prefetch(parser->offsets, 1);
-    sk_prefetch(client->slots.items, sizeof(sk_reply_slot));
-    sk_node *node = SK_CONTAINER(client->all, sk_node, clients);
-    SK_ASSERT(client->handle);
-    client->stalled = false;
-    client->active = node->env.now;
     size_t consumed = 0;
     while (!client->closing && consumed < input.size) {
         if (client->out.size > SK_CLIENT_OUTPUT_SOFT_MAX || node->env.stopping) {
             client->stalled = true;
             break;
         }
-        if (!sk_quota_is_left(client)) { // goes on in the next turn
-            client->stalled = client->resume = true;
-            sk_client_touch(client);
+        if (!sk_quota_is_left(client)) {
+            sk_quota_join_line(client);
             break;
         }
         size_t used = 0;
@@ -252,6 +252,27 @@ static size_t receive(sk_client *client, sk_slice input)
         }
         consumed += used;
         sk_quota_take(client, 1 + used / SK_WORK_BYTES);
+    }
+    return consumed;
+}
+
+static size_t receive(sk_client *client, sk_slice input)
+{
+    sk_resp_parser *parser = sk_client_state(client);
+    sk_client_prefetch(client);
+    sk_prefetch(parser->argv, 1);
+    sk_prefetch(parser->offsets, 1);
+    sk_prefetch(client->slots.items, sizeof(sk_reply_slot));
+    sk_node *node = SK_CONTAINER(client->all, sk_node, clients);
+    SK_ASSERT(client->handle);
+    client->stalled = false;
+    client->active = node->env.now;
+    size_t consumed = 0;
+    uint64_t *spent = sk_quota_admit_input(client);
+    if (spent) {
+        uint64_t before = node->clients.round_work;
+        consumed = take_requests(node, client, input);
+        *spent += node->clients.round_work - before;
     }
     client->input_left = input.size - consumed;
     node->clients.statistics.total.input_bytes += consumed;
