@@ -20,7 +20,6 @@
 #include "site/broker/state/unfed.h"
 #include "site/broker/state/unknown_age.h"
 #include "site/broker/state/waiting.h"
-#include "site/series/format/account.h"
 
 enum { PAYLOAD_MAX = 8 * 1024 * 1024, LINKS_MAX = 256, COUNT_DEFAULT = 1000, COUNT_MAX = 10000 }; // decide outcomes
 enum { MATCHING_STEPS_MAX = 8 * 1024 * 1024, STEPS_FOR_AN_ID = 16 }; // likewise; *word* can search 100,000 clients
@@ -85,8 +84,6 @@ void sk_run_mqtt_publish(sk_command_call *call)
 {
     sk_mqtt_message message;
     if (!check_home(call) || !read_publish(call, &message)) return;
-    uint8_t room[SK_ACCOUNT_SIZE_MAX];
-    message.account = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_mqtt_user_name(call->keyspace, message.user));
     sk_mqtt_totals totals = sk_mqtt_totals_of(call->keyspace);
     if (message.retain && sk_mqtt_retained_is_full(call->keyspace, &totals, &message)) {
         sk_reply_error(&call->reply, "OOM retained messages take a quarter of the default space's memory-max");

@@ -113,7 +113,7 @@ bool sk_mqtt_sender_may(const sk_keyspace *keyspace, const sk_mqtt_message *mess
     sk_mqtt_user user;
     if (message->user) {
         if (!find_user(keyspace, message->user, &user)) return !sk_mqtt_user_is_gone(keyspace, message->user);
-        if (!account.size) name = user.name; // the copy did not have it yet
+        if (!account.size) name = user.name;
     } else {
         if (!name.size) name = sk_slice_text("default");
         if (!sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, name), &named) ||
