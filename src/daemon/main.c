@@ -17,7 +17,7 @@
 #include "daemon/join.h"
 #include "daemon/identity_copy.h"
 #include "daemon/node_config.h"
-#include "node/client/dialect.h"
+#include "node/client/places.h"
 #include "daemon/notify.h"
 #include "daemon/operator.h"
 #include "daemon/options.h"

@@ -560,6 +560,7 @@ sk_node_host *sk_host_interface(sk_host *host)
 void sk_host_serve(sk_host *host, sk_node *node)
 {
     host->node = node;
+    sk_node_limit_spare(node, host->config.clients_spare);
 }
 
 void sk_host_trace(sk_host *host, const char *url, uint64_t one_in)

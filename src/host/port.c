@@ -26,7 +26,7 @@ typedef struct client_connection {
     sk_framing *framing; // NULL: not a WebSocket
     sk_buffer *unframed; // the client's output, while it waits for earlier frames to go
     sk_list link;
-    bool is_spare; // see has_spare_place_for
+    bool is_local_spare; // see find_room
     char address[];
 } client_connection;
 
@@ -40,6 +40,12 @@ static bool is_for_mqtt(const sk_client_port *port)
     return port->dialect != &sk_resp_dialect;
 }
 
+static void leave_local_spare(client_connection *one)
+{
+    one->port->spare_count -= one->is_local_spare;
+    one->is_local_spare = false;
+}
+
 // Takes over `last`.
 static void finish(client_connection *one, sk_buffer *last)
 {
@@ -51,6 +57,9 @@ static void finish(client_connection *one, sk_buffer *last)
         one->unframed = NULL;
     }
     sk_stream_finish(&one->stream, last);
+    leave_local_spare(one);
+    sk_list_remove(&one->link);
+    sk_list_push_front(&one->port->connections, &one->link); // for cut_lingering
 }
 
 // True: it is due for the log.
@@ -88,7 +97,8 @@ static bool is_unwelcome(const sk_stream *stream)
 
 static void notice_login(sk_stream *stream)
 {
-    const client_connection *one = connection_of(stream);
+    client_connection *one = connection_of(stream);
+    if (one->is_local_spare && one->client && one->client->place.holder) leave_local_spare(one);
     if (!stream->limits || !one->client || is_unwelcome(stream) || (one->framing && !one->framing->upgraded)) return;
     if (sk_node_client_logged_in(one->client) || !is_guarded(one->port)) sk_stream_trust(stream);
 }
@@ -168,6 +178,7 @@ static void on_opened(sk_stream *stream)
         deny(one, SK_TURNED_AWAY_FULL, SK_PHRASE_TOO_MANY_CLIENTS);
         return;
     }
+    one->client->is_local_spare = one->is_local_spare;
     introduce(one);
     notice_login(stream);
 }
@@ -259,7 +270,7 @@ static void on_closed(sk_stream *stream, const char *why)
     sk_list_remove(&one->link);
     host->connection_count--;
     one->port->connection_count--;
-    one->port->spare_count -= one->is_spare;
+    leave_local_spare(one);
     if (one->framing) sk_framing_deinit(one->framing);
     sk_free(one->framing);
     sk_free(one);
@@ -326,14 +337,37 @@ static bool makes_room_for(const sk_client_port *port)
            sk_stream_close_queued(&host->security.budgets[SK_PORT_MQTT]);
 }
 
-// This machine's administrator and connectors may take a quarter of the spare places. Who connects is only known at
-// the login, where the node turns all others away (sk_client_lacks_place).
-static bool has_spare_place_for(const sk_client_port *port, int fd)
+// A connection that has been refused waits a little for its client to hang up, which one that leaks never does.
+// False: there is none.
+static bool cut_lingering(sk_host *host)
 {
-    const sk_host *host = port->host;
-    if (is_for_mqtt(port) || !host->node || !sk_node_has_users(host->node)) return false;
+    for (sk_list *at = host->ports.next; at != &host->ports; at = at->next) {
+        sk_client_port *port = SK_CONTAINER(at, sk_client_port, link);
+        if (sk_list_empty(&port->connections)) continue;
+        client_connection *one = SK_CONTAINER(port->connections.next, client_connection, link);
+        if (one->stream.state != SK_STREAM_LINGERING) continue;
+        sk_list_remove(&one->link);
+        sk_list_push_back(&port->connections, &one->link);
+        sk_stream_cut(&one->stream, "its place is needed");
+        return true;
+    }
+    return false;
+}
+
+enum room { NO_ROOM, ROOM, LOCAL_SPARE };
+
+// Who connects is only known at the login, where the node decides who stays (node/client/spare.h). Until then anybody may
+// use the spare places, except for a quarter that is kept for this machine's administrator and connectors.
+static enum room find_room(const sk_client_port *port, int fd)
+{
+    sk_host *host = port->host;
+    if (!node_is_full_for(port) || makes_room_for(port)) return ROOM;
+    if (!host->node || !(is_for_mqtt(port) ? is_guarded(port) : sk_node_has_users(host->node))) return NO_ROOM;
     uint32_t beyond = host->connection_count - host->config.clients_max, spare = host->config.clients_spare;
-    return beyond < spare && (beyond < spare / 4 || port->spare_count < spare / 4) && sk_socket_is_local(fd);
+    uint32_t local = host->clients.spare_count;
+    bool is_own = !is_for_mqtt(port) && local < spare / 4 && sk_socket_is_local(fd);
+    if (beyond >= (is_own ? spare : spare - spare / 4 + local) && !cut_lingering(host)) return NO_ROOM;
+    return is_own ? LOCAL_SPARE : ROOM;
 }
 
 static void on_accepted(void *owner, int fd, const sk_socket_address *from)
@@ -347,8 +381,8 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     char address[SK_ADDRESS_TEXT_MAX];
     sk_address_format(from, address);
     bool port_is_full = port->config->clients_max > 0 && port->connection_count >= port->config->clients_max;
-    bool needs_spare = !port_is_full && node_is_full_for(port) && !makes_room_for(port);
-    if (port_is_full || (needs_spare && !has_spare_place_for(port, fd))) {
+    enum room room = port_is_full ? NO_ROOM : find_room(port, fd);
+    if (room == NO_ROOM) {
         sk_buffer words = {0};
         if (port->config->websocket) sk_http_write_refusal(&words, 503, SK_PHRASE_TOO_MANY_CLIENTS);
         else port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, SK_PHRASE_TOO_MANY_CLIENTS);
@@ -369,7 +403,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         sk_alloc_zeroed(sizeof *one + (port->config->proxy ? sizeof address : strlen(address) + 1));
     one->handle.ops = &handle_ops;
     one->port = port;
-    one->is_spare = needs_spare;
+    one->is_local_spare = room == LOCAL_SPARE;
     memcpy(one->address, address, strlen(address) + 1);
     if (!sk_stream_accept(&one->stream, &host->streams, &stream_ops, fd)) {
         sk_free(one);
@@ -378,7 +412,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     sk_list_push_back(&port->connections, &one->link);
     host->connection_count++;
     port->connection_count++;
-    port->spare_count += needs_spare;
+    port->spare_count += one->is_local_spare;
     if (port->config->websocket) one->framing = sk_alloc_zeroed(sizeof *one->framing);
     one->stream.owner_keeps_input = port->config->websocket;
     if (is_for_mqtt(port))

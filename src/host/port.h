@@ -21,7 +21,7 @@ typedef struct sk_client_port {
     sk_listener listener;
     sk_list connections;
     uint32_t connection_count;
-    uint32_t spare_count; // of those, how many came while clients-max was reached
+    uint32_t spare_count; // of those, how many have one of this machine's own spare places
 } sk_client_port;
 
 // Takes over the listening socket. The host starts, stops and closes all its ports together.

@@ -95,8 +95,9 @@ extern const sk_dialect sk_resp_dialect;
 // NULL: too many; the host says so in the dialect's words (client/dialect.h) and closes.
 sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void *handle, const char *address);
 sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address); // as RESP
-// The same beyond clients-max, for one request for the metrics. NULL: the node is stopping.
-sk_client *sk_node_scraper_open(sk_node *node, void *handle, const char *address);
+// The same beyond clients-max, for one HTTP request. NULL: the node is stopping.
+sk_client *sk_node_client_open_extra(sk_node *node, void *handle, const char *address);
+void sk_node_limit_spare(sk_node *node, uint32_t places); // the host accepts only so many beyond clients-max
 // Before its first request: it has TLS. The numbers are those of its certificate (tls/certificate.h), or 0.
 void sk_node_client_encrypted(sk_client *client, uint64_t issued_ms, uint64_t machine);
 // After that: its verified certificate has this name. Logs it in if such a user is on, and the certificate counts.

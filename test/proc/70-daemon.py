@@ -240,7 +240,7 @@ def too_many(folder):
 
 
 def leaked_by_a_program(folder):
-    """The places on top of clients-max are for administrators and connectors."""
+    """The places on top of clients-max are for others."""
     with Daemon("--dir", os.path.join(folder, "leak"), "--clients-max", "80", "--password-rounds", "1000", "--http-port", "0",
                 "--first-byte-timeout", "60s", "--login-timeout", "60s", "--request-timeout", "30s") as daemon:
         def log_in(user):
@@ -273,11 +273,11 @@ def leaked_by_a_program(folder):
             links[0].call("RESET")
             check(links[0].call("AUTH", "app", "secret") == "OK", "one that has a place may log in again")
             check(all(link.call("PING") == "PONG" for link in links), "all are served")
-            check(not log_in("admin"), "the rest of the spare places stays for devices")
+            check(not log_in("app"), "the rest of the spare places stays for others")
             port = int(re.search(rb"http_port:(\d+)", first.call("INFO", "skein"))[1])
             answers = [web.status(port, "/metrics", login=login) for login in ("scraper:secret", "scraper:wrong", "app:secret", None)]
             check(answers == [200, 401, 403, 401], f"the metrics need their right, but no place: {answers}")
-            check(web.status(port, "/report", login="admin:secret") == 503, "other paths need one")
+            check(web.status(port, "/report", login="admin:secret") == 200, "nor do other paths")
         for link in links:
             link.close()
 

@@ -471,12 +471,10 @@ static void begin(http_connection *one)
     else begin_body(one);
 }
 
-// The metrics are needed most when a program has leaked all connections. SK_HTTP_CONNECTIONS_MAX bounds such requests.
+// A request takes no place, so a program that leaks connections keeps none out. This port has its own bounds.
 static bool open_client(http_connection *one)
 {
-    sk_node *node = one->port->host->node;
-    one->client = !strcmp(one->request.path, "/metrics") ? sk_node_scraper_open(node, &one->handle, one->address)
-                                                         : sk_node_client_open(node, &one->handle, one->address);
+    one->client = sk_node_client_open_extra(one->port->host->node, &one->handle, one->address);
     return one->client != NULL;
 }
 
@@ -493,7 +491,7 @@ static void route(http_connection *one)
         fail(one, 403, sk_slice_text("data needs a client certificate here, which this port does not ask for\n"));
     else if (!one->route.command.size && !one->route.job) respond(one, &one->route.response);
     else if (open_client(one)) begin(one);
-    else fail(one, 503, sk_slice_text("this node has reached clients-max\n"));
+    else fail(one, 503, sk_slice_text("this node is stopping\n"));
 }
 
 static void take_head(http_connection *one)

@@ -9,6 +9,8 @@
 //   wait.h         commands that reply later, and pushed messages
 //   interest.h     who wants to hear about which key or channel
 //   credential.h   whether its login still counts
+//   places.h       which login has how many connections
+//   spare.h        who gets a place on a full node
 //   rights.h       a connection's user; MONITOR
 //   statistics.h, slow_log.h, latency_events.h   for INFO, LATENCY and SLOWLOG
 //
@@ -23,6 +25,7 @@
 #include "node/catalogue/kind.h"
 #include "node/client/future.h"
 #include "node/client/latency_events.h"
+#include "node/client/places.h"
 #include "node/client/slow_log.h"
 #include "node/client/statistics.h"
 #include "node/client/used_spaces.h"
@@ -149,6 +152,7 @@ typedef struct sk_clients {
     } spoken[SK_DIALECTS_MAX];
     sk_list list;
     uint32_t count;
+    sk_places places;
     uint64_t next_id;
     sk_list dirty;     // have output, or are to be closed or resumed
     sk_list later;     // likewise, but they are many, so a turn takes only some
@@ -221,12 +225,14 @@ struct sk_client {
     bool flushed_later;  // `dirty` is in all->later
     bool resume;         // tell the host in this turn
     bool needs_no_place; // clients-max does not apply to it
+    bool is_local_spare; // the host has given it one of the spare places that are this machine's own
     bool login_required; // with the next four: see admission.h
     bool foreign_authority;
     const char *anonymous, *admitted;
     char *certified;
-    sk_list link;      // all->list
-    sk_list dirty;     // all->dirty
+    sk_list link;  // all->list
+    sk_list dirty; // all->dirty
+    sk_client_place place;
     size_t input_left; // bytes of input that wait at the host
     size_t memory;     // its part of all->memory
     char address[SK_ADDRESS_SIZE_MAX];
@@ -310,6 +316,8 @@ struct sk_dialect {
     size_t (*shared)(const sk_client *client);
     // Appends to client->out that the connection is closed for holding too much memory.
     void (*farewell)(sk_client *client, const char *why);
+    // Optional. Closes the connection for want of a place, and notes the refusal.
+    void (*dismiss)(sk_client *client, const char *why);
     // Appends the last words to a connection that does not become a client.
     void (*turn_away)(sk_buffer *out, enum sk_turned_away reason, const char *why);
     // Frees the state. The connection has ended and its slots are complete, or the node closes.

@@ -20,6 +20,7 @@ void sk_clients_init(sk_clients *clients, sk_env *env, sk_users *users)
     sk_list_init(&clients->blocked);
     sk_list_init(&clients->held);
     sk_list_init(&clients->monitors);
+    sk_places_init(&clients->places, env->config.clients_max);
     sk_interests_init(&clients->interests, env->config.seed);
     sk_statistics_init(&clients->statistics, env->now);
     sk_slow_log_init(&clients->slow_log);
@@ -93,7 +94,7 @@ sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *
 {
     uint32_t most = clients->env->config.clients_max;
     bool must_log_in = clients->users->known && !sk_user_by_id(&clients->users->table, SK_USER_ANONYMOUS);
-    if (dialect->slotless || must_log_in) most += most / SK_CLIENTS_SPARE_PART; // the host says who may use these
+    if (dialect->slotless || must_log_in) most += most / SK_CLIENTS_SPARE_PART; // see spare.h
     if (clients->count >= most || clients->env->stopping) {
         clients->rejected++;
         return NULL;
@@ -156,6 +157,7 @@ void sk_client_free(sk_client *client)
 {
     if (client->all->tracer) sk_tracer_forget(client->all->tracer, client->id);
     client->dialect->close(client);
+    sk_place_leave(&client->all->places, &client->place);
     sk_client_memory_forget(client);
     if (sk_client_has_slots(client)) deinit_slots(client);
     sk_buffer_deinit(&client->out);

@@ -17,7 +17,4 @@ static inline void *sk_client_state(const sk_client *client)
     return (void *)client->state;
 }
 
-// Devices get this part of clients-max on top while programs hold most of it, so that a leak stops no readings.
-enum { SK_CLIENTS_SPARE_PART = 8 };
-
 #endif

@@ -21,6 +21,7 @@ static void drop_queued_reads(sk_client *client)
 void sk_client_gone(sk_client *client)
 {
     client->handle = NULL;
+    sk_place_leave(&client->all->places, &client->place);
     if (!sk_client_has_slots(client)) {
         sk_client_free(client);
         return;

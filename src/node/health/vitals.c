@@ -4,7 +4,7 @@
 
 enum { HAS_BATTERY = 1, CHARGING = 2, STOPPING = 4, DISK_FAILS = 8, DISK_LOW = 16, STRANDED = 32, CATCHING_UP = 64 };
 enum { TAG_RISK = 2, RISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
-enum { TAG_TROUBLES = 3, TROUBLES_SIZE_MAX = 2 + SK_VARINT_SIZE_MAX };
+enum { TAG_TROUBLES = 3, TROUBLES_SIZE_MAX = 2 + 2 * SK_VARINT_SIZE_MAX };
 enum { TAG_SITE = 4, SITE_FIELDS = 10, SITE_SIZE_MAX = 3 + SITE_FIELDS * SK_VARINT_SIZE_MAX };
 enum { TAG_DISK = 8, DISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
 enum { TAG_ADDRESS = 9, ADDRESS_SIZE_MAX = 2 + (1 + SK_VITALS_PORTS_MAX) * SK_VARINT_SIZE_MAX };
@@ -20,9 +20,10 @@ static uint8_t *put_risk(uint8_t *start, const sk_vitals *vitals)
     return at;
 }
 
-static uint8_t *put_troubles(uint8_t *start, uint64_t troubles)
+static uint8_t *put_troubles(uint8_t *start, const sk_vitals *vitals)
 {
-    uint8_t *at = sk_put_varint(start + 2, troubles);
+    uint8_t *at = sk_put_varint(start + 2, vitals->troubles);
+    if (vitals->hog) at = sk_put_varint(at, vitals->hog);
     start[0] = TAG_TROUBLES;
     start[1] = (uint8_t)(at - start - 2);
     return at;
@@ -88,7 +89,7 @@ void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now)
     memcpy(at, vitals->unheard, vitals->unheard_count);
     at += vitals->unheard_count;
     if (vitals->risk.cause) at = put_risk(at, vitals);
-    if (vitals->troubles) at = put_troubles(at, vitals->troubles);
+    if (vitals->troubles) at = put_troubles(at, vitals);
     at = put_site(at, &vitals->site);
     if (vitals->disk.room) at = put_disk(at, &vitals->disk);
     if (vitals->address.ready) at = put_address(at, &vitals->address);
@@ -181,6 +182,7 @@ bool sk_vitals_read(sk_slice bytes, sk_ns now, sk_vitals *out)
         if (tag == TAG_ADDRESS && !read_address(field, &out->address)) return false;
         sk_reader value = sk_reader_make(field);
         if (tag == TAG_TROUBLES) out->troubles = sk_read_varint(&value);
+        if (tag == TAG_TROUBLES) out->hog = read_up_to(&value, UINT32_MAX); // absent if 0
     }
     return !reader.bad;
 }

@@ -5,7 +5,7 @@
 //   unknown ones are ignored, as are further bytes in a known one:
 //     2  varints: the cause of a risk, within_s, priority. The first priority is 0 then, so that a leader that does not
 //        know this field does not hand back
-//     3  varint: the troubles, from level 4 on
+//     3  varint: the troubles, from level 4 on; and then `hog`, unless that is 0
 //     4  varints: sk_site_vitals in the order of its fields, unless all are zero
 //     8  varints: sk_disk_vitals in the order of its fields, from level 5 on
 //     9  varints: the set `ready` of sk_address_vitals, and then its ports; unless that set is empty
@@ -75,6 +75,7 @@ typedef struct sk_vitals {
     bool catching_up;                 // it has yet to find its leader, its seat or the present in some space
     bool disk_fails;                  // it is full, refuses writes, or hangs
     uint64_t troubles;                // a bit for each (server/report/trouble.h)
+    uint32_t hog;                     // the user with the most connections, while the node is full; 0: none
     uint32_t disk_us;                 // of a sync of the log
     uint32_t round_trip_us, loss_ppm; // means over the peers that it hears
     sk_node_id successor;             // whom it is handing leadership to; 0: nobody

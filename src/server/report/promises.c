@@ -221,13 +221,13 @@ static void add_troubles(const judgement *self, const sk_member_health *member, 
 {
     if (bits & BIT(refilling)) bits &= ~BIT(no_majority); // its text advises a recovery on that very node
     for (enum sk_trouble i = 0; i < SK_TROUBLE_COUNT; i++) {
-        char risk[SK_RISK_TEXT_MAX];
+        char risk[SK_RISK_TEXT_MAX], room[SK_TROUBLE_TEXT_MAX];
         if (!(bits >> i & 1)) continue;
         bool has_cause = i == SK_TROUBLE_at_risk && member->vitals.risk.cause;
         add(self, implied >> i & 1 ? SK_PROMISE_NOTED : SK_PROMISE_BROKEN,
             PRINT("node/%u/%s", member->id, sk_trouble_name(i)), PRINT("Node %u needs attention", member->id),
             PRINT("Node %u: %s%s%s", member->id, has_cause ? sk_risk_text(member->vitals.risk, risk) : "",
-                  has_cause ? "; " : "", sk_trouble_message(i)));
+                  has_cause ? "; " : "", sk_trouble_message_of(self->node, &member->vitals, i, room)));
     }
 }
 

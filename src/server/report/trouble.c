@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include "node/client/spare.h"
 #include "server/report/shares.h"
 #include "site/broker/node/link_status.h"
 #include "server/command/runner.h"
@@ -326,6 +327,7 @@ void sk_troubles_look(sk_node *node)
     node->health.news |= fails != own->disk_fails;
     own->disk_fails = fails;
     own->troubles = node->env.level >= SK_LEVEL_4 ? troubles->now : 0;
+    own->hog = troubles->now & SK_TROUBLE_BIT(clients_max) ? sk_clients_hog(&node->clients) : 0;
 }
 
 void sk_troubles_turn(sk_node *node)
@@ -369,6 +371,14 @@ void sk_troubles_names(const sk_node *node, sk_buffer *out)
     }
 }
 
+const char *sk_trouble_message_of(const sk_node *node, const sk_vitals *vitals, enum sk_trouble trouble,
+                                  char room[SK_TROUBLE_TEXT_MAX])
+{
+    const char *hog = trouble == SK_TROUBLE_clients_max ? sk_users_name(&node->users, vitals->hog) : "";
+    (void)snprintf(room, SK_TROUBLE_TEXT_MAX, "%s" SK_HOG_WORDS "%s", table[trouble].text, hog);
+    return *hog ? room : table[trouble].text;
+}
+
 const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX])
 {
     char risk[SK_RISK_TEXT_MAX];
@@ -382,7 +392,7 @@ const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char r
         return room;
     }
     if (trouble == SK_TROUBLE_no_majority) return no_majority_text(node);
-    if (trouble != SK_TROUBLE_at_risk) return table[trouble].text;
+    if (trouble != SK_TROUBLE_at_risk) return sk_trouble_message_of(node, &node->health.list[0].vitals, trouble, room);
     (void)snprintf(room, SK_TROUBLE_TEXT_MAX, "%s; %s", table[trouble].text,
                    sk_risk_text(node->health.list[0].vitals.risk, risk));
     return room;

@@ -3,6 +3,7 @@
 #ifndef SK_NODE_TROUBLE_H
 #define SK_NODE_TROUBLE_H
 
+#include "node/health/vitals.h"
 #include "server/command/command.h"
 
 // Name and message. Nodes tell each other of them by their places (node/health/vitals.h), so a new one goes last.
@@ -123,6 +124,9 @@ const char *sk_trouble_message(enum sk_trouble trouble);
 bool sk_troubles_snapshot_fails(const sk_node *node);
 bool sk_troubles_is_unfounded(const sk_node *node); // it has never been part of a cluster, so it has nothing to recover
 enum { SK_TROUBLE_TEXT_MAX = 320 };
+// The message for the member that has these vitals. It lies in `room`, or is a constant.
+const char *sk_trouble_message_of(const sk_node *node, const sk_vitals *vitals, enum sk_trouble trouble,
+                                  char room[SK_TROUBLE_TEXT_MAX]);
 // Its message, with what else is known. May use `room`.
 const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX]);
 void sk_troubles_note_twin(sk_node *node); // it has refused a machine that has the number of a linked member

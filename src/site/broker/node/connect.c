@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "node/client/admission.h"
+#include "node/client/spare.h"
 #include "node/env/secret.h"
 #include "site/broker/node/accounts.h"
 #include "site/broker/node/added_subscriptions.h"
@@ -373,6 +374,16 @@ static bool is_slowed(sk_mqtt_connection *connection)
     return delay;
 }
 
+// True: it is closed.
+static bool lacks_place(const sk_mqtt_connection *connection)
+{
+    sk_client *client = connection->client;
+    return sk_client_lacks_place(client, (sk_newcomer){.user = client->caller.user,
+                                                       .credential = client->credential.kind,
+                                                       .is_device = connection->credential != 0,
+                                                       .replaces = sk_mqtt_find(connection->broker, connection->id)});
+}
+
 static void admit(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
@@ -393,6 +404,7 @@ static void admit(sk_mqtt_connection *connection)
         return;
     }
     sk_mqtt_admitted(connection, user);
+    if (lacks_place(connection)) return;
     if (!sk_mqtt_succession_of(connection)) {
         if (!sk_mqtt_awaits_read(connection)) sk_mqtt_refuse_id(connection);
         return;

@@ -59,6 +59,12 @@ static void farewell(sk_client *client, const char *why)
         sk_mqtt_put_disconnect(&client->out, one->version, SK_MQTT_QUOTA_EXCEEDED, (sk_slice){0});
 }
 
+static void dismiss(sk_client *client, const char *why)
+{
+    sk_mqtt_connection *one = sk_mqtt_connection_of(client);
+    if (one) sk_mqtt_close(one, one->phase == SK_MQTT_OPEN ? SK_MQTT_QUOTA_EXCEEDED : SK_MQTT_SERVER_UNAVAILABLE, why);
+}
+
 // Its version is not known yet. Most clients of version 5 understand the older refusal.
 static void turn_away(sk_buffer *out, enum sk_turned_away reason, const char *why)
 {
@@ -154,5 +160,6 @@ const sk_dialect sk_mqtt_dialect = {.slotless = true,
                                     .memory = memory,
                                     .shared = shared,
                                     .farewell = farewell,
+                                    .dismiss = dismiss,
                                     .turn_away = turn_away,
                                     .close = close_client};
