@@ -59,7 +59,7 @@ void sk_bridges_await_window(const sk_rule_gaps *gaps, const sk_look *look, cons
 bool sk_outlasts_outage(const sk_look *look, const sk_rule *rule, const sk_condition_selector *selector,
                         const sk_watched_input *input, uint64_t time);
 
-// G2 of gaps.h: whether the end of a result silences a siren, and stops nothing else.
+// G1 of gaps.h: whether the end of a result silences a siren, and stops nothing else.
 bool sk_gaps_must_sound(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule);
 
 // Whether G9 of gaps.h applies to this input. Of a critical rule it applies only to an interlock.

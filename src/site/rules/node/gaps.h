@@ -7,11 +7,11 @@
 //       When a rule whose first word stops is added, changed or resumed, those values also begin a result. If that
 //       word does more than stop, the result is unseen at once, whatever UNKNOWN says. At that first judgement
 //       the last value of a level (state/measure.h) fills its window, if that word only stops and the rule is
-//       critical or latches. Any other may be a thermostat, which G2 would then keep off.
-//   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
-//       are left have given it, and give it no longer. For a siren they must have done so by themselves. A machine rather
-//       stops, so there it is enough that some input was missing then. If a stop stays though the last value of a missing
-//       level speaks against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).
+//       critical or latches. Any other may be a thermostat, which G2 would then keep off. For a siren, it fills the
+//       window for as long as the result lasts.
+//   G2  If those values are not to be had, as for most windows, a cut-out stays. Another result ends only if the inputs that
+//       are left have given it, and give it no longer. If a stop stays though the last value of a missing level speaks
+//       against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).
 //   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run
 //       out, as that of a motion sensor has to. An empty window gives no count, so a result lasts while the query gives it
 //       with zero for that (state/empty_windows.h). If it has started a device, it has *run out* and is only an alarm, or

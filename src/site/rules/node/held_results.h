@@ -15,7 +15,7 @@ typedef struct sk_held_result {
     uint64_t replayed;            // the last step of a replay that gave it
     uint64_t renewal;             // the latest `renewal` of its sk_result_doubts
     uint64_t given_ms;            // the wall time of `evaluation`
-    uint64_t given_in;            // 1 + the number of the last look in which it has needed no missing input; or 0
+    uint64_t given_in;            // 1 + the number of the last look in which the query has given it; or 0
     uint64_t backlog_ms;          // since when its end has waited for a backlog; 0: it is not waiting
     uint64_t began_ms;            // the time of the moment that has begun it; 0: it was loaded
     uint64_t emptied_ms;          // that of its sk_deletion_doubts at `evaluation`
@@ -51,7 +51,7 @@ typedef struct sk_rule_results {
     sk_ordered ended;                      // by the first look, with the keys of `held` (unjudged.h)
     // What the trials give (values.h), with the keys of `held`.
     sk_ordered filled, fresh, resumed, recent, unvetoed, present, bridged, heard; // in the evaluation under way
-    sk_ordered undeleted, run_out, levels, left;                                  // likewise
+    sk_ordered undeleted, run_out, levels;                                        // likewise
     sk_ordered filled_before; // `filled` of each group's last evaluation
     sk_buffer
         by_last_values; // in the evaluation under way, what may begin by G1 of gaps.h: values and sized label sets

@@ -52,7 +52,7 @@ static bool is_withheld(const sk_result_diff *self, const sk_held_result *result
 // G2 of gaps.h: it stays for a missing input whose last value does not give it.
 static bool lacks_ground(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
-    return (self->trials & SK_TRIAL_LEVELS) && (doubts.flags & SK_DOUBT_UNFILLED) &&
+    return self->values->gaps.protects && (self->trials & SK_TRIAL_LEVELS) && (doubts.flags & SK_DOUBT_UNFILLED) &&
            !is_among(self, &self->results->levels, result);
 }
 
@@ -212,7 +212,6 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RUN_OUT) sk_ordered_put(&results->run_out, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_LEVELS) sk_ordered_put(&results->levels, key, NULL, 0);
-    else if (self->values->trial == SK_TRIAL_LEFT) sk_ordered_put(&results->left, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
@@ -387,9 +386,8 @@ static void note_grounds(const sk_result_diff *self, sk_held_result *result, sk_
 {
     const sk_rule_results *results = self->results;
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
-    bool needs_missing = (self->trials & SK_TRIAL_LEFT) && !is_among(self, &results->left, result);
     // An input that is missing now may have given a result of the past.
-    if (!needs_missing && (!self->is_past || result->is_beside_gap)) result->given_in = self->values->gaps.looks + 1;
+    if (!self->is_past || result->is_beside_gap) result->given_in = self->values->gaps.looks + 1;
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
     result->is_fresh = is_among(self, &results->fresh, result);
 }
@@ -521,7 +519,15 @@ static void add_by_last_values(sk_result_diff *self)
 // Whether the last values of the missing inputs have all been tried.
 static bool has_all_values(const sk_result_diff *self, sk_result_doubts doubts)
 {
-    return !(doubts.flags & SK_DOUBT_UNFILLED) && ((self->trials & SK_TRIAL_FILLED) || self->values->is_lasting);
+    unsigned trial = self->values->fills_levels ? SK_TRIAL_LEVELS : SK_TRIAL_FILLED;
+    return !(doubts.flags & SK_DOUBT_UNFILLED) && ((self->trials & trial) || self->values->is_lasting);
+}
+
+// G1
+static bool is_given_by_last_values(const sk_result_diff *self, const sk_held_result *result)
+{
+    return is_among(self, &self->results->filled, result) ||
+           (self->values->fills_levels && is_among(self, &self->results->levels, result));
 }
 
 // G1: no input is left that could end its alarm, but their last values do not give it, as after an edit.
@@ -529,14 +535,13 @@ static bool is_refuted(const sk_result_diff *self, const sk_held_result *result,
 {
     return self->values->gaps.switches && !self->is_past && has_all_values(self, doubts) &&
            (doubts.flags & (SK_DOUBT_MISSING | SK_DOUBT_PRESENT)) == SK_DOUBT_MISSING &&
-           !is_among(self, &self->results->filled, result);
+           !is_given_by_last_values(self, result);
 }
 
 // G2. An input that has been missing ever since it joined has had no part in the result.
-static bool was_given_by_rest(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
+static bool was_given_by_rest(const sk_held_result *result, sk_result_doubts doubts)
 {
-    if (result->given_in && result->given_in >= doubts.lost_in) return true;
-    return result->is_beside_gap && !sk_gaps_must_sound(&self->values->gaps, self->look, self->look->rule);
+    return result->is_beside_gap || (result->given_in && result->given_in >= doubts.lost_in);
 }
 
 // G1 to G3: what is missing may be all that keeps the query from giving it.
@@ -544,8 +549,8 @@ static bool is_hidden(const sk_result_diff *self, const sk_held_result *result, 
 {
     if (is_withheld(self, result, &doubts)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
-    if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
-    return !has_all_values(self, doubts) && (self->values->gaps.protects || !was_given_by_rest(self, result, doubts));
+    if (!(doubts.flags & SK_DOUBT_PRESENT) || is_given_by_last_values(self, result)) return true;
+    return !has_all_values(self, doubts) && (self->values->gaps.protects || !was_given_by_rest(result, doubts));
 }
 
 // Old readings switch nothing, so an end by them would never bring the second word. It waits until the backlog is
@@ -651,7 +656,7 @@ void sk_result_diff_end(sk_result_diff *self)
         enum sk_departure departure =
             sk_departure_behind(&results->departures, self->values->condition, at.first, sk_buffer_slice(&result->set));
         if (departure > result->departure) result->departure = departure;
-        if (!self->is_past && is_among(self, &results->filled, result)) result->departure = SK_DEPARTURE_NONE; // G1
+        if (!self->is_past && is_given_by_last_values(self, result)) result->departure = SK_DEPARTURE_NONE;
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);
@@ -707,7 +712,6 @@ void sk_result_diff_end(sk_result_diff *self)
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
     sk_ordered_clear(&results->levels);
-    sk_ordered_clear(&results->left);
     results->evaluations++;
 }
 

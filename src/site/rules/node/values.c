@@ -124,9 +124,6 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
         if (!self->history->next(self->history, out, work)) return false;
         if (!sk_slice_equal(sk_label_set_get(out->labels, SK_ORIGIN_LABEL), self->site) || is_skewed(self, out->labels))
             out->labels = (sk_slice){0};
-        if (self->left_out.tree.count && out->labels.size &&
-            sk_ordered_get(&self->left_out, gapped_key(out->stored.key, self->selector), NULL, 0))
-            out->labels = (sk_slice){0};
         if (self->lags.tree.count && out->labels.size)
             (void)sk_ordered_get(&self->lags, series_key(out->stored.key), &out->stored.lag_ms,
                                  sizeof out->stored.lag_ms);
@@ -281,12 +278,38 @@ void sk_rule_values_distrust(sk_rule_values *self, const sk_watched_input *input
     add_doubts(self, input, (sk_result_doubts){.flags = SK_DOUBT_MISSING | SK_DOUBT_UNFILLED});
 }
 
-static void note_gap(const sk_rule_values *self, const sk_watched_input *input, bool is_missing,
+static bool is_of_events(const sk_look *look, const sk_watched_input *input, bool counts)
+{
+    sk_series_store store;
+    sk_series series;
+    return sk_look_series(look, input, &store, &series) &&
+           sk_series_tells_events(look->rule, &series, series.newest.time, counts);
+}
+
+// Whether the input's last value may stand for its window. The last event says nothing of the time after it.
+static bool is_level(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    return selector->is_input && !selector->reads_present && selector->measure == SK_MEASURE_LEVEL &&
+           !is_of_events(look, input, false);
+}
+
+// G1 of gaps.h. A single sample is not seen by each step of a subquery, nor through an offset.
+static bool has_last_value(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    if (sk_gaps_can_fill(&self->gaps, input)) return true;
+    return selector->look_back_ms == (uint64_t)selector->expr->range_ms && !input->verdict.is_bygone &&
+           !isnan(input->last_value) && sk_gaps_must_sound(&self->gaps, look, look->rule) &&
+           is_level(self, look, input);
+}
+
+static void note_gap(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input, bool is_missing,
                      sk_result_doubts *doubts)
 {
     if (!input->is_unknown || self->condition->selectors[input->selector].counts) doubts->flags |= SK_DOUBT_LIVE;
     if (!is_missing) doubts->flags |= SK_DOUBT_PRESENT;
-    else if (!sk_gaps_can_fill(&self->gaps, input)) doubts->flags |= SK_DOUBT_UNFILLED;
+    else if (!has_last_value(self, look, input)) doubts->flags |= SK_DOUBT_UNFILLED;
     if (is_missing && input->was_present) doubts->lost_in = input->turned_in;
     if (!is_missing && !input->is_stale) doubts->flags |= SK_DOUBT_FRESH;
     if (input->corrected_in > self->gaps.looks) doubts->flags |= SK_DOUBT_CORRECTED;
@@ -302,14 +325,6 @@ static bool is_cut_off(const sk_look *look, const sk_watched_input *input)
            sk_time_period_before(sk_time_record(look->hearing.own), SK_PERIOD_DARK, look->wall_ms + SK_PRESENT_SLACK_MS,
                                  &dark) &&
            verdict->since_ms < dark.to_ms && verdict->since_ms + sk_minus(verdict->next_ms, dark.to_ms) > dark.from_ms;
-}
-
-static bool is_of_events(const sk_look *look, const sk_watched_input *input, bool counts)
-{
-    sk_series_store store;
-    sk_series series;
-    return sk_look_series(look, input, &store, &series) &&
-           sk_series_tells_events(look->rule, &series, series.newest.time, counts);
 }
 
 // G3 of gaps.h: whether the rule only starts something by a count of this input's events.
@@ -353,7 +368,7 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         if (input->was_just_retired) doubts.flags |= SK_DOUBT_RETIRED;
         else if (is_missing && !input->is_idle && !is_tried) doubts.flags |= SK_DOUBT_MISSING;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
-        if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
+        if (self->gaps.switches && !input->is_idle) note_gap(self, look, input, is_missing, &doubts);
     } else if (is_missing && selector->is_input && !selector->counts && is_cut_off(look, input)) {
         doubts.flags |= SK_DOUBT_MISSING; // even with UNKNOWN OFF, a power cut ends no alarm, nor begins FOR anew
     }
@@ -506,31 +521,26 @@ static void fill_window(sk_rule_values *self, const sk_look *look, const sk_watc
 }
 
 // G1 and G2 of gaps.h. Without UNKNOWN OFF, a rule goes blind for the missing input itself.
+static bool stop_needs_levels(const sk_rule_values *self, const sk_look *look, const sk_rule *rule)
+{
+    bool may_go_untold = self->has_results && !sk_rule_tells_unknown(rule);
+    return sk_rule_holds_stopped(rule) &&
+           (may_go_untold || sk_gaps_is_rule_new(sk_keyspace_of(look->space->machine), rule));
+}
+
 static void try_levels(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input,
                        size_t size)
 {
-    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!self->gaps.switches || !input->is_missing || input->is_idle || !sk_rule_holds_stopped(rule)) return;
-    bool may_go_untold = self->has_results && !sk_rule_tells_unknown(rule);
-    if (!may_go_untold && !sk_gaps_is_rule_new(sk_keyspace_of(look->space->machine), rule)) return;
-    bool is_level = selector->is_input && !selector->reads_present && selector->measure == SK_MEASURE_LEVEL &&
-                    !is_of_events(look, input, false); // the last event says nothing of the time after it
-    if (is_level) self->trials |= SK_TRIAL_LEVELS;
+    if (!self->gaps.switches || !input->is_missing || input->is_idle) return;
+    bool sounds = self->has_results && sk_gaps_must_sound(&self->gaps, look, rule);
+    if (!sounds && !stop_needs_levels(self, look, rule)) return;
+    bool has_window = is_level(self, look, input);
+    if (has_window) self->trials |= SK_TRIAL_LEVELS;
+    self->fills_levels |= has_window && sounds;
     if (self->trial != SK_TRIAL_LEVELS) return;
-    if (is_level && !input->verdict.is_bygone) fill_window(self, look, input, input->last_value);
+    if (has_window && !input->verdict.is_bygone) fill_window(self, look, input, input->last_value);
     else if (self->known.size == size && sk_gaps_can_fill(&self->gaps, input))
         add_last_value(self, look, input, input->last_value);
-}
-
-// G2 of gaps.h. A window keeps the readings of a dead sensor for a while. Events are meant to run out.
-static void try_left(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
-{
-    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    if (!input->is_missing || input->is_idle || !selector->is_input || selector->reads_present || selector->counts ||
-        !sk_gaps_must_sound(&self->gaps, look, rule) || is_of_events(look, input, false))
-        return;
-    self->trials |= SK_TRIAL_LEFT;
-    if (self->trial == SK_TRIAL_LEFT) sk_ordered_put(&self->left_out, gapped_key(input->key, input->selector), NULL, 0);
 }
 
 static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
@@ -726,6 +736,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     self->history = history;
     self->is_level_6 = look->space->env->level >= SK_LEVEL_6;
     self->trials = 0;
+    self->fills_levels = false;
     self->back_ms = (int64_t)look->back_ms;
     self->site = (sk_slice){0};
     self->is_abandoned = moment.group != 0;
@@ -737,7 +748,6 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
-    sk_ordered_clear(&self->left_out);
     sk_ordered_clear(&self->meter_bridges);
     try_downtime(self, look, self->replays ? moment.time : look->wall_ms);
     try_run_out(self, look, rule);
@@ -752,7 +762,6 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         if (self->gaps.switches) try_value(self, look, input, size);
         try_stamped(self, look, input, size);
         try_levels(self, look, rule, input, size);
-        try_left(self, look, rule, input);
         try_deleted(self, look, input, size);
         note_resumption(self, input);
         note_share(self, look, input);
@@ -774,7 +783,6 @@ void sk_rule_values_clear(sk_rule_values *self)
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
-    sk_ordered_clear(&self->left_out);
     sk_ordered_clear(&self->common_gaps);
     sk_ordered_clear(&self->meter_bridges);
     sk_buffer_deinit(&self->bridges.presence);

@@ -27,8 +27,7 @@ enum sk_values_trial {
     SK_TRIAL_DELETED = 512,  // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
     SK_TRIAL_RUN_OUT = 1024, // a count over an empty window is zero (G3)
     SK_TRIAL_LEVELS = 2048,  // as FILLED, and the window of a missing level has only its last value (G1, G2)
-    SK_TRIAL_LEFT = 4096,    // the windows of missing inputs are left out (G2)
-    SK_TRIALS_ALL = 8191
+    SK_TRIALS_ALL = 4095
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -42,6 +41,7 @@ typedef struct sk_rule_values {
     bool replays;       // the moment is a step of a backlog (backlog.h)
     bool awaits_record; // H4 of downtime.h
     bool runs_device;   // with SK_TRIAL_RUN_OUT: the end of a result stops a device that the rule has started
+    bool fills_levels;  // for a siren, SK_TRIAL_LEVELS says what the last values give (G1 of gaps.h)
     enum sk_values_trial trial;
     unsigned trials; // a bit for each trial that would change the values
 
@@ -51,7 +51,6 @@ typedef struct sk_rule_values {
     sk_ordered gapped;   // hash of a key, selector: the sk_input_gap of its input, if that has one
     sk_ordered bridged;  // hash of a key: the trial bridges all gaps of that series, and these are its sk_pauses
     sk_ordered flat;     // hash of a key: the sample that is all of that series in the trial
-    sk_ordered left_out; // hash of a key, selector: the trial does without that window
     sk_buffer downtimes; // the sk_downtime of each selector
     const sk_input_survey *survey;
     sk_promql_source *history;
