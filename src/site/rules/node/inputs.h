@@ -126,12 +126,14 @@ typedef struct sk_watched_input {
     // Of a query that switches (gaps.h).
     double last_value;     // the last valid one; NaN: it has none
     bool was_present;      // ever, for this definition and this leader
+    bool has_veto;         // G9 of gaps.h
     uint32_t read_in;      // the low bits of 1 + the number of the look in which it last had news or `is_stale` changed
     uint64_t turned_in;    // 1 + the number of the look in which it last went missing or came back
     uint64_t corrected_in; // likewise, in which `correction` last changed
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
     sk_evidence evidence;  // if its selector looks back
-    bool has_veto;         // G9 of gaps.h
+    uint32_t returned_in;  // as `read_in`, of the look in which it last came back, or was heard while it was missing
+    uint32_t away_for;     // for how many looks it had been missing then
     uint64_t last_time;    // of its last valid reading, if it has a veto and looks back
     bool is_awaited;       // likewise: it reports regularly, and its hold is short
     bool is_steady;        // likewise: the look-back takes its values as they hold, and it reports only changes

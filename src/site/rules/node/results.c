@@ -392,6 +392,31 @@ static void note_grounds(const sk_result_diff *self, sk_held_result *result, sk_
     result->is_fresh = is_among(self, &results->fresh, result);
 }
 
+// G4 of gaps.h, for a result that is given. Returns whether to renew it now.
+static bool revives(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool could_begin)
+{
+    if (!result->rests_from) return false;
+    if (!result->revived_ms) {
+        bool is_by_return = doubts.away_for && result->rests_from + doubts.away_for > self->values->gaps.looks;
+        if (is_by_return || result->needs_gap) result->rests_from = 0;
+        if (!result->rests_from || !could_begin || self->is_past || result->is_old) return false;
+        result->revived_ms = self->look->clock_ms;
+        result->revival = cause_of_beginning(self, result, doubts);
+    }
+    if (self->is_past || result->is_old || self->look->clock_ms < result->revived_ms + self->results->for_ms)
+        return false;
+    result->rests_from = result->revived_ms = 0;
+    return true;
+}
+
+// If the present has taken the result over, its mark as late must not last until the next survey. The rule would rest.
+static void unmark_late(const sk_result_diff *self, const sk_held_result *result)
+{
+    if (result->is_late || result->awaits_upload || !self->values->gaps.switches) return;
+    sk_findings_change(self->look->findings,
+                       &(sk_finding){true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE});
+}
+
 // Unless it `is_given`, only the last values of missing inputs give the result.
 static void add_result(sk_result_diff *self, sk_slice set, double value, bool may_begin, bool is_given)
 {
@@ -405,12 +430,13 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(sk_held_result *));
     bool restarts = !begins && result->has_run_out && !self->values->replays; // G3
     begins |= restarts;
-    bool is_tried = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED);
+    bool needs_old = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED) &&
+                     !sk_ordered_get(&results->resumed, key, NULL, 0);
     if (self->is_last_step && (!begins || sk_ordered_get(&results->ended, key, NULL, 0))) return;
     // The present takes over from the last step only if it would switch the device by itself.
     bool is_new = begins || (result->is_late && may_be_of_last_step(self, result));
     if (is_new && !may_begin && self->values->gaps.switches) return;
-    if (is_new && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
+    if (is_new && needs_old) return; // G7
     bool is_vetoed = (self->trials & SK_TRIAL_VETOES) && !sk_ordered_get(&results->unvetoed, key, NULL, 0);
     if (is_vetoed && (begins || result->is_old)) return; // G9
     bool needs_downtime = (self->trials & SK_TRIAL_OUTAGE) && !sk_ordered_get(&results->heard, key, NULL, 0);
@@ -455,13 +481,12 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
-    // The present has taken it over. Its mark as late would last until the next survey, and the rule would rest meanwhile.
-    bool is_taken_over = (was_late || was_awaiting) && !result->is_late && !result->awaits_upload;
-    if (is_taken_over && self->values->gaps.switches)
-        sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
+    if (was_late || was_awaiting) unmark_late(self, result);
     if (restarts && !result->is_old)
         sk_findings_change(self->look->findings, &(sk_finding){.name = finding.name, .kind = SK_FOUND_STALE});
     if (begins) unmark_doubts(self, result, doubts);
+    bool is_revived =
+        revives(self, result, doubts, may_begin && !(needs_old || is_vetoed || needs_downtime || must_wait));
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,
@@ -471,12 +496,13 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
         result->has_lapsed = false;
         renews = true;
     }
+    renews |= is_revived;
     if (renews && !finding.time) finding.time = self->look->wall_ms;
     if (is_read) result->is_inherited = false;
     else if (is_reported) finding.time = doubts.renewed_ms;
     result->renewal = sk_rule_later(result->renewal, doubts.renewal);
     if (!is_reported && (begins || renews || (was_old && !result->is_old)))
-        finding.cause = cause_of_beginning(self, result, doubts);
+        finding.cause = is_revived ? result->revival : cause_of_beginning(self, result, doubts);
     bool is_news = finding.cause || was_late != result->is_late;
     if (is_news && !begins && !renews) finding.time = 0; // a time would renew the alarm
     if (begins || renews || is_news) add_change(self, set, &finding);
@@ -625,6 +651,15 @@ static bool precedes(const sk_result_diff *self, const sk_held_result *result)
     return self->is_past && self->moment.time < begin_of(self, result);
 }
 
+// G4 of gaps.h, for a result that is not given. A live input's own gap is no lapse of its danger.
+static void note_rest(const sk_result_diff *self, sk_held_result *result, bool is_long)
+{
+    result->revived_ms = 0;
+    if (!result->rests_from && is_long && is_given_by_last_values(self, result) &&
+        !is_among(self, &self->results->bridged, result))
+        result->rests_from = self->values->gaps.looks + 1;
+}
+
 static void end_trials(sk_rule_results *results, uint64_t group)
 {
     for (sk_ordered_key at = SK_ORDERED_KEY(group, 0, 0);
@@ -687,6 +722,7 @@ void sk_result_diff_end(sk_result_diff *self)
             !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;
         is_long |= is_among(self, &results->bridged, result); // a dip would have ended it without the trial
         result->has_lapsed |= is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts);
+        if (!self->is_past) note_rest(self, result, is_long);
         if (is_among(self, &results->bridged, result))
             result->keeps_stop = self->values->gaps.keeps_stops && (self->trials & SK_TRIAL_PRESENT);
         if (!ends) mark_outdated(self, result, doubts);
