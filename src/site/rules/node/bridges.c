@@ -199,7 +199,7 @@ static bool has_pause(const sk_look *look, const sk_watched_input *input, uint64
 }
 
 typedef struct patch_effects {
-    bool names_siren, stops_machine;
+    bool names_siren, stops_machine, starts_machine;
 } patch_effects;
 
 // A device that a label names is taken for no siren.
@@ -214,6 +214,7 @@ static patch_effects effects_of(const sk_look *look, const sk_rule *rule, sk_sli
         sk_switch_word(value, word);
         if (sk_output_is_siren(site, rule->texts[SK_RULE_DEVICE], sk_switch_key(name))) effects.names_siren = true;
         else if (sk_word_stops(word)) effects.stops_machine = true;
+        else effects.starts_machine |= !sk_is_siren_key(sk_switch_key(name));
     }
     return effects;
 }
@@ -228,6 +229,11 @@ bool sk_gaps_must_sound(const sk_rule_gaps *gaps, const sk_look *look, const sk_
 {
     if (!gaps->switches || gaps->protects || end_stops_machine(look, rule)) return false;
     return rule->extras.until_ack || effects_of(look, rule, rule->texts[SK_RULE_PATCH_FIRING]).names_siren;
+}
+
+bool sk_gaps_may_start_machine(const sk_look *look, const sk_rule *rule)
+{
+    return !rule->extras.until_ack && effects_of(look, rule, rule->texts[SK_RULE_PATCH_FIRING]).starts_machine;
 }
 
 // A siren must sound, and a critical rule may have one on a plug. A safe stop shows that the owner prefers off in doubt.

@@ -61,6 +61,8 @@ bool sk_outlasts_outage(const sk_look *look, const sk_rule *rule, const sk_condi
 
 // G1 of gaps.h: whether the end of a result silences a siren, and stops nothing else.
 bool sk_gaps_must_sound(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule);
+// Whether the first word does more than stop devices and sound sirens. UNTILACK tells of a siren on a plug.
+bool sk_gaps_may_start_machine(const sk_look *look, const sk_rule *rule);
 
 // Whether G9 of gaps.h applies to this input. Of a critical rule it applies only to an interlock.
 bool sk_gaps_heed_veto(const sk_rule_gaps *gaps, const sk_look *look, const sk_rule *rule,

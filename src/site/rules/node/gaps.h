@@ -5,7 +5,7 @@
 //   G1  A result does not end while the last values of its missing inputs still give it. If they do not and no
 //       input is left, its alarm stays, but a start has run out (G3), and any other result is renewed when it is back.
 //       When a rule whose first word stops is added, changed or resumed, those values also begin a result. If that
-//       word does more than stop, the result is unseen at once, whatever UNKNOWN says. At that first judgement
+//       word also starts a machine, the result is unseen at once, whatever UNKNOWN says. At that first judgement
 //       the last value of a level (state/measure.h) fills its window, if that word only stops and the rule is
 //       critical or latches. Any other may be a thermostat, which G2 would then keep off. For a siren, it fills the
 //       window for as long as the result lasts.

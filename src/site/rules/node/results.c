@@ -520,7 +520,7 @@ static void mark_last_values(sk_result_diff *self, const sk_held_result *held)
 {
     const sk_rule *rule = self->look->rule;
     bool has_safe_start = rule->extras.safe.size && !sk_rule_has_safe_stop(rule); // the mark would bring it early
-    if (sk_rule_only_stops(rule) || has_safe_start) return;
+    if (!sk_gaps_may_start_machine(self->look, rule) || has_safe_start) return;
     if (held && (held->evaluation == self->results->evaluations || !sk_rule_is_in_doubt(keyspace_of(self), rule->id)))
         return;
     sk_finding mark = {true, sk_buffer_slice(&self->name), .kind = SK_FOUND_UNSEEN};
