@@ -268,13 +268,14 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     }
     how.has_wrong_date = has_wrong_date(look, keyspace, input->key, how.series, newest);
     if (input->guess.present_time) how.present_time = input->guess.present_time;
+    bool has_row =
+        name.size && sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name));
+    how.was_unknown = has_row || input->verdict.knowledge != SK_KNOWN;
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;
 
     bool may_tell = sk_rule_tells_unknown(rule) && !route.is_disabled, has_alarm = may_tell && name.size;
-    bool is_unknown = has_alarm && !is_known(&verdict, how.series) &&
-                      (verdict.knowledge > SK_WAITS ||
-                       sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name)));
+    bool is_unknown = has_alarm && !is_known(&verdict, how.series) && (verdict.knowledge > SK_WAITS || has_row);
     bool is_other = verdict.knowledge != input->verdict.knowledge || verdict.reason != input->verdict.reason;
     bool has_returned = verdict.knowledge == SK_KNOWN && input->verdict.knowledge != SK_KNOWN;
     if (has_alarm && look->is_survey) report_input(look, rule, name, verdict, how.series, &route);

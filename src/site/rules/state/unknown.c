@@ -571,12 +571,13 @@ static uint64_t unheard_since(const sk_hearing *hearing, const input_facts *fact
 }
 
 // Whether the rule would switch by a dead value if it took an early reading for a sign of life. A plain cut-out that
-// holds may, since that ends a start against it, and the reading may be hot too.
+// holds may, since that ends a start against it, and the reading may be hot too. Such a reading makes no input unknown:
+// it may be what first gives a young series a pace, by which the pause before it would be a silence.
 static bool must_not_see_early(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input)
 {
     return hearing->is_level_6 && sk_rule_keeps_truth(rule, SK_LEVEL_6) && sk_rule_tells_unknown(rule) &&
            (rule->watches == SK_RULE_QUERY || rule->threshold) && sk_site_time_is_sure(site_of(hearing)) &&
-           !input->holds_cut_out;
+           input->was_unknown && !input->holds_cut_out;
 }
 
 // A reading is *early* if it is stamped ahead, and the rule does not follow that clock. It shows the rule nothing until

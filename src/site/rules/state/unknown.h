@@ -136,6 +136,7 @@ typedef struct sk_rule_input {
     bool reads_present;          // the query gets its value from the verdict, and not from the samples
     bool has_wrong_date;         // the newest sample lies where the site's date was ahead, and is not outranked
     bool had_run_out;            // the rule has seen these samples end or lapse, so they are no forecast
+    bool was_unknown;            // its value was not known before this judgement
     bool holds_cut_out;          // a plain rule that is a cut-out holds by this series
     sk_series_memory *memory;
 
