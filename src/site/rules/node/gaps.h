@@ -5,19 +5,22 @@
 //   G1  A result does not end while the last values of its missing inputs still give it. If they do not and no
 //       input is left, its alarm stays, but a start has run out (G3), and any other result is renewed when it is back.
 //       When a rule whose first word stops is added, changed or resumed, those values also begin a result. If that
-//       word does more than stop, the result is unseen at once, whatever UNKNOWN says. At that first judgement
+//       word also starts a machine, the result is unseen at once, whatever UNKNOWN says. At that first judgement
 //       the last value of a level (state/measure.h) fills its window, if that word only stops and the rule is
-//       critical or latches. Any other may be a thermostat, which G2 would then keep off.
-//   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
-//       are left have given it, and give it no longer. For a siren they must have done so by themselves. A machine rather
-//       stops, so there it is enough that some input was missing then. If a stop stays though the last value of a missing
-//       level speaks against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).
+//       critical or latches. Any other may be a thermostat, which G2 would then keep off. For a siren, it fills the
+//       window for as long as the result lasts.
+//   G2  If those values are not to be had, as for most windows, a cut-out stays. Another result ends only if the inputs that
+//       are left have given it, and give it no longer. If a stop stays though the last value of a missing level speaks
+//       against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).
 //   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run
 //       out, as that of a motion sensor has to. An empty window gives no count, so a result lasts while the query gives it
 //       with zero for that (state/empty_windows.h). If it has started a device, it has *run out* and is only an alarm, or
 //       a dead sensor would keep a pump running. Once the query gives it again it ends, so that a start begins anew.
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
 //       (state/truth.h). A rule in doubt makes none either if it cannot tell that the result was not given before.
+//       A result *rests* while only last values give it (G1). When live inputs then give it as they would begin it, and
+//       for as long as FOR, it is renewed, with an edge only if a beginning would make one. The return of an input that
+//       has been missing throughout the rest renews nothing, since that may be the old danger. Nor does a loss.
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
 //       Nor do such readings hold back the stop of a machine, if its result has outlasted them and another input is fresh.
 //   G6  An upload that has filled only a part of a gap leaves a late reading that holds into the look-back. While it goes

@@ -52,7 +52,7 @@ static bool is_withheld(const sk_result_diff *self, const sk_held_result *result
 // G2 of gaps.h: it stays for a missing input whose last value does not give it.
 static bool lacks_ground(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
-    return (self->trials & SK_TRIAL_LEVELS) && (doubts.flags & SK_DOUBT_UNFILLED) &&
+    return self->values->gaps.protects && (self->trials & SK_TRIAL_LEVELS) && (doubts.flags & SK_DOUBT_UNFILLED) &&
            !is_among(self, &self->results->levels, result);
 }
 
@@ -212,7 +212,6 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RUN_OUT) sk_ordered_put(&results->run_out, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_LEVELS) sk_ordered_put(&results->levels, key, NULL, 0);
-    else if (self->values->trial == SK_TRIAL_LEFT) sk_ordered_put(&results->left, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
@@ -387,11 +386,35 @@ static void note_grounds(const sk_result_diff *self, sk_held_result *result, sk_
 {
     const sk_rule_results *results = self->results;
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
-    bool needs_missing = (self->trials & SK_TRIAL_LEFT) && !is_among(self, &results->left, result);
     // An input that is missing now may have given a result of the past.
-    if (!needs_missing && (!self->is_past || result->is_beside_gap)) result->given_in = self->values->gaps.looks + 1;
+    if (!self->is_past || result->is_beside_gap) result->given_in = self->values->gaps.looks + 1;
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
     result->is_fresh = is_among(self, &results->fresh, result);
+}
+
+// G4 of gaps.h, for a result that is given. Returns whether to renew it now.
+static bool revives(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool could_begin)
+{
+    if (!result->rests_from) return false;
+    if (!result->revived_ms) {
+        bool is_by_return = doubts.away_for && result->rests_from + doubts.away_for > self->values->gaps.looks;
+        if (is_by_return || result->needs_gap) result->rests_from = 0;
+        if (!result->rests_from || !could_begin || self->is_past || result->is_old) return false;
+        result->revived_ms = self->look->clock_ms;
+        result->revival = cause_of_beginning(self, result, doubts);
+    }
+    if (self->is_past || result->is_old || self->look->clock_ms < result->revived_ms + self->results->for_ms)
+        return false;
+    result->rests_from = result->revived_ms = 0;
+    return true;
+}
+
+// If the present has taken the result over, its mark as late must not last until the next survey. The rule would rest.
+static void unmark_late(const sk_result_diff *self, const sk_held_result *result)
+{
+    if (result->is_late || result->awaits_upload || !self->values->gaps.switches) return;
+    sk_findings_change(self->look->findings,
+                       &(sk_finding){true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE});
 }
 
 // Unless it `is_given`, only the last values of missing inputs give the result.
@@ -407,12 +430,13 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     bool begins = !sk_ordered_get(&results->held, key, &result, sizeof(sk_held_result *));
     bool restarts = !begins && result->has_run_out && !self->values->replays; // G3
     begins |= restarts;
-    bool is_tried = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED);
+    bool needs_old = self->values->gaps.only_starts && (self->trials & SK_TRIAL_RESUMED) &&
+                     !sk_ordered_get(&results->resumed, key, NULL, 0);
     if (self->is_last_step && (!begins || sk_ordered_get(&results->ended, key, NULL, 0))) return;
     // The present takes over from the last step only if it would switch the device by itself.
     bool is_new = begins || (result->is_late && may_be_of_last_step(self, result));
     if (is_new && !may_begin && self->values->gaps.switches) return;
-    if (is_new && is_tried && !sk_ordered_get(&results->resumed, key, NULL, 0)) return; // G7
+    if (is_new && needs_old) return; // G7
     bool is_vetoed = (self->trials & SK_TRIAL_VETOES) && !sk_ordered_get(&results->unvetoed, key, NULL, 0);
     if (is_vetoed && (begins || result->is_old)) return; // G9
     bool needs_downtime = (self->trials & SK_TRIAL_OUTAGE) && !sk_ordered_get(&results->heard, key, NULL, 0);
@@ -457,13 +481,12 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
     mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
-    // The present has taken it over. Its mark as late would last until the next survey, and the rule would rest meanwhile.
-    bool is_taken_over = (was_late || was_awaiting) && !result->is_late && !result->awaits_upload;
-    if (is_taken_over && self->values->gaps.switches)
-        sk_findings_change(self->look->findings, &(sk_finding){true, finding.name, .kind = SK_FOUND_STALE});
+    if (was_late || was_awaiting) unmark_late(self, result);
     if (restarts && !result->is_old)
         sk_findings_change(self->look->findings, &(sk_finding){.name = finding.name, .kind = SK_FOUND_STALE});
     if (begins) unmark_doubts(self, result, doubts);
+    bool is_revived =
+        revives(self, result, doubts, may_begin && !(needs_old || is_vetoed || needs_downtime || must_wait));
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,
@@ -473,12 +496,13 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
         result->has_lapsed = false;
         renews = true;
     }
+    renews |= is_revived;
     if (renews && !finding.time) finding.time = self->look->wall_ms;
     if (is_read) result->is_inherited = false;
     else if (is_reported) finding.time = doubts.renewed_ms;
     result->renewal = sk_rule_later(result->renewal, doubts.renewal);
     if (!is_reported && (begins || renews || (was_old && !result->is_old)))
-        finding.cause = cause_of_beginning(self, result, doubts);
+        finding.cause = is_revived ? result->revival : cause_of_beginning(self, result, doubts);
     bool is_news = finding.cause || was_late != result->is_late;
     if (is_news && !begins && !renews) finding.time = 0; // a time would renew the alarm
     if (begins || renews || is_news) add_change(self, set, &finding);
@@ -496,7 +520,7 @@ static void mark_last_values(sk_result_diff *self, const sk_held_result *held)
 {
     const sk_rule *rule = self->look->rule;
     bool has_safe_start = rule->extras.safe.size && !sk_rule_has_safe_stop(rule); // the mark would bring it early
-    if (sk_rule_only_stops(rule) || has_safe_start) return;
+    if (!sk_gaps_may_start_machine(self->look, rule) || has_safe_start) return;
     if (held && (held->evaluation == self->results->evaluations || !sk_rule_is_in_doubt(keyspace_of(self), rule->id)))
         return;
     sk_finding mark = {true, sk_buffer_slice(&self->name), .kind = SK_FOUND_UNSEEN};
@@ -521,7 +545,15 @@ static void add_by_last_values(sk_result_diff *self)
 // Whether the last values of the missing inputs have all been tried.
 static bool has_all_values(const sk_result_diff *self, sk_result_doubts doubts)
 {
-    return !(doubts.flags & SK_DOUBT_UNFILLED) && ((self->trials & SK_TRIAL_FILLED) || self->values->is_lasting);
+    unsigned trial = self->values->fills_levels ? SK_TRIAL_LEVELS : SK_TRIAL_FILLED;
+    return !(doubts.flags & SK_DOUBT_UNFILLED) && ((self->trials & trial) || self->values->is_lasting);
+}
+
+// G1
+static bool is_given_by_last_values(const sk_result_diff *self, const sk_held_result *result)
+{
+    return is_among(self, &self->results->filled, result) ||
+           (self->values->fills_levels && is_among(self, &self->results->levels, result));
 }
 
 // G1: no input is left that could end its alarm, but their last values do not give it, as after an edit.
@@ -529,14 +561,13 @@ static bool is_refuted(const sk_result_diff *self, const sk_held_result *result,
 {
     return self->values->gaps.switches && !self->is_past && has_all_values(self, doubts) &&
            (doubts.flags & (SK_DOUBT_MISSING | SK_DOUBT_PRESENT)) == SK_DOUBT_MISSING &&
-           !is_among(self, &self->results->filled, result);
+           !is_given_by_last_values(self, result);
 }
 
 // G2. An input that has been missing ever since it joined has had no part in the result.
-static bool was_given_by_rest(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
+static bool was_given_by_rest(const sk_held_result *result, sk_result_doubts doubts)
 {
-    if (result->given_in && result->given_in >= doubts.lost_in) return true;
-    return result->is_beside_gap && !sk_gaps_must_sound(&self->values->gaps, self->look, self->look->rule);
+    return result->is_beside_gap || (result->given_in && result->given_in >= doubts.lost_in);
 }
 
 // G1 to G3: what is missing may be all that keeps the query from giving it.
@@ -544,8 +575,8 @@ static bool is_hidden(const sk_result_diff *self, const sk_held_result *result, 
 {
     if (is_withheld(self, result, &doubts)) return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
-    if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
-    return !has_all_values(self, doubts) && (self->values->gaps.protects || !was_given_by_rest(self, result, doubts));
+    if (!(doubts.flags & SK_DOUBT_PRESENT) || is_given_by_last_values(self, result)) return true;
+    return !has_all_values(self, doubts) && (self->values->gaps.protects || !was_given_by_rest(result, doubts));
 }
 
 // Old readings switch nothing, so an end by them would never bring the second word. It waits until the backlog is
@@ -620,6 +651,15 @@ static bool precedes(const sk_result_diff *self, const sk_held_result *result)
     return self->is_past && self->moment.time < begin_of(self, result);
 }
 
+// G4 of gaps.h, for a result that is not given. A live input's own gap is no lapse of its danger.
+static void note_rest(const sk_result_diff *self, sk_held_result *result, bool is_long)
+{
+    result->revived_ms = 0;
+    if (!result->rests_from && is_long && is_given_by_last_values(self, result) &&
+        !is_among(self, &self->results->bridged, result))
+        result->rests_from = self->values->gaps.looks + 1;
+}
+
 static void end_trials(sk_rule_results *results, uint64_t group)
 {
     for (sk_ordered_key at = SK_ORDERED_KEY(group, 0, 0);
@@ -651,7 +691,7 @@ void sk_result_diff_end(sk_result_diff *self)
         enum sk_departure departure =
             sk_departure_behind(&results->departures, self->values->condition, at.first, sk_buffer_slice(&result->set));
         if (departure > result->departure) result->departure = departure;
-        if (!self->is_past && is_among(self, &results->filled, result)) result->departure = SK_DEPARTURE_NONE; // G1
+        if (!self->is_past && is_given_by_last_values(self, result)) result->departure = SK_DEPARTURE_NONE;
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
         remember_cause(self, result, doubts);
@@ -682,6 +722,7 @@ void sk_result_diff_end(sk_result_diff *self)
             !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;
         is_long |= is_among(self, &results->bridged, result); // a dip would have ended it without the trial
         result->has_lapsed |= is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts);
+        if (!self->is_past) note_rest(self, result, is_long);
         if (is_among(self, &results->bridged, result))
             result->keeps_stop = self->values->gaps.keeps_stops && (self->trials & SK_TRIAL_PRESENT);
         if (!ends) mark_outdated(self, result, doubts);
@@ -707,7 +748,6 @@ void sk_result_diff_end(sk_result_diff *self)
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
     sk_ordered_clear(&results->levels);
-    sk_ordered_clear(&results->left);
     results->evaluations++;
 }
 
