@@ -537,7 +537,7 @@ sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void
     sk_client *client = sk_client_open(&node->clients, dialect, handle, address);
     // It may never log in. There is a place for it, or it would not have been opened.
     if (client && sk_client_has_slots(client) && sk_client_user(client))
-        (void)sk_client_lacks_place(client, (sk_newcomer){.user = SK_USER_ANONYMOUS});
+        (void)sk_client_lacks_place(client, (sk_applicant){.user = SK_USER_ANONYMOUS});
     return client;
 }
 
@@ -574,7 +574,7 @@ void sk_node_client_certified(sk_node *node, sk_client *client, const char *name
         (void)sk_node_note_refusal(node, "login", client->address, ending);
         return;
     }
-    if (sk_client_lacks_place(client, (sk_newcomer){.user = user->id, .credential = SK_CREDENTIAL_CERTIFICATE})) {
+    if (sk_client_lacks_place(client, (sk_applicant){.user = user->id, .credential = SK_CREDENTIAL_CERTIFICATE})) {
         sk_client_push(client, sk_slice_text("-ERR " SK_PHRASE_TOO_MANY_CLIENTS "\r\n"));
         return;
     }

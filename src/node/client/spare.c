@@ -59,31 +59,31 @@ static sk_client *most_silent(sk_holder *holder)
     return found;
 }
 
-static bool is_proven(sk_newcomer newcomer, const sk_user *user)
+static bool is_proven(sk_applicant applicant, const sk_user *user)
 {
-    return newcomer.is_device || newcomer.credential == SK_CREDENTIAL_CERTIFICATE ||
-           (newcomer.credential == SK_CREDENTIAL_PASSWORD && !user->nopass);
+    return applicant.is_device || applicant.credential == SK_CREDENTIAL_CERTIFICATE ||
+           (applicant.credential == SK_CREDENTIAL_PASSWORD && !user->nopass);
 }
 
-// How many of the spare places may be taken before this newcomer gets none.
-static uint32_t spare_for(const sk_client *client, sk_newcomer newcomer, bool is_hog)
+// How many of the spare places may be taken before this applicant gets none.
+static uint32_t spare_for(const sk_client *client, sk_applicant applicant, bool is_hog)
 {
     const sk_clients *clients = client->all;
     uint32_t most = clients->env->config.clients_max;
     uint32_t spare = (uint32_t)sk_min(most / SK_CLIENTS_SPARE_PART, clients->places.spare_max);
     bool yields = is_mqtt(client) && clients->places.of_programs > most / 2;              // programs, to devices
     if (yields && sk_user_by_id(&clients->users->table, SK_USER_ANONYMOUS)) return spare; // nobody has to log in
-    if (newcomer.replaces) return spare / 2 + spare / 8;                                  // it gives one back at once
+    if (applicant.replaces) return spare / 2 + spare / 8;                                 // it gives one back at once
     return is_hog && !yields ? 0 : spare / 2;
 }
 
-static bool finds_room(const sk_client *client, sk_newcomer newcomer, const sk_user *user)
+static bool finds_room(const sk_client *client, sk_applicant applicant, const sk_user *user)
 {
     const sk_places *places = &client->all->places;
-    const sk_holder *own = newcomer.is_device ? NULL : sk_places_holder(places, newcomer.user, is_mqtt(client));
+    const sk_holder *own = applicant.is_device ? NULL : sk_places_holder(places, applicant.user, is_mqtt(client));
     sk_holder *hog = sk_places_hog(places);
-    if (places->taken < client->env->config.clients_max + spare_for(client, newcomer, hog && hog == own)) return true;
-    if (!hog || newcomer.replaces || !is_proven(newcomer, user) || LEAD * (own ? own->count + 1 : 1) >= hog->count)
+    if (places->taken < client->env->config.clients_max + spare_for(client, applicant, hog && hog == own)) return true;
+    if (!hog || applicant.replaces || !is_proven(applicant, user) || LEAD * (own ? own->count + 1 : 1) >= hog->count)
         return false;
     dismiss(most_silent(hog), hog->user, "closed to make room, since clients-max is reached");
     return true;
@@ -94,20 +94,20 @@ static bool looks_after_site(const sk_user *user)
     return sk_acl_is_administrator(user) || sk_text_begins(sk_slice_text(user->name), sk_slice_text(SK_CONNECTOR_USER));
 }
 
-bool sk_client_lacks_place(sk_client *client, sk_newcomer newcomer)
+bool sk_client_lacks_place(sk_client *client, sk_applicant applicant)
 {
-    const sk_user *user = sk_user_by_id(&client->all->users->table, newcomer.user);
-    if (newcomer.user == SK_USER_ANONYMOUS) newcomer.user = SK_USER_DEFAULT;
+    const sk_user *user = sk_user_by_id(&client->all->users->table, applicant.user);
+    if (applicant.user == SK_USER_ANONYMOUS) applicant.user = SK_USER_DEFAULT;
     if (client->needs_no_place) return false;
     if (!client->place.holder && client->all->places.taken >= client->env->config.clients_max) {
         if (client->is_local_spare && looks_after_site(user)) return false; // the host counts these
-        if (!finds_room(client, newcomer, user)) {
+        if (!finds_room(client, applicant, user)) {
             client->all->rejected++;
-            dismiss(client, newcomer.user, "clients-max is reached");
+            dismiss(client, applicant.user, "clients-max is reached");
             return true;
         }
     }
-    sk_place_take(&client->all->places, &client->place, newcomer.is_device ? SK_USER_DEVICE : newcomer.user,
+    sk_place_take(&client->all->places, &client->place, applicant.is_device ? SK_USER_DEVICE : applicant.user,
                   is_mqtt(client));
     return false;
 }

@@ -7,7 +7,7 @@
 //     | clients-max: anybody | half: all but the hog | a quarter: to log in | a quarter: this machine's own |
 //
 // 1. Nobody is refused or closed while fewer than clients-max places are taken.
-// 2. Nobody is closed until that half is taken too. Then each newcomer costs the hog one place.
+// 2. Nobody is closed until that half is taken too. Then each applicant costs the hog one place.
 // 3. That takes a proven login, whose holder then has at most a quarter of the hog's places. So two holders never take
 //    places from each other in turn.
 //
@@ -20,15 +20,15 @@
 
 #define SK_HOG_WORDS "; the login with the most connections is " // and its name
 
-typedef struct sk_newcomer {
+typedef struct sk_applicant {
     uint32_t user;
     enum sk_credential_kind credential;
     bool is_device; // a registered one, whichever user's rights it borrows
     bool replaces;  // it is about to end another connection, which has its client id
-} sk_newcomer;
+} sk_applicant;
 
 // Call at each login. True: there is no place for it, and the client is being closed. False: it may have closed another.
-bool sk_client_lacks_place(sk_client *client, sk_newcomer newcomer);
+bool sk_client_lacks_place(sk_client *client, sk_applicant applicant);
 uint32_t sk_clients_hog(const sk_clients *clients); // its user; 0: there is none
 
 #endif

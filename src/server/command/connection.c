@@ -82,7 +82,7 @@ static void end_login(const pending_login *pending, sk_client *client, sk_reply 
         sk_reply_error(reply, WRONGPASS);
         return;
     }
-    if (sk_client_lacks_place(client, (sk_newcomer){.user = id, .credential = SK_CREDENTIAL_PASSWORD})) {
+    if (sk_client_lacks_place(client, (sk_applicant){.user = id, .credential = SK_CREDENTIAL_PASSWORD})) {
         sk_reply_error(reply, "ERR " SK_PHRASE_TOO_MANY_CLIENTS);
         return;
     }

@@ -378,10 +378,10 @@ static bool is_slowed(sk_mqtt_connection *connection)
 static bool lacks_place(const sk_mqtt_connection *connection)
 {
     sk_client *client = connection->client;
-    return sk_client_lacks_place(client, (sk_newcomer){.user = client->caller.user,
-                                                       .credential = client->credential.kind,
-                                                       .is_device = connection->credential != 0,
-                                                       .replaces = sk_mqtt_find(connection->broker, connection->id)});
+    return sk_client_lacks_place(client, (sk_applicant){.user = client->caller.user,
+                                                        .credential = client->credential.kind,
+                                                        .is_device = connection->credential != 0,
+                                                        .replaces = sk_mqtt_find(connection->broker, connection->id)});
 }
 
 static void admit(sk_mqtt_connection *connection)
