@@ -18,7 +18,7 @@ typedef struct sk_stuck_clock {
     // The rest is zeroed by a newer sample.
     uint64_t since_ms, until_ms; // wall times; the second is 0 if it is not suspect
     bool is_stray;               // that sample is far from the present, and has come at `since_ms`
-    uint64_t lasted_ms;          // for how long strays had repeated its value before it
+    uint64_t lasted_ms;          // for how long strays had kept its value or the pace of a clock before it
     bool is_lone;                // it has made the series suspect, and no upload or schedule is in sight
 } sk_stuck_clock;
 
