@@ -35,6 +35,7 @@ typedef struct sk_held_result {
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
     bool awaits_upload;           // it began during an upload (G6) or by a deletion, and starts nothing yet
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
+    bool is_rest_inferred;        // `rests_from` is a new leader's guess
     bool has_run_out;             // G3 of gaps.h
     bool keeps_stop;              // its return from that lapse makes no edge (B4 of bridges.h)
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence

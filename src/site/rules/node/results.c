@@ -98,8 +98,9 @@ static bool stops_beside_stale(const sk_result_diff *self, sk_result_doubts doub
            starts_machine(self);
 }
 
-// The marks come before the result's own finding, so that no step sees the finding without them.
-static void mark_doubts(sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool ends)
+// The marks come before the result's own finding, so that no step sees the finding without them. Returns whether the
+// known inputs decide the result, so that it needs no mark as unseen.
+static bool mark_doubts(sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool ends)
 {
     sk_findings *findings = self->look->findings;
     sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE};
@@ -120,7 +121,7 @@ static void mark_doubts(sk_result_diff *self, sk_held_result *result, sk_result_
     if (is_given && self->look->rule->extras.safe.size && low_counts_of(self, result, doubts).need_the_dead)
         is_live &= !starts_machine(self);
     // What the known inputs give is true. Otherwise one dead probe would blind a cut-out on the hottest of several.
-    if ((ends && switches) || (is_given && !self->values->is_lasting && (is_live || !switches))) return;
+    if ((ends && switches) || (is_given && !self->values->is_lasting && (is_live || !switches))) return true;
     mark.bytes = sk_slice_text(is_given && is_live ? "live" : "");
     mark.kind = SK_FOUND_UNSEEN;
     mark.value = (double)doubts.overdue_since_ms;
@@ -129,6 +130,14 @@ static void mark_doubts(sk_result_diff *self, sk_held_result *result, sk_result_
         mark_withheld(self, result, &(sk_evidence){.heard_ms = doubts.evidence.heard_ms}); // no reading is awaited
     else if (switches && !is_given && is_withheld(self, result, &doubts)) mark_withheld(self, result, &doubts.evidence);
     else if (doubts.flags & SK_DOUBT_MISSING) (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
+    return false;
+}
+
+static void unmark_unseen(const sk_result_diff *self, sk_slice name)
+{
+    sk_findings *findings = self->look->findings;
+    if (sk_rule_row_exists(keyspace_of(self), SK_RULE_ROW(UNSEEN, .id = findings->rule, .name = name)))
+        sk_findings_change(findings, &(sk_finding){.name = name, .kind = SK_FOUND_UNSEEN});
 }
 
 // Marks end with a survey. Those of an absence that is over must not make a doubt of a result that begins before then.
@@ -141,9 +150,7 @@ static void unmark_doubts(sk_result_diff *self, const sk_held_result *result, sk
                          sk_rule_row_exists(keyspace_of(self), SK_RULE_ROW(STALE, .id = findings->rule, .name = name));
     if ((doubts.flags & SK_DOUBT_FRESH) && may_be_marked)
         sk_findings_change(findings, &(sk_finding){.name = name, .kind = SK_FOUND_STALE});
-    if (!(doubts.flags & (SK_DOUBT_MISSING | SK_DOUBT_STALE)) && !doubts.overdue_since_ms &&
-        sk_rule_row_exists(keyspace_of(self), SK_RULE_ROW(UNSEEN, .id = findings->rule, .name = name)))
-        sk_findings_change(findings, &(sk_finding){.name = name, .kind = SK_FOUND_UNSEEN});
+    if (!(doubts.flags & (SK_DOUBT_MISSING | SK_DOUBT_STALE)) && !doubts.overdue_since_ms) unmark_unseen(self, name);
 }
 
 static uint64_t time_of(const sk_result_diff *self)
@@ -392,16 +399,49 @@ static void note_grounds(const sk_result_diff *self, sk_held_result *result, sk_
     result->is_fresh = is_among(self, &results->fresh, result);
 }
 
+static uint64_t begin_of(const sk_result_diff *self, const sk_held_result *result)
+{
+    if (result->began_ms) return result->began_ms;
+    return sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
+}
+
+static bool is_by_return(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
+{
+    return doubts.away_for && result->rests_from + doubts.away_for > self->values->gaps.looks;
+}
+
+// G4 of gaps.h, for a loaded result that is given for the first time.
+static void infer_rest(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts)
+{
+    bool has_seen_rest = result->rests_from && !is_by_return(self, result, doubts);
+    if (has_seen_rest || !self->values->gaps.switches || !doubts.overdue_since_ms) return;
+    uint64_t dead_ms = doubts.overdue_since_ms + sk_evidence_patience(&doubts.evidence, 0);
+    if (dead_ms + self->results->for_ms < begin_of(self, result)) return;
+    if (doubts.away_for && doubts.away_since_ms <= dead_ms) return;
+    if (!sk_alarm_is_acknowledged(keyspace_of(self), self->look->rule->id, SK_ALARM_VALUE,
+                                  sk_buffer_slice(&result->name)))
+        return;
+    result->rests_from = self->values->gaps.looks + 1;
+    result->is_rest_inferred = true;
+}
+
+static enum sk_truth_cause cause_of_revival(const sk_result_diff *self, const sk_held_result *result,
+                                            sk_result_doubts doubts)
+{
+    if (sk_gaps_must_sound(&self->values->gaps, self->look, self->look->rule)) return SK_BY_READING;
+    return result->is_rest_inferred ? SK_BY_GAP : cause_of_beginning(self, result, doubts);
+}
+
 // G4 of gaps.h, for a result that is given. Returns whether to renew it now.
 static bool revives(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool could_begin)
 {
     if (!result->rests_from) return false;
     if (!result->revived_ms) {
-        bool is_by_return = doubts.away_for && result->rests_from + doubts.away_for > self->values->gaps.looks;
-        if (is_by_return || result->needs_gap) result->rests_from = 0;
+        bool may_be_old = !result->is_rest_inferred && is_by_return(self, result, doubts);
+        if (may_be_old || result->needs_gap) result->rests_from = 0;
         if (!result->rests_from || !could_begin || self->is_past || result->is_old) return false;
         result->revived_ms = self->look->clock_ms;
-        result->revival = cause_of_beginning(self, result, doubts);
+        result->revival = cause_of_revival(self, result, doubts);
     }
     if (self->is_past || result->is_old || self->look->clock_ms < result->revived_ms + self->results->for_ms)
         return false;
@@ -466,8 +506,9 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     }
     bool was_late = result->is_late;
     finding.is_late = result->is_late = self->moment.is_late && (begins || was_late);
-    if (is_given) result->evaluation = results->evaluations;
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
+    if (!begins && !result->evaluation) infer_rest(self, result, doubts);
+    if (is_given) result->evaluation = results->evaluations;
     result->given_ms = self->look->wall_ms;
     result->backlog_ms = 0;
     result->emptied_ms = doubts.deletions.emptied_ms;
@@ -479,7 +520,7 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
                      sk_deletions_hold_start(&doubts.deletions, is_among(self, &results->undeleted, result));
     result->awaits_upload = (begins || was_late || was_awaiting) && must_wait;
     bool was_old = result->is_old; // for a device, the result begins only when it is no longer stale
-    mark_doubts(self, result, doubts, false);
+    bool is_seen = mark_doubts(self, result, doubts, false);
     mark_outdated(self, result, doubts);
     if (was_late || was_awaiting) unmark_late(self, result);
     if (restarts && !result->is_old)
@@ -487,16 +528,16 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     if (begins) unmark_doubts(self, result, doubts);
     bool is_revived =
         revives(self, result, doubts, may_begin && !(needs_old || is_vetoed || needs_downtime || must_wait));
+    if (is_revived && is_seen) unmark_unseen(self, finding.name); // or the safe word would follow the edge
     // A renewed danger has just been reported, even if its sensor has been missed until then.
     bool is_reported = !begins && doubts.renewal > result->renewal;
     bool is_read = result->is_inherited && finding.time && !self->moment.is_late,
-         renews = is_reported || (!begins && (is_read || (was_late && renews_late(self, &finding))));
+         renews = is_revived || is_reported || (!begins && (is_read || (was_late && renews_late(self, &finding))));
     if (result->has_lapsed && !result->is_old) { // E7 of state/evidence.h
         if (result->keeps_stop) doubts.flags |= SK_DOUBT_WAS_AWAY;
         result->has_lapsed = false;
         renews = true;
     }
-    renews |= is_revived;
     if (renews && !finding.time) finding.time = self->look->wall_ms;
     if (is_read) result->is_inherited = false;
     else if (is_reported) finding.time = doubts.renewed_ms;
@@ -590,12 +631,6 @@ static bool awaits_present(const sk_result_diff *self, sk_held_result *result, s
     return result->backlog_ms && (is_marked || self->look->wall_ms - result->backlog_ms < BACKLOG_WAIT_MS);
 }
 
-static uint64_t begin_of(const sk_result_diff *self, const sk_held_result *result)
-{
-    if (result->began_ms) return result->began_ms;
-    return sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
-}
-
 // D1 of deletions.h. A later cut-out has begun by the readings that are left, so they may end it.
 static bool is_held_by_deletion(const sk_result_diff *self, const sk_held_result *result, sk_deletion_doubts doubts)
 {
@@ -655,6 +690,7 @@ static bool precedes(const sk_result_diff *self, const sk_held_result *result)
 static void note_rest(const sk_result_diff *self, sk_held_result *result, bool is_long)
 {
     result->revived_ms = 0;
+    result->is_rest_inferred = false;
     if (!result->rests_from && is_long && is_given_by_last_values(self, result) &&
         !is_among(self, &self->results->bridged, result))
         result->rests_from = self->values->gaps.looks + 1;
@@ -716,7 +752,7 @@ void sk_result_diff_end(sk_result_diff *self)
             if (starts_machine(self)) mark_run_out(self, result, SK_BY_GAP);
             else result->has_lapsed = true;
         }
-        mark_doubts(self, result, doubts, ends);
+        (void)mark_doubts(self, result, doubts, ends);
         // A rise dips just before each reading. Only a longer lapse makes the condition's return a new beginning.
         bool is_long =
             !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;

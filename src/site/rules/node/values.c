@@ -258,6 +258,8 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
     all->stranded_ms = sk_rule_later(all->stranded_ms, more.stranded_ms);
     all->lost_in = sk_rule_later(all->lost_in, more.lost_in);
+    if (more.away_for && (!all->away_for || more.away_since_ms < all->away_since_ms))
+        all->away_since_ms = more.away_since_ms;
     all->away_for = sk_rule_later(all->away_for, more.away_for);
     sk_deletion_doubts_merge(&all->deletions, &more.deletions);
     if (more.renewal > all->renewal || (more.renewal == all->renewal && more.renewed_ms > all->renewed_ms)) {
@@ -287,12 +289,17 @@ static bool is_of_events(const sk_look *look, const sk_watched_input *input, boo
            sk_series_tells_events(look->rule, &series, series.newest.time, counts);
 }
 
+static bool is_window_of_values(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    return selector->is_input && !selector->reads_present && !is_of_events(look, input, false);
+}
+
 // Whether the input's last value may stand for its window. The last event says nothing of the time after it.
 static bool is_level(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
 {
-    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    return selector->is_input && !selector->reads_present && selector->measure == SK_MEASURE_LEVEL &&
-           !is_of_events(look, input, false);
+    return self->condition->selectors[input->selector].measure == SK_MEASURE_LEVEL &&
+           is_window_of_values(self, look, input);
 }
 
 // G1 of gaps.h. A single sample is not seen by each step of a subquery, nor through an offset.
@@ -312,7 +319,10 @@ static void note_gap(const sk_rule_values *self, const sk_look *look, const sk_w
     if (!is_missing) doubts->flags |= SK_DOUBT_PRESENT;
     else if (!has_last_value(self, look, input)) doubts->flags |= SK_DOUBT_UNFILLED;
     if (is_missing && input->was_present) doubts->lost_in = input->turned_in;
-    if (input->returned_in == (uint32_t)(self->gaps.looks + 1)) doubts->away_for = input->away_for;
+    if (input->returned_in == (uint32_t)(self->gaps.looks + 1)) {
+        doubts->away_for = input->away_for;
+        doubts->away_since_ms = input->away_since_ms;
+    }
     if (!is_missing && !input->is_stale) doubts->flags |= SK_DOUBT_FRESH;
     if (input->corrected_in > self->gaps.looks) doubts->flags |= SK_DOUBT_CORRECTED;
     if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;
@@ -536,7 +546,11 @@ static void try_levels(sk_rule_values *self, const sk_look *look, const sk_rule 
     if (!self->gaps.switches || !input->is_missing || input->is_idle) return;
     bool sounds = self->has_results && sk_gaps_must_sound(&self->gaps, look, rule);
     if (!sounds && !stop_needs_levels(self, look, rule)) return;
-    bool has_window = is_level(self, look, input);
+    // Beside a namesake, the last value may keep a siren sounding, though it cannot show that the danger is over.
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    bool may_keep = sounds && selector->window_measure == SK_MEASURE_LEVEL &&
+                    selector->look_back_ms == (uint64_t)selector->expr->range_ms;
+    bool has_window = may_keep ? is_window_of_values(self, look, input) : is_level(self, look, input);
     if (has_window) self->trials |= SK_TRIAL_LEVELS;
     self->fills_levels |= has_window && sounds;
     if (self->trial != SK_TRIAL_LEVELS) return;
