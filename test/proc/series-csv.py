@@ -112,6 +112,18 @@ def which_column_is_meant(tool):
         check("has a unit" in tool.imported(sheet(f"RH,{title}", "4°C"), code=1, key=key)[1], (key, title))
     for key in "k", "k_battery_charge", "k_bat":
         expect(tool.imported(sheet("kWh,battery", "3.1V"), key=key)[0], {key: BOTH})
+    for key, titles, cell in (("k_water_meter", "Reading,Meter type", "cold"), ("k_meter", "Reading (m3),Meter serial", "A12B"),
+                              ("k_temp_living_room", "Temperature,Room", "living"), ("k_temperature", "Value,Temperature unit", "C"),
+                              ("k_freezer", "Temperature,Freezer door", "closed"), ("k_energy", "kWh,Energy tariff", "day"),
+                              ("k_battery", "Voltage,Battery status", "ok"), ("k_gas", "Index (m3),Type", "measured"),
+                              ("k_temp_inside", "Temp,RH inside", "40%"), ("k_battery", "Battery voltage,Battery", "80%")):
+        expect((titles, tool.imported(sheet(titles, cell), key=key)[0]), (titles, {key: BOTH}))
+    expect(set(tool.imported(sheet("Watts,Power state", "on"), key="k_power")[0]), {"k_power", "k_power_power_state"})
+    for key, titles, *cells in (("k", "No.,Temp,Remark", "4°C", ""), ("k_record", "Record,Temp", "4°C"),
+                                ("k_temperature", "RH,Air temperature", "4°C"), ("k_temperature", "RH,Temperature °C", "4°C"),
+                                ("k_room_temp", "Room,Temp", "4°C"), ("k_temp_1", "RH 1,Temp 1", "4°C")):
+        stored, said = tool.imported(sheet(titles, *cells), code=1, key=key)
+        check(not stored and "has a unit" in said and "say --value-column 2" in said, (titles, stored, said))
     for cell in "ok", "Room 4", "10.0.0.7", "28FF3A01", "12:30 h", "2024-03-15":
         expect((cell, tool.imported(sheet("v,note", cell), "--time-column 1")[0]), (cell, {"k": BOTH}))
     for text, wanted in (sheet("K [kWh],battery", "3.1V"), {"k"}), (sheet("a,b,battery", "7", "3.1V"), {"k_a", "k_b"}):

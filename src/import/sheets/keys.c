@@ -9,6 +9,11 @@
 #include "site/series/format/batcher.h"
 #include "site/series/format/labels.h"
 
+static bool is_letter(uint8_t byte)
+{
+    return byte >= 0x80 || (byte >= '0' && byte <= '9') || (uint8_t)((byte | 32) - 'a') < 26;
+}
+
 // Names differ by case and blanks from one copy of a file to the next, so those do not count.
 static void append_column_name(const sk_sheet *sheet, size_t column, sk_buffer *key)
 {
@@ -19,7 +24,7 @@ static void append_column_name(const sk_sheet *sheet, size_t column, sk_buffer *
     for (sk_slice rest = sk_buffer_slice(&name); rest.size;) {
         uint8_t byte = rest.data[0];
         size_t blank = sk_text_blank_size(rest);
-        bool letter = !blank && (byte >= 0x80 || (byte >= '0' && byte <= '9') || (uint8_t)((byte | 32) - 'a') < 26);
+        bool letter = !blank && is_letter(byte);
         if (letter && gap) sk_buffer_append_byte(key, '_');
         if (letter) sk_buffer_append_byte(key, byte >= 'A' && byte <= 'Z' ? byte | 32 : byte);
         gap = !letter;
@@ -56,43 +61,90 @@ static sk_slice quantity_of(const sk_sheet *sheet, size_t column)
     return sk_text_trim(sk_slice_make(title.data, size));
 }
 
-// Whether the name that the user has given ends in the column's quantity. One may be short for the other, as temp is.
-static bool is_named(const sk_sheet *sheet, size_t column)
+static bool next_word(sk_slice *text, sk_slice *word)
+{
+    while (text->size && !is_letter(text->data[0])) *text = sk_text_after(*text, 1);
+    *word = sk_slice_make(text->data, 0);
+    while (word->size < text->size && is_letter(text->data[word->size])) word->size++;
+    *text = sk_text_after(*text, word->size);
+    return word->size > 0;
+}
+
+// One may be short for the other, as temp is.
+static bool has_word(sk_slice title, sk_slice wanted)
 {
     enum { ABBREVIATION_MIN = 4 };
-    sk_slice title = quantity_of(sheet, column), name = sheet->hints.name;
-    for (size_t at = 0; at < name.size; at++) {
-        if (at && name.data[at - 1] != '_' && name.data[at - 1] != ':') continue;
-        size_t left = name.size - at, shared = left < title.size ? left : title.size;
-        bool may_fit = left == title.size || (shared >= ABBREVIATION_MIN && !memchr(name.data + at, '_', left));
-        if (may_fit && !strncasecmp((const char *)title.data, (const char *)name.data + at, shared)) return true;
+    for (sk_slice word; next_word(&title, &word);) {
+        size_t shared = word.size < wanted.size ? word.size : wanted.size;
+        if ((word.size == wanted.size || shared >= ABBREVIATION_MIN) &&
+            !strncasecmp((const char *)word.data, (const char *)wanted.data, shared))
+            return true;
     }
     return false;
 }
 
-// Why the user may mean the other column, and not the one that is alone; or NULL. Only the titles tell, since a meter may
-// count in ones as rows do, and a battery's 3.1V beside it is a mere remark.
-static const char *rivalry(const sk_sheet *sheet, size_t alone, size_t other)
+// What a title has of the name that the user has given.
+typedef struct likeness {
+    size_t ending; // so many of the name's last words
+    bool is_whole; // those are all of the name, or all of the title
+    bool has_any;  // word of it
+} likeness;
+
+static likeness likeness_of(sk_slice title, sk_slice name)
+{
+    likeness found = {0};
+    size_t in_name = 0, in_title = 0;
+    for (sk_slice word; next_word(&name, &word); in_name++) {
+        found.ending = has_word(title, word) ? found.ending + 1 : 0;
+        found.has_any |= found.ending > 0;
+    }
+    for (sk_slice word; next_word(&title, &word);) in_title++;
+    found.is_whole = found.ending == in_name || found.ending >= in_title;
+    return found;
+}
+
+// Whether the user's name fits the other column better. A remark's title often has a word of the name, as "Meter type"
+// has, so text must have the very name. A reading with a unit needs only its end.
+static bool is_named_rather(const sk_sheet *sheet, size_t own, size_t other)
+{
+    sk_slice name = sheet->hints.name, title = quantity_of(sheet, other);
+    likeness ours = likeness_of(quantity_of(sheet, own), name), theirs = likeness_of(title, name);
+    if (theirs.ending <= ours.ending) return false;
+    if (sk_column_has_units(&sheet->columns[other])) return theirs.is_whole || !ours.has_any;
+    return title.size == name.size && !strncasecmp((const char *)title.data, (const char *)name.data, name.size);
+}
+
+// Only the title tells, since a meter may count in ones as rows do. "Index (m3)" is a meter's.
+static bool has_only_row_numbers(const sk_sheet *sheet, size_t at)
+{
+    for (size_t i = 0; i < sheet->width; i++) {
+        if (i != at && sheet->columns[i].mark && !is_switch(&sheet->columns[i])) return false;
+    }
+    return sk_text_is_among(sk_text_trim(sk_csv_cell(&sheet->header, at)),
+                            "# No No. NO. no. Nr Nr. nr Index index Row row Record record");
+}
+
+// Why the user may mean the other column, and not this one of numbers; or NULL.
+static const char *rivalry(const sk_sheet *sheet, size_t own, size_t other)
 {
     const sk_column *column = &sheet->columns[other];
-    if (other == alone || column->role != SK_COLUMN_VALUES || is_named(sheet, alone)) return NULL;
-    if (column->mark) return is_named(sheet, other) ? "has the name that you gave" : NULL;
-    bool numbers_rows =
-        sk_text_is_among(quantity_of(sheet, alone), "# No No. NO. no. Nr Nr. nr Index index Row row Record record");
-    if (!column->others || !(numbers_rows || is_named(sheet, other))) return NULL;
+    if (other == own || column->role != SK_COLUMN_VALUES) return NULL;
+    bool is_named = is_alone(sheet, own) && is_named_rather(sheet, own, other);
+    if (column->mark) return is_named ? "has the name that you gave" : NULL;
+    if (!column->others || !(is_named || has_only_row_numbers(sheet, own))) return NULL;
     return sk_column_has_units(column) ? "has a unit in its cells, which you must remove to import it"
                                        : "has text instead of numbers";
 }
 
-static bool has_no_rival(const sk_sheet *sheet, size_t alone, sk_buffer *why)
+static bool has_no_rival(const sk_sheet *sheet, size_t own, sk_buffer *why)
 {
     for (size_t i = 0; i < sheet->width; i++) {
-        const char *cause = rivalry(sheet, alone, i);
+        const char *cause = rivalry(sheet, own, i);
         if (!cause) continue;
-        sk_slice own = sk_csv_cell(&sheet->header, alone), other = sk_csv_cell(&sheet->header, i);
+        sk_slice title = sk_csv_cell(&sheet->header, own), other = sk_csv_cell(&sheet->header, i);
         sk_buffer_printf(why, "column %zu '%.*s' %s. If you mean column %zu '%.*s', say --value-column %zu", i + 1,
-                         (int)other.size, other.size ? (const char *)other.data : "", cause, alone + 1, (int)own.size,
-                         own.size ? (const char *)own.data : "", alone + 1);
+                         (int)other.size, other.size ? (const char *)other.data : "", cause, own + 1, (int)title.size,
+                         title.size ? (const char *)title.data : "", own + 1);
         if (sheet->columns[i].mark) sk_buffer_printf(why, ", or else --value-column %zu", i + 1);
         return false;
     }
@@ -117,7 +169,7 @@ bool sk_sheet_choose_column(sk_sheet *sheet, sk_buffer *why)
 {
     if (sheet->hints.value_column) return keep_only(sheet, sheet->hints.value_column, why);
     for (size_t i = 0; !sheet->is_influx && i < sheet->width; i++) {
-        if (sheet->columns[i].mark && is_alone(sheet, i)) return has_no_rival(sheet, i, why);
+        if (sheet->columns[i].mark && !has_no_rival(sheet, i, why)) return false;
     }
     return true;
 }
