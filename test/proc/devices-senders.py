@@ -1,5 +1,6 @@
 """Announcements have the rights of whoever has caused them, by each way in; and which ids a provisioning token may take."""
 import hashlib
+import itertools
 import json
 
 from harness import RespError, check, expect, run, wait_for
@@ -92,6 +93,37 @@ def read_again(site):
     expect([is_refused(site, name) for name in ("zz", "plain", "guest")], [False, True, True])
 
 
+def own_series(site):
+    """Who has fed a series may announce its device, by either way. A neighbour with the same rights may not."""
+    def send(way, user, to, payload):
+        if way == "mqtt":
+            site.connect(1, "e", login=(user, "p")).publish(to, payload)
+        else:
+            expect(as_tenant(site, ("MQTT", "PUBLISH", to, payload), user=user), ["OK"])
+
+    def is_taken(way, user, name):
+        send(way, user, topic(name), switch(name, f"flat/{name}"))
+        send(way, user, topic(f"{name}-{user}"), switch(f"{name}-{user}", "flat"))
+        entities(site, f"{name}-{user}")
+        return site.call(1, "DEVICE", "GET", name) is not None
+
+    site.call(1, "ACL", "SETUSER", "next", "on", ">p", "+@all", "-@admin", *TENANT)
+    site.call(1, "MQTT", "LINK", "flat/+/fed", "SERIES", "", "LABELS", "device")
+    for feed, announce in itertools.product(("mqtt", "command"), repeat=2):
+        name = f"{feed}-{announce}"
+        send(feed, "flat", f"flat/{name}/fed", '{"t":1}')
+        wait_for("its series", lambda: site.call(1, "TS.QUERYINDEX", f"device={name}"), 30)
+        expect((name, is_taken(announce, "next", name), is_taken(announce, "flat", name)), (name, False, True))
+    site.call(1, "TS.ADD", 'level{device="well"}', "*", 1, "LABELS", "__name__", "level", "device", "well")
+    check(not is_taken("command", "flat", "well"), "series whose maker is not known")
+    send("command", "flat", "flat/kept/fed", '{"t":1}')
+    key, = site.call(1, "TS.QUERYINDEX", "device=kept")
+    expect(site.call(1, "RESTORE", key, 0, site.call(1, "DUMP", key), "REPLACE"), "OK")
+    site.call(1, "DEVICE", "ADD", "kept")
+    send("command", "next", topic("kept"), switch("kept", "flat/kept"))
+    wait_for("a registered device is announced by another", lambda: site.call(1, "DEVICE", "ENTITIES", "kept"), 30)
+
+
 def tokens(site):
     def enrols(name):
         client = Client(site.mqtt_port(1), name, login=(name, f"{TOKEN}:{'r' * 20}"))
@@ -139,7 +171,7 @@ def main():
         site.call(1, "ACL", "SETUSER", "flat", "on", ">p", "~flat:*", "+@all", "-@admin", "+rule|create", *TENANT)
         site.call(1, "DEVICE", "ADOPT", "homeassistant")
         without_links(site, guests)
-        for part in by_commands, monitors_see_no_sender, by_rules, by_a_switch, read_again, tokens:
+        for part in by_commands, monitors_see_no_sender, by_rules, by_a_switch, read_again, own_series, tokens:
             part(site)
 
 

@@ -12,7 +12,7 @@ typedef struct sk_link_write {
     uint64_t bound;          // that row's number: MAXLEN or RETENTION
     size_t prefix_size;      // of its space
     sk_slice topic, payload;
-    sk_slice account; // of the message
+    sk_slice account; // of the message, or its caller
     uint64_t time_ms; // for readings that bring none
     sk_batch_timing timing;
     unsigned level;

@@ -2,7 +2,6 @@
 
 #include "base/words.h"
 #include "site/broker/state/extension.h"
-#include "site/series/format/account.h"
 
 void sk_mqtt_user_write(sk_buffer *out, const sk_mqtt_user *user)
 {
@@ -83,6 +82,13 @@ bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt
                          enum sk_topic_access access, sk_slice topic)
 {
     return !sk_mqtt_rights_version(keyspace) || may(keyspace, id, session, access, topic);
+}
+
+sk_slice sk_mqtt_sender_as(const sk_keyspace *keyspace, const sk_mqtt_message *message, enum sk_account_kind kind,
+                           uint8_t room[SK_ACCOUNT_SIZE_MAX])
+{
+    if (message->account.size) return message->account;
+    return sk_account_make(room, kind, sk_mqtt_user_name(keyspace, message->user));
 }
 
 bool sk_mqtt_sender_is_gone(const sk_keyspace *keyspace, const sk_mqtt_message *message)

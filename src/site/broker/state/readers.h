@@ -13,6 +13,7 @@
 
 #include "mqtt/rights.h"
 #include "site/broker/state/table.h"
+#include "site/series/format/account.h"
 
 #define SK_MQTT_USER_NAMES ((uint64_t)1 << 32)
 
@@ -36,6 +37,9 @@ sk_mqtt_user sk_mqtt_user_named(const sk_keyspace *keyspace, sk_slice name); // 
 bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt_session *session,
                          enum sk_topic_access access, sk_slice topic);
 
+// A message's account. That of a command has none, so its user's name is spelled in `room`, with this kind.
+sk_slice sk_mqtt_sender_as(const sk_keyspace *keyspace, const sk_mqtt_message *message, enum sk_account_kind kind,
+                           uint8_t room[SK_ACCOUNT_SIZE_MAX]);
 // Whether the sender of a message may use a topic, by its user or else its account. A message without a sender
 // counts as the default user's, so whatever publishes for a user who is no administrator must name that user.
 bool sk_mqtt_sender_may(const sk_keyspace *keyspace, const sk_mqtt_message *message, enum sk_topic_access access,

@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/site_time.h"
+#include "site/broker/state/readers.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/room.h"
 
@@ -337,7 +338,8 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
     sk_buffer_set(&change->link, row.bytes);
     row.bytes = sk_buffer_slice(&change->link);
     sk_link_write write = write_of(keyspace, &change->totals, &row, message);
-    write.account = message->account;
+    uint8_t room[SK_ACCOUNT_SIZE_MAX];
+    write.account = sk_mqtt_sender_as(keyspace, message, SK_ACCOUNT_CALLER, room);
     write.timing.basis = message->basis;
     if (!write.time_ms && now_ms > 0) write.time_ms = (uint64_t)now_ms;
     if (sk_link_is_foreign(route->kind)) write.keyspace = NULL;

@@ -83,12 +83,14 @@ bool sk_announcer_finds_series(const sk_keyspace *keyspace, sk_slice id, sk_slic
     sk_slice keys[SERIES_ASKED];
     sk_series series;
     sk_series_payers payers = {0};
+    sk_slice caller = {0};
     sk_series_sample found = sk_series_of_device(&store, id, keys, SERIES_ASKED);
     for (size_t i = 0; i < found.count && !payers.maker.size; i++) {
         if (sk_series_get(&store, keys[i], &series)) sk_series_payers_of(&series, &payers);
         if (sk_slice_equal(payers.maker, SK_PROGRAMS_ACCOUNT)) payers.maker = (sk_slice){0}; // It never announces.
+        if (!caller.size) caller = payers.caller;
     }
-    *maker = payers.maker;
+    *maker = payers.maker.size ? payers.maker : caller;
     return found.total > 0;
 }
 

@@ -33,7 +33,8 @@ typedef struct sk_former {
 
 // Moves `at`, which begins empty, on to the next id that has once lost its last announcement.
 bool sk_announcer_next_former(const sk_keyspace *keyspace, sk_slice *at, sk_former *out);
-// Whether series have this id as their label `device`. `maker` gets an account that has made them, if one is known.
+// Whether series have this id as their label `device`. `maker` gets an account that has made them, or else a caller
+// that has, if one is known.
 bool sk_announcer_finds_series(const sk_keyspace *keyspace, sk_slice id, sk_slice *maker);
 
 void sk_announcers_check(const sk_keyspace *keyspace); // aborts

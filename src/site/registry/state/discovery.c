@@ -106,7 +106,9 @@ static bool may_write(const sk_keyspace *keyspace, const void *heard, sk_slice t
 // Whoever may send a device's readings gains nothing by its series.
 static bool may_continue(const sk_keyspace *keyspace, const sk_discovery *heard, sk_slice id, bool is_registered)
 {
-    const sk_newcomer newcomer = {id, heard->message->account, is_registered || heard->is_vouched, may_write, heard};
+    uint8_t room[SK_ACCOUNT_SIZE_MAX];
+    sk_slice account = sk_mqtt_sender_as(keyspace, heard->message, SK_ACCOUNT_LOGIN, room);
+    const sk_newcomer newcomer = {id, account, is_registered || heard->is_vouched, may_write, heard};
     return sk_newcomer_may_take(keyspace, &newcomer) || may_send_readings(keyspace, heard, id);
 }
 

@@ -18,6 +18,9 @@ bool sk_newcomer_may_take(const sk_keyspace *keyspace, const sk_newcomer *newcom
     sk_slice maker, former = sk_announcer_former_topic(keyspace, newcomer->id);
     if (!sk_announcer_finds_series(keyspace, newcomer->id, &maker)) return true;
     if (former.size) return newcomer->may_write(keyspace, newcomer->rights, former);
+    if (sk_account_is(maker, SK_ACCOUNT_CALLER)) // a program, which may well feed another's device
+        return newcomer->is_expected || (sk_account_is(newcomer->account, SK_ACCOUNT_LOGIN) &&
+                                         sk_slice_equal(sk_account_name(maker), sk_account_name(newcomer->account)));
     return maker.size ? sk_slice_equal(maker, newcomer->account) : newcomer->is_expected;
 }
 

@@ -7,7 +7,7 @@
 
 typedef struct sk_newcomer {
     sk_slice id, account;
-    bool is_expected; // it may have series whose maker is not known
+    bool is_expected; // it may have series whose maker is not known, or is a caller
     bool (*may_write)(const sk_keyspace *keyspace, const void *rights, sk_slice topic);
     const void *rights;
 } sk_newcomer;

@@ -5,8 +5,14 @@
 
 #include "base/words.h"
 
-// These letters are stored.
-enum sk_account_kind { SK_ACCOUNT_DEVICE = 'd', SK_ACCOUNT_LOGIN = 'l', SK_ACCOUNT_CLIENT = 'c' };
+// These letters are stored. A *caller* is spelled alike, but pays for nothing: it is the user whose MQTT PUBLISH has made
+// a series, and stands only for that series' maker. From level 6 on.
+enum sk_account_kind {
+    SK_ACCOUNT_DEVICE = 'd',
+    SK_ACCOUNT_LOGIN = 'l',
+    SK_ACCOUNT_CLIENT = 'c',
+    SK_ACCOUNT_CALLER = 'u',
+};
 
 enum { SK_ACCOUNT_SIZE_MAX = 1 + 128 }; // room for any device's id; a longer name is cut
 
@@ -30,6 +36,11 @@ static inline bool sk_account_is_valid(sk_slice account)
     return account.size <= SK_ACCOUNT_SIZE_MAX &&
            (sk_account_is(account, SK_ACCOUNT_DEVICE) || sk_account_is(account, SK_ACCOUNT_LOGIN) ||
             sk_account_is(account, SK_ACCOUNT_CLIENT));
+}
+
+static inline bool sk_account_is_valid_maker(sk_slice maker)
+{
+    return sk_account_is(maker, SK_ACCOUNT_CALLER) ? maker.size <= SK_ACCOUNT_SIZE_MAX : sk_account_is_valid(maker);
 }
 
 static inline sk_slice sk_account_name(sk_slice account)

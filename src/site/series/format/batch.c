@@ -178,7 +178,7 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
     }
     if (flags & FLAG_WRITER) {
         batch->head.writer = sk_read_sized(&batch->rest);
-        if (!sk_account_is_valid(batch->head.writer)) return false;
+        if (!sk_account_is_valid_maker(batch->head.writer)) return false;
         flags ^= FLAG_WRITER;
     }
     if ((flags & FLAG_COPY) && batch->head.is_history) {

@@ -20,7 +20,8 @@ const char *sk_series_create_for(const sk_command_call *call, sk_slice key, cons
     sk_series_payers_of_new(call->keyspace, labels, writer, &payers);
     if (call->context->level >= SK_LEVEL_5 && !call->context->within_share)
         over = sk_series_payer_over_share(call->keyspace, &payers, 0);
-    if (!over.size) return sk_series_create_by(call->keyspace, key, &options->settings, labels, payers.maker);
+    sk_slice maker = payers.maker.size ? payers.maker : payers.caller;
+    if (!over.size) return sk_series_create_by(call->keyspace, key, &options->settings, labels, maker);
     sk_excess_note(call->keyspace, SK_RESOURCE_SERIES, over, key);
     return SK_ERR_OVER_SHARE;
 }

@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/collection.h"
+#include "site/series/format/account.h"
 #include "site/series/state/query.h"
 #include "site/series/format/text.h"
 
@@ -112,6 +113,7 @@ static bool is_known_at(const sk_batch_head *head, unsigned level)
     if ((head->is_copy || head->stamp.time_ms || head->twin.other_ms || head->timing.basis) && level < SK_LEVEL_6)
         return false;
     if ((head->unread_ms || head->nesting) && level < SK_LEVEL_6) return false;
+    if (sk_account_is(head->writer, SK_ACCOUNT_CALLER) && level < SK_LEVEL_6) return false;
     if ((head->is_unreadable || head->writer.size) && level < SK_LEVEL_5) return false;
     if ((head->is_history || head->timing.step_ms || head->changed_ms) && level < SK_LEVEL_4) return false;
     return sk_description_level(head->description) <= level;

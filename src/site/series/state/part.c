@@ -2,6 +2,7 @@
 #include "redis/keyspace/long_run.h"
 #include "redis/part.h"
 #include "redis/table.h"
+#include "site/series/format/account.h"
 #include "site/series/format/batch.h"
 #include "site/series/format/description.h"
 #include "site/series/state/absences.h"
@@ -71,10 +72,11 @@ static sk_branch *restore(sk_keyspace *keyspace, sk_slice body, unsigned level, 
     sk_branch *branch = sk_series_undump(keyspace, body, gaps);
     sk_series series = {0};
     if (branch) sk_series_view(branch, &series);
-    bool is_of_level_5 = series.resolutions.size || (branch && sk_series_part(branch, SK_PART_SPLIT).size);
-    is_of_level_5 |= branch && sk_series_part(branch, SK_PART_MAKER).size;
+    sk_slice maker = branch ? sk_series_part(branch, SK_PART_MAKER) : (sk_slice){0};
+    bool is_of_level_5 =
+        series.resolutions.size || maker.size || (branch && sk_series_part(branch, SK_PART_SPLIT).size);
     unsigned needed = is_of_level_5 ? SK_LEVEL_5 : series.spared_ms || series.settings.is_tier ? SK_LEVEL_4 : 0;
-    if (gaps->size) needed = SK_LEVEL_6;
+    if (gaps->size || sk_account_is(maker, SK_ACCOUNT_CALLER)) needed = SK_LEVEL_6;
     bool is_dumped = !series.written_ms && !series.nesting && !series.had_other_nesting; // DUMP leaves these out
     if (level < needed || level < sk_description_level(series.description) || !is_dumped) {
         sk_branch_release(branch);

@@ -277,7 +277,7 @@ bool sk_series_valid(uint32_t tree, sk_slice key, const sk_value *value)
     case SK_PART_LABELS: return !sk_labels_check(value->bytes);
     case SK_PART_RESOLUTIONS: return sk_resolutions_read(value->bytes, &(sk_resolutions){0});
     case SK_PART_SPLIT: return true; // a malformed one is ignored
-    case SK_PART_MAKER: return sk_account_is_valid(value->bytes);
+    case SK_PART_MAKER: return sk_account_is_valid_maker(value->bytes);
     case SK_PART_RULES: return valid_rules(value->bytes);
     case SK_PART_DESCRIPTION: return sk_description_is_valid(value->bytes);
     default: return key.data[0] == SK_PART_SOURCE;

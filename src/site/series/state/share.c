@@ -25,10 +25,18 @@ static sk_slice device_in(sk_slice labels, sk_slice maker, sk_series_payers *out
     return sk_account_make(out->room, SK_ACCOUNT_DEVICE, id);
 }
 
+static void set_maker(sk_series_payers *out, sk_slice maker)
+{
+    bool is_caller = sk_account_is(maker, SK_ACCOUNT_CALLER);
+    out->maker = is_caller ? (sk_slice){0} : maker;
+    out->caller = is_caller && out->device.size ? maker : (sk_slice){0};
+}
+
 void sk_series_payers_of(const sk_series *series, sk_series_payers *out)
 {
-    out->maker = sk_series_part(series->branch, SK_PART_MAKER);
-    out->device = device_in(series->labels, out->maker, out);
+    sk_slice maker = sk_series_part(series->branch, SK_PART_MAKER);
+    out->device = device_in(series->labels, maker, out);
+    set_maker(out, maker);
 }
 
 static bool is_registered(const sk_keyspace *keyspace, sk_slice device)
@@ -48,10 +56,11 @@ sk_slice sk_series_programs_account(const sk_keyspace *keyspace)
 
 void sk_series_payers_of_new(const sk_keyspace *keyspace, sk_slice labels, sk_slice writer, sk_series_payers *out)
 {
-    if (!writer.size && !sk_labels_have_name(labels)) writer = sk_series_programs_account(keyspace);
+    if ((!writer.size || sk_account_is(writer, SK_ACCOUNT_CALLER)) && !sk_labels_have_name(labels))
+        writer = sk_series_programs_account(keyspace);
     out->device = device_in(labels, writer, out);
     bool pays = writer.size && !sk_slice_equal(writer, out->device) && !is_registered(keyspace, out->device);
-    out->maker = pays ? writer : (sk_slice){0};
+    set_maker(out, pays ? writer : (sk_slice){0});
 }
 
 uint64_t sk_series_count_of(const sk_keyspace *keyspace, sk_slice account)

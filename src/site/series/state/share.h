@@ -11,6 +11,7 @@
 // A series counts for the device that its label `device` names. Unless that one
 // is registered, it also counts for its *maker*, the account whose message or request has made it: a gateway that
 // invents a device for each passing address must not get a share for each. A foreign series (foreign.h) counts for no device.
+// A maker that is a caller (account.h) is remembered likewise, but the series does not count for it.
 #ifndef SK_SITE_SERIES_STATE_SHARE_H
 #define SK_SITE_SERIES_STATE_SHARE_H
 
@@ -25,9 +26,10 @@
 // The key of a row of the rules' table, from level 6 on. See site/rules/state/room.h.
 enum { SK_RULES_ARE_BOUNDED = 'd' };
 
-// Either may be empty. `device` lies in `room`, so the struct must not be copied.
+// Each may be empty. `device` lies in `room`, so the struct must not be copied.
 typedef struct sk_series_payers {
     sk_slice device, maker;
+    sk_slice caller; // in place of a maker; it does not pay
     uint8_t room[SK_ACCOUNT_SIZE_MAX];
 } sk_series_payers;
 
