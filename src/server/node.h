@@ -121,7 +121,8 @@ bool sk_node_clients_crowd(const sk_node *node);
 bool sk_node_client_busy(const sk_client *client);
 // The host has written what client_output left over.
 void sk_node_client_drained(sk_node *node, sk_client *client);
-// It sends no more, and probably reads no more. Its requests are still answered, but a blocking one closes it.
+// It sends no more, and probably reads no more. Its requests are still answered, but a blocking pop closes it,
+// and so does a blocking read that finds nothing.
 void sk_node_client_hung_up(sk_client *client);
 // The connection has ended. Its requests may still take effect.
 void sk_node_client_gone(sk_node *node, sk_client *client);

@@ -317,7 +317,7 @@ static enum sk_wait_result on_poll(sk_wait *wait, sk_reply *reply, bool late)
 {
     waiter *one = waiter_of(wait);
     sk_space *space = space_of(one);
-    if (wait->client->hung_up) sk_client_close(wait->client);
+    if (wait->client->hung_up && !is_reader(one)) sk_client_close(wait->client);
     if (is_reader(one) && one->confirmed && space && !space->status.remote) {
         if (!late && sk_quota_all_taken(one->all->clients)) {
             sk_wait_look(wait); // in the next round
@@ -330,6 +330,8 @@ static enum sk_wait_result on_poll(sk_wait *wait, sk_reply *reply, bool late)
             return SK_WAIT_DONE;
         }
     }
+    // A reader takes nothing away, so it gets what is there, however early its client has hung up.
+    if (wait->client->hung_up && one->confirmed) sk_client_close(wait->client);
     return late ? on_timeout(one, space, reply) : SK_WAIT_ON;
 }
 
@@ -358,6 +360,7 @@ static const char *why_stranded(const waiter *one)
 static void fall_asleep(waiter *one)
 {
     one->confirmed = true;
+    if (one->wait.client && one->wait.client->hung_up) sk_wait_look(&one->wait);
     const char *why = why_stranded(one);
     if (why) finish(one, sk_slice_text(why));
     else update_queues(one);
@@ -457,7 +460,7 @@ static void on_resolved(waiter *one)
     enum waiter_state state = one->state;
     if (sk_is_internal_reply(reply) || (state == CONFIRMING && !space)) reply = sk_slice_text(SK_REPLY_SPACE_MOVED);
     sk_client *client = one->wait.client;
-    if (client && client->hung_up) sk_client_close(client);
+    if (client && client->hung_up && !is_reader(one)) sk_client_close(client);
     if (client && client->closing) finish(one, sk_slice_text("")); // it would not read the reply
     one->state = ASLEEP;
     if (!one->wait.client) on_abandoned(one, space, state, reply);
