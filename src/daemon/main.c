@@ -403,7 +403,7 @@ static uint32_t allow_spare_clients(const sk_settings *settings)
     rlim_t used = settings->clients_max + descriptors_reserved(settings);
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) || limit.rlim_max <= used) return 0;
-    rlim_t spare = sk_min(settings->clients_max / SK_CLIENTS_SPARE_PART, limit.rlim_max - used);
+    rlim_t spare = sk_min(sk_connections_beyond((uint32_t)settings->clients_max), limit.rlim_max - used);
     if (limit.rlim_cur < used + spare) limit.rlim_cur = used + spare;
     return setrlimit(RLIMIT_NOFILE, &limit) ? 0 : (uint32_t)spare;
 }

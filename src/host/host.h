@@ -38,7 +38,7 @@ typedef struct sk_host_config {
     bool lacks_clock_battery;
     sk_security_config security;
     uint32_t clients_max;
-    uint32_t clients_spare; // see SK_CLIENTS_SPARE_PART; fewer if descriptors are short
+    uint32_t clients_spare; // see sk_connections_beyond; fewer if descriptors are short
     size_t peer_output_max;
     sk_ns stop_timeout;
 } sk_host_config;

@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/error.h"
+#include "base/numbers.h"
 #include "base/phrases.h"
 #include "net/address.h"
 #include "net/socket.h"
@@ -322,11 +323,16 @@ static const sk_handle_ops handle_ops = {.output = on_output, .close = on_close,
 
 // ---- Accepting ----
 
+static uint32_t spare_places(const sk_host *host)
+{
+    return (uint32_t)sk_min(host->config.clients_max / SK_CLIENTS_SPARE_PART, host->config.clients_spare);
+}
+
 static bool node_is_full_for(const sk_client_port *port)
 {
     const sk_host *host = port->host;
     bool gets_spare = is_for_mqtt(port) && host->clients.connection_count > host->config.clients_max / 2;
-    return host->connection_count >= host->config.clients_max + (gets_spare ? host->config.clients_spare : 0);
+    return host->connection_count >= host->config.clients_max + (gets_spare ? spare_places(host) : 0);
 }
 
 // Programs that hold most places displace no waiting device.
@@ -357,16 +363,16 @@ static bool cut_lingering(sk_host *host)
 enum room { NO_ROOM, ROOM, LOCAL_SPARE };
 
 // Who connects is only known at the login, where the node decides who stays (node/client/spare.h). Until then anybody may
-// use the spare places, except for a quarter that is kept for this machine's administrator and connectors.
+// use the spare connections, except for some that are kept for this machine's administrator and connectors.
 static enum room find_room(const sk_client_port *port, int fd)
 {
     sk_host *host = port->host;
     if (!node_is_full_for(port) || makes_room_for(port)) return ROOM;
     if (!host->node || !(is_for_mqtt(port) ? is_guarded(port) : sk_node_has_users(host->node))) return NO_ROOM;
     uint32_t beyond = host->connection_count - host->config.clients_max, spare = host->config.clients_spare;
-    uint32_t local = host->clients.spare_count;
-    bool is_own = !is_for_mqtt(port) && local < spare / 4 && sk_socket_is_local(fd);
-    if (beyond >= (is_own ? spare : spare - spare / 4 + local) && !cut_lingering(host)) return NO_ROOM;
+    uint32_t local = host->clients.spare_count, kept = spare_places(host) / 4;
+    bool is_own = !is_for_mqtt(port) && local < kept && sk_socket_is_local(fd);
+    if (beyond >= (is_own ? spare : spare - kept + local) && !cut_lingering(host)) return NO_ROOM;
     return is_own ? LOCAL_SPARE : ROOM;
 }
 

@@ -1,13 +1,16 @@
 """A login that has filled clients-max keeps no other out."""
 import contextlib
 import hashlib
+import os
+import signal
 
 import web
-from harness import check, ConnectionLost, expect, Resp, RespError, run, wait_for
+from harness import check, ConnectionLost, expect, free_port, Resp, RespError, run, wait_for
 from mqtt import Brokers, Client, Closed
 
 MOST, SPARE = 160, 20
 SECRET = "a-secret-that-is-long-enough"
+POOLS = [f"pool{at}" for at in range(10)]
 
 
 class Full:
@@ -17,14 +20,15 @@ class Full:
         site.wait_all_serve()
         self.site, self.admin, self.made = site, Resp(site.port(1), 30), 0
         self.admin.call("ACL", "SETUSER", "admin", "on", ">" + SECRET, "+@all", "~*", "&*", "topic=#")
-        for user in "app", "fleet", "panel":
-            self.admin.call("ACL", "SETUSER", user, "on", ">" + SECRET, "+ping", "topic=#")
+        for user in "app", "fleet", "panel", *POOLS:
+            self.admin.call("ACL", "SETUSER", user, "on", ">" + SECRET, "+ping", "+subscribe", "+blpop", "~jobs", "&*", "topic=#")
         self.admin.call("ACL", "SETUSER", "anybody", "on", "nopass", "+ping", "topic=#")
         for at in range(SPARE):
             self.admin.call("DEVICE", "ADD", f"sensor{at}", "SHA256", hashlib.sha256(SECRET.encode()).hexdigest())
         self.admin.call("AUTH", "admin", SECRET)
         self.admin.call("RULE", "CREATE", "health", "HEALTH", "FOR", "0")
         self.admin.call("ACL", "SETUSER", "default", "off")
+        self.kept = []  # sensors stay connected
         self.refused = []  # a program that leaks does not close these either
         wait_for("only this one is connected", lambda: len(self.admin.call("CLIENT", "LIST").splitlines()) == 1)
 
@@ -36,6 +40,11 @@ class Full:
                 return client
             self.refused.append(client)
         return None
+
+    def sensors(self, numbers):
+        sensors = [self.mqtt(f"sensor{at}", f"sensor{at}") for at in numbers]
+        self.kept += sensors
+        return sensors
 
     def resp(self, user):
         client = Resp(self.site.port(1), 30)
@@ -117,12 +126,120 @@ def an_administrator_leaks(full):
     check(all([full.mqtt(f"sensor{at}", f"sensor{at}") for at in range(SPARE)]), "devices get in")
 
 
+def listeners_stay(full):
+    ear, worker, first = (full.resp("app") for _ in range(3))
+    held = [full.resp("app") for _ in range(MOST - 7)]
+    late_ear, late_worker, newest = (full.resp("app") for _ in range(3))
+    for one in ear, late_ear:
+        one.call("SUBSCRIBE", "alarms")
+    for one in worker, late_worker:
+        one.send(Resp.encode("BLPOP", "jobs", 0))
+    wait_for("both are blocked", lambda: b"blocked_clients:2" in full.admin.call("INFO", "clients"))
+    check(all(full.sensors(range(SPARE))), "devices get in")
+    expect((alive(held[-SPARE // 2:]), alive([first, newest] + held)), (0, len(held) + 2 - SPARE // 2))
+    full.admin.call("PUBLISH", "alarms", "fire")
+    full.admin.call("RPUSH", "jobs", "job", "job")
+    expect([one.read()[-1] for one in (ear, late_ear, worker, late_worker)], [b"fire", b"fire", b"job", b"job"])
+
+
+def mqtt_listeners_stay(full):
+    held = fill(lambda: full.mqtt("app"))
+    ears = held[:2] + held[-5:]
+    for ear in ears:
+        ear.subscribe("alarms")
+    check(all(full.sensors(range(SPARE))), "devices get in")
+    expect((alive(ears), alive(held)), (len(ears), len(held) - SPARE // 2))
+
+
+def a_leak_of_listeners(full):
+    held = fill(lambda: full.resp("app"))
+    for one in held:
+        one.call("SUBSCRIBE", "alarms")
+    check(all(full.sensors(range(SPARE))), "devices get in")
+    expect(full.admin.call("PUBLISH", "alarms", "fire"), len(held))
+    check(full.mqtt("panel"), "with no spare place left, a listener has to go")
+    expect(full.admin.call("PUBLISH", "alarms", "fire"), len(held) - 1)
+
+
+def guests_get_the_spare_places(full, port):
+    held = fill(lambda: full.resp("app"))
+    pool = [full.resp("panel") for _ in range(SPARE // 2)]
+    check(all(pool), "another program gets in")
+    expect(alive(held), len(held) - len(pool))
+    guests = [Client(port, f"guest{at}") for at in range(SPARE + 1)]
+    expect([guest.code == 0 for guest in guests], [True] * SPARE + [False])
+    check(full.resp("admin") and all(full.sensors([0])), "guests keep nobody else out")
+
+
+def pools_leave_the_spare_places(full):
+    pools = [full.resp(POOLS[at % len(POOLS)]) for at in range(MOST + SPARE)]
+    check(all(full.sensors(range(SPARE))), "devices get in")
+    expect(alive(filter(None, pools)), MOST - 1)
+
+
+def a_fleet_beside_a_leak(full, size):
+    fleet = [full.mqtt("fleet") for _ in range(size)]
+    held = fill(lambda: full.resp("app"))
+    fleet += [full.mqtt("fleet") for _ in range(SPARE)] if size < MOST // 3 else []
+    others = full.sensors(range(SPARE))
+    check(all(fleet + others), "devices get in")
+    expect(alive(fleet), len(fleet))
+    check(alive(held) < len(held), "the leak pays")
+
+
+def dashboards_take_no_place(full):
+    held = fill(lambda: full.resp("app"))
+    port = int(full.admin.call("INFO", "skein").split(b"http_port:")[1].split()[0])
+    pages = [web.request(port, "/events", login="admin:" + SECRET) for _ in range(16)]
+    expect([page.status for page in pages], [200] * 16)
+    check(full.resp("admin") and all(full.sensors([0])), "others get in")
+    expect(alive(held), len(held))
+
+
+def a_device_returns(full):
+    held = full.sensors([0]) + fill(lambda: full.resp("app")) + full.sensors(range(1, 4))
+    check(all(held + full.sensors([0])), "it replaces its connection")
+    expect(alive(held), len(held) - 1)
+
+
+def a_read_and_a_half_close(full):
+    """The node finds all input at once, so the reader waits in the line while its end is noticed."""
+    full.admin.call("XADD", "full", "*", "k", "v")
+    crowd, pid = [full.resp("admin") for _ in range(80)], full.site.processes[1].pid
+    for key in ["full"] * 5 + ["empty"]:
+        reader = full.resp("admin")
+        os.kill(pid, signal.SIGSTOP)
+        for one in crowd:
+            one.send(Resp.encode("COMMAND", "LIST", "FILTERBY", "PATTERN", "zz*") * 8)
+        reader.send(Resp.encode("XREAD", "BLOCK", 0, "STREAMS", key, 0))
+        reader.socket.shutdown(1)
+        os.kill(pid, signal.SIGCONT)
+        for one in crowd * 8:
+            one.read()
+        if key == "full":
+            expect(reader.read()[0][0], b"full")
+        else:
+            reader.socket.settimeout(5)
+            expect(reader.socket.recv(1), b"")
+
+
 def main():
-    options = "--clients-max", MOST, "--password-rounds", 1000, "--request-timeout", "30s", "--http-port", 0
-    for count, case in ((2, lambda full: a_leak(full, full.mqtt)), (2, lambda full: a_leak(full, full.resp)),
-                        (1, a_fleet_with_one_login), (1, an_administrator_leaks)):
-        with Brokers(count, options) as site:
-            case(Full(site))
+    def on(count, case, *arguments, most=MOST, more=()):
+        options = "--clients-max", most, "--password-rounds", 1000, "--request-timeout", "30s", "--http-port", 0
+        with Brokers(count, options + more) as site:
+            case(Full(site), *arguments)
+
+    on(2, lambda full: a_leak(full, full.mqtt))
+    on(2, lambda full: a_leak(full, full.resp))
+    for case in (a_fleet_with_one_login, an_administrator_leaks, listeners_stay, mqtt_listeners_stay, a_leak_of_listeners,
+                 pools_leave_the_spare_places, a_read_and_a_half_close):
+        on(1, case)
+    port = free_port()
+    on(1, guests_get_the_spare_places, port, more=("--mqtt-listeners", f"mqtt://127.0.0.1:{port} anonymous=fleet"))
+    for size in MOST // 4, MOST // 2 + 5:
+        on(1, a_fleet_beside_a_leak, size)
+    on(1, dashboards_take_no_place, most=80)
+    on(1, a_device_returns, most=56)
 
 
 run(main)

@@ -152,6 +152,7 @@ typedef struct sk_clients {
     } spoken[SK_DIALECTS_MAX];
     sk_list list;
     uint32_t count;
+    uint32_t extra_count; // of those, how many need no place
     sk_places places;
     uint64_t next_id;
     sk_list dirty;     // have output, or are to be closed or resumed
@@ -317,6 +318,7 @@ struct sk_dialect {
     size_t (*receive)(sk_client *client, sk_slice input);
     size_t (*memory)(const sk_client *client); // bytes that the state has allocated
     // Optional. Bytes that it holds together with others. The dialect counts them in all->memory itself, once.
+    // Never 0 while it subscribes to something, which is how spare.c knows a listener.
     size_t (*shared)(const sk_client *client);
     // Appends to client->out that the connection is closed for holding too much memory.
     void (*farewell)(sk_client *client, const char *why);

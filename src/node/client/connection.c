@@ -96,8 +96,8 @@ sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *
 {
     uint32_t most = clients->env->config.clients_max;
     bool must_log_in = clients->users->known && !sk_user_by_id(&clients->users->table, SK_USER_ANONYMOUS);
-    if (dialect->slotless || must_log_in) most += most / SK_CLIENTS_SPARE_PART; // see spare.h
-    if (clients->count >= most || clients->env->stopping) {
+    if (dialect->slotless || must_log_in) most += sk_connections_beyond(most); // see spare.h
+    if (clients->count - clients->extra_count >= most || clients->env->stopping) {
         clients->rejected++;
         return NULL;
     }
@@ -109,6 +109,7 @@ sk_client *sk_client_open_extra(sk_clients *clients, const sk_dialect *dialect, 
     if (clients->env->stopping) return NULL;
     sk_client *client = open_client(clients, dialect, handle, address);
     client->needs_no_place = true;
+    clients->extra_count++;
     return client;
 }
 
@@ -168,6 +169,7 @@ void sk_client_free(sk_client *client)
     sk_list_remove(&client->link);
     sk_list_remove(&client->dirty);
     client->all->count--;
+    client->all->extra_count -= client->needs_no_place;
     sk_free(client);
 }
 

@@ -1,8 +1,8 @@
 // Counts who has the places of clients-max. spare.h decides who gets one.
 //
 // A connection takes a *place* when it logs in, and keeps it until it ends. A *holder* is a user with its places, either
-// at the client port or at the ports for MQTT. The *hog* is the largest holder, if it has over an eighth of clients-max.
-// No function takes longer with more connections.
+// at the client port or at the ports for MQTT. It is *large* with over an eighth of clients-max. The *hog* is the
+// largest of those. No function takes longer with more connections.
 #ifndef SK_NODE_CLIENT_PLACES_H
 #define SK_NODE_CLIENT_PLACES_H
 
@@ -12,13 +12,20 @@
 enum { SK_CLIENTS_SPARE_PART = 8 }; // the spare places beyond clients-max are this part of it
 enum { SK_HOLDER_BUCKETS = 64 };
 
+// How many connections there may be beyond clients-max: the spare places, and half as many that have no place.
+static inline uint32_t sk_connections_beyond(uint32_t clients_max)
+{
+    uint32_t spare = clients_max / SK_CLIENTS_SPARE_PART;
+    return spare + spare / 2;
+}
+
 typedef struct sk_holder {
     uint32_t user;
     bool is_mqtt;
     uint32_t count; // never 0
-    sk_list places;
-    sk_list link;  // sk_places.holders
-    sk_list large; // sk_places.large
+    sk_list places; // oldest first
+    sk_list link;   // sk_places.holders
+    sk_list large;  // sk_places.large
 } sk_holder;
 
 // Zeroed: not taken.

@@ -6,10 +6,9 @@
 #include "base/words.h"
 #include "wire/connectors.h"
 
-enum {
-    LEAD = 4,       // the hog has so many times the places of whoever takes one from it
-    CANDIDATES = 8, // of the hog's connections, among which the longest silent is closed
-};
+enum { LEAD = 4 }; // a holder has so many times the places of whoever takes one from it
+
+enum use { IDLE, BUSY, LISTENING }; // in the order in which connections are closed
 
 static bool is_mqtt(const sk_client *client)
 {
@@ -45,18 +44,56 @@ static void dismiss(sk_client *client, uint32_t user, const char *what)
     sk_client_close(client);
 }
 
-// A leaked connection is silent, unlike the one that its program has used from the start. Those that are looked at go to
-// the back, so that the next search sees others.
-static sk_client *most_silent(sk_holder *holder)
+static enum use use_of(const sk_client *client)
+{
+    if (is_mqtt(client)) return client->dialect->shared && client->dialect->shared(client) ? LISTENING : IDLE;
+    if (client->wait || client->gates[SK_GATE_SUBSCRIBER] || !sk_list_empty(&client->monitor)) return LISTENING;
+    return client->slots.count || client->input_left || client->gates[SK_GATE_TRANSACTION] ? BUSY : IDLE;
+}
+
+// A program opens what it needs first, and leaks later. The very newest it is probably still using.
+static sk_client *least_needed(const sk_holder *holder)
 {
     sk_client *found = NULL;
-    for (int i = 0; i < CANDIDATES; i++) {
-        sk_client *client = SK_CONTAINER(holder->places.next, sk_client, place.link);
-        if (!found || client->active < found->active) found = client;
-        sk_list_remove(&client->place.link);
-        sk_list_push_back(&holder->places, &client->place.link);
+    enum use least = LISTENING;
+    for (sk_list *at = holder->places.previous; at != &holder->places && least != IDLE; at = at->previous) {
+        sk_client *client = SK_CONTAINER(at, sk_client, place.link);
+        enum use use = use_of(client);
+        if (!found && use == IDLE) use = BUSY;
+        if (found && use >= least) continue;
+        found = client;
+        least = use;
     }
     return found;
+}
+
+static bool goes_before(const sk_client *one, const sk_client *other)
+{
+    if ((use_of(one) == LISTENING) != (use_of(other) == LISTENING)) return use_of(other) == LISTENING;
+    if (is_mqtt(one) != is_mqtt(other)) return is_mqtt(other);
+    return one->place.holder->count > other->place.holder->count;
+}
+
+// Whom to close for a client whose holder may come to have `count` places. NULL: nobody.
+static sk_client *find_leaked(const sk_client *client, uint32_t count)
+{
+    const sk_list *large = &client->all->places.large;
+    uint32_t most = client->env->config.clients_max;
+    sk_client *found = NULL;
+    for (sk_list *at = large->next; at != large; at = at->next) {
+        const sk_holder *holder = SK_CONTAINER(at, sk_holder, large);
+        bool may_be_fleet = holder->is_mqtt && (!is_mqtt(client) || holder->count <= most - most / 4);
+        if (may_be_fleet || LEAD * count >= holder->count) continue;
+        sk_client *one = least_needed(holder);
+        if (!found || goes_before(one, found)) found = one;
+    }
+    return found;
+}
+
+// It has named a user that takes any password. A guest has named none.
+static bool is_stranger(sk_applicant applicant, const sk_user *user)
+{
+    return !applicant.is_device && applicant.credential == SK_CREDENTIAL_PASSWORD && user->nopass;
 }
 
 static bool is_proven(sk_applicant applicant, const sk_user *user)
@@ -65,27 +102,28 @@ static bool is_proven(sk_applicant applicant, const sk_user *user)
            (applicant.credential == SK_CREDENTIAL_PASSWORD && !user->nopass);
 }
 
-// How many of the spare places may be taken before this applicant gets none.
-static uint32_t spare_for(const sk_client *client, sk_applicant applicant, bool is_hog)
+// How many of the `spare` places may be taken before this client gets none.
+static uint32_t spare_for(const sk_client *client, const sk_holder *own, uint32_t spare)
 {
-    const sk_clients *clients = client->all;
-    uint32_t most = clients->env->config.clients_max;
-    uint32_t spare = (uint32_t)sk_min(most / SK_CLIENTS_SPARE_PART, clients->places.spare_max);
-    bool yields = is_mqtt(client) && clients->places.of_programs > most / 2;              // programs, to devices
-    if (yields && sk_user_by_id(&clients->users->table, SK_USER_ANONYMOUS)) return spare; // nobody has to log in
-    if (applicant.replaces) return spare / 2 + spare / 8;                                 // it gives one back at once
-    return is_hog && !yields ? 0 : spare / 2;
+    const sk_places *places = &client->all->places;
+    if (places->of_programs > client->env->config.clients_max / 3) return is_mqtt(client) ? spare : 0;
+    if (own && own == sk_places_hog(places)) return 0;
+    return is_mqtt(client) ? spare : spare / 2;
 }
 
 static bool finds_room(const sk_client *client, sk_applicant applicant, const sk_user *user)
 {
+    if (applicant.replaces) return true;
     const sk_places *places = &client->all->places;
     const sk_holder *own = applicant.is_device ? NULL : sk_places_holder(places, applicant.user, is_mqtt(client));
-    sk_holder *hog = sk_places_hog(places);
-    if (places->taken < client->env->config.clients_max + spare_for(client, applicant, hog && hog == own)) return true;
-    if (!hog || applicant.replaces || !is_proven(applicant, user) || LEAD * (own ? own->count + 1 : 1) >= hog->count)
-        return false;
-    dismiss(most_silent(hog), hog->user, "closed to make room, since clients-max is reached");
+    uint32_t most = client->env->config.clients_max, beyond = places->taken - most;
+    uint32_t spare = (uint32_t)sk_min(most / SK_CLIENTS_SPARE_PART, places->spare_max);
+    uint32_t allowed = spare_for(client, own, spare), left = allowed > beyond ? allowed - beyond : 0;
+    if (left && beyond < spare / 2) return true;
+    if (is_stranger(applicant, user) && !sk_user_by_id(&client->all->users->table, SK_USER_ANONYMOUS)) return false;
+    sk_client *leaked = is_proven(applicant, user) ? find_leaked(client, (own ? own->count : 0) + 1 + left) : NULL;
+    if (!leaked || (left && use_of(leaked) == LISTENING)) return left > 0;
+    dismiss(leaked, leaked->place.holder->user, "closed to make room, since clients-max is reached");
     return true;
 }
 

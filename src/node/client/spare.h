@@ -2,16 +2,20 @@
 // programs, nor the administrator who comes to stop it, nor the connectors that tell of alarms.
 //
 // places.h defines places, holders and the hog. A registered device is a login of its own, so it is never closed.
-// Beyond clients-max lie the *spare* places:
+// Beyond clients-max lie the *spare* places, which are the devices':
 //
-//     | clients-max: anybody | half: all but the hog | a quarter: to log in | a quarter: this machine's own |
+// 1. Nobody is refused or closed while fewer than clients-max places are taken. Nor is one who replaces a connection.
+// 2. While programs have over a third of clients-max, every MQTT client may have a spare place, and no program.
+//    Otherwise all but the hog may, programs within the first half. A user without a password gets only that half.
+// 3. A proven login that gets none of the first half takes its place from a large holder, if it can. That leaves the
+//    second half to those who cannot. Even with the spare places that it may still get, it must have less than a quarter
+//    of that holder's places. So two holders never take places from each other in turn.
+// 4. A holder at the ports for MQTT may be a fleet. It loses places only to other MQTT clients, only after the holders at
+//    the client port, and only while it has over three quarters of clients-max.
+// 5. The newest idle connection goes first. One that listens goes only if no other can, and no spare place is left.
 //
-// 1. Nobody is refused or closed while fewer than clients-max places are taken.
-// 2. Nobody is closed until that half is taken too. Then each applicant costs the hog one place.
-// 3. That takes a proven login, whose holder then has at most a quarter of the hog's places. So two holders never take
-//    places from each other in turn.
-//
-// The host keeps the two quarters apart (host/port.c), since it accepts connections before their login is known.
+// The host accepts some connections beyond the spare places (host/port.c): for those whose login is not known yet, and
+// for this machine's own administrator and connectors.
 #ifndef SK_NODE_CLIENT_SPARE_H
 #define SK_NODE_CLIENT_SPARE_H
 
