@@ -18,11 +18,10 @@
 //       a dead sensor would keep a pump running. Once the query gives it again it ends, so that a start begins anew.
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
 //       (state/truth.h). A rule in doubt makes none either if it cannot tell that the result was not given before.
-//       A result *rests* while only last values give it (G1). When live inputs then give it as they would begin it, and
+//       A result *rests* while only missing inputs keep it (G1, G2). When live inputs then give it as they would begin it, and
 //       for as long as FOR, it is renewed, with an edge only if a beginning would make one. The return of an input that
 //       has been missing throughout the rest renews nothing, since that may be the old danger. Nor does a loss.
-//       A siren's renewal always makes an edge. A new leader infers a rest of an acknowledged result if an input has died
-//       since the alarm last fired. That renews it at most once in vain, so it makes no edge for a machine.
+//       The rest is stored, so it outlasts a leader. The renewal of a rule that only sounds a siren always makes an edge.
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
 //       Nor do such readings hold back the stop of a machine, if its result has outlasted them and another input is fresh.
 //   G6  An upload that has filled only a part of a gap leaves a late reading that holds into the look-back. While it goes

@@ -81,6 +81,8 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
             result->awaits_upload = start_waits && row.bytes.size;
             result->has_run_out = row.meta;
         }
+        if (sk_rule_row_get(keyspace, SK_RULE_ROW(RESTING, .id = rule, .name = subject), &row))
+            result->rests_ms = (uint64_t)sk_double_of(row.meta);
         result->is_inherited = sk_alarm_is_inherited(keyspace, rule, subject);
         result->is_late = sk_rule_row_exists(keyspace, SK_RULE_ROW(BEGUN_LATE, .id = rule, .name = subject));
     }

@@ -16,7 +16,7 @@ typedef struct sk_held_result {
     uint64_t renewal;             // the latest `renewal` of its sk_result_doubts
     uint64_t given_ms;            // the wall time of `evaluation`
     uint64_t given_in;            // 1 + the number of the last look in which the query has given it; or 0
-    uint64_t rests_from;          // likewise, since which it rests on last values (G4 of gaps.h); 0: it does not
+    uint64_t rests_ms;            // the wall time since which it rests on last values (G4 of gaps.h); 0: it does not
     uint64_t revived_ms;          // since when live inputs have given it again, until that renews it; 0: they do not
     uint64_t backlog_ms;          // since when its end has waited for a backlog; 0: it is not waiting
     uint64_t began_ms;            // the time of the moment that has begun it; 0: it was loaded
@@ -35,7 +35,6 @@ typedef struct sk_held_result {
     bool is_inherited;            // its alarm comes from a backup, and the next reading renews it
     bool awaits_upload;           // it began during an upload (G6) or by a deletion, and starts nothing yet
     bool has_lapsed;              // its inputs have no longer given it, and its end has been withheld
-    bool is_rest_inferred;        // `rests_from` is a new leader's guess
     bool has_run_out;             // G3 of gaps.h
     bool keeps_stop;              // its return from that lapse makes no edge (B4 of bridges.h)
     enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence

@@ -133,8 +133,7 @@ typedef struct sk_watched_input {
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
     sk_evidence evidence;  // if its selector looks back
     uint32_t returned_in;  // as `read_in`, of the look in which it last came back, or was heard while it was missing
-    uint32_t away_for;     // for how many looks it had been missing then
-    uint64_t away_since_ms; // the time of its last valid reading before that
+    uint64_t away_since_ms; // when its value had stopped being known before that
     uint64_t last_time;     // of its last valid reading, if it has a veto and looks back
     bool is_awaited;        // likewise: it reports regularly, and its hold is short
     bool is_steady;         // likewise: the look-back takes its values as they hold, and it reports only changes

@@ -399,53 +399,38 @@ static void note_grounds(const sk_result_diff *self, sk_held_result *result, sk_
     result->is_fresh = is_among(self, &results->fresh, result);
 }
 
-static uint64_t begin_of(const sk_result_diff *self, const sk_held_result *result)
+// G4 of gaps.h. The row lets the next leader know of the rest.
+static void set_rest(const sk_result_diff *self, sk_held_result *result, uint64_t since_ms)
 {
-    if (result->began_ms) return result->began_ms;
-    return sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
+    result->rests_ms = since_ms;
+    sk_findings_change(self->look->findings, &(sk_finding){since_ms != 0, sk_buffer_slice(&result->name),
+                                                           .value = (double)since_ms, .kind = SK_FOUND_RESTING});
 }
 
-static bool is_by_return(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
-{
-    return doubts.away_for && result->rests_from + doubts.away_for > self->values->gaps.looks;
-}
-
-// G4 of gaps.h, for a loaded result that is given for the first time.
-static void infer_rest(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts)
-{
-    bool has_seen_rest = result->rests_from && !is_by_return(self, result, doubts);
-    if (has_seen_rest || !self->values->gaps.switches || !doubts.overdue_since_ms) return;
-    uint64_t dead_ms = doubts.overdue_since_ms + sk_evidence_patience(&doubts.evidence, 0);
-    if (dead_ms + self->results->for_ms < begin_of(self, result)) return;
-    if (doubts.away_for && doubts.away_since_ms <= dead_ms) return;
-    if (!sk_alarm_is_acknowledged(keyspace_of(self), self->look->rule->id, SK_ALARM_VALUE,
-                                  sk_buffer_slice(&result->name)))
-        return;
-    result->rests_from = self->values->gaps.looks + 1;
-    result->is_rest_inferred = true;
-}
-
+// The dead input's gap must not keep a siren silent.
 static enum sk_truth_cause cause_of_revival(const sk_result_diff *self, const sk_held_result *result,
                                             sk_result_doubts doubts)
 {
-    if (sk_gaps_must_sound(&self->values->gaps, self->look, self->look->rule)) return SK_BY_READING;
-    return result->is_rest_inferred ? SK_BY_GAP : cause_of_beginning(self, result, doubts);
+    const sk_rule *rule = self->look->rule;
+    bool only_sounds =
+        sk_gaps_must_sound(&self->values->gaps, self->look, rule) && !sk_gaps_may_start_machine(self->look, rule);
+    return only_sounds ? SK_BY_READING : cause_of_beginning(self, result, doubts);
 }
 
 // G4 of gaps.h, for a result that is given. Returns whether to renew it now.
 static bool revives(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool could_begin)
 {
-    if (!result->rests_from) return false;
+    if (!result->rests_ms) return false;
     if (!result->revived_ms) {
-        bool may_be_old = !result->is_rest_inferred && is_by_return(self, result, doubts);
-        if (may_be_old || result->needs_gap) result->rests_from = 0;
-        if (!result->rests_from || !could_begin || self->is_past || result->is_old) return false;
+        bool is_by_return = doubts.away_since_ms && doubts.away_since_ms <= result->rests_ms;
+        if (is_by_return || result->needs_gap) set_rest(self, result, 0);
+        if (!result->rests_ms || !could_begin || self->is_past || result->is_old) return false;
         result->revived_ms = self->look->clock_ms;
         result->revival = cause_of_revival(self, result, doubts);
     }
     if (self->is_past || result->is_old || self->look->clock_ms < result->revived_ms + self->results->for_ms)
         return false;
-    result->rests_from = result->revived_ms = 0;
+    result->revived_ms = 0;
     return true;
 }
 
@@ -507,7 +492,6 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     bool was_late = result->is_late;
     finding.is_late = result->is_late = self->moment.is_late && (begins || was_late);
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
-    if (!begins && !result->evaluation) infer_rest(self, result, doubts);
     if (is_given) result->evaluation = results->evaluations;
     result->given_ms = self->look->wall_ms;
     result->backlog_ms = 0;
@@ -548,6 +532,7 @@ static void add_result(sk_result_diff *self, sk_slice set, double value, bool ma
     if (is_news && !begins && !renews) finding.time = 0; // a time would renew the alarm
     if (begins || renews || is_news) add_change(self, set, &finding);
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);
+    if (is_revived) set_rest(self, result, 0); // after the renewal, which a change of leader must not lose
 }
 
 void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
@@ -631,6 +616,12 @@ static bool awaits_present(const sk_result_diff *self, sk_held_result *result, s
     return result->backlog_ms && (is_marked || self->look->wall_ms - result->backlog_ms < BACKLOG_WAIT_MS);
 }
 
+static uint64_t begin_of(const sk_result_diff *self, const sk_held_result *result)
+{
+    if (result->began_ms) return result->began_ms;
+    return sk_rule_holds_since(keyspace_of(self), self->look->findings->rule, sk_buffer_slice(&result->name));
+}
+
 // D1 of deletions.h. A later cut-out has begun by the readings that are left, so they may end it.
 static bool is_held_by_deletion(const sk_result_diff *self, const sk_held_result *result, sk_deletion_doubts doubts)
 {
@@ -687,13 +678,14 @@ static bool precedes(const sk_result_diff *self, const sk_held_result *result)
 }
 
 // G4 of gaps.h, for a result that is not given. A live input's own gap is no lapse of its danger.
-static void note_rest(const sk_result_diff *self, sk_held_result *result, bool is_long)
+static void note_rest(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool is_long)
 {
     result->revived_ms = 0;
-    result->is_rest_inferred = false;
-    if (!result->rests_from && is_long && is_given_by_last_values(self, result) &&
+    bool stays =
+        self->values->gaps.protects && (doubts.flags & SK_DOUBT_UNFILLED) && (doubts.flags & SK_DOUBT_PRESENT); // G2
+    if (!result->rests_ms && is_long && (stays || is_given_by_last_values(self, result)) &&
         !is_among(self, &self->results->bridged, result))
-        result->rests_from = self->values->gaps.looks + 1;
+        set_rest(self, result, self->look->wall_ms);
 }
 
 static void end_trials(sk_rule_results *results, uint64_t group)
@@ -758,7 +750,7 @@ void sk_result_diff_end(sk_result_diff *self)
             !result->evaluation || result->given_ms + sk_evidence_patience(&doubts.evidence, 0) <= self->look->wall_ms;
         is_long |= is_among(self, &results->bridged, result); // a dip would have ended it without the trial
         result->has_lapsed |= is_long && !(doubts.flags & SK_DOUBT_MISSING) && is_withheld(self, result, &doubts);
-        if (!self->is_past) note_rest(self, result, is_long);
+        if (!self->is_past) note_rest(self, result, doubts, is_long);
         if (is_among(self, &results->bridged, result))
             result->keeps_stop = self->values->gaps.keeps_stops && (self->trials & SK_TRIAL_PRESENT);
         if (!ends) mark_outdated(self, result, doubts);

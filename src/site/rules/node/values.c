@@ -258,9 +258,8 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
     all->stranded_ms = sk_rule_later(all->stranded_ms, more.stranded_ms);
     all->lost_in = sk_rule_later(all->lost_in, more.lost_in);
-    if (more.away_for && (!all->away_for || more.away_since_ms < all->away_since_ms))
+    if (more.away_since_ms && (!all->away_since_ms || more.away_since_ms < all->away_since_ms))
         all->away_since_ms = more.away_since_ms;
-    all->away_for = sk_rule_later(all->away_for, more.away_for);
     sk_deletion_doubts_merge(&all->deletions, &more.deletions);
     if (more.renewal > all->renewal || (more.renewal == all->renewal && more.renewed_ms > all->renewed_ms)) {
         all->renewal = more.renewal;
@@ -319,10 +318,7 @@ static void note_gap(const sk_rule_values *self, const sk_look *look, const sk_w
     if (!is_missing) doubts->flags |= SK_DOUBT_PRESENT;
     else if (!has_last_value(self, look, input)) doubts->flags |= SK_DOUBT_UNFILLED;
     if (is_missing && input->was_present) doubts->lost_in = input->turned_in;
-    if (input->returned_in == (uint32_t)(self->gaps.looks + 1)) {
-        doubts->away_for = input->away_for;
-        doubts->away_since_ms = input->away_since_ms;
-    }
+    if (input->returned_in == (uint32_t)(self->gaps.looks + 1)) doubts->away_since_ms = input->away_since_ms;
     if (!is_missing && !input->is_stale) doubts->flags |= SK_DOUBT_FRESH;
     if (input->corrected_in > self->gaps.looks) doubts->flags |= SK_DOUBT_CORRECTED;
     if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;

@@ -83,8 +83,7 @@ typedef struct sk_result_doubts {
     uint64_t renewal;          // that input's `renewal`
     uint64_t stranded_ms;      // the latest time of a reading that may be left from a wrong date; 0: none may
     uint64_t lost_in;          // the latest `turned_in` of the missing inputs that have ever been present
-    uint64_t away_for;         // for how many looks, at most, an input that is back in this one has been missing
-    uint64_t away_since_ms;    // the earliest time at which such an input had last been heard
+    uint64_t away_since_ms;    // the earliest of the inputs that are back in this look; 0: none is
     sk_deletion_doubts deletions;
     sk_evidence evidence;
     enum {

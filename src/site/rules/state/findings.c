@@ -32,7 +32,7 @@ enum sk_rule_row_kind sk_finding_row(enum sk_finding_kind kind)
     static const enum sk_rule_row_kind rows[] = {SK_RULE_ROW_CONDITION, SK_RULE_ROW_UNKNOWN,  SK_RULE_ROW_UNSEEN,
                                                  SK_RULE_ROW_STALE,     SK_RULE_ROW_JUDGED,   SK_RULE_ROW_REPLAYED,
                                                  SK_RULE_ROW_INPUT,     SK_RULE_ROW_OUTDATED, SK_RULE_ROW_REMARK,
-                                                 SK_RULE_ROW_SENSOR,    SK_RULE_ROW_LEFT};
+                                                 SK_RULE_ROW_SENSOR,    SK_RULE_ROW_LEFT,     SK_RULE_ROW_RESTING};
     return rows[kind];
 }
 

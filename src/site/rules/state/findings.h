@@ -27,6 +27,7 @@ enum sk_finding_kind {
     SK_FOUND_REMARK,   // the name is a sentence (remarks.h)
     SK_FOUND_SENSOR,   // the name describes an input of a cut-out (node/departures.h) or a pair (node/partners.h)
     SK_FOUND_LEFT,     // the name is a device (left.h). The leader only ends these
+    SK_FOUND_RESTING,  // the subject has rested since the time `value` (G4 of node/gaps.h). It ends with its condition
     SK_FINDING_KINDS
 };
 

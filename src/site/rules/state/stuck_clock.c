@@ -112,14 +112,15 @@ static bool comes_in_a_row(const sk_series_event *event, sk_stuck_clock last)
     return time > event->wall_ms && has_schedule(event, last);
 }
 
-// A sensor that repeats its alarm must not put off the warning with each repeat, nor one whose wrong clock runs on.
+// A sensor that repeats its alarm must not put off the warning with each repeat, nor one whose reset clock runs on.
 static bool repeats_stray(const sk_series_event *event, sk_stuck_clock last)
 {
     sk_series_reader reader;
     sk_sample before, now;
     if (!last.is_stray || !last.until_ms || last.since_ms + REPEAT_MS < event->wall_ms) return false;
     uint64_t paced_ms = last.end - 1 + sk_minus(event->wall_ms, last.since_ms);
-    if (event->to + PACE_MS >= paced_ms && event->to <= paced_ms + PACE_MS) return true;
+    bool is_reset = event->to + RESET_MS < event->wall_ms; // else it may be an upload at the pace of its readings
+    if (is_reset && event->to + PACE_MS >= paced_ms && event->to <= paced_ms + PACE_MS) return true;
     sk_series_reader_init(&reader, event->series);
     return sk_series_last_until(&reader, last.end - 1, &before) && sk_series_last_until(&reader, event->to, &now) &&
            before.value == now.value;

@@ -104,6 +104,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_INPUT = 'i',          //             series             likewise: see step/barred.h
     SK_RULE_ROW_SENSOR = 'w',         //             input              likewise: see node/departures.h
     SK_RULE_ROW_OUTDATED = 'o',       //             subject            likewise: see outdated.h
+    SK_RULE_ROW_RESTING = '=',        //             subject  since     likewise: see findings.h
     SK_RULE_ROW_REMARK = '!',         //             sentence           likewise: see remarks.h
     SK_RULE_ROW_LEFT = '<',           //             device             likewise: its former labels; see left.h
     SK_RULE_ROW_QUIET = 'Q',          //             pattern  its end   sk_silence

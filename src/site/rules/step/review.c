@@ -121,7 +121,7 @@ static bool is_obsolete(const sk_rule *rule, uint64_t reasons, enum sk_rule_row_
 {
     bool is_of_unknown = kind == SK_RULE_ROW_UNKNOWN || kind == SK_RULE_ROW_UNSEEN;
     bool is_of_subjects = kind == SK_RULE_ROW_CONDITION || kind == SK_RULE_ROW_CHANGED || kind == SK_RULE_ROW_QUEUE ||
-                          kind == SK_RULE_ROW_STALE || kind == SK_RULE_ROW_BEGUN_LATE;
+                          kind == SK_RULE_ROW_STALE || kind == SK_RULE_ROW_BEGUN_LATE || kind == SK_RULE_ROW_RESTING;
     if (kind == SK_RULE_ROW_INPUT) return rule->watches != SK_RULE_QUERY && !sk_rule_is_of_series(rule);
     if (kind == SK_RULE_ROW_SENSOR) return rule->watches != SK_RULE_QUERY;
     if (kind == SK_RULE_ROW_REMARK) return !sk_rule_gets_remark_rows(rule);

@@ -181,6 +181,8 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
         const sk_rule_row *late = SK_RULE_ROW(BEGUN_LATE, .id = row.id, .name = row.name);
         if (finding.is_late) sk_rule_row_put(&step->editor, late, (sk_slice){0}, 0);
         else if (finding.kind == SK_FOUND_CONDITION) sk_rule_row_discard(&step->editor, late);
+        if (finding.kind == SK_FOUND_CONDITION && held != finding.holds)
+            sk_rule_row_discard(&step->editor, SK_RULE_ROW(RESTING, .id = row.id, .name = row.name));
         if (finding.cause) (void)sk_rule_unsettle(&step->editor, row.id, finding.cause);
         bool renews = held && finding.holds && finding.time && finding.kind == SK_FOUND_CONDITION;
         if ((held == finding.holds && !renews) || finding.kind >= SK_FOUND_UNSEEN) continue;
