@@ -121,7 +121,8 @@ def which_column_is_meant(tool):
     expect(set(tool.imported(sheet("Watts,Power state", "on"), key="k_power")[0]), {"k_power", "k_power_power_state"})
     for key, titles, *cells in (("k", "No.,Temp,Remark", "4°C", ""), ("k_record", "Record,Temp", "4°C"),
                                 ("k_temperature", "RH,Air temperature", "4°C"), ("k_temperature", "RH,Temperature °C", "4°C"),
-                                ("k_room_temp", "Room,Temp", "4°C"), ("k_temp_1", "RH 1,Temp 1", "4°C")):
+                                ("k_room_temp", "Room,Temp", "4°C"), ("k_temp_1", "RH 1,Temp 1", "4°C"),
+                                ("k_power", "K power factor,K power", "40W")):
         stored, said = tool.imported(sheet(titles, *cells), code=1, key=key)
         check(not stored and "has a unit" in said and "say --value-column 2" in said, (titles, stored, said))
     for cell in "ok", "Room 4", "10.0.0.7", "28FF3A01", "12:30 h", "2024-03-15":

@@ -87,6 +87,7 @@ static bool has_word(sk_slice title, sk_slice wanted)
 typedef struct likeness {
     size_t ending; // so many of the name's last words
     bool is_whole; // those are all of the name, or all of the title
+    bool is_same;  // they are all of both
     bool has_any;  // word of it
 } likeness;
 
@@ -100,6 +101,7 @@ static likeness likeness_of(sk_slice title, sk_slice name)
     }
     for (sk_slice word; next_word(&title, &word);) in_title++;
     found.is_whole = found.ending == in_name || found.ending >= in_title;
+    found.is_same = found.ending == in_name && in_title == in_name;
     return found;
 }
 
@@ -107,11 +109,11 @@ static likeness likeness_of(sk_slice title, sk_slice name)
 // has, so text must have the very name. A reading with a unit needs only its end.
 static bool is_named_rather(const sk_sheet *sheet, size_t own, size_t other)
 {
-    sk_slice name = sheet->hints.name, title = quantity_of(sheet, other);
-    likeness ours = likeness_of(quantity_of(sheet, own), name), theirs = likeness_of(title, name);
-    if (theirs.ending <= ours.ending) return false;
-    if (sk_column_has_units(&sheet->columns[other])) return theirs.is_whole || !ours.has_any;
-    return title.size == name.size && !strncasecmp((const char *)title.data, (const char *)name.data, name.size);
+    sk_slice name = sheet->hints.name;
+    likeness ours = likeness_of(quantity_of(sheet, own), name), theirs = likeness_of(quantity_of(sheet, other), name);
+    if (theirs.is_same) return !ours.is_same;
+    return theirs.ending > ours.ending && sk_column_has_units(&sheet->columns[other]) &&
+           (theirs.is_whole || !ours.has_any);
 }
 
 // Only the title tells, since a meter may count in ones as rows do. "Index (m3)" is a meter's.
