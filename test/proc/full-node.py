@@ -223,6 +223,13 @@ def a_read_and_a_half_close(full):
             expect(reader.socket.recv(1), b"")
 
 
+def a_pool_beside_a_larger_leak(full):
+    pool = [full.resp("app") for _ in range(MOST * 3 // 8)]
+    fill(lambda: full.mqtt("fleet"))
+    full.sensors(range(SPARE))
+    expect(alive(pool), len(pool))
+
+
 def main():
     def on(count, case, *arguments, most=MOST, more=()):
         options = "--clients-max", most, "--password-rounds", 1000, "--request-timeout", "30s", "--http-port", 0
@@ -232,7 +239,7 @@ def main():
     on(2, lambda full: a_leak(full, full.mqtt))
     on(2, lambda full: a_leak(full, full.resp))
     for case in (a_fleet_with_one_login, an_administrator_leaks, listeners_stay, mqtt_listeners_stay, a_leak_of_listeners,
-                 pools_leave_the_spare_places, a_read_and_a_half_close):
+                 pools_leave_the_spare_places, a_pool_beside_a_larger_leak, a_read_and_a_half_close):
         on(1, case)
     port = free_port()
     on(1, guests_get_the_spare_places, port, more=("--mqtt-listeners", f"mqtt://127.0.0.1:{port} anonymous=fleet"))

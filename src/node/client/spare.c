@@ -74,20 +74,28 @@ static bool goes_before(const sk_client *one, const sk_client *other)
     return one->place.holder->count > other->place.holder->count;
 }
 
+// It may be a fleet.
+static bool is_spared(const sk_client *client, const sk_holder *holder)
+{
+    uint32_t most = client->env->config.clients_max;
+    return holder->is_mqtt && (!is_mqtt(client) || holder->count <= most - most / 4);
+}
+
 // Whom to close for a client whose holder may come to have `count` places. NULL: nobody.
 static sk_client *find_leaked(const sk_client *client, uint32_t count)
 {
     const sk_list *large = &client->all->places.large;
-    uint32_t most = client->env->config.clients_max;
     sk_client *found = NULL;
     for (sk_list *at = large->next; at != large; at = at->next) {
         const sk_holder *holder = SK_CONTAINER(at, sk_holder, large);
-        bool may_be_fleet = holder->is_mqtt && (!is_mqtt(client) || holder->count <= most - most / 4);
-        if (may_be_fleet || LEAD * count >= holder->count) continue;
+        if (is_spared(client, holder) || LEAD * count >= holder->count) continue;
         sk_client *one = least_needed(holder);
         if (!found || goes_before(one, found)) found = one;
     }
-    return found;
+    // Beside a far larger login that is spared, this one may well be a healthy pool.
+    uint32_t own = found ? found->place.holder->count : 0;
+    const sk_holder *hog = sk_places_hog(&client->all->places);
+    return found && is_spared(client, hog) && hog->count > own + own / 2 ? NULL : found;
 }
 
 // It has named a user that takes any password. A guest has named none.

@@ -11,7 +11,8 @@
 //    second half to those who cannot. Even with the spare places that it may still get, it must have less than a quarter
 //    of that holder's places. So two holders never take places from each other in turn.
 // 4. A holder at the ports for MQTT may be a fleet. It loses places only to other MQTT clients, only after the holders at
-//    the client port, and only while it has over three quarters of clients-max.
+//    the client port, and only while it has over three quarters of clients-max. While it is spared, so is any holder
+//    that has less than two thirds of its places.
 // 5. The newest idle connection goes first. One that listens goes only if no other can, and no spare place is left.
 //
 // The host accepts some connections beyond the spare places (host/port.c): for those whose login is not known yet, and
