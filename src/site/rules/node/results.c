@@ -681,6 +681,8 @@ static bool precedes(const sk_result_diff *self, const sk_held_result *result)
 static void note_rest(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool is_long)
 {
     result->revived_ms = 0;
+    // The clock was set back. Any input would then seem to have been away throughout the rest.
+    if (result->rests_ms > self->look->wall_ms) set_rest(self, result, self->look->wall_ms);
     bool stays =
         self->values->gaps.protects && (doubts.flags & SK_DOUBT_UNFILLED) && (doubts.flags & SK_DOUBT_PRESENT); // G2
     if (!result->rests_ms && is_long && (stays || is_given_by_last_values(self, result)) &&
