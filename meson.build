@@ -1,6 +1,7 @@
+# gnu2x is C23, in the spelling that Debian 12's Meson and GCC know. Boards build with those, so use only what GCC 12 has of it.
 project('skein', 'c', version: run_command('script/version', check: true).stdout().strip(),
         license: 'Apache-2.0', meson_version: '>=1.0',
-        default_options: ['c_std=gnu17', 'warning_level=2', 'optimization=2', 'debug=false',
+        default_options: ['c_std=gnu2x', 'warning_level=2', 'optimization=2', 'debug=false',
                           'b_ndebug=false', 'b_pie=true', 'b_lundef=false'])
 
 cc = meson.get_compiler('c')
@@ -8,6 +9,8 @@ add_project_arguments('-D_GNU_SOURCE', '-Wconversion', '-Wno-unused-parameter',
                       cc.get_supported_arguments('-Wshadow=local', '-Wstrict-prototypes', '-Wvla'), language: 'c')
 # Sums of products are rounded twice on every processor, or replicas would not agree: no fused multiply and add, no x87.
 add_project_arguments('-ffp-contract=off', language: 'c')
+# From GCC 15 on, {0} would clear only the first member of a union.
+add_project_arguments(cc.get_supported_arguments('-fzero-init-padding-bits=unions'), language: 'c')
 if host_machine.cpu_family() == 'x86'
     add_project_arguments('-msse2', '-mfpmath=sse', language: 'c')
 endif

@@ -60,7 +60,7 @@ def language(path: str) -> str:
 
 
 def compiler_flags() -> list[str]:
-    flags = ["-xc", "-std=gnu17", "-D_GNU_SOURCE", "-DSK_VERIFY", "-w", "-Isrc", "-Iinclude", "-I.", "-Ibuild/src/redis"]
+    flags = ["-xc", "-std=gnu2x", "-D_GNU_SOURCE", "-DSK_VERIFY", "-w", "-Isrc", "-Iinclude", "-I.", "-Ibuild/src/redis"]
     for library in re.findall(r"\bdependency\('([^']+)'", read("meson.build")):
         status, text = output("pkg-config", "--cflags", library)
         flags += [] if status else text.split()

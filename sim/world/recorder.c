@@ -46,8 +46,8 @@ sim_recorder *sim_recorder_open(FILE *out, const sim_world *world)
     recorder->out = out;
     recorder->world = world;
     recorder->looked = SK_NEVER;
-    sim_recorder_head head = {
-        .magic = SIM_RECORDER_MAGIC, .node_count = world->computer_max, .client_count = world->swarm.client_count + 1};
+    sim_recorder_head head = {.node_count = world->computer_max, .client_count = world->swarm.client_count + 1};
+    memcpy(head.magic, SIM_RECORDER_MAGIC, sizeof head.magic);
     SK_ASSERT(head.node_count + head.client_count <= SIM_CAUSALITY_PROCESSES_MAX);
     fwrite(&head, sizeof head, 1, out);
     return recorder;

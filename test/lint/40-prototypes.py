@@ -98,7 +98,7 @@ SOURCES = {str(path.relative_to(ROOT)): path.read_text() for path in sorted((ROO
 
 def compile_c(text, *options):
     """The compiler's errors."""
-    done = subprocess.run(["gcc", "-xc", "-std=gnu17", "-D_GNU_SOURCE", "-fsyntax-only", "-Werror=cast-function-type", "-Isrc", "-Iinclude",
+    done = subprocess.run(["gcc", "-xc", "-std=gnu2x", "-D_GNU_SOURCE", "-fsyntax-only", "-Werror=cast-function-type", "-Isrc", "-Iinclude",
                            *options, "-"], cwd=ROOT, input=text, capture_output=True, text=True)
     return re.findall(r"error: (.*)", done.stderr) or [done.stderr] if done.returncode else []
 

@@ -166,7 +166,7 @@ static inline void group_prepare(group *g, size_t count)
         world_prepare(&n->config);
         n->config.timing.election_min = (100 + 200 * id) * SK_MS;
         n->config.timing.election_max = (200 + 200 * id) * SK_MS;
-        n->identity = (sk_identity){.cluster = {"cluster-of-tests"}, .node = id, .founder_count = (uint32_t)count};
+        n->identity = (sk_identity){.cluster = cluster_of_tests(), .node = id, .founder_count = (uint32_t)count};
         for (uint32_t i = 0; i < count; i++) {
             n->identity.founders[i] = (sk_founder){.id = i + 1};
             snprintf(n->identity.founders[i].address, SK_ADDRESS_SIZE_MAX, "10.0.0.%u:7380", i + 1);

@@ -12,6 +12,7 @@
 #include "node/client/client.h"
 #include "server/node.h"
 #include "sim/disk/disk.h"
+#include "test/support/cluster_id.h"
 
 typedef struct connection {
     sk_client *client; // NULL: closed
@@ -103,7 +104,7 @@ static inline void world_open(world *w, const sk_node_config *config)
     sk_prng prng;
     sk_prng_init(&prng, 1);
     w->disk = sim_disk_open(prng, NULL);
-    sk_identity identity = {.cluster = {"cluster-of-tests"}, .node = 1, .founder_count = 1};
+    sk_identity identity = {.cluster = cluster_of_tests(), .node = 1, .founder_count = 1};
     identity.founders[0] = (sk_founder){.id = 1, .address = "10.0.0.1:7380"};
     assert_int_equal(sk_identity_found(sim_disk_face(w->disk), &identity), 0);
     char problem[256];

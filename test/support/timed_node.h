@@ -92,7 +92,7 @@ static inline void site_cut_power(sk_ns duration)
 {
     world *w = &site.w;
     sk_node_config config;
-    sk_identity identity = {.cluster = {"cluster-of-tests"}, .node = 1, .founder_count = 1};
+    sk_identity identity = {.cluster = cluster_of_tests(), .node = 1, .founder_count = 1};
     char problem[256];
     identity.founders[0] = (sk_founder){.id = 1, .address = "10.0.0.1:7380"};
     disconnect(w, &site.client);
