@@ -5,7 +5,8 @@ import subprocess
 
 import redis
 
-from harness import Playground, check, figure, node_clients, run, wait_for
+from harness import Playground, check, figure, run, wait_for
+from nodejs import node_folder
 
 
 def redis_cli(port, *words, stdin=None, flags=()):
@@ -82,7 +83,7 @@ def with_redis_py(ground):
 
 
 def with_node(ground):
-    folder = node_clients()
+    folder = node_folder("node")
     for program in ("ioredis.mjs", "node-redis.mjs"):
         done = subprocess.run(["node", program, *map(str, ground.ports)], cwd=folder, capture_output=True, text=True, timeout=60)
         check(done.returncode == 0 and "all good" in done.stdout, f"{program}: {done.stdout} {done.stderr}")

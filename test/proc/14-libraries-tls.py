@@ -4,8 +4,9 @@ import os
 import shutil
 import subprocess
 
-from harness import cannot_run, check, figure, node_clients, run, wait_for
+from harness import cannot_run, check, figure, run, wait_for
 from libraries import GOPATH
+from nodejs import node_folder
 from secure import Site, works
 
 PYTHON, NODE, RUBY, PHP, PERL = ["/usr/bin/python3", "-c"], ["node", "-e"], ["ruby", "-e"], ["php", "-r"], ["perl", "-e"]
@@ -25,7 +26,7 @@ CLIENTS = {
 
 
 def main():
-    modules, missing = os.path.join(node_clients(), "node_modules"), []
+    modules, missing = os.path.join(node_folder("node"), "node_modules"), []
     with Site() as site:
         site.start_all("--requirepass", "secret", "--tls-on-loopback", "yes", "--request-timeout", "60s")
         admin = site.client(1)

@@ -11,7 +11,8 @@ import signal
 import subprocess
 import threading
 
-from harness import cannot_run, check, expect, figure, node_clients, run, wait_for
+from harness import cannot_run, check, expect, figure, run, wait_for
+from nodejs import node_folder
 from nodes import Nodes
 
 try:
@@ -62,7 +63,7 @@ def wait_ready(nodes):
 
 
 def main():
-    folder = node_clients()
+    folder = node_folder("node")
     stop = threading.Event()
     with OnePort(0, PATIENT) as nodes, contextlib.ExitStack() as stack:
         for number in (1, 2, 3):

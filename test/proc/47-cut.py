@@ -12,7 +12,8 @@ import time
 
 import redis
 
-from harness import check, figure, node_clients, Playground, Resp, run, SEED, wait_for
+from harness import check, figure, Playground, Resp, run, SEED, wait_for
+from nodejs import node_folder
 
 WRITES = 10000  # a node
 PIPELINE = 500
@@ -104,7 +105,7 @@ def redis_py(port, space, commands):
 
 def ioredis(port, space, commands):
     done = subprocess.run(["node", "write.mjs", f"redis://127.0.0.1:{port}/{space}"], input=json.dumps(commands), capture_output=True,
-                          text=True, timeout=120, cwd=node_clients())
+                          text=True, timeout=120, cwd=node_folder("node"))
     check(done.returncode == 0, f"write.mjs: {done.stdout[-500:]} {done.stderr[-500:]}")
     return json.loads(done.stdout)
 

@@ -3,8 +3,6 @@
 A test is a program with a hyphen in its name: exit code 0 is success; what it prints is shown when it fails, and lines that begin with
 `figure: ` always. script/test gives it a process group of its own and a time limit.
 """
-import contextlib
-import fcntl
 import functools
 import glob
 import json
@@ -114,30 +112,6 @@ def wake_rates(pids, seconds):
             awake[pid], last[pid] = sleeps != last[pid], sleeps
     seconds = time.monotonic() - started
     return {pid: (woken[pid] / seconds, (last[pid] - first[pid]) / seconds) for pid in pids}
-
-
-@contextlib.contextmanager
-def installing(folder):
-    """Tests run side by side: only one at a time may check or install a folder's packages."""
-    with open(os.path.join(folder, "package.json")) as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
-        yield
-
-
-def node_clients():
-    """The folder with the Node.js programs, in which their client libraries are installed."""
-    folder = os.path.join(ROOT, "test", "proc", "node")
-    if not shutil.which("node") or not shutil.which("npm"):
-        cannot_run("Node.js or npm is not installed; script/bootstrap installs them")
-    # Debian's Node.js is 18; the clients' newest majors want 20.
-    major = int(subprocess.run(["node", "-p", "process.versions.node.split('.')[0]"], capture_output=True, text=True, timeout=60).stdout)
-    older = [] if major >= 20 else ["--no-save", "ioredis@5.11.1", "redis@5.12.1"]
-    with installing(folder):
-        if not all(os.path.isdir(os.path.join(folder, "node_modules", name)) for name in ("ioredis", "redis")):
-            done = subprocess.run(["npm", "install", "--no-package-lock", "--no-audit", "--no-fund", "--silent", *older], cwd=folder,
-                                  capture_output=True, text=True, timeout=240)
-            check(done.returncode == 0, f"npm install: {done.stdout} {done.stderr}")
-    return folder
 
 
 # ---- RESP ----

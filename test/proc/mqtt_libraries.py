@@ -2,7 +2,6 @@
 import json
 import os
 import queue
-import shutil
 import socket
 import subprocess
 import threading
@@ -12,7 +11,8 @@ from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 from paho.mqtt.subscribeoptions import SubscribeOptions
 
-from harness import cannot_run, check, Failure, installing, ROOT
+from harness import check, Failure
+from nodejs import node_folder
 
 PROPERTIES = ("contentType", "responseTopic", "correlationData", "userProperties", "payloadFormatIndicator", "messageExpiryInterval",
               "subscriptionIdentifier")
@@ -92,17 +92,12 @@ class Remote:
 
 
 class Program:
-    """Node.js with a script of test/proc/FOLDER, which needs `package`."""
+    """Node.js with a script of test/proc/FOLDER."""
 
-    def __init__(self, folder, package, *words):
-        if not shutil.which("node") or not shutil.which("npm"):
-            cannot_run("apt install nodejs npm")
-        folder, self.clients, self.lock = os.path.join(ROOT, "test", "proc", folder), {}, threading.Lock()
-        with installing(folder):
-            if not os.path.isdir(os.path.join(folder, "node_modules", package)):
-                subprocess.run(["npm", "install", "--no-package-lock", "--no-audit", "--no-fund", "--silent"], cwd=folder, check=True)
-        self.process = subprocess.Popen(["node", *words], cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        check("ready" in self.process.stdout.readline(), f"{package} does not start")
+    def __init__(self, folder, script, *words):
+        self.clients, self.lock = {}, threading.Lock()
+        self.process = subprocess.Popen(["node", script, *words], cwd=node_folder(folder), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        check("ready" in self.process.stdout.readline(), f"{folder}/{script} does not start")
         threading.Thread(target=self.read, daemon=True).start()
 
     def read(self):
@@ -122,7 +117,7 @@ class Program:
 
 
 def mqtt_js():
-    return Program("browser", "mqtt", "remote.mjs")
+    return Program("browser", "remote.mjs")
 
 
 def node_red(folder, clients):
@@ -136,4 +131,4 @@ def node_red(folder, clients):
                   for text in filters]
     with open(os.path.join(folder, "flows.json"), "w") as file:
         json.dump(flows, file)
-    return Program("node-red", "node-red", "remote.cjs", folder)
+    return Program("node-red", "remote.cjs", folder)

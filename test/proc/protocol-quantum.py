@@ -2,12 +2,10 @@
 """skein-sim quantum: the published figures, runs against the exact chances, and the circuits in another simulator."""
 import json
 import os
-import shutil
 import subprocess
 
-from harness import BUILD, ROOT, cannot_run, check, expect, installing, run
-
-FOLDER = os.path.join(ROOT, "test", "proc", "quantum")
+from harness import BUILD, check, expect, run
+from nodejs import node_folder
 
 
 def study(*words, code=0):
@@ -49,14 +47,10 @@ def state(*words):
 def circuits():
     expect({outcome: round(value * 12 ** 0.5, 9) for outcome, value in state("broadcast").items()},
            {"0011": 2, "0101": -1, "0110": -1, "1001": -1, "1010": -1, "1100": 2})
-    if not shutil.which("node") or not shutil.which("npm"):
-        cannot_run("Node.js or npm is not installed; script/bootstrap installs them")
-    with installing(FOLDER):
-        if not os.path.isdir(os.path.join(FOLDER, "node_modules", "quantum-circuit")):
-            subprocess.run(["npm", "install", "--no-package-lock", "--no-audit", "--no-fund", "--silent"], cwd=FOLDER, timeout=240, check=True)
+    folder = node_folder("quantum")
     # The whole states read the same from both ends. Unfinished ones do not, and so check the order of the qubits.
     cases = [("broadcast",), ("coin",), ("leader",), ("leader", "--nodes", 8), ("broadcast", "--gates", 5), ("leader", "--gates", 9)]
-    done = subprocess.run(["node", "amplitudes.cjs"], cwd=FOLDER, input=json.dumps([study(*words, "--qasm") for words in cases]),
+    done = subprocess.run(["node", "amplitudes.cjs"], cwd=folder, input=json.dumps([study(*words, "--qasm") for words in cases]),
                           capture_output=True, text=True, timeout=240)
     check(done.returncode == 0, done.stderr)
     for words, theirs in zip(cases, json.loads(done.stdout), strict=True):

@@ -5,7 +5,8 @@ test/unit/series.c compares their samples with a model.
 """
 import subprocess
 
-from harness import RespError, check, expect, node_clients, run, wait_for
+from harness import RespError, check, expect, run, wait_for
+from nodejs import node_folder
 from nodes import Nodes, skein
 
 KEYS = ("home", "r:hall", "r:hall:max", "c:attic")
@@ -117,7 +118,7 @@ def exports_and_backups_hold_series(site):
 
 
 def main():
-    folder = node_clients()
+    folder = node_folder("node")
     with Nodes(3) as site:
         site.create_space("r", "raft", "NUMBER", 21)
         site.create_space("c", "crdt")

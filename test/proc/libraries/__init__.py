@@ -1,11 +1,10 @@
 """Starts the scenarios of this folder. Each exits with 0, or with 77 if its library is not installed."""
-import functools
 import os
 import shutil
 import subprocess
 import tempfile
 
-from harness import installing
+from nodejs import node_folder
 
 FOLDER = os.path.dirname(os.path.abspath(__file__))
 MISSING = 77
@@ -14,24 +13,14 @@ RUNNERS = {".cjs": ["node"], ".py": ["/usr/bin/python3"], ".rb": ["ruby"], ".php
            ".lua": ["lua5.1"], ".go": ["go", "run"]}
 
 
-@functools.cache
-def has_node_modules():
-    """Installs them the first time. They need Node.js 20."""
-    if subprocess.run(["node", "-e", "process.exit(+(parseInt(process.versions.node) < 20))"]).returncode:
-        return False
-    with installing(FOLDER):
-        if os.path.exists(os.path.join(FOLDER, "node_modules", ".package-lock.json")):
-            return True
-        return bool(shutil.which("npm")) and not subprocess.run(["npm", "install", "--no-audit", "--no-fund"], cwd=FOLDER).returncode
-
-
 class Scenario:
     """A running scenario; leaving the with block ends it."""
 
     def __init__(self, file, name, ports):
         runner = RUNNERS[os.path.splitext(file)[1]]
-        if (not shutil.which(runner[0]) or (runner[0] == "node" and not has_node_modules()) or
-                (runner[0] == "go" and not os.path.isdir(f"{GOPATH}/src/github.com/gomodule/redigo"))):
+        if runner[0] == "node":
+            node_folder("libraries")
+        if not shutil.which(runner[0]) or (runner[0] == "go" and not os.path.isdir(f"{GOPATH}/src/github.com/gomodule/redigo")):
             runner = ["sh", "-c", f"exit {MISSING}"]
         self.log = tempfile.TemporaryFile()
         self.process = subprocess.Popen([*runner, file, name, *map(str, ports)], cwd=FOLDER, stdin=subprocess.DEVNULL,
