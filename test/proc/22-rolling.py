@@ -26,6 +26,7 @@ ROUNDS = 2
 HOSTS = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
 PATIENT = ["--request-timeout", "60s", "--drain-timeout", "30s", "--stop-timeout", "60s"]
 PYTHON_ASKS = redis.VERSION[0] >= 7
+NODE_ASKS = {"node-redis": True, "ioredis": True, "ioredis-deaf": False}  # the last has its notices switched off
 
 
 def count(port, at, stop):
@@ -73,7 +74,7 @@ def main():
         stack.callback(stop.set)
         threads = [pool.submit(count, nodes.port(1), at, stop) for at in range(3)]
         programs = {name: subprocess.Popen(["node", "rolling.mjs", name, str(nodes.port(1)), *HOSTS], cwd=folder,
-                                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) for name in ("node-redis", "ioredis")}
+                                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) for name in NODE_ASKS}
         for program in programs.values():
             stack.callback(program.kill)
 
@@ -97,7 +98,7 @@ def main():
         stop.set()
         retries = {name: int(program.communicate(timeout=60)[0]) for name, program in programs.items()}
         retries["redis-py"] = sum(thread.result() for thread in threads)
-    for name, asks in (("redis-py", PYTHON_ASKS), ("node-redis", True), ("ioredis", False)):
+    for name, asks in (("redis-py", PYTHON_ASKS), *NODE_ASKS.items()):
         figure(f"{name}, {'with' if asks else 'without'} notices, {3 * ROUNDS} restarts:", f"{writes[name]} writes, {retries[name]} retried once")
         check((retries[name] == 0) == asks, f"{name} lost its connection {retries[name]} times")
 

@@ -19,7 +19,7 @@ async function cache(open, key) {
 
 function keyv(node) {
   const [{ Keyv }, { default: KeyvRedis }] = [require('keyv'), require('@keyv/redis')];
-  return new Keyv(new KeyvRedis(url(node)));
+  return new Keyv(new KeyvRedis(url(node), { throwOnErrors: true })); // else a failed read looks like a missing key
 }
 
 // Broadcasts at one server until a client of the other hears it: adapters do not say when they listen.
@@ -89,6 +89,9 @@ main({
     await cache(keyv, 'keyv');
     await keyv(0).setMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
     assert.deepEqual(await keyv(1).getMany(['a', 'b']), [1, 2]);
+    await keyv(0).set('lasting', 1, 600000); // it sends a deadline, and checks that itself when it reads
+    const left = await ioredis(1).pttl('lasting');
+    assert.ok(left > 500000 && left < 610000, `${left} ms left`);
   },
 
   async unstorage() {
@@ -97,7 +100,7 @@ main({
   },
 
   async 'connect-redis'() {
-    const { RedisStore } = require('connect-redis');
+    const { RedisStore } = await import('connect-redis');
     const [one, two] = [new RedisStore({ client: await nodeRedis(0) }), new RedisStore({ client: await nodeRedis(1) })];
     await one.set('id', { cookie: {}, user: 'ada' });
     assert.equal((await two.get('id')).user, 'ada');

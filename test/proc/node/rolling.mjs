@@ -6,8 +6,10 @@ import { createClient } from 'redis';
 
 const [library, port, ...hosts] = process.argv.slice(2);
 const ignore = () => {};
+const ioredis = (host, options) => new Redis({ host, port: Number(port), retryStrategy: null, ...options }).on('error', ignore);
 const connect = {
-  ioredis: (host) => new Redis({ host, port: Number(port), retryStrategy: null }).on('error', ignore),
+  ioredis,
+  'ioredis-deaf': (host) => ioredis(host, { maintNotifications: 'disabled' }),
   'node-redis': (host) =>
     createClient({ RESP: 3, socket: { host, port: Number(port), reconnectStrategy: false } }).on('error', ignore).connect(),
 }[library];
