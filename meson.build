@@ -87,14 +87,14 @@ else
 endif
 # A plain build compiles the ways of a write, a message and a query for speed, and the rest for size, which keeps the daemon
 # small in memory. In the package, its profile decides.
-small_args = get_option('optimization') == '2' and not lean ? ['-Os'] : []
+small_args = get_option('optimization') == '2' and not lean ? cc.first_supported_argument('-Oz', '-Os') : []
 compact_args = small_args.length() == 0 ? [] : cc.get_supported_arguments(
     '-fno-align-functions', '-fno-align-jumps', '-fno-align-loops', '-freorder-blocks-algorithm=simple')
 fast_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/data', 'src/resp', 'src/mqtt', 'src/protocol/raft',
                            'src/node/client', 'src/node/router', 'src/node/engine', 'src/node/space', 'src/site/broker',
                            'src/site/series/format', 'src/site/series/state', 'src/promql', check: true).stdout().split()
 fast_sources += run_command(sources, '--depth1', 'src/protocol', 'src/redis', 'src/server', check: true).stdout().split()
-# These lie in those folders, but run seldom or briefly: at a start, a repair, an edit or a change of the time.
+# These lie in those folders, but run seldom or briefly: at a start, a repair, an edit, a report or a change of the time.
 seldom_sources = ['src/node/engine/mend.c', 'src/node/engine/offer.c', 'src/node/engine/open.c', 'src/node/engine/preview.c',
                   'src/node/engine/transfer.c', 'src/node/space/other_times.c', 'src/node/space/timekeeper.c', 'src/promql/parser.c',
                   'src/protocol/raft/check.c', 'src/site/broker/node/link_status.c', 'src/site/broker/node/restate_retained.c',
@@ -102,7 +102,13 @@ seldom_sources = ['src/node/engine/mend.c', 'src/node/engine/offer.c', 'src/node
                   'src/site/broker/state/revoke.c', 'src/site/broker/state/unfed.c', 'src/site/series/state/held_level5.c',
                   'src/site/series/state/increase_level5.c', 'src/site/series/state/migration.c', 'src/site/series/state/policy_commands.c',
                   'src/site/series/state/policy_loss.c', 'src/site/series/state/restamp.c', 'src/site/series/state/trash_commands.c',
-                  'src/site/series/state/undo.c']
+                  'src/site/series/state/undo.c', 'src/site/series/state/drop_oldest.c', 'src/site/series/state/promql_labels.c',
+                  'src/site/series/format/remote_query.c', 'src/site/broker/state/bypassed.c', 'src/site/broker/state/former_rights.c',
+                  'src/site/broker/state/link_options.c', 'src/site/broker/state/moved.c', 'src/site/broker/node/added_subscriptions.c',
+                  'src/site/broker/node/link_reports.c', 'src/node/space/controls.c', 'src/node/router/databases.c',
+                  'src/protocol/raft/members.c', 'src/protocol/raft/recover.c', 'src/protocol/raft/seats.c', 'src/promql/notes.c',
+                  'src/base/time_zone.c', 'src/site/broker/state/commands.c', 'src/site/broker/state/sources.c',
+                  'src/site/series/state/ending.c', 'src/site/series/state/policy.c', 'src/site/series/state/options.c']
 # An idle node asks these whether work is due. They are linked first, or each would keep the 64 KiB around it in memory.
 polled_sources = ['src/site/broker/state/readers.c', 'src/site/broker/state/table.c', 'src/site/broker/state/waiting.c',
                   'src/site/registry/state/rollout.c', 'src/site/registry/state/table.c', 'src/site/rules/state/definition.c',

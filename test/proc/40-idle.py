@@ -17,7 +17,8 @@ def stripped_size():
     """Without unwind tables, like the program of the package."""
     folder = tempfile.mkdtemp()
     path = os.path.join(folder, "skeind")
-    subprocess.run(["strip", "-R", ".eh_frame", "-R", ".eh_frame_hdr", "-o", path, SKEIND], check=True)
+    # Newer linkers put two tiny notes behind the tables, and strip would leave a hole before them.
+    subprocess.run(["strip", "-R", ".eh_frame", "-R", ".eh_frame_hdr", "-R", ".note.gnu.property", "-R", ".note.ABI-tag", "-o", path, SKEIND], check=True)
     size = os.path.getsize(path)
     shutil.rmtree(folder)
     return size
