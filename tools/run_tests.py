@@ -249,8 +249,9 @@ def run_all(runner, tests, to_build, clusters_max):
     clusters = [test for test in shared if test.name.startswith(("proc/", BARE)) and all(kind == "release" for kind, _ in test.needs)]
     simulated = sorted((test for test in shared if can_idle and test.command[0].endswith("/skein-sim")),
                        key=lambda test: "--seed-file" not in test.command)
+    # The scripts are one long program, which would end last and alone.
     others = sorted((test for test in shared if test not in clusters + simulated),
-                    key=lambda test: (not test.name.startswith("proc/"), not test.builds))
+                    key=lambda test: (not test.name.startswith(("proc/", "script/")), not test.builds))
     building, others_done = threading.Lock(), threading.Event()
 
     def run_other(test):
@@ -317,6 +318,8 @@ def main():
         print("\n".join(test.name + ("" if test.quick else "  (--all)") for test in tests))
         return 0
     os.makedirs(LOGS, exist_ok=True)
+    # The search for uses of a stack frame after its return doubles the time of a test, and is a default from GCC 13 on.
+    os.environ.setdefault("ASAN_OPTIONS", f"detect_stack_use_after_return={int(LONG)}")
     if "--all" in options:
         os.environ["SKEIN_ALL"] = "1"  # tests may do more rounds
     runner = Runner(strict=bool(options & {"--all", "--strict"}))

@@ -4,7 +4,6 @@ import contextlib
 import fcntl
 import itertools
 import os
-import shlex
 import shutil
 import signal
 import subprocess
@@ -51,12 +50,10 @@ def build_in(folder, commit, targets):
         cannot_run(f"this checkout lacks commit {commit[:8]}; git fetch --unshallow brings it")
     shutil.rmtree(os.path.join(folder, "build"), ignore_errors=True)
     subprocess.run(["tar", "-x"], cwd=folder, input=subprocess.check_output(["git", "archive", commit], cwd=ROOT), check=True)
-    # Earlier releases rely on {0} clearing a whole union, as it did before GCC 15.
-    unions = "-fzero-init-padding-bits=unions"
-    has_flag = not subprocess.run([os.environ.get("CC", "cc"), unions, "-E", "-xc", os.devnull], capture_output=True).returncode
-    flags = f"-pipe {unions}" if has_flag else "-pipe"
-    for command in f"meson setup build -Dtests= -Doptimization=0 -Dwerror=false '-Dc_args={flags}'", f"ninja -C build -j 2 {targets}":
-        done = subprocess.run(["nice", *shlex.split(command)], cwd=folder, capture_output=True, text=True, env={"CC": "cc", **os.environ})
+    # Earlier releases were written for Debian's GCC, and rely on {0} clearing a whole union.
+    compiler = "/usr/bin/gcc" if os.path.exists("/usr/bin/gcc") else "cc"
+    for command in "meson setup build -Dtests= -Doptimization=0 -Dwerror=false -Dc_args=-pipe", f"ninja -C build -j 2 {targets}":
+        done = subprocess.run(["nice", *command.split()], cwd=folder, capture_output=True, text=True, env={"CC": compiler, **os.environ})
         check(done.returncode == 0, f"{command}: {done.stdout[-2000:]}{done.stderr}")
     return program
 
