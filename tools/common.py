@@ -2,6 +2,7 @@
 import contextlib
 import fcntl
 import os
+import re
 import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -15,6 +16,11 @@ def read(path):
     """A file's text. Relative paths start at the repository's root."""
     with open(os.path.join(ROOT, path), encoding="utf-8") as file:
         return file.read()
+
+
+def standard_flag() -> str:
+    """The compiler's flag for the C standard that meson.build names."""
+    return "-std=" + re.findall(r"'c_std=(\w+)'", read("meson.build"))[0]
 
 
 def replace(path, text):

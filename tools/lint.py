@@ -18,7 +18,7 @@ import subprocess
 import sys
 from typing import Callable
 
-from tools.common import PYTHON, ROOT, in_parallel, read
+from tools.common import PYTHON, ROOT, in_parallel, read, standard_flag
 
 CLANG_TIDY = "clang-tidy-19"
 # Debian's eslint. A Node.js from elsewhere does not look for Debian's modules by itself.
@@ -60,7 +60,7 @@ def language(path: str) -> str:
 
 
 def compiler_flags() -> list[str]:
-    flags = ["-xc", "-std=gnu2x", "-D_GNU_SOURCE", "-DSK_VERIFY", "-w", "-Isrc", "-Iinclude", "-I.", "-Ibuild/src/redis"]
+    flags = ["-xc", standard_flag(), "-D_GNU_SOURCE", "-DSK_VERIFY", "-w", "-Isrc", "-Iinclude", "-I.", "-Ibuild/src/redis"]
     for library in re.findall(r"\bdependency\('([^']+)'", read("meson.build")):
         status, text = output("pkg-config", "--cflags", library)
         flags += [] if status else text.split()

@@ -15,6 +15,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT))
+from tools.common import standard_flag  # noqa: E402
+
 OWN = None  # a constant that is Skein's own, though it shares an enum with copies
 
 
@@ -98,7 +101,7 @@ SOURCES = {str(path.relative_to(ROOT)): path.read_text() for path in sorted((ROO
 
 def compile_c(text, *options):
     """The compiler's errors."""
-    done = subprocess.run(["gcc", "-xc", "-std=gnu2x", "-D_GNU_SOURCE", "-fsyntax-only", "-Werror=cast-function-type", "-Isrc", "-Iinclude",
+    done = subprocess.run(["gcc", "-xc", standard_flag(), "-D_GNU_SOURCE", "-fsyntax-only", "-Werror=cast-function-type", "-Isrc", "-Iinclude",
                            *options, "-"], cwd=ROOT, input=text, capture_output=True, text=True)
     return re.findall(r"error: (.*)", done.stderr) or [done.stderr] if done.returncode else []
 
