@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "promql/named.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/node/joins.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/retired.h"
 #include "site/series/format/origin.h"
@@ -24,7 +25,6 @@ typedef struct surveyed_space {
 typedef struct selector_tally {
     bool has_series, has_live_series;
     bool is_cut_short; // one of its series does not keep as much as it looks back on
-    bool has_partner;  // one of its series pairs with a series of the selector before
     bool has_seen;     // one of its inputs is not `is_out_of_sight`
     size_t unseen;     // operands of which all inputs are
     sk_alternatives alternatives;
@@ -48,7 +48,7 @@ struct sk_input_survey {
     size_t kinds_at; // the index of the selector whose devices are walked, once all series are found
     selector_tally *tallies;
     size_t selector_count;
-    sk_ordered join_keys; // selector, hash of the labels by which its join pairs a series
+    sk_join_check joins;
     sk_ordered operands; // selector, hash of the labels that an aggregation keeps: whether an input of that is in sight
 };
 
@@ -169,6 +169,7 @@ sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *conditi
     *self = (sk_input_survey){look, space, condition, look->user, {may_read}, .source = sk_series_source_open()};
     self->tallies = sk_alloc_zeroed((condition->count + 1) * sizeof *self->tallies);
     self->selector_count = condition->count;
+    sk_join_check_init(&self->joins, condition);
     for (size_t i = 0; i < condition->count; i++)
         self->has_kinds |= sk_kind_check_applies(condition->selectors[i].expr);
     self->held = sk_alloc(space->all->count * sizeof *self->held);
@@ -196,7 +197,7 @@ void sk_input_survey_close(sk_input_survey *self)
         sk_series_store_release(&self->held[i].store);
         sk_space_touch(sk_spaces_find(self->space->all, self->held[i].id)); // it may have memory to give back
     }
-    sk_ordered_clear(&self->join_keys);
+    sk_join_check_deinit(&self->joins);
     sk_ordered_clear(&self->operands);
     for (size_t i = 0; i < self->selector_count; i++) sk_alternatives_deinit(&self->tallies[i].alternatives);
     sk_free(self->tallies);
@@ -208,14 +209,8 @@ void sk_input_survey_close(sk_input_survey *self)
 
 static void count_series(sk_input_survey *self, sk_slice set)
 {
-    const sk_expr *join = self->condition->selectors[self->at].join;
-    selector_tally *tally = &self->tallies[self->at];
-    tally->has_series = true;
-    if (!join || tally->has_partner) return;
-    uint64_t hash = sk_label_choice_hash(&(sk_label_choice){join->grouping, join->keeps}, set);
-    if (self->at && self->condition->selectors[self->at - 1].join == join)
-        tally->has_partner = sk_ordered_get(&self->join_keys, SK_ORDERED_KEY(self->at - 1, hash, 0), NULL, 0);
-    else sk_ordered_put(&self->join_keys, SK_ORDERED_KEY(self->at, hash, 0), NULL, 0);
+    self->tallies[self->at].has_series = true;
+    sk_join_check_note(&self->joins, self->at, set);
 }
 
 static sk_slice name_of_selector(const sk_expr *selector)
@@ -239,11 +234,9 @@ static bool complain_if_unmatched(const sk_input_survey *self, const sk_rule *ru
                          name_of_selector(selectors[i].expr));
         return true;
     }
-    for (size_t i = 1; i < count; i++) {
-        const sk_condition_selector *left = &selectors[i - 1], *right = &selectors[i];
-        if (!left->join || left->join != right->join || !left->is_required || !left->is_input || !right->is_input ||
-            self->tallies[i].has_partner)
-            continue;
+    for (size_t i = 0; i < self->joins.count; i++) {
+        const sk_join *join = &self->joins.joins[i];
+        if (!sk_join_is_vital(join) || !sk_join_never_matches(join)) continue;
         sk_look_complain(self->look, rule, SK_SUBJECT_RULE,
                          "compares two sides whose labels never match: say on() for two devices, and else on(device) "
                          "or ignoring(topic)",
@@ -309,14 +302,6 @@ static void find_remarks(const sk_input_survey *self, const sk_rule *rule, bool 
         if (!tally->has_series) {
             sk_remark_append_selector(&text, selector->expr);
             sk_buffer_append_text(&text, " matches no series");
-        } else if (i && selector->join && selector[-1].join == selector->join && tally[-1].has_series &&
-                   !tally->has_partner) {
-            sk_buffer_append_text(&text, "the labels of ");
-            sk_remark_append_selector(&text, selector[-1].expr);
-            sk_buffer_append_text(&text, " and ");
-            sk_remark_append_selector(&text, selector->expr);
-            sk_buffer_append_text(&text,
-                                  selector->join->keeps ? " never match" : " never match: say on() for two devices");
         } else if (tally->alternatives.missing) {
             sk_alternatives_append_remark(&tally->alternatives, selector->expr, &text);
         } else if (lacks_held_value(self, i)) {
@@ -332,6 +317,14 @@ static void find_remarks(const sk_input_survey *self, const sk_rule *rule, bool 
         sk_remark_append_selector(&text, selector->expr);
         sk_buffer_append_text(&text, " is shorter than the rule looks back");
         sk_look_remark(self->look, rule, sk_buffer_slice(&text), SK_SUBJECT_RETENTION, &has_told_retention);
+    }
+    for (size_t i = 0; i < self->joins.count; i++) {
+        const sk_join *join = &self->joins.joins[i];
+        if (!sk_join_never_matches(join)) continue;
+        sk_buffer_clear(&text);
+        sk_join_append_remark(join, &text);
+        sk_look_remark(self->look, rule, sk_buffer_slice(&text), SK_SUBJECT_PART,
+                       sk_join_is_harmless(join) ? NULL : &has_told_part);
     }
     sk_look_end_remarks(self->look, rule, has_told_part);
     sk_buffer_deinit(&text);
@@ -444,7 +437,7 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
     bool checks_retention = makes_remarks(self) && selector->needs_history && !tally->is_cut_short;
     // Of any other selector it is enough to know that it and its alternatives match, and that it has a partner.
     if (is_watched || checks_retention || tally->alternatives.missing ||
-        (makes_remarks(self) && !(selector->join ? tally->has_partner : tally->has_series))) {
+        (makes_remarks(self) && (!tally->has_series || sk_join_check_needs(&self->joins, self->at)))) {
         if (!self->is_searching) source->search(source, selector->expr->guides, selector->expr->guide_count);
         self->is_searching = source->next(source, &found, &self->look->work);
     } else {

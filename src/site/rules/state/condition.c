@@ -33,11 +33,10 @@ uint64_t sk_label_choice_hash(const sk_label_choice *choice, sk_slice set)
     return hash;
 }
 
-// Leaves in `choice` the labels that `other` has too.
-static void narrow(sk_condition *self, sk_label_choice *choice, sk_label_choice other)
+void sk_label_choice_narrow(sk_arena *arena, sk_label_choice *choice, sk_label_choice other)
 {
     const sk_label_names lists[] = {choice->list, other.list};
-    sk_slice *names = sk_arena_take(&self->syntax.arena, (lists[0].count + lists[1].count + 1) * sizeof *names);
+    sk_slice *names = sk_arena_take(arena, (lists[0].count + lists[1].count + 1) * sizeof *names);
     sk_label_choice both = {{names, 0}, choice->keeps || other.keeps};
     for (size_t i = 0; i < 2; i++) {
         for (size_t at = 0; at < lists[i].count; at++) {
@@ -70,6 +69,11 @@ uint64_t sk_condition_period_ms(const sk_condition *condition, uint64_t every_ms
 }
 
 // ---- From the result down to the selectors. `role` is what a selector in that place would be ----
+
+static void narrow(sk_condition *self, sk_label_choice *choice, sk_label_choice other)
+{
+    sk_label_choice_narrow(&self->syntax.arena, choice, other);
+}
 
 // The operator keeps only these labels.
 static void reduce(sk_condition *self, sk_condition_selector *role, sk_label_choice kept)

@@ -20,6 +20,8 @@ typedef struct sk_label_choice {
 
 bool sk_label_choice_has(const sk_label_choice *choice, sk_slice name);
 uint64_t sk_label_choice_hash(const sk_label_choice *choice, sk_slice set); // hashes the set's chosen labels
+// Leaves in `choice` the labels that `other` has too.
+void sk_label_choice_narrow(sk_arena *arena, sk_label_choice *choice, sk_label_choice other);
 
 typedef struct sk_condition_selector {
     const sk_expr *expr;
