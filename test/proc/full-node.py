@@ -81,7 +81,7 @@ def a_leak(full, leak):
     check(all(sensors), "devices get in")
     expect(alive(held), MOST - 1)
 
-    check(not full.mqtt("fleet", password="wrong") and not full.mqtt("anybody"), "a stranger gets no room")
+    check(not full.mqtt("fleet", password="wrong"), "a stranger gets no room")
     expect(alive(held), MOST - 1)
 
     sensors += [full.mqtt(f"sensor{at}", f"sensor{at}") for at in range(SPARE // 2, SPARE)]
@@ -223,11 +223,29 @@ def a_read_and_a_half_close(full):
             expect(reader.socket.recv(1), b"")
 
 
-def a_pool_beside_a_larger_leak(full):
+def a_pool_beside_a_leak_of_mqtt(full):
     pool = [full.resp("app") for _ in range(MOST * 3 // 8)]
-    fill(lambda: full.mqtt("fleet"))
-    full.sensors(range(SPARE))
-    expect(alive(pool), len(pool))
+    held = fill(lambda: full.mqtt("fleet"))
+    check(full.mqtt("anybody"), "the leak leaves spare places")
+    check(all(full.sensors(range(SPARE))), "devices get in")
+    expect(alive(held), len(held))
+    check(alive(pool) >= len(pool) - SPARE, "each costs the pool one idle connection at most")
+
+
+def a_smaller_leak_of_mqtt(full):
+    """With nothing but MQTT on the node, the largest login may be the leak or the fleet."""
+    others = [full.mqtt(POOLS[at % len(POOLS)]) for at in range(MOST // 3)]
+    held = fill(lambda: full.mqtt("fleet"))
+    second = fill(lambda: full.mqtt("app"))
+    expect((len(second), alive(held)), (SPARE, len(held)))
+    check(all(full.sensors(range(SPARE))), "devices get in")
+    expect((alive(held), alive(others)), (len(held) - SPARE, len(others)))
+    check(not (full.mqtt("fleet") or full.mqtt("anybody") or full.resp("panel")), "nobody else makes room")
+
+
+def no_password_gets_the_spare_places(full):
+    held = fill(lambda: full.resp("app"))
+    expect((len(fill(lambda: full.mqtt("anybody"))), alive(held)), (SPARE, len(held)))
 
 
 def main():
@@ -239,11 +257,12 @@ def main():
     on(2, lambda full: a_leak(full, full.mqtt))
     on(2, lambda full: a_leak(full, full.resp))
     for case in (a_fleet_with_one_login, an_administrator_leaks, listeners_stay, mqtt_listeners_stay, a_leak_of_listeners,
-                 pools_leave_the_spare_places, a_pool_beside_a_larger_leak, a_read_and_a_half_close):
+                 pools_leave_the_spare_places, a_pool_beside_a_leak_of_mqtt, a_smaller_leak_of_mqtt,
+                 no_password_gets_the_spare_places, a_read_and_a_half_close):
         on(1, case)
     port = free_port()
     on(1, guests_get_the_spare_places, port, more=("--mqtt-listeners", f"mqtt://127.0.0.1:{port} anonymous=fleet"))
-    for size in MOST // 4, MOST // 2 + 5:
+    for size in MOST // 4, MOST // 2 + 5, MOST * 5 // 8:
         on(1, a_fleet_beside_a_leak, size)
     on(1, dashboards_take_no_place, most=80)
     on(1, a_device_returns, most=56)

@@ -92,16 +92,10 @@ static sk_client *find_leaked(const sk_client *client, uint32_t count)
         sk_client *one = least_needed(holder);
         if (!found || goes_before(one, found)) found = one;
     }
-    // Beside a far larger login that is spared, this one may well be a healthy pool.
-    uint32_t own = found ? found->place.holder->count : 0;
+    // Even a fleet gives way to a login's only connection. That is one device for another, and no leak can repeat it.
     const sk_holder *hog = sk_places_hog(&client->all->places);
-    return found && is_spared(client, hog) && hog->count > own + own / 2 ? NULL : found;
-}
-
-// It has named a user that takes any password. A guest has named none.
-static bool is_stranger(sk_applicant applicant, const sk_user *user)
-{
-    return !applicant.is_device && applicant.credential == SK_CREDENTIAL_PASSWORD && user->nopass;
+    if (!found && count == 1 && is_mqtt(client) && hog && hog->count > LEAD) return least_needed(hog);
+    return found;
 }
 
 static bool is_proven(sk_applicant applicant, const sk_user *user)
@@ -114,9 +108,11 @@ static bool is_proven(sk_applicant applicant, const sk_user *user)
 static uint32_t spare_for(const sk_client *client, const sk_holder *own, uint32_t spare)
 {
     const sk_places *places = &client->all->places;
-    if (places->of_programs > client->env->config.clients_max / 3) return is_mqtt(client) ? spare : 0;
-    if (own && own == sk_places_hog(places)) return 0;
-    return is_mqtt(client) ? spare : spare / 2;
+    uint32_t most = client->env->config.clients_max, programs = places->of_programs;
+    bool is_hog = own && own == sk_places_hog(places);
+    if (!is_mqtt(client)) return is_hog || programs > most / 3 ? 0 : spare / 2;
+    if (!is_hog || programs > most / 2) return spare;
+    return programs > most / 3 ? spare / 2 : 0;
 }
 
 static bool finds_room(const sk_client *client, sk_applicant applicant, const sk_user *user)
@@ -128,7 +124,6 @@ static bool finds_room(const sk_client *client, sk_applicant applicant, const sk
     uint32_t spare = (uint32_t)sk_min(most / SK_CLIENTS_SPARE_PART, places->spare_max);
     uint32_t allowed = spare_for(client, own, spare), left = allowed > beyond ? allowed - beyond : 0;
     if (left && beyond < spare / 2) return true;
-    if (is_stranger(applicant, user) && !sk_user_by_id(&client->all->users->table, SK_USER_ANONYMOUS)) return false;
     sk_client *leaked = is_proven(applicant, user) ? find_leaked(client, (own ? own->count : 0) + 1 + left) : NULL;
     if (!leaked || (left && use_of(leaked) == LISTENING)) return left > 0;
     dismiss(leaked, leaked->place.holder->user, "closed to make room, since clients-max is reached");

@@ -5,14 +5,15 @@
 // Beyond clients-max lie the *spare* places, which are the devices':
 //
 // 1. Nobody is refused or closed while fewer than clients-max places are taken. Nor is one who replaces a connection.
-// 2. While programs have over a third of clients-max, every MQTT client may have a spare place, and no program.
-//    Otherwise all but the hog may, programs within the first half. A user without a password gets only that half.
+// 2. An MQTT client may have any spare place. The hog's get none, unless programs have filled the node: half of them if
+//    programs have over a third of clients-max, and all if over half. Programs get the first half while they have
+//    less than that third, except for the hog.
 // 3. A proven login that gets none of the first half takes its place from a large holder, if it can. That leaves the
 //    second half to those who cannot. Even with the spare places that it may still get, it must have less than a quarter
 //    of that holder's places. So two holders never take places from each other in turn.
-// 4. A holder at the ports for MQTT may be a fleet. It loses places only to other MQTT clients, only after the holders at
-//    the client port, and only while it has over three quarters of clients-max. While it is spared, so is any holder
-//    that has less than two thirds of its places.
+// 4. A holder at the ports for MQTT may be a fleet. It loses places only to other MQTT clients, and only after the
+//    holders at the client port. Up to three quarters of clients-max, only the hog loses any, and only to a login that
+//    would otherwise have no connection at all.
 // 5. The newest idle connection goes first. One that listens goes only if no other can, and no spare place is left.
 //
 // The host accepts some connections beyond the spare places (host/port.c): for those whose login is not known yet, and
