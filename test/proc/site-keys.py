@@ -228,6 +228,12 @@ def databases_share_their_memory(site):
         shop.call("DEL", "cache")
 
 
+def a_first_write_has_a_bound(site):
+    with program(site) as shop:
+        shop.call("SELECT", 5)
+        refused(shop, "OOM", "SETRANGE", "large", 2 << 20, "x")
+
+
 def other_spaces(site):
     site.call(1, "ACL", "SETUSER", "shop", "resetkeys", "~shop:*")
     for name, protocol, number, answer in ("gw", "primary", 11, "OK"), ("copies", "crdt", 12, "NOPERM"):
@@ -264,7 +270,7 @@ def main():
         site.call(1, "RULE", "CREATE", "other", "WHEN", "temperature > 50", "TO", "events")
         for part in (names_are_reserved, a_program_flushes, databases_share_their_memory, django_clears_its_cache, an_administrator_deletes,
                      an_administrator_replaces, streams_come_back, a_series_expires, its_own_streams_grow, a_queue_grows, its_results_are_large,
-                     its_series_multiply, a_cache_evicts, other_spaces, a_restart):
+                     its_series_multiply, a_first_write_has_a_bound, a_cache_evicts, other_spaces, a_restart):
             part(site)
             is_whole(site)
         protect(site, "no")

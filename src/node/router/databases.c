@@ -65,10 +65,12 @@ static bool is_alias(selection chosen)
     return chosen.number == 1 && chosen.id == SK_SPACE_DEFAULT;
 }
 
+// A new database becomes active once its log has its memory-max. An earlier write would have no bound.
 static bool is_opening(const sk_databases *databases, uint32_t id)
 {
-    return sk_space_record_is_open(sk_catalogue_by_id(known_by(databases), id)) &&
-           !sk_spaces_find(databases->spaces, id);
+    const sk_space_record *record = sk_catalogue_by_id(known_by(databases), id);
+    if (sk_space_record_is_database(record) && record->phase == SK_PHASE_FENCED) return true;
+    return sk_space_record_is_open(record) && !sk_spaces_find(databases->spaces, id);
 }
 
 static void bind_to(const sk_databases *databases, sk_client *client, selection chosen)
