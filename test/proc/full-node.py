@@ -243,6 +243,20 @@ def a_smaller_leak_of_mqtt(full):
     check(not (full.mqtt("fleet") or full.mqtt("anybody") or full.resp("panel")), "nobody else makes room")
 
 
+def a_sensor_wakes_beside_a_fleet_and_a_leak(full):
+    """If the leak got the place that the sensor leaves, each waking would close one more of the fleet."""
+    fleet = [full.mqtt("fleet") for _ in range(MOST * 5 // 8)]
+    held = []
+    for _ in range(3):
+        held += fill(lambda: full.mqtt("app"))
+        sensor = full.mqtt("sensor0", "sensor0")
+        check(sensor, "the sensor gets in")
+        sensor.send(b"\xe0\0")
+        with contextlib.suppress(Closed):
+            sensor.read()  # until the node has closed it
+    expect(alive(fleet), len(fleet))
+
+
 def no_password_gets_the_spare_places(full):
     held = fill(lambda: full.resp("app"))
     expect((len(fill(lambda: full.mqtt("anybody"))), alive(held)), (SPARE, len(held)))
@@ -258,7 +272,7 @@ def main():
     on(2, lambda full: a_leak(full, full.resp))
     for case in (a_fleet_with_one_login, an_administrator_leaks, listeners_stay, mqtt_listeners_stay, a_leak_of_listeners,
                  pools_leave_the_spare_places, a_pool_beside_a_leak_of_mqtt, a_smaller_leak_of_mqtt,
-                 no_password_gets_the_spare_places, a_read_and_a_half_close):
+                 a_sensor_wakes_beside_a_fleet_and_a_leak, no_password_gets_the_spare_places, a_read_and_a_half_close):
         on(1, case)
     port = free_port()
     on(1, guests_get_the_spare_places, port, more=("--mqtt-listeners", f"mqtt://127.0.0.1:{port} anonymous=fleet"))

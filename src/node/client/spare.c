@@ -92,7 +92,7 @@ static sk_client *find_leaked(const sk_client *client, uint32_t count)
         sk_client *one = least_needed(holder);
         if (!found || goes_before(one, found)) found = one;
     }
-    // Even a fleet gives way to a login's only connection. That is one device for another, and no leak can repeat it.
+    // Even a fleet gives way to a login's only connection. That is one device for another.
     const sk_holder *hog = sk_places_hog(&client->all->places);
     if (!found && count == 1 && is_mqtt(client) && hog && hog->count > LEAD) return least_needed(hog);
     return found;
@@ -111,7 +111,9 @@ static uint32_t spare_for(const sk_client *client, const sk_holder *own, uint32_
     uint32_t most = client->env->config.clients_max, programs = places->of_programs;
     bool is_hog = own && own == sk_places_hog(places);
     if (!is_mqtt(client)) return is_hog || programs > most / 3 ? 0 : spare / 2;
-    if (!is_hog || programs > most / 2) return spare;
+    if (!own || own->count <= places->large_above || programs > most / 2) return spare;
+    // If a smaller leak got the place that a device leaves, each return of that device would cost the hog another.
+    if (!is_hog) return spare - spare / 4;
     return programs > most / 3 ? spare / 2 : 0;
 }
 

@@ -6,8 +6,8 @@
 //
 // 1. Nobody is refused or closed while fewer than clients-max places are taken. Nor is one who replaces a connection.
 // 2. An MQTT client may have any spare place. The hog's get none, unless programs have filled the node: half of them if
-//    programs have over a third of clients-max, and all if over half. Programs get the first half while they have
-//    less than that third, except for the hog.
+//    programs have over a third of clients-max, and all if over half. Short of that half, another large holder's get
+//    three quarters. Programs get the first half while they have less than that third, except for the hog.
 // 3. A proven login that gets none of the first half takes its place from a large holder, if it can. That leaves the
 //    second half to those who cannot. Even with the spare places that it may still get, it must have less than a quarter
 //    of that holder's places. So two holders never take places from each other in turn.
