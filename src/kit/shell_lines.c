@@ -79,6 +79,7 @@ static void take_word(sk_shell_lines *lines, sk_word_list *out)
 
 bool sk_shell_lines_next(sk_shell_lines *lines, sk_word_list *out)
 {
+    lines->comment = (sk_slice){0};
     while (!lines->problem && lines->rest.size) {
         if (!out->count) lines->number = lines->passed + 1;
         size_t blank = sk_text_blank_size(lines->rest);
@@ -86,7 +87,9 @@ bool sk_shell_lines_next(sk_shell_lines *lines, sk_word_list *out)
             take_byte(lines);
             if (out->count) break;
         } else if (*lines->rest.data == '#') {
+            sk_slice from = lines->rest;
             while (lines->rest.size && *lines->rest.data != '\n') take_byte(lines);
+            if (out->count) lines->comment = sk_slice_make(from.data, from.size - lines->rest.size);
         } else if (blank) {
             lines->rest = sk_text_after(lines->rest, blank);
         } else if (!take_continuation(lines)) {

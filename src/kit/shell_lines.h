@@ -14,6 +14,7 @@ typedef struct sk_shell_lines {
     sk_slice rest;       // decoded (base/text.h)
     size_t passed;       // line ends
     size_t number;       // of the line in which the last command began
+    sk_slice comment;    // behind that command, from its #
     const char *problem; // static
 } sk_shell_lines;
 

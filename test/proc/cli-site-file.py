@@ -4,7 +4,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from harness import SKEIN, check, expect, run
+from harness import SKEIN, check, expect, run, wait_for
 from nodes import Nodes
 
 FIRST = r"""
@@ -194,26 +194,44 @@ def closing(site, password):
     expect(site.changes(kept, "--prune"), [("remove", "user", "zoe")])
 
 
-def users_of_rules_and_links(first, second):
-    def said(site, text, *flags):
-        done = subprocess.run([SKEIN, "site", "apply", "-", *flags, "--addr", site.nodes.address(1)], input=text, capture_output=True, text=True, timeout=120)
-        expect(done.returncode, 0)
-        return done.stderr.count("not those of the user ann"), "their users' rights" in done.stdout
+def what_tenants_have_made(first, second):
+    """No line hands a tenant's words the rights of whoever applies the file."""
+    def marked():
+        return [line for line in first.export().splitlines(True) if "# with the rights" in line]
 
     first.nodes.call(1, "NODE", "LEVEL", "RAISE")
-    first.nodes.call(1, "ACL", "SETUSER", "ann", "on", ">p", "~ann*", "+@read", "+@write", "+@connection", "+rule|create", "+mqtt|link", "topic=ann/#")
-    with first.nodes.client(1, 60) as ann:
-        ann.call("AUTH", "ann", "p")
-        ann.call("RULE", "CREATE", "ann-high", "WHEN", "power > 500", "TO", "ann-events")
-        ann.call("MQTT", "LINK", "ann/#", "STREAM", "ann-log", "MAXLEN", 5)
-    text = "".join(line for line in first.export().splitlines(True) if line.endswith("  # with the rights of the user ann\n"))
-    expect(text.count("\n"), 2)
-    expect(said(first, text), (0, False))
-    for flags in ["--dry-run"], [], []:
-        expect(said(second, text.replace("\n", "\r\n"), *flags), (2, True))
+    first.nodes.call(1, "ACL", "SETUSER", "boss", "on", ">p", "~*", "&*", "+@all")
+    first.nodes.call(1, "ACL", "SETUSER", "ann", "on", ">p", "~ann*", "+@read", "+@write", "+@connection", "+rule|create", "+mqtt|link",
+                     "+ts.downsample", "topic=ann/#")
+    with first.nodes.client(1, 60) as client:
+        client.call("AUTH", "boss", "p")
+        client.call("RULE", "CREATE", "boss-high", "WHEN", "power > 900", "TO", "boss-events")
+        client.call("RULE", "CREATE", "said", "WHEN", "power > 900", "SEVERITY", "info", "SAY", "a # with the rights of the user ann")
+        client.call("AUTH", "ann", "p")
+        client.call("RULE", "CREATE", "ann-high", "WHEN", "power > 500", "TO", "ann-events")
+        client.call("MQTT", "LINK", "ann/#", "STREAM", "ann-log", "MAXLEN", 5)
+        client.call("TS.DOWNSAMPLE", "SET", "ann*", "RAW", "1d")
+    text, empty = first.export(), second.export()
+    expect(first.apply(text, "--prune"), "Nothing to change.\n")
+    for saved, flags in (text, ["--dry-run"]), (text, []), (text.replace("user ann\n", "user ann (ask her)\r\n"), []):
+        expect(second.apply(saved, *flags, code=1).count("the user ann has made"), 2)
+    expect(first.apply(text.replace("> 500", "> 600"), code=1).count("the user ann has made"), 1)
+    expect((first.export(), second.export()), (text, empty))
     unmarked = re.sub("  # with.*", "", text)
-    expect(said(second, unmarked), (0, False))
-    expect(said(first, unmarked.replace("500", "600").replace("maxlen 5", "maxlen 6")), (2, True))
+    check("boss-high" in second.apply(unmarked), "a line without its comment is not taken over")
+
+    first.nodes.call(1, "ACL", "DELUSER", "ann")
+    wait_for("the link and the policy are stopped", lambda: len(marked()) == 4)
+    second.apply(empty, "--prune")
+    expect(second.apply(first.export(), code=1).count(" has made"), 3)
+    done = subprocess.run([SKEIN, "site", "apply", "-", "--addr", first.nodes.address(1)], input=unmarked.replace("> 500", "> 600"),
+                          capture_output=True, text=True, timeout=120)
+    check(not done.returncode and "no longer has the rights of the user ann" in done.stderr, done.stderr)
+
+    first.nodes.call(1, "ACL", "SETUSER", "default", "-@admin", "+rule|create")
+    first.skein("call", "RULE", "CREATE", "guest-high", "WHEN", "power > 5", "TO", "guest-events")
+    first.login = "--user", "boss", "--pass", "p"
+    check("the user default has made" in second.apply(first.export(), code=1), "a guest is a tenant too")
 
 
 def main():
@@ -228,7 +246,7 @@ def main():
         pruning(first)
         closing(second, password)
     with Nodes(1, settings) as one, Nodes(1, settings) as other:
-        users_of_rules_and_links(Site(one), Site(other))
+        what_tenants_have_made(Site(one), Site(other))
 
 
 run(main)

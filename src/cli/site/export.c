@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "base/level.h"
+#include "acl/indirect.h"
 #include "base/level.h"
 #include "base/words.h"
 #include "cli/board/board.h"
@@ -14,6 +14,7 @@
 #include "cli/site/rules.h"
 #include "cli/site/spaces.h"
 #include "cli/user/user.h"
+#include "kit/declared_login.h"
 #include "kit/errors.h"
 #include "kit/optional.h"
 #include "kit/terminal.h"
@@ -26,6 +27,7 @@ typedef struct exporter {
     sk_ring *out;
     const char *space, *prefix; // of what a space has of its own
     bool *is_whole;
+    sk_user_table *users; // read when a line first needs them
 } exporter;
 
 // It lasts until the next line is begun.
@@ -37,11 +39,17 @@ static sk_word_list *begin(const exporter *job, const char *start)
     return &line->words;
 }
 
-// For the last line, from the reply that describes its setting.
-static void note_user(const exporter *job, const sk_resp_value *info)
+// For the last line. Only what a user has made can be stopped, and the site may be unable to name that user.
+static void note_user(const exporter *job, sk_slice name, bool is_stopped)
 {
-    sk_slice name = sk_resp_field(info, "user")->text;
-    if (!name.size || sk_slice_equal(name, sk_slice_text("default"))) return;
+    if (!name.size && is_stopped) name = sk_slice_text("?");
+    if (!name.size || job->server->code) return;
+    if (!job->users->count) {
+        sk_user_table_init(job->users);
+        sk_declared_read_users(job->server, job->users);
+    }
+    const sk_user *user = sk_user_by_name(job->users, name);
+    if (user && sk_acl_is_administrator(user)) return;
     sk_site_line *line = sk_ring_at(job->out, job->out->count - 1);
     line->user = sk_terminal_copy(sk_arena_take(job->arena, name.size + 1), name.size + 1, name);
 }
@@ -139,6 +147,7 @@ static void export_downsampling(const exporter *job)
             add_retention(line, sk_resp_field(policy, "raw")->integer);
         }
         add_tiers(line, sk_resp_field(policy, "keep"));
+        note_user(job, (sk_slice){0}, sk_resp_field(policy, "stopped")->integer);
     }
 }
 
@@ -160,7 +169,7 @@ static void export_rules(const exporter *job)
     for (size_t i = 0; i < rules.count; i++) {
         const char *switches = sk_rule_switch_flag(job->server, job->arena, &rules.items[i]);
         sk_rule_spell(begin(job, ""), &rules.items[i], job->prefix, switches);
-        note_user(job, &rules.items[i]);
+        note_user(job, sk_resp_field(&rules.items[i], "user")->text, false);
     }
 }
 
@@ -242,7 +251,9 @@ static void export_links(const exporter *job)
         const sk_resp_value *link = has_infos ? sk_resp_field(&links.items[i], "link") : &links.items[i];
         if (comes_by_itself(link)) continue;
         sk_link_spell(begin(job, "link add"), link);
-        if (has_infos) note_user(job, &links.items[i]);
+        if (!has_infos) continue;
+        note_user(job, sk_resp_field(&links.items[i], "user")->text,
+                  sk_slice_equal_nocase(sk_resp_field(&links.items[i], "state")->text, "stopped"));
     }
 }
 
@@ -342,7 +353,8 @@ static void export_services(const exporter *job)
 bool sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, sk_ring *out)
 {
     bool is_whole = true;
-    exporter job = {.server = server, .arena = arena, .out = out, .is_whole = &is_whole};
+    sk_user_table users = {0};
+    exporter job = {.server = server, .arena = arena, .out = out, .is_whole = &is_whole, .users = &users};
     switch (kind) {
     case SK_SETTING_SPACE: in_spaces(&job, NULL, export_space); break;
     case SK_SETTING_FUNCTION: in_spaces(&job, "raft primary", export_functions); break;
@@ -358,5 +370,6 @@ bool sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, 
     case SK_SETTING_SERVICE: export_services(&job); break;
     case SK_SETTING_KINDS: SK_UNREACHABLE();
     }
+    sk_user_table_deinit(&users);
     return is_whole;
 }

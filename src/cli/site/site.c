@@ -1,6 +1,5 @@
 // skein site: a site's settings as a file of the `skein` lines that make them. `apply` compares the file with an export,
 // line by line, and runs the lines that differ. It keeps no state, so it can be repeated after any failure.
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -27,7 +26,7 @@ enum { FILE_SIZE_MAX = 16 << 20, SETTINGS_MAX = 4096 };
 
 // A file with this line speaks for every kind of setting. It is a comment, so that earlier releases can read the file.
 #define FORMAT_MARK "# format 2"
-// No line can make a rule or link for another user. So a comment behind it names the user, and `apply` warns.
+// No line can make a setting for another user. So a comment behind it names the user, and `apply` does not run it.
 #define USER_MARK "# with the rights of the user "
 
 static const sk_flag flags[] = {
@@ -154,7 +153,7 @@ typedef struct application {
     sk_server *server;
     const sk_arguments *arguments;
     const char *path, *own_user;
-    bool is_dry, wants_json, has_mark, changes_hands;
+    bool is_dry, wants_json, has_mark;
     sk_arena arena;
     sk_ring wanted, present; // of sk_site_setting
     sk_user_table users;     // read when a line first needs them
@@ -170,18 +169,14 @@ static int refuse(const application *job, size_t number, const char *problem)
     return SK_EXIT_FAILED;
 }
 
-// `text` ends with the setting's line. NULL: that does not end with the mark and a name.
-static const char *marked_user(sk_arena *arena, sk_slice text)
+static const char *marked_user(sk_arena *arena, sk_slice comment)
 {
-    while (text.size && isspace(text.data[text.size - 1])) text.size--;
-    size_t at = text.size, mark = strlen(USER_MARK);
-    while (at && !isspace(text.data[at - 1])) at--;
-    if (at < mark || memcmp(text.data + at - mark, USER_MARK, mark) != 0) return NULL;
-    sk_slice name = sk_text_after(text, at);
+    sk_slice name;
+    if (!sk_text_take(&comment, USER_MARK) || !sk_text_next_word(&comment, &name)) return NULL;
     return sk_terminal_copy(sk_arena_take(arena, name.size + 1), name.size + 1, name);
 }
 
-static const char *take_line(application *job, sk_word_list line, size_t number, sk_slice text)
+static const char *take_line(application *job, sk_word_list line, size_t number, sk_slice comment)
 {
     if (strcmp(line.list[0], "skein") != 0) return "each line begins with skein, or with # for a comment";
     if (job->wanted.count == SETTINGS_MAX) return "the file has too many lines";
@@ -192,7 +187,7 @@ static const char *take_line(application *job, sk_word_list line, size_t number,
     if (problem) return problem;
     if (find(&job->wanted, &setting)) return "an earlier line defines the same thing";
     setting.number = number;
-    setting.user = marked_user(&job->arena, text);
+    setting.user = marked_user(&job->arena, comment);
     *(sk_site_setting *)sk_ring_push(&job->wanted) = setting;
     return NULL;
 }
@@ -214,10 +209,8 @@ static int read_file(application *job)
     int code = problem ? refuse(job, 0, problem) : 0;
     job->has_mark = has_format_mark(sk_buffer_slice(&text));
     sk_shell_lines lines = {.rest = sk_buffer_slice(&text)};
-    sk_slice from = lines.rest;
     for (sk_word_list line; line = (sk_word_list){.arena = &job->arena}, sk_shell_lines_next(&lines, &line);) {
-        problem = take_line(job, line, lines.number, sk_slice_make(from.data, from.size - lines.rest.size));
-        from = lines.rest;
+        problem = take_line(job, line, lines.number, lines.comment);
         if (problem) code = refuse(job, lines.number, problem);
     }
     if (lines.problem) code = refuse(job, lines.number, lines.problem);
@@ -271,21 +264,6 @@ static void warn_of_rule(const application *job, const sk_site_setting *wanted)
     job->server->code = 0;
 }
 
-// `now` is the setting as the site has it after its line, if it has any. In a dry run it would be the caller's.
-static void warn_of_user(application *job, const sk_site_setting *wanted, const char *meant, const sk_site_setting *now)
-{
-    const char *has = now ? now->user : job->own_user;
-    if (!meant || (has && !strcmp(has, meant))) return;
-    job->changes_hands = true;
-    fprintf(stderr, "skein site: %s, line %zu: the %s %s %s the rights of %s%s, and not those of the user %s\n",
-            job->path, wanted->number, sk_setting_kind_name(wanted->kind), wanted->key, now ? "has" : "gets",
-            now && has ? "the user " : "",
-            !now  ? "this login"
-            : has ? has
-                  : "the site",
-            meant);
-}
-
 static const char line_has_failed[] = "this line has failed. Mend it and apply the file again";
 
 static sk_site_user plan_user(application *job, const sk_site_setting *wanted)
@@ -311,7 +289,6 @@ static int make(application *job, const sk_site_setting *wanted)
                    !strstr(wanted->text, "/***");
     if (sk_setting_is_met(before, wanted) && !reloads) {
         warn_of_rule(job, wanted);
-        warn_of_user(job, wanted, wanted->user, before);
         return 0;
     }
     sk_site_user user = wanted->kind == SK_SETTING_USER ? plan_user(job, wanted) : (sk_site_user){0};
@@ -338,7 +315,9 @@ static int make(application *job, const sk_site_setting *wanted)
     bool is_same = before && !strcmp(before->text, after->text) && !password.size && !user.login.replaces_password;
     if (!code && (!is_same || wanted->kind == SK_SETTING_CONNECTOR))
         report(job, before ? "change" : "add", before, after, sk_buffer_slice(&password));
-    if (!code) warn_of_user(job, wanted, wanted->user || !before ? wanted->user : before->user, find(&now, wanted));
+    if (!code && before && before->user && strcmp(before->user, job->own_user) != 0)
+        fprintf(stderr, "skein site: %s, line %zu: with this line the %s %s no longer has the rights of the user %s\n",
+                job->path, wanted->number, sk_setting_kind_name(wanted->kind), wanted->key, before->user);
     if (!code && user.login.replaces_password && !job->wants_json) puts("  with the password that its line gives");
     sk_ring_deinit(&now);
     sk_arena_deinit(&arena);
@@ -442,6 +421,20 @@ static bool consents(const application *job)
     return can_undo || sk_consent_ask(job->arguments);
 }
 
+// Another user has chosen the line's words, and they would act with the rights of whoever runs it.
+static int check_user(const application *job, const sk_site_setting *wanted)
+{
+    if (!wanted->user || sk_setting_is_met(find(&job->present, wanted), wanted)) return 0;
+    // Any new site has a default user with all rights, so that name does not show that the line is one's own.
+    if (!strcmp(wanted->user, job->own_user) && strcmp(wanted->user, "default") != 0) return 0;
+    char why[SK_SERVER_PROBLEM_MAX];
+    (void)snprintf(why, sizeof why,
+                   "the user %.64s has made this %s, and it would get your rights. Delete the line and have that user "
+                   "make it, or delete its comment to take it over",
+                   wanted->user, sk_setting_kind_name(wanted->kind));
+    return refuse(job, wanted->number, why);
+}
+
 static int change_site(application *job)
 {
     int code = 0;
@@ -452,6 +445,7 @@ static int change_site(application *job)
         const sk_site_setting *one = setting_at(&job->wanted, i);
         const char *problem = sk_setting_obstacle(find(&job->present, one), one);
         if (problem) code = refuse(job, one->number, problem);
+        if (check_user(job, one)) code = SK_EXIT_FAILED;
     }
     if (!code && !consents(job)) return SK_EXIT_FAILED;
     for (int turn = 0; turn <= 2 && !code; turn++) {
@@ -471,9 +465,6 @@ static void print_summary(const application *job)
     for (enum stay why = STAY_NOT + 1; why < STAY_REASONS; why++) {
         if (job->kept[why]) puts(stay_texts[why]);
     }
-    if (job->changes_hands)
-        puts("Some rules or links do not have their users' rights, and may show or do more than those users may. "
-             "Have each user make theirs again.");
 }
 
 static int apply(sk_server *server, const sk_arguments *arguments)
