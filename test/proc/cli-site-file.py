@@ -129,6 +129,25 @@ def as_people_save_it(site):
     expect(site.export(), before)
 
 
+def cut_short(site):
+    """An export shows whether it is whole. Of other files only a missing line break can tell."""
+    def said(text):
+        done = subprocess.run([SKEIN, "site", "apply", "-", "--dry-run", "--addr", site.nodes.address(1)], input=text, capture_output=True,
+                              text=True, timeout=120)
+        expect(done.returncode, 0)
+        return done.stderr
+
+    text = site.export()
+    for last in "ABOVE 3", "--remind 0", "--clear 3,7 --publish alarms/t\n", "\n# e":
+        check("cut short" in site.apply(text[:text.index(last) + len(last)], "--prune", code=1), last)
+    expect(site.export(), text)
+    for whole in text.rstrip(), text.replace("\n", " \r\n  "), text + "skein link add new channels\n", "skein link add new channels # a remark":
+        check("cut" not in said(whole), whole)
+    of_0_5_0 = "# The settings of a Skein site, without secrets. To make a site like this: skein site apply FILE\n\n"
+    for start in "", of_0_5_0, text:
+        check("if the file was cut there" in said(start + "skein link add new stream log maxlen 10"), start)
+
+
 def the_last_of_a_kind(site):
     """Only a file that could have had such lines removes the last of them."""
     bare = site.export()
@@ -182,7 +201,7 @@ def pruning(site):
     site.skein("put", "notes/kept", "1")
     check("cannot remove the space notes" in site.apply(least, "--prune", code=1), "a space with keys")
     expect(site.skein("get", "notes/kept"), "1\n")
-    expect({line.split()[1] for line in site.export().splitlines()[2:] if line}, {"space", "user"})
+    expect({line.split()[1] for line in site.export().splitlines() if line.startswith("skein")}, {"space", "user"})
 
 
 def closing(site, password):
@@ -241,6 +260,7 @@ def main():
         text, password = copy(first, second)
         edits(first, text)
         as_people_save_it(first)
+        cut_short(first)
         the_last_of_a_kind(first)
         devices_keep_their_users(first)
         pruning(first)

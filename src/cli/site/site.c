@@ -26,6 +26,10 @@ enum { FILE_SIZE_MAX = 16 << 20, SETTINGS_MAX = 4096 };
 
 // A file with this line speaks for every kind of setting. It is a comment, so that earlier releases can read the file.
 #define FORMAT_MARK "# format 2"
+// A file that has an export's first line must have its last one too. People add lines behind that. The exports of
+// 0.5.0 have no such end, and begin with other words.
+#define END_MARK   "# end of the export"
+#define START_MARK "# A Skein site's settings, without secrets. To make a site like this: skein site apply FILE"
 // No line can make a setting for another user. So a comment behind it names the user, and `apply` does not run it.
 #define USER_MARK "# with the rights of the user "
 
@@ -112,8 +116,7 @@ static int export(sk_server *server, const sk_arguments *arguments)
     sk_ring_init(&settings, sizeof(sk_site_setting));
     bool is_whole = read_site(server, SK_SETTING_KINDS, &arena, &settings);
     json_t *all = json_array();
-    if (!server->code && !wants_json)
-        puts("# The settings of a Skein site, without secrets. To make a site like this: skein site apply FILE");
+    if (!server->code && !wants_json) puts(START_MARK);
     if (!server->code && !wants_json && is_whole) puts(FORMAT_MARK);
     for (size_t i = 0; i < settings.count; i++) {
         sk_site_setting *one = setting_at(&settings, i);
@@ -127,6 +130,7 @@ static int export(sk_server *server, const sk_arguments *arguments)
         json_array_append_new(all, json_pack("{s:s, s:s, s:o, s:s*}", "kind", sk_setting_kind_name(one->kind), "name",
                                              one->key, "line", line_json(one), "user", one->user));
     }
+    if (!server->code && !wants_json) puts("\n" END_MARK);
     if (!server->code && wants_json) sk_output_json(all);
     sk_server_check_io(server, !fflush(stdout) && !ferror(stdout));
     json_decref(all);
@@ -192,10 +196,10 @@ static const char *take_line(application *job, sk_word_list line, size_t number,
     return NULL;
 }
 
-static bool has_format_mark(sk_slice text)
+static bool has_line(const sk_buffer *file, const char *wanted)
 {
-    for (sk_slice line; sk_text_next_line(&text, &line, &(size_t){0});) {
-        if (sk_slice_equal(line, sk_slice_text(FORMAT_MARK))) return true;
+    for (sk_slice text = sk_buffer_slice(file), line; sk_text_next_line(&text, &line, &(size_t){0});) {
+        if (sk_slice_equal(line, sk_slice_text(wanted))) return true;
     }
     return false;
 }
@@ -207,11 +211,18 @@ static int read_file(application *job)
     const char *problem = strcmp(job->path, "-") != 0 ? sk_text_file_read(job->path, FILE_SIZE_MAX, &text)
                                                       : sk_text_file_read_from(STDIN_FILENO, FILE_SIZE_MAX, &text);
     int code = problem ? refuse(job, 0, problem) : 0;
-    job->has_mark = has_format_mark(sk_buffer_slice(&text));
+    if (has_line(&text, START_MARK) && !has_line(&text, END_MARK))
+        code = refuse(job, 0,
+                      "this export is cut short, since it lacks the line `" END_MARK "`. If it is whole, add that");
+    job->has_mark = has_line(&text, FORMAT_MARK);
     sk_shell_lines lines = {.rest = sk_buffer_slice(&text)};
     for (sk_word_list line; line = (sk_word_list){.arena = &job->arena}, sk_shell_lines_next(&lines, &line);) {
         problem = take_line(job, line, lines.number, lines.comment);
         if (problem) code = refuse(job, lines.number, problem);
+        if (!code && !lines.rest.size && !lines.comment.size && text.data[text.size - 1] != '\n')
+            fprintf(stderr,
+                    "skein site: %s, line %zu has no line break: if the file was cut there, the line is not whole\n",
+                    job->path, lines.number);
     }
     if (lines.problem) code = refuse(job, lines.number, lines.problem);
     if (!code && !job->wanted.count) code = refuse(job, 0, "it has no settings"); // such as after a failed export
