@@ -116,13 +116,13 @@ def which_column_is_meant(tool):
                               ("k_temp_living_room", "Temperature,Room", "living"), ("k_temperature", "Value,Temperature unit", "C"),
                               ("k_freezer", "Temperature,Freezer door", "closed"), ("k_energy", "kWh,Energy tariff", "day"),
                               ("k_battery", "Voltage,Battery status", "ok"), ("k_gas", "Index (m3),Type", "measured"),
-                              ("k_temp_inside", "Temp,RH inside", "40%"), ("k_battery", "Battery voltage,Battery", "80%")):
+                              ("k_temp_inside", "Temp,RH inside", "40%")):
         expect((titles, tool.imported(sheet(titles, cell), key=key)[0]), (titles, {key: BOTH}))
     expect(set(tool.imported(sheet("Watts,Power state", "on"), key="k_power")[0]), {"k_power", "k_power_power_state"})
     for key, titles, *cells in (("k", "No.,Temp,Remark", "4°C", ""), ("k_record", "Record,Temp", "4°C"),
                                 ("k_temperature", "RH,Air temperature", "4°C"), ("k_temperature", "RH,Temperature °C", "4°C"),
                                 ("k_room_temp", "Room,Temp", "4°C"), ("k_temp_1", "RH 1,Temp 1", "4°C"),
-                                ("k_power", "K power factor,K power", "40W")):
+                                ("k_power", "K power factor,K power", "40W"), ("k_battery", "Battery voltage,Battery", "80%")):
         stored, said = tool.imported(sheet(titles, *cells), code=1, key=key)
         check(not stored and "has a unit" in said and "say --value-column 2" in said, (titles, stored, said))
     for cell in "ok", "Room 4", "10.0.0.7", "28FF3A01", "12:30 h", "2024-03-15":
@@ -135,6 +135,25 @@ def which_column_is_meant(tool):
         stored, said = tool.imported(sheet("a,b", "4°C"), f"--value-column {column}", code=1)
         check(not stored and f"no column '{column}' with numbers" in said, said)
     check("--label-column 2,3" in tool.imported(TWO_TAGS, "--value-column t", code=1)[1], "sensors are mixed")
+
+
+def what_the_cells_show(tool):
+    """Text that never changes is a remark, and numbers that do not count the rows are readings."""
+    def sheet(titles, *rows):
+        return f"t,{titles}\n" + "".join(f"{T0 + i},{row}\n" for i, row in enumerate(rows))
+
+    door = "97,open", "96,closed", "96,open"
+    for key, titles, rows in (("k_front_door", "Battery,Door", door), ("k_front_door", "Door battery,Door", door),
+                              ("k_front_door", "Battery,Door", ("97,on", "96,off")), ("k_power", "Power factor,Power", ("0.9,40W",)),
+                              ("k_battery_voltage", "Battery,Voltage", ("97,3.1V",)), ("k", "No.,Door", ("9,open", "8,open", "7,open", "3,open"))):
+        stored, said = tool.imported(sheet(titles, *rows), code=1, key=key)
+        check(not stored and "say --value-column 2" in said, (titles, stored, said))
+    for key, titles, rows in (("k_battery_front_door", "Battery level,Door", door), ("k_freezer", "Temperature,Freezer door", door),
+                              ("k_living_room", "Temperature,Room", ("21,living", "22,living")),
+                              ("k_temperature", "Air temperature,Target temperature", ("21,20°C",)),
+                              ("k_gas", "Index,Type", ("4711,measured", "4712,estimated", "4719,measured", "4723,measured")),
+                              ("k", "NO,Status", ("12.5,ok", "11.2,ok"))):
+        expect((titles, set(tool.imported(sheet(titles, *rows), key=key)[0])), (titles, {key}))
 
 
 def repeated_titles(tool):
@@ -230,7 +249,7 @@ def readings_that_cannot_be_saved(tool):
 def main():
     with Nodes(1) as site:
         os.environ["TMPDIR"] = site.folder
-        for part in (files, which_column_is_meant, repeated_titles, a_file_under_the_wrong_key, the_repeated_hour,
+        for part in (files, which_column_is_meant, what_the_cells_show, repeated_titles, a_file_under_the_wrong_key, the_repeated_hour,
                      patterns_and_terminals, a_file_that_is_cut, old_samples_raise_no_alarm, readings_that_cannot_be_saved):
             part(Tool(site))
 

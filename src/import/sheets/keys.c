@@ -1,5 +1,6 @@
 #include "import/sheets/keys.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -83,51 +84,72 @@ static bool has_word(sk_slice title, sk_slice wanted)
     return false;
 }
 
+static bool has_all_words(sk_slice text, sk_slice wanted)
+{
+    for (sk_slice word; next_word(&wanted, &word);) {
+        if (!has_word(text, word)) return false;
+    }
+    return true;
+}
+
 // What a title has of the name that the user has given.
 typedef struct likeness {
-    size_t ending; // so many of the name's last words
-    bool is_whole; // those are all of the name, or all of the title
-    bool is_same;  // they are all of both
-    bool has_any;  // word of it
+    bool has_end;   // the name's last word, which mostly says what is measured
+    bool has_more;  // a word of the name that the other title lacks
+    bool is_within; // the name has all of its words
 } likeness;
 
-static likeness likeness_of(sk_slice title, sk_slice name)
+static likeness likeness_of(sk_slice title, sk_slice other, sk_slice name)
 {
-    likeness found = {0};
-    size_t in_name = 0, in_title = 0;
-    for (sk_slice word; next_word(&name, &word); in_name++) {
-        found.ending = has_word(title, word) ? found.ending + 1 : 0;
-        found.has_any |= found.ending > 0;
+    likeness found = {.is_within = has_all_words(name, title)};
+    for (sk_slice word; next_word(&name, &word);) {
+        found.has_end = has_word(title, word);
+        found.has_more |= found.has_end && !has_word(other, word);
     }
-    for (sk_slice word; next_word(&title, &word);) in_title++;
-    found.is_whole = found.ending == in_name || found.ending >= in_title;
-    found.is_same = found.ending == in_name && in_title == in_name;
     return found;
 }
 
-// Whether the user's name fits the other column better. A remark's title often has a word of the name, as "Meter type"
-// has, so text must have the very name. A reading with a unit needs only its end.
+// Whether the user's name fits the other column better. Text is only a remark if its title says more than the name, as
+// "Meter type" does, or if it never changes, as a Room beside the temperature of living_room.
 static bool is_named_rather(const sk_sheet *sheet, size_t own, size_t other)
 {
-    sk_slice name = sheet->hints.name;
-    likeness ours = likeness_of(quantity_of(sheet, own), name), theirs = likeness_of(quantity_of(sheet, other), name);
-    if (theirs.is_same) return !ours.is_same;
-    return theirs.ending > ours.ending && sk_column_has_units(&sheet->columns[other]) &&
-           (theirs.is_whole || !ours.has_any);
+    const sk_column *column = &sheet->columns[other];
+    sk_slice name = sheet->hints.name, own_title = quantity_of(sheet, own), title = quantity_of(sheet, other);
+    likeness ours = likeness_of(own_title, title, name), theirs = likeness_of(title, own_title, name);
+    bool is_text = !sk_column_has_units(column);
+    bool is_remark = is_text && !(theirs.is_within && (column->differs || has_all_words(title, name)));
+    if (!theirs.has_end || is_remark) return false;
+    if (ours.has_more) return !is_text && theirs.is_within && !ours.has_end; // battery_voltage means Voltage
+    return theirs.has_more || (theirs.is_within && !ours.is_within);
 }
 
-// Only the title tells, since a meter may count in ones as rows do. "Index (m3)" is a meter's.
-static bool has_only_row_numbers(const sk_sheet *sheet, size_t at)
+// Whether at least half of its steps are of one. Rows may have been deleted, or the newest may come first.
+static bool counts_rows(sk_sheet *sheet, size_t at)
+{
+    size_t steps = 0, ones = 0;
+    double before = NAN, value;
+    for (sk_csv rows = sheet->data; sk_csv_next(&rows, &sheet->row);) {
+        if (!sk_written_number_read(sk_csv_cell(&sheet->row, at), sheet->columns[at].mark, &value)) continue;
+        if (!isnan(before)) steps++;
+        ones += fabs(value - before) == 1;
+        before = value;
+    }
+    return ones * 2 >= steps;
+}
+
+// It takes both signs, since a meter may count in ones as rows do, and may have the title Index.
+static bool has_only_row_numbers(sk_sheet *sheet, size_t at)
 {
     for (size_t i = 0; i < sheet->width; i++) {
         if (i != at && sheet->columns[i].mark && !is_switch(&sheet->columns[i])) return false;
     }
     return sk_text_is_among(sk_text_trim(sk_csv_cell(&sheet->header, at)),
-                            "# No No. NO. no. Nr Nr. nr Index index Row row Record record");
+                            "# No No. NO. no. Nr Nr. nr Index index Row row Record record") &&
+           counts_rows(sheet, at);
 }
 
 // Why the user may mean the other column, and not this one of numbers; or NULL.
-static const char *rivalry(const sk_sheet *sheet, size_t own, size_t other)
+static const char *rivalry(sk_sheet *sheet, size_t own, size_t other)
 {
     const sk_column *column = &sheet->columns[other];
     if (other == own || column->role != SK_COLUMN_VALUES) return NULL;
@@ -138,7 +160,7 @@ static const char *rivalry(const sk_sheet *sheet, size_t own, size_t other)
                                        : "has text instead of numbers";
 }
 
-static bool has_no_rival(const sk_sheet *sheet, size_t own, sk_buffer *why)
+static bool has_no_rival(sk_sheet *sheet, size_t own, sk_buffer *why)
 {
     for (size_t i = 0; i < sheet->width; i++) {
         const char *cause = rivalry(sheet, own, i);
