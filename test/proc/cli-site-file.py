@@ -140,6 +140,7 @@ def cut_short(site):
     text = site.export()
     for last in "ABOVE 3", "--remind 0", "--clear 3,7 --publish alarms/t\n", "\n# e":
         check("cut short" in site.apply(text[:text.index(last) + len(last)], "--prune", code=1), last)
+    check("cut short" in site.apply("# Our site\n" + text[text.index("\n"):-30], code=1), "with another title")
     expect(site.export(), text)
     for whole in text.rstrip(), text.replace("\n", " \r\n  "), text + "skein link add new channels\n", "skein link add new channels # a remark":
         check("cut" not in said(whole), whole)

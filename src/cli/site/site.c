@@ -26,10 +26,9 @@ enum { FILE_SIZE_MAX = 16 << 20, SETTINGS_MAX = 4096 };
 
 // A file with this line speaks for every kind of setting. It is a comment, so that earlier releases can read the file.
 #define FORMAT_MARK "# format 2"
-// A file that has an export's first line must have its last one too. People add lines behind that. The exports of
-// 0.5.0 have no such end, and begin with other words.
+// A file with the first of these lines is whole only with the second. People add lines behind that.
+#define START_MARK "# start of the export"
 #define END_MARK   "# end of the export"
-#define START_MARK "# A Skein site's settings, without secrets. To make a site like this: skein site apply FILE"
 // No line can make a setting for another user. So a comment behind it names the user, and `apply` does not run it.
 #define USER_MARK "# with the rights of the user "
 
@@ -116,7 +115,9 @@ static int export(sk_server *server, const sk_arguments *arguments)
     sk_ring_init(&settings, sizeof(sk_site_setting));
     bool is_whole = read_site(server, SK_SETTING_KINDS, &arena, &settings);
     json_t *all = json_array();
-    if (!server->code && !wants_json) puts(START_MARK);
+    if (!server->code && !wants_json)
+        puts("# The settings of a Skein site, without secrets. To make a site like this: skein site apply "
+             "FILE\n" START_MARK);
     if (!server->code && !wants_json && is_whole) puts(FORMAT_MARK);
     for (size_t i = 0; i < settings.count; i++) {
         sk_site_setting *one = setting_at(&settings, i);
