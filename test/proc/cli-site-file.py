@@ -217,7 +217,7 @@ def closing(site, password):
 def what_tenants_have_made(first, second):
     """No line hands a tenant's words the rights of whoever applies the file."""
     def marked():
-        return [line for line in first.export().splitlines(True) if "# with the rights" in line]
+        return [line for line in first.export().splitlines(True) if "  # with the rights" in line]
 
     first.nodes.call(1, "NODE", "LEVEL", "RAISE")
     first.nodes.call(1, "ACL", "SETUSER", "boss", "on", ">p", "~*", "&*", "+@all")
@@ -241,17 +241,18 @@ def what_tenants_have_made(first, second):
     check("boss-high" in second.apply(unmarked), "a line without its comment is not taken over")
 
     first.nodes.call(1, "ACL", "DELUSER", "ann")
-    wait_for("the link and the policy are stopped", lambda: len(marked()) == 4)
+    wait_for("the link and the policy are stopped", lambda: len(marked()) == 3)
     second.apply(empty, "--prune")
     expect(second.apply(first.export(), code=1).count(" has made"), 3)
     done = subprocess.run([SKEIN, "site", "apply", "-", "--addr", first.nodes.address(1)], input=unmarked.replace("> 500", "> 600"),
                           capture_output=True, text=True, timeout=120)
     check(not done.returncode and "no longer has the rights of the user ann" in done.stderr, done.stderr)
 
-    first.nodes.call(1, "ACL", "SETUSER", "default", "-@admin", "+rule|create")
+    first.nodes.call(1, "ACL", "SETUSER", "default", "-flushall")
     first.skein("call", "RULE", "CREATE", "guest-high", "WHEN", "power > 5", "TO", "guest-events")
-    first.login = "--user", "boss", "--pass", "p"
-    check("the user default has made" in second.apply(first.export(), code=1), "a guest is a tenant too")
+    own = next(line for line in marked() if "guest-high" in line).replace("> 5", "> 6")
+    check("the user default has made" in second.apply(own, code=1), "a guest is a tenant too")
+    expect(first.changes(own), [("change", "rule", "guest-high")])
 
 
 def main():

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "acl/indirect.h"
 #include "base/level.h"
 #include "base/words.h"
 #include "cli/board/board.h"
@@ -13,8 +12,8 @@
 #include "cli/rule/switch.h"
 #include "cli/site/rules.h"
 #include "cli/site/spaces.h"
+#include "cli/site/users.h"
 #include "cli/user/user.h"
-#include "kit/declared_login.h"
 #include "kit/errors.h"
 #include "kit/optional.h"
 #include "kit/terminal.h"
@@ -27,7 +26,7 @@ typedef struct exporter {
     sk_ring *out;
     const char *space, *prefix; // of what a space has of its own
     bool *is_whole;
-    sk_user_table *users; // read when a line first needs them
+    sk_resp_value *users; // asked for when a line first needs them
 } exporter;
 
 // It lasts until the next line is begun.
@@ -37,21 +36,6 @@ static sk_word_list *begin(const exporter *job, const char *start)
     *line = (sk_site_line){.words = {.arena = job->arena}};
     sk_words_add_each(&line->words, start);
     return &line->words;
-}
-
-// For the last line. Only what a user has made can be stopped, and the site may be unable to name that user.
-static void note_user(const exporter *job, sk_slice name, bool is_stopped)
-{
-    if (!name.size && is_stopped) name = sk_slice_text("?");
-    if (!name.size || job->server->code) return;
-    if (!job->users->count) {
-        sk_user_table_init(job->users);
-        sk_declared_read_users(job->server, job->users);
-    }
-    const sk_user *user = sk_user_by_name(job->users, name);
-    if (user && sk_acl_is_administrator(user)) return;
-    sk_site_line *line = sk_ring_at(job->out, job->out->count - 1);
-    line->user = sk_terminal_copy(sk_arena_take(job->arena, name.size + 1), name.size + 1, name);
 }
 
 // A copy of the reply; empty after a failure. A cluster that does not know the command has no such settings.
@@ -80,6 +64,17 @@ static sk_resp_value ask_if_allowed(const exporter *job, const char *command, co
     *job->is_whole = false;
     job->server->code = 0;
     return reply;
+}
+
+// For the last line. Only what a user has made can be stopped, and the site may be unable to name that user.
+static void note_user(const exporter *job, sk_slice name, bool is_stopped)
+{
+    if (!name.size && is_stopped) name = sk_slice_text("?");
+    if (!name.size) return;
+    if (!job->users->count) *job->users = ask(job, "ACL LIST", NULL);
+    if (sk_site_user_has_all_rights(job->users, name)) return;
+    sk_site_line *line = sk_ring_at(job->out, job->out->count - 1);
+    line->user = sk_terminal_copy(sk_arena_take(job->arena, name.size + 1), name.size + 1, name);
 }
 
 // ---- What each space has ----
@@ -353,7 +348,7 @@ static void export_services(const exporter *job)
 bool sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, sk_ring *out)
 {
     bool is_whole = true;
-    sk_user_table users = {0};
+    sk_resp_value users = {0};
     exporter job = {.server = server, .arena = arena, .out = out, .is_whole = &is_whole, .users = &users};
     switch (kind) {
     case SK_SETTING_SPACE: in_spaces(&job, NULL, export_space); break;
@@ -370,6 +365,5 @@ bool sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, 
     case SK_SETTING_SERVICE: export_services(&job); break;
     case SK_SETTING_KINDS: SK_UNREACHABLE();
     }
-    sk_user_table_deinit(&users);
     return is_whole;
 }

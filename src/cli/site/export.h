@@ -24,7 +24,7 @@ enum sk_site_kind {
 
 typedef struct sk_site_line {
     sk_word_list words; // without "skein"
-    const char *user;   // whose rights it has, fit for a terminal, or ? if unknown. NULL: an administrator's
+    const char *user;   // whose rights it has, fit for a terminal, or ? if unknown. NULL: it has all rights
 } sk_site_line;
 
 // Pushes an sk_site_line for each. A failure is the server's.

@@ -116,8 +116,8 @@ static int export(sk_server *server, const sk_arguments *arguments)
     bool is_whole = read_site(server, SK_SETTING_KINDS, &arena, &settings);
     json_t *all = json_array();
     if (!server->code && !wants_json)
-        puts("# The settings of a Skein site, without secrets. To make a site like this: skein site apply "
-             "FILE\n" START_MARK);
+        puts("# The settings of a Skein site, without secrets. To make a site like this: skein site apply FILE");
+    if (!server->code && !wants_json) puts(START_MARK);
     if (!server->code && !wants_json && is_whole) puts(FORMAT_MARK);
     for (size_t i = 0; i < settings.count; i++) {
         sk_site_setting *one = setting_at(&settings, i);
@@ -437,8 +437,11 @@ static bool consents(const application *job)
 static int check_user(const application *job, const sk_site_setting *wanted)
 {
     if (!wanted->user || sk_setting_is_met(find(&job->present, wanted), wanted)) return 0;
-    // Any new site has a default user with all rights, so that name does not show that the line is one's own.
-    if (!strcmp(wanted->user, job->own_user) && strcmp(wanted->user, "default") != 0) return 0;
+    // One's own line gains nothing, unless that name has all rights here, as the default user of a new site has.
+    if (!strcmp(wanted->user, job->own_user)) {
+        if (sk_server_ask(job->server, (const char *const[]){"ACL", "LIST", NULL})) return job->server->code;
+        if (!sk_site_user_has_all_rights(job->server->reply, sk_slice_text(wanted->user))) return 0;
+    }
     char why[SK_SERVER_PROBLEM_MAX];
     (void)snprintf(why, sizeof why,
                    "the user %.64s has made this %s, and it would get your rights. Delete the line and have that user "

@@ -1,5 +1,6 @@
 #include "cli/site/users.h"
 
+#include "base/words.h"
 #include "cli/user/user.h"
 
 static bool is_unchanged_by(sk_user_table *users, const sk_user *user, const sk_word_list *rules)
@@ -49,4 +50,16 @@ sk_site_user sk_site_user_plan(sk_server *server, sk_user_table *users, const sk
     sk_user_add_rights(&amended, &request);
     out.is_met = is_unchanged_by(users, user, &request);
     return out;
+}
+
+// Whatever restricts a user stands behind these rules, or in place of one.
+bool sk_site_user_has_all_rights(const sk_resp_value *users, sk_slice name)
+{
+    for (size_t i = 0; i < users->count; i++) {
+        sk_slice line = users->items[i].text, listed;
+        if (!sk_text_take(&line, "user ") || !sk_text_next_word(&line, &listed) || !sk_slice_equal(listed, name))
+            continue;
+        return sk_text_has_suffix(line, " ~* &* +@all") || sk_text_has_suffix(line, " ~* &* +@all alltopics");
+    }
+    return false;
 }

@@ -14,4 +14,7 @@ typedef struct sk_site_user {
 sk_site_user sk_site_user_plan(sk_server *server, sk_user_table *users, const sk_arguments *add, bool revives,
                                sk_arena *arena);
 
+// `users` is a reply to ACL LIST. False also if it has no such user.
+bool sk_site_user_has_all_rights(const sk_resp_value *users, sk_slice name);
+
 #endif
