@@ -138,22 +138,27 @@ def which_column_is_meant(tool):
 
 
 def what_the_cells_show(tool):
-    """Text that never changes is a remark, and numbers that do not count the rows are readings."""
+    """A word of the name does not make a state or a remark the reading, and an Index that counts no rows is a meter."""
     def sheet(titles, *rows):
         return f"t,{titles}\n" + "".join(f"{T0 + i},{row}\n" for i, row in enumerate(rows))
 
     door = "97,open", "96,closed", "96,open"
     for key, titles, rows in (("k_front_door", "Battery,Door", door), ("k_front_door", "Door battery,Door", door),
                               ("k_front_door", "Battery,Door", ("97,on", "96,off")), ("k_power", "Power factor,Power", ("0.9,40W",)),
-                              ("k_battery_voltage", "Battery,Voltage", ("97,3.1V",)), ("k", "No.,Door", ("9,open", "8,open", "7,open", "3,open"))):
+                              ("k_battery_voltage", "Battery,Voltage", ("97,3.1V",)), ("k_front_door", "RSSI,Door", ("-70,closed", "-71,closed")),
+                              ("k", "Index,Door", ("9,open", "8,open", "7,open", "3,open")), ("k", "No.,Door", ("3,open", "8,closed", "15,open")),
+                              ("k", "Record,Temp", ("10,4°C", "20,5°C", "30,4°C")), ("k", "index,Temp", ("10,4°C", "20,5°C", "30,4°C"))):
         stored, said = tool.imported(sheet(titles, *rows), code=1, key=key)
         check(not stored and "say --value-column 2" in said, (titles, stored, said))
     for key, titles, rows in (("k_battery_front_door", "Battery level,Door", door), ("k_freezer", "Temperature,Freezer door", door),
-                              ("k_living_room", "Temperature,Room", ("21,living", "22,living")),
+                              ("k_living_room", "Temperature,Room", ("21,living", "22,living")), ("k_heat_pump", "Power (W),Pump", ("900,running", "4,idle")),
+                              ("k_air_quality", "PM2.5,Quality", ("4,good", "60,poor")), ("k_ups_battery", "Battery charge,Battery", ("97,ok", "9,low")),
                               ("k_temperature", "Air temperature,Target temperature", ("21,20°C",)),
                               ("k_gas", "Index,Type", ("4711,measured", "4712,estimated", "4719,measured", "4723,measured")),
                               ("k", "NO,Status", ("12.5,ok", "11.2,ok"))):
         expect((titles, set(tool.imported(sheet(titles, *rows), key=key)[0])), (titles, {key}))
+    for titles in "Watts,Power", "Active power,Power":
+        expect(set(tool.imported(sheet(titles, "40,ON", "0,OFF"), key="k_plug_power")[0]), {"k_plug_power", "k_plug_power_power"})
 
 
 def repeated_titles(tool):

@@ -109,15 +109,23 @@ static likeness likeness_of(sk_slice title, sk_slice other, sk_slice name)
     return found;
 }
 
-// Whether the user's name fits the other column better. Text is only a remark if its title says more than the name, as
-// "Meter type" does, or if it never changes, as a Room beside the temperature of living_room.
+// What a sensor tells of itself beside its reading, unless the name asks for just that.
+static bool is_upkeep(sk_slice title, sk_slice name)
+{
+    for (sk_slice words = sk_slice_text("battery signal RSSI LQI linkquality"), word; next_word(&words, &word);) {
+        if (has_word(title, word)) return !has_word(name, word);
+    }
+    return false;
+}
+
+// Whether the user's name fits the other column better. A word of the name is too little for text, since a Pump of on
+// and off stands beside the Power of heat_pump. It needs the very name, or numbers that are only a sensor's upkeep.
 static bool is_named_rather(const sk_sheet *sheet, size_t own, size_t other)
 {
-    const sk_column *column = &sheet->columns[other];
     sk_slice name = sheet->hints.name, own_title = quantity_of(sheet, own), title = quantity_of(sheet, other);
     likeness ours = likeness_of(own_title, title, name), theirs = likeness_of(title, own_title, name);
-    bool is_text = !sk_column_has_units(column);
-    bool is_remark = is_text && !(theirs.is_within && (column->differs || has_all_words(title, name)));
+    bool is_text = !sk_column_has_units(&sheet->columns[other]);
+    bool is_remark = is_text && !(theirs.is_within && (has_all_words(title, name) || is_upkeep(own_title, name)));
     if (!theirs.has_end || is_remark) return false;
     if (ours.has_more) return !is_text && theirs.is_within && !ours.has_end; // battery_voltage means Voltage
     return theirs.has_more || (theirs.is_within && !ours.is_within);
@@ -137,15 +145,15 @@ static bool counts_rows(sk_sheet *sheet, size_t at)
     return ones * 2 >= steps;
 }
 
-// It takes both signs, since a meter may count in ones as rows do, and may have the title Index.
-static bool has_only_row_numbers(sk_sheet *sheet, size_t at)
+// The title tells, since a filtered file skips numbers. But a meter with a remark beside it may have the title Index.
+static bool has_only_row_numbers(sk_sheet *sheet, size_t at, const sk_column *other)
 {
     for (size_t i = 0; i < sheet->width; i++) {
         if (i != at && sheet->columns[i].mark && !is_switch(&sheet->columns[i])) return false;
     }
-    return sk_text_is_among(sk_text_trim(sk_csv_cell(&sheet->header, at)),
-                            "# No No. NO. no. Nr Nr. nr Index index Row row Record record") &&
-           counts_rows(sheet, at);
+    sk_slice title = sk_text_trim(sk_csv_cell(&sheet->header, at));
+    if (sk_text_is_among(title, "Index index")) return sk_column_has_units(other) || counts_rows(sheet, at);
+    return sk_text_is_among(title, "# No No. NO. no. Nr Nr. nr Row row Record record");
 }
 
 // Why the user may mean the other column, and not this one of numbers; or NULL.
@@ -155,7 +163,7 @@ static const char *rivalry(sk_sheet *sheet, size_t own, size_t other)
     if (other == own || column->role != SK_COLUMN_VALUES) return NULL;
     bool is_named = is_alone(sheet, own) && is_named_rather(sheet, own, other);
     if (column->mark) return is_named ? "has the name that you gave" : NULL;
-    if (!column->others || !(is_named || has_only_row_numbers(sheet, own))) return NULL;
+    if (!column->others || !(is_named || has_only_row_numbers(sheet, own, column))) return NULL;
     return sk_column_has_units(column) ? "has a unit in its cells, which you must remove to import it"
                                        : "has text instead of numbers";
 }
