@@ -141,6 +141,10 @@ def cut_short(site):
     for last in "ABOVE 3", "--remind 0", "--clear 3,7 --publish alarms/t\n", "\n# e":
         check("cut short" in site.apply(text[:text.index(last) + len(last)], "--prune", code=1), last)
     check("cut short" in site.apply("# Our site\n" + text[text.index("\n"):-30], code=1), "with another title")
+    part = text[:text.index("skein user")]
+    check("cut short" in said(part), "whole lines are applied without a warning")
+    for cut in part + "skein link add new stream log \\\n", text.rstrip() + "skein link add new channels\n":
+        check("cut short" in site.apply(cut, code=1), cut)
     expect(site.export(), text)
     for whole in text.rstrip(), text.replace("\n", " \r\n  "), text + "skein link add new channels\n", "skein link add new channels # a remark":
         check("cut" not in said(whole), whole)

@@ -205,16 +205,25 @@ static bool has_line(const sk_buffer *file, const char *wanted)
     return false;
 }
 
+// People also cut an export on purpose, between two lines. That does harm only with --prune.
+static int check_end(const application *job, const sk_buffer *file)
+{
+    if (!has_line(file, START_MARK) || has_line(file, END_MARK)) return 0;
+    sk_slice text = sk_buffer_slice(file);
+    bool is_joined = memmem(text.data, text.size, END_MARK, strlen(END_MARK)); // with a line that it would hide
+    bool ends_line = sk_text_has_suffix(text, "\n") && !sk_text_has_suffix(text, "\\\n");
+    int code =
+        refuse(job, 0, "this export is cut short, since it lacks the line `" END_MARK "`. If it is whole, add that");
+    return ends_line && !is_joined && !sk_cli_value(job->arguments, "--prune") ? 0 : code;
+}
+
 // Names every bad line.
 static int read_file(application *job)
 {
     sk_buffer text = {0};
     const char *problem = strcmp(job->path, "-") != 0 ? sk_text_file_read(job->path, FILE_SIZE_MAX, &text)
                                                       : sk_text_file_read_from(STDIN_FILENO, FILE_SIZE_MAX, &text);
-    int code = problem ? refuse(job, 0, problem) : 0;
-    if (has_line(&text, START_MARK) && !has_line(&text, END_MARK))
-        code = refuse(job, 0,
-                      "this export is cut short, since it lacks the line `" END_MARK "`. If it is whole, add that");
+    int code = problem ? refuse(job, 0, problem) : check_end(job, &text);
     job->has_mark = has_line(&text, FORMAT_MARK);
     sk_shell_lines lines = {.rest = sk_buffer_slice(&text)};
     for (sk_word_list line; line = (sk_word_list){.arena = &job->arena}, sk_shell_lines_next(&lines, &line);) {
