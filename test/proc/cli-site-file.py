@@ -247,7 +247,9 @@ def what_tenants_have_made(first, second):
     first.nodes.call(1, "ACL", "DELUSER", "ann")
     wait_for("the link and the policy are stopped", lambda: len(marked()) == 3)
     second.apply(empty, "--prune")
-    expect(second.apply(first.export(), code=1).count(" has made"), 3)
+    said = second.apply(first.export(), code=1)
+    expect(said.count(" has made"), 3)
+    check("could not say which user" in said and "the user ?" not in said, said)
     done = subprocess.run([SKEIN, "site", "apply", "-", "--addr", first.nodes.address(1)], input=unmarked.replace("> 500", "> 600"),
                           capture_output=True, text=True, timeout=120)
     check(not done.returncode and "no longer has the rights of the user ann" in done.stderr, done.stderr)
