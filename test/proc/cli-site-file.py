@@ -4,7 +4,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from harness import SKEIN, check, expect, run
+from harness import SKEIN, check, expect, run, wait_for
 from nodes import Nodes
 
 FIRST = r"""
@@ -129,6 +129,30 @@ def as_people_save_it(site):
     expect(site.export(), before)
 
 
+def cut_short(site):
+    """An export shows whether it is whole. Of other files only a missing line break can tell."""
+    def said(text):
+        done = subprocess.run([SKEIN, "site", "apply", "-", "--dry-run", "--addr", site.nodes.address(1)], input=text, capture_output=True,
+                              text=True, timeout=120)
+        expect(done.returncode, 0)
+        return done.stderr
+
+    text = site.export()
+    for last in "ABOVE 3", "--remind 0", "--clear 3,7 --publish alarms/t\n", "\n# e":
+        check("cut short" in site.apply(text[:text.index(last) + len(last)], "--prune", code=1), last)
+    check("cut short" in site.apply("# Our site\n" + text[text.index("\n"):-30], code=1), "with another title")
+    part = text[:text.index("skein user")]
+    check("cut short" in said(part), "whole lines are applied without a warning")
+    for cut in part + "skein link add new stream log \\\n", text.rstrip() + "skein link add new channels\n":
+        check("cut short" in site.apply(cut, code=1), cut)
+    expect(site.export(), text)
+    for whole in text.rstrip(), text.replace("\n", " \r\n  "), text + "skein link add new channels\n", "skein link add new channels # a remark":
+        check("cut" not in said(whole), whole)
+    of_0_5_0 = "# The settings of a Skein site, without secrets. To make a site like this: skein site apply FILE\n\n"
+    for start in "", of_0_5_0, text:
+        check("if the file was cut there" in said(start + "skein link add new stream log maxlen 10"), start)
+
+
 def the_last_of_a_kind(site):
     """Only a file that could have had such lines removes the last of them."""
     bare = site.export()
@@ -182,7 +206,7 @@ def pruning(site):
     site.skein("put", "notes/kept", "1")
     check("cannot remove the space notes" in site.apply(least, "--prune", code=1), "a space with keys")
     expect(site.skein("get", "notes/kept"), "1\n")
-    expect({line.split()[1] for line in site.export().splitlines()[2:] if line}, {"space", "user"})
+    expect({line.split()[1] for line in site.export().splitlines() if line.startswith("skein")}, {"space", "user"})
 
 
 def closing(site, password):
@@ -194,26 +218,47 @@ def closing(site, password):
     expect(site.changes(kept, "--prune"), [("remove", "user", "zoe")])
 
 
-def users_of_rules_and_links(first, second):
-    def said(site, text, *flags):
-        done = subprocess.run([SKEIN, "site", "apply", "-", *flags, "--addr", site.nodes.address(1)], input=text, capture_output=True, text=True, timeout=120)
-        expect(done.returncode, 0)
-        return done.stderr.count("not those of the user ann"), "their users' rights" in done.stdout
+def what_tenants_have_made(first, second):
+    """No line hands a tenant's words the rights of whoever applies the file."""
+    def marked():
+        return [line for line in first.export().splitlines(True) if "  # with the rights" in line]
 
     first.nodes.call(1, "NODE", "LEVEL", "RAISE")
-    first.nodes.call(1, "ACL", "SETUSER", "ann", "on", ">p", "~ann*", "+@read", "+@write", "+@connection", "+rule|create", "+mqtt|link", "topic=ann/#")
-    with first.nodes.client(1, 60) as ann:
-        ann.call("AUTH", "ann", "p")
-        ann.call("RULE", "CREATE", "ann-high", "WHEN", "power > 500", "TO", "ann-events")
-        ann.call("MQTT", "LINK", "ann/#", "STREAM", "ann-log", "MAXLEN", 5)
-    text = "".join(line for line in first.export().splitlines(True) if line.endswith("  # with the rights of the user ann\n"))
-    expect(text.count("\n"), 2)
-    expect(said(first, text), (0, False))
-    for flags in ["--dry-run"], [], []:
-        expect(said(second, text.replace("\n", "\r\n"), *flags), (2, True))
+    first.nodes.call(1, "ACL", "SETUSER", "boss", "on", ">p", "~*", "&*", "+@all")
+    first.nodes.call(1, "ACL", "SETUSER", "ann", "on", ">p", "~ann*", "+@read", "+@write", "+@connection", "+rule|create", "+mqtt|link",
+                     "+ts.downsample", "topic=ann/#")
+    with first.nodes.client(1, 60) as client:
+        client.call("AUTH", "boss", "p")
+        client.call("RULE", "CREATE", "boss-high", "WHEN", "power > 900", "TO", "boss-events")
+        client.call("RULE", "CREATE", "said", "WHEN", "power > 900", "SEVERITY", "info", "SAY", "a # with the rights of the user ann")
+        client.call("AUTH", "ann", "p")
+        client.call("RULE", "CREATE", "ann-high", "WHEN", "power > 500", "TO", "ann-events")
+        client.call("MQTT", "LINK", "ann/#", "STREAM", "ann-log", "MAXLEN", 5)
+        client.call("TS.DOWNSAMPLE", "SET", "ann*", "RAW", "1d")
+    text, empty = first.export(), second.export()
+    expect(first.apply(text, "--prune"), "Nothing to change.\n")
+    for saved, flags in (text, ["--dry-run"]), (text, []), (text.replace("user ann\n", "user ann (ask her)\r\n"), []):
+        expect(second.apply(saved, *flags, code=1).count("the user ann has made"), 2)
+    expect(first.apply(text.replace("> 500", "> 600"), code=1).count("the user ann has made"), 1)
+    expect((first.export(), second.export()), (text, empty))
     unmarked = re.sub("  # with.*", "", text)
-    expect(said(second, unmarked), (0, False))
-    expect(said(first, unmarked.replace("500", "600").replace("maxlen 5", "maxlen 6")), (2, True))
+    check("boss-high" in second.apply(unmarked), "a line without its comment is not taken over")
+
+    first.nodes.call(1, "ACL", "DELUSER", "ann")
+    wait_for("the link and the policy are stopped", lambda: len(marked()) == 3)
+    second.apply(empty, "--prune")
+    said = second.apply(first.export(), code=1)
+    expect(said.count(" has made"), 3)
+    check("could not say which user" in said and "the user ?" not in said, said)
+    done = subprocess.run([SKEIN, "site", "apply", "-", "--addr", first.nodes.address(1)], input=unmarked.replace("> 500", "> 600"),
+                          capture_output=True, text=True, timeout=120)
+    check(not done.returncode and "no longer has the rights of the user ann" in done.stderr, done.stderr)
+
+    first.nodes.call(1, "ACL", "SETUSER", "default", "-flushall")
+    first.skein("call", "RULE", "CREATE", "guest-high", "WHEN", "power > 5", "TO", "guest-events")
+    own = next(line for line in marked() if "guest-high" in line).replace("> 5", "> 6")
+    check("the user default has made" in second.apply(own, code=1), "a guest is a tenant too")
+    expect(first.changes(own), [("change", "rule", "guest-high")])
 
 
 def main():
@@ -223,12 +268,13 @@ def main():
         text, password = copy(first, second)
         edits(first, text)
         as_people_save_it(first)
+        cut_short(first)
         the_last_of_a_kind(first)
         devices_keep_their_users(first)
         pruning(first)
         closing(second, password)
     with Nodes(1, settings) as one, Nodes(1, settings) as other:
-        users_of_rules_and_links(Site(one), Site(other))
+        what_tenants_have_made(Site(one), Site(other))
 
 
 run(main)

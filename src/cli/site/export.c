@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "base/level.h"
-#include "base/level.h"
 #include "base/words.h"
 #include "cli/board/board.h"
 #include "cli/series/set.h"
@@ -13,6 +12,7 @@
 #include "cli/rule/switch.h"
 #include "cli/site/rules.h"
 #include "cli/site/spaces.h"
+#include "cli/site/users.h"
 #include "cli/user/user.h"
 #include "kit/errors.h"
 #include "kit/optional.h"
@@ -26,6 +26,7 @@ typedef struct exporter {
     sk_ring *out;
     const char *space, *prefix; // of what a space has of its own
     bool *is_whole;
+    sk_resp_value *users; // asked for when a line first needs them
 } exporter;
 
 // It lasts until the next line is begun.
@@ -35,15 +36,6 @@ static sk_word_list *begin(const exporter *job, const char *start)
     *line = (sk_site_line){.words = {.arena = job->arena}};
     sk_words_add_each(&line->words, start);
     return &line->words;
-}
-
-// For the last line, from the reply that describes its setting.
-static void note_user(const exporter *job, const sk_resp_value *info)
-{
-    sk_slice name = sk_resp_field(info, "user")->text;
-    if (!name.size || sk_slice_equal(name, sk_slice_text("default"))) return;
-    sk_site_line *line = sk_ring_at(job->out, job->out->count - 1);
-    line->user = sk_terminal_copy(sk_arena_take(job->arena, name.size + 1), name.size + 1, name);
 }
 
 // A copy of the reply; empty after a failure. A cluster that does not know the command has no such settings.
@@ -72,6 +64,17 @@ static sk_resp_value ask_if_allowed(const exporter *job, const char *command, co
     *job->is_whole = false;
     job->server->code = 0;
     return reply;
+}
+
+// For the last line. Only what a user has made can be stopped, and the site may be unable to name that user.
+static void note_user(const exporter *job, sk_slice name, bool is_stopped)
+{
+    if (!name.size && is_stopped) name = sk_slice_text("?");
+    if (!name.size) return;
+    if (!job->users->count) *job->users = ask(job, "ACL LIST", NULL);
+    if (sk_site_user_has_all_rights(job->users, name)) return;
+    sk_site_line *line = sk_ring_at(job->out, job->out->count - 1);
+    line->user = sk_terminal_copy(sk_arena_take(job->arena, name.size + 1), name.size + 1, name);
 }
 
 // ---- What each space has ----
@@ -139,6 +142,7 @@ static void export_downsampling(const exporter *job)
             add_retention(line, sk_resp_field(policy, "raw")->integer);
         }
         add_tiers(line, sk_resp_field(policy, "keep"));
+        note_user(job, (sk_slice){0}, sk_resp_field(policy, "stopped")->integer);
     }
 }
 
@@ -160,7 +164,7 @@ static void export_rules(const exporter *job)
     for (size_t i = 0; i < rules.count; i++) {
         const char *switches = sk_rule_switch_flag(job->server, job->arena, &rules.items[i]);
         sk_rule_spell(begin(job, ""), &rules.items[i], job->prefix, switches);
-        note_user(job, &rules.items[i]);
+        note_user(job, sk_resp_field(&rules.items[i], "user")->text, false);
     }
 }
 
@@ -242,7 +246,9 @@ static void export_links(const exporter *job)
         const sk_resp_value *link = has_infos ? sk_resp_field(&links.items[i], "link") : &links.items[i];
         if (comes_by_itself(link)) continue;
         sk_link_spell(begin(job, "link add"), link);
-        if (has_infos) note_user(job, &links.items[i]);
+        if (!has_infos) continue;
+        note_user(job, sk_resp_field(&links.items[i], "user")->text,
+                  sk_slice_equal_nocase(sk_resp_field(&links.items[i], "state")->text, "stopped"));
     }
 }
 
@@ -342,7 +348,8 @@ static void export_services(const exporter *job)
 bool sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, sk_ring *out)
 {
     bool is_whole = true;
-    exporter job = {.server = server, .arena = arena, .out = out, .is_whole = &is_whole};
+    sk_resp_value users = {0};
+    exporter job = {.server = server, .arena = arena, .out = out, .is_whole = &is_whole, .users = &users};
     switch (kind) {
     case SK_SETTING_SPACE: in_spaces(&job, NULL, export_space); break;
     case SK_SETTING_FUNCTION: in_spaces(&job, "raft primary", export_functions); break;

@@ -1,6 +1,5 @@
 // skein site: a site's settings as a file of the `skein` lines that make them. `apply` compares the file with an export,
 // line by line, and runs the lines that differ. It keeps no state, so it can be repeated after any failure.
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -27,7 +26,10 @@ enum { FILE_SIZE_MAX = 16 << 20, SETTINGS_MAX = 4096 };
 
 // A file with this line speaks for every kind of setting. It is a comment, so that earlier releases can read the file.
 #define FORMAT_MARK "# format 2"
-// No line can make a rule or link for another user. So a comment behind it names the user, and `apply` warns.
+// A file with the first of these lines is whole only with the second. People add lines behind that.
+#define START_MARK "# start of the export"
+#define END_MARK   "# end of the export"
+// No line can make a setting for another user. So a comment behind it names the user, and `apply` does not run it.
 #define USER_MARK "# with the rights of the user "
 
 static const sk_flag flags[] = {
@@ -115,6 +117,7 @@ static int export(sk_server *server, const sk_arguments *arguments)
     json_t *all = json_array();
     if (!server->code && !wants_json)
         puts("# The settings of a Skein site, without secrets. To make a site like this: skein site apply FILE");
+    if (!server->code && !wants_json) puts(START_MARK);
     if (!server->code && !wants_json && is_whole) puts(FORMAT_MARK);
     for (size_t i = 0; i < settings.count; i++) {
         sk_site_setting *one = setting_at(&settings, i);
@@ -128,6 +131,7 @@ static int export(sk_server *server, const sk_arguments *arguments)
         json_array_append_new(all, json_pack("{s:s, s:s, s:o, s:s*}", "kind", sk_setting_kind_name(one->kind), "name",
                                              one->key, "line", line_json(one), "user", one->user));
     }
+    if (!server->code && !wants_json) puts("\n" END_MARK);
     if (!server->code && wants_json) sk_output_json(all);
     sk_server_check_io(server, !fflush(stdout) && !ferror(stdout));
     json_decref(all);
@@ -154,7 +158,7 @@ typedef struct application {
     sk_server *server;
     const sk_arguments *arguments;
     const char *path, *own_user;
-    bool is_dry, wants_json, has_mark, changes_hands;
+    bool is_dry, wants_json, has_mark;
     sk_arena arena;
     sk_ring wanted, present; // of sk_site_setting
     sk_user_table users;     // read when a line first needs them
@@ -170,18 +174,14 @@ static int refuse(const application *job, size_t number, const char *problem)
     return SK_EXIT_FAILED;
 }
 
-// `text` ends with the setting's line. NULL: that does not end with the mark and a name.
-static const char *marked_user(sk_arena *arena, sk_slice text)
+static const char *marked_user(sk_arena *arena, sk_slice comment)
 {
-    while (text.size && isspace(text.data[text.size - 1])) text.size--;
-    size_t at = text.size, mark = strlen(USER_MARK);
-    while (at && !isspace(text.data[at - 1])) at--;
-    if (at < mark || memcmp(text.data + at - mark, USER_MARK, mark) != 0) return NULL;
-    sk_slice name = sk_text_after(text, at);
+    sk_slice name;
+    if (!sk_text_take(&comment, USER_MARK) || !sk_text_next_word(&comment, &name)) return NULL;
     return sk_terminal_copy(sk_arena_take(arena, name.size + 1), name.size + 1, name);
 }
 
-static const char *take_line(application *job, sk_word_list line, size_t number, sk_slice text)
+static const char *take_line(application *job, sk_word_list line, size_t number, sk_slice comment)
 {
     if (strcmp(line.list[0], "skein") != 0) return "each line begins with skein, or with # for a comment";
     if (job->wanted.count == SETTINGS_MAX) return "the file has too many lines";
@@ -192,17 +192,29 @@ static const char *take_line(application *job, sk_word_list line, size_t number,
     if (problem) return problem;
     if (find(&job->wanted, &setting)) return "an earlier line defines the same thing";
     setting.number = number;
-    setting.user = marked_user(&job->arena, text);
+    setting.user = marked_user(&job->arena, comment);
     *(sk_site_setting *)sk_ring_push(&job->wanted) = setting;
     return NULL;
 }
 
-static bool has_format_mark(sk_slice text)
+static bool has_line(const sk_buffer *file, const char *wanted)
 {
-    for (sk_slice line; sk_text_next_line(&text, &line, &(size_t){0});) {
-        if (sk_slice_equal(line, sk_slice_text(FORMAT_MARK))) return true;
+    for (sk_slice text = sk_buffer_slice(file), line; sk_text_next_line(&text, &line, &(size_t){0});) {
+        if (sk_slice_equal(line, sk_slice_text(wanted))) return true;
     }
     return false;
+}
+
+// People also cut an export on purpose, between two lines. That does harm only with --prune.
+static int check_end(const application *job, const sk_buffer *file)
+{
+    if (!has_line(file, START_MARK) || has_line(file, END_MARK)) return 0;
+    sk_slice text = sk_buffer_slice(file);
+    bool is_joined = memmem(text.data, text.size, END_MARK, strlen(END_MARK)); // with a line that it would hide
+    bool ends_line = sk_text_has_suffix(text, "\n") && !sk_text_has_suffix(text, "\\\n");
+    int code =
+        refuse(job, 0, "this export is cut short, since it lacks the line `" END_MARK "`. If it is whole, add that");
+    return ends_line && !is_joined && !sk_cli_value(job->arguments, "--prune") ? 0 : code;
 }
 
 // Names every bad line.
@@ -211,14 +223,16 @@ static int read_file(application *job)
     sk_buffer text = {0};
     const char *problem = strcmp(job->path, "-") != 0 ? sk_text_file_read(job->path, FILE_SIZE_MAX, &text)
                                                       : sk_text_file_read_from(STDIN_FILENO, FILE_SIZE_MAX, &text);
-    int code = problem ? refuse(job, 0, problem) : 0;
-    job->has_mark = has_format_mark(sk_buffer_slice(&text));
+    int code = problem ? refuse(job, 0, problem) : check_end(job, &text);
+    job->has_mark = has_line(&text, FORMAT_MARK);
     sk_shell_lines lines = {.rest = sk_buffer_slice(&text)};
-    sk_slice from = lines.rest;
     for (sk_word_list line; line = (sk_word_list){.arena = &job->arena}, sk_shell_lines_next(&lines, &line);) {
-        problem = take_line(job, line, lines.number, sk_slice_make(from.data, from.size - lines.rest.size));
-        from = lines.rest;
+        problem = take_line(job, line, lines.number, lines.comment);
         if (problem) code = refuse(job, lines.number, problem);
+        if (!code && !lines.rest.size && !lines.comment.size && text.data[text.size - 1] != '\n')
+            fprintf(stderr,
+                    "skein site: %s, line %zu has no line break: if the file was cut there, the line is not whole\n",
+                    job->path, lines.number);
     }
     if (lines.problem) code = refuse(job, lines.number, lines.problem);
     if (!code && !job->wanted.count) code = refuse(job, 0, "it has no settings"); // such as after a failed export
@@ -271,21 +285,6 @@ static void warn_of_rule(const application *job, const sk_site_setting *wanted)
     job->server->code = 0;
 }
 
-// `now` is the setting as the site has it after its line, if it has any. In a dry run it would be the caller's.
-static void warn_of_user(application *job, const sk_site_setting *wanted, const char *meant, const sk_site_setting *now)
-{
-    const char *has = now ? now->user : job->own_user;
-    if (!meant || (has && !strcmp(has, meant))) return;
-    job->changes_hands = true;
-    fprintf(stderr, "skein site: %s, line %zu: the %s %s %s the rights of %s%s, and not those of the user %s\n",
-            job->path, wanted->number, sk_setting_kind_name(wanted->kind), wanted->key, now ? "has" : "gets",
-            now && has ? "the user " : "",
-            !now  ? "this login"
-            : has ? has
-                  : "the site",
-            meant);
-}
-
 static const char line_has_failed[] = "this line has failed. Mend it and apply the file again";
 
 static sk_site_user plan_user(application *job, const sk_site_setting *wanted)
@@ -311,7 +310,6 @@ static int make(application *job, const sk_site_setting *wanted)
                    !strstr(wanted->text, "/***");
     if (sk_setting_is_met(before, wanted) && !reloads) {
         warn_of_rule(job, wanted);
-        warn_of_user(job, wanted, wanted->user, before);
         return 0;
     }
     sk_site_user user = wanted->kind == SK_SETTING_USER ? plan_user(job, wanted) : (sk_site_user){0};
@@ -338,7 +336,9 @@ static int make(application *job, const sk_site_setting *wanted)
     bool is_same = before && !strcmp(before->text, after->text) && !password.size && !user.login.replaces_password;
     if (!code && (!is_same || wanted->kind == SK_SETTING_CONNECTOR))
         report(job, before ? "change" : "add", before, after, sk_buffer_slice(&password));
-    if (!code) warn_of_user(job, wanted, wanted->user || !before ? wanted->user : before->user, find(&now, wanted));
+    if (!code && before && before->user && strcmp(before->user, job->own_user) != 0)
+        fprintf(stderr, "skein site: %s, line %zu: with this line the %s %s no longer has the rights of the user %s\n",
+                job->path, wanted->number, sk_setting_kind_name(wanted->kind), wanted->key, before->user);
     if (!code && user.login.replaces_password && !job->wants_json) puts("  with the password that its line gives");
     sk_ring_deinit(&now);
     sk_arena_deinit(&arena);
@@ -442,6 +442,27 @@ static bool consents(const application *job)
     return can_undo || sk_consent_ask(job->arguments);
 }
 
+// Another user has chosen the line's words, and they would act with the rights of whoever runs it.
+static int check_user(const application *job, const sk_site_setting *wanted)
+{
+    if (!wanted->user || sk_setting_is_met(find(&job->present, wanted), wanted)) return 0;
+    // One's own line gains nothing, unless that name has all rights here, as the default user of a new site has.
+    if (!strcmp(wanted->user, job->own_user)) {
+        if (sk_server_ask(job->server, (const char *const[]){"ACL", "LIST", NULL})) return job->server->code;
+        if (!sk_site_user_has_all_rights(job->server->reply, sk_slice_text(wanted->user))) return 0;
+    }
+    if (!strcmp(wanted->user, "?"))
+        return refuse(job, wanted->number,
+                      "the site could not say which user has made this, and it would get your rights. Delete its "
+                      "comment if you know the line as yours, or else delete the line");
+    char why[SK_SERVER_PROBLEM_MAX];
+    (void)snprintf(why, sizeof why,
+                   "the user %.64s has made this %s, and it would get your rights. Delete the line and have that user "
+                   "make it, or delete its comment to take it over",
+                   wanted->user, sk_setting_kind_name(wanted->kind));
+    return refuse(job, wanted->number, why);
+}
+
 static int change_site(application *job)
 {
     int code = 0;
@@ -452,6 +473,7 @@ static int change_site(application *job)
         const sk_site_setting *one = setting_at(&job->wanted, i);
         const char *problem = sk_setting_obstacle(find(&job->present, one), one);
         if (problem) code = refuse(job, one->number, problem);
+        if (check_user(job, one)) code = SK_EXIT_FAILED;
     }
     if (!code && !consents(job)) return SK_EXIT_FAILED;
     for (int turn = 0; turn <= 2 && !code; turn++) {
@@ -471,9 +493,6 @@ static void print_summary(const application *job)
     for (enum stay why = STAY_NOT + 1; why < STAY_REASONS; why++) {
         if (job->kept[why]) puts(stay_texts[why]);
     }
-    if (job->changes_hands)
-        puts("Some rules or links do not have their users' rights, and may show or do more than those users may. "
-             "Have each user make theirs again.");
 }
 
 static int apply(sk_server *server, const sk_arguments *arguments)
