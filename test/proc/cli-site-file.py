@@ -250,6 +250,9 @@ def what_tenants_have_made(first, second):
     said = second.apply(first.export(), code=1)
     expect(said.count(" has made"), 3)
     check("could not say which user" in said and "the user ?" not in said, said)
+    idle = "skein rule add idle 'power > 7'  # with the rights of the user ?\n"  # as the owner's may be after an upgrade
+    done = subprocess.run([SKEIN, "site", "apply", "-", "--addr", second.nodes.address(1)], input=idle, capture_output=True, text=True, timeout=120)
+    check(not done.returncode and "could not say which user" in done.stderr and "idle" in second.export(), done.stderr)
     done = subprocess.run([SKEIN, "site", "apply", "-", "--addr", first.nodes.address(1)], input=unmarked.replace("> 500", "> 600"),
                           capture_output=True, text=True, timeout=120)
     check(not done.returncode and "no longer has the rights of the user ann" in done.stderr, done.stderr)

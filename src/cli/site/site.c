@@ -451,10 +451,13 @@ static int check_user(const application *job, const sk_site_setting *wanted)
         if (sk_server_ask(job->server, (const char *const[]){"ACL", "LIST", NULL})) return job->server->code;
         if (!sk_site_user_has_all_rights(job->server->reply, sk_slice_text(wanted->user))) return 0;
     }
-    if (!strcmp(wanted->user, "?"))
-        return refuse(job, wanted->number,
-                      "the site could not say which user has made this, and it would get your rights. Delete its "
-                      "comment if you know the line as yours, or else delete the line");
+    if (!strcmp(wanted->user, "?")) {
+        int code = refuse(job, wanted->number,
+                          "the site could not say which user has made this, and a line runs with your rights. Delete "
+                          "its comment if you know the line as yours, or else delete the line");
+        // After an upgrade the owner's own idle rules are like this, and their scripts must go on working.
+        return wanted->kind == SK_SETTING_RULE ? 0 : code;
+    }
     char why[SK_SERVER_PROBLEM_MAX];
     (void)snprintf(why, sizeof why,
                    "the user %.64s has made this %s, and it would get your rights. Delete the line and have that user "
