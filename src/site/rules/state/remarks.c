@@ -1,9 +1,15 @@
 #include "site/rules/state/remarks.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include "base/hash.h"
+#include "base/json_read.h"
+#include "base/words.h"
 #include "promql/syntax.h"
 #include "redis/arguments.h"
+#include "site/registry/format/wish.h"
+#include "site/registry/state/entities.h"
+#include "site/registry/state/switches.h"
 #include "site/registry/state/table.h"
 #include "site/rules/state/narrow_range.h"
 #include "site/rules/state/progress.h"
@@ -121,6 +127,41 @@ bool sk_rule_find_excluded_limit(const sk_rule *rule, sk_buffer *out)
     return self.count;
 }
 
+// ---- Switches ----
+
+// A lock and a button of one word run nothing, and a switch that takes any number stops at 0.
+static bool lacks_stop(const sk_entity *entity)
+{
+    size_t count = 0;
+    for (sk_slice items = entity->items, word, payload; sk_entity_next(&items, SK_ENTITY_SEND, &word, &payload);) {
+        char text[SK_ORDER_VALUE_SIZE];
+        (void)snprintf(text, sizeof text, "%.*s", (int)word.size, (const char *)word.data);
+        if (sk_word_stops(text) || !strcmp(text, "*")) return false;
+        count++;
+    }
+    return count > 1 && !sk_text_is_among(entity->fields[SK_ENTITY_COMPONENT], "lock");
+}
+
+static void check_stops(remark_list *self, const sk_keyspace *keyspace)
+{
+    sk_slice id = self->rule->texts[SK_RULE_DEVICE], patch;
+    if (!sk_device_is_word(id) || !sk_json_read(self->rule->texts[SK_RULE_PATCH_FIRING], &patch) ||
+        sk_json_type_of(patch) != SK_JSON_OBJECT)
+        return;
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        sk_slice key = sk_switch_key(name);
+        sk_entity entity;
+        if (!sk_entity_key_is_valid(key) || !sk_entity_get(keyspace, id, key, &entity) || !lacks_stop(&entity))
+            continue;
+        sk_buffer_printf(
+            &self->text,
+            "no word of the switch %.*s is known to stop it, so a start may win over a stop: name its stop "
+            "off in the device's profile, or make the rule that stops it critical",
+            (int)key.size, (const char *)key.data);
+        end_remark(self);
+    }
+}
+
 // ---- All remarks ----
 
 static void check_kind(remark_list *self, const sk_keyspace *keyspace, sk_slice kind)
@@ -184,6 +225,7 @@ void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const s
     if (sk_rule_gets_remark_rows(rule)) add_surveyed(&self, keyspace);
     if (rule->watches == SK_RULE_DEVICES && source.size && knows_all) check_kind(&self, keyspace, source);
     if (rule->has_range || self.guarded) check_limits(&self);
+    if (knows_all) check_stops(&self, keyspace);
     sk_reply_insert_head(reply, begin, sk_reply_array, self.count);
     sk_buffer_deinit(&self.text);
 }

@@ -9,6 +9,7 @@
 //     DEVICES KIND typo               a kind that no device has
 //     t > -15 VALID -60 -20           a limit that no valid reading passes
 //     t > 80 VALID -55 84             a range that hides most of what should trip a cut-out (narrow_range.h)
+//     DESIRE b {"mode":"idle"}        a switch none of whose words is known to stop it
 //
 // The leader's survey finds the first six, as rows REMARK. From level 6 on.
 //
@@ -19,6 +20,7 @@
 //   - A device without a series, since it may not be meant to have one.
 //   - A kind, since the site is not well while any device is lost.
 //   - A narrow range, since it may be all that the sensor can send.
+//   - A switch without a stop, since it may only choose a setting.
 #ifndef SK_SITE_RULES_STATE_REMARKS_H
 #define SK_SITE_RULES_STATE_REMARKS_H
 
