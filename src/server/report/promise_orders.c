@@ -18,7 +18,8 @@ static const char *counted(sk_promises *list, uint64_t count, const char *noun, 
 static void judge_outputs(const sk_keyspace *keyspace, sk_promises *out)
 {
     static const char *const texts[SK_OUTPUT_TROUBLES][2] = {
-        [SK_OUTPUT_AGAINST] = {"A critical rule is overridden", "been switched against a critical rule"},
+        [SK_OUTPUT_AGAINST] = {"A critical rule or a repair is overridden",
+                               "been switched against a critical rule or a repair"},
         [SK_OUTPUT_DIFFERS] = {"A switch is not as it is wanted", "another state than is wanted"},
         [SK_OUTPUT_MISSING] = {"A rule's switch is missing", "a rule, but no device that can be switched"},
         [SK_OUTPUT_BLIND] = {"A rule that switches is blind", "a rule that is blind"},

@@ -21,7 +21,12 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
     sk_output_get(keyspace, id, key, &output);
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
     sk_order_get(keyspace, id, key, &order);
-    if (trouble == SK_OUTPUT_AGAINST && !*output.person && sk_order_alarm_of(&order) == SK_ORDER_ALARM_FAILED) {
+    bool overrules_critical = sk_word_is_active(&wanted.ruled) && wanted.ruled.severity == SK_WISH_CRITICAL &&
+                              !sk_words_agree(wanted.word, wanted.ruled.word);
+    if (trouble == SK_OUTPUT_AGAINST && sk_output_is_repaired(keyspace, &output) && !overrules_critical) {
+        sk_buffer_append_text(out, "it was stopped for a repair, but has been running: unplug it, "
+                                   "or for a trial run see skein device switch --resume");
+    } else if (trouble == SK_OUTPUT_AGAINST && !*output.person && sk_order_alarm_of(&order) == SK_ORDER_ALARM_FAILED) {
         sk_buffer_printf(out, "it does not follow the critical rule %s, which wants it %s", wanted.rule, wanted.word);
     } else if (trouble == SK_OUTPUT_AGAINST && (*output.person || !(output.is_restored || output.is_put_off))) {
         sk_buffer_printf(out, "it was switched against the critical rule %s, which wants it %s", wanted.rule,

@@ -11,7 +11,7 @@
 
 // The numbers are stored.
 enum sk_output_trouble {
-    SK_OUTPUT_AGAINST, // it was switched against a critical rule
+    SK_OUTPUT_AGAINST, // it was switched against a critical rule or a repair
     SK_OUTPUT_DIFFERS,
     SK_OUTPUT_MISSING,
     SK_OUTPUT_BLIND,

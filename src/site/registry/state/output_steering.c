@@ -278,14 +278,14 @@ static void note_stop(output_look *look)
 
 // ---- Commands ----
 
-static bool pays(output_look *look)
+static bool pays(output_look *look, bool may_overdraw)
 {
     sk_device_output *output = look->output;
     if (look->now_ms >= output->budget_ends_ms) {
         output->write_backs = 0;
         output->budget_ends_ms = look->now_ms + SK_ORDER_BUDGET_MS;
     }
-    if (output->write_backs >= SK_ORDER_BUDGET && !is_cut_out(look)) return false;
+    if (output->write_backs >= SK_ORDER_BUDGET && !may_overdraw) return false;
     output->write_backs++;
     return true;
 }
@@ -309,12 +309,46 @@ static bool is_critical(const output_look *look)
     return sk_word_is_active(&look->wanted.ruled) && look->wanted.ruled.severity == SK_WISH_CRITICAL;
 }
 
+// U7. A repair's stop is due for as long as the repair lasts, unless it would move a door or a blind.
+static bool halts_for_repair(const output_look *look)
+{
+    const sk_keyspace *keyspace = look->change->keyspace;
+    return sk_output_is_repaired(keyspace, look->output) &&
+           sk_motor_word_halts(keyspace, look->id, look->key, look->wanted.word);
+}
+
+// A group's members may confirm a stop while its own report is still the one from before.
+static bool has_only_old_report(const output_look *look)
+{
+    return !look->is_set_point && look->order.state == SK_ORDER_CONFIRMED && !look->report.shows &&
+           !look->report.lags && !sk_switch_has_answered(look->change->keyspace, &look->report, &look->order) &&
+           sk_switch_members_of(look->change, look->id, look->key, look->wanted.word) != SK_MEMBERS_NONE;
+}
+
+// U7. Somebody may have a hand in the machine. A program's stop says no such thing, and a siren may have a cause of its
+// own to sound.
+static bool guards_repairer(const output_look *look)
+{
+    return halts_for_repair(look) && !look->output->is_automatic && !is_siren(look) && !has_only_old_report(look);
+}
+
+// Whether the wanted stop is repeated without KEEP. A lesser rule may work a lamp, which restarts whenever it is
+// switched on at the wall.
+static bool stop_insists(const output_look *look)
+{
+    const sk_wanted *wanted = &look->wanted;
+    if (guards_repairer(look)) return true;
+    return wanted->ruled.severity == SK_WISH_CRITICAL && wanted->ruled.is_cut_out && !look->output->is_passive &&
+           sk_words_agree(wanted->word, wanted->ruled.word) &&
+           sk_motor_word_halts(look->change->keyspace, look->id, look->key, wanted->word);
+}
+
 // A cut-out never gives up, so without an alarm it could fight another program for ever.
 static bool writes_back(output_look *look)
 {
     sk_device_output *output = look->output;
-    if (!differs(look) || !is_kept(look) || !pays(look)) return false;
-    if (is_critical(look) || output->write_backs > SK_ORDER_BUDGET)
+    if (!differs(look) || !is_kept(look) || !pays(look, is_cut_out(look))) return false;
+    if (is_critical(look) || guards_repairer(look) || output->write_backs > SK_ORDER_BUDGET)
         output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
     return true;
 }
@@ -322,7 +356,8 @@ static bool writes_back(output_look *look)
 // A dead sensor alone is no cause to fight the button, which may be the only way left to run a pump.
 static bool overrules_hand(const output_look *look)
 {
-    return is_critical(look) && (look->wanted.ruled.reason == SK_WISH_HOLDS || *look->output->latch);
+    return guards_repairer(look) ||
+           (is_critical(look) && (look->wanted.ruled.reason == SK_WISH_HOLDS || *look->output->latch));
 }
 
 // A device that comes on around its return has most likely restarted. One that was on before was started by a hand.
@@ -334,33 +369,20 @@ static bool seems_restarted(const output_look *look)
            (!is_by_hand || overrules_hand(look));
 }
 
-// U3, without KEEP. A lesser rule may work a lamp, which restarts whenever it is switched on at the wall. A quick
-// restart, or one behind a gateway, shows no return. So while the rule has its cause, any start is taken for one, until
-// the budget is spent and the button wins. A set-point's map decides that instead. A return is stopped beyond the budget
-// too, and that is told.
+// U3. A quick restart, or one behind a gateway, shows no return. So while the stop has its cause, any start is taken for
+// one, until the budget is spent and the button wins. A set-point's map decides that instead. A return is stopped beyond
+// the budget too, and that is told. So is each start during a repair.
 static bool repeats_stop(output_look *look)
 {
     sk_device_output *output = look->output;
-    const sk_wanted *wanted = &look->wanted;
-    if (wanted->ruled.severity != SK_WISH_CRITICAL || !wanted->ruled.is_cut_out ||
-        !sk_words_agree(wanted->word, wanted->ruled.word) || output->is_passive ||
-        !sk_motor_word_halts(look->change->keyspace, look->id, look->key, wanted->word) || look->report.is_toggle ||
-        !differs(look))
-        return false;
+    if (!stop_insists(look) || look->report.is_toggle || !differs(look)) return false;
+    bool is_repair = guards_repairer(look), is_overridden = output->is_overridden && !is_repair;
     bool has_budget = output->write_backs < SK_ORDER_BUDGET || output->differs_since_ms >= output->budget_ends_ms;
     if (seems_restarted(look)) output->returned_ms = 0;
-    else if (look->is_set_point || !overrules_hand(look) || !has_budget || output->is_overridden) return false;
-    if (!pays(look)) return false;
-    if (output->write_backs > SK_ORDER_BUDGET) output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
+    else if (look->is_set_point || !overrules_hand(look) || !has_budget || is_overridden) return false;
+    if (!pays(look, is_repair || is_cut_out(look))) return false;
+    if (is_repair || output->write_backs > SK_ORDER_BUDGET) output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
     return true;
-}
-
-// U7. A repair's stop is due for as long as the repair lasts, unless it would move a door or a blind.
-static bool halts_for_repair(const output_look *look)
-{
-    const sk_keyspace *keyspace = look->change->keyspace;
-    return sk_output_is_repaired(keyspace, look->output) &&
-           sk_motor_word_halts(keyspace, look->id, look->key, look->wanted.word);
 }
 
 // A set-point's map bounds the writes, so without a return only an order that has never arrived is given again.
@@ -383,7 +405,7 @@ static bool is_due_again(output_look *look)
     if (look->has_returned) return true;
     if ((is_cut_out(look) || is_kept(look)) && has_come(look, output->sent_ms + RETRY_MS)) return true;
     output->awaits_report = !sk_switch_has_answered(look->change->keyspace, &look->report, &look->order);
-    return !output->awaits_report && pays(look);
+    return !output->awaits_report && pays(look, is_cut_out(look));
 }
 
 static void give(output_look *look)
@@ -481,33 +503,33 @@ static bool misses_command(output_look *look)
     return output->is_owed || (is_kept(look) && (differs(look) || look->wanted.refresh_ms));
 }
 
-// The device is there, and goes on running against a cut-out, as with a welded relay.
-static bool ignores_cut_out(const output_look *look)
+// The device is there, and goes on running against a cut-out or a repair, as with a welded relay.
+static bool ignores_stop(const output_look *look)
 {
     bool is_overdue = has_failed(look) || (look->order.is_overdue && sk_order_is_under_way(&look->order));
-    return is_cut_out(look) && is_overdue && look->report.mark && !look->report.shows &&
+    return (is_cut_out(look) || guards_repairer(look)) && is_overdue && look->report.mark && !look->report.shows &&
            !sk_switch_is_away(look->change->keyspace, look->id);
 }
 
-// An order that has failed is an alarm of its own. That is only a warning, so a critical cut-out's is told twice.
+// An order that has failed is an alarm of its own. That is only a warning, so a critical stop's is told twice.
 static uint64_t troubles_of(output_look *look)
 {
     const sk_wished_word *ruled = &look->wanted.ruled;
     const sk_keyspace *keyspace = look->change->keyspace;
-    bool is_contested = is_critical(look) || (is_cut_out(look) && look->output->write_backs > SK_ORDER_BUDGET);
+    bool is_grave = is_critical(look) || guards_repairer(look);
+    bool is_contested = is_grave || (is_cut_out(look) && look->output->write_backs > SK_ORDER_BUDGET);
     bool is_wrong = differs(look) && !has_failed(look) && !sk_output_is_left_running(look->output, ruled);
     is_wrong |= is_contested && !has_come(look, look->output->conflict_ends_ms);
     // A device that reports nothing cannot differ.
     is_wrong |= !look->report.mark && look->output->is_stopped && look->output->is_passive && !*look->output->person &&
                 *ruled->word && !sk_word_protects(ruled);
-    bool is_overruled = !sk_words_agree(look->wanted.word, ruled->word);
+    bool is_overruled = is_critical(look) && !sk_words_agree(look->wanted.word, ruled->word);
     bool is_gone = sk_word_is_active(ruled) && !is_unfulfilled(&look->order) && sk_switch_is_away(keyspace, look->id);
     uint64_t troubles = *look->wanted.blind_rule ? 1U << SK_OUTPUT_BLIND : 0;
     if (*look->wanted.waiting_rule) troubles |= 1U << SK_OUTPUT_LATCHED;
     if (is_gone || !sk_output_is_usable(keyspace, look->id, look->key, (char[SK_ORDER_TEXT_SIZE]){0}))
         troubles |= 1U << SK_OUTPUT_MISSING;
-    if (is_critical(look) && (is_wrong || is_overruled || ignores_cut_out(look)))
-        return troubles | 1U << SK_OUTPUT_AGAINST;
+    if (is_grave && (is_wrong || is_overruled || ignores_stop(look))) return troubles | 1U << SK_OUTPUT_AGAINST;
     is_wrong |= sk_output_inherits_against(look->output, ruled);
     is_wrong |= look->output->lacks_member || look->output->is_put_off || look->output->has_lost_stop;
     return troubles | (is_wrong ? 1U << SK_OUTPUT_DIFFERS : 0);

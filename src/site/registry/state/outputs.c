@@ -394,6 +394,8 @@ static void end_time(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
     bool is_shown = *output->ruled && shows(change, id, key, output->ruled);
     bool agrees = sk_words_agree(output->person, output->ruled);
+    // What a repair has spent must not be lacking to a cut-out or to KEEP afterwards.
+    if (sk_word_stops(output->person) && !output->is_automatic) output->write_backs = output->conflict_ends_ms = 0;
     if (output->hides_stop && !agrees) {
         output->person_ends_ms = output->is_automatic = output->hides_stop = 0;
         return;
@@ -423,6 +425,8 @@ static void look_without_rules(sk_mqtt_change *change, sk_slice id, sk_slice key
         rest.hides_stop = output->hides_stop;
         rest.differs_since_ms = output->differs_since_ms;
         rest.online_since_ms = output->online_since_ms;
+        rest.returned_ms = output->returned_ms;
+        rest.conflict_ends_ms = output->conflict_ends_ms;
         rest.sent_ms = output->sent_ms;
         rest.write_backs = output->write_backs;
         rest.budget_ends_ms = output->budget_ends_ms;
