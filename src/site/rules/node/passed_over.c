@@ -158,7 +158,7 @@ static uint64_t find_excursion(rule_trial *self, uint64_t from, uint64_t to)
 // Its owner has said that the device is safe when it stands.
 static bool stops_in_doubt(const sk_rule *rule)
 {
-    return sk_rule_stops_urgently(rule) && sk_rule_has_safe_stop(rule);
+    return sk_rule_has_safe_stop(rule) && sk_rule_only_stops(rule) && sk_rule_stops_urgently(rule);
 }
 
 // Whether the rule's verdict would be another if the stray were the present value. For a query it only has to differ.

@@ -94,7 +94,17 @@ bool sk_rule_only_stops(const sk_rule *rule)
 
 bool sk_rule_stops_urgently(const sk_rule *rule)
 {
-    return sk_rule_only_stops(rule) && sk_word_is_urgent(rule->severity, sk_rule_latches(rule));
+    sk_slice first, second;
+    char word[SK_ORDER_VALUE_SIZE];
+    if (!sk_json_read(rule->texts[SK_RULE_PATCH_FIRING], &first)) return false;
+    if (!sk_json_read(rule->texts[SK_RULE_PATCH_RESOLVED], &second)) second = (sk_slice){0};
+    for (sk_slice name, value; sk_json_next(&first, &name, &value);) {
+        // Each switch latches by itself, as in the registry.
+        bool latches = !sk_json_member(second, sk_switch_key(name)).size;
+        sk_switch_word(value, word);
+        if (sk_word_stops(word) && !sk_word_is_urgent(rule->severity, latches)) return false;
+    }
+    return sk_rule_holds_stopped(rule);
 }
 
 bool sk_rule_rests_stopped(const sk_rule *rule)

@@ -26,7 +26,7 @@ bool sk_rule_cuts_out(const sk_rule *rule);       // its first word is a cut-out
 bool sk_rule_latches(const sk_rule *rule);        // it has no second word
 bool sk_rule_holds_stopped(const sk_rule *rule);  // its first word stops something
 bool sk_rule_only_stops(const sk_rule *rule);     // and does nothing else
-bool sk_rule_stops_urgently(const sk_rule *rule); // and that word is urgent, by sk_word_is_urgent
+bool sk_rule_stops_urgently(const sk_rule *rule); // it stops something, and each stop is urgent by sk_word_is_urgent
 bool sk_rule_rests_stopped(const sk_rule *rule);  // its second word stops something
 bool sk_rule_has_safe_stop(const sk_rule *rule);  // its safe word does
 bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical and its second does not
