@@ -280,6 +280,8 @@ void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const s
     if (!gaps->switches || !(selector->is_input || selector->reads_present)) return;
     double value = input->verdict.reading.value;
     if (isnan(value)) value = last_valid_value(rule, series, sk_min(input->verdict.reading.time, input->wall_ms));
+    // A step back of the date has left its last reading in the future.
+    if (input->verdict.is_stranded) value = last_valid_value(rule, series, series->newest.time);
     if (!isnan(value) || !before->correction) input->last_value = value;
     bool is_heard = before->verdict.reading.time != input->verdict.reading.time && !isnan(input->verdict.reading.value);
     if (before->is_missing && (!input->is_missing || is_heard) && input->returned_in != (uint32_t)(gaps->looks + 1)) {
