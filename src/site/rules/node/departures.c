@@ -138,7 +138,7 @@ void sk_departures_recall(sk_ordered *departures, const sk_look *look, const sk_
         former.group = sk_read_u64(&reader);
         uint64_t shared = sk_read_u64(&reader);
         former.space = (uint32_t)sk_read_varint(&reader);
-        former.selector = (size_t)sk_read_varint(&reader);
+        former.selector = (uint32_t)sk_read_varint(&reader);
         former.key = sk_text_after(name, name.size - sk_reader_left(&reader));
         if (!reader.bad && former.selector < condition->count && !is_found(look->inputs, &former))
             note(departures, SK_ORDERED_KEY(former.group, former.selector, shared),

@@ -287,6 +287,7 @@ void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const s
     if (before->is_missing && (!input->is_missing || is_heard) && input->returned_in != (uint32_t)(gaps->looks + 1)) {
         input->returned_in = (uint32_t)(gaps->looks + 1);
         input->away_since_ms = before->verdict.ended_ms;
+        input->away_value = before->last_value;
     }
     if (before->wall_ms && before->is_missing != input->is_missing) input->turned_in = gaps->looks + 1;
     if (!before->wall_ms || before->memory.newest != input->memory.newest || before->is_stale != input->is_stale)

@@ -54,6 +54,7 @@ void sk_rule_results_clear(sk_rule_results *results)
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
     sk_ordered_clear(&results->levels);
+    sk_ordered_clear(&results->unchanged);
     sk_ordered_clear(&results->undeleted);
     sk_ordered_clear(&results->filled_before);
     sk_ordered_clear(&results->departures);

@@ -54,7 +54,7 @@ typedef struct sk_rule_results {
     sk_ordered ended;                      // by the first look, with the keys of `held` (unjudged.h)
     // What the trials give (values.h), with the keys of `held`.
     sk_ordered filled, fresh, resumed, recent, unvetoed, present, bridged, heard; // in the evaluation under way
-    sk_ordered undeleted, run_out, levels;                                        // likewise
+    sk_ordered undeleted, run_out, levels, unchanged;                             // likewise
     sk_ordered filled_before; // `filled` of each group's last evaluation
     sk_buffer
         by_last_values; // in the evaluation under way, what may begin by G1 of gaps.h: values and sized label sets

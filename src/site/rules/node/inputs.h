@@ -99,7 +99,7 @@ typedef struct sk_watched_input {
     uint64_t renewed_ms;   // see site/series/state/stamps.h
     uint64_t renewal;      // the space's clock when that last changed; unlike the wall clock, it is never set back
     unsigned word;         // as in sk_promql_stored
-    size_t selector;
+    uint32_t selector;
     sk_slice labels; // a set
     uint64_t group;
     uint64_t unjudged_to; // 1 + the time of the last reading that waits to be evaluated (moments.h); 0: none does
@@ -138,6 +138,7 @@ typedef struct sk_watched_input {
     bool is_cycling;       // likewise: its value changed more than once in its last look-back
     uint32_t returned_in;  // as `read_in`, of the look in which it last came back, or was heard while it was missing
     uint64_t away_since_ms; // when its value had stopped being known before that
+    double away_value;      // its `last_value` meanwhile
     uint64_t stray_ms;      // when a sample of a wrong date last came into its window; 0: none has
     sk_input_edge edge;     // if its selector looks back
     sk_input_gap gap;       // likewise

@@ -219,6 +219,7 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RUN_OUT) sk_ordered_put(&results->run_out, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_LEVELS) sk_ordered_put(&results->levels, key, NULL, 0);
+    else if (self->values->trial == SK_TRIAL_UNCHANGED) sk_ordered_put(&results->unchanged, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
@@ -417,13 +418,19 @@ static enum sk_truth_cause cause_of_revival(const sk_result_diff *self, const sk
     return only_sounds ? SK_BY_READING : cause_of_beginning(self, result, doubts);
 }
 
+// G4 of gaps.h. A probe that went cool and is back hot shows a new danger, however long it was away.
+static bool is_by_return(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
+{
+    if ((self->trials & SK_TRIAL_UNCHANGED) && !is_among(self, &self->results->unchanged, result)) return false;
+    return doubts.away_since_ms && doubts.away_since_ms <= result->rests_ms;
+}
+
 // G4 of gaps.h, for a result that is given. Returns whether to renew it now.
 static bool revives(const sk_result_diff *self, sk_held_result *result, sk_result_doubts doubts, bool could_begin)
 {
     if (!result->rests_ms) return false;
     if (!result->revived_ms) {
-        bool is_by_return = doubts.away_since_ms && doubts.away_since_ms <= result->rests_ms;
-        if (is_by_return || result->needs_gap) set_rest(self, result, 0);
+        if (is_by_return(self, result, doubts) || result->needs_gap) set_rest(self, result, 0);
         if (!result->rests_ms || !could_begin || self->is_past || result->is_old) return false;
         result->revived_ms = self->look->clock_ms;
         result->revival = cause_of_revival(self, result, doubts);
@@ -778,6 +785,7 @@ void sk_result_diff_end(sk_result_diff *self)
     sk_ordered_clear(&results->heard);
     sk_ordered_clear(&results->run_out);
     sk_ordered_clear(&results->levels);
+    sk_ordered_clear(&results->unchanged);
     results->evaluations++;
 }
 

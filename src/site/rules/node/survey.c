@@ -397,7 +397,7 @@ static bool take_series(sk_input_survey *self, const sk_rule *rule, const sk_pro
                                     .key = key,
                                     .space = space->id,
                                     .word = found->stored.word,
-                                    .selector = self->at,
+                                    .selector = (uint32_t)self->at,
                                     .for_sensors = found->stored.for_sensors,
                                     .labels = set,
                                     .group = sk_label_choice_hash(&self->condition->group, set)};

@@ -157,7 +157,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
                 sk_downtime_adjust(downtime, self->survey, out->newest, &out->stored);
         }
         sk_promql_sample flat;
-        if ((self->trial & (SK_TRIAL_DELETED | SK_TRIAL_LEVELS)) && out->labels.size &&
+        if ((self->trial & (SK_TRIAL_DELETED | SK_TRIAL_LEVELS | SK_TRIAL_UNCHANGED)) && out->labels.size &&
             sk_ordered_get(&self->flat, series_key(out->stored.key), &flat, sizeof flat))
             out->newest = flat.time;
         out->newest += out->stored.lag_ms;
@@ -555,6 +555,18 @@ static void try_levels(sk_rule_values *self, const sk_look *look, const sk_rule 
         add_last_value(self, look, input, input->last_value);
 }
 
+// G4 of gaps.h. No value stands for an amount or a difference, so such a window stays as it is.
+static void try_unchanged(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
+{
+    if (!self->has_results || input->is_idle || input->returned_in != (uint32_t)(self->gaps.looks + 1)) return;
+    self->trials |= SK_TRIAL_UNCHANGED;
+    if (self->trial != SK_TRIAL_UNCHANGED) return;
+    bool is_taken = self->known.size > size;
+    self->known.size = size;
+    if (is_taken && !isnan(input->away_value)) add_last_value(self, look, input, input->away_value);
+    else if (is_level(self, look, input)) fill_window(self, look, input, input->away_value);
+}
+
 static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
 {
     bool can_try = sk_deletions_can_try(&self->gaps, input);
@@ -774,6 +786,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         if (self->gaps.switches) try_value(self, look, input, size);
         try_stamped(self, look, input, size);
         try_levels(self, look, rule, input, size);
+        try_unchanged(self, look, input, size);
         try_deleted(self, look, input, size);
         note_resumption(self, input);
         note_share(self, look, input);

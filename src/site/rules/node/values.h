@@ -27,7 +27,8 @@ enum sk_values_trial {
     SK_TRIAL_DELETED = 512,  // deleted last readings are in place (deletions.h), and a cut-out's missing inputs filled
     SK_TRIAL_RUN_OUT = 1024, // a count over an empty window is zero (G3)
     SK_TRIAL_LEVELS = 2048,  // as FILLED, and the window of a missing level has only its last value (G1, G2)
-    SK_TRIALS_ALL = 4095
+    SK_TRIAL_UNCHANGED = 4096, // each input that is back in this look has the value with which it went (G4)
+    SK_TRIALS_ALL = 8191
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
