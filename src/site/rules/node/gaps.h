@@ -8,7 +8,7 @@
 //       word also starts a machine, the result is unseen at once, whatever UNKNOWN says. At that first judgement
 //       the last value of a level (state/measure.h) fills its window, if the rule is critical or that word's stops
 //       latch. Any other may be a thermostat, which G2 would then keep off. For a siren, it fills the window for as long
-//       as the result lasts.
+//       as the result lasts. A window of a rise keeps its readings, and that value only goes on after them.
 //   G2  If those values are not to be had, as for most windows, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer. If a stop stays though the last value of a missing level speaks
 //       against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).

@@ -158,7 +158,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
         }
         sk_promql_sample flat;
         if ((self->trial & (SK_TRIAL_DELETED | SK_TRIAL_LEVELS | SK_TRIAL_UNCHANGED)) && out->labels.size &&
-            sk_ordered_get(&self->flat, series_key(out->stored.key), &flat, sizeof flat))
+            !out->stored.lasts_from && sk_ordered_get(&self->flat, series_key(out->stored.key), &flat, sizeof flat))
             out->newest = flat.time;
         out->newest += out->stored.lag_ms;
         if (self->trial == SK_TRIAL_RUN_OUT && selector->is_counted) out->newest = INT64_MAX; // however old, it counts
@@ -191,7 +191,8 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     bool has_presence = self->history->open(self->history, &stored);
     base->meter = self->history->meter;
     sk_promql_sample *flat = &self->flat_sample;
-    if (self->flat.tree.count && sk_ordered_get(&self->flat, series_key(series->key), flat, sizeof *flat)) {
+    if (self->flat.tree.count && !series->lasts_from &&
+        sk_ordered_get(&self->flat, series_key(series->key), flat, sizeof *flat)) {
         if (series->word) flat->value = sk_promql_word_value(flat->value, series->word);
         self->opened = flat;
     }
@@ -528,6 +529,25 @@ static void fill_window(sk_rule_values *self, const sk_look *look, const sk_watc
     if (!isnan(value)) sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
 }
 
+// Lets the value that the input had at `time` stand for its window. A baseline that had nothing else would show no rise.
+static void prolong(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, double value,
+                    uint64_t time)
+{
+    sk_input_gap gap = {.lasts_from = time};
+    if (time && input->for_sensors && self->condition->selectors[input->selector].is_of_rise)
+        sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
+    else fill_window(self, look, input, value);
+}
+
+// As is_level, but also beside a namesake.
+static bool has_level_window(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    bool is_plain =
+        selector->window_measure == SK_MEASURE_LEVEL && selector->look_back_ms == (uint64_t)selector->expr->range_ms;
+    return is_plain ? is_window_of_values(self, look, input) : is_level(self, look, input);
+}
+
 // G1 and G2 of gaps.h. Without UNKNOWN OFF, a rule goes blind for the missing input itself.
 static bool stop_needs_levels(const sk_rule_values *self, const sk_look *look, const sk_rule *rule)
 {
@@ -543,19 +563,16 @@ static void try_levels(sk_rule_values *self, const sk_look *look, const sk_rule 
     bool sounds = self->has_results && sk_gaps_must_sound(&self->gaps, look, rule);
     if (!sounds && !stop_needs_levels(self, look, rule)) return;
     // Beside a namesake, the last value may keep a siren sounding, though it cannot show that the danger is over.
-    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    bool may_keep = sounds && selector->window_measure == SK_MEASURE_LEVEL &&
-                    selector->look_back_ms == (uint64_t)selector->expr->range_ms;
-    bool has_window = may_keep ? is_window_of_values(self, look, input) : is_level(self, look, input);
+    bool has_window = sounds ? has_level_window(self, look, input) : is_level(self, look, input);
     if (has_window) self->trials |= SK_TRIAL_LEVELS;
     self->fills_levels |= has_window && sounds;
     if (self->trial != SK_TRIAL_LEVELS) return;
-    if (has_window && !input->verdict.is_bygone) fill_window(self, look, input, input->last_value);
+    if (has_window && !input->verdict.is_bygone) prolong(self, look, input, input->last_value, input->last_time);
     else if (self->known.size == size && sk_gaps_can_fill(&self->gaps, input))
         add_last_value(self, look, input, input->last_value);
 }
 
-// G4 of gaps.h. No value stands for an amount or a difference, so such a window stays as it is.
+// G4 of gaps.h. No value stands for an amount, so such a window stays as it is.
 static void try_unchanged(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
 {
     if (!self->has_results || input->is_idle || input->returned_in != (uint32_t)(self->gaps.looks + 1)) return;
@@ -564,7 +581,7 @@ static void try_unchanged(sk_rule_values *self, const sk_look *look, const sk_wa
     bool is_taken = self->known.size > size;
     self->known.size = size;
     if (is_taken && !isnan(input->away_value)) add_last_value(self, look, input, input->away_value);
-    else if (is_level(self, look, input)) fill_window(self, look, input, input->away_value);
+    else if (has_level_window(self, look, input)) prolong(self, look, input, input->away_value, input->away_since_ms);
 }
 
 static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)

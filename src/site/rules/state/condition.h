@@ -37,6 +37,7 @@ typedef struct sk_condition_selector {
     bool counts;             // a window without samples is an answer
     bool is_counted;         // it is in a count that the query compares (empty_windows.h)
     bool is_operand;         // the query weighs the level of its look-back against other series, with no fallback
+    bool is_of_rise;         // it weighs that level against the same metric, as against a baseline
     bool is_evidence;        // its values count, and not only whether there are any
     bool has_veto;           // the query may give a result only because such a series is missing (vetoes.h)
     const sk_expr *join;     // the join that takes it as one side, with unchanged labels; NULL: none

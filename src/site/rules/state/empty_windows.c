@@ -52,7 +52,8 @@ static void walk(sk_condition *condition, const sk_expr *expr, value_use use)
         if (one->expr != expr) continue;
         one->is_counted = use.is_counted;
         // Beside its own series, as in `x - avg_over_time(x[10m])`, a window asks whether that has changed lately.
-        one->is_operand = one->look_back_ms && use.partner && !has_selector(use.partner, expr);
+        one->is_of_rise = use.partner && has_selector(use.partner, expr);
+        one->is_operand = one->look_back_ms && use.partner && !one->is_of_rise;
     }
     bool is_call = expr->kind == SK_EXPR_CALL, is_binary = expr->kind == SK_EXPR_BINARY;
     if (is_call && (expr->function->code == SK_FN_ABSENT || expr->function->code == SK_FN_ABSENT_OVER_TIME)) return;
