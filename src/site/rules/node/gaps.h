@@ -6,9 +6,9 @@
 //       input is left, its alarm stays, but a start has run out (G3), and any other result is renewed when it is back.
 //       When a rule whose first word stops is added, changed or resumed, those values also begin a result. If that
 //       word also starts a machine, the result is unseen at once, whatever UNKNOWN says. At that first judgement
-//       the last value of a level (state/measure.h) fills its window, if that word only stops and the rule is
-//       critical or latches. Any other may be a thermostat, which G2 would then keep off. For a siren, it fills the
-//       window for as long as the result lasts.
+//       the last value of a level (state/measure.h) fills its window, if the rule is critical or that word's stops
+//       latch. Any other may be a thermostat, which G2 would then keep off. For a siren, it fills the window for as long
+//       as the result lasts. A window of a rise keeps its readings, and that value only goes on after them.
 //   G2  If those values are not to be had, as for most windows, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer. If a stop stays though the last value of a missing level speaks
 //       against it, the rule goes blind even with UNKNOWN OFF (E4 of state/evidence.h).
@@ -20,7 +20,8 @@
 //       (state/truth.h). A rule in doubt makes none either if it cannot tell that the result was not given before.
 //       A result *rests* while only missing inputs keep it (G1, G2). When live inputs then give it as they would begin it, and
 //       for as long as FOR, it is renewed, with an edge only if a beginning would make one. The return of an input that
-//       has been missing throughout the rest renews nothing, since that may be the old danger. Nor does a loss.
+//       has been missing throughout the rest, or is the last one missing, renews nothing if the value with which it went
+//       would give the result too, since that is the old danger. Nor does a loss.
 //       The rest is stored, so it outlasts a leader. The renewal of a rule that only sounds a siren always makes an edge.
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
 //       Nor do such readings hold back the stop of a machine, if its result has outlasted them and another input is fresh.

@@ -28,6 +28,7 @@ typedef struct sk_held_result {
     sk_sample joined;             // the first of a row that reaches `began_ms`; its time is 0 if there is none
     bool is_beside_gap;           // an input was missing at `evaluation`
     bool needs_gap;               // that input's last value would not have given the result
+    bool is_by_last_values;       // those of the missing inputs gave it, when the query last did not
     bool is_fresh;                // an input was stale at `evaluation`, but the others gave the result too
     bool is_old;                  // it is marked as stale
     bool is_late;                 // a late reading has begun it, and no other has come since
@@ -54,7 +55,7 @@ typedef struct sk_rule_results {
     sk_ordered ended;                      // by the first look, with the keys of `held` (unjudged.h)
     // What the trials give (values.h), with the keys of `held`.
     sk_ordered filled, fresh, resumed, recent, unvetoed, present, bridged, heard; // in the evaluation under way
-    sk_ordered undeleted, run_out, levels;                                        // likewise
+    sk_ordered undeleted, run_out, levels, unchanged;                             // likewise
     sk_ordered filled_before; // `filled` of each group's last evaluation
     sk_buffer
         by_last_values; // in the evaluation under way, what may begin by G1 of gaps.h: values and sized label sets
