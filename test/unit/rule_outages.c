@@ -183,16 +183,22 @@ static void promises_are_kept(void **state)
     if (broken) fail_msg("seed %" PRIu64 ": %s", self->seed, broken);
 }
 
+static int try_seed(uint64_t seed)
+{
+    history one = {.seed = seed};
+    sk_prng_init(&one.random, seed);
+    const struct CMUnitTest tests[] = {{"promises_are_kept", promises_are_kept, site_open, site_close, &one}};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
+
 int main(int argc, char **argv)
 {
+    // In these rare histories a mended leak's window keeps beginning within an outage.
+    static const uint64_t rare[] = {893, 970, 2020};
     uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
     uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : HISTORIES;
     int failed = 0;
-    for (uint64_t seed = first; seed < first + count; seed++) {
-        history one = {.seed = seed};
-        sk_prng_init(&one.random, seed);
-        const struct CMUnitTest tests[] = {{"promises_are_kept", promises_are_kept, site_open, site_close, &one}};
-        failed += cmocka_run_group_tests(tests, NULL, NULL);
-    }
+    for (uint64_t seed = first; seed < first + count; seed++) failed += try_seed(seed);
+    for (size_t i = 0; argc == 1 && i < sizeof rare / sizeof *rare; i++) failed += try_seed(rare[i]);
     return failed != 0;
 }

@@ -397,9 +397,11 @@ static uint64_t covered_ms(const sk_downtime *self, const sk_series *series, int
 
 // How much the window that ends at `end_ms` lacks by the meter's pauses around outages. The last return was at `back_ms`.
 // Of a pause that goes on, or has more uptime than `patience_ms`, only the downtime counts.
-static uint64_t lacking_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms, uint64_t usual_ms,
-                           uint64_t patience_ms)
+static uint64_t lacking_ms(const sk_downtime *self, const sk_series *series, const sk_watched_input *input,
+                           uint64_t usual_ms, uint64_t patience_ms)
 {
+    bool may_take_share = self->selector->divisor || self->selector->lack || input->gap.counts_from;
+    int64_t lag_ms = input->lag_ms;
     uint64_t sum_ms = 0, back_ms = self->back_ms;
     for (int i = 0; i < PAUSES_MAX && back_ms; i++) {
         sk_time_period pause = pause_at(series, lag_ms, back_ms);
@@ -409,11 +411,12 @@ static uint64_t lacking_ms(const sk_downtime *self, const sk_series *series, int
         bool is_left_out = pause.to_ms <= self->end_ms && sk_minus(length_ms, down_ms) <= patience_ms;
         if (sk_minus(self->end_ms, is_left_out ? pause.to_ms : back_ms) >= self->span_ms + sum_ms) break;
         uint64_t lost_ms = sk_rule_later(down_ms, is_left_out ? sk_minus(length_ms, usual_ms) : 0);
-        // Only a window that has the reading before the pause is sure to have what covers it. Others may take a share.
+        // Only a window that has the reading before the pause is sure to have what covers it, and a share covers
+        // nothing. A window that grew by more would reach into the outage before, and so on.
         uint64_t short_ms = sk_minus(self->end_ms + 1, pause.from_ms + self->span_ms + sum_ms);
         uint64_t uncovered_ms = sk_minus(length_ms, covered_ms(self, series, lag_ms, pause));
         if (is_left_out && is_guessed(self->look, pause.to_ms)) lost_ms = sk_rule_later(lost_ms, short_ms);
-        sum_ms += short_ms ? lost_ms : sk_min(lost_ms, uncovered_ms);
+        sum_ms += short_ms && may_take_share ? lost_ms : sk_min(lost_ms, short_ms + uncovered_ms);
         back_ms = return_before(self->look, pause.from_ms, back_ms);
     }
     return sum_ms;
@@ -462,7 +465,7 @@ bool sk_downtime_bridge_meter(const sk_look *look, const sk_condition_selector *
     }
     uint64_t patience_ms = input->verdict.holds_on ? CONNECT_MS + hold_ms : UINT64_MAX; // it may have rested
     *out = (sk_meter_bridge){.lag_ms = sk_minus(now_ms, window.end_ms)};
-    if (!selector->extra_reach_ms) out->skipped_ms = lacking_ms(&window, &series, input->lag_ms, usual_ms, patience_ms);
+    if (!selector->extra_reach_ms) out->skipped_ms = lacking_ms(&window, &series, input, usual_ms, patience_ms);
     return out->lag_ms || out->skipped_ms;
 }
 
