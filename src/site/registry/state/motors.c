@@ -59,6 +59,14 @@ bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
            sk_appliance_of(key, &entity).kind != SK_APPLIANCE_MOTOR || is_valve(key, &entity);
 }
 
+bool sk_motor_may_be_door(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
+{
+    sk_entity entity;
+    if (!sk_entity_get(keyspace, id, key, &entity) || is_valve(key, &entity)) return false;
+    return sk_appliance_of(key, &entity).kind == SK_APPLIANCE_MOTOR || sk_words_agree(word, "close") ||
+           sk_words_agree(word, "closed");
+}
+
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)
 {
     sk_entity entity;

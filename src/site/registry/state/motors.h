@@ -16,6 +16,8 @@ bool sk_motor_is_part(const sk_mqtt_change *change, sk_slice id, sk_slice key); 
 bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
 // As sk_word_stops, but closing a door or a blind moves it. Closing a valve stops something. At any level.
 bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word);
+// A door, a gate or a blind, or anything but a valve that this word closes. A profile may give a gate any key.
+bool sk_motor_may_be_door(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word);
 // A motor that was stopped can look like one that never got its command, so that is sent once, and not while the device
 // is away. Only a rule's order to close a valve is repeated, since water may be running.
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order);

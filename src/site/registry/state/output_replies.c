@@ -12,6 +12,14 @@ static const char *const reasons[] = {[SK_WISH_NONE] = "none",
                                       [SK_WISH_SAFE] = "safe",
                                       [SK_WISH_LATCHED] = "latched"};
 
+static void explain_repair(const sk_device_order *order, sk_buffer *out)
+{
+    sk_buffer_append_text(out, sk_order_alarm_of(order) == SK_ORDER_ALARM_FAILED
+                                   ? "it has not confirmed its stop for a repair, and may be running"
+                                   : "it was stopped for a repair, but has been running");
+    sk_buffer_append_text(out, ": unplug it, or for a trial run see skein device switch --resume");
+}
+
 void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, enum sk_output_trouble trouble,
                        sk_buffer *out)
 {
@@ -24,8 +32,7 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
     bool overrules_critical = sk_word_is_active(&wanted.ruled) && wanted.ruled.severity == SK_WISH_CRITICAL &&
                               !sk_words_agree(wanted.word, wanted.ruled.word);
     if (trouble == SK_OUTPUT_AGAINST && sk_output_is_repaired(keyspace, &output) && !overrules_critical) {
-        sk_buffer_append_text(out, "it was stopped for a repair, but has been running: unplug it, "
-                                   "or for a trial run see skein device switch --resume");
+        explain_repair(&order, out);
     } else if (trouble == SK_OUTPUT_AGAINST && !*output.person && sk_order_alarm_of(&order) == SK_ORDER_ALARM_FAILED) {
         sk_buffer_printf(out, "it does not follow the critical rule %s, which wants it %s", wanted.rule, wanted.word);
     } else if (trouble == SK_OUTPUT_AGAINST && (*output.person || !(output.is_restored || output.is_put_off))) {

@@ -326,10 +326,12 @@ static bool has_only_old_report(const output_look *look)
 }
 
 // U7. Somebody may have a hand in the machine. A program's stop says no such thing, and a siren may have a cause of its
-// own to sound.
+// own to sound. Somebody may stand in a door, and one that rests at its end does not report that it has stopped.
 static bool guards_repairer(const output_look *look)
 {
-    return halts_for_repair(look) && !look->output->is_automatic && !is_siren(look) && !has_only_old_report(look);
+    return halts_for_repair(look) && !look->output->is_automatic && !is_siren(look) &&
+           !sk_motor_may_be_door(look->change->keyspace, look->id, look->key, look->wanted.word) &&
+           !has_only_old_report(look);
 }
 
 // Whether the wanted stop is repeated without KEEP. A lesser rule may work a lamp, which restarts whenever it is
