@@ -9,6 +9,7 @@ typedef struct sk_join_source {
     const sk_expr *expr; // the selector
     bool is_right;
     sk_label_choice compared;
+    bool has_series;
 } source;
 
 // ---- From the joins down to their sources ----
@@ -53,6 +54,7 @@ static void add_source(sk_join_check *self, const sk_condition *condition, sourc
     while (condition->selectors[one.selector].expr != one.expr) one.selector++;
     const sk_condition_selector *selector = &condition->selectors[one.selector];
     sk_join *join = &self->joins[one.join];
+    join->empty_count++;
     join->is_of_inputs &= selector->is_input;
     join->is_required |= selector->is_required;
     join->may_be_missing &= selector->may_be_missing;
@@ -89,7 +91,7 @@ static void find_joins(sk_join_check *self, const sk_condition *condition, const
     self->joins[self->count] = (sk_join){expr, .is_of_inputs = true, .may_be_missing = true};
     for (size_t i = 0; i < 2; i++)
         find_sources(self, condition,
-                     (source){self->count, 0, expr->arguments[i], i == 1, {expr->grouping, expr->keeps}});
+                     (source){self->count, 0, expr->arguments[i], i == 1, {expr->grouping, expr->keeps}, false});
     self->count++;
 }
 
@@ -136,10 +138,12 @@ static bool has_any_of(const sk_label_choice *choice, sk_slice set)
 void sk_join_check_note(sk_join_check *self, size_t selector, sk_slice set)
 {
     for (size_t i = 0; i < self->source_count; i++) {
-        const source *one = &self->sources[i];
+        source *one = &self->sources[i];
         sk_join *join = &self->joins[one->join];
         if (one->selector != selector || has_match(join)) continue;
         sk_join_side *side = &join->sides[one->is_right];
+        join->empty_count -= !one->has_series;
+        one->has_series = true;
         if (!side->shown) side->shown = one->expr;
         side->has_bare_series |= !has_any_of(&one->compared, set);
         sk_ordered_key key = SK_ORDERED_KEY(one->join, sk_label_choice_hash(&one->compared, set), 0);
@@ -152,7 +156,7 @@ void sk_join_check_note(sk_join_check *self, size_t selector, sk_slice set)
 
 bool sk_join_never_matches(const sk_join *join)
 {
-    return join->sides[0].shown && join->sides[1].shown && !has_match(join);
+    return !join->empty_count && !has_match(join);
 }
 
 bool sk_join_is_vital(const sk_join *join)

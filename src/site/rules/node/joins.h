@@ -20,6 +20,7 @@ typedef struct sk_join_side {
 typedef struct sk_join {
     const sk_expr *expr;
     sk_join_side sides[2];
+    size_t empty_count; // of its sources without a series
     bool is_matched;
     bool is_of_inputs;   // all its selectors are inputs
     bool is_required;    // one of its selectors is
@@ -41,7 +42,7 @@ void sk_join_check_deinit(sk_join_check *check);
 bool sk_join_check_needs(const sk_join_check *check, size_t selector);
 void sk_join_check_note(sk_join_check *check, size_t selector, sk_slice set); // the labels of a selected series
 
-// After the last selector. A side without any series is not this check's business.
+// After the last selector. A source without any series may be a flag that will match, so it leaves the join open.
 bool sk_join_never_matches(const sk_join *join);
 bool sk_join_is_vital(const sk_join *join);    // the rule cannot hold without a match
 bool sk_join_is_harmless(const sk_join *join); // the query provides for having no match, as with `unless`
