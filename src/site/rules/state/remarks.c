@@ -129,8 +129,9 @@ bool sk_rule_find_excluded_limit(const sk_rule *rule, sk_buffer *out)
 
 // ---- Switches ----
 
-// A lock and a button of one word run nothing, and a switch that takes any number stops at 0.
-static bool lacks_stop(const sk_entity *entity)
+// A lock and a button of one word run nothing, and a switch that takes any number stops at 0. An announced choice is
+// mostly a setting, and its owner cannot rename its words.
+static bool lacks_stop(sk_slice key, const sk_entity *entity)
 {
     size_t count = 0;
     for (sk_slice items = entity->items, word, payload; sk_entity_next(&items, SK_ENTITY_SEND, &word, &payload);) {
@@ -139,7 +140,8 @@ static bool lacks_stop(const sk_entity *entity)
         if (sk_word_stops(text) || !strcmp(text, "*")) return false;
         count++;
     }
-    return count > 1 && !sk_text_is_among(entity->fields[SK_ENTITY_COMPONENT], "lock");
+    sk_slice name = entity->fields[SK_ENTITY_NAME];
+    return count > 1 && !entity->fields[SK_ENTITY_COMPONENT].size && !sk_text_is_among(name.size ? name : key, "lock");
 }
 
 static void check_stops(remark_list *self, const sk_keyspace *keyspace)
@@ -151,7 +153,7 @@ static void check_stops(remark_list *self, const sk_keyspace *keyspace)
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
         sk_slice key = sk_switch_key(name);
         sk_entity entity;
-        if (!sk_entity_key_is_valid(key) || !sk_entity_get(keyspace, id, key, &entity) || !lacks_stop(&entity))
+        if (!sk_entity_key_is_valid(key) || !sk_entity_get(keyspace, id, key, &entity) || !lacks_stop(key, &entity))
             continue;
         sk_buffer_printf(
             &self->text,
