@@ -28,7 +28,6 @@ typedef struct sk_held_result {
     sk_sample joined;             // the first of a row that reaches `began_ms`; its time is 0 if there is none
     bool is_beside_gap;           // an input was missing at `evaluation`
     bool needs_gap;               // that input's last value would not have given the result
-    bool is_by_last_values;       // those of the missing inputs gave it, when the query last did not
     bool is_fresh;                // an input was stale at `evaluation`, but the others gave the result too
     bool is_old;                  // it is marked as stale
     bool is_late;                 // a late reading has begun it, and no other has come since

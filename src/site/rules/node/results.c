@@ -422,8 +422,7 @@ static enum sk_truth_cause cause_of_revival(const sk_result_diff *self, const sk
 static bool is_by_return(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     if ((self->trials & SK_TRIAL_UNCHANGED) && !is_among(self, &self->results->unchanged, result)) return false;
-    bool is_complete = result->is_by_last_values && !(doubts.flags & SK_DOUBT_MISSING);
-    return doubts.away_since_ms && (doubts.away_since_ms <= result->rests_ms || is_complete);
+    return doubts.away_since_ms && doubts.away_since_ms <= result->rests_ms;
 }
 
 // G4 of gaps.h, for a result that is given. Returns whether to renew it now.
@@ -693,8 +692,7 @@ static void note_rest(const sk_result_diff *self, sk_held_result *result, sk_res
     if (result->rests_ms > self->look->wall_ms) set_rest(self, result, self->look->wall_ms);
     bool stays =
         self->values->gaps.protects && (doubts.flags & SK_DOUBT_UNFILLED) && (doubts.flags & SK_DOUBT_PRESENT); // G2
-    result->is_by_last_values = is_given_by_last_values(self, result);
-    if (!result->rests_ms && is_long && (stays || result->is_by_last_values) &&
+    if (!result->rests_ms && is_long && (stays || is_given_by_last_values(self, result)) &&
         !is_among(self, &self->results->bridged, result))
         set_rest(self, result, self->look->wall_ms);
 }
